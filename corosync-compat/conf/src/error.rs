@@ -34,8 +34,7 @@ pub struct ConfigError {
 
 impl ConfigError {
     /// The message as upstream prints it. `Display` adds the location and the hint.
-    #[deprecated = "later:reference_text=upstream_text"]
-    pub fn reference_text(&self) -> String {
+    pub fn upstream_text(&self) -> String {
         let Self { file, reason, .. } = self;
         match self.kind {
             ErrorKind::Syntax => {
@@ -71,7 +70,7 @@ impl ConfigError {
 
 impl fmt::Display for ConfigError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.reference_text())?;
+        f.write_str(&self.upstream_text())?;
         match (self.kind, self.line) {
             (ErrorKind::Syntax, _) => {}
             (_, Some(line)) => write!(f, " ({}:{line})", self.file)?,

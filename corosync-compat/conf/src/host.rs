@@ -45,8 +45,7 @@ pub struct Interface {
 
 /// The users and groups that the files name. The caller looks them up before it parses the files.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Wanted=AccountNames"]
-pub struct Wanted {
+pub struct AccountNames {
     pub users: BTreeSet<String>,
     pub groups: BTreeSet<String>,
 }
@@ -73,7 +72,7 @@ impl ServiceManager {
     }
 }
 
-impl Wanted {
+impl AccountNames {
     /// Collects the names, even from files that the parser will refuse.
     pub fn of(files: &Files) -> Self {
         let mut accounts = Self::default();
@@ -119,7 +118,7 @@ pub fn node_names(keys: &Keys) -> BTreeSet<String> {
 }
 
 fn without_literals<'a>(names: impl Iterator<Item = &'a str>) -> BTreeSet<String> {
-    names.filter(|name| literal(name).is_none()).map(str::to_owned).collect()
+    names.filter(|name| parse_ip_literal(name).is_none()).map(str::to_owned).collect()
 }
 
 impl Host {
@@ -136,7 +135,7 @@ impl Host {
     }
 
     fn all_addresses(&self, name: &str) -> Vec<IpAddr> {
-        match literal(name) {
+        match parse_ip_literal(name) {
             Some(address) => vec![address],
             None => self.addresses.get(name).cloned().unwrap_or_default(),
         }
@@ -232,8 +231,7 @@ fn first_label(name: &str, only: bool) -> &str {
 
 /// Parses a numeric address. As in the C library, an IPv4 address may have fewer than four parts,
 /// and these may be octal or hexadecimal.
-#[deprecated = "later:literal=parse_ip_literal"]
-pub fn literal(text: &str) -> Option<IpAddr> {
+pub fn parse_ip_literal(text: &str) -> Option<IpAddr> {
     let v6 = text.split_once('%').map_or(text, |(address, _scope)| address);
     let v6 = v6.parse::<Ipv6Addr>().ok().map(IpAddr::V6);
     v6.or_else(|| ipv4_literal(text).map(IpAddr::V4))

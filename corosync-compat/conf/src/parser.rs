@@ -24,8 +24,7 @@ use crate::{legacy, number};
 const INVALID_ID: u32 = u32::MAX;
 
 /// Parses the files. The names of users and groups are looked up in `host`.
-#[deprecated = "later:read=parse"]
-pub fn read(files: &Files, host: &Host) -> Result<Document, ConfigError> {
+pub fn parse(files: &Files, host: &Host) -> Result<Document, ConfigError> {
     let mut parser = Parser::new(&files.main, host);
     parser.parse_main_file(&files.main)?;
     for file in &files.uidgid {

@@ -9,8 +9,7 @@ use crate::options::{self, OptionSpec, OptionValues};
 
 /// The number of expected votes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Expected=ExpectedVotes"]
-pub enum Expected {
+pub enum ExpectedVotes {
     Votes(u32),
     /// Nothing configures them, so they are the highest number of nodes that any member has ever
     /// seen, and at least two.
@@ -45,7 +44,7 @@ pub struct Device {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Quorum {
     /// The expected votes, including those of the device.
-    pub expected: Expected,
+    pub expected: ExpectedVotes,
     /// The local node's votes.
     pub votes: u32,
     /// The number of nodes in the nodelist, or in the member list of a 1.x file.
@@ -102,12 +101,12 @@ impl Quorum {
         };
         let configured = values.optional_u32(&options::EXPECTED_VOTES);
         let expected = match configured.or(Some(implied).filter(|votes| *votes != 0)) {
-            Some(votes) => Expected::Votes(votes),
-            None => Expected::HighestSeen,
+            Some(votes) => ExpectedVotes::Votes(votes),
+            None => ExpectedVotes::HighestSeen,
         };
         let allow_downscale = is_on(&options::ALLOW_DOWNSCALE);
         let wait_for_all = values.get(&options::WAIT_FOR_ALL).and_then(|value| value.as_u8());
-        let must_wait = legacy.implies_votequorum && expected == Expected::HighestSeen;
+        let must_wait = legacy.implies_votequorum && expected == ExpectedVotes::HighestSeen;
         Some(Self {
             expected,
             votes: votes.local.unwrap_or_else(|| values.u32(&options::VOTES)),
@@ -135,7 +134,7 @@ impl Quorum {
         let refuse = |key: &str, reason: &str| {
             Err(document.error_at(ErrorKind::Quorum, key, format!("configuration error: {reason}")))
         };
-        if self.expected == Expected::HighestSeen && !is_legacy {
+        if self.expected == ExpectedVotes::HighestSeen && !is_legacy {
             return refuse(
                 "quorum.provider",
                 "nodelist or quorum.expected_votes must be configured!",

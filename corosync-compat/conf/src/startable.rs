@@ -11,8 +11,7 @@ const MAX_NODES: usize = 384;
 
 /// Refuses a valid configuration with which the daemon cannot start: one with too many nodes, with
 /// contradictory quorum options, or with knet over SCTP or without a nodelist [CONF-11].
-#[deprecated = "later:startable=check_startable"]
-pub fn startable(config: &Config) -> Result<(), ConfigError> {
+pub fn check_startable(config: &Config) -> Result<(), ConfigError> {
     let document = &config.document;
     let count =
         config.links.iter().map(|link| link.members.len()).fold(config.nodes.len(), usize::max);

@@ -1,6 +1,6 @@
 //! A two-node file and its host, for unit tests.
 
-use crate::{Config, ConfigError, Files, Host, Interface, configure, read, startable};
+use crate::{Config, ConfigError, Files, Host, Interface, check_startable, configure, parse};
 
 pub(crate) const CONF: &str = "totem {\n version: 2\n cluster_name: shop\n transport: udpu\n}\n\
     nodelist {\n node {\n  name: alpha\n  nodeid: 1\n  ring0_addr: 192.0.2.1\n }\n \
@@ -18,8 +18,8 @@ pub(crate) fn load(text: impl Into<Vec<u8>>) -> Result<Config, ConfigError> {
 }
 
 pub(crate) fn load_files(files: &Files) -> Result<Config, ConfigError> {
-    let config = configure(read(files, &host())?, &host())?;
-    startable(&config).map(|()| config)
+    let config = configure(parse(files, &host())?, &host())?;
+    check_startable(&config).map(|()| config)
 }
 
 /// [`CONF`] with more lines in its totem section, from line 5 on.

@@ -9,7 +9,7 @@ use crate::document::Document;
 use crate::legacy::Legacy;
 use crate::link::Link;
 use crate::options::{self, Ignored, OptionValues};
-use crate::quorum::{Expected, Quorum};
+use crate::quorum::{ExpectedVotes, Quorum};
 use crate::totem::{Cipher, Hash, Secauth, Totem, Transport};
 
 pub(crate) fn warnings(
@@ -129,7 +129,7 @@ pub(crate) fn notices(
         );
     }
     // If the expected votes are not configured, votequorum logs its own notice.
-    if let (true, Some(Expected::Votes(votes))) =
+    if let (true, Some(ExpectedVotes::Votes(votes))) =
         (legacy.implies_votequorum, quorum.map(|quorum| quorum.expected))
     {
         let text = format!("no quorum section: using votequorum with {votes} expected votes");

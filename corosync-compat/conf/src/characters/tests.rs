@@ -1,5 +1,5 @@
 use crate::testing::{CONF, load, load_files, with_totem};
-use crate::{Files, SourceFile, Wanted};
+use crate::{AccountNames, Files, SourceFile};
 
 fn utf16(text: &str, unit: fn(u16) -> [u8; 2]) -> Vec<u8> {
     text.encode_utf16().flat_map(unit).collect()
@@ -71,7 +71,7 @@ fn uidgid_files_get_the_same_treatment() {
     let config = load_files(&with("\u{feff}uidgid {\n\u{a0}uid:\u{a0}77\n}\n")).unwrap();
     assert_eq!(config.keys.u8("uidgid.config.uid.77"), Some(1));
     assert!(config.warnings[0].starts_with("u: ignoring invisible characters"));
-    let wanted = Wanted::of(&with("uidgid {\n\u{a0}uid: hacluster\u{200b}\n}\n"));
+    let wanted = AccountNames::of(&with("uidgid {\n\u{a0}uid: hacluster\u{200b}\n}\n"));
     assert!(wanted.users.contains("hacluster"), "{wanted:?}");
     let refused = load_files(&with("uidgid {\n uid: \u{201c}root\u{201d}\n}\n")).unwrap_err();
     assert!(refused.to_string().ends_with("line 2 contains U+201C (typographic quote)"));

@@ -2,7 +2,7 @@ use super::*;
 
 #[test]
 fn literals_are_those_of_the_c_library() {
-    let v4 = |text: &str| literal(text).map(|a| a.to_string());
+    let v4 = |text: &str| parse_ip_literal(text).map(|a| a.to_string());
     for (text, address) in [
         ("10.0.0.1", "10.0.0.1"),
         ("127.1", "127.0.0.1"),
@@ -25,7 +25,7 @@ fn literals_are_those_of_the_c_library() {
 #[test]
 fn only_names_that_are_used_need_a_resolver() {
     let set = |names: &[&str]| names.iter().map(|n| (*n).to_owned()).collect::<BTreeSet<_>>();
-    let keys = |text: &str| crate::read(&Files::main("c", text), &Host::default()).unwrap().keys;
+    let keys = |text: &str| crate::parse(&Files::main("c", text), &Host::default()).unwrap().keys;
     let interface = "totem {\ninterface {\nbindnetaddr: net0\nmcastaddr: all\n\
                      member {\nmemberaddr: m\n}\n}\n}\n";
     assert_eq!(address_names(&keys(interface)), set(&["all", "m", "net0"]));
@@ -34,7 +34,7 @@ fn only_names_that_are_used_need_a_resolver() {
     let both = keys(&format!("{interface}{nodelist}"));
     assert_eq!(address_names(&both), set(&["all", "b.lan"]));
     assert_eq!(node_names(&both), set(&["a", "b"]));
-    let wanted = Wanted::of(&Files::main("c", "uidgid {\nuid: hacluster\ngid: 7\n}\n"));
+    let wanted = AccountNames::of(&Files::main("c", "uidgid {\nuid: hacluster\ngid: 7\n}\n"));
     assert_eq!((wanted.users, wanted.groups), (set(&["hacluster"]), set(&["7"])));
 }
 

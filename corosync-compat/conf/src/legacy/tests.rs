@@ -1,8 +1,10 @@
 use std::net::IpAddr;
 
-use crate::quorum::Expected;
+use crate::quorum::ExpectedVotes;
 use crate::totem::{Cipher, Hash, Transport};
-use crate::{Config, ConfigError, Files, Host, Interface, SourceFile, configure, read, startable};
+use crate::{
+    Config, ConfigError, Files, Host, Interface, SourceFile, check_startable, configure, parse,
+};
 use sansio::cluster::Node;
 
 fn host() -> Host {
@@ -19,7 +21,7 @@ fn host() -> Host {
 }
 
 fn config(text: &str) -> Result<Config, ConfigError> {
-    configure(read(&Files::main("c", text), &host())?, &host())
+    configure(parse(&Files::main("c", text), &host())?, &host())
 }
 
 const MULTICAST: &str = "compatibility: whitetank\n\
@@ -34,7 +36,7 @@ fn plugin(version: u8) -> String {
 #[test]
 fn a_multicast_file_with_the_plugin_starts_as_it_did() {
     let config = config(&format!("{MULTICAST}{}", plugin(0))).unwrap();
-    assert_eq!(startable(&config), Ok(()));
+    assert_eq!(check_startable(&config), Ok(()));
     assert_eq!((config.totem.transport, config.totem.transport_is_implied), (Transport::Udp, true));
     let protection = &config.totem.protection;
     assert_eq!((protection.cipher, protection.hash), (Cipher::Aes256, Hash::Sha256));
@@ -43,7 +45,7 @@ fn a_multicast_file_with_the_plugin_starts_as_it_did() {
     let link = &config.links[0];
     assert_eq!((link.multicast.unwrap().to_string(), link.port), ("226.94.1.1".to_owned(), 5405));
     let quorum = config.quorum.as_ref().unwrap();
-    assert_eq!((quorum.expected, quorum.waits_for_all()), (Expected::HighestSeen, true));
+    assert_eq!((quorum.expected, quorum.waits_for_all()), (ExpectedVotes::HighestSeen, true));
     assert_eq!(config.keys.text("quorum.provider"), Some("corosync_votequorum"));
     assert_eq!(config.document.unknown, [], "nothing of 1.x is unknown");
 }
@@ -52,9 +54,9 @@ fn a_multicast_file_with_the_plugin_starts_as_it_did() {
 fn the_remedy_is_one_line_and_changes_nothing_else() {
     let text = format!("{MULTICAST}{}quorum {{\n expected_votes: 3\n}}\n", plugin(1));
     let config = config(&text).unwrap();
-    assert_eq!(startable(&config), Ok(()));
+    assert_eq!(check_startable(&config), Ok(()));
     let quorum = config.quorum.as_ref().unwrap();
-    assert_eq!((quorum.expected, quorum.waits_for_all()), (Expected::Votes(3), false));
+    assert_eq!((quorum.expected, quorum.waits_for_all()), (ExpectedVotes::Votes(3), false));
     assert!(config.legacy.implies_secauth && !config.legacy.starts_pacemakerd);
 }
 
@@ -82,10 +84,10 @@ fn what_the_file_says_of_keys_stands() {
 fn the_plugin_may_be_named_in_a_file_of_its_own() {
     let mut files = Files::main("c", MULTICAST);
     files.service.push(SourceFile { name: "s".to_owned(), bytes: plugin(1).into_bytes() });
-    let config = configure(read(&files, &host()).unwrap(), &host()).unwrap();
+    let config = configure(parse(&files, &host()).unwrap(), &host()).unwrap();
     assert!(config.legacy.implies_votequorum && config.legacy.implies_secauth);
     files.service[0].bytes = b"service {\n".to_vec();
-    let refused = read(&files, &host()).unwrap_err();
+    let refused = parse(&files, &host()).unwrap_err();
     assert_eq!(refused.to_string(), "parser error: s:1: Missing closing brace");
 }
 
@@ -97,12 +99,12 @@ const MEMBERS: &str = "totem {\n version: 2\n transport: udpu\n rrp_mode: passiv
 #[test]
 fn a_member_list_makes_nodes_and_votes() {
     let config = config(&format!("{MEMBERS}{}", plugin(1))).unwrap();
-    assert_eq!(startable(&config), Ok(()));
+    assert_eq!(check_startable(&config), Ok(()));
     let nodes: Vec<u32> = config.links[0].members.iter().map(|m| m.node.0 & 0xff).collect();
     assert_eq!(nodes, [10, 11, 12]);
     assert_eq!(config.local.node, config.links[0].members[1].node);
     let quorum = config.quorum.as_ref().unwrap();
-    assert_eq!((quorum.expected, quorum.votes), (Expected::Votes(3), 1));
+    assert_eq!((quorum.expected, quorum.votes), (ExpectedVotes::Votes(3), 1));
     assert_eq!(config.totem.timing.token_ms, 3650);
     assert!(config.warnings.contains(&"member section is deprecated.".to_owned()));
     let rings: Vec<_> = config.warnings.iter().filter(|w| w.contains("rrp_mode")).collect();
@@ -129,8 +131,8 @@ fn knet_is_the_default_and_starts_unless_it_uses_sctp() {
         "nodelist {\n node {\n  nodeid: 1\n  name: old\n  ring0_addr: 192.168.5.11\n }\n}\n";
     let with = |lines: &str| config(&format!("totem {{\n version: 2\n{lines}}}\n{nodes}")).unwrap();
     assert_eq!(with("").totem.transport, Transport::Knet);
-    assert_eq!(startable(&with("")), Ok(()));
-    let refused = startable(&with(" interface {\n  knet_transport: sctp\n }\n")).unwrap_err();
+    assert_eq!(check_startable(&with("")), Ok(()));
+    let refused = check_startable(&with(" interface {\n  knet_transport: sctp\n }\n")).unwrap_err();
     assert!(refused.to_string().ends_with("then remove this link (c:4)"), "{refused}");
 }
 

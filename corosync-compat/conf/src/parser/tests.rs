@@ -1,5 +1,5 @@
 use super::*;
-use crate::{configure, startable};
+use crate::{check_startable, configure};
 
 const RICH: &str = "# all sections\ntotem {\n version: 2\n transport: udpu\n cluster_name: x\n\
     interface {\n  linknumber: 0\n  mcastport: 5405\n  member {\n   memberaddr: 10.0.0.1\n  }\n }\n}\n\
@@ -15,7 +15,7 @@ fn host() -> Host {
 
 #[test]
 fn every_section_is_read_and_nothing_in_it_is_unknown() {
-    let document = read(&Files::main("c", RICH), &host()).unwrap();
+    let document = parse(&Files::main("c", RICH), &host()).unwrap();
     assert_eq!(document.unknown, []);
     let keys = &document.keys;
     assert_eq!(keys.text("quorum.device.net.host"), Some("q"));
@@ -29,7 +29,7 @@ fn every_section_is_read_and_nothing_in_it_is_unknown() {
 #[test]
 fn unknown_keys_are_kept_and_warned_of_once() {
     let text = format!("{RICH}totem {{\n colour: red\n}}\nmine {{\n key: v\n}}\n");
-    let document = read(&Files::main("c", text), &host()).unwrap();
+    let document = parse(&Files::main("c", text), &host()).unwrap();
     assert_eq!(document.keys.text("mine.key"), Some("v"));
     let warning = document.unknown_warning().unwrap();
     let lines = RICH.lines().count();
@@ -47,9 +47,9 @@ fn mutated_files_never_panic_and_are_always_blamed_on_the_file() {
         for _ in 0..=rng.below(3) {
             mutate(&mut mutant, &mut rng);
         }
-        let outcome = read(&Files::main("c", mutant.concat()), &host())
+        let outcome = parse(&Files::main("c", mutant.concat()), &host())
             .and_then(|document| configure(document, &host()))
-            .and_then(|config| startable(&config));
+            .and_then(|config| check_startable(&config));
         match outcome {
             Ok(()) => accepted += 1,
             Err(error) => {
@@ -99,7 +99,7 @@ fn random_bytes_never_panic() {
         let len = rng.below(80);
         let text: Vec<u8> = (0..len).filter_map(|_| rng.pick(alphabet).copied()).collect();
         let files = Files::main("c", text);
-        let _ = crate::Wanted::of(&files);
-        let _ = read(&files, &host()).and_then(|document| configure(document, &host()));
+        let _ = crate::AccountNames::of(&files);
+        let _ = parse(&files, &host()).and_then(|document| configure(document, &host()));
     }
 }

@@ -1,5 +1,5 @@
-use crate::quorum::{Expected, TieBreaker};
-use crate::{ConfigError, Files, Host, configure, read, startable};
+use crate::quorum::{ExpectedVotes, TieBreaker};
+use crate::{ConfigError, Files, Host, check_startable, configure, parse};
 
 fn quorum(lines: &str, votes: &[u32]) -> Result<super::Quorum, ConfigError> {
     let nodes: String = votes
@@ -16,17 +16,17 @@ fn quorum(lines: &str, votes: &[u32]) -> Result<super::Quorum, ConfigError> {
          quorum {{\nprovider: corosync_votequorum\n{lines}\n}}\n"
     );
     let host = Host { nodename: "n1".to_owned(), ..Host::default() };
-    let config = configure(read(&Files::main("c", text), &host)?, &host)?;
-    startable(&config)?;
+    let config = configure(parse(&Files::main("c", text), &host)?, &host)?;
+    check_startable(&config)?;
     Ok(config.quorum.expect("a provider"))
 }
 
 #[test]
 fn votes_come_from_the_nodelist_unless_set() {
     let q = quorum("", &[2, 1, 1]).unwrap();
-    assert_eq!((q.expected, q.votes, q.nodes, q.nodes_votes), (Expected::Votes(4), 2, 3, 4));
+    assert_eq!((q.expected, q.votes, q.nodes, q.nodes_votes), (ExpectedVotes::Votes(4), 2, 3, 4));
     assert!(!q.waits_for_all());
-    assert_eq!(quorum("expected_votes: 9", &[1]).unwrap().expected, Expected::Votes(9));
+    assert_eq!(quorum("expected_votes: 9", &[1]).unwrap().expected, ExpectedVotes::Votes(9));
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn tie_breakers_are_read() {
 #[test]
 fn a_device_has_one_vote_less_than_the_nodes_and_few_friends() {
     let q = quorum("device {\nmodel: net\n}", &[1, 1, 1]).unwrap();
-    assert_eq!(q.expected, Expected::Votes(5));
+    assert_eq!(q.expected, ExpectedVotes::Votes(5));
     let device = "device {\nmodel: net\n}";
     for (lines, votes, line, reason) in [
         (

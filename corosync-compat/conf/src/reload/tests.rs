@@ -1,12 +1,12 @@
 use super::*;
-use crate::{Files, Host, Interface, configure, read};
+use crate::{Files, Host, Interface, configure, parse};
 
 fn config(totem: &str, nodes: &[&str], rest: &str) -> Config {
     let nodes: String = nodes.iter().map(|n| format!(" node {{\n{n}\n }}\n")).collect();
     let text = format!("totem {{\n version: 2\n{totem}\n}}\nnodelist {{\n{nodes}}}\n{rest}");
     let interface = Interface { address: "10.0.0.1".parse().unwrap(), prefix_len: 24, name: None };
     let host = Host { nodename: "a".into(), interfaces: vec![interface], ..Host::default() };
-    configure(read(&Files::main("c", text), &host).unwrap(), &host).unwrap()
+    configure(parse(&Files::main("c", text), &host).unwrap(), &host).unwrap()
 }
 
 const A: &str = "nodeid: 1\nname: a\nring0_addr: 10.0.0.1";

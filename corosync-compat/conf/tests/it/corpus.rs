@@ -267,7 +267,7 @@ fn generated_files_get_the_same_verdict() {
         let result = load(text);
         let (systole_code, message) = match &result {
             Ok(_) => (0, String::new()),
-            Err(refused) => (i32::from(refused.exit_code()), refused.reference_text()),
+            Err(refused) => (i32::from(refused.exit_code()), refused.upstream_text()),
         };
         let message = message.replace("parser error: c:", "");
         let is_same = output.trim().is_empty()

@@ -14,7 +14,7 @@ fn assert_same_error(conf: &str, line: u32) {
     let directory = ConfigDirectory::new(conf);
     let refused = directory.load().expect_err(conf);
     let (text, exit_code) = directory.validate_with_upstream();
-    let message = refused.reference_text();
+    let message = refused.upstream_text();
     assert!(text.contains(&message), "Systole prints {message:?}, upstream\n{text}\nof\n{conf}");
     assert_eq!(i32::from(refused.exit_code()), exit_code, "{text}");
     assert_eq!(refused.line, (line > 0).then_some(line), "{refused} of\n{conf}");

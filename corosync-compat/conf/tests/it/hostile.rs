@@ -1,7 +1,7 @@
 //! Bad input: the fuzz corpus, mutations of it, and very large files.
 
 use corosync_conf::report::ValidationReport;
-use corosync_conf::{Config, ConfigError, Files, configure, read, startable};
+use corosync_conf::{Config, ConfigError, Files, check_startable, configure, parse};
 use sansio::Rng;
 
 use crate::reference::{corpus, host};
@@ -10,10 +10,10 @@ const MUTATIONS: usize = 150;
 
 fn validate(bytes: &[u8]) -> Result<Config, ConfigError> {
     let host = host();
-    let outcome = configure(read(&Files::main("c", bytes), &host)?, &host);
+    let outcome = configure(parse(&Files::main("c", bytes), &host)?, &host);
     let result = ValidationReport::of(outcome.as_ref());
     assert_eq!(result.exit_code == 0, outcome.is_ok());
-    outcome.inspect(|config| drop(startable(config)))
+    outcome.inspect(|config| drop(check_startable(config)))
 }
 
 #[test]

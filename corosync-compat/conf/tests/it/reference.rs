@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::process::{Command, Output};
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use corosync_conf::{Config, ConfigError, Files, Host, Interface, SourceFile, configure, read};
+use corosync_conf::{Config, ConfigError, Files, Host, Interface, SourceFile, configure, parse};
 
 /// The name that the host has in the namespaces.
 pub(crate) const NODENAME: &str = "alpha.example";
@@ -52,7 +52,7 @@ impl ConfigDirectory {
 
     pub(crate) fn load(&self) -> Result<Config, ConfigError> {
         let host = host();
-        configure(read(&self.files(), &host)?, &host)
+        configure(parse(&self.files(), &host)?, &host)
     }
 
     /// Runs upstream's `corosync -t`, and returns its output and exit status.
@@ -138,7 +138,7 @@ impl Drop for Batch {
 /// Parses and validates a text as a file named `c`.
 pub(crate) fn load(text: &str) -> Result<Config, ConfigError> {
     let host = host();
-    configure(read(&Files::main("c", text), &host)?, &host)
+    configure(parse(&Files::main("c", text), &host)?, &host)
 }
 
 /// The files of the fuzz corpus, by name.

@@ -8,7 +8,7 @@ use std::time::SystemTime;
 
 use cli_help::{Opt, section};
 use corosync_client::{Cmap, Value};
-use recorder::replay::{describe, read, segments, show_time};
+use recorder::replay::{describe, format_time, read, segments};
 
 use crate::getopt::{Found, Options};
 use crate::output::{Exit, eprint, flush, print};
@@ -108,7 +108,7 @@ fn print_segment(file: &Path) -> bool {
     };
     print(format!("== {}\n", file.display()));
     for entry in &segment.entries {
-        print(format!("{} {}\n", show_time(entry), describe(entry)));
+        print(format!("{} {}\n", format_time(entry), describe(entry)));
     }
     if let Some(damage) = &segment.damage {
         eprint(format!("corosync-blackbox: {}: {damage}\n", file.display()));

@@ -61,8 +61,7 @@ pub use service::{Group, Guarantee, MapValue, Output, QuorumView, Service, SyncS
 pub use status::Status;
 
 /// The largest number of nodes in any message.
-#[deprecated = "later:NODES_MAX=MAX_NODES"]
-pub const NODES_MAX: usize = 384;
+pub const MAX_NODES: usize = 384;
 
 /// The process group that a controller joins before it exits, if its node runs no resources.
 pub const IDLE_GROUP: &str = "systole-idle";

@@ -4,7 +4,7 @@ use sansio::cluster::{Node, RingId};
 use sansio::edge::Frame;
 use sansio::wire::Malformed;
 
-use crate::{Layout, NODES_MAX, Status, View, frame};
+use crate::{Layout, MAX_NODES, Status, View, frame};
 
 /// The original API model. Its notifications carry only the ring's sequence number.
 pub const MODEL_V0: u32 = 0;
@@ -183,7 +183,7 @@ impl Notification {
         let view = View::response(body);
         let wanted = "a member count within the limit";
         let count = view.count(40, wanted)?;
-        if count > NODES_MAX {
+        if count > MAX_NODES {
             return Err(Malformed { at: 40, wanted });
         }
         let list = |at: usize, count: usize| -> Result<Vec<Node>, Malformed> {

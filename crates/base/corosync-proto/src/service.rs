@@ -111,8 +111,7 @@ pub struct SyncStart {
     pub ring: RingId,
     pub members: BTreeSet<Node>,
     /// The members that come directly from this node's previous ring.
-    #[deprecated = "later:came_along=transitional_members"]
-    pub came_along: BTreeSet<Node>,
+    pub transitional_members: BTreeSet<Node>,
 }
 
 /// A synchronization step for a service that the daemon runs itself, which is cmap.
@@ -161,14 +160,10 @@ pub enum Output {
         /// The node that sent the request.
         by: Node,
         /// The local client that waits for the result.
-        #[deprecated = "later:asker=requester"]
-        asker: Option<Conn>,
+        requester: Option<Conn>,
     },
     /// Reopen the log files. The client waits for the result.
-    ReopenLogs {
-        #[deprecated = "later:asker=requester"]
-        asker: Conn,
-    },
+    ReopenLogs { requester: Conn },
     /// A node has reached a phase in a change of the key.
     CryptoPhase {
         /// The node, which may be the local one.

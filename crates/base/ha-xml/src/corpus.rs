@@ -1,6 +1,6 @@
 //! Runs the parsers on the fuzz corpus, and on truncated and mutated copies of each file.
 
-use crate::patchset::{self, Check};
+use crate::patchset::{self, ApplyChecks};
 use crate::xpath::{Evaluation, XPath};
 use crate::{Document, Form, ParseOptions};
 
@@ -50,7 +50,7 @@ fn patch(bytes: &[u8]) -> bool {
     let (doc, patch) = (Document::parse(&bytes[..line]), Document::parse(&bytes[line..]));
     let (Ok(mut doc), Ok(patch)) = (doc, patch) else { return false };
     let before = doc.to_text(Form::UNFORMATTED);
-    let outcome = patchset::apply(&mut doc, patch.root(), Check::default());
+    let outcome = patchset::apply(&mut doc, patch.root(), ApplyChecks::default());
     assert!(outcome.is_ok() || doc.to_text(Form::UNFORMATTED) == before);
     outcome.is_ok()
 }

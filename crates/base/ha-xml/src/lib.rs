@@ -67,7 +67,8 @@ mod write;
 pub mod xpath;
 
 pub use document::{
-    Attr, Attrs, Changes, Children, Descendants, Document, Kind, NodeId, NodeRef, Outer, Savepoint,
+    Attr, Attrs, Changes, Children, Descendants, Document, Kind, NodeId, NodeRef, OuterChange,
+    Savepoint,
 };
 pub use element::Element;
 pub use error::{EditError, ParseError};

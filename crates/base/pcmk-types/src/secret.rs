@@ -30,8 +30,7 @@ pub fn is_secret(parameter: Option<&str>, value: &str) -> bool {
 }
 
 /// The value for a log line: [`MASK`] if it is secret, and otherwise the value itself.
-#[deprecated = "later:shown=redact"]
-pub fn shown<'a>(parameter: Option<&str>, value: &'a str) -> &'a str {
+pub fn redact<'a>(parameter: Option<&str>, value: &'a str) -> &'a str {
     if is_secret(parameter, value) { MASK } else { value }
 }
 

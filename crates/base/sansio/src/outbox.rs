@@ -39,8 +39,7 @@ impl<O> Outbox<O> {
 
     /// Whether at least half of the bound is used. One message can cause any number of log lines,
     /// so a core drops further lines from then on, to keep room for essential outputs.
-    #[deprecated = "later:is_crowded=is_half_full"]
-    pub fn is_crowded(&self) -> bool {
+    pub fn is_half_full(&self) -> bool {
         self.queue.len() >= self.bound / 2
     }
 

@@ -3,8 +3,8 @@
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use corosync_conf::{Files, SourceFile, Wanted};
-use membership::Reading;
+use corosync_conf::{AccountNames, Files, SourceFile};
+use membership::ConfigSource;
 use nix::errno::Errno;
 
 use crate::{host_info, resolver};
@@ -41,14 +41,14 @@ enum Cause {
 
 /// Reads the main file and the directories beside it, and looks up the names in them. Also
 /// returns a warning for each file that had to be skipped.
-pub(crate) fn read(path: &Path) -> Result<(Reading, Vec<String>), ReadError> {
+pub(crate) fn read(path: &Path) -> Result<(ConfigSource, Vec<String>), ReadError> {
     let main = read_file(path).map_err(ReadError::MainFile)?;
     let (uidgid, skipped) = read_directory(&path.with_file_name("uidgid.d"));
     let (service, mut skipped_services) = read_directory(&path.with_file_name("service.d"));
     let files = Files { main, uidgid, service };
-    let mut host = host_info::look_up(&Wanted::of(&files));
+    let mut host = host_info::look_up(&AccountNames::of(&files));
     // The caller reports a syntax error, which need not wait for the resolver.
-    if let Ok(document) = corosync_conf::read(&files, &host) {
+    if let Ok(document) = corosync_conf::parse(&files, &host) {
         // In a 1.x configuration, service.d decides on quorum and encryption.
         if !document.has_nodelist && !skipped_services.is_empty() {
             return Err(ReadError::ServiceFile(skipped_services.remove(0)));
@@ -57,7 +57,7 @@ pub(crate) fn read(path: &Path) -> Result<(Reading, Vec<String>), ReadError> {
     }
     let skipped = skipped.iter().chain(&skipped_services);
     let warnings = skipped.map(|error| format!("ignoring {error}")).collect();
-    Ok((Reading { files, host, keys_differ: false, key_fingerprint: 0 }, warnings))
+    Ok((ConfigSource { files, host, keys_differ: false, key_fingerprint: 0 }, warnings))
 }
 
 /// The regular files of a directory, sorted by name, and an error for each that cannot be read.

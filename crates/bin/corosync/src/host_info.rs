@@ -5,14 +5,14 @@ use std::net::IpAddr;
 use std::path::Path;
 
 use corosync_conf::host::ServiceManager;
-use corosync_conf::{Host, Interface, Wanted};
+use corosync_conf::{AccountNames, Host, Interface};
 use host::lookup::ip_of;
 use nix::ifaddrs::{InterfaceAddress, getifaddrs};
 use nix::unistd::{Group, User};
 
 /// Looks up everything but host names, which [`crate::resolver`] adds. An unknown user or group
 /// is left out, and the parser reports it with its line.
-pub(crate) fn look_up(accounts: &Wanted) -> Host {
+pub(crate) fn look_up(accounts: &AccountNames) -> Host {
     let user = |name: &String| {
         let user = User::from_name(name).ok().flatten()?;
         Some((name.clone(), user.uid.as_raw()))

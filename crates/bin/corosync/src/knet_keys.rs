@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use corosync_conf::Config;
 use crypto::{Authkey, Cipher, Hash, KnetEnvelope};
-use datagram_guard::Reports;
+use datagram_guard::RejectionLogLimiter;
 use knet::Keyring;
 use sansio::Mono;
 use sansio::cluster::Node;
@@ -77,8 +77,8 @@ pub(crate) struct KnetProtection {
     store: KeyStore,
     keyring: Keyring<KnetEnvelope>,
     /// Peers have a log limit of their own, so that a flood from other addresses cannot hide them.
-    peer_reports: Reports,
-    other_reports: Reports,
+    peer_reports: RejectionLogLimiter,
+    other_reports: RejectionLogLimiter,
     sent: CryptStats,
     received: CryptStats,
     overhead_bytes: u64,
@@ -90,8 +90,8 @@ impl KnetProtection {
         Self {
             keyring: Keyring::new(store.load()),
             store,
-            peer_reports: Reports::new(),
-            other_reports: Reports::new(),
+            peer_reports: RejectionLogLimiter::new(),
+            other_reports: RejectionLogLimiter::new(),
             sent: CryptStats::default(),
             received: CryptStats::default(),
             overhead_bytes: 0,
@@ -103,8 +103,8 @@ impl KnetProtection {
     fn report(&mut self, now: Mono, from: IpAddr, datagram: &[u8]) {
         let node = self.store.lock().nodes.get(&from).copied();
         let count = match node {
-            Some(_) => self.peer_reports.refused(now, from),
-            None => self.other_reports.refused(now, IpAddr::from([0; 4])),
+            Some(_) => self.peer_reports.on_rejected(now, from),
+            None => self.other_reports.on_rejected(now, IpAddr::from([0; 4])),
         };
         let Some(count) = count else { return };
         let text = match node {
@@ -118,7 +118,7 @@ impl KnetProtection {
                  are not in the nodelist"
             ),
         };
-        host::log::say("KNET", Level::Warning, &text);
+        host::log::emit("KNET", Level::Warning, &text);
     }
 
     fn likely_cause(&self, datagram: &[u8]) -> &'static str {
@@ -149,7 +149,7 @@ impl host::Protection for KnetProtection {
         if sealed.is_none() && !std::mem::replace(&mut self.has_logged_seal_failure, true) {
             let text = "Cannot encrypt outgoing packets, so none are sent: the system provides no \
                         random numbers";
-            host::log::say("KNET", Level::Error, text);
+            host::log::emit("KNET", Level::Error, text);
         }
         sealed.inspect(|sealed| self.overhead_bytes += (sealed.len() - clear.len()) as u64)
     }

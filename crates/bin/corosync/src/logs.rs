@@ -8,7 +8,7 @@ use std::{fmt, io};
 use corosync_conf::Keys;
 use corosync_conf::logging::{DebugLevel, Logger, Logging, LoggingError, Priority, Timestamp};
 use host::log::{self, Logs, SinkConfig, Target};
-use membership::{LogSettings, Reading};
+use membership::{ConfigSource, LogSettings};
 use nix::errno::Errno;
 use sansio::edge::Level;
 use sansio::wire::Malformed;
@@ -84,7 +84,7 @@ fn target(logger: &Logger, destination: Destination) -> Target {
         Destination::Stderr => Target::Stderr,
         Destination::Syslog => {
             let facility = logger.syslog_facility.as_deref();
-            let facility = facility.and_then(log::facility).unwrap_or(log::DAEMON);
+            let facility = facility.and_then(log::facility).unwrap_or(log::DAEMON_FACILITY);
             Target::Syslog { socket: SYSLOG.into(), facility }
         }
         Destination::File => {
@@ -116,7 +116,7 @@ fn level(logger: &Logger, destination: Destination) -> Option<Level> {
 pub(crate) fn process(logging: &Logging, foreground: bool) -> host::Config {
     let mut process = host::Config::new("corosync");
     process.logs = sinks(logging, foreground);
-    process.log_form = log::Form::Corosync(timestamp(logging));
+    process.log_format = log::Format::Corosync(timestamp(logging));
     process
 }
 
@@ -161,8 +161,8 @@ pub(crate) fn default_logs() -> host::Config {
 
 /// The logs for reporting an invalid configuration: those of its `logging` section if that is
 /// valid, and otherwise the defaults.
-pub(crate) fn for_invalid_config(reading: &Reading) -> host::Config {
-    let document = corosync_conf::read(&reading.files, &reading.host);
+pub(crate) fn for_invalid_config(reading: &ConfigSource) -> host::Config {
+    let document = corosync_conf::parse(&reading.files, &reading.host);
     let logging = document.and_then(|document| Logging::of(&document));
     logging.map_or_else(|_| default_logs(), |logging| process(&logging, true))
 }
@@ -170,7 +170,7 @@ pub(crate) fn for_invalid_config(reading: &Reading) -> host::Config {
 /// Reconfigures the logs of the running daemon. `settings` are the core's encoded [`LogSettings`].
 pub(crate) fn set(running: &Logs, settings: &[u8], foreground: bool) -> Result<(), SetLogsError> {
     let logging = LogSettings::decode(settings)?.logging()?;
-    let form = log::Form::Corosync(timestamp(&logging));
+    let form = log::Format::Corosync(timestamp(&logging));
     Ok(running.configure(&sinks(&logging, foreground), form)?)
 }
 
@@ -207,11 +207,11 @@ pub(crate) fn timestamp(logging: &Logging) -> log::Timestamp {
 pub(crate) fn log_startup(logs: &Logs, warnings: &[String], notices: &[String]) {
     let version = env!("CARGO_PKG_VERSION");
     let text = format!("Corosync Cluster Engine 3.1.7 (Systole {version}) starting up");
-    logs.say("MAIN", Level::Notice, &text);
+    logs.emit("MAIN", Level::Notice, &text);
     for text in warnings {
-        logs.say("MAIN", Level::Warning, text);
+        logs.emit("MAIN", Level::Warning, text);
     }
     for text in notices {
-        logs.say("MAIN", Level::Notice, text);
+        logs.emit("MAIN", Level::Notice, text);
     }
 }

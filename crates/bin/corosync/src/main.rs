@@ -27,11 +27,11 @@ use arguments::Command;
 use corosync_conf::totem::{Totem, Transport};
 use corosync_conf::{Config, ConfigError};
 use crypto::Authkey;
-use crypto::authkey::Loaded;
-use host::Made;
+use crypto::authkey::LoadedKey;
+use host::InitialCore;
 use host::log::Logs;
 use knet_keys::{KeyStore, KnetProtection};
-use membership::{Membership, Reading, Setup};
+use membership::{ConfigSource, Membership, Setup};
 use protection::{LoadKeyError, ProtectionError};
 use sansio::edge::Level;
 
@@ -94,12 +94,12 @@ fn main() -> ExitCode {
             return fail(&logs::default_logs(), exit::LOGGING, &text);
         }
         let text = format!("{error} Log lines are lost until the disk can be written.");
-        host::say_once(&logs::default_logs(), "MAIN", &[(Level::Warning, &text)]);
+        host::log_before_start(&logs::default_logs(), "MAIN", &[(Level::Warning, &text)]);
     }
     if test {
         let mut lines: Vec<_> = config.warnings.iter().map(|it| (Level::Warning, &**it)).collect();
         lines.push((Level::Notice, corosync_conf::report::EXITING));
-        host::say_once(&process::settings(&config, true), "MAIN", &lines);
+        host::log_before_start(&process::settings(&config, true), "MAIN", &lines);
         return ExitCode::SUCCESS;
     }
     config.warnings.extend(key.as_ref().and_then(|key| key.warning.clone()));
@@ -117,12 +117,12 @@ fn fail(process: &host::Config, code: u8, error: &dyn Display) -> ExitCode {
     if code == exit::QUORUM {
         lines.insert(0, (Level::Critical, "Quorum provider failed to initialize."));
     }
-    host::say_once(process, "MAIN", &lines);
+    host::log_before_start(process, "MAIN", &lines);
     ExitCode::from(code)
 }
 
 /// Validates the files, and loads the key that they name.
-fn load_config(source: &Reading) -> Result<(Config, Option<Loaded>), LoadError> {
+fn load_config(source: &ConfigSource) -> Result<(Config, Option<LoadedKey>), LoadError> {
     let config = source.config()?;
     let key = protection::load_key(&config)?;
     Ok((config, key))
@@ -132,7 +132,7 @@ fn run(
     file: &Path,
     pid_file: PathBuf,
     foreground: bool,
-    source: Reading,
+    source: ConfigSource,
     config: &Config,
     key: Option<Authkey>,
 ) -> ExitCode {
@@ -158,7 +158,7 @@ fn run(
     process.pid_file = Some(pid_file);
     process.recorder = recording();
     process.request_filter = Some(Box::new(zero_copy::ZeroCopy::new()));
-    process.state_folder = Some(state.clone());
+    process.state_dir = Some(state.clone());
     let (file, totem) = (file.to_owned(), config.totem.clone());
     process.read_config =
         Some(Arc::new(move |logs| Ok(read_for_reload(&file, &totem, &keys, logs)?)));
@@ -171,7 +171,7 @@ fn run(
         logs::log_startup(&handle.logs, &warnings, &notices);
         let stored = |name: &str| state_file::read(&state.join(name));
         let setup = Setup {
-            reading: source,
+            source,
             stored_ring_id: stored(&membership::ring_id_file(node))?,
             stored_votes: stored(membership::VOTES_FILE)?,
             has_run_no_resource_manager: boot::has_run_no_resource_manager(Path::new("/")),
@@ -182,7 +182,7 @@ fn run(
         };
         let recorded = setup.encode();
         let core = Membership::new(now, setup)?;
-        Ok(Made { core, setup: recorded })
+        Ok(InitialCore { core, setup: recorded })
     })
 }
 
@@ -217,11 +217,11 @@ fn read_for_reload(
     logs: &Logs,
 ) -> Result<Vec<u8>, LoadError> {
     let (mut source, skipped_files) = config_files::read(file)?;
-    skipped_files.iter().for_each(|text| logs.say("CFG", Level::Warning, text));
+    skipped_files.iter().for_each(|text| logs.emit("CFG", Level::Warning, text));
     // The core validates the files again, and reports the error.
     let Ok((config, _)) = source.config_for_reload(running) else { return Ok(source.encode()) };
     let loaded = protection::load_key(&config)?;
-    loaded.iter().flat_map(|it| &it.warning).for_each(|it| logs.say("CFG", Level::Warning, it));
+    loaded.iter().flat_map(|it| &it.warning).for_each(|it| logs.emit("CFG", Level::Warning, it));
     let key = loaded.map(|loaded| loaded.key);
     source.key_fingerprint = key.as_ref().map_or(0, Authkey::fingerprint);
     source.keys_differ = keys.offer(&config, key);
@@ -231,7 +231,7 @@ fn read_for_reload(
 /// The settings of the flight recording, which `systole-replay` and `corosync-blackbox` read.
 fn recording() -> Option<recorder::Config> {
     let directory = std::env::var_os(RECORDING_VARIABLE).filter(|it| !it.is_empty())?;
-    Some(recorder::Config::in_folder(directory.into()))
+    Some(recorder::Config::in_directory(directory.into()))
 }
 
 /// The flight recording replaces the blackbox, and only the environment switches it [CONF-15].

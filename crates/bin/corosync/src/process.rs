@@ -36,12 +36,12 @@ const NICE_LOWEST: i32 = 19;
 pub(crate) fn settings(config: &Config, foreground: bool) -> host::Config {
     let mut process = logs::process(&config.logging, foreground);
     process.node = config.local.node.0;
-    process.names_clients = true;
-    process.exits = host::Exits {
-        running: exit::ALREADY_RUNNING,
+    process.report_client_names = true;
+    process.exit_codes = host::StartupExitCodes {
+        already_running: exit::ALREADY_RUNNING,
         pid_file: exit::PID_FILE,
         network: exit::NETWORK,
-        ..host::Exits::default()
+        ..host::StartupExitCodes::default()
     };
     process.realtime = host::realtime::Realtime {
         round_robin: config.system.sched_rr.then_some(REALTIME_PRIORITY),
@@ -88,11 +88,11 @@ fn service(name: &str, ipc_type: IpcType, allowed: &qb_ipc::UidGidTable) -> Serv
     }
     config.limits.queue_bytes = MAX_QUEUE_BYTES;
     config.limits.queue_messages = MAX_QUEUE_MESSAGES;
-    config.limits.queue_bytes_of_all = MAX_TOTAL_QUEUE_BYTES;
+    config.limits.queue_bytes_total = MAX_TOTAL_QUEUE_BYTES;
     config.limits.brake = (name == "cpg").then_some(CPG_BRAKE);
     // A real-time process that spins for a request keeps the client from running and sending it.
     config.spin = Duration::ZERO;
-    config.patience = BATCH_DELAY;
+    config.poll_interval = BATCH_DELAY;
     let rule = qb_ipc::corosync_rule(allowed.clone());
     Service { config, rule, waits_for_ready: true }
 }

@@ -11,11 +11,11 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use corosync_conf::Config;
 use corosync_conf::secrets::KeySource;
 use corosync_conf::totem::{Cipher, Hash};
-use crypto::authkey::{KeyError, Loaded};
+use crypto::authkey::{KeyError, LoadedKey};
 use crypto::envelope::Envelope;
-use crypto::protector::Shield;
+use crypto::protector::DatagramProtector;
 use crypto::{Authkey, suite};
-use datagram_guard::Life;
+use datagram_guard::Incarnation;
 use nix::unistd::User;
 use sansio::Mono;
 use sansio::edge::Level;
@@ -55,13 +55,13 @@ pub(crate) enum ProtectionError {
 ///
 /// # Errors
 /// The key is missing or unusable, so the daemon must not start.
-pub(crate) fn load_key(config: &Config) -> Result<Option<Loaded>, LoadKeyError> {
+pub(crate) fn load_key(config: &Config) -> Result<Option<LoadedKey>, LoadKeyError> {
     let protection = &config.totem.protection;
     let loaded = match &protection.key {
         None if protection.hash == Hash::None => return Ok(None),
         None => return Err(LoadKeyError::NotConfigured),
         Some(KeySource::Inline(bytes)) => Authkey::from_bytes(bytes)
-            .map(|key| Loaded { warning: key.weakness(Path::new("totem.key")), key }),
+            .map(|key| LoadedKey { warning: key.weakness_warning(Path::new("totem.key")), key }),
         Some(KeySource::File(name)) => Authkey::load(Path::new(name), cluster_uid()),
     };
     Ok(Some(loaded?))
@@ -73,7 +73,7 @@ pub(crate) fn cluster_uid() -> Option<u32> {
 
 /// The protection of udp and udpu.
 pub(crate) struct UdpProtection {
-    shield: Shield,
+    shield: DatagramProtector,
     overhead: u32,
     has_logged_seal_failure: bool,
 }
@@ -88,18 +88,18 @@ pub(crate) fn begin(
     state: &Path,
 ) -> Result<UdpProtection, ProtectionError> {
     let node = config.local.node;
-    let name = datagram_guard::start_file(node);
+    let name = datagram_guard::start_file_name(node);
     let path = state.join(&name);
     let clock = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos());
     let stored = state_file::read(&path)?;
     let clock = u64::try_from(clock).unwrap_or(u64::MAX - 1);
-    let incarnation = Life::begin(node, stored.as_deref(), clock)
+    let incarnation = Incarnation::begin(node, stored.as_deref(), clock)
         .map_err(|source| ProtectionError::Damaged { path: path.clone(), source })?;
     host::replace_durably(state, &name, STATE_MODE, &incarnation.bytes())
         .map_err(|source| ProtectionError::Write { path, source })?;
     let envelope = envelope(config, key).ok_or(ProtectionError::NoHash)?;
     let overhead = u32::try_from(envelope.overhead_max()).unwrap_or(u32::MAX);
-    let shield = Shield::new(envelope, incarnation.is_stored(), config.local.address);
+    let shield = DatagramProtector::new(envelope, incarnation.into_stamper(), config.local.address);
     Ok(UdpProtection { shield, overhead, has_logged_seal_failure: false })
 }
 
@@ -139,7 +139,7 @@ impl host::Protection for UdpProtection {
         if sealed.is_none() && !std::mem::replace(&mut self.has_logged_seal_failure, true) {
             let text = "Cannot protect outgoing packets, so none are sent: the system provides no \
                         random numbers, or the packet counter is exhausted. Restart corosync";
-            host::log::say("TOTEM", Level::Error, text);
+            host::log::emit("TOTEM", Level::Error, text);
         }
         sealed
     }
@@ -149,16 +149,16 @@ impl host::Protection for UdpProtection {
             Ok(clear) => return Some(clear),
             Err(refusal) => refusal,
         };
-        if let Some(count) = refusal.report {
-            let (from, why) = (from.ip(), refusal.why);
+        if let Some(count) = refusal.count_to_log {
+            let (from, why) = (from.ip(), refusal.reason);
             let text = format!("Dropped {count} datagram(s) from {from}: {why}");
-            host::log::say("TOTEM", Level::Warning, &text);
+            host::log::emit("TOTEM", Level::Warning, &text);
         }
         None
     }
 
     fn counters(&self) -> Vec<(String, u64)> {
-        let refused = self.shield.refused();
+        let refused = self.shield.rejection_counts();
         refused.map(|(why, count)| (format!("crypto.{}", why.name()), count)).collect()
     }
 }

@@ -87,7 +87,7 @@ mod tests {
         let files = Files::main("c", format!("nodelist {{\n{}}}\n", nodes.map(node).concat()));
         let interface = Interface { address: [10, 0, 0, 1].into(), prefix_len: 24, name: None };
         let mut host = Host { interfaces: vec![interface], ..Host::default() };
-        let document = corosync_conf::read(&files, &host).unwrap();
+        let document = corosync_conf::parse(&files, &host).unwrap();
         resolve_with(lookup, &document, &mut host);
         (host.addresses.keys().cloned().collect(), host.local_position(&document.keys))
     }
@@ -109,7 +109,7 @@ mod tests {
             let node = format!("node {{\nring0_addr: a\n{node_id}\n}}");
             let text = format!("totem {{\n{option}\n}}\nnodelist {{\n{node}\n}}\n");
             let mut host = Host::default();
-            let document = corosync_conf::read(&Files::main("c", text), &host).unwrap();
+            let document = corosync_conf::parse(&Files::main("c", text), &host).unwrap();
             resolve_with(echo_family, &document, &mut host);
             assert_eq!(host.addresses["a"], echo_family("a", family), "{option}, {node_id}");
         }

@@ -50,7 +50,7 @@ pub(crate) fn network(config: &Config) -> host::Network {
     let (address, config) = (config.local.address, config.clone());
     let is_knet = config.totem.transport == Transport::Knet;
     host::Network {
-        is_there: Arc::new(move || if is_knet { Ok(()) } else { Ok(check_interface(address)?) }),
+        check_up: Arc::new(move || if is_knet { Ok(()) } else { Ok(check_interface(address)?) }),
         interface: Arc::new(move || interface_of(address).ok().filter(|_| !is_knet)),
         bind: Arc::new(move || Ok(bind(&config)?)),
     }

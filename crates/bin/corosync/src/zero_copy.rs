@@ -136,7 +136,7 @@ impl ZeroCopy {
         {
             let pid = client.peer.pid;
             let text = format!("Refusing a zero-copy request of process {pid}: {error}");
-            host::log::say("CPG", Level::Warning, &text);
+            host::log::emit("CPG", Level::Warning, &text);
         }
         answer(error.status())
     }

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use arguments::{Command, CommonArguments, KeeperArguments, RingArguments};
-use host::{Config, Made, Service};
+use host::{Config, InitialCore, Service};
 use miniature::keeper::{self, Keeper};
 use miniature::ring::{self, Ring};
 use sansio::observe::Node;
@@ -49,7 +49,7 @@ fn ring(arguments: RingArguments) -> ExitCode {
     };
     let mut config = host_config("mini-ring", &common);
     config.links = vec![socket];
-    config.state_folder = Some(state_dir.clone());
+    config.state_dir = Some(state_dir.clone());
     config.services.push(Service {
         config: qb_ipc::ServerConfig::new(common.service.clone()),
         rule: qb_ipc::corosync_rule(qb_ipc::UidGidTable::default()),
@@ -63,7 +63,7 @@ fn ring(arguments: RingArguments) -> ExitCode {
         // messages may be lost, but safety is not affected.
         let epoch = u64::try_from(now.wall.0).unwrap_or(0);
         let config = ring::Config { node: Node(common.node), epoch, nodes, stored };
-        Ok(Made { setup: config.encode(), core: Ring::new(now, config) })
+        Ok(InitialCore { setup: config.encode(), core: Ring::new(now, config) })
     })
 }
 
@@ -95,7 +95,7 @@ fn keeper(arguments: KeeperArguments) -> ExitCode {
             agent,
             fence_agent,
         };
-        Ok(Made { setup: config.encode(), core: Keeper::new(now, config) })
+        Ok(InitialCore { setup: config.encode(), core: Keeper::new(now, config) })
     })
 }
 
@@ -108,7 +108,7 @@ fn host_config(daemon: &str, common: &CommonArguments) -> Config {
     config.observations.clone_from(&common.observations);
     config.pid_file.clone_from(&common.pid_file);
     config.recorder = common.record.clone().map(|directory| {
-        let mut recorder = recorder::Config::in_folder(directory);
+        let mut recorder = recorder::Config::in_directory(directory);
         recorder.segment_bytes = common.segment_bytes.unwrap_or(recorder.segment_bytes);
         recorder.segments = common.segments.unwrap_or(recorder.segments);
         recorder

@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::process::ExitCode;
 
 use host::Service;
-use messaging::cluster::Kind;
+use messaging::cluster::DaemonType;
 use messaging::cpg;
 use pcmk_client::ipc::{self, ClusterUser};
 use pcmk_types::FeatureSet;
@@ -15,7 +15,7 @@ pub const EXIT_FATAL: u8 = 100;
 
 /// Logs why the daemon cannot start, and returns the fatal exit status.
 pub fn fail(process: &host::Config, error: &dyn Display) -> ExitCode {
-    host::say_once(process, "main", &[(Level::Error, &error.to_string())]);
+    host::log_before_start(process, "main", &[(Level::Error, &error.to_string())]);
     ExitCode::from(EXIT_FATAL)
 }
 
@@ -38,13 +38,14 @@ pub fn prepare_clustered(
     process.recorder = pcmk_daemon::recorder_config();
     if ipc::Client::connect(service).is_ok() {
         let text = format!("{daemon} is already active, aborting startup");
-        host::say_once(process, "main", &[(Level::Error, &text)]);
+        host::log_before_start(process, "main", &[(Level::Error, &text)]);
         return Err(ExitCode::SUCCESS);
     }
-    let (config, rule) = ipc::service(service).map_err(|error| cannot_serve(process, &error))?;
+    let (config, rule) =
+        ipc::server_config(service).map_err(|error| cannot_serve(process, &error))?;
     let user = ClusterUser::find().map_err(|error| cannot_serve(process, &error))?;
     process.services.push(Service { config, rule, waits_for_ready: true });
-    process.exits.cannot_start = EXIT_FATAL;
+    process.exit_codes.cannot_start = EXIT_FATAL;
     process.connect = ipc::connect_options(user);
     Ok(user)
 }
@@ -52,9 +53,9 @@ pub fn prepare_clustered(
 /// Logs the warnings that were collected before the log was open, and then that `what` is starting.
 pub fn log_start(warnings: &[String], what: &str) {
     for warning in warnings {
-        host::log::say("main", Level::Warning, warning);
+        host::log::emit("main", Level::Warning, warning);
     }
-    host::log::say("main", Level::Notice, &format!("Starting Pacemaker {what}"));
+    host::log::emit("main", Level::Notice, &format!("Starting Pacemaker {what}"));
 }
 
 pub fn host_name() -> String {
@@ -69,13 +70,13 @@ pub fn feature_limit() -> FeatureSet {
 
 /// The Corosync connection of a daemon that joins its process group, does not track quorum, and
 /// removes lost nodes from its peer cache.
-pub fn cpg_config(daemon: Kind) -> cpg::Config {
+pub fn cpg_config(daemon: DaemonType) -> cpg::Config {
     cpg::Config {
         kind: Some(daemon),
         pid: std::process::id(),
         host_name: host_name(),
-        quorum: false,
-        watch: false,
+        track_quorum: false,
+        veto_shutdown: false,
         admit_gid: None,
         reaping: true,
         first_conn: 1,

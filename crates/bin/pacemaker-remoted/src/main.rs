@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use cli_help::Opt;
 use execd::remoted::{Config, Remoted};
-use host::Made;
+use host::InitialCore;
 use host::privileges::Role;
 use pcmk_daemon::{Arguments, Environment, LOGFILE_OPTION, ProcessSetup, Program, sbd};
 use sansio::edge::Level;
@@ -59,16 +59,16 @@ fn serve(args: &Arguments, environment: Environment) -> ExitCode {
     let port = match settings::port(args, &environment, &mut warnings) {
         Ok(port) => port,
         Err(error) => {
-            host::say_once(&process, "main", &[(Level::Error, &error.to_string())]);
+            host::log_before_start(&process, "main", &[(Level::Error, &error.to_string())]);
             return ExitCode::from(EXIT_FATAL);
         }
     };
     warnings.extend(pcmk_daemon::ignored_settings(&environment));
     let schemas = schemas.map_err(|error| warnings.push(error.to_string())).ok();
     let (directory, newest_schema) = schemas.map(|found| (found.path, found.newest)).unzip();
-    process.state_folder = directory;
+    process.state_dir = directory;
     // A second SIGTERM must not end the daemon while the cluster is stopping its resources.
-    process.supervises = true;
+    process.is_supervisor = true;
     process.read_config =
         Some(Arc::new(|_| Ok(execd::remoted::encode_sbd_timeout(sbd::timeout_ms()))));
     // sbd has to see the loss of the cluster early enough to reset the node in time.
@@ -76,9 +76,9 @@ fn serve(args: &Arguments, environment: Environment) -> ExitCode {
     process.streams.user_timeout = sbd_configured_ms.map(|ms| Duration::from_millis(ms / 2));
     host::run(process, move |now, _| {
         for warning in warnings {
-            host::log::say("main", Level::Warning, &warning);
+            host::log::emit("main", Level::Warning, &warning);
         }
-        host::log::say("main", Level::Notice, "Starting Pacemaker remote executor");
+        host::log::emit("main", Level::Notice, "Starting Pacemaker remote executor");
         let config = Config {
             executor: pcmk_daemon::executor::core_config(now, &environment, user, DAEMON),
             address: settings::value(&environment, "remote_address").map(str::to_owned),
@@ -86,6 +86,6 @@ fn serve(args: &Arguments, environment: Environment) -> ExitCode {
             newest_schema,
             sbd_configured_ms,
         };
-        Ok(Made { setup: config.encode(), core: Remoted::new(now, config) })
+        Ok(InitialCore { setup: config.encode(), core: Remoted::new(now, config) })
     })
 }

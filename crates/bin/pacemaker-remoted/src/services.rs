@@ -4,8 +4,8 @@
 use execd::remoted::{PROXIED_SERVICES, PROXY_GATE, SBD_SERVICE};
 use host::Service;
 use pcmk_client::ipc::ClusterUserError;
-use qb_ipc::{Peer, Refusal, Rule, UidGidTable};
-use sansio::edge::{Level, Who};
+use qb_ipc::{AccessRule, Peer, Refusal, UidGidTable};
+use sansio::edge::{Level, Principal};
 
 /// Adds the proxied services, and the one for sbd.
 ///
@@ -13,12 +13,12 @@ use sansio::edge::{Level, Who};
 /// The cluster user cannot be looked up.
 pub(crate) fn add(process: &mut host::Config) -> Result<(), ClusterUserError> {
     for (name, _) in PROXIED_SERVICES {
-        let (config, rule) = pcmk_client::ipc::service(name)?;
+        let (config, rule) = pcmk_client::ipc::server_config(name)?;
         let rule = while_connected(name, rule, process.allowed.clone());
         process.services.push(Service { config, rule, waits_for_ready: false });
     }
-    let (config, mut general) = pcmk_client::ipc::service(SBD_SERVICE)?;
-    let rule: Rule =
+    let (config, mut general) = pcmk_client::ipc::server_config(SBD_SERVICE)?;
+    let rule: AccessRule =
         Box::new(move |peer| if is_sbd(peer) { general(peer) } else { Err(Refusal::REMOTE_NODE) });
     process.services.push(Service { config, rule, waits_for_ready: false });
     Ok(())
@@ -31,10 +31,14 @@ fn is_sbd(peer: &Peer) -> bool {
 }
 
 /// Extends a rule to refuse all clients while no controller is connected.
-fn while_connected(service: &'static str, mut rule: Rule, allowed: UidGidTable) -> Rule {
+fn while_connected(
+    service: &'static str,
+    mut rule: AccessRule,
+    allowed: UidGidTable,
+) -> AccessRule {
     Box::new(move |peer| {
         let grant = rule(peer)?;
-        if matches!(PROXY_GATE, Who::User(uid) if allowed.has_uid(uid)) {
+        if matches!(PROXY_GATE, Principal::User(uid) if allowed.has_uid(uid)) {
             return Ok(grant);
         }
         let text = format!(
@@ -42,7 +46,7 @@ fn while_connected(service: &'static str, mut rule: Rule, allowed: UidGidTable) 
              the cluster"
         );
         // sbd tries every second until the cluster connects.
-        host::log::say("remoted", if is_sbd(peer) { Level::Debug } else { Level::Warning }, &text);
+        host::log::emit("remoted", if is_sbd(peer) { Level::Debug } else { Level::Warning }, &text);
         Err(Refusal::REMOTE_NODE)
     })
 }

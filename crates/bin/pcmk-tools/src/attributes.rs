@@ -111,7 +111,7 @@ pub(crate) fn find(cib: &mut CibSource, wanted: Wanted<'_>) -> Result<Found, Ret
 /// # Errors
 /// [`ENXIO`] when it selects nothing, or what else the CIB says.
 pub(crate) fn search(cib: &mut CibSource, path: &str) -> Result<Document, ReturnCode> {
-    let options = CallOptions::SYNC_CALL.with(CallOptions::SCOPE_LOCAL).with(CallOptions::XPATH);
+    let options = CallOptions::SYNC_CALL.union(CallOptions::SCOPE_LOCAL).union(CallOptions::XPATH);
     let call = Call { section: Some(path), options, ..Call::new("cib_query") };
     let reply = cib.call(call);
     check(reply.code)?;
@@ -136,7 +136,7 @@ pub(crate) fn update(
     };
     // The CIB increments only a value that exists, and would store `value++` as text.
     let is_unset = found.as_ref().is_none_or(|pair| pair.value.is_none());
-    let increments = is_unset && options.has(CallOptions::SCORE_UPDATE);
+    let increments = is_unset && options.contains(CallOptions::SCORE_UPDATE);
     let first = cib::increment_from_zero("value", value).filter(|_| increments);
     let value = first.as_deref().unwrap_or(value);
     let mut set = wanted.set.map(str::to_owned);
@@ -153,7 +153,7 @@ pub(crate) fn update(
             (new_pair(wanted, &name, value)?, section_of(wanted.section))
         }
     };
-    let options = options.with(CallOptions::QUORUM_OVERRIDE);
+    let options = options.union(CallOptions::QUORUM_OVERRIDE);
     let asked = section.to_owned();
     let (section, input) = (Some(section), Some(input.root()));
     let reply = cib.call(Call { section, data: input, options, ..Call::new("cib_modify") });
@@ -180,7 +180,7 @@ pub(crate) fn delete(
     let root = input.root().id();
     let id = wanted.id.or(looked_for.as_deref());
     fill(&mut input, root, &[("id", id), ("name", wanted.name)])?;
-    let options = options.with(CallOptions::QUORUM_OVERRIDE);
+    let options = options.union(CallOptions::QUORUM_OVERRIDE);
     let (section, input) = (Some(wanted.section), Some(input.root()));
     let reply = cib.call(Call { section, data: input, options, ..Call::new("cib_delete") });
     check(reply.code)?;

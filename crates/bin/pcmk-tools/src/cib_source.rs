@@ -165,14 +165,16 @@ impl CibSource {
     /// Whether the answer to such a call comes as an event: libcib's tools say
     /// failures in other words then.
     pub(crate) fn answers_later(&self, options: CallOptions) -> bool {
-        matches!(self.kind, Kind::Live(_)) && !options.has(CallOptions::SYNC_CALL)
+        matches!(self.kind, Kind::Live(_)) && !options.contains(CallOptions::SYNC_CALL)
     }
 
     /// Calls and waits for what comes of it.
     pub(crate) fn call(&mut self, call: Call<'_>) -> Reply {
         let call = Call { user: call.user.or(self.user.as_deref()), ..call };
         match &mut self.kind {
-            Kind::Live(client) => client.call(call).unwrap_or_else(|why| Reply::of(why.code())),
+            Kind::Live(client) => {
+                client.call(call).unwrap_or_else(|why| Reply::from_code(why.code()))
+            }
             Kind::File(file) => file.call(call),
         }
     }
@@ -180,7 +182,7 @@ impl CibSource {
     /// Queries the CIB's feature set. `None` if it has none, or the query fails.
     pub(crate) fn feature_set(&mut self) -> Option<FeatureSet> {
         let options =
-            CallOptions::SCOPE_LOCAL.with(CallOptions::SYNC_CALL).with(CallOptions::NO_CHILDREN);
+            CallOptions::SCOPE_LOCAL.union(CallOptions::SYNC_CALL).union(CallOptions::NO_CHILDREN);
         let root = self.call(Call { options, ..Call::new("cib_query") }).into_output()?;
         root.root().attr("crm_feature_set").map(FeatureSet::parse)
     }
@@ -236,7 +238,7 @@ pub(crate) fn feature_set(tool: &'static str) -> FeatureSet {
 /// # Errors
 /// As [`whole`].
 pub(crate) fn whole_of(mut cib: CibSource) -> Result<Document, (ReturnCode, String)> {
-    let options = CallOptions::SCOPE_LOCAL.with(CallOptions::SYNC_CALL);
+    let options = CallOptions::SCOPE_LOCAL.union(CallOptions::SYNC_CALL);
     let reply = cib.call(Call { options, ..Call::new("cib_query") });
     let code = reply.code;
     match (code, reply.into_output()) {

@@ -110,7 +110,7 @@ impl Controller {
     pub(crate) fn answer(&mut self, end: Instant) -> Result<(), ExitCode> {
         loop {
             let left = end.saturating_duration_since(Instant::now());
-            let event = self.client.event(Some(left)).map_err(|why| match why {
+            let event = self.client.next_event(Some(left)).map_err(|why| match why {
                 pcmk_client::ipc::Error::Connection(qb_ipc::Error::TimedOut) => ExitCode::TIMEOUT,
                 _ => ExitCode::DISCONNECT,
             })?;

@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 
 use ha_xml::{Document, Form, NodeRef};
 use pcmk_client::ipc::{Client, Error};
-use pcmk_proto::attrd::{self, Failures, Refusal, Request, Sender, Update};
+use pcmk_proto::attrd::{self, FailureFilter, Request, RequestError, Sender, Update};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
@@ -69,14 +69,14 @@ fn send_to_attrd(tool: &str, request: Request<'_>) -> Result<(), AttrdError> {
 /// # Errors
 /// The request was refused, or did not reach its sync point in time.
 pub(crate) fn check_attrd_ack(ack: &Document) -> Result<(), ReturnCode> {
-    attrd::check_acknowledgement(ack.root()).map_err(Refusal::code)
+    attrd::check_acknowledgement(ack.root()).map_err(RequestError::code)
 }
 
 /// Has the attribute manager forget how often resources failed.
 ///
 /// # Errors
 /// It cannot be reached.
-pub(crate) fn clear_failures(tool: &str, failures: Failures<'_>) -> Result<(), ReturnCode> {
+pub(crate) fn clear_failures(tool: &str, failures: FailureFilter<'_>) -> Result<(), ReturnCode> {
     send_to_attrd(tool, Request::ClearFailures(failures)).map_err(AttrdError::code)
 }
 
@@ -95,7 +95,7 @@ pub(crate) fn node_name(tool: &str) -> Result<String, (ExitCode, String)> {
     let ask = request(&from, "node-info", Some("crmd"));
     crmd.request(hello.as_bytes(), Some(WAIT)).map_err(|why| cannot("connect to", code(&why)))?;
     crmd.request(ask.as_bytes(), Some(WAIT)).map_err(|why| cannot("ping", code(&why)))?;
-    let answer = crmd.event(Some(WAIT)).map_err(|why| cannot("ping", code(&why)))?;
+    let answer = crmd.next_event(Some(WAIT)).map_err(|why| cannot("ping", code(&why)))?;
     let unknown = (ExitCode(68), "Node is not known to cluster".to_owned());
     let answer = Document::parse(&answer.text).map_err(|_| unknown.clone())?;
     let data = answer.root().child("crm_xml").and_then(NodeRef::first_child);
@@ -158,7 +158,7 @@ pub(crate) fn unreachable(why: &Error) -> ReturnCode {
         Error::Connection(qb_ipc::Error::Again) => EAGAIN,
         Error::Connection(qb_ipc::Error::Disconnected(_)) => ECONNREFUSED,
         Error::Connection(qb_ipc::Error::Reset) => ECONNRESET,
-        Error::Connection(_) | Error::Message(_) | Error::Users(_) => ENOTCONN,
+        Error::Connection(_) | Error::Message(_) | Error::NoClusterUser(_) => ENOTCONN,
     }
 }
 
@@ -166,6 +166,6 @@ pub(crate) fn unreachable(why: &Error) -> ReturnCode {
 pub(crate) fn code(why: &Error) -> ReturnCode {
     match why {
         Error::Connection(qb_ipc::Error::Again) => EAGAIN,
-        Error::Connection(_) | Error::Message(_) | Error::Users(_) => ENOTCONN,
+        Error::Connection(_) | Error::Message(_) | Error::NoClusterUser(_) => ENOTCONN,
     }
 }

@@ -124,7 +124,7 @@ pub(crate) fn ask(
             return Ok(answer);
         }
         let left = end.map(|end| end.saturating_duration_since(Instant::now()));
-        said = client.event(left).map_err(|why| missing(&why))?;
+        said = client.next_event(left).map_err(|why| missing(&why))?;
     }
 }
 

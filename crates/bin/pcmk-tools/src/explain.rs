@@ -3,12 +3,13 @@
 
 use ha_xml::Document;
 use pcmk_types::score::readable_score;
-use sched_model::reasons::{Cause, Change, Origin, Step};
-use sched_model::{Cluster, View};
+use sched_model::reasons::{Cause, Origin, ScoreChange, ScoreStep};
+use sched_model::{Cluster, UnpackOptions};
 use scheduler::{
-    ActionReport, Explanation, FenceReport, NodeReport, Plan, ResourceReport, Summary, Telling,
+    ActionReport, Explanation, FenceReport, NodeReport, Plan, ResourceReport, ScoreLogOptions,
+    Summary,
 };
-use status::Entry;
+use status::OutputItem;
 
 use ha_xml::Element;
 
@@ -34,7 +35,7 @@ impl Asked {
         let mut at = Some(report.rsc);
         while let Some(rsc) = at {
             let resource = &plan.cluster()[rsc];
-            let is = |name: &String| **name == *resource.id || **name == *resource.shown_id();
+            let is = |name: &String| **name == *resource.id || **name == *resource.display_id();
             if names.iter().any(is) {
                 return true;
             }
@@ -49,13 +50,13 @@ pub(crate) fn explained(
     plan: &Plan,
     explanation: &Explanation,
     asked: &Asked,
-) -> Result<(Vec<Entry>, Element), String> {
+) -> Result<(Vec<OutputItem>, Element), String> {
     let chosen: Vec<&ResourceReport> =
         explanation.resources.iter().filter(|report| asked.includes(plan, report)).collect();
     if let Asked::Only(names) = asked {
         let is_known = |name: &&String| {
             chosen.iter().any(|report| {
-                **name == *report.id || **name == *plan.cluster()[report.rsc].shown_id()
+                **name == *report.id || **name == *plan.cluster()[report.rsc].display_id()
             })
         };
         if let Some(unknown) = names.iter().find(|name| !is_known(name)) {
@@ -66,7 +67,7 @@ pub(crate) fn explained(
     // A group, clone or bundle is explained by its members and instances.
     let resources = chosen.iter().filter(|report| plan.cluster()[report.rsc].children.is_empty());
     let resources = resources.map(|report| plan.summary(report));
-    let entries: Vec<Entry> = match asked {
+    let entries: Vec<OutputItem> = match asked {
         // The answer to a question about a resource comes first.
         Asked::Only(_) => resources.chain(fencing).map(entry).collect(),
         Asked::All | Asked::Idle => fencing.chain(resources).map(entry).collect(),
@@ -82,38 +83,42 @@ pub(crate) fn explained(
 /// The name that no resource has; or the CIB is of no use.
 pub(crate) fn of_cib(
     cib: &Document,
-    view: View,
+    view: UnpackOptions,
     asked: &Asked,
-) -> Result<Option<(Entry, Element)>, String> {
+) -> Result<Option<(OutputItem, Element)>, String> {
     let input = planner::predicted(cib, view);
     let cluster = Cluster::unpack_with_reasons(&input, view).map_err(|why| why.to_string())?;
-    let plan = crate::planning::plan(cluster, Telling { scores: true, utilization: false });
+    let plan = crate::planning::plan(cluster, ScoreLogOptions { scores: true, utilization: false });
     let Some(explanation) = plan.explanation() else { return Ok(None) };
     let (entries, element) = explained(&plan, &explanation, asked)?;
     let is_any = !entries.is_empty();
-    Ok(is_any.then(|| (Entry::list("Explanation", entries), element)))
+    Ok(is_any.then(|| (OutputItem::list("Explanation", entries), element)))
 }
 
 /// The actions that the DC holds back, each with its reason and remedy.
-pub(crate) fn holds(cib: &Document, view: View) -> Option<Entry> {
+pub(crate) fn holds(cib: &Document, view: UnpackOptions) -> Option<OutputItem> {
     let input = planner::predicted_if_held(cib, view)?;
-    let plan = crate::planning::plan(Cluster::unpack_at(&input, view).ok()?, Telling::default());
+    let plan = crate::planning::plan(
+        Cluster::unpack_with_options(&input, view).ok()?,
+        ScoreLogOptions::default(),
+    );
     let lines = plan.held().map(|(rsc, hold)| {
         let verb = if hold.held == planner::Held::Promotion { "promoted" } else { "started" };
         format!("{} is not {verb} because {}. {}", plan[rsc].def.id, hold.reason, hold.remedy)
     });
     let lines: std::collections::BTreeSet<String> = lines.collect();
-    (!lines.is_empty()).then(|| Entry::list("Held Actions", lines.into_iter().map(item).collect()))
+    (!lines.is_empty())
+        .then(|| OutputItem::list("Held Actions", lines.into_iter().map(item).collect()))
 }
 
-fn item(text: String) -> Entry {
-    Entry::Item { text, class: None }
+fn item(text: String) -> OutputItem {
+    OutputItem::Item { text, class: None }
 }
 
 /// The answer, with the details and the next step below it.
-fn entry(summary: Summary) -> Entry {
+fn entry(summary: Summary) -> OutputItem {
     let lines = summary.details.into_iter().chain([summary.next_step]);
-    Entry::Part { title: Some(summary.answer), entries: lines.map(item).collect() }
+    OutputItem::Sublist { title: Some(summary.answer), entries: lines.map(item).collect() }
 }
 
 fn cause_xml(name: &'static str, cause: &Cause) -> Element {
@@ -126,11 +131,11 @@ fn cause_xml(name: &'static str, cause: &Cause) -> Element {
     }))
 }
 
-fn step_xml(name: &'static str, step: &Step) -> Element {
+fn step_xml(name: &'static str, step: &ScoreStep) -> Element {
     let element = cause_xml(name, &step.cause);
     match step.change {
-        Change::Add(amount) => element.with("add", readable_score(amount)),
-        Change::Set(score) => element.with("set", readable_score(score)),
+        ScoreChange::Add(amount) => element.with("add", readable_score(amount)),
+        ScoreChange::Set(score) => element.with("set", readable_score(score)),
     }
 }
 

@@ -47,7 +47,7 @@ impl Fencer {
     /// # Errors
     /// None is there, or the fencer has ended.
     pub(crate) fn event(&mut self) -> Result<Document, ReturnCode> {
-        self.client.event().map_err(return_code)
+        self.client.poll_notification().map_err(return_code)
     }
 
     /// All that it knows of fencing, sorted.

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use ha_xml::Document;
 use nix::unistd::geteuid;
-use pcmk_client::cib_files::{Settled, current, settle};
+use pcmk_client::cib_files::{SettleOutcome, read_current, settle};
 use sansio::edge::Level;
 
 use crate::print::print_error;
@@ -49,17 +49,17 @@ pub(crate) fn read(path: &Path) -> Result<Option<Document>, String> {
         return Ok(None);
     }
     match settle(&folder, owner(&folder), PATIENCE) {
-        Ok(Settled::Nothing) => Ok(None),
-        Ok(Settled::Done(said)) => {
+        Ok(SettleOutcome::NoJournal) => Ok(None),
+        Ok(SettleOutcome::Done(said)) => {
             for (_, text) in said.iter().filter(|(level, _)| *level <= Level::Warning) {
                 print_error(&format!("{text}\n"));
             }
             Ok(None)
         }
-        Ok(Settled::InUse) => current(&folder),
-        Err(why) => match current(&folder) {
+        Ok(SettleOutcome::InUse) => read_current(&folder).map_err(|e| e.to_string()),
+        Err(why) => match read_current(&folder) {
             Ok(Some(document)) => Ok(Some(document)),
-            _ => Err(why),
+            _ => Err(why.to_string()),
         },
     }
 }
@@ -75,10 +75,10 @@ pub(crate) fn may_write(path: &Path, is_live: bool) -> Result<(), String> {
         return Ok(());
     }
     match settle(&folder, owner(&folder), Duration::ZERO) {
-        Ok(Settled::InUse) => Err("the file is in use by the running CIB manager; unset \
+        Ok(SettleOutcome::InUse) => Err("the file is in use by the running CIB manager; unset \
                                    CIB_file, or stop the cluster on this node first"
             .into()),
         Ok(_) => Ok(()),
-        Err(why) => Err(why),
+        Err(why) => Err(why.to_string()),
     }
 }

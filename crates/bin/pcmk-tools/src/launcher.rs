@@ -7,7 +7,7 @@ use std::time::Duration;
 use ha_xml::{Document, NodeRef};
 use pcmk_client::ipc::{Client, Error};
 use pcmk_types::codes::ReturnCode;
-use status::Launcher;
+use status::PacemakerdState;
 
 use crate::daemons::{code, request, unreachable};
 
@@ -19,10 +19,10 @@ const EPROTO: ReturnCode = ReturnCode(71);
 ///
 /// # Errors
 /// It cannot be reached, or gives no sense.
-pub(crate) fn state(tool: &str, timeout: Duration) -> Result<Launcher, ReturnCode> {
+pub(crate) fn state(tool: &str, timeout: Duration) -> Result<PacemakerdState, ReturnCode> {
     let mut client = match Client::connect("pacemakerd") {
         Err(Error::Connection(qb_ipc::Error::Refused(number))) if number.abs() == EREMOTEIO => {
-            return Ok(Launcher::Remote);
+            return Ok(PacemakerdState::Remote);
         }
         client => client.map_err(|why| unreachable(&why))?,
     };
@@ -35,9 +35,9 @@ pub(crate) fn state(tool: &str, timeout: Duration) -> Result<Launcher, ReturnCod
         if root.attr("crm_task") == Some("ping") {
             let data = root.child("crm_xml").and_then(NodeRef::first_child);
             let name = data.and_then(|data| data.attr("pacemakerd_state"));
-            return name.and_then(Launcher::named).ok_or(EPROTO);
+            return name.and_then(PacemakerdState::from_name).ok_or(EPROTO);
         }
         // An acknowledgement, and the answer as an event behind it.
-        answer = client.event(Some(timeout)).map_err(|why| code(&why))?;
+        answer = client.next_event(Some(timeout)).map_err(|why| code(&why))?;
     }
 }

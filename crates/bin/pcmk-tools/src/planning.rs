@@ -1,14 +1,14 @@
 //! Runs the scheduler for a tool.
 
 use sched_model::Cluster;
-use scheduler::{Plan, Telling};
+use scheduler::{Plan, ScoreLogOptions};
 
 /// The scheduler recurses along groups and chains of constraints. With more resources than this,
 /// the main thread's stack might not be enough.
 const MANY_RESOURCES: usize = 2000;
 
 /// [`Plan::make`], on a stack that is large enough for the cluster.
-pub(crate) fn plan(cluster: Cluster, telling: Telling) -> Plan {
+pub(crate) fn plan(cluster: Cluster, telling: ScoreLogOptions) -> Plan {
     run(cluster, |cluster| Plan::make(cluster, telling))
 }
 

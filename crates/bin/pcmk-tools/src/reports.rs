@@ -1,7 +1,7 @@
 //! What is said of a cluster while it is read, for those who ask for more by `-V`: errors, then
 //! warnings, then facts.
 
-use sched_model::report::{Kind, Report, Reports};
+use sched_model::report::{Report, ReportKind, Reports};
 
 use crate::print::print_error;
 
@@ -18,12 +18,12 @@ pub(crate) fn tell_from(reports: &Reports, known: usize, verbosity: usize) {
 }
 
 /// Prints a report if the verbosity asks for its severity.
-pub(crate) fn tell_one(Report { kind, place, text, .. }: &Report, verbosity: usize) {
+pub(crate) fn tell_one(Report { kind, function: place, text, .. }: &Report, verbosity: usize) {
     let wanted = match kind {
-        Kind::ConfigError | Kind::Error | Kind::Complaint => 1,
-        Kind::ConfigWarning | Kind::Warning | Kind::Remark => 2,
-        Kind::Notice => 3,
-        Kind::Info => 4,
+        ReportKind::ConfigError | ReportKind::Error | ReportKind::LogOnlyError => 1,
+        ReportKind::ConfigWarning | ReportKind::Warning | ReportKind::LogOnlyWarning => 2,
+        ReportKind::Notice => 3,
+        ReportKind::Info => 4,
     };
     let severity = kind.severity();
     if logs_to_stderr() && verbosity + 1 >= wanted {

@@ -69,7 +69,7 @@ pub(crate) fn judge_up_to(document: &Document, newest: Version) -> Verdict {
     }
     let version = match name {
         "pacemaker-next" => Some(newest.min(Version::V3_10)),
-        _ => Version::named(name).filter(|v| VERSIONS.contains(v) && *v <= newest),
+        _ => Version::from_name(name).filter(|v| VERSIONS.contains(v) && *v <= newest),
     };
     match version {
         Some(version) => match Validator::new(version).validate(document) {

@@ -6,7 +6,7 @@ use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
 
-use attrd::Attrs;
+use attrd::AttributeManager;
 use based::Based;
 use controld::Controller;
 use execd::Executor;
@@ -50,10 +50,10 @@ fn pacemakerd(now: Now, setup: &[u8]) -> Result<Supervisor, SetupError> {
     Ok(Supervisor::new(now, supervisor::Config::decode(setup)?))
 }
 
-fn attrd(_: Now, setup: &[u8]) -> Result<Attrs, SetupError> {
+fn attrd(_: Now, setup: &[u8]) -> Result<AttributeManager, SetupError> {
     let (config, respawned) =
         attrd::Config::decode(setup, machine(), Arc::new(patterns::match_each))?;
-    Ok(Attrs::new(config).respawned(respawned).with_zone_name(Machine::zone_name))
+    Ok(AttributeManager::new(config).respawned(respawned).with_zone_name(Machine::zone_name))
 }
 
 fn based(now: Now, setup: &[u8]) -> Result<Based, SetupError> {
@@ -72,7 +72,7 @@ fn execd(now: Now, setup: &[u8]) -> Result<Executor, SetupError> {
 
 fn fenced(now: Now, setup: &[u8]) -> Result<Fencer, SetupError> {
     let config = fenced::Config::decode(setup, patterns::matches)?;
-    Ok(Fencer::new(now, config, machine()).with_patterns(&system_libs::regex::Extended))
+    Ok(Fencer::new(now, config, machine()).with_patterns(&system_libs::regex::PosixMatcher))
 }
 
 fn remoted(now: Now, setup: &[u8]) -> Result<Remoted, SetupError> {
@@ -80,7 +80,7 @@ fn remoted(now: Now, setup: &[u8]) -> Result<Remoted, SetupError> {
 }
 
 fn schedulerd(_: Now, setup: &[u8]) -> Result<Schedulerd, SetupError> {
-    Ok(Schedulerd::new(schedulerd::Config::decode(setup)?, &system_libs::regex::Extended))
+    Ok(Schedulerd::new(schedulerd::Config::decode(setup)?, &system_libs::regex::PosixMatcher))
 }
 
 fn mini_ring(now: Now, setup: &[u8]) -> Result<Ring, RecordError> {
@@ -98,7 +98,7 @@ fn machine() -> Arc<Machine> {
 /// Presents the daemons' common [`Machine`] to the controller.
 struct ControllerMachine(Machine);
 
-impl messaging::election::ProcessorTime for ControllerMachine {
+impl messaging::election::CpuTime for ControllerMachine {
     fn user_time(&self) -> Duration {
         self.0.user_time()
     }
@@ -125,8 +125,8 @@ impl controld::Machine for ControllerMachine {
         self.0.has_sbd()
     }
 
-    fn patterns(&self) -> Option<&'static dyn controld::Patterns> {
-        Some(&system_libs::regex::Extended)
+    fn patterns(&self) -> Option<&'static dyn controld::RegexMatcher> {
+        Some(&system_libs::regex::PosixMatcher)
     }
 
     fn remote_port(&self) -> u16 {

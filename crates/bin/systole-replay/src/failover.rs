@@ -28,10 +28,10 @@ pub(crate) fn run(paths: &[PathBuf], records: &[PathBuf]) -> Result<Verdict, Err
     let mut log_lines = Vec::new();
     for log in &logs {
         let text = std::fs::read(log).map_err(|error| Error::Read { path: log.clone(), error })?;
-        log_lines.extend(inspect::failover::read(&String::from_utf8_lossy(&text)));
+        log_lines.extend(inspect::failover::parse_log(&String::from_utf8_lossy(&text)));
     }
     let mut out = Printer::new();
-    let Some(failover) = inspect::failover::last(log_lines) else {
+    let Some(failover) = inspect::failover::last_failover(log_lines) else {
         out.line(
             "The logs show no failover: no node was lost or shut down, and no monitor failed.",
         );

@@ -3,7 +3,7 @@
 use std::error::Error;
 use std::path::PathBuf;
 
-use recorder::replay::{Report, Step, describe, replay, show_time};
+use recorder::replay::{Report, Step, describe, format_time, replay};
 use sansio::edge::{Daemon, Output};
 use sansio::{Job, Now};
 
@@ -29,7 +29,7 @@ impl Replay {
         let report = replay(&self.files, build, |step| match step {
             Step::Note(text) => out.line(&format!("!! {text}")),
             _ if self.quiet => {}
-            Step::Record(entry) => out.line(&format!("{} {}", show_time(entry), describe(entry))),
+            Step::Record(entry) => out.line(&format!("{} {}", format_time(entry), describe(entry))),
             // A job holds a snapshot, which can be a whole CIB.
             Step::Output(Output::Job { id, job }) => {
                 out.line(&format!("    -> Job {{ id: {id:?}, kind: {:?} }}", job.kind()));
@@ -47,7 +47,7 @@ impl Replay {
             out.line(&format!("!! {} further inputs were read but not replayed", report.skipped));
         }
         out.line(&summary(&report));
-        let verdict = match (report.is_same(), report.missing.is_empty()) {
+        let verdict = match (report.is_same(), report.gaps.is_empty()) {
             (false, _) => Verdict::Different,
             (true, false) => Verdict::Incomplete,
             (true, true) => Verdict::Same,
@@ -62,6 +62,6 @@ fn summary(report: &Report) -> String {
         "{inputs} inputs, {deadlines} deadlines, {outputs} outputs; {verified} records and \
          {snapshots_verified} snapshots compared; {} differences, {} gaps",
         report.differences.len(),
-        report.missing.len()
+        report.gaps.len()
     )
 }

@@ -4,7 +4,7 @@ use std::io::{self, BufWriter, Write};
 use std::path::PathBuf;
 
 use recorder::format::{Header, Kind, Time};
-use recorder::replay::{Segment, describe, read, segments, show_time};
+use recorder::replay::{Segment, describe, format_time, read, segments};
 
 use crate::Verdict;
 
@@ -15,7 +15,7 @@ pub(crate) fn print(paths: &[PathBuf]) -> Verdict {
         out.line(&format!("== {}", segment.path.display()));
         out.line(&format!("== {}", describe_header(&segment.header)));
         for entry in &segment.entries {
-            out.line(&format!("{} {}", show_time(entry), describe(entry)));
+            out.line(&format!("{} {}", format_time(entry), describe(entry)));
         }
     });
     out.end(verdict)
@@ -50,7 +50,7 @@ pub(crate) fn timeline_lines(paths: &[PathBuf]) -> (Vec<String>, Verdict) {
         let mut latest = segment.header.at.unwrap_or_default().wall;
         for entry in &segment.entries {
             latest = latest.max(wall(entry).unwrap_or(latest));
-            let text = format!("{} n{node} {daemon} {}", show_time(entry), describe(entry));
+            let text = format!("{} n{node} {daemon} {}", format_time(entry), describe(entry));
             lines.push((latest, text));
         }
     });

@@ -51,8 +51,7 @@ pub enum KeyError {
 
 /// A key that was read from a file.
 #[derive(Debug)]
-#[deprecated = "later:Loaded=LoadedKey"]
-pub struct Loaded {
+pub struct LoadedKey {
     pub key: Authkey,
     /// A warning with the remedy, if the key is trivial or other users have access to it.
     pub warning: Option<String>,
@@ -77,7 +76,7 @@ impl Authkey {
     ///
     /// The checks apply to the open file instead of the path, so the file cannot be swapped in
     /// between.
-    pub fn load(path: &Path, owner: Option<u32>) -> Result<Loaded, KeyError> {
+    pub fn load(path: &Path, owner: Option<u32>) -> Result<LoadedKey, KeyError> {
         let unreadable = |error| KeyError::Unreadable { path: path.to_path_buf(), error };
         // Without `O_NONBLOCK`, a FIFO at this path would block the startup.
         let file = OpenOptions::new().read(true).custom_flags(O_NONBLOCK).open(path);
@@ -90,13 +89,12 @@ impl Authkey {
         let mut bytes = Zeroizing::new(Vec::with_capacity(2 * MAX_LEN));
         file.take(MAX_LEN as u64).read_to_end(&mut bytes).map_err(unreadable)?;
         let key = Self::validated(path, &bytes)?;
-        let warning = key.weakness(path).or_else(|| permission_warning(path, &meta, owner));
-        Ok(Loaded { key, warning })
+        let warning = key.weakness_warning(path).or_else(|| permission_warning(path, &meta, owner));
+        Ok(LoadedKey { key, warning })
     }
 
     /// A warning if the key is one repeated byte. `source` names its origin.
-    #[deprecated = "later:weakness=weakness_warning"]
-    pub fn weakness(&self, source: &Path) -> Option<String> {
+    pub fn weakness_warning(&self, source: &Path) -> Option<String> {
         // A key from corosync.conf ends with a NUL.
         self.bytes.iter().rev().skip(1).all(|byte| *byte == self.bytes[0]).then(|| {
             let source = source.display();
@@ -161,7 +159,7 @@ mod tests {
         (0..len).map(|n| u8::try_from(n % 251).unwrap()).collect()
     }
 
-    fn load(file: &NamedTempFile) -> Result<Loaded, KeyError> {
+    fn load(file: &NamedTempFile) -> Result<LoadedKey, KeyError> {
         // The test's files belong to the user that runs it.
         Authkey::load(file.path(), Some(nix::unistd::getuid().as_raw()))
     }

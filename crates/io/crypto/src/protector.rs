@@ -9,14 +9,13 @@ use sansio::Mono;
 use crate::envelope::Envelope;
 
 /// Seals and opens datagrams for one incarnation of one node.
-#[deprecated = "later:Shield=DatagramProtector"]
-pub struct Shield {
+pub struct DatagramProtector {
     envelope: Envelope,
     stamper: Stamper,
     filter: DatagramFilter,
 }
 
-impl Shield {
+impl DatagramProtector {
     /// `stamper` identifies the node and its incarnation, and exists only once the incarnation's
     /// start is on disk. `address` is the node's own source address.
     pub fn new(envelope: Envelope, stamper: Stamper, address: IpAddr) -> Self {
@@ -43,27 +42,26 @@ impl Shield {
     }
 
     /// The number of rejected datagrams for each reason.
-    #[deprecated = "later:refused=rejection_counts"]
-    pub fn refused(&self) -> impl Iterator<Item = (RejectReason, u64)> + '_ {
+    pub fn rejection_counts(&self) -> impl Iterator<Item = (RejectReason, u64)> + '_ {
         self.filter.rejection_counts()
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use datagram_guard::Life;
+    use datagram_guard::Incarnation;
     use sansio::cluster::Node;
 
     use super::*;
     use crate::authkey::Authkey;
     use crate::suite::{Cipher, Hash};
 
-    fn protector(node: u32, seed: u8) -> Shield {
+    fn protector(node: u32, seed: u8) -> DatagramProtector {
         let bytes: Vec<u8> = (0..=255).map(|n: u8| n.wrapping_mul(31) ^ seed).collect();
         let key = Authkey::from_bytes(&bytes).unwrap();
         let envelope = Envelope::new(&key, Hash::Sha256, Cipher::Aes256);
-        let life = Life::begin(Node(node), None, 7).unwrap();
-        Shield::new(envelope, life.is_stored(), address(node))
+        let life = Incarnation::begin(Node(node), None, 7).unwrap();
+        DatagramProtector::new(envelope, life.into_stamper(), address(node))
     }
 
     fn address(node: u32) -> IpAddr {
@@ -74,7 +72,7 @@ mod tests {
     fn only_what_a_peer_sealed_comes_through_and_once() {
         let (mut a, mut b, mut wrong_key) = (protector(1, 0), protector(2, 0), protector(3, 9));
         let mut open = |from: u32, datagram: &[u8]| {
-            b.open(Mono(1), address(from), datagram).map_err(|rejection| rejection.why)
+            b.open(Mono(1), address(from), datagram).map_err(|rejection| rejection.reason)
         };
         let sealed = a.seal(b"token").unwrap();
         assert_eq!(open(1, &sealed), Ok(b"token".to_vec()));
@@ -84,7 +82,7 @@ mod tests {
         let mut tampered = a.seal(b"token").unwrap();
         tampered[40] ^= 1;
         assert_eq!(open(1, &tampered), Err(RejectReason::InvalidDigest));
-        let refused: Vec<u64> = b.refused().map(|(_, count)| count).collect();
+        let refused: Vec<u64> = b.rejection_counts().map(|(_, count)| count).collect();
         assert_eq!(refused, [1, 2, 0, 1, 0, 0, 0]);
     }
 
@@ -92,7 +90,7 @@ mod tests {
     fn what_a_node_sent_cannot_be_sent_back_to_it() {
         let mut a = protector(1, 0);
         let sealed = a.seal(b"join").unwrap();
-        let why = a.open(Mono(1), address(2), &sealed).unwrap_err().why;
+        let why = a.open(Mono(1), address(2), &sealed).unwrap_err().reason;
         assert_eq!(why, RejectReason::Own);
     }
 }

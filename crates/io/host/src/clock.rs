@@ -1,7 +1,7 @@
 //! Reads the clocks and the time zone that make up a [`Now`].
 
 use nix::time::{ClockId, clock_gettime};
-use pcmk_types::time::{Here, Time, month_abbreviation};
+use pcmk_types::time::{LocalClock, Time, month_abbreviation};
 use sansio::{Mono, Now, Wall};
 
 use crate::sys;
@@ -55,8 +55,7 @@ pub fn now() -> Now {
 }
 
 /// The offset of the local time zone, in seconds east of UTC, at `epoch_s` seconds since 1970.
-#[deprecated = "later:offset_at=utc_offset_at"]
-pub fn offset_at(epoch_s: i64) -> i32 {
+pub fn utc_offset_at(epoch_s: i64) -> i32 {
     sys::reload_time_zone();
     sys::utc_offset_s(epoch_s)
 }
@@ -95,7 +94,7 @@ pub(crate) struct LocalTime {
 impl LocalTime {
     /// Converts `wall` to the time zone that is `utc_offset_s` seconds east of UTC.
     pub(crate) fn at(wall: Wall, utc_offset_s: i32) -> Self {
-        let time = Time::at(Here { epoch_s: wall.0.div_euclid(NANOS), utc_offset_s });
+        let time = Time::at(LocalClock { epoch_s: wall.0.div_euclid(NANOS), utc_offset_s });
         let ((_, month, day), (hour, minute, second)) = (time.gregorian(), time.time_of_day());
         Self {
             month: month_abbreviation(month),

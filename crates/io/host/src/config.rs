@@ -14,7 +14,7 @@ use crate::privileges::Privileges;
 use crate::protection::Protection;
 use crate::realtime::Realtime;
 use crate::streams::StreamSettings;
-use crate::units::Units;
+use crate::units::UnitHandler;
 use crate::{BoxError, child};
 
 /// Everything that [`crate::run`] needs besides the core.
@@ -26,15 +26,13 @@ pub struct Config {
     /// The node ID, or 0 if the daemon has none.
     pub node: u32,
     pub logs: Vec<SinkConfig>,
-    #[deprecated = "later:log_form=log_format"]
-    pub log_form: log::Form,
+    pub log_format: log::Format,
     /// Answers `Output::ReadConfig`. It runs off the event loop.
     pub read_config: Option<ReadConfig>,
     /// Executes `Output::SetLogs`. It runs on the event loop and must not block;
     /// [`Logs::configure`] does not.
     pub set_logs: Option<SetLogs>,
-    #[deprecated = "later:exits=exit_codes"]
-    pub exits: Exits,
+    pub exit_codes: StartupExitCodes,
     /// The table that `Output::Allow` changes. The access rules of the services share it.
     pub allowed: qb_ipc::UidGidTable,
     /// Runs off the event loop at SIGHUP.
@@ -47,31 +45,26 @@ pub struct Config {
     pub privileges: Option<Privileges>,
     pub realtime: Realtime,
     /// The directory of `Output::Persist` and `Output::Files`. It must exist at startup.
-    #[deprecated = "later:state_folder=state_dir"]
-    pub state_folder: Option<PathBuf>,
+    pub state_dir: Option<PathBuf>,
     /// The directory of `Output::Files` on `Lane::RUNTIME`. It need not exist.
-    #[deprecated = "later:runtime_folder=runtime_dir"]
-    pub runtime_folder: Option<PathBuf>,
+    pub runtime_dir: Option<PathBuf>,
     /// The mode of the files that `Output::Persist` creates.
     pub state_mode: u32,
     pub children: child::Limits,
     /// The file that lists the children which the next run must kill if this one is killed. It
     /// belongs on a file system that a reboot empties. The children that it lists at startup are
     /// killed before any client is served.
-    #[deprecated = "later:leftovers=child_registry"]
-    pub leftovers: Option<PathBuf>,
+    pub child_registry: Option<PathBuf>,
     /// Splits and joins large messages on local connections.
     pub framing: Option<Box<dyn Framing>>,
     /// Answers `Output::Unit`.
-    pub units: Option<Units>,
+    pub units: Option<UnitHandler>,
     /// Whether this daemon supervises others and must not exit before them. A repeated SIGTERM is
     /// then ignored instead of forcing an exit, and SIGQUIT requests a node panic.
-    #[deprecated = "later:supervises=is_supervisor"]
-    pub supervises: bool,
+    pub is_supervisor: bool,
     /// Whether the core receives [`sansio::edge::Input::ClientName`] for each client. Reading the
     /// name takes longer than many requests do.
-    #[deprecated = "later:names_clients=report_client_names"]
-    pub names_clients: bool,
+    pub report_client_names: bool,
     /// The bound socket of each link. The caller binds them, because that may need privileges which
     /// the daemon then drops.
     pub links: Vec<UdpSocket>,
@@ -103,22 +96,20 @@ pub type SetLogs = Arc<dyn Fn(&Logs, &[u8]) -> Result<(), BoxError> + Send + Syn
 
 /// The exit statuses of a daemon that fails to start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Exits=StartupExitCodes"]
-pub struct Exits {
+pub struct StartupExitCodes {
     /// Any cause other than those below. Service managers take 1 to mean "not started".
     pub cannot_start: u8,
     /// Another instance holds the pid file.
-    #[deprecated = "later:running=already_running"]
-    pub running: u8,
+    pub already_running: u8,
     /// The pid file cannot be used for another reason.
     pub pid_file: u8,
     /// The network is up, but its sockets cannot be bound.
     pub network: u8,
 }
 
-impl Default for Exits {
+impl Default for StartupExitCodes {
     fn default() -> Self {
-        Self { cannot_start: 1, running: 1, pid_file: 1, network: 1 }
+        Self { cannot_start: 1, already_running: 1, pid_file: 1, network: 1 }
     }
 }
 
@@ -135,10 +126,10 @@ impl Config {
             version: env!("CARGO_PKG_VERSION").into(),
             node: 0,
             logs: vec![stderr],
-            log_form: log::Form::default(),
+            log_format: log::Format::default(),
             read_config: None,
             set_logs: None,
-            exits: Exits::default(),
+            exit_codes: StartupExitCodes::default(),
             allowed: qb_ipc::UidGidTable::default(),
             on_reload: None,
             observations: None,
@@ -146,15 +137,15 @@ impl Config {
             pid_file: None,
             privileges: None,
             realtime: Realtime::default(),
-            state_folder: None,
-            runtime_folder: None,
+            state_dir: None,
+            runtime_dir: None,
             state_mode: 0o600,
             children: child::Limits::default(),
-            leftovers: None,
+            child_registry: None,
             framing: None,
             units: None,
-            supervises: false,
-            names_clients: false,
+            is_supervisor: false,
+            report_client_names: false,
             links: Vec::new(),
             protection: None,
             network: None,

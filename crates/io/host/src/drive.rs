@@ -16,7 +16,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use recorder::{Digest, Recorder};
-use sansio::edge::{Conn, Daemon, Frame, Input, Output, ProcessEvent, Who};
+use sansio::edge::{Conn, Daemon, Frame, Input, Output, Principal, ProcessEvent};
 use sansio::{Job, Mono, Now};
 use tokio::sync::mpsc;
 
@@ -36,7 +36,7 @@ use crate::persist::Persister;
 use crate::process::Processes;
 use crate::streams::{Streams, Target};
 use crate::trim::HeapTrim;
-use crate::units::{self, Units};
+use crate::units::{self, UnitHandler};
 use crate::wakeups::{SignalRequest, Signals, Timer};
 
 type Outcome<D> = <<D as Daemon>::Jobs as Job>::Outcome;
@@ -54,7 +54,7 @@ pub(crate) struct EventLoop<D: Daemon> {
     pub(crate) clock: Clock,
     pub(crate) sources: InputSources<Outcome<D>>,
     pub(crate) framer: Framer,
-    pub(crate) units: Option<Units>,
+    pub(crate) units: Option<UnitHandler>,
     pub(crate) children: Children<Outcome<D>>,
     pub(crate) processes: Processes<Outcome<D>>,
     /// See [`crate::Config::is_supervisor`].
@@ -170,7 +170,7 @@ impl<D: Daemon> EventLoop<D> {
         }
         for to in self.sources.links.refusals() {
             busy = true;
-            self.feed(Input::Refused(to));
+            self.feed(Input::PortUnreachable(to));
         }
         for datagram in self.sources.links.receive() {
             busy = true;
@@ -330,11 +330,11 @@ impl<D: Daemon> EventLoop<D> {
             Output::Files { id, lane, steps } => self.files.submit(id, lane, steps),
             Output::Job { id, job } => self.jobs.start(id, job),
             Output::CancelJob(id) => self.jobs.cancel(id),
-            Output::Allow { who: principal, allowed } => self.allow(principal, allowed),
+            Output::Allow { principal, allowed } => self.allow(principal, allowed),
             Output::ReadConfig => self.read_config(),
-            Output::ReadMachine => {
+            Output::ReadLoad => {
                 if let Some(machine) = machine::read_load() {
-                    let _ = self.inbox.send(Input::Machine(machine));
+                    let _ = self.inbox.send(Input::LoadRead(machine));
                 }
             }
             Output::Unit { id, call } => {
@@ -346,20 +346,20 @@ impl<D: Daemon> EventLoop<D> {
                 self.logs.flush(RESET_FLUSH_TIMEOUT);
                 machine::reset(how);
             }
-            Output::Flush => {
+            Output::SyncDisks => {
                 self.logs.flush(RESET_FLUSH_TIMEOUT);
                 machine::sync_disks();
             }
-            Output::LookAtLinks => {
+            Output::CheckLinks => {
                 if let Some((up, why)) = self.sources.links.check_network() {
-                    let _ = self.inbox.send(Input::Links { up, why });
+                    let _ = self.inbox.send(Input::LinkState { up, why });
                 }
             }
             Output::Network(command) => self.sources.links.apply(command),
             Output::ReopenLogs => self.logs.reopen(),
             Output::SetLogs(settings) => self.set_logs(&settings),
             Output::DumpRecording => self.dump_recording(),
-            Output::Log { part, level, text } => log::say(part, level, &text),
+            Output::Log { part, level, text } => log::emit(part, level, &text),
             Output::Observe(event) => self.observe(now, event),
             Output::Ready => {
                 tracing::info!("Ready");
@@ -403,10 +403,10 @@ impl<D: Daemon> EventLoop<D> {
         }
     }
 
-    fn allow(&self, principal: Who, allowed: bool) {
+    fn allow(&self, principal: Principal, allowed: bool) {
         match principal {
-            Who::User(uid) => self.allowed.set_uid(uid, allowed),
-            Who::Group(gid) => self.allowed.set_gid(gid, allowed),
+            Principal::User(uid) => self.allowed.set_uid(uid, allowed),
+            Principal::Group(gid) => self.allowed.set_gid(gid, allowed),
         }
     }
 
@@ -479,7 +479,7 @@ fn client_name<R>(event: &IpcEvent) -> Option<Input<R>> {
     let IpcEvent::Accepted { conn, peer, .. } = event else { return None };
     let name = std::fs::read(format!("/proc/{}/comm", peer.pid)).ok()?;
     let process = String::from_utf8_lossy(&name).trim_end().to_owned();
-    Some(Input::Named { conn: *conn, process })
+    Some(Input::ClientName { conn: *conn, process })
 }
 
 fn ipc_input<R>(event: IpcEvent) -> Input<R> {

@@ -19,7 +19,8 @@ use nix::fcntl::{AtFlags, Flock, FlockArg, OFlag, open, openat, renameat};
 use nix::sys::stat::{Mode, fchmod};
 use nix::unistd::{Gid, Uid, UnlinkatFlags, fchown, linkat, unlinkat};
 use sansio::edge::{
-    FileError, FileFound, FileStep, FilesFailed, FilesId, FilesOutcome, Input, Lane, Listing, Print,
+    FileEntry, FileError, FileStep, FileStepResult, FilesFailed, FilesId, FilesOutcome,
+    Fingerprint, Input, Lane,
 };
 use tokio::sync::mpsc;
 
@@ -35,8 +36,7 @@ const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A directory in which [`FileStep`]s are executed.
 #[derive(Debug)]
-#[deprecated = "later:Folder=StateDirectory"]
-pub struct Folder {
+pub struct StateDirectory {
     path: PathBuf,
     /// The user and group of new files, if they differ from those of this process.
     owner: Option<(u32, u32)>,
@@ -61,7 +61,7 @@ impl DirectoryFd {
     }
 }
 
-impl Folder {
+impl StateDirectory {
     /// A directory that is opened and locked at its first use. It need not exist before then.
     pub fn locked(path: &Path) -> Self {
         let opened = Mutex::new(None);
@@ -70,8 +70,7 @@ impl Folder {
 
     /// Waits up to `timeout` for another process to release the lock.
     #[must_use]
-    #[deprecated = "later:patient=with_lock_timeout"]
-    pub fn patient(mut self, timeout: Duration) -> Self {
+    pub fn with_lock_timeout(mut self, timeout: Duration) -> Self {
         self.lock_timeout = timeout;
         self
     }
@@ -92,8 +91,7 @@ impl Folder {
     ///
     /// # Errors
     /// Which step failed, and why.
-    #[deprecated = "later:perform=execute"]
-    pub fn perform(&self, steps: &[FileStep]) -> FilesOutcome {
+    pub fn execute(&self, steps: &[FileStep]) -> FilesOutcome {
         let mut found = Vec::new();
         for (step, number) in steps.iter().zip(0..) {
             match self.step(step) {
@@ -104,16 +102,16 @@ impl Folder {
         Ok(found)
     }
 
-    fn step(&self, step: &FileStep) -> Result<Option<FileFound>, FileError> {
+    fn step(&self, step: &FileStep) -> Result<Option<FileStepResult>, FileError> {
         let directory = self.open().map_err(from_errno)?;
         let directory = directory.fd();
         match step {
             FileStep::List { prefix } => return self.list(prefix).map(Some).map_err(from_io_error),
             FileStep::Read { name, max } => {
-                return Ok(Some(FileFound::Content(read(directory, name, *max)?)));
+                return Ok(Some(FileStepResult::Content(read(directory, name, *max)?)));
             }
-            FileStep::Expect { name, is: any_of } => match read(directory, name, u64::MAX)? {
-                Some(content) if !any_of.contains(&Print::of(&content)) => {
+            FileStep::Expect { name, any_of } => match read(directory, name, u64::MAX)? {
+                Some(content) if !any_of.contains(&Fingerprint::of(&content)) => {
                     return Err(FileError::Changed);
                 }
                 _ => {}
@@ -133,7 +131,7 @@ impl Folder {
             FileStep::Remove { name } => {
                 remove(directory, valid_name(name)?).map_err(from_errno)?;
             }
-            FileStep::SyncFolder => nix::unistd::fsync(directory).map_err(from_errno)?,
+            FileStep::SyncDirectory => nix::unistd::fsync(directory).map_err(from_errno)?,
         }
         Ok(None)
     }
@@ -165,7 +163,7 @@ impl Folder {
         }
     }
 
-    fn list(&self, prefix: &str) -> io::Result<FileFound> {
+    fn list(&self, prefix: &str) -> io::Result<FileStepResult> {
         let mut listed = Vec::new();
         for entry in std::fs::read_dir(&self.path)? {
             let entry = entry?;
@@ -179,10 +177,10 @@ impl Folder {
             };
             let ctime_ns = metadata.ctime().saturating_mul(1_000_000_000) + metadata.ctime_nsec();
             let usable = self.is_usable(&metadata);
-            listed.push(Listing { name, len: metadata.len(), ctime_ns, usable });
+            listed.push(FileEntry { name, len: metadata.len(), ctime_ns, usable });
         }
         listed.sort_by(|a, b| a.name.cmp(&b.name));
-        Ok(FileFound::Listed(listed))
+        Ok(FileStepResult::Listed(listed))
     }
 
     fn is_usable(&self, metadata: &std::fs::Metadata) -> bool {
@@ -290,10 +288,10 @@ fn append(directory: &OwnedFd, name: &str, at: u64, bytes: &[u8]) -> Result<(), 
 
 /// The queues and threads that execute a daemon's `Files` requests.
 pub(crate) struct Lanes<R> {
-    directory: Option<Arc<Folder>>,
+    directory: Option<Arc<StateDirectory>>,
     inbox: mpsc::UnboundedSender<Input<R>>,
     lanes: Vec<Option<LaneThread>>,
-    runtime_directory: Option<Arc<Folder>>,
+    runtime_directory: Option<Arc<StateDirectory>>,
     runtime_lane: Option<LaneThread>,
 }
 
@@ -311,11 +309,12 @@ impl<R: Send + 'static> Lanes<R> {
         inbox: mpsc::UnboundedSender<Input<R>>,
     ) -> Self {
         Self {
-            directory: state_dir
-                .map(|path| Arc::new(Folder::locked(path).patient(STARTUP_LOCK_TIMEOUT))),
+            directory: state_dir.map(|path| {
+                Arc::new(StateDirectory::locked(path).with_lock_timeout(STARTUP_LOCK_TIMEOUT))
+            }),
             inbox,
             lanes: (0..Lane::COUNT).map(|_| None).collect(),
-            runtime_directory: runtime_dir.map(Folder::shared).map(Arc::new),
+            runtime_directory: runtime_dir.map(StateDirectory::shared).map(Arc::new),
             runtime_lane: None,
         }
     }
@@ -376,7 +375,7 @@ impl<R: Send + 'static> Lanes<R> {
 
 fn start_lane<R: Send + 'static>(
     lane: Lane,
-    directory: Arc<Folder>,
+    directory: Arc<StateDirectory>,
     inbox: mpsc::UnboundedSender<Input<R>>,
 ) -> Result<LaneThread, Errno> {
     let (requests, receiver) = thread_mpsc::channel::<(FilesId, Vec<FileStep>)>();
@@ -384,7 +383,7 @@ fn start_lane<R: Send + 'static>(
     let counter = queued.clone();
     let work = move || {
         for (id, steps) in receiver {
-            let outcome = directory.perform(&steps);
+            let outcome = directory.execute(&steps);
             counter.fetch_sub(steps.iter().map(payload_len).sum(), Ordering::Relaxed);
             if inbox.send(Input::FilesDone { id, outcome }).is_err() {
                 return;

@@ -14,8 +14,8 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use qb_ipc::{
-    AsyncClient, ClientEvent, ConnNumbers, ConnectOptions, Error, Event, Refusal, Rule, SendError,
-    Server, ServerConfig,
+    AccessRule, AsyncClient, ClientEvent, ConnIdAllocator, ConnectOptions, Error, Event, Refusal,
+    SendError, Server, ServerConfig,
 };
 use sansio::edge::{Channel, Conn, Credentials, Frame};
 
@@ -24,7 +24,7 @@ pub struct Service {
     /// The service's name, transport and limits.
     pub config: ServerConfig,
     /// Decides which clients may connect.
-    pub rule: Rule,
+    pub rule: AccessRule,
     /// Whether clients are refused with "try again" until the core outputs `Ready`.
     pub waits_for_ready: bool,
 }
@@ -102,10 +102,10 @@ impl Ipc {
         options: ConnectOptions,
         filter: Option<Box<dyn RequestFilter>>,
     ) -> io::Result<Self> {
-        let numbers = ConnNumbers::default();
+        let numbers = ConnIdAllocator::default();
         let open = |service: Service| {
             let name = service.config.service.clone();
-            let config = ServerConfig { numbers: numbers.clone(), ..service.config };
+            let config = ServerConfig { conn_ids: numbers.clone(), ..service.config };
             let with_service_name =
                 |error: io::Error| io::Error::new(error.kind(), format!("service {name}: {error}"));
             Server::listen(config, service.rule).map_err(with_service_name)
@@ -264,12 +264,12 @@ impl Ipc {
 
     /// Notifies the clients of the frames that were sent to them in this turn.
     pub(crate) fn notify_clients(&mut self) {
-        self.servers.iter_mut().for_each(Server::announce);
+        self.servers.iter_mut().for_each(Server::flush_notifications);
     }
 
     /// The longest time until [`Ipc::take`] must be called again, even without a wakeup.
     pub(crate) fn next_poll_in(&self) -> Option<Duration> {
-        self.servers.iter().filter_map(Server::look_again_in).min()
+        self.servers.iter().filter_map(Server::next_poll_in).min()
     }
 
     /// Sets libqb's flow control state for a client.

@@ -49,17 +49,17 @@ mod units;
 mod wakeups;
 
 pub use child::Limits as ChildLimits;
-pub use clock::{now, offset_at};
-pub use config::{Config, Exits, OnReload, ReadConfig, SetLogs};
+pub use clock::{now, utc_offset_at};
+pub use config::{Config, OnReload, ReadConfig, SetLogs, StartupExitCodes};
 pub use framing::Framing;
 pub use ipc::{Filtered, RequestFilter, Service};
 pub use net::{BindLink, Network};
 pub use persist::replace as replace_durably;
 pub use protection::Protection;
-pub use startup::{Handle, Made, run, say_once};
+pub use startup::{Handle, InitialCore, log_before_start, run};
 pub use streams::StreamSettings;
 pub use sys::forbid_fragmentation;
-pub use units::Units;
+pub use units::UnitHandler;
 
 /// The error of a callback that a daemon provides. The driver only displays it.
 pub type BoxError = Box<dyn std::error::Error + Send + Sync>;

@@ -5,15 +5,15 @@ use std::io::{self, Write};
 use std::os::fd::AsFd;
 
 use nix::sys::reboot::{RebootMode, reboot};
-use sansio::edge::{Machine, Reset, Watchdog};
+use sansio::edge::{MachineLoad, Reset, WatchdogCommand};
 
 use crate::sys;
 
 /// Reads the load and memory use from `/proc`. Returns `None` if they cannot be read.
-pub(crate) fn read_load() -> Option<Machine> {
+pub(crate) fn read_load() -> Option<MachineLoad> {
     let load = std::fs::read_to_string("/proc/loadavg").ok()?;
     let memory = std::fs::read_to_string("/proc/meminfo").ok()?;
-    Some(Machine {
+    Some(MachineLoad {
         load_15min_hundredths: load_hundredths(&load)?,
         memory_used_percent: used_percent(&memory)?,
     })
@@ -44,13 +44,13 @@ pub(crate) struct WatchdogDevice {
 }
 
 impl WatchdogDevice {
-    pub(crate) fn apply(&mut self, command: &Watchdog) {
+    pub(crate) fn apply(&mut self, command: &WatchdogCommand) {
         let done = match command {
-            Watchdog::Open { device, timeout_s } => self.open(device, *timeout_s),
-            Watchdog::SetTimeout { timeout_s } => self.set_timeout(*timeout_s),
-            Watchdog::Tickle => self.write(b"\0"),
+            WatchdogCommand::Open { device, timeout_s } => self.open(device, *timeout_s),
+            WatchdogCommand::SetTimeout { timeout_s } => self.set_timeout(*timeout_s),
+            WatchdogCommand::Tickle => self.write(b"\0"),
             // The "magic close" character disarms the watchdog.
-            Watchdog::Close => {
+            WatchdogCommand::Close => {
                 let written = self.write(b"V");
                 self.device = None;
                 written
@@ -157,11 +157,11 @@ mod tests {
         std::fs::write(&path, "").unwrap();
         let mut watchdog = WatchdogDevice::default();
         let device = path.display().to_string();
-        watchdog.apply(&Watchdog::Tickle);
-        watchdog.apply(&Watchdog::Open { device, timeout_s: 6 });
-        watchdog.apply(&Watchdog::Tickle);
-        watchdog.apply(&Watchdog::Close);
-        watchdog.apply(&Watchdog::Tickle);
+        watchdog.apply(&WatchdogCommand::Tickle);
+        watchdog.apply(&WatchdogCommand::Open { device, timeout_s: 6 });
+        watchdog.apply(&WatchdogCommand::Tickle);
+        watchdog.apply(&WatchdogCommand::Close);
+        watchdog.apply(&WatchdogCommand::Tickle);
         assert_eq!(std::fs::read(&path).unwrap(), b"\0V");
     }
 }

@@ -164,8 +164,7 @@ const REMEDY: &str = "the package normally creates it; run systemd-sysusers or";
 
 /// Why the privileges could not be set. The daemon must not continue.
 #[derive(Debug, thiserror::Error)]
-#[deprecated = "later:Refusal=PrivilegeError"]
-pub enum Refusal {
+pub enum PrivilegeError {
     #[error("user \"{0}\" does not exist ({REMEDY} useradd -r -g haclient {0})")]
     NoUser(String),
     #[error("group \"{0}\" does not exist ({REMEDY} groupadd -r {0})")]
@@ -180,8 +179,8 @@ impl Privileges {
     ///
     /// # Errors
     /// A step failed. Earlier steps are not undone.
-    pub fn apply(&self) -> Result<(), Refusal> {
-        let system = |step| move |error: nix::Error| Refusal::System(step, error.into());
+    pub fn apply(&self) -> Result<(), PrivilegeError> {
+        let system = |step| move |error: nix::Error| PrivilegeError::System(step, error.into());
         let uid = self.user.as_deref().map(find_user).transpose()?;
         let gid = self.group.as_deref().map(find_group).transpose()?;
         let others = self.supplementary_groups.iter().map(|name| find_group(name));
@@ -202,9 +201,9 @@ impl Privileges {
         prctl::set_dumpable(self.dumpable).map_err(system("set the dumpable flag"))
     }
 
-    fn set_user_and_capabilities(&self, uid: Option<Uid>) -> Result<(), Refusal> {
-        let system = |step| move |error: nix::Error| Refusal::System(step, error.into());
-        let capabilities = |error| Refusal::System("set the capabilities", error);
+    fn set_user_and_capabilities(&self, uid: Option<Uid>) -> Result<(), PrivilegeError> {
+        let system = |step| move |error: nix::Error| PrivilegeError::System(step, error.into());
+        let capabilities = |error| PrivilegeError::System("set the capabilities", error);
         // Read these before the user changes. In a container, some of the kept ones may be missing.
         let permitted = sys::permitted_capabilities().map_err(capabilities)?;
         if let Capabilities::Keep(kept) = &self.capabilities {
@@ -226,7 +225,7 @@ impl Privileges {
 
 /// Drops all capabilities except `kept` from the bounding set, so that exec cannot restore them. An
 /// ordinary user may not do this, but has none to drop.
-fn limit_bounding(kept: &[Capability]) -> Result<(), Refusal> {
+fn limit_bounding(kept: &[Capability]) -> Result<(), PrivilegeError> {
     for number in 0..64 {
         if kept.iter().any(|capability| *capability as u32 == number) {
             continue;
@@ -235,19 +234,20 @@ fn limit_bounding(kept: &[Capability]) -> Result<(), Refusal> {
             Ok(true) => {}
             Ok(false) => return Ok(()),
             Err(_) if !Uid::effective().is_root() => return Ok(()),
-            Err(error) => return Err(Refusal::System("limit the capabilities", error)),
+            Err(error) => return Err(PrivilegeError::System("limit the capabilities", error)),
         }
     }
     Ok(())
 }
 
-fn find_user(name: &str) -> Result<Uid, Refusal> {
-    let found = User::from_name(name).map_err(|e| Refusal::System("look up the user", e.into()))?;
-    found.map(|user| user.uid).ok_or_else(|| Refusal::NoUser(name.into()))
+fn find_user(name: &str) -> Result<Uid, PrivilegeError> {
+    let found =
+        User::from_name(name).map_err(|e| PrivilegeError::System("look up the user", e.into()))?;
+    found.map(|user| user.uid).ok_or_else(|| PrivilegeError::NoUser(name.into()))
 }
 
-fn find_group(name: &str) -> Result<Gid, Refusal> {
-    let found =
-        Group::from_name(name).map_err(|e| Refusal::System("look up the group", e.into()))?;
-    found.map(|group| group.gid).ok_or_else(|| Refusal::NoGroup(name.into()))
+fn find_group(name: &str) -> Result<Gid, PrivilegeError> {
+    let found = Group::from_name(name)
+        .map_err(|e| PrivilegeError::System("look up the group", e.into()))?;
+    found.map(|group| group.gid).ok_or_else(|| PrivilegeError::NoGroup(name.into()))
 }

@@ -17,7 +17,7 @@ use std::process::{Command, ExitStatus, Stdio};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use sansio::edge::{Input, Launch, ProcessEvent, ProcessId, ProcessOrder};
+use sansio::edge::{Input, Launch, ProcessCommand, ProcessEvent, ProcessId};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::launch::{self, Baseline};
@@ -45,16 +45,16 @@ impl<R: Send + 'static> Processes<R> {
     }
 
     /// Executes a command. Its results arrive in the inbox.
-    pub(crate) fn apply(&self, command: ProcessOrder) {
+    pub(crate) fn apply(&self, command: ProcessCommand) {
         match command {
-            ProcessOrder::Start { process, launch } => {
+            ProcessCommand::Start { process, launch } => {
                 tokio::spawn(self.clone().start(process, launch));
             }
-            ProcessOrder::Adopt { process, pid } => {
+            ProcessCommand::Adopt { process, pid } => {
                 tokio::spawn(self.clone().adopt(process, pid));
             }
-            ProcessOrder::Signal { process, signal } => self.signal(process, signal),
-            ProcessOrder::Find { process, program } => {
+            ProcessCommand::Signal { process, signal } => self.signal(process, signal),
+            ProcessCommand::Find { process, program } => {
                 let processes = self.clone();
                 let find = move || {
                     let pids = crate::procfs::find(Path::new("/proc"), &program);
@@ -195,7 +195,7 @@ mod tests {
             let owned = |(name, value): &(&str, &str)| ((*name).into(), (*value).into());
             let env = env.iter().map(owned).collect();
             let launch = Launch { program: program.into(), env, account: None };
-            self.processes.apply(ProcessOrder::Start { process: ProcessId(number), launch });
+            self.processes.apply(ProcessCommand::Start { process: ProcessId(number), launch });
         }
 
         async fn next(&mut self) -> ProcessEvent {
@@ -236,9 +236,9 @@ mod tests {
             tokio::task::yield_now().await;
         };
         assert_eq!(environment, b"NAME=two\0");
-        harness.processes.apply(ProcessOrder::Adopt { process: ProcessId(3), pid });
+        harness.processes.apply(ProcessCommand::Adopt { process: ProcessId(3), pid });
         assert_eq!(harness.next().await, ProcessEvent::Running { process: ProcessId(3), pid });
-        let signal = ProcessOrder::Signal { process: ProcessId(3), signal: 9 };
+        let signal = ProcessCommand::Signal { process: ProcessId(3), signal: 9 };
         harness.processes.apply(signal.clone());
         let killed = |number| {
             let process = ProcessId(number);
@@ -255,7 +255,7 @@ mod tests {
         harness.start(4, "/nowhere/at/all", &[]);
         let missing = ProcessEvent::NotStarted { process: ProcessId(4), errno: libc::ENOENT };
         assert_eq!(harness.next().await, missing);
-        harness.processes.apply(ProcessOrder::Adopt { process: ProcessId(5), pid: u32::MAX / 4 });
+        harness.processes.apply(ProcessCommand::Adopt { process: ProcessId(5), pid: u32::MAX / 4 });
         assert_eq!(harness.next().await, ProcessEvent::Gone { process: ProcessId(5) });
     }
 }

@@ -16,7 +16,7 @@ use tokio::sync::mpsc;
 
 use crate::child::Children;
 use crate::clock::{self, Clock};
-use crate::config::{Config, Exits};
+use crate::config::{Config, StartupExitCodes};
 use crate::drive::{EventLoop, InputSources, LoopState};
 use crate::files::Lanes;
 use crate::framing::Framer;
@@ -31,7 +31,7 @@ use crate::notify::Notifier;
 use crate::observer::Observer;
 use crate::persist::Persister;
 use crate::pidfile::{PidFile, PidFileError};
-use crate::privileges::Refusal;
+use crate::privileges::PrivilegeError;
 use crate::process::Processes;
 use crate::realtime::RealtimeError;
 use crate::streams::Streams;
@@ -44,8 +44,7 @@ const LOG_TARGET: &str = "host";
 const LOG_FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A newly built core.
-#[deprecated = "later:Made=InitialCore"]
-pub struct Made<D> {
+pub struct InitialCore<D> {
     pub core: D,
     /// The encoded setup from which a replay builds the same core. It must not contain secrets.
     pub setup: Vec<u8>,
@@ -71,18 +70,18 @@ impl Handle {
 /// it receives is the first that the core sees.
 pub fn run<D: Daemon>(
     mut config: Config,
-    build_core: impl FnOnce(Now, &Handle) -> Result<Made<D>, BoxError>,
+    build_core: impl FnOnce(Now, &Handle) -> Result<InitialCore<D>, BoxError>,
 ) -> ExitCode {
     let process = match DaemonProcess::set_up(&config) {
         Ok(process) => process,
         Err(error) => {
-            say_once(&config, LOG_TARGET, &[(Level::Error, &error.to_string())]);
-            return error.exit_code(config.exits);
+            log_before_start(&config, LOG_TARGET, &[(Level::Error, &error.to_string())]);
+            return error.exit_code(config.exit_codes);
         }
     };
     let code = process.run_event_loop(&mut config, build_core).unwrap_or_else(|error| {
         tracing::error!(target: LOG_TARGET, "{error}");
-        error.exit_code(config.exits)
+        error.exit_code(config.exit_codes)
     });
     process.handle.logs.flush(LOG_FLUSH_TIMEOUT);
     code
@@ -90,12 +89,11 @@ pub fn run<D: Daemon>(
 
 /// Writes lines to the daemon's configured logs without starting the daemon. Errors also go to
 /// stderr, so that the user or service manager that started the program sees them.
-#[deprecated = "later:say_once=log_before_start"]
-pub fn say_once(config: &Config, part: &str, lines: &[(Level, &str)]) {
+pub fn log_before_start(config: &Config, part: &str, lines: &[(Level, &str)]) {
     let logs = Logs::start(&config.logs, &Arc::new(log_origin(config)));
     let is_on_stderr = logs.is_ok_and(|logs| {
         tracing::subscriber::with_default(logs.subscriber(), || {
-            lines.iter().for_each(|(level, text)| log::say(part, *level, text));
+            lines.iter().for_each(|(level, text)| log::emit(part, *level, text));
         });
         logs.flush(LOG_FLUSH_TIMEOUT);
         logs.accepts_errors("stderr")
@@ -117,7 +115,7 @@ enum StartError {
     #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
     Realtime(Vec<RealtimeError>),
     #[error(transparent)]
-    Privileges(Refusal),
+    Privileges(PrivilegeError),
     #[error("the state directory {} is not a directory; {}", .0.display(), STATE_DIR_REMEDY)]
     StateDirNotADirectory(PathBuf),
     #[error("cannot access the state directory {}: {error}; {}", .path.display(), STATE_DIR_REMEDY)]
@@ -134,9 +132,9 @@ enum StartError {
 }
 
 impl StartError {
-    fn exit_code(&self, codes: Exits) -> ExitCode {
+    fn exit_code(&self, codes: StartupExitCodes) -> ExitCode {
         ExitCode::from(match self {
-            Self::PidFile(PidFileError::AlreadyRunning { .. }) => codes.running,
+            Self::PidFile(PidFileError::AlreadyRunning { .. }) => codes.already_running,
             Self::PidFile(_) => codes.pid_file,
             Self::BindNetwork(_) => codes.network,
             _ => codes.cannot_start,
@@ -169,7 +167,7 @@ impl DaemonProcess {
         if let Some(privileges) = &config.privileges {
             privileges.apply().map_err(StartError::Privileges)?;
         }
-        config.state_folder.as_deref().map_or(Ok(()), check_state_dir)?;
+        config.state_dir.as_deref().map_or(Ok(()), check_state_dir)?;
         let origin = Arc::new(log_origin(config));
         let logs = Logs::start(&config.logs, &origin).map_err(StartError::Logging)?;
         logs.install();
@@ -184,18 +182,19 @@ impl DaemonProcess {
     fn run_event_loop<D: Daemon>(
         &self,
         config: &mut Config,
-        build_core: impl FnOnce(Now, &Handle) -> Result<Made<D>, BoxError>,
+        build_core: impl FnOnce(Now, &Handle) -> Result<InitialCore<D>, BoxError>,
     ) -> Result<ExitCode, StartError> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let _context = runtime.enter();
         // This kills the agents of a previous run, so it must come before the services open.
-        let registry = config.leftovers.as_deref().and_then(ChildRegistry::open_or_warn);
+        let registry = config.child_registry.as_deref().and_then(ChildRegistry::open_or_warn);
         let mut clock = Clock::default();
         let now = clock.now();
         if config.recorder.is_some() {
             recorder::tape::start_recording();
         }
-        let Made { core, setup } = build_core(now, &self.handle).map_err(StartError::BuildCore)?;
+        let InitialCore { core, setup } =
+            build_core(now, &self.handle).map_err(StartError::BuildCore)?;
         let recorder = config.recorder.take().map(|c| self.start_recorder(c, config, setup));
         let observer = config.observations.as_deref();
         let observer = observer.map(|path| Observer::start(path, Node(config.node)));
@@ -203,9 +202,9 @@ impl DaemonProcess {
         let links = open_links(config)?;
         if let Some(why) = links.down_reason() {
             // The loop has not started, so this will be the first input from the inbox.
-            let _ = inbox.send(Input::Links { up: false, why });
+            let _ = inbox.send(Input::LinkState { up: false, why });
         }
-        let (state_dir, runtime_dir) = (&config.state_folder, &config.runtime_folder);
+        let (state_dir, runtime_dir) = (&config.state_dir, &config.runtime_dir);
         let is_ready = Arc::new(AtomicBool::new(false));
         let services = ipc::refuse_until_ready(std::mem::take(&mut config.services), &is_ready);
         let event_loop = EventLoop {
@@ -218,8 +217,8 @@ impl DaemonProcess {
             clock,
             framer: Framer(config.framing.take()),
             units: config.units.clone(),
-            is_supervisor: config.supervises,
-            report_client_names: config.names_clients,
+            is_supervisor: config.is_supervisor,
+            report_client_names: config.report_client_names,
             processes: Processes::new(inbox.clone(), self.baseline),
             children: Children::new(inbox.clone(), self.baseline, config.children, registry),
             jobs: Jobs::new(inbox.clone()),
@@ -294,7 +293,7 @@ fn log_origin(config: &Config) -> Origin {
         host: nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned(),
         daemon: config.daemon.clone(),
         pid: std::process::id(),
-        format: log::SharedFormat::new(config.log_form),
+        format: log::SharedFormat::new(config.log_format),
     }
 }
 

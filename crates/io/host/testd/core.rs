@@ -9,8 +9,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use sansio::edge::{
-    self, Care, Channel, Child, ChildEvent, Conn, Daemon, FileStep, FilesId, Frame, Input, Lane,
-    Level, Link, ListenerId, Output, PersistId, Security, Spawn,
+    self, Channel, Child, ChildEvent, Conn, Daemon, FileStep, FilesId, Frame, Input, Lane, Level,
+    Link, ListenerId, Output, PersistId, Security, Spawn, SpawnOptions,
 };
 use sansio::wire::{Reader, Writer};
 use sansio::{
@@ -88,7 +88,7 @@ pub(crate) struct Tester {
     inputs: u64,
     controller: Option<SocketAddr>,
     /// The options of the children that are spawned from now on.
-    spawn_options: Care,
+    spawn_options: SpawnOptions,
     out: Outbox<Output<Work>>,
 }
 
@@ -104,7 +104,7 @@ impl Tester {
             worst_late: Duration::ZERO,
             inputs: 0,
             controller: None,
-            spawn_options: Care::default(),
+            spawn_options: SpawnOptions::default(),
             out,
         }
     }
@@ -133,7 +133,7 @@ impl Tester {
         let steps = vec![
             FileStep::Create { name: new.clone(), mode: 0o640, bytes },
             FileStep::Rename { from: new, to: name },
-            FileStep::SyncFolder,
+            FileStep::SyncDirectory,
         ];
         self.out.push(Output::Files { id: FilesId(number(1)), lane, steps });
     }
@@ -175,7 +175,7 @@ impl Tester {
                 child: Child(number(1)),
                 timeout_ms: number(2),
                 stdout_max: u32::try_from(number(3)).unwrap_or(u32::MAX),
-                care: self.spawn_options.clone(),
+                options: self.spawn_options.clone(),
                 stdin: words[4].replace('-', "").into_bytes(),
                 program: words[5].into(),
                 args: words[6..].iter().map(|word| word.replace('\u{a0}', " ")).collect(),
@@ -247,7 +247,7 @@ impl Tester {
         self.report(match event {
             ChildEvent::SpawnFailed { errno, .. } => format!("child {number} failed {errno}"),
             ChildEvent::NoSecret { why } => format!("child {number} without secret: {why}"),
-            ChildEvent::Exited { code, said: output } => {
+            ChildEvent::Exited { code, output } => {
                 let both = [&output.stdout[..], &output.stderr[..]].concat();
                 format!("child {number} exited {code} {}", String::from_utf8_lossy(&both))
             }
@@ -303,8 +303,8 @@ impl Core for Tester {
                 let due = self.next_tick.is_some_and(|at| at <= now.mono);
                 self.report(format!("paused {ms} {}", if due { "early" } else { "ticked" }));
             }
-            Input::Named { .. } => {}
-            Input::Machine(machine) => self.report(format!("{machine:?}")),
+            Input::ClientName { .. } => {}
+            Input::LoadRead(machine) => self.report(format!("{machine:?}")),
             Input::Unit { id, answer } => self.report(format!("unit {} {answer:?}", id.0)),
             Input::Process(event) => self.report(format!("{event:?}")),
             Input::Dialed { conn } => self.report(format!("dialed {}", conn.0)),
@@ -316,8 +316,8 @@ impl Core for Tester {
             Input::Incoming { conn, address, .. } => {
                 self.report(format!("incoming {} {address}", conn.0));
             }
-            Input::Refused(to) => self.report(format!("refused {to}")),
-            Input::Links { up, why } => self.report(format!("links {up} {why}")),
+            Input::PortUnreachable(to) => self.report(format!("refused {to}")),
+            Input::LinkState { up, why } => self.report(format!("links {up} {why}")),
             Input::ConfigRead(read) => self.report(format!("config {read:?}")),
             Input::Counters(counters) => self.report(format!("counters {counters:?}")),
             Input::Reload => self.report("reload".into()),
@@ -405,16 +405,16 @@ impl Daemon for Tester {
 
 /// Parses `care stderr=MAX user=UID gid=GID secret=FILE told=yes alone=yes name=NAME`. Each setting
 /// is optional.
-fn parse_spawn_options(words: &[&str]) -> Care {
+fn parse_spawn_options(words: &[&str]) -> SpawnOptions {
     let value = |key: &str| words.iter().find_map(|word| word.strip_prefix(key));
     let number = |key: &str| value(key).and_then(|text| text.parse().ok()).unwrap_or(0);
     let secret = |file: &str| edge::Secret { variable: "SECRET".into(), file: file.into() };
-    Care {
+    SpawnOptions {
         stderr_max: number("stderr="),
         user: value("user=").map(|_| edge::User { uid: number("user="), gid: number("gid=") }),
         secrets: value("secret=").map(secret).into_iter().collect(),
-        secrets_in_input: value("told=").is_some(),
-        spares_group: value("alone=").is_some(),
-        recorded_as: value("name=").map(str::to_owned),
+        secrets_on_stdin: value("told=").is_some(),
+        kill_leader_only: value("alone=").is_some(),
+        registry_name: value("name=").map(str::to_owned),
     }
 }

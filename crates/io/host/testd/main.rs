@@ -12,7 +12,7 @@ use std::sync::Arc;
 use host::log::{SinkConfig, Target};
 use host::privileges::Role;
 use host::realtime::RootCgroup;
-use host::{Config, Made};
+use host::{Config, InitialCore};
 use sansio::edge::Level;
 
 use crate::core::{Setup, Tester};
@@ -33,7 +33,7 @@ fn main() -> ExitCode {
         println!("port {port}");
         println!("dumpable {}", nix::sys::prctl::get_dumpable().unwrap_or(true));
         let _ = std::io::stdout().flush();
-        Ok(Made { setup: setup.encode(), core: Tester::new(now, setup) })
+        Ok(InitialCore { setup: setup.encode(), core: Tester::new(now, setup) })
     })
 }
 
@@ -45,9 +45,9 @@ fn apply(config: &mut Config, setup: &mut Setup, key: &str, value: &str) {
         "pause" => setup.pause_limit_ms = number().into(),
         "stubborn" => setup.stubborn = true,
         "padding" => setup.snapshot_padding = number(),
-        "state" => config.state_folder = Some(value.into()),
+        "state" => config.state_dir = Some(value.into()),
         "pidfile" => config.pid_file = Some(value.into()),
-        "record" => config.recorder = Some(recorder::Config::in_folder(value.into())),
+        "record" => config.recorder = Some(recorder::Config::in_directory(value.into())),
         "segment" => recording(config).segment_bytes = number() as usize,
         "segments" => recording(config).segments = number() as usize,
         "observe" => config.observations = Some(value.into()),
@@ -76,7 +76,7 @@ fn apply(config: &mut Config, setup: &mut Setup, key: &str, value: &str) {
         "user-timeout" => {
             config.streams.user_timeout = Some(std::time::Duration::from_millis(number().into()));
         }
-        "leftovers" => config.leftovers = Some(value.into()),
+        "leftovers" => config.child_registry = Some(value.into()),
         "umask" => {
             let mask = nix::sys::stat::Mode::from_bits_truncate(number());
             nix::sys::stat::umask(mask);

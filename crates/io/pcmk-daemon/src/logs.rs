@@ -135,7 +135,7 @@ fn system_log(detail: Level, environment: &Environment) -> Option<SinkConfig> {
     if facility.eq_ignore_ascii_case(NONE) {
         return None;
     }
-    let facility = log::facility(facility).unwrap_or(log::DAEMON);
+    let facility = log::facility(facility).unwrap_or(log::DAEMON_FACILITY);
     let level = environment.option("logpriority").and_then(parse_priority);
     let level = level.unwrap_or(Level::Notice).min(detail);
     let target = Target::Syslog { socket: SYSLOG.into(), facility };

@@ -4,12 +4,12 @@ use std::fs;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use messaging::election::ProcessorTime;
+use messaging::election::CpuTime;
 use messaging::ipc::Users;
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::unistd::{SysconfVar, sysconf};
 use pcmk_client::ipc::SystemUsers;
-use recorder::tape::{ask, ask_one};
+use recorder::tape::{query, query_one};
 
 /// Answers a core's queries about the machine and its users.
 ///
@@ -28,13 +28,13 @@ impl Machine {
     pub fn processors(&self) -> u32 {
         // The load average covers the whole machine, whatever this process's affinity or quota.
         let online = || u32::try_from(sysconf(SysconfVar::_NPROCESSORS_ONLN).ok()??).ok();
-        ask_one(format_args!("processors"), online).unwrap_or(1).max(1)
+        query_one(format_args!("processors"), online).unwrap_or(1).max(1)
     }
 
     /// The load average of the last minute.
     pub fn load(&self) -> Option<f64> {
         let read = || fs::read_to_string("/proc/loadavg").ok()?.split(' ').next()?.parse().ok();
-        ask_one(format_args!("load"), read)
+        query_one(format_args!("load"), read)
     }
 
     /// How much CPU time the daemon with this name has used.
@@ -46,42 +46,42 @@ impl Machine {
                 cpu_time_ms((*cached_pid)?, daemon)
             })
         };
-        ask_one(format_args!("CPU time of {daemon} in ms"), read).map(Duration::from_millis)
+        query_one(format_args!("CPU time of {daemon} in ms"), read).map(Duration::from_millis)
     }
 
     /// Whether sbd is running.
     pub fn has_sbd(&self) -> bool {
-        ask_one(format_args!("sbd runs"), || Some(crate::sbd::is_running())).unwrap_or(false)
+        query_one(format_args!("sbd runs"), || Some(crate::sbd::is_running())).unwrap_or(false)
     }
 
     /// The default port of remote nodes. A replay passes `None` and gets the recorded one.
     pub fn remote_port(configured: Option<u16>) -> Option<u16> {
-        ask_one(format_args!("remote port"), || configured)
+        query_one(format_args!("remote port"), || configured)
     }
 
     /// The abbreviation of the local time zone, such as `CET`, at a time in seconds since 1970.
     pub fn zone_name(epoch_s: i64) -> Option<String> {
-        ask_one(format_args!("time zone at {epoch_s}"), || crate::time_zone::zone_name(epoch_s))
+        query_one(format_args!("time zone at {epoch_s}"), || crate::time_zone::zone_name(epoch_s))
     }
 }
 
-impl ProcessorTime for Machine {
+impl CpuTime for Machine {
     fn user_time(&self) -> Duration {
         let read = || {
             let time = getrusage(UsageWho::RUSAGE_SELF).ok()?.user_time();
             u64::try_from(time.tv_sec() * 1_000_000 + time.tv_usec()).ok()
         };
-        Duration::from_micros(ask_one(format_args!("own user time in us"), read).unwrap_or(0))
+        Duration::from_micros(query_one(format_args!("own user time in us"), read).unwrap_or(0))
     }
 }
 
 impl Users for Machine {
     fn name(&self, uid: u32) -> Option<String> {
-        ask_one(format_args!("name of user {uid}"), || self.users.name(uid))
+        query_one(format_args!("name of user {uid}"), || self.users.name(uid))
     }
 
     fn groups(&self, user: &str) -> Vec<String> {
-        ask(format_args!("groups of user {user}"), || self.users.groups(user))
+        query(format_args!("groups of user {user}"), || self.users.groups(user))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use messaging::ipc::Parts;
+use messaging::ipc::MultipartCodec;
 use sansio::edge::{Channel, Conn, Frame, Level};
 
 /// The limit for the incomplete messages of all connections together.
@@ -17,7 +17,7 @@ struct PendingLimitExceeded;
 pub(crate) struct MultipartFraming {
     /// The size of the IPC buffer in bytes.
     buffer: usize,
-    connections: BTreeMap<Conn, Parts>,
+    connections: BTreeMap<Conn, MultipartCodec>,
 }
 
 impl MultipartFraming {
@@ -30,7 +30,8 @@ impl host::Framing for MultipartFraming {
     fn opened(&mut self, conn: Conn, service: &str) {
         // Corosync's services have messages of their own, which pass unchanged.
         if corosync_proto::Service::named(service).is_none() {
-            self.connections.insert(conn, Parts::expecting(pcmk_client::ipc::header_format()));
+            self.connections
+                .insert(conn, MultipartCodec::expecting(pcmk_client::ipc::header_format()));
         }
     }
 
@@ -41,7 +42,7 @@ impl host::Framing for MultipartFraming {
             Ok(frames) => Ok(frames),
             // The client is not waiting for this event. It stays connected, as with upstream.
             Err(error) if channel == Channel::Event => {
-                host::log::say("ipc", Level::Error, &format!("Dropped an event: {error}"));
+                host::log::emit("ipc", Level::Error, &format!("Dropped an event: {error}"));
                 Ok(Vec::new())
             }
             Err(error) => Err(error.into()),
@@ -51,7 +52,8 @@ impl host::Framing for MultipartFraming {
     fn incoming(&mut self, conn: Conn, frame: Frame) -> Result<Option<Frame>, host::BoxError> {
         let Some(parts) = self.connections.get_mut(&conn) else { return Ok(Some(frame)) };
         let message = parts.join(frame)?;
-        let pending = || self.connections.values().map(Parts::pending_bytes).sum::<usize>();
+        let pending =
+            || self.connections.values().map(MultipartCodec::pending_bytes).sum::<usize>();
         if message.is_none() && pending() > MAX_PENDING_MIB << 20 {
             return Err(PendingLimitExceeded.into());
         }

@@ -52,7 +52,7 @@ pub fn prepare_process(
 /// The flight recorder's configuration, if `SYSTOLE_RECORDING` names a directory for recordings.
 pub fn recorder_config() -> Option<recorder::Config> {
     let directory = non_empty_variable("SYSTOLE_RECORDING")?;
-    Some(recorder::Config::in_folder(directory.into()))
+    Some(recorder::Config::in_directory(directory.into()))
 }
 
 /// A seed that differs between all runs of the daemons on this node. It is predictable, and must

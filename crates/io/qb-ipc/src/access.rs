@@ -67,16 +67,15 @@ impl Refusal {
 }
 
 /// Accepts or refuses each client, before any file is created for it.
-#[deprecated = "later:Rule=AccessRule"]
-pub type Rule = Box<dyn FnMut(&Peer) -> Result<FileAccess, Refusal> + Send>;
+pub type AccessRule = Box<dyn FnMut(&Peer) -> Result<FileAccess, Refusal> + Send>;
 
 /// Accepts every client, and gives it sole access to its files.
-pub fn allow_all() -> Rule {
+pub fn allow_all() -> AccessRule {
     Box::new(|peer| Ok(FileAccess::client_only(peer)))
 }
 
 /// Corosync's rule: accepts user 0, group 0, and the users and groups in `table`.
-pub fn corosync_rule(table: UidGidTable) -> Rule {
+pub fn corosync_rule(table: UidGidTable) -> AccessRule {
     Box::new(move |peer| {
         let Credentials { uid, gid, .. } = peer.credentials;
         let allowed = uid == 0 || gid == 0 || table.allows(uid, gid);
@@ -91,7 +90,7 @@ pub fn corosync_rule(table: UidGidTable) -> Rule {
 /// group member belong to the server and the cluster group, with mode 0660. Unlike upstream's, the
 /// files of the cluster user are closed to the group, because the connections between the daemons
 /// carry the whole CIB regardless of ACLs.
-pub fn pacemaker_rule(cluster_uid: u32, cluster_gid: u32) -> Rule {
+pub fn pacemaker_rule(cluster_uid: u32, cluster_gid: u32) -> AccessRule {
     Box::new(move |peer| match peer.credentials.uid {
         0 => Ok(FileAccess::client_only(peer)),
         uid if uid == cluster_uid => {
@@ -150,8 +149,7 @@ fn set_membership(set: &mut BTreeSet<u32>, id: u32, present: bool) {
 
 /// The credentials that a client requires of a server.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Expectation=TrustedServer"]
-pub enum Expectation {
+pub enum TrustedServer {
     /// User or group 0.
     #[default]
     Root,
@@ -162,7 +160,7 @@ pub enum Expectation {
     Anyone,
 }
 
-impl Expectation {
+impl TrustedServer {
     pub fn accepts(self, server: Credentials) -> bool {
         let Credentials { uid, gid, .. } = server;
         match self {
@@ -222,10 +220,10 @@ mod tests {
     #[test]
     fn clients_know_whom_they_expect() {
         let server = |uid, gid| Credentials { pid: 1, uid, gid };
-        assert!(Expectation::Root.accepts(server(0, 5)));
-        assert!(!Expectation::Root.accepts(server(5, 5)));
-        assert!(Expectation::RootOr { uid: 5, gid: 6 }.accepts(server(5, 9)));
-        assert!(!Expectation::RootOr { uid: 5, gid: 6 }.accepts(server(6, 5)));
-        assert!(Expectation::Anyone.accepts(server(6, 5)));
+        assert!(TrustedServer::Root.accepts(server(0, 5)));
+        assert!(!TrustedServer::Root.accepts(server(5, 5)));
+        assert!(TrustedServer::RootOr { uid: 5, gid: 6 }.accepts(server(5, 9)));
+        assert!(!TrustedServer::RootOr { uid: 5, gid: 6 }.accepts(server(6, 5)));
+        assert!(TrustedServer::Anyone.accepts(server(6, 5)));
     }
 }

@@ -55,7 +55,7 @@ mod syscall;
 mod transport;
 
 pub use access::{
-    Expectation, FileAccess, Peer, Refusal, Rule, UidGidTable, allow_all, corosync_rule,
+    AccessRule, FileAccess, Peer, Refusal, TrustedServer, UidGidTable, allow_all, corosync_rule,
     pacemaker_rule,
 };
 pub use chunk::{Chunk, ChunkError, decode_chunk};
@@ -70,6 +70,6 @@ pub use message::{
 };
 pub use name::Naming;
 pub use sansio::edge::{Channel, Conn, Credentials, Frame};
-pub use server::{BrakeLimits, ConnNumbers, Event, Limits, SendError, Server, ServerConfig};
+pub use server::{BrakeLimits, ConnIdAllocator, Event, Limits, SendError, Server, ServerConfig};
 pub use stats::{ConnectionStats, ServiceStats};
 pub use transport::Transport;

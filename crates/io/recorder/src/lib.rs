@@ -63,8 +63,7 @@ pub struct Config {
 
 impl Config {
     /// Defaults for a daemon: 8 segments of 4 MiB.
-    #[deprecated = "later:in_folder=in_directory"]
-    pub fn in_folder(directory: PathBuf) -> Self {
+    pub fn in_directory(directory: PathBuf) -> Self {
         Self {
             directory,
             segment_bytes: 4 << 20,

@@ -47,8 +47,7 @@ pub(crate) enum Mismatch {
 ///
 /// `description` must name the query and its arguments. Neither it nor the values may be secret. If
 /// a replay has no matching answer, the result is empty and the replay reports a difference.
-#[deprecated = "later:ask=query"]
-pub fn ask<T: ToString + FromStr>(
+pub fn query<T: ToString + FromStr>(
     description: fmt::Arguments<'_>,
     machine: impl FnOnce() -> Vec<T>,
 ) -> Vec<T> {
@@ -70,12 +69,11 @@ pub fn ask<T: ToString + FromStr>(
 }
 
 /// Like [`query`], for a query that has at most one value.
-#[deprecated = "later:ask_one=query_one"]
-pub fn ask_one<T: ToString + FromStr>(
+pub fn query_one<T: ToString + FromStr>(
     description: fmt::Arguments<'_>,
     machine: impl FnOnce() -> Option<T>,
 ) -> Option<T> {
-    ask(description, || machine().into_iter().collect()).pop()
+    query(description, || machine().into_iter().collect()).pop()
 }
 
 /// Records this thread's answers from now on. Call it before the core is built, because its

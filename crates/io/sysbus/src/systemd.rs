@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use sansio::edge::{UnitAnswer, UnitCall, UnitRefusal, UnitState, UnitVerb};
+use sansio::edge::{UnitAnswer, UnitCall, UnitError, UnitState, UnitVerb};
 
 use crate::bus::{Bus, CallError, Connection};
 use crate::drop_in;
@@ -77,10 +77,10 @@ impl Systemd {
         let UnitCall { unit, verb, .. } = call;
         if !is_unit_name(&unit) {
             let reason = format!("\"{unit}\" is not a valid unit name");
-            return UnitAnswer::Refused(UnitRefusal::NoName(reason));
+            return UnitAnswer::Refused(UnitError::InvalidName(reason));
         }
         let result = match verb {
-            UnitVerb::Look => self.unit_state(&unit).await.map(UnitAnswer::State),
+            UnitVerb::Status => self.unit_state(&unit).await.map(UnitAnswer::State),
             UnitVerb::Start { drop_in } => self.start(&unit, &drop_in).await,
             UnitVerb::Stop => self.stop(&unit).await,
             UnitVerb::Restart => self.restart(&unit).await,
@@ -278,20 +278,20 @@ fn is_unreachable(name: &str) -> bool {
     unreachable.contains(&of_bus)
 }
 
-fn to_refusal(error: CallError) -> UnitRefusal {
+fn to_refusal(error: CallError) -> UnitError {
     match error {
-        CallError::Disconnected(reason) => UnitRefusal::Unreachable(reason),
+        CallError::Disconnected(reason) => UnitError::Unreachable(reason),
         CallError::ErrorReply { name, text } if is_unreachable(&name) => {
-            UnitRefusal::Unreachable(text)
+            UnitError::Unreachable(text)
         }
         CallError::ErrorReply { name, text } => {
             let systemd_error = name.strip_prefix("org.freedesktop.systemd1.").unwrap_or_default();
             if name == INVALID_NAME {
-                UnitRefusal::NoName(text)
+                UnitError::InvalidName(text)
             } else if ["LoadFailed", "NoSuchUnit"].contains(&systemd_error) {
-                UnitRefusal::NoSuchUnit(text)
+                UnitError::NoSuchUnit(text)
             } else {
-                UnitRefusal::Other(format!("{text} ({name})"))
+                UnitError::Other(format!("{text} ({name})"))
             }
         }
     }
@@ -324,13 +324,13 @@ mod tests {
             |name: &str| to_refusal(CallError::ErrorReply { name: name.into(), text: "t".into() });
         assert_eq!(
             convert("org.freedesktop.systemd1.NoSuchUnit"),
-            UnitRefusal::NoSuchUnit("t".into())
+            UnitError::NoSuchUnit("t".into())
         );
         assert_eq!(
             convert("org.freedesktop.DBus.Error.NoReply"),
-            UnitRefusal::Unreachable("t".into())
+            UnitError::Unreachable("t".into())
         );
         let masked = "org.freedesktop.systemd1.UnitMasked";
-        assert_eq!(convert(masked), UnitRefusal::Other(format!("t ({masked})")));
+        assert_eq!(convert(masked), UnitError::Other(format!("t ({masked})")));
     }
 }

@@ -83,8 +83,7 @@ impl Settings {
 
     /// The settings of a tool that connects to the CIB port as `user`. `variable` reads the
     /// environment, in which the files may also have the prefix `CIB_`.
-    #[deprecated = "later:of_cib_client=for_cib_client"]
-    pub fn of_cib_client(user: &str, variable: impl Fn(&str) -> Option<String>) -> Self {
+    pub fn for_cib_client(user: &str, variable: impl Fn(&str) -> Option<String>) -> Self {
         let variable = |name: String| variable(&name).filter(|value| !value.is_empty());
         let mut settings = Self::from_options(|name| {
             let own = || name.ends_with("_file").then(|| variable(format!("CIB_{name}")))?;

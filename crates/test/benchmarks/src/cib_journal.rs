@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 use cib_store::{BaseJob, BaseText, Change, Config, Input, Output, Store, names, text};
 use ha_xml::{Document, NodeId, patchset};
-use host::files::Folder;
+use host::files::StateDirectory;
 use sansio::edge::{FileStep, FilesId, FilesOutcome, Lane};
 use sansio::{Cancel, Core, Job, JobId, Mono, Now, Wall};
 
@@ -83,20 +83,20 @@ fn measure(folder: &Path, kib: u64, clients: u64) -> Result<(), String> {
 impl Bench {
     fn start(folder: &Path) -> Result<Self, String> {
         let config = Config {
-            folder: folder.display().to_string(),
+            directory: folder.display().to_string(),
             writes: true,
             keep_status: false,
-            nothing: "<cib/>".into(),
+            empty_cib: "<cib/>".into(),
             random: [1; 16],
         };
-        let files = Arc::new(Folder::locked(folder));
+        let files = Arc::new(StateDirectory::locked(folder));
         let (answer, done) = channel();
         let mut threads = Vec::new();
-        let mut lane = |files: Arc<Folder>, answer: Sender<Done>| {
+        let mut lane = |files: Arc<StateDirectory>, answer: Sender<Done>| {
             let (programs, arriving) = channel::<Program>();
             threads.push(thread::spawn(move || {
                 for (id, steps) in arriving {
-                    if answer.send(Done::Files(id, files.perform(&steps))).is_err() {
+                    if answer.send(Done::Files(id, files.execute(&steps))).is_err() {
                         return;
                     }
                 }
@@ -127,7 +127,7 @@ impl Bench {
         bench.cib.index_ids(1);
         let node = bench.cib.by_id("r1-m-p").next().ok_or("the CIB is too small")?;
         bench.node = node.id();
-        bench.feed(Input::Judged { valid: true });
+        bench.feed(Input::Validated { valid: true });
         bench.began = Instant::now();
         Ok(bench)
     }
@@ -162,12 +162,12 @@ impl Bench {
                     self.bases += 1;
                     let _ = self.jobs.send((id, job));
                 }
-                Output::Started(started) => self.cib = started.cib,
+                Output::Loaded(started) => self.cib = started.cib,
                 Output::Durable(number) => self.durable = number,
                 Output::Log { text, .. } => println!("{text}"),
-                Output::Refused(why) => println!("{why}"),
+                Output::LoadFailed(why) => println!("{why}"),
                 Output::NotDurable(_)
-                | Output::Checked { .. }
+                | Output::TestWriteDone { .. }
                 | Output::State(_)
                 | Output::Stopped => {}
             }
@@ -184,7 +184,7 @@ impl Bench {
         }
         let patience = due.map_or(Duration::from_millis(100), |due| due.since(now.mono));
         match self.done.recv_timeout(patience) {
-            Ok(Done::Files(id, outcome)) => self.feed(Input::Files { id, outcome }),
+            Ok(Done::Files(id, outcome)) => self.feed(Input::FilesDone { id, outcome }),
             Ok(Done::Base(id, base)) => self.feed(Input::BaseMade { id, base }),
             Err(_) => {}
         }

@@ -16,8 +16,8 @@ use std::process::{Command, ExitCode, Stdio};
 use std::time::Instant;
 
 use qb_ipc::{
-    AsyncClient, BlockingClient, ConnectOptions, Error, Event, Expectation, Naming, Server,
-    ServerConfig, Transport, allow_all,
+    AsyncClient, BlockingClient, ConnectOptions, Error, Event, Naming, Server, ServerConfig,
+    Transport, TrustedServer, allow_all,
 };
 
 use crate::Outcome;
@@ -189,7 +189,7 @@ fn serve(name: &str, kind: &str) {
 fn ask(form: &str, name: &str, size: usize, count: u32) -> u128 {
     let mut options = ConnectOptions::new(MAX);
     options.naming = Naming::Abstract;
-    options.expect = Expectation::Anyone;
+    options.trusted_server = TrustedServer::Anyone;
     let body = vec![0; size];
     let warm = count / 10 + 1;
     if form == "blocking" {

@@ -9,9 +9,9 @@ use std::process::ExitCode;
 use std::time::Instant;
 
 use crypto::envelope::Envelope;
-use crypto::protector::Shield;
+use crypto::protector::DatagramProtector;
 use crypto::{Authkey, Cipher, Hash};
-use datagram_guard::Life;
+use datagram_guard::Incarnation;
 use sansio::Mono;
 use sansio::cluster::Node;
 
@@ -72,10 +72,10 @@ fn round(hash: Hash, cipher: Cipher, len: usize) -> (f64, f64) {
     (each(seal), each(open))
 }
 
-fn shield(node: u32, hash: Hash, cipher: Cipher) -> Shield {
+fn shield(node: u32, hash: Hash, cipher: Cipher) -> DatagramProtector {
     let bytes: Vec<u8> = (0..=255).collect();
     let key = Authkey::from_bytes(&bytes).expect("a key");
-    let life = Life::begin(Node(node), None, 1).expect("a first life");
+    let life = Incarnation::begin(Node(node), None, 1).expect("a first life");
     let address = IpAddr::from([10, 0, 0, u8::try_from(node).unwrap_or(0)]);
-    Shield::new(Envelope::new(&key, hash, cipher), life.is_stored(), address)
+    DatagramProtector::new(Envelope::new(&key, hash, cipher), life.into_stamper(), address)
 }

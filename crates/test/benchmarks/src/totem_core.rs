@@ -9,7 +9,7 @@ use bytes::Bytes;
 use sansio::cluster::Node;
 use sansio::cluster::ring::ConfigurationKind;
 use sansio::{Core, Mono, Now};
-use totem::{Class, Config, Group, Input, Output, To, Totem};
+use totem::{Config, Destination, Group, Input, MessageClass, Output, Totem};
 
 use crate::Outcome;
 
@@ -78,7 +78,7 @@ impl Ring {
     fn drain(&mut self, index: usize) {
         while let Some(output) = self.nodes[index].poll_output() {
             match output {
-                Output::Send { to: To::Node(node), bytes } => {
+                Output::Send { to: Destination::Node(node), bytes } => {
                     self.wire.push_back((node.0 as usize - 1, bytes));
                 }
                 Output::Send { bytes, .. } => {
@@ -109,7 +109,7 @@ impl Ring {
         while begin.elapsed() < time {
             for index in 0..self.nodes.len() {
                 let now = self.now();
-                let place = (Group::Services, Class::Ordinary, false);
+                let place = (Group::Services, MessageClass::Ordinary, false);
                 while self.nodes[index].submit(now, place, message.clone()).is_ok() {}
                 self.drain(index);
             }

@@ -75,8 +75,9 @@ pub fn run(program: &Path, mix: Mix, dist: Option<PathBuf>) -> Result<bool, Stri
     let outcome = outcome?;
     conclude(&outcome, &story);
     let logged = std::mem::take(&mut *story.said.lock().unwrap_or_else(PoisonError::into_inner));
-    let from_logs =
-        || inspect::failover::last(logged).map(|last| format!("\n{last}")).unwrap_or_default();
+    let from_logs = || {
+        inspect::failover::last_failover(logged).map(|last| format!("\n{last}")).unwrap_or_default()
+    };
     println!("{}", explanations.transpose()?.unwrap_or_else(from_logs));
     match dir {
         Some(dir) if dir.path().exists() => {
@@ -123,7 +124,7 @@ struct Story {
     /// When the address answered, and when it did not: first time of each stretch.
     answers: Mutex<Vec<(u64, bool)>>,
     /// What the nodes' own logs say.
-    said: Mutex<Vec<inspect::failover::Said>>,
+    said: Mutex<Vec<inspect::failover::LogEntry>>,
 }
 
 impl Story {
@@ -284,7 +285,7 @@ fn follow_logs(dir: RunDir, story: Arc<Story>) {
                         .said
                         .lock()
                         .unwrap_or_else(PoisonError::into_inner)
-                        .extend(inspect::failover::read(&line));
+                        .extend(inspect::failover::parse_log(&line));
                     if let Some(reason) = reason(&line).filter(|r| !told.contains(r)) {
                         story.say(journal::now(), &format!("n{node} log  {reason}"));
                         told.push(reason);

@@ -18,4 +18,4 @@ pub mod tree;
 pub mod versions;
 
 /// The real matcher, for tests of core crates, which cannot depend on the io tier.
-pub use system_libs::regex::Extended;
+pub use system_libs::regex::PosixMatcher;

@@ -7,7 +7,7 @@ use sansio::edge::Frame;
 use sansio::wire::Malformed;
 
 use super::{Fragment, FragmentKind, GroupName};
-use crate::{Layout, NODES_MAX, Status, View, frame};
+use crate::{Layout, MAX_NODES, Status, View, frame};
 
 numbered_enum! {
     /// The replies that carry only a status.
@@ -69,8 +69,8 @@ impl MembershipReply {
     const ID: i32 = 3;
 
     pub fn encode(&self) -> Frame {
-        let members = self.members.iter().take(NODES_MAX);
-        let body = Layout::response(32 + NODES_MAX * Member::LEN).count(24, members.len());
+        let members = self.members.iter().take(MAX_NODES);
+        let body = Layout::response(32 + MAX_NODES * Member::LEN).count(24, members.len());
         frame::reply(Self::ID, Status::Ok, Member::write_list(body, 32, members))
     }
 
@@ -158,7 +158,7 @@ pub struct ConfigChange {
 impl ConfigChange {
     pub const ID: i32 = 4;
     /// The decoder's limit for each list.
-    const MAX_PROCESSES: usize = 4 * NODES_MAX;
+    const MAX_PROCESSES: usize = 4 * MAX_NODES;
 
     pub fn encode(&self, group: &GroupName) -> Frame {
         let Self { members, left, joined } = self;

@@ -104,8 +104,7 @@ impl Changes {
 
 /// An open change that is suspended while a nested one runs; see [`Document::begin_inner`].
 #[derive(Debug)]
-#[deprecated = "later:Outer=OuterChange"]
-pub struct Outer(Changes);
+pub struct OuterChange(Changes);
 
 /// A state inside an open change that can be restored; see [`Document::savepoint`].
 #[derive(Debug, Clone)]
@@ -146,8 +145,8 @@ impl Document {
     /// Suspends the open change and opens a nested one with its own log. Pass the result to
     /// [`Document::end_inner`] or [`Document::rollback_outer`]. Returns `None` if no change is
     /// open.
-    pub fn begin_inner(&mut self) -> Option<Outer> {
-        let outer = Outer(*self.log.take()?);
+    pub fn begin_inner(&mut self) -> Option<OuterChange> {
+        let outer = OuterChange(*self.log.take()?);
         self.begin();
         Some(outer)
     }
@@ -157,9 +156,9 @@ impl Document {
     ///
     /// # Panics
     /// If no change is open.
-    pub fn end_inner(&mut self, outer: Outer) -> Changes {
+    pub fn end_inner(&mut self, outer: OuterChange) -> Changes {
         let mut inner = *self.log.take().expect("the inner change is open");
-        let Outer(mut outer) = outer;
+        let OuterChange(mut outer) = outer;
         outer.freed.append(&mut inner.freed);
         outer.merge(&inner, self);
         self.log = Some(Box::new(outer));
@@ -167,7 +166,7 @@ impl Document {
     }
 
     /// Closes both changes and restores the document to its state before the outer one.
-    pub fn rollback_outer(&mut self, outer: Outer) {
+    pub fn rollback_outer(&mut self, outer: OuterChange) {
         *self = outer.0.before;
     }
 

@@ -16,7 +16,7 @@ use crate::names::{Name, NameTable};
 use crate::paged::Paged;
 use crate::text::{TextRef, TextStore};
 
-pub use changes::{Changes, Outer, Savepoint};
+pub use changes::{Changes, OuterChange, Savepoint};
 pub use node::{Attr, Attrs, Children, Descendants, Kind, NodeRef};
 
 /// An element's attributes must fit into one page.

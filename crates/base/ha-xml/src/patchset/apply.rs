@@ -7,15 +7,14 @@ use crate::write::Escaping;
 
 /// The optional checks of [`apply`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[deprecated = "later:Check=ApplyChecks"]
-pub struct Check {
+pub struct ApplyChecks {
     /// Require that the patchset starts from the document's version and increases it.
     pub version: bool,
     /// If the patchset has a digest, require that the result matches it under this escaping.
     pub digest: Option<Escaping>,
 }
 
-impl Default for Check {
+impl Default for ApplyChecks {
     /// Checks the digest but not the version.
     fn default() -> Self {
         Self { version: false, digest: Some(Escaping::default()) }
@@ -27,7 +26,7 @@ impl Default for Check {
 /// # Errors
 /// If the patchset does not apply or a check fails. The document and its open change are then
 /// unchanged.
-pub fn apply(doc: &mut Document, patch: NodeRef<'_>, check: Check) -> Result<(), PatchError> {
+pub fn apply(doc: &mut Document, patch: NodeRef<'_>, check: ApplyChecks) -> Result<(), PatchError> {
     if check.version {
         version::check(doc.root(), patch)?;
     }
@@ -39,7 +38,11 @@ pub fn apply(doc: &mut Document, patch: NodeRef<'_>, check: Check) -> Result<(),
     result
 }
 
-fn apply_checked(doc: &mut Document, patch: NodeRef<'_>, check: Check) -> Result<(), PatchError> {
+fn apply_checked(
+    doc: &mut Document,
+    patch: NodeRef<'_>,
+    check: ApplyChecks,
+) -> Result<(), PatchError> {
     match version::format(patch)? {
         Format::V1 => v1::apply(doc, patch)?,
         Format::V2 => apply_v2(doc, patch)?,

@@ -43,7 +43,7 @@ mod version;
 
 use pcmk_types::FeatureSet;
 
-pub use apply::{Check, apply};
+pub use apply::{ApplyChecks, apply};
 pub use describe::Describer;
 pub use diff::{AttrOrder, diff};
 pub use from_log::from_changes;

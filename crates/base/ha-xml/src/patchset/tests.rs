@@ -1,6 +1,8 @@
 use pcmk_types::FeatureSet;
 
-use super::{AttrOrder, Check, PatchError, Version, apply, diff, find, from_changes, versions};
+use super::{
+    ApplyChecks, AttrOrder, PatchError, Version, apply, diff, find, from_changes, versions,
+};
 use crate::Escaping;
 use crate::{Document, Form, Kind};
 
@@ -59,7 +61,7 @@ fn a_change_becomes_a_patchset_in_the_references_order() {
          <change-result><p id=\"1\" b=\"2\" c=\"&lt;\"/></change-result></change></diff>"
     );
     let mut copy = before.snapshot();
-    apply(&mut copy, scanned_ref.root(), Check::default()).unwrap();
+    apply(&mut copy, scanned_ref.root(), ApplyChecks::default()).unwrap();
     assert!(copy.same_as(&cib));
 }
 
@@ -72,7 +74,7 @@ fn an_element_whose_id_changed_is_created_anew() {
     cib.set_attr(one, "id", "7").unwrap();
     let scanned_ref = from_changes(&cib.commit().unwrap(), &cib).unwrap();
     let mut copy = before;
-    apply(&mut copy, scanned_ref.root(), Check::default()).unwrap();
+    apply(&mut copy, scanned_ref.root(), ApplyChecks::default()).unwrap();
     assert!(copy.same_as(&cib), "{}", text(&copy));
 }
 
@@ -95,14 +97,14 @@ fn another_order_of_attributes_counts_where_it_is_asked_for() {
     assert!(diff(&old, &new, AttrOrder::Ignored).is_none());
     let scanned_ref = diff(&old, &new, AttrOrder::Significant).unwrap();
     let mut copy = old;
-    apply(&mut copy, scanned_ref.root(), Check::default()).unwrap();
+    apply(&mut copy, scanned_ref.root(), ApplyChecks::default()).unwrap();
     assert!(copy.same_as(&new));
     assert!(diff(&doc("<a/>"), &doc("<b/>"), AttrOrder::Ignored).is_none());
 }
 
 #[test]
 fn versions_are_checked_number_by_number() {
-    let check = Check { version: true, digest: None };
+    let check = ApplyChecks { version: true, digest: None };
     let outcome = |source: &str, target: &str| {
         let mut cib = doc(VERSIONED);
         apply(&mut cib, from_to(source, target).root(), check)
@@ -157,16 +159,21 @@ fn a_patchset_that_does_not_fit_changes_nothing() {
     ];
     for (bad, error) in cases {
         let mut cib = doc("<cib><a/><b/></cib>");
-        let refused = apply(&mut cib, patch(&format!("{good}{bad}")).root(), Check::default());
+        let refused =
+            apply(&mut cib, patch(&format!("{good}{bad}")).root(), ApplyChecks::default());
         assert_eq!(refused.unwrap_err().to_string(), error);
         assert_eq!(text(&cib), "<cib><a/><b/></cib>");
     }
     let mut cib = doc("<cib><a/><b/></cib>");
     let strange = doc("<diff format='3'/>");
-    let refused = apply(&mut cib, strange.root(), Check::default());
+    let refused = apply(&mut cib, strange.root(), ApplyChecks::default());
     assert_eq!(refused, Err(PatchError::UnknownFormat("3".into())));
-    apply(&mut cib, patch("<change operation='delete' path='/cib/zz'/>").root(), Check::default())
-        .unwrap();
+    apply(
+        &mut cib,
+        patch("<change operation='delete' path='/cib/zz'/>").root(),
+        ApplyChecks::default(),
+    )
+    .unwrap();
 }
 
 #[test]
@@ -175,12 +182,12 @@ fn a_wrong_digest_is_told_and_undone() {
     cib.begin();
     let mut wrong = patch("<change operation='delete' path='/cib/a'/>");
     super::set_digest(&mut wrong, "00");
-    let refused = apply(&mut cib, wrong.root(), Check::default());
+    let refused = apply(&mut cib, wrong.root(), ApplyChecks::default());
     assert!(matches!(refused, Err(PatchError::WrongDigest { .. })));
     assert!(text(&cib) == "<cib><a/></cib>" && cib.changes().unwrap().is_empty());
     let digest = super::digest_for(doc("<cib/>").root(), None, crate::Escaping::Current);
     super::set_digest(&mut wrong, &digest.to_uppercase());
-    apply(&mut cib, wrong.root(), Check::default()).unwrap();
+    apply(&mut cib, wrong.root(), ApplyChecks::default()).unwrap();
     assert_eq!(text(&cib), "<cib/>");
 }
 
@@ -206,7 +213,7 @@ fn format_1_is_applied() {
          <p id='2' __crm_diff_marker__='removed:top'/></r></cib></diff-removed>\
          <diff-added><cib epoch='2'><r><p id='1' a='2'/>\
          <p id='3' __crm_diff_marker__='added:top'><q/></p></r></cib></diff-added></diff>");
-    apply(&mut cib, old.root(), Check { version: true, digest: None }).unwrap();
+    apply(&mut cib, old.root(), ApplyChecks { version: true, digest: None }).unwrap();
     let wanted = "<cib epoch=\"2\"><r><p id=\"1\" a=\"2\"/><p id=\"3\"><q/></p></r></cib>";
     assert_eq!(text(&cib), wanted);
 }

@@ -5,7 +5,7 @@ use std::cell::{Cell, OnceCell};
 
 use super::ast::{Expr, Op};
 use super::order::DocumentOrder;
-use super::{Found, TypeError, Value, XPath, XPathError, compare, number};
+use super::{TypeError, Value, XPath, XPathError, XPathNode, compare, number};
 use crate::document::{Document, NodeId, NodeRef};
 
 /// A member of a node set.
@@ -58,8 +58,7 @@ impl<'a> Evaluation<'a> {
         Self { doc, budget: Cell::new(steps), order: OnceCell::new() }
     }
 
-    #[deprecated = "later:left=steps_left"]
-    pub fn left(&self) -> u64 {
+    pub fn steps_left(&self) -> u64 {
         self.budget.get()
     }
 
@@ -90,13 +89,13 @@ impl<'a> Evaluation<'a> {
         })
     }
 
-    fn found(&self, item: Item) -> Found<'a> {
+    fn found(&self, item: Item) -> XPathNode<'a> {
         match item {
-            Item::Document => Found::Document,
-            Item::Node(node) => Found::Node(self.doc.node(node)),
+            Item::Document => XPathNode::Document,
+            Item::Node(node) => XPathNode::Node(self.doc.node(node)),
             Item::Attr(node, at) => {
                 let node = self.doc.node(node);
-                Found::Attr(node, node.attrs().nth(usize::from(at)).expect("an attribute"))
+                XPathNode::Attr(node, node.attrs().nth(usize::from(at)).expect("an attribute"))
             }
         }
     }

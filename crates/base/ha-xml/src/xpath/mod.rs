@@ -23,12 +23,11 @@ use crate::document::{Attr, Document, NodeRef};
 
 use ast::Expr;
 pub use eval::Evaluation;
-pub use pattern::{Pattern, Reached};
+pub use pattern::{Pattern, PatternState};
 
 /// The default budget of one evaluation. It is about a second of work, or a hundred times what a
 /// search through 10 MB needs.
-#[deprecated = "later:STEPS=DEFAULT_STEP_BUDGET"]
-pub const STEPS: u64 = 20_000_000;
+pub const DEFAULT_STEP_BUDGET: u64 = 20_000_000;
 
 /// A parsed expression, which can be evaluated any number of times.
 #[derive(Debug, Clone)]
@@ -38,8 +37,7 @@ pub struct XPath {
 
 /// A member of a result node set.
 #[derive(Debug, Clone, Copy, PartialEq)]
-#[deprecated = "later:Found=XPathNode"]
-pub enum Found<'a> {
+pub enum XPathNode<'a> {
     /// The document node, which `/` selects.
     Document,
     /// An element, text or comment.
@@ -52,7 +50,7 @@ pub enum Found<'a> {
 #[derive(Debug, Clone, PartialEq)]
 pub enum Value<'a> {
     /// Distinct nodes and attributes, in document order.
-    Nodes(Vec<Found<'a>>),
+    Nodes(Vec<XPathNode<'a>>),
     Bool(bool),
     /// May be NaN.
     Number(f64),
@@ -116,7 +114,7 @@ impl XPath {
     /// # Errors
     /// [`XPathError::Type`] and [`XPathError::TooCostly`].
     pub fn evaluate<'a>(&self, doc: &'a Document) -> Result<Value<'a>, XPathError> {
-        Evaluation::new(doc, STEPS).value(self)
+        Evaluation::new(doc, DEFAULT_STEP_BUDGET).value(self)
     }
 
     /// The nodes and attributes that the expression selects.
@@ -130,7 +128,7 @@ impl XPath {
     /// let found = XPath::parse("//p[@id='b' or @x]").unwrap().select(&doc).unwrap();
     /// assert_eq!(found.len(), 2);
     /// ```
-    pub fn select<'a>(&self, doc: &'a Document) -> Result<Vec<Found<'a>>, XPathError> {
+    pub fn select<'a>(&self, doc: &'a Document) -> Result<Vec<XPathNode<'a>>, XPathError> {
         match self.evaluate(doc)? {
             Value::Nodes(found) => Ok(found),
             _ => Err(XPathError::Type(TypeError::ResultIsNotNodeSet)),
@@ -143,14 +141,14 @@ impl XPath {
     /// As [`XPath::select`].
     pub fn elements<'a>(&self, doc: &'a Document) -> Result<Vec<NodeRef<'a>>, XPathError> {
         let elements = self.select(doc)?.into_iter().filter_map(|found| match found {
-            Found::Node(node) if node.is_element() => Some(node),
-            Found::Document | Found::Node(_) | Found::Attr(..) => None,
+            XPathNode::Node(node) if node.is_element() => Some(node),
+            XPathNode::Document | XPathNode::Node(_) | XPathNode::Attr(..) => None,
         });
         Ok(elements.collect())
     }
 }
 
-impl Found<'_> {
+impl XPathNode<'_> {
     /// The node's text or the attribute's value. It is empty for the document node.
     pub fn text(&self) -> String {
         match self {

@@ -22,8 +22,7 @@ pub struct Pattern {
 /// The progress of one path of a [`Pattern`] at a node. Bit `n` is set if the path's first `n`
 /// steps match.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-#[deprecated = "later:Reached=PatternState"]
-pub struct Reached {
+pub struct PatternState {
     /// Matches that end at the node itself.
     here: u32,
     /// Matches that end at one of its ancestors.
@@ -82,7 +81,7 @@ fn is_valid_last_step(step: &Step) -> bool {
 
 impl Pattern {
     /// The state of each path at the document node, which is the parent of the root element.
-    pub fn start(&self) -> Vec<Reached> {
+    pub fn start(&self) -> Vec<PatternState> {
         self.paths.iter().map(|path| at_document(path)).collect()
     }
 
@@ -93,20 +92,20 @@ impl Pattern {
     pub fn enter(
         &self,
         evaluation: &Evaluation<'_>,
-        parent: &[Reached],
+        parent: &[PatternState],
         node: NodeRef<'_>,
-    ) -> Result<Vec<Reached>, XPathError> {
+    ) -> Result<Vec<PatternState>, XPathError> {
         let paths = self.paths.iter().zip(parent);
         paths.map(|(path, state)| evaluation.advance(path, *state, node)).collect()
     }
 
     /// Whether the node with these states, or one of its attributes, is selected.
-    pub fn selects(&self, state: &[Reached]) -> bool {
+    pub fn selects(&self, state: &[PatternState]) -> bool {
         self.paths.iter().zip(state).any(|(path, state)| state.here >> path.len() & 1 == 1)
     }
 }
 
-fn at_document(path: &[Step]) -> Reached {
+fn at_document(path: &[Step]) -> PatternState {
     let mut here = 1;
     for (at, step) in path.iter().enumerate() {
         let stays = matches!(step.axis, Axis::DescendantOrSelf | Axis::Itself)
@@ -117,16 +116,16 @@ fn at_document(path: &[Step]) -> Reached {
         }
         here |= 2 << at;
     }
-    Reached { here, above: 0 }
+    PatternState { here, above: 0 }
 }
 
 impl Evaluation<'_> {
     fn advance(
         &self,
         path: &[Step],
-        parent: Reached,
+        parent: PatternState,
         node: NodeRef<'_>,
-    ) -> Result<Reached, XPathError> {
+    ) -> Result<PatternState, XPathError> {
         self.spend(1)?;
         let above = parent.here | parent.above;
         let mut here = 0;
@@ -141,7 +140,7 @@ impl Evaluation<'_> {
                 here |= 2 << at;
             }
         }
-        Ok(Reached { here, above })
+        Ok(PatternState { here, above })
     }
 
     fn step_matches(&self, step: &Step, node: NodeRef<'_>) -> Result<bool, XPathError> {

@@ -1,4 +1,4 @@
-use super::{Evaluation, Found, Pattern, Value, XPath, XPathError};
+use super::{Evaluation, Pattern, Value, XPath, XPathError, XPathNode};
 use crate::{Document, NodeId, ParseOptions};
 
 const CIB: &str = "<cib><configuration><resources>\
@@ -13,9 +13,9 @@ fn eval(doc: &Document, text: &str) -> String {
         Value::Text(text) => format!("'{text}'"),
         Value::Nodes(found) => {
             let texts = found.iter().map(|found| match found {
-                super::Found::Document => "/".to_owned(),
-                super::Found::Node(node) => node.xml_id().unwrap_or(node.name()).to_owned(),
-                super::Found::Attr(_, attr) => format!("@{}={}", attr.name, attr.value),
+                super::XPathNode::Document => "/".to_owned(),
+                super::XPathNode::Node(node) => node.xml_id().unwrap_or(node.name()).to_owned(),
+                super::XPathNode::Attr(_, attr) => format!("@{}={}", attr.name, attr.value),
             });
             texts.collect::<Vec<_>>().join(" ")
         }
@@ -156,7 +156,7 @@ fn a_context_other_than_the_document_is_possible() {
 /// The nodes that a pattern selects, found by matching it against every node.
 fn by_pattern(doc: &Document, pattern: &Pattern) -> Vec<NodeId> {
     let evaluation = Evaluation::new(doc, u64::MAX);
-    let mut lines = std::collections::BTreeMap::<NodeId, Vec<super::Reached>>::new();
+    let mut lines = std::collections::BTreeMap::<NodeId, Vec<super::PatternState>>::new();
     let mut selected = Vec::new();
     for node in std::iter::once(doc.root()).chain(doc.root().descendants()) {
         let above = node.parent().map_or_else(|| pattern.start(), |up| lines[&up.id()].clone());
@@ -200,9 +200,9 @@ fn a_pattern_selects_what_the_expression_does() {
     for text in texts {
         let xpath = XPath::parse(text).unwrap();
         let pattern = xpath.pattern().unwrap_or_else(|| panic!("{text} is no pattern"));
-        let owner = |found: Found<'_>| match found {
-            Found::Document => panic!("{text} selects the document"),
-            Found::Node(node) | Found::Attr(node, _) => node.id(),
+        let owner = |found: XPathNode<'_>| match found {
+            XPathNode::Document => panic!("{text} selects the document"),
+            XPathNode::Node(node) | XPathNode::Attr(node, _) => node.id(),
         };
         let mut expected: Vec<NodeId> =
             xpath.select(&doc).unwrap().into_iter().map(owner).collect();

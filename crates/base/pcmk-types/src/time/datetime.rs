@@ -6,7 +6,7 @@ use crate::time::calendar::{
     days_before_month, days_before_year, days_in_month, days_in_year, weekday_of_january_1,
     weeks_in_year, year_and_day,
 };
-use crate::time::{Duration, Here};
+use crate::time::{Duration, LocalClock};
 
 pub(crate) const DAY_S: i64 = 86_400;
 
@@ -39,7 +39,7 @@ pub struct IsoWeek {
 
 impl Time {
     /// The clock's time in its local time zone. The stored offset is truncated to whole minutes.
-    pub fn at(clock: Here) -> Self {
+    pub fn at(clock: LocalClock) -> Self {
         let offset_s = clock.utc_offset_s / 60 * 60;
         let local = clock.epoch_s.saturating_add(i64::from(clock.utc_offset_s));
         let (year, day) = year_and_day(days_before_year(1970) + local.div_euclid(DAY_S));
@@ -48,7 +48,7 @@ impl Time {
 
     /// The UTC time for a number of seconds since 1970.
     pub fn from_epoch(epoch_s: i64) -> Self {
-        Self::at(Here { epoch_s, utc_offset_s: 0 })
+        Self::at(LocalClock { epoch_s, utc_offset_s: 0 })
     }
 
     /// Seconds since 1970-01-01 UTC.
@@ -230,15 +230,15 @@ fn unsigned(value: i32) -> u32 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::time::Style;
+    use crate::time::TimeFormat;
 
     fn time(text: &str) -> Time {
-        Time::parse(text, Here::default()).expect(text)
+        Time::parse(text, LocalClock::default()).expect(text)
     }
 
     #[test]
     fn months_keep_the_day_or_take_the_last() {
-        let shown = |time: Time| time.show(Style::UTC);
+        let shown = |time: Time| time.format(TimeFormat::UTC);
         assert_eq!(shown(time("2024-01-31").plus_months(1)), "2024-02-29 00:00:00Z");
         assert_eq!(shown(time("2024-01-31").plus_months(-11)), "2023-02-28 00:00:00Z");
         assert_eq!(shown(time("2024-12-31").plus_months(1)), "2025-01-31 00:00:00Z");
@@ -251,7 +251,7 @@ mod tests {
     #[test]
     fn seconds_pass_days_and_years() {
         let new_year = time("2023-12-31 23:59:59Z").plus_seconds(1);
-        assert_eq!(new_year.show(Style::UTC), "2024-01-01 00:00:00Z");
+        assert_eq!(new_year.format(TimeFormat::UTC), "2024-01-01 00:00:00Z");
         assert_eq!(new_year.plus_seconds(-1).epoch_s(), 1_704_067_199);
         assert_eq!(Time::from_epoch(0).era_s(), 62_135_596_800);
         assert_eq!(time("2024-01-01 12:00:00Z").plus_hours(12).second, 0);
@@ -280,7 +280,7 @@ mod tests {
                     time.plus_months(change.clamp(-1 << 33, 1 << 33)),
                 ] {
                     let _ = (moved.utc(), moved.epoch_s(), moved.era_s(), moved.iso_week());
-                    let _ = moved.show(Style::UTC);
+                    let _ = moved.format(TimeFormat::UTC);
                 }
             }
         }

@@ -23,8 +23,7 @@ pub enum DateFormat {
 
 /// The options of [`Time::format`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Style=TimeFormat"]
-pub struct Style {
+pub struct TimeFormat {
     pub form: DateFormat,
     /// Whether to print the time with its own offset instead of in UTC.
     pub local: bool,
@@ -36,7 +35,7 @@ pub struct Style {
     pub micros: Option<u32>,
 }
 
-impl Style {
+impl TimeFormat {
     /// `2024-02-28 12:30:00Z`
     pub const UTC: Self =
         Self { form: DateFormat::Calendar, local: false, date: true, time: true, micros: None };
@@ -52,8 +51,7 @@ impl Style {
 impl Time {
     /// [TIME-20] Formats the time. As in Pacemaker, a negative year is printed as the unsigned
     /// 32-bit number with the same bits.
-    #[deprecated = "later:show=format"]
-    pub fn show(self, style: Style) -> String {
+    pub fn format(self, style: TimeFormat) -> String {
         match style.form {
             DateFormat::SinceYearOne => with_micros(self.era_s(), style.micros),
             DateFormat::Epoch if self.year < 1 => with_micros(self.era_s() - EPOCH_S, style.micros),
@@ -62,7 +60,7 @@ impl Time {
         }
     }
 
-    fn format_date_and_time(self, style: Style) -> String {
+    fn format_date_and_time(self, style: TimeFormat) -> String {
         let time = if style.local { self } else { self.utc() };
         let mut text = String::new();
         if style.date {
@@ -108,8 +106,7 @@ impl Time {
     }
 
     /// Formats the local time like C's `ctime`: `Wed Feb 28 12:30:00 2024`.
-    #[deprecated = "later:show_like_ctime=format_ctime"]
-    pub fn show_like_ctime(self) -> String {
+    pub fn format_ctime(self) -> String {
         let (year, month, day) = self.gregorian();
         let (hour, minute, second) = self.time_of_day();
         let weekday = weekday_abbreviation(self.iso_week().weekday % 7);
@@ -121,8 +118,7 @@ impl Time {
 impl Duration {
     /// [TIME-21] Formats the duration with Pacemaker's padding, for example as `1 year  2 months  3
     /// days 14706 seconds (4 hours 5 minutes 6 seconds)`.
-    #[deprecated = "later:show=format"]
-    pub fn show(self) -> String {
+    pub fn format(self) -> String {
         let mut text = String::new();
         for (amount, unit, width) in
             [(self.years, "year", 4), (self.months, "month", 2), (self.days, "day", 2)]
@@ -166,27 +162,27 @@ fn unsigned_year(year: i32) -> u32 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::time::Here;
+    use crate::time::LocalClock;
 
     #[test]
     fn times_in_all_forms() {
-        let clock = Here { epoch_s: 1_709_123_400, utc_offset_s: 3600 };
+        let clock = LocalClock { epoch_s: 1_709_123_400, utc_offset_s: 3600 };
         let time = Time::at(clock);
-        assert_eq!(time.show(Style::UTC), "2024-02-28 12:30:00Z");
-        assert_eq!(time.show(Style::LOCAL), "2024-02-28 13:30:00 +01:00");
-        assert_eq!(time.show(Style::UTC.form(DateFormat::Ordinal)), "2024-059 12:30:00Z");
-        assert_eq!(time.show(Style::UTC.form(DateFormat::Week)), "2024-W09-3 12:30:00Z");
-        assert_eq!(time.show(Style::UTC.form(DateFormat::Epoch)), "1709123400");
-        assert_eq!(time.show(Style::UTC.form(DateFormat::SinceYearOne)), "63844720200");
-        assert_eq!(time.show_like_ctime(), "Wed Feb 28 13:30:00 2024");
-        let micros = Style { micros: Some(7), ..Style::UTC };
-        assert_eq!(time.show(micros), "2024-02-28 12:30:00.000007Z");
-        assert_eq!(time.show(Style { time: false, ..Style::UTC }), "2024-02-28");
+        assert_eq!(time.format(TimeFormat::UTC), "2024-02-28 12:30:00Z");
+        assert_eq!(time.format(TimeFormat::LOCAL), "2024-02-28 13:30:00 +01:00");
+        assert_eq!(time.format(TimeFormat::UTC.form(DateFormat::Ordinal)), "2024-059 12:30:00Z");
+        assert_eq!(time.format(TimeFormat::UTC.form(DateFormat::Week)), "2024-W09-3 12:30:00Z");
+        assert_eq!(time.format(TimeFormat::UTC.form(DateFormat::Epoch)), "1709123400");
+        assert_eq!(time.format(TimeFormat::UTC.form(DateFormat::SinceYearOne)), "63844720200");
+        assert_eq!(time.format_ctime(), "Wed Feb 28 13:30:00 2024");
+        let micros = TimeFormat { micros: Some(7), ..TimeFormat::UTC };
+        assert_eq!(time.format(micros), "2024-02-28 12:30:00.000007Z");
+        assert_eq!(time.format(TimeFormat { time: false, ..TimeFormat::UTC }), "2024-02-28");
     }
 
     #[test]
     fn durations() {
-        let shown = |text| Duration::parse(text).expect(text).show();
+        let shown = |text| Duration::parse(text).expect(text).format();
         assert_eq!(
             shown("P1Y2M3DT4H5M6S"),
             "   1 year  2 months  3 days 14706 seconds (4 hours 5 minutes 6 seconds)"

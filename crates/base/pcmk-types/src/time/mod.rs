@@ -33,14 +33,13 @@ pub use calendar::{
 pub use datetime::{IsoWeek, Time};
 pub use duration::Duration;
 pub use error::ParseError;
-pub use format::{DateFormat, Style};
+pub use format::{DateFormat, TimeFormat};
 pub use period::Period;
 
 /// A reading of the wall clock with the local UTC offset. Parsers use it when the input omits the
 /// date or the offset.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Here=LocalClock"]
-pub struct Here {
+pub struct LocalClock {
     /// Seconds since 1970-01-01 UTC.
     pub epoch_s: i64,
     /// The offset of the local time zone at that time, in seconds east of UTC.

@@ -7,7 +7,7 @@ use crate::time::calendar::{
 use crate::time::datetime::DAY_S;
 use crate::time::error::{Expected, Reason};
 use crate::time::scan::{ANY_WIDTH, scan_numbers};
-use crate::time::{Here, ParseError, Time};
+use crate::time::{LocalClock, ParseError, Time};
 
 impl Time {
     /// [TIME-1] Parses a date with an optional time, a time on the current date, or `epoch`.
@@ -20,7 +20,7 @@ impl Time {
     ///
     /// # Errors
     /// The text has another form, or the date or time does not exist.
-    pub fn parse(text: &str, clock: Here) -> Result<Self, ParseError> {
+    pub fn parse(text: &str, clock: LocalClock) -> Result<Self, ParseError> {
         let error = |reason| ParseError::new(text, Expected::Date, reason);
         if text.is_empty() {
             return Err(error(Reason::Empty));
@@ -40,7 +40,7 @@ impl Time {
         if parsed.is_valid() { Ok(parsed) } else { Err(error(Reason::NoSuchDay)) }
     }
 
-    fn with_time(self, text: &str, clock: Here) -> Result<Self, ParseError> {
+    fn with_time(self, text: &str, clock: LocalClock) -> Result<Self, ParseError> {
         let second = time_of_day(text)?;
         let offset = attached_offset(text)
             .or_else(|| text.find('Z').map(|at| &text[at..]))
@@ -170,13 +170,13 @@ fn parse_offset(text: &str) -> Result<i32, ParseError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::time::{DateFormat, Style};
+    use crate::time::{DateFormat, TimeFormat};
 
-    const CLOCK: Here = Here { epoch_s: 1_700_000_000, utc_offset_s: -3 * 3600 - 1800 };
+    const CLOCK: LocalClock = LocalClock { epoch_s: 1_700_000_000, utc_offset_s: -3 * 3600 - 1800 };
 
     fn shown(text: &str) -> String {
         let time = Time::parse(text, CLOCK).expect(text);
-        time.show(Style { form: DateFormat::Calendar, local: true, ..Style::UTC })
+        time.format(TimeFormat { form: DateFormat::Calendar, local: true, ..TimeFormat::UTC })
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! ISO 8601 time periods.
 
 use crate::time::error::{Expected, Reason};
-use crate::time::{Duration, Here, ParseError, Time};
+use crate::time::{Duration, LocalClock, ParseError, Time};
 
 /// The span between two times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,7 +18,7 @@ impl Period {
     /// # Errors
     /// A part is invalid, both parts are durations, there is only a start, or the calculated start
     /// or end is not a valid date.
-    pub fn parse(text: &str, clock: Here) -> Result<Self, ParseError> {
+    pub fn parse(text: &str, clock: LocalClock) -> Result<Self, ParseError> {
         let error = |reason| ParseError::new(text, Expected::Period, reason);
         let second = text.split_once('/').map(|(_, second)| second);
         let is_duration = |part: &str| part.starts_with('P');
@@ -57,7 +57,7 @@ impl Period {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::time::Style;
+    use crate::time::TimeFormat;
 
     #[test]
     fn errors_name_the_part_that_is_wrong() {
@@ -69,7 +69,7 @@ mod tests {
             ("P1Z/2019-02-20", "crm_time_parse_duration", "'Z' is not a valid time unit"),
             ("P1YM/2019-02-20", "crm_time_parse_duration", "no valid integer at 'M/2019-02-20'"),
         ] {
-            let why = Period::parse(text, Here::default()).expect_err(text);
+            let why = Period::parse(text, LocalClock::default()).expect_err(text);
             assert_eq!(why.upstream_function(), function, "{text}");
             assert!(why.to_string().ends_with(ending), "{why}");
         }
@@ -77,7 +77,7 @@ mod tests {
 
     #[test]
     fn all_forms() {
-        let clock = Here { epoch_s: 86_400, utc_offset_s: 0 };
+        let clock = LocalClock { epoch_s: 86_400, utc_offset_s: 0 };
         for (text, start, end) in [
             ("2005-040/2005-043", "2005-02-09 00:00:00Z", "2005-02-12 00:00:00Z"),
             ("2005-040/P1M", "2005-02-09 00:00:00Z", "2005-03-09 00:00:00Z"),
@@ -86,8 +86,8 @@ mod tests {
             ("epoch/P1D", "1970-01-01 00:00:00Z", "1970-01-02 00:00:00Z"),
         ] {
             let period = Period::parse(text, clock).expect(text);
-            assert_eq!(period.start.show(Style::UTC), start, "{text}");
-            assert_eq!(period.end.show(Style::UTC), end, "{text}");
+            assert_eq!(period.start.format(TimeFormat::UTC), start, "{text}");
+            assert_eq!(period.end.format(TimeFormat::UTC), end, "{text}");
         }
         for text in ["", "P1D/P1D", "2005-040", "2005-040/", "/2005-040", "x/P1D", "P1D/x", "P/"] {
             assert!(Period::parse(text, clock).is_err(), "{text}");

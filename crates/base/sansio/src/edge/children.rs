@@ -22,14 +22,12 @@ pub struct Spawn {
     pub timeout_ms: u64,
     /// How many bytes of stdout are captured.
     pub stdout_max: u32,
-    #[deprecated = "later:care=options"]
-    pub care: Care,
+    pub options: SpawnOptions,
 }
 
 /// The settings of a [`Spawn`] that most children leave at their defaults.
 #[derive(Clone, Default, PartialEq, Eq)]
-#[deprecated = "later:Care=SpawnOptions"]
-pub struct Care {
+pub struct SpawnOptions {
     /// How many bytes of stderr are captured for the core. With 0, the driver logs stderr instead.
     pub stderr_max: u32,
     /// Run the child as this user, without supplementary groups.
@@ -37,15 +35,12 @@ pub struct Care {
     /// Secrets that the driver reads and adds to the environment. The core never sees their values.
     pub secrets: Vec<Secret>,
     /// Append the secrets to stdin instead, as lines of the form `variable=value`.
-    #[deprecated = "later:secrets_in_input=secrets_on_stdin"]
-    pub secrets_in_input: bool,
+    pub secrets_on_stdin: bool,
     /// On a timeout or `Kill`, signal only the child and not its process group.
-    #[deprecated = "later:spares_group=kill_leader_only"]
-    pub spares_group: bool,
+    pub kill_leader_only: bool,
     /// Enter the child's process group in the driver's child registry under this name. If the
     /// daemon is killed while the child runs, its next run kills the group and logs the name.
-    #[deprecated = "later:recorded_as=registry_name"]
-    pub recorded_as: Option<String>,
+    pub registry_name: Option<String>,
 }
 
 /// A user and its primary group.
@@ -80,26 +75,22 @@ pub enum ChildEvent {
     },
     Exited {
         code: i32,
-        #[deprecated = "later:said=output"]
-        said: Said,
+        output: ChildOutput,
     },
     /// A signal terminated the child.
     Signalled {
         signal: i32,
-        #[deprecated = "later:said=output"]
-        said: Said,
+        output: ChildOutput,
     },
     /// The child exceeded its timeout and was killed with its process group.
     TimedOut {
-        #[deprecated = "later:said=output"]
-        said: Said,
+        output: ChildOutput,
     },
 }
 
 /// The pid and the captured output of a child that has exited.
 #[derive(Clone, Default, PartialEq, Eq)]
-#[deprecated = "later:Said=ChildOutput"]
-pub struct Said {
+pub struct ChildOutput {
     /// 0 if the child was killed or timed out before it had started.
     pub pid: u32,
     /// The beginning of stdout, up to [`Spawn::stdout_max`] bytes.

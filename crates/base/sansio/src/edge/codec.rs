@@ -8,9 +8,9 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use crate::wire::{Malformed, Reader, Writer};
 
 use super::{
-    Channel, Child, ChildEvent, Conn, Credentials, DialError, FileError, FileFound, FilesFailed,
-    FilesId, FilesOutcome, Frame, Input, Link, ListenerId, Listing, Machine, PersistId,
-    ProcessEvent, ProcessId, Said, UnitAnswer, UnitId, UnitRefusal, UnitState,
+    Channel, Child, ChildEvent, ChildOutput, Conn, Credentials, DialError, FileEntry, FileError,
+    FileStepResult, FilesFailed, FilesId, FilesOutcome, Frame, Input, Link, ListenerId,
+    MachineLoad, PersistId, ProcessEvent, ProcessId, UnitAnswer, UnitError, UnitId, UnitState,
 };
 use crate::{Elided, JobId, NoJob, Record, RecordError};
 
@@ -77,12 +77,12 @@ pub fn record<R>(input: &Input<R>, outcome: impl FnOnce(&R) -> Vec<u8>) -> Recor
             "paused"
         }
         Input::Counters(counters) => put_counters(&mut w, counters),
-        Input::Named { conn, process } => put_client_name(&mut w, *conn, process),
-        Input::Machine(machine) => put_machine(&mut w, *machine),
+        Input::ClientName { conn, process } => put_client_name(&mut w, *conn, process),
+        Input::LoadRead(machine) => put_machine(&mut w, *machine),
         Input::Unit { id, answer } => put_unit(&mut w, *id, answer),
         Input::Process(event) => put_process(&mut w, event),
-        Input::Links { up, why } => put_links(&mut w, *up, why),
-        Input::Refused(to) => put_refused(&mut w, *to),
+        Input::LinkState { up, why } => put_links(&mut w, *up, why),
+        Input::PortUnreachable(to) => put_refused(&mut w, *to),
         Input::Reload => "reload",
         Input::Stop => "stop",
     };
@@ -166,11 +166,11 @@ fn put_files(w: &mut Writer, id: FilesId, outcome: &FilesOutcome) -> &'static st
     w.u32(count(found.len()));
     for found in found {
         match found {
-            FileFound::Content(None) => w.u8(0),
-            FileFound::Content(Some(bytes)) => w.u8(1).blob(bytes),
-            FileFound::Listed(files) => {
+            FileStepResult::Content(None) => w.u8(0),
+            FileStepResult::Content(Some(bytes)) => w.u8(1).blob(bytes),
+            FileStepResult::Listed(files) => {
                 w.u8(2).u32(count(files.len()));
-                for Listing { name, len, ctime_ns, usable } in files {
+                for FileEntry { name, len, ctime_ns, usable } in files {
                     w.text(name).u64(*len).i64(*ctime_ns).u8((*usable).into());
                 }
                 continue;
@@ -184,7 +184,7 @@ fn count(len: usize) -> u32 {
     u32::try_from(len).unwrap_or(u32::MAX)
 }
 
-fn put_machine(w: &mut Writer, machine: Machine) -> &'static str {
+fn put_machine(w: &mut Writer, machine: MachineLoad) -> &'static str {
     w.u32(machine.load_15min_hundredths).u32(machine.memory_used_percent);
     "machine"
 }
@@ -220,11 +220,11 @@ fn put_unit(w: &mut Writer, id: UnitId, answer: &UnitAnswer) -> &'static str {
             w.u8(0).text(load).text(active).text(kind).u8((*has_job).into()).text(description)
         }
         UnitAnswer::Accepted => w.u8(1),
-        UnitAnswer::Refused(UnitRefusal::Unreachable(why)) => w.u8(2).text(why),
-        UnitAnswer::Refused(UnitRefusal::NoAnswer) => w.u8(3),
-        UnitAnswer::Refused(UnitRefusal::NoSuchUnit(why)) => w.u8(4).text(why),
-        UnitAnswer::Refused(UnitRefusal::Other(why)) => w.u8(5).text(why),
-        UnitAnswer::Refused(UnitRefusal::NoName(why)) => w.u8(6).text(why),
+        UnitAnswer::Refused(UnitError::Unreachable(why)) => w.u8(2).text(why),
+        UnitAnswer::Refused(UnitError::Timeout) => w.u8(3),
+        UnitAnswer::Refused(UnitError::NoSuchUnit(why)) => w.u8(4).text(why),
+        UnitAnswer::Refused(UnitError::Other(why)) => w.u8(5).text(why),
+        UnitAnswer::Refused(UnitError::InvalidName(why)) => w.u8(6).text(why),
     };
     "unit"
 }
@@ -244,16 +244,14 @@ fn credentials(w: &mut Writer, peer: Credentials) {
 fn child_event(w: &mut Writer, event: &ChildEvent) {
     match event {
         ChildEvent::SpawnFailed { errno, found } => w.u8(0).i32(*errno).u8(u8::from(*found)),
-        ChildEvent::Exited { code, said: output } => put_child_output(w.u8(1).i32(*code), output),
-        ChildEvent::Signalled { signal, said: output } => {
-            put_child_output(w.u8(2).i32(*signal), output)
-        }
-        ChildEvent::TimedOut { said: output } => put_child_output(w.u8(3), output),
+        ChildEvent::Exited { code, output } => put_child_output(w.u8(1).i32(*code), output),
+        ChildEvent::Signalled { signal, output } => put_child_output(w.u8(2).i32(*signal), output),
+        ChildEvent::TimedOut { output } => put_child_output(w.u8(3), output),
         ChildEvent::NoSecret { why } => w.u8(4).blob(why.as_bytes()),
     };
 }
 
-fn put_child_output<'a>(w: &'a mut Writer, output: &Said) -> &'a mut Writer {
+fn put_child_output<'a>(w: &'a mut Writer, output: &ChildOutput) -> &'a mut Writer {
     w.u32(output.pid).blob(&output.stdout).blob(&output.stderr)
 }
 
@@ -261,8 +259,7 @@ fn put_child_output<'a>(w: &'a mut Writer, output: &Said) -> &'a mut Writer {
 ///
 /// # Errors
 /// The payload was elided, or the record is malformed or of an unknown kind.
-#[deprecated = "later:restore_whole=restore_without_jobs"]
-pub fn restore_whole(
+pub fn restore_without_jobs(
     kind: &str,
     body: &[u8],
     elided: Option<Elided>,
@@ -325,15 +322,17 @@ pub fn restore<R>(
         "config-read" => Input::ConfigRead(Ok(r.blob(MAX_FIELD, "a configuration")?.to_vec())),
         "config-not-read" => Input::ConfigRead(Err(read_text(&mut r)?)),
         "counters" => Input::Counters(read_counters(&mut r)?),
-        "named" => Input::Named { conn: Conn(r.u64("a connection")?), process: read_text(&mut r)? },
-        "machine" => Input::Machine(Machine {
+        "named" => {
+            Input::ClientName { conn: Conn(r.u64("a connection")?), process: read_text(&mut r)? }
+        }
+        "machine" => Input::LoadRead(MachineLoad {
             load_15min_hundredths: r.u32("a load")?,
             memory_used_percent: r.u32("used memory")?,
         }),
         "unit" => Input::Unit { id: UnitId(r.u64("a call")?), answer: read_unit_answer(&mut r)? },
         "process" => Input::Process(read_process(&mut r)?),
-        "links" => Input::Links { up: r.u8("a flag")? != 0, why: read_text(&mut r)? },
-        "refused" => Input::Refused(read_address(&mut r)?),
+        "links" => Input::LinkState { up: r.u8("a flag")? != 0, why: read_text(&mut r)? },
+        "refused" => Input::PortUnreachable(read_address(&mut r)?),
         "reload" => Input::Reload,
         "stop" => Input::Stop,
         other => read_stream_input(other, &mut r)?,
@@ -403,11 +402,11 @@ fn read_unit_answer(r: &mut Reader<'_>) -> Result<UnitAnswer, Malformed> {
             description: read_text(r)?,
         }),
         1 => UnitAnswer::Accepted,
-        2 => UnitAnswer::Refused(UnitRefusal::Unreachable(read_text(r)?)),
-        3 => UnitAnswer::Refused(UnitRefusal::NoAnswer),
-        4 => UnitAnswer::Refused(UnitRefusal::NoSuchUnit(read_text(r)?)),
-        5 => UnitAnswer::Refused(UnitRefusal::Other(read_text(r)?)),
-        6 => UnitAnswer::Refused(UnitRefusal::NoName(read_text(r)?)),
+        2 => UnitAnswer::Refused(UnitError::Unreachable(read_text(r)?)),
+        3 => UnitAnswer::Refused(UnitError::Timeout),
+        4 => UnitAnswer::Refused(UnitError::NoSuchUnit(read_text(r)?)),
+        5 => UnitAnswer::Refused(UnitError::Other(read_text(r)?)),
+        6 => UnitAnswer::Refused(UnitError::InvalidName(read_text(r)?)),
         _ => return Err(r.refuse("a unit reply type from 0 to 6")),
     })
 }
@@ -439,21 +438,21 @@ fn read_address(r: &mut Reader<'_>) -> Result<SocketAddr, Malformed> {
     Ok(SocketAddr::new(ip, r.u16("a port")?))
 }
 
-fn read_step_result(r: &mut Reader<'_>) -> Result<FileFound, Malformed> {
+fn read_step_result(r: &mut Reader<'_>) -> Result<FileStepResult, Malformed> {
     Ok(match r.u8("a file result type")? {
-        0 => FileFound::Content(None),
-        1 => FileFound::Content(Some(r.blob(MAX_FILE, "a file's content")?.to_vec())),
+        0 => FileStepResult::Content(None),
+        1 => FileStepResult::Content(Some(r.blob(MAX_FILE, "a file's content")?.to_vec())),
         2 => {
             let count = r.u32("a number of files")?;
             let files = (0..count).map(|_| read_file_entry(r)).collect::<Result<_, _>>()?;
-            FileFound::Listed(files)
+            FileStepResult::Listed(files)
         }
         _ => return Err(r.refuse("no content, content or a listing")),
     })
 }
 
-fn read_file_entry(r: &mut Reader<'_>) -> Result<Listing, Malformed> {
-    Ok(Listing {
+fn read_file_entry(r: &mut Reader<'_>) -> Result<FileEntry, Malformed> {
+    Ok(FileEntry {
         name: r.text(MAX_FIELD, "a file's name")?.to_string(),
         len: r.u64("a length")?,
         ctime_ns: r.i64("a time")?,
@@ -495,16 +494,16 @@ fn read_child_event(r: &mut Reader<'_>) -> Result<ChildEvent, Malformed> {
             errno: r.i32("an error number")?,
             found: r.u8("a flag")? != 0,
         },
-        1 => ChildEvent::Exited { code: r.i32("an exit status")?, said: read_child_output(r)? },
-        2 => ChildEvent::Signalled { signal: r.i32("a signal")?, said: read_child_output(r)? },
-        3 => ChildEvent::TimedOut { said: read_child_output(r)? },
+        1 => ChildEvent::Exited { code: r.i32("an exit status")?, output: read_child_output(r)? },
+        2 => ChildEvent::Signalled { signal: r.i32("a signal")?, output: read_child_output(r)? },
+        3 => ChildEvent::TimedOut { output: read_child_output(r)? },
         4 => ChildEvent::NoSecret { why: read_text(r)? },
         _ => return Err(r.refuse("a child's event from 0 to 4")),
     })
 }
 
-fn read_child_output(r: &mut Reader<'_>) -> Result<Said, Malformed> {
-    Ok(Said {
+fn read_child_output(r: &mut Reader<'_>) -> Result<ChildOutput, Malformed> {
+    Ok(ChildOutput {
         pid: r.u32("a process")?,
         stdout: r.blob(MAX_FIELD, "an output")?.to_vec(),
         stderr: r.blob(MAX_FIELD, "an output")?.to_vec(),

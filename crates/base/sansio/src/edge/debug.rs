@@ -7,11 +7,11 @@
 
 use std::fmt::{self, Debug, Formatter};
 
-use super::children::{Care, ChildEvent, Said, Spawn};
-use super::files::{FileStep, Print};
-use super::machine::Machine;
+use super::children::{ChildEvent, ChildOutput, Spawn, SpawnOptions};
+use super::files::{FileStep, Fingerprint};
+use super::machine::MachineLoad;
 use super::output::Output;
-use super::units::{UnitRefusal, UnitVerb};
+use super::units::{UnitError, UnitVerb};
 
 impl<J: Debug> Debug for Output<J> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -54,17 +54,17 @@ impl<J: Debug> Debug for Output<J> {
             }
             Self::Job { id, job } => named(f, "Job", &[("id", id), ("job", job)]),
             Self::CancelJob(value) => tuple(f, "CancelJob", value),
-            Self::Allow { who: principal, allowed } => {
+            Self::Allow { principal, allowed } => {
                 named(f, "Allow", &[("who", principal), ("allowed", allowed)])
             }
             Self::ReadConfig => f.write_str("ReadConfig"),
-            Self::ReadMachine => f.write_str("ReadMachine"),
+            Self::ReadLoad => f.write_str("ReadMachine"),
             Self::Unit { id, call } => named(f, "Unit", &[("id", id), ("call", call)]),
             Self::Process(value) => tuple(f, "Process", value),
             Self::Watchdog(value) => tuple(f, "Watchdog", value),
             Self::Reset(value) => tuple(f, "Reset", value),
-            Self::Flush => f.write_str("Flush"),
-            Self::LookAtLinks => f.write_str("LookAtLinks"),
+            Self::SyncDisks => f.write_str("Flush"),
+            Self::CheckLinks => f.write_str("LookAtLinks"),
             Self::Network(value) => tuple(f, "Network", value),
             Self::ReopenLogs => f.write_str("ReopenLogs"),
             Self::SetLogs(value) => tuple(f, "SetLogs", value),
@@ -84,9 +84,7 @@ impl Debug for FileStep {
         match self {
             Self::List { prefix } => named(f, "List", &[("prefix", prefix)]),
             Self::Read { name, max } => named(f, "Read", &[("name", name), ("max", max)]),
-            Self::Expect { name, is: any_of } => {
-                named(f, "Expect", &[("name", name), ("is", any_of)])
-            }
+            Self::Expect { name, any_of } => named(f, "Expect", &[("name", name), ("is", any_of)]),
             Self::Create { name, mode, bytes } => {
                 named(f, "Create", &[("name", name), ("mode", mode), ("bytes", bytes)])
             }
@@ -96,12 +94,12 @@ impl Debug for FileStep {
             Self::Link { from, to } => named(f, "Link", &[("from", from), ("to", to)]),
             Self::Rename { from, to } => named(f, "Rename", &[("from", from), ("to", to)]),
             Self::Remove { name } => named(f, "Remove", &[("name", name)]),
-            Self::SyncFolder => f.write_str("SyncFolder"),
+            Self::SyncDirectory => f.write_str("SyncFolder"),
         }
     }
 }
 
-impl Debug for Print {
+impl Debug for Fingerprint {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let Self { len, hash } = self;
         named(f, "Print", &[("len", len), ("hash", hash)])
@@ -110,7 +108,7 @@ impl Debug for Print {
 
 impl Debug for Spawn {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let Self { child, program, args, env, stdin, timeout_ms, stdout_max, care: options } = self;
+        let Self { child, program, args, env, stdin, timeout_ms, stdout_max, options } = self;
         named(
             f,
             "Spawn",
@@ -128,16 +126,10 @@ impl Debug for Spawn {
     }
 }
 
-impl Debug for Care {
+impl Debug for SpawnOptions {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let Self {
-            stderr_max,
-            user,
-            secrets,
-            secrets_in_input: secrets_on_stdin,
-            spares_group: kill_leader_only,
-            recorded_as: registry_name,
-        } = self;
+        let Self { stderr_max, user, secrets, secrets_on_stdin, kill_leader_only, registry_name } =
+            self;
         named(
             f,
             "Care",
@@ -160,25 +152,25 @@ impl Debug for ChildEvent {
                 named(f, "SpawnFailed", &[("errno", errno), ("found", found)])
             }
             Self::NoSecret { why } => named(f, "NoSecret", &[("why", why)]),
-            Self::Exited { code, said: output } => {
+            Self::Exited { code, output } => {
                 named(f, "Exited", &[("code", code), ("said", output)])
             }
-            Self::Signalled { signal, said: output } => {
+            Self::Signalled { signal, output } => {
                 named(f, "Signalled", &[("signal", signal), ("said", output)])
             }
-            Self::TimedOut { said: output } => named(f, "TimedOut", &[("said", output)]),
+            Self::TimedOut { output } => named(f, "TimedOut", &[("said", output)]),
         }
     }
 }
 
-impl Debug for Said {
+impl Debug for ChildOutput {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let Self { pid, stdout, stderr } = self;
         named(f, "Said", &[("pid", pid), ("stdout", stdout), ("stderr", stderr)])
     }
 }
 
-impl Debug for Machine {
+impl Debug for MachineLoad {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let Self { load_15min_hundredths, memory_used_percent } = self;
         named(
@@ -195,7 +187,7 @@ impl Debug for Machine {
 impl Debug for UnitVerb {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Look => f.write_str("Look"),
+            Self::Status => f.write_str("Look"),
             Self::Start { drop_in } => named(f, "Start", &[("drop_in", drop_in)]),
             Self::Stop => f.write_str("Stop"),
             Self::Restart => f.write_str("Restart"),
@@ -203,12 +195,12 @@ impl Debug for UnitVerb {
     }
 }
 
-impl Debug for UnitRefusal {
+impl Debug for UnitError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Self::Unreachable(value) => tuple(f, "Unreachable", value),
-            Self::NoAnswer => f.write_str("NoAnswer"),
-            Self::NoName(value) => tuple(f, "NoName", value),
+            Self::Timeout => f.write_str("NoAnswer"),
+            Self::InvalidName(value) => tuple(f, "NoName", value),
             Self::NoSuchUnit(value) => tuple(f, "NoSuchUnit", value),
             Self::Other(value) => tuple(f, "Other", value),
         }
@@ -232,27 +224,28 @@ fn tuple(f: &mut Formatter<'_>, name: &str, value: &dyn Debug) -> fmt::Result {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::edge::Who;
+    use crate::edge::Principal;
 
     #[test]
     fn the_text_is_that_of_released_recordings() {
         let outputs: [Output<u8>; 4] = [
-            Output::LookAtLinks,
-            Output::Flush,
-            Output::ReadMachine,
-            Output::Allow { who: Who::User(7), allowed: true },
+            Output::CheckLinks,
+            Output::SyncDisks,
+            Output::ReadLoad,
+            Output::Allow { principal: Principal::User(7), allowed: true },
         ];
         assert_eq!(
             format!("{outputs:?}"),
             "[LookAtLinks, Flush, ReadMachine, Allow { who: User(7), allowed: true }]"
         );
-        let expect = FileStep::Expect { name: "f".into(), is: vec![Print { len: 1, hash: 2 }] };
+        let expect =
+            FileStep::Expect { name: "f".into(), any_of: vec![Fingerprint { len: 1, hash: 2 }] };
         assert_eq!(
-            format!("{:?}", [expect, FileStep::SyncFolder]),
+            format!("{:?}", [expect, FileStep::SyncDirectory]),
             r#"[Expect { name: "f", is: [Print { len: 1, hash: 2 }] }, SyncFolder]"#
         );
         assert_eq!(
-            format!("{:?}", Care::default()),
+            format!("{:?}", SpawnOptions::default()),
             "Care { stderr_max: 0, user: None, secrets: [], secrets_in_input: false, \
              spares_group: false, recorded_as: None }"
         );

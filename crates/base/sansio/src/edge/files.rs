@@ -36,14 +36,13 @@ impl Lane {
 /// The length and hash of a file's content. It detects corruption and manual edits, but not
 /// forgery.
 #[derive(Clone, Copy, PartialEq, Eq)]
-#[deprecated = "later:Print=Fingerprint"]
-pub struct Print {
+pub struct Fingerprint {
     pub len: u64,
     /// 64-bit FNV-1a.
     pub hash: u64,
 }
 
-impl Print {
+impl Fingerprint {
     pub fn of(bytes: &[u8]) -> Self {
         let Elided { len, hash } = Elided::of(bytes);
         Self { len, hash }
@@ -59,11 +58,7 @@ pub enum FileStep {
     /// than `max` bytes.
     Read { name: String, max: u64 },
     /// Fail with [`FileError::Changed`] if the file exists and matches none of the fingerprints.
-    Expect {
-        name: String,
-        #[deprecated = "later:is=any_of"]
-        is: Vec<Print>,
-    },
+    Expect { name: String, any_of: Vec<Fingerprint> },
     /// Remove any file of this name, then create and sync a new one. The umask does not apply to
     /// `mode`.
     Create { name: String, mode: u32, bytes: Vec<u8> },
@@ -82,24 +77,21 @@ pub enum FileStep {
     /// Remove a file. It is no error if the file does not exist.
     Remove { name: String },
     /// Make all changes of directory entries durable.
-    #[deprecated = "later:SyncFolder=SyncDirectory"]
-    SyncFolder,
+    SyncDirectory,
 }
 
 /// The data that a `List` or `Read` step returns. Other steps return nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:FileFound=FileStepResult"]
-pub enum FileFound {
+pub enum FileStepResult {
     /// The matching files, sorted by name.
-    Listed(Vec<Listing>),
+    Listed(Vec<FileEntry>),
     /// `None` if the file does not exist.
     Content(Option<Vec<u8>>),
 }
 
 /// One file in a directory listing.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Listing=FileEntry"]
-pub struct Listing {
+pub struct FileEntry {
     pub name: String,
     pub len: u64,
     /// When the file's content, name or owner last changed, in nanoseconds since 1970.
@@ -126,4 +118,4 @@ pub enum FileError {
 }
 
 /// The answer to a `Files` request: the results of its `List` and `Read` steps, in order.
-pub type FilesOutcome = Result<Vec<FileFound>, FilesFailed>;
+pub type FilesOutcome = Result<Vec<FileStepResult>, FilesFailed>;

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use super::children::{Child, ChildEvent};
 use super::files::{FilesId, FilesOutcome, PersistId};
 use super::ipc::{Conn, Credentials, Frame};
-use super::machine::Machine;
+use super::machine::MachineLoad;
 use super::network::Link;
 use super::processes::ProcessEvent;
 use super::stream::{DialError, ListenerId};
@@ -113,14 +113,12 @@ pub enum Input<R> {
     Counters(Vec<(String, u64)>),
     /// The kernel's name for a client's process, for statistics. It follows `Accepted` if the
     /// driver is configured to report it and can read it.
-    #[deprecated = "later:Named=ClientName"]
-    Named {
+    ClientName {
         conn: Conn,
         process: String,
     },
     /// The answer to `ReadLoad`.
-    #[deprecated = "later:Machine=LoadRead"]
-    Machine(Machine),
+    LoadRead(MachineLoad),
     /// The service manager's answer to a `Unit` call.
     Unit {
         id: UnitId,
@@ -130,8 +128,7 @@ pub enum Input<R> {
     Process(ProcessEvent),
     /// The network under the datagram sockets has come up or gone down. This is the first input if
     /// the network is down at startup. Later changes are reported only after `CheckLinks`.
-    #[deprecated = "later:Links=LinkState"]
-    Links {
+    LinkState {
         /// Whether the sockets are bound.
         up: bool,
         /// Empty if `up`.
@@ -139,8 +136,7 @@ pub enum Input<R> {
     },
     /// An ICMP "port unreachable" arrived for a datagram to this address. It is not authenticated,
     /// and is reported only after [`super::NetworkCommand::WatchRefusals`].
-    #[deprecated = "later:Refused=PortUnreachable"]
-    Refused(SocketAddr),
+    PortUnreachable(SocketAddr),
     /// SIGHUP: reload the configuration. The driver reopens the logs.
     Reload,
     /// SIGTERM, SIGINT or SIGQUIT: shut down cleanly.

@@ -40,8 +40,7 @@ pub struct Frame {
 
 /// A local user or group that may be granted access to a daemon's IPC services.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[deprecated = "later:Who=Principal"]
-pub enum Who {
+pub enum Principal {
     /// Clients with this user ID.
     User(u32),
     /// Clients with this primary group ID.

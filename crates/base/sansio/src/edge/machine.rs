@@ -2,8 +2,7 @@
 
 /// A sample of the machine's load and memory use.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-#[deprecated = "later:Machine=MachineLoad"]
-pub struct Machine {
+pub struct MachineLoad {
     /// The 15-minute load average, multiplied by 100.
     pub load_15min_hundredths: u32,
     /// The used share of memory and swap together.
@@ -12,8 +11,7 @@ pub struct Machine {
 
 /// A command for the watchdog device, which resets the machine unless it is tickled in time.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Watchdog=WatchdogCommand"]
-pub enum Watchdog {
+pub enum WatchdogCommand {
     /// Open the device at this path, which arms it.
     Open {
         device: String,

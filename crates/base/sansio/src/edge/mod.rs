@@ -23,20 +23,20 @@ mod units;
 
 use crate::{Core, Job, Recorded};
 
-pub use children::{Care, Child, ChildEvent, Said, Secret, Spawn, User};
-pub use codec::{record, restore, restore_whole};
+pub use children::{Child, ChildEvent, ChildOutput, Secret, Spawn, SpawnOptions, User};
+pub use codec::{record, restore, restore_without_jobs};
 pub use files::{
-    FileError, FileFound, FileStep, FilesFailed, FilesId, FilesOutcome, Lane, Listing, PersistId,
-    Print,
+    FileEntry, FileError, FileStep, FileStepResult, FilesFailed, FilesId, FilesOutcome,
+    Fingerprint, Lane, PersistId,
 };
 pub use input::Input;
-pub use ipc::{Channel, Conn, Credentials, Frame, Who};
-pub use machine::{Machine, Reset, Watchdog};
-pub use network::{KeyStep, Link, NetworkOrder, Tap};
+pub use ipc::{Channel, Conn, Credentials, Frame, Principal};
+pub use machine::{MachineLoad, Reset, WatchdogCommand};
+pub use network::{KeyStep, Link, NetworkCommand, Tap};
 pub use output::{Level, Output};
-pub use processes::{Account, Launch, ProcessEvent, ProcessId, ProcessOrder};
+pub use processes::{Account, Launch, ProcessCommand, ProcessEvent, ProcessId};
 pub use stream::{DialError, ListenerId, Security};
-pub use units::{UnitAnswer, UnitCall, UnitId, UnitRefusal, UnitState, UnitVerb};
+pub use units::{UnitAnswer, UnitCall, UnitError, UnitId, UnitState, UnitVerb};
 
 /// A daemon's outermost core: it uses [`Input`] and [`Output`] and can be recorded, so any driver
 /// can run it.

@@ -8,8 +8,7 @@ pub struct Link(pub u8);
 
 /// The command in [`super::Output::Network`]. It has no answer; the driver logs failures.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:NetworkOrder=NetworkCommand"]
-pub enum NetworkOrder {
+pub enum NetworkCommand {
     /// Give a link a UDP socket with this address. The driver retries until the bind succeeds.
     Bind(Link, SocketAddr),
     /// Close a link's socket.

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use super::children::{Child, Spawn};
 use super::files::{FileStep, FilesId, Lane, PersistId};
-use super::ipc::{Conn, Frame, Who};
-use super::machine::{Reset, Watchdog};
-use super::network::{Link, NetworkOrder};
-use super::processes::ProcessOrder;
+use super::ipc::{Conn, Frame, Principal};
+use super::machine::{Reset, WatchdogCommand};
+use super::network::{Link, NetworkCommand};
+use super::processes::ProcessCommand;
 use super::stream::{ListenerId, Security};
 use super::units::{UnitCall, UnitId};
 use crate::JobId;
@@ -96,35 +96,31 @@ pub enum Output<J> {
     CancelJob(JobId),
     /// Grant or revoke access to the daemon's IPC services. Connected clients stay connected.
     Allow {
-        #[deprecated = "later:who=principal"]
-        who: Who,
+        principal: Principal,
         allowed: bool,
     },
     /// Read the configuration and resolve the names in it, off the event loop. Answered by
     /// `ConfigRead`.
     ReadConfig,
     /// Sample the machine's load. Answered by `LoadRead`, unless the kernel's data is unreadable.
-    #[deprecated = "later:ReadMachine=ReadLoad"]
-    ReadMachine,
+    ReadLoad,
     /// Query or control a unit of the service manager. Answered by `Unit`.
     Unit {
         id: UnitId,
         call: UnitCall,
     },
     /// Start, adopt, signal or find a supervised daemon. Answered by `Process`.
-    Process(ProcessOrder),
-    Watchdog(Watchdog),
+    Process(ProcessCommand),
+    Watchdog(WatchdogCommand),
     /// Take the whole machine down immediately, without stopping any service.
     Reset(Reset),
     /// Flush the logs and the kernel's caches to disk, and wait for that for a limited time.
-    #[deprecated = "later:Flush=SyncDisks"]
-    Flush,
+    SyncDisks,
     /// Check whether the network under the datagram sockets is up. Answered by `LinkState` only if
     /// that has changed.
-    #[deprecated = "later:LookAtLinks=CheckLinks"]
-    LookAtLinks,
+    CheckLinks,
     /// Change the datagram sockets or their keys.
-    Network(NetworkOrder),
+    Network(NetworkCommand),
     /// Reopen the log files before the next line is written.
     ReopenLogs,
     /// Apply logging settings, which are in the daemon's own encoding.

@@ -11,8 +11,7 @@ pub struct ProcessId(pub u64);
 
 /// A command about a supervised process.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:ProcessOrder=ProcessCommand"]
-pub enum ProcessOrder {
+pub enum ProcessCommand {
     /// Start a program in a new session, with its standard streams on `/dev/null`. Answered by
     /// `Running` or `NotStarted`.
     Start { process: ProcessId, launch: Launch },

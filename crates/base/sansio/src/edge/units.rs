@@ -19,8 +19,7 @@ pub struct UnitCall {
 #[derive(Clone, PartialEq, Eq)]
 pub enum UnitVerb {
     /// Query the unit's state.
-    #[deprecated = "later:Look=Status"]
-    Look,
+    Status,
     Start {
         /// The content of the cluster's drop-in file for the unit. The driver replaces any earlier
         /// one, and has the service manager load it before the start.
@@ -39,7 +38,7 @@ pub enum UnitAnswer {
     /// The service manager has enqueued the command. The core must query the state for the result.
     Accepted,
     /// The call failed.
-    Refused(UnitRefusal),
+    Refused(UnitError),
 }
 
 /// A unit's properties, as the service manager reports them.
@@ -58,16 +57,13 @@ pub struct UnitState {
 
 /// Why a [`UnitCall`] failed. The strings are error messages for the log.
 #[derive(Clone, PartialEq, Eq)]
-#[deprecated = "later:UnitRefusal=UnitError"]
-pub enum UnitRefusal {
+pub enum UnitError {
     /// The service manager cannot be reached at the moment.
     Unreachable(String),
     /// The service manager did not answer in time.
-    #[deprecated = "later:NoAnswer=Timeout"]
-    NoAnswer,
+    Timeout,
     /// The name is not a valid unit name.
-    #[deprecated = "later:NoName=InvalidName"]
-    NoName(String),
+    InvalidName(String),
     NoSuchUnit(String),
     /// Any other error that the service manager returned.
     Other(String),

@@ -29,7 +29,7 @@ pub(crate) fn assert_replays(kind: &str, directory: &Path) {
     let files = segments(directory).expect("a recording");
     let report = if kind == "ring" { play_ring(&files) } else { play_keeper(&files) };
     assert!(report.is_same(), "{}: {report:?}", directory.display());
-    assert_eq!(report.missing, Vec::<String>::new(), "{}", directory.display());
+    assert_eq!(report.gaps, Vec::<String>::new(), "{}", directory.display());
     assert!(report.inputs > 3 && report.verified > 3, "{}: {report:?}", directory.display());
 }
 
@@ -43,7 +43,7 @@ pub(crate) fn assert_replays_from_snapshots(directory: &Path) {
         }
         starts += 1;
         let report = play_ring(&files[first..]);
-        assert!(report.is_same() && report.missing.is_empty(), "from {first}: {report:?}");
+        assert!(report.is_same() && report.gaps.is_empty(), "from {first}: {report:?}");
         assert!(report.inputs > 0, "from {first}: {report:?}");
     }
     assert!(starts >= 2, "{} segments, {starts} of them with snapshots", files.len());

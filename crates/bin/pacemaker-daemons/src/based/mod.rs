@@ -47,16 +47,16 @@ fn serve(args: ServeOptions) -> ExitCode {
     let options = LogOptions { verbosity: args.verbose, log_files: Vec::new() };
     let ProcessSetup { config: mut process, warnings } =
         pcmk_daemon::prepare_process(Role::Based, &environment, &options);
-    process.state_folder = Some(args.root.clone());
+    process.state_dir = Some(args.root.clone());
     process.recorder = pcmk_daemon::recorder_config();
     if pcmk_client::ipc::Client::connect(based::SERVICES[0]).is_ok() {
         let why = format!("{DAEMON} is already active, aborting startup");
-        host::say_once(&process, "main", &[(Level::Error, &why)]);
+        host::log_before_start(&process, "main", &[(Level::Error, &why)]);
         return ExitCode::SUCCESS;
     }
     if args.root != std::path::Path::new(arguments::CIB_ROOT) {
         let text = format!("Using custom config location: {}", args.root.display());
-        host::say_once(&process, "main", &[(Level::Notice, &text)]);
+        host::log_before_start(&process, "main", &[(Level::Notice, &text)]);
     }
     if let Err(why) = directory::check(&args.root) {
         let root = args.root.display();
@@ -68,24 +68,27 @@ fn serve(args: ServeOptions) -> ExitCode {
         privileges.no_new_privs &= !login::may_be_needed(&args.root);
     }
     for name in based::SERVICES {
-        match pcmk_client::ipc::service(name) {
+        match pcmk_client::ipc::server_config(name) {
             Ok((mut config, rule)) => {
                 config.limits.queue_blocked_messages = BACKLOG_MESSAGES;
                 config.limits.queue_blocked_bytes = BACKLOG_BYTES;
                 config.limits.queue_messages = based::DAEMON_BACKLOG;
                 config.limits.queue_bytes = DAEMON_BACKLOG_BYTES;
-                config.limits.queue_bytes_of_all = 2 * DAEMON_BACKLOG_BYTES;
+                config.limits.queue_bytes_total = 2 * DAEMON_BACKLOG_BYTES;
                 process.services.push(Service { config, rule, waits_for_ready: true });
             }
             Err(why) => return fail(&process, exit::FATAL, &why.to_string()),
         }
     }
-    process.exits = host::Exits { cannot_start: exit::NO_INPUT, ..host::Exits::default() };
+    process.exit_codes = host::StartupExitCodes {
+        cannot_start: exit::NO_INPUT,
+        ..host::StartupExitCodes::default()
+    };
     host::run(process, move |now, _| {
         for warning in warnings {
-            host::log::say("main", Level::Warning, &warning);
+            host::log::emit("main", Level::Warning, &warning);
         }
-        host::log::say("main", Level::Notice, "Starting Pacemaker CIB manager");
+        host::log::emit("main", Level::Notice, "Starting Pacemaker CIB manager");
         Ok(start::core(now, &args, &environment)?)
     })
 }
@@ -99,6 +102,6 @@ const DAEMON_BACKLOG_BYTES: usize = 256 << 20;
 
 /// Logs an error that prevents startup.
 fn fail(process: &host::Config, code: u8, why: &str) -> ExitCode {
-    host::say_once(process, "main", &[(Level::Error, why)]);
+    host::log_before_start(process, "main", &[(Level::Error, why)]);
     ExitCode::from(code)
 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use host::privileges::Role;
 use nix::unistd::Uid;
-use pcmk_client::cib_files::Settled;
+use pcmk_client::cib_files::SettleOutcome;
 use pcmk_client::ipc::{ClusterUser, ClusterUserError};
 use pcmk_daemon::{Environment, LogOptions};
 use pcmk_types::codes::ExitCode as Exit;
@@ -29,7 +29,7 @@ pub(crate) fn settle(directory: &Path) -> ExitCode {
     let options = LogOptions { verbosity: 0, log_files: Vec::new() };
     let process = pcmk_daemon::prepare_process(Role::Based, &environment, &options).config;
     let lines: Vec<_> = lines.iter().map(|(level, text)| (*level, text.as_str())).collect();
-    host::say_once(&process, "cib", &lines);
+    host::log_before_start(&process, "cib", &lines);
     for (_, text) in lines.iter().filter(|(level, _)| *level != Level::Error) {
         println!("{text}");
     }
@@ -46,12 +46,12 @@ fn try_settle(directory: &Path) -> (Exit, Vec<(Level, String)>) {
         return failed(error.exit_code(), error.to_string());
     }
     match pcmk_client::cib_files::settle(directory, None, LOCK_TIMEOUT) {
-        Ok(Settled::Nothing) => (Exit::OK, Vec::new()),
-        Ok(Settled::Done(lines)) => {
+        Ok(SettleOutcome::NoJournal) => (Exit::OK, Vec::new()),
+        Ok(SettleOutcome::Done(lines)) => {
             let has_errors = lines.iter().any(|(level, _)| *level == Level::Error);
             (if has_errors { Exit::DATAERR } else { Exit::OK }, lines)
         }
-        Ok(Settled::InUse) => failed(
+        Ok(SettleOutcome::InUse) => failed(
             Exit::TEMPFAIL,
             format!(
                 "The CIB files in {} are in use by a running CIB manager. Stop the cluster on this \
@@ -78,7 +78,7 @@ enum SwitchUserError {
     #[error("{0}")]
     NoClusterUser(ClusterUserError),
     #[error("{0}")]
-    Failed(host::privileges::Refusal),
+    Failed(host::privileges::PrivilegeError),
     #[error("{DAEMON} --settle must be run as root or hacluster")]
     NotPrivileged,
 }

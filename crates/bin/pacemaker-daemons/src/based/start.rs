@@ -5,9 +5,9 @@ use std::io::{self, Read};
 use std::path::Path;
 use std::sync::Arc;
 
-use based::{Based, Config, Files};
-use host::Made;
-use messaging::cluster::Kind;
+use based::{Based, Config, StorageConfig};
+use host::InitialCore;
+use messaging::cluster::DaemonType;
 use pcmk_client::ipc::{ClusterUser, ClusterUserError};
 use pcmk_daemon::{Environment, Machine};
 use pcmk_types::FeatureSet;
@@ -33,15 +33,15 @@ pub(crate) fn core(
     now: Now,
     args: &ServeOptions,
     environment: &Environment,
-) -> Result<Made<Based>, StartError> {
+) -> Result<InitialCore<Based>, StartError> {
     let schemas = environment.option("schema_directory").unwrap_or(SCHEMA_DIRECTORY);
     let newest_schema = schemas::newest(Path::new(schemas))?;
     let feature_limit = pcmk_daemon::feature_limit()
         .map_or(FeatureSet::HIGHEST, |limit| FeatureSet::parse(&limit).min(FeatureSet::HIGHEST));
-    let files = Files {
+    let files = StorageConfig {
         writes: args.disk_writes,
         keep_status: args.stand_alone,
-        ..Files::written(&args.root, random().map_err(StartError::Random)?)
+        ..StorageConfig::new(&args.root, random().map_err(StartError::Random)?)
     };
     let user = ClusterUser::find().map_err(StartError::NoClusterUser)?;
     let config = Config {
@@ -59,7 +59,7 @@ pub(crate) fn core(
     if let Some(service) = std::env::var("CIB_pam_service").ok().filter(|name| !name.is_empty()) {
         core = core.with_pam_service(service);
     }
-    Ok(Made { core, setup })
+    Ok(InitialCore { core, setup })
 }
 
 /// Random bytes from which the store derives its journal IDs.
@@ -72,11 +72,11 @@ fn random() -> io::Result<[u8; 16]> {
 fn cluster() -> messaging::cpg::Config {
     let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
     messaging::cpg::Config {
-        kind: Some(Kind::CIB),
+        kind: Some(DaemonType::CIB),
         pid: std::process::id(),
         host_name,
-        quorum: false,
-        watch: false,
+        track_quorum: false,
+        veto_shutdown: false,
         admit_gid: None,
         reaping: true,
         first_conn: 1,

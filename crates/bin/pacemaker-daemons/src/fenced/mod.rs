@@ -13,9 +13,9 @@ use std::sync::Arc;
 use arguments::RunOptions;
 use fenced::Fencer;
 use fenced::engine::Settings;
-use host::Made;
+use host::InitialCore;
 use host::privileges::Role;
-use messaging::cluster::Kind;
+use messaging::cluster::DaemonType;
 use messaging::cpg;
 use pcmk_daemon::{Arguments, Environment, Machine, ProcessSetup};
 use pcmk_proto::fencer::SERVICE;
@@ -35,7 +35,7 @@ fn serve(args: &Arguments) -> ExitCode {
     let run = RunOptions::new(args);
     let ProcessSetup { config: mut process, warnings } =
         pcmk_daemon::prepare_process(Role::Fenced, &environment, &args.logs);
-    process.state_folder = Some("/var/lib/pacemaker".into());
+    process.state_dir = Some("/var/lib/pacemaker".into());
     let user = match startup::prepare_clustered(&mut process, DAEMON, SERVICE) {
         Ok(user) => user,
         Err(status) => return status,
@@ -53,12 +53,12 @@ fn serve(args: &Arguments) -> ExitCode {
         codec: pcmk_client::ipc::codec(),
         cluster_uid: Some(user.uid),
         settings: Settings {
-            own: String::new(),
+            node_name: String::new(),
             pid: std::process::id(),
-            alone: run.stand_alone,
+            stand_alone: run.stand_alone,
             environment: agent_environment(),
             seed,
-            matches: pcmk_daemon::patterns::matches,
+            pattern_matcher: pcmk_daemon::patterns::matches,
             sbd_timeout_ms: pcmk_daemon::sbd::configured_timeout_ms(),
         },
         reset: panic_action.reset,
@@ -68,8 +68,8 @@ fn serve(args: &Arguments) -> ExitCode {
         startup::log_start(&warnings, "fencer");
         let setup = config.encode();
         let core = Fencer::new(now, config, Arc::new(Machine::default()));
-        let core = core.with_patterns(&system_libs::regex::Extended);
-        Ok(Made { core, setup })
+        let core = core.with_patterns(&system_libs::regex::PosixMatcher);
+        Ok(InitialCore { core, setup })
     })
 }
 
@@ -91,5 +91,5 @@ fn random_seed() -> std::io::Result<u64> {
 
 fn cpg_config(run: RunOptions) -> cpg::Config {
     // Only watchdog fencing needs quorum, and only the CIB can enable it.
-    cpg::Config { quorum: !run.without_cib, ..startup::cpg_config(Kind::STONITH_NG) }
+    cpg::Config { track_quorum: !run.without_cib, ..startup::cpg_config(DaemonType::STONITH_NG) }
 }

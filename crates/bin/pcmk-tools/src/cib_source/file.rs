@@ -27,7 +27,7 @@ const EPROTONOSUPPORT: LegacyCode = LegacyCode(-93);
 
 /// The steps that an XPath may take on a file. No daemon is blocked meanwhile, so
 /// this is far more than the CIB manager allows.
-const XPATH_STEPS: u64 = 500 * ha_xml::xpath::STEPS;
+const XPATH_STEPS: u64 = 500 * ha_xml::xpath::DEFAULT_STEP_BUDGET;
 
 /// What can be done to a file.
 const OPERATIONS: &[Operation] = &[
@@ -92,13 +92,13 @@ impl FileCib {
     pub(super) fn call(&mut self, call: Call<'_>) -> Reply {
         let operation = Operation::from_wire(call.operation);
         let Some(operation) = operation.filter(|operation| OPERATIONS.contains(operation)) else {
-            return Reply::of(EPROTONOSUPPORT);
+            return Reply::from_code(EPROTONOSUPPORT);
         };
         let outcome = self.perform(operation, &call);
         self.dirty |= outcome.is_ok() && operation.modifies();
         if outcome.code == ReturnCode::SCHEMA_VALIDATION.legacy() {
             tell(self.tool, &self.path, &outcome);
-            return Reply::of(outcome.code);
+            return Reply::from_code(outcome.code);
         }
         // For these codes the tool's own message says as much as the reason does.
         let is_plain = match outcome.code {
@@ -109,11 +109,11 @@ impl FileCib {
         if let Some(reason) = outcome.reason.as_ref().filter(|_| !is_plain) {
             print_error(&format!("{}: {reason}\n", self.tool));
         }
-        Reply::with(outcome.code, outcome.answer)
+        Reply::new(outcome.code, outcome.answer)
     }
 
     fn perform(&mut self, operation: Operation, call: &Call<'_>) -> Outcome {
-        let options = CallOptions::NO_MTIME.with(CallOptions::SCOPE_LOCAL);
+        let options = CallOptions::NO_MTIME.union(CallOptions::SCOPE_LOCAL);
         let groups = call.user.map(users::groups).unwrap_or_default();
         let budget = Cell::new(XPATH_STEPS);
         let replacement = of_section(call).filter(|input| input.is("cib"));
@@ -123,10 +123,10 @@ impl FileCib {
             groups: &groups,
             section: call.section,
             input: of_section(call),
-            options: call.options.with(options),
+            options: call.options.union(options),
             user: call.user,
             level: self.cib.level().unwrap_or_default(),
-            limit: Some(FeatureSet::HIGHEST),
+            max_feature_set: Some(FeatureSet::HIGHEST),
             newest_schema: replacement
                 .map_or(newest_schema, |it| schemas::newest_for(it).max(newest_schema)),
             ..cib::Call::new(operation)

@@ -94,7 +94,7 @@ fn check(path: &Path) -> Result<(), Refusal> {
 fn settled(document: &Document) -> Result<Document, String> {
     let mut copy = document.snapshot();
     let root = copy.root().id();
-    let now = Time::at(here()).show_like_ctime();
+    let now = Time::at(here()).format_ctime();
     for (name, value) in [("num_updates", "0"), ("cib-last-written", &now)] {
         copy.set_attr(root, name, value).map_err(|why| why.to_string())?;
     }

@@ -92,7 +92,7 @@ fn read_server(
         None => true,
     };
     let user = variable("CIB_user").unwrap_or_else(|| "hacluster".into());
-    let tls = || TlsSettings::of_cib_client(&user, &variable);
+    let tls = || TlsSettings::for_cib_client(&user, &variable);
     Ok(RemoteServer {
         host: variable("CIB_server").unwrap_or_else(|| "localhost".into()),
         port,

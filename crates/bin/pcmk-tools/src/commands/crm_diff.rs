@@ -4,7 +4,7 @@
 //! Options, messages and exit statuses are those of Pacemaker 2.1.5; patchsets
 //! are always of format 2. `--output-as` is that of Pacemaker 3.0.2.
 
-use ha_xml::patchset::{self, AttrOrder, Check, PatchError};
+use ha_xml::patchset::{self, ApplyChecks, AttrOrder, PatchError};
 use ha_xml::{Document, EditError, Escaping, Form};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
@@ -177,7 +177,7 @@ fn apply(
 ) -> Result<ExitCode, ExitCode> {
     let level = document.root().attr("crm_feature_set").map(str::to_string);
     let digest = Some(Escaping::of(FeatureSet::parse_or_zero(level.as_deref())));
-    let check = Check { version: as_cib, digest };
+    let check = ApplyChecks { version: as_cib, digest };
     if let Err(why) = patchset::apply(&mut document, patch.root(), check) {
         let code = code_of(&why);
         out.error(&format!("Could not apply patch: {}\ncrm_diff: {why}", code.text()));

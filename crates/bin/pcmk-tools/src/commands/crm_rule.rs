@@ -5,7 +5,7 @@
 use ha_xml::Document;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use pcmk_types::time::Time;
-use rules::{Facts, Findings, in_effect};
+use rules::{Findings, RuleInput, check_date_rule};
 
 use crate::arguments::Opt;
 use crate::cib_source;
@@ -91,11 +91,11 @@ fn prepared(started: &Started) -> Result<(Document, Time), (ExitCode, String)> {
 /// Tells of each rule. The tool's result is the last one but for `OK`: that a rule
 /// still is in effect takes the place of an earlier failure, as in the reference.
 fn check(cib: &Document, now: Time, started: &mut Started) -> ExitCode {
-    let facts = Facts { here: here(), ..Facts::at(now) };
+    let facts = RuleInput { here: here(), ..RuleInput::at(now) };
     let mut result = ReturnCode::OK;
     let rules = started.given.options.iter().filter(|(name, _)| *name == "rule");
     for (_, rule) in rules {
-        let judged = in_effect(cib, rule, &facts, &mut Findings::default());
+        let judged = check_date_rule(cib, rule, &facts, &mut Findings::default());
         let code = match judged {
             Ok(code) => code,
             Err(refused) => refused.code(),

@@ -213,10 +213,10 @@ impl Asked {
             "validate-with" => self.validation = value,
             "output-as" => self.format = value,
             "output-to" => self.destination = value,
-            "verbose" => self.options = self.options.with(CallOptions::VERBOSE),
+            "verbose" => self.options = self.options.union(CallOptions::VERBOSE),
             "force" => {
                 self.force = true;
-                self.options = self.options.with(CallOptions::QUORUM_OVERRIDE);
+                self.options = self.options.union(CallOptions::QUORUM_OVERRIDE);
             }
             _ => {
                 self.action = Action::named(name);

@@ -16,9 +16,9 @@ use std::io::IsTerminal;
 use ha_xml::{Document, Form};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
-use sched_model::report::{Kind, Report, Reports};
-use sched_model::{Cluster, View};
-use scheduler::Telling;
+use sched_model::report::{Report, ReportKind, Reports};
+use sched_model::{Cluster, UnpackOptions};
+use scheduler::ScoreLogOptions;
 use schema::{Version, Violation};
 
 use crate::arguments::{Opt, Parsed};
@@ -207,11 +207,12 @@ impl Findings<'_> {
         // A rule is reported again for each node and resource that it is evaluated for.
         let mut warned = BTreeSet::new();
         for report in reports.list() {
-            let Report { kind, place, text, tolerated } = &report;
+            let Report { kind, function: place, text, tolerated } = &report;
             if *tolerated && !warned.insert(text.clone()) {
                 continue;
             }
-            let is_finding = *tolerated || matches!(kind, Kind::ConfigError | Kind::ConfigWarning);
+            let is_finding =
+                *tolerated || matches!(kind, ReportKind::ConfigError | ReportKind::ConfigWarning);
             let severity = if *tolerated { "warning" } else { kind.severity() };
             let is_wanted = if *tolerated { !self.quiet } else { self.verbosity > 0 };
             if !is_finding {
@@ -246,13 +247,13 @@ enum Found {
 /// What the scheduler says.
 fn schedule(cib: &Document, without_status: bool, findings: &mut Findings<'_>) -> Found {
     let now = host::now();
-    let view = View {
+    let view = UnpackOptions {
         now: now.wall.0.div_euclid(1_000_000_000),
         utc_offset_s: now.utc_offset_s,
         without_status,
         ..crate::sched_view::base()
     };
-    let cluster = match Cluster::unpack_at(cib, view) {
+    let cluster = match Cluster::unpack_with_options(cib, view) {
         Ok(cluster) => cluster,
         Err(why) => {
             let text = format!(
@@ -271,15 +272,15 @@ fn schedule(cib: &Document, without_status: bool, findings: &mut Findings<'_>) -
     let plan = if without_status {
         crate::planning::check(cluster)
     } else {
-        crate::planning::plan(cluster, Telling::default())
+        crate::planning::plan(cluster, ScoreLogOptions::default())
     };
     let reports = &plan.cluster().reports;
     findings.report(reports);
     let list = reports.list();
     let fails_with = |kind| list.iter().any(|report| report.kind == kind && !report.tolerated);
-    if fails_with(Kind::ConfigError) {
+    if fails_with(ReportKind::ConfigError) {
         Found::Errors
-    } else if fails_with(Kind::ConfigWarning) {
+    } else if fails_with(ReportKind::ConfigWarning) {
         Found::Warnings
     } else {
         Found::Nothing
@@ -362,7 +363,7 @@ fn can_be_used(cib: &mut Document, findings: &mut Findings<'_>) -> bool {
     let upgraded = schema::upgrade(cib, newest);
     let to = match &upgraded {
         Ok(upgraded) => upgraded.to,
-        Err(_) => cib.root().attr("validate-with").and_then(Version::named),
+        Err(_) => cib.root().attr("validate-with").and_then(Version::from_name),
     };
     let is_unchecked = cib.root().attr("validate-with").is_some_and(schema::disables_validation);
     if is_unchecked || to.is_some_and(|to| to >= OLDEST_USABLE) {

@@ -8,7 +8,7 @@ use ha_xml::NodeRef;
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use pcmk_types::interval::interval_ms;
-use pcmk_types::time::{Here, Style, Time};
+use pcmk_types::time::{LocalClock, Time, TimeFormat};
 
 use crate::arguments::Opt;
 use crate::attributes::{ENXIO, search};
@@ -236,10 +236,11 @@ impl Asker {
     fn launcher(&self, asker: &str, output: &mut Output) -> Result<(), ReturnCode> {
         let answer = ask(asker, Whom::Launcher, "ping", &[], self.timeout);
         if answer.as_ref().is_err_and(|silence| silence.code == EREMOTEIO) {
-            let (state, now_s) = (status::Launcher::Remote, host::now().wall.0 / 1_000_000_000);
+            let (state, now_s) =
+                (status::PacemakerdState::Remote, host::now().wall.0 / 1_000_000_000);
             self.say_state(
                 "pacemaker-remoted",
-                (state.name(), state.sentence()),
+                (state.name(), state.description()),
                 Some(now_s),
                 output,
             );
@@ -331,7 +332,8 @@ fn said(silence: &Silence, output: &mut Output) -> ReturnCode {
 }
 
 fn local(epoch_s: i64) -> String {
-    Time::at(Here { epoch_s, utc_offset_s: host::offset_at(epoch_s) }).show(Style::LOCAL)
+    Time::at(LocalClock { epoch_s, utc_offset_s: host::utc_offset_at(epoch_s) })
+        .format(TimeFormat::LOCAL)
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 //! Behaviour as of Pacemaker 2.1.5; output as XML as of 2.1.9.
 
 use pcmk_types::codes::ExitCode;
-use pcmk_types::time::{DateFormat, Duration, ParseError, Period, Style, Time};
+use pcmk_types::time::{DateFormat, Duration, ParseError, Period, Time, TimeFormat};
 use sched_model::report::Reports;
 
 use crate::arguments::{Opt, Parsed};
@@ -93,7 +93,7 @@ fn print(given: &Parsed, output: &mut Output) -> Result<bool, String> {
     let verbosity = given.options.iter().filter(|(name, _)| *name == "verbose").count();
     let invalid = |what: &str, text: &str, why: ParseError| {
         let reports = Reports::default();
-        reports.complaint(why.upstream_function(), why.to_string());
+        reports.log_only_error(why.upstream_function(), why.to_string());
         tell(&reports, verbosity);
         format!("Invalid {what} specified: {text}")
     };
@@ -103,28 +103,28 @@ fn print(given: &Parsed, output: &mut Output) -> Result<bool, String> {
             None => Ok(Time::at(here)),
             Some(text) => Time::parse(text, here).map_err(|why| invalid("date/time", text, why)),
         }?;
-        show(output, label, "date", &read.show(style));
+        show(output, label, "date", &read.format(style));
         time = Some(read);
     }
     let mut end = None;
     if let Some(text) = given.value("duration") {
         let duration = Duration::parse(text).map_err(|why| invalid("duration", text, why))?;
-        show(output, "Duration", "duration", &duration.show());
+        show(output, "Duration", "duration", &duration.format());
         end = time.map(|time| time.plus(duration));
     }
     if let Some(text) = given.value("period") {
         let period = Period::parse(text, here).map_err(|why| invalid("interval", text, why))?;
-        let (start, end) = (period.start.show(style), period.end.show(style));
+        let (start, end) = (period.start.format(style), period.end.format(style));
         output.line(&format!("Period: {start} to {end}"));
         let part = |name, text: &str| Element::new(name).text(text);
         let parts = Element::new("period").child(part("start", &start));
         output.element(parts.child(part("end", &end)));
     }
     if let Some(end) = end {
-        let shown = end.show(Style { local: true, ..style });
+        let shown = end.format(TimeFormat { local: true, ..style });
         show(output, "Duration ends at", "duration_ends", &shown);
     }
-    let result = end.or(time).map(|time| time.show(style));
+    let result = end.or(time).map(|time| time.format(style));
     let as_expected = |text: &str| result.is_none_or(|shown| shown.eq_ignore_ascii_case(text));
     Ok(given.value("expected").is_none_or(as_expected))
 }
@@ -149,7 +149,7 @@ fn show(output: &mut Output, label: &str, element: &'static str, text: &str) {
     output.element(Element::new(element).text(text));
 }
 
-fn style(given: &Parsed) -> Style {
+fn style(given: &Parsed) -> TimeFormat {
     let forms = [
         ("seconds", DateFormat::SinceYearOne),
         ("epoch", DateFormat::Epoch),
@@ -158,5 +158,5 @@ fn style(given: &Parsed) -> Style {
     ];
     let form = forms.into_iter().find(|(name, _)| given.has(name));
     let form = form.map_or(DateFormat::Calendar, |(_, form)| form);
-    Style { local: given.has("local"), ..Style::UTC.form(form) }
+    TimeFormat { local: given.has("local"), ..TimeFormat::UTC.form(form) }
 }

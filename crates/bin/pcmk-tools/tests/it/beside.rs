@@ -258,7 +258,7 @@ fn make_primary() {
         }
         std::thread::sleep(Duration::from_millis(5));
     };
-    let options = CallOptions::SYNC_CALL.with(CallOptions::SCOPE_LOCAL);
+    let options = CallOptions::SYNC_CALL.union(CallOptions::SCOPE_LOCAL);
     let reply = client.call(Call { options, ..Call::new("cib_master") });
     assert_eq!(reply.expect("answered").code.0, 0);
 }

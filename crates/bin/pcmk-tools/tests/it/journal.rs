@@ -6,11 +6,11 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use cib_store::journal::{self, Base, Head, Record, What};
+use cib_store::journal::{self, Base, Header, Payload, Record};
 use cib_store::{names, text};
 use ha_xml::Document;
 use ha_xml::patchset::Version;
-use host::files::Folder;
+use host::files::StateDirectory;
 use sansio::edge::FileStep;
 
 const CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="4" num_updates="0" admin_epoch="0"><configuration><crm_config><cluster_property_set id="o"><nvpair id="o-a" name="color" value="blue"/></cluster_property_set></crm_config><nodes/><resources/><constraints/></configuration></cib>"#;
@@ -29,11 +29,15 @@ impl Scratch {
         let digest = text::read(Some(&file.text), None).expect("usable").digest;
         let base = Base { digest, number: 0 };
         let (mut bytes, check) =
-            journal::encode_head(&Head { id: [1; 16], base, version: file.version });
+            journal::encode_header(&Header { id: [1; 16], base, version: file.version });
         let red = CIB.replace("epoch=\"4\"", "epoch=\"5\"").replace("blue", "red");
         let (before, after) = (file.version, Version([0, 5, 0]));
-        let body =
-            journal::encode_body(&Record { number: 1, before, after, what: What::Whole(red) });
+        let body = journal::encode_body(&Record {
+            number: 1,
+            before,
+            after,
+            payload: Payload::Whole(red),
+        });
         journal::encode_record(&mut bytes, [1; 16], check, &body);
         scratch.write(names::JOURNAL, &bytes);
         scratch
@@ -106,8 +110,8 @@ fn a_change_of_the_file_does_not_lose_what_the_journal_had() {
 #[test]
 fn while_the_daemon_runs_its_file_is_read_and_not_written() {
     let scratch = Scratch::new("busy");
-    let daemon = Folder::locked(&scratch.0);
-    daemon.perform(&[FileStep::List { prefix: "cib".into() }]).expect("readable");
+    let daemon = StateDirectory::locked(&scratch.0);
+    daemon.execute(&[FileStep::List { prefix: "cib".into() }]).expect("readable");
     let before = fs::read(scratch.xml()).expect("it");
     let shown = tool(&scratch.xml(), "cibadmin", &["-Q"]);
     assert!(text_of(&shown).contains("red"), "{}", text_of(&shown));

@@ -74,7 +74,7 @@ fn every_input_of_version_1_reaches_the_membership_core() {
     let make = |now, setup: &[u8]| Ok(Membership::new(now, Setup::decode(setup)?)?);
     let report = replay(&segments(&fixture("v1/recordings/corosync")).unwrap(), make, |_| {});
     assert_eq!((report.inputs, report.deadlines), (20, 148));
-    assert_eq!(report.missing, [""; 0]);
+    assert_eq!(report.gaps, [""; 0]);
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use agents::{Metadata, Standard};
 use ha_xml::Document;
 use inspect::audit::{Evidence, NodeFacts, Report, Severity};
-use pcmk_client::local_agents::{Installed, NoUnits};
+use pcmk_client::local_agents::{InstalledAgents, NoUnits};
 
 use super::questions::Question;
 use super::{InspectError, cib, facts, output, peers, settings};
@@ -70,11 +70,15 @@ fn local_metadata(cib: &Document) -> BTreeMap<String, Metadata> {
         *class == "ocf" && provider.is_some_and(is_plain) && is_plain(name)
     });
     let described = agents.filter_map(|agent| {
-        let text =
-            Installed { units: &NoUnits }.metadata(agent.0, agent.1, agent.2, &environment)?;
+        let text = InstalledAgents { units: &NoUnits }.metadata(
+            agent.0,
+            agent.1,
+            agent.2,
+            &environment,
+        )?;
         Some((
             inspect::audit::agent_name(agent),
-            Metadata::read(Standard::Ocf, &text).ok()?.metadata,
+            Metadata::parse(Standard::Ocf, &text).ok()?.metadata,
         ))
     });
     described.collect()

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use ha_xml::{Document, ParseOptions};
 use pcmk_client::cib::Client;
 use pcmk_proto::cib::{Call, CallOptions};
-use sched_model::View;
+use sched_model::UnpackOptions;
 
 use super::{CLIENT_NAME, InspectError, corosync, times};
 use crate::arguments::Args;
@@ -36,8 +36,10 @@ pub(crate) fn live() -> Result<Document, InspectError> {
 
 /// The local node's CIB, as far as this user's ACL allows.
 pub(crate) fn query(client: &mut Client, options: CallOptions) -> Result<Document, InspectError> {
-    let reply = client
-        .call(Call { options: options.with(CallOptions::SCOPE_LOCAL), ..Call::new("cib_query") })?;
+    let reply = client.call(Call {
+        options: options.union(CallOptions::SCOPE_LOCAL),
+        ..Call::new("cib_query")
+    })?;
     let code = reply.code;
     reply.into_output().filter(|_| code.0 >= 0).ok_or(InspectError::CibRefused(code.modern()))
 }
@@ -47,8 +49,9 @@ pub(crate) fn read(path: &Path) -> Result<Document, InspectError> {
     let failed = |why: &dyn std::fmt::Display| InspectError::file(path, why);
     if path.ends_with("cib.xml")
         && let Ok(journal) = path.with_extension("journal").canonicalize()
-        && let Some(current) = pcmk_client::cib_files::current(journal.parent().unwrap_or(path))
-            .map_err(|why| failed(&why))?
+        && let Some(current) =
+            pcmk_client::cib_files::read_current(journal.parent().unwrap_or(path))
+                .map_err(|why| failed(&why))?
     {
         return Ok(current);
     }
@@ -59,7 +62,7 @@ pub(crate) fn read(path: &Path) -> Result<Document, InspectError> {
     if !cib.root().is("cib") || cib.root().child("configuration").is_none() {
         return Err(failed(&"this is not a whole CIB; save one with `cibadmin --query`"));
     }
-    let version = cib.root().attr("validate-with").and_then(schema::Version::named);
+    let version = cib.root().attr("validate-with").and_then(schema::Version::from_name);
     if version.is_some_and(|version| version < schema::Version::new(3, 0)) {
         schema::upgrade(&mut cib, schema::Version::V3_10).map_err(|why| failed(&why))?;
     }
@@ -86,12 +89,12 @@ pub(crate) fn execution_date(cib: &Document) -> Option<i64> {
 }
 
 /// The scheduler's settings at a time, or now.
-pub(crate) fn view(time: Option<i64>) -> View {
+pub(crate) fn view(time: Option<i64>) -> UnpackOptions {
     let now = time.unwrap_or_else(times::now);
-    View {
+    UnpackOptions {
         now,
-        utc_offset_s: host::offset_at(now),
-        patterns: Some(&system_libs::regex::Extended),
-        ..View::default()
+        utc_offset_s: host::utc_offset_at(now),
+        patterns: Some(&system_libs::regex::PosixMatcher),
+        ..UnpackOptions::default()
     }
 }

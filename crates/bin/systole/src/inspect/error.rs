@@ -11,7 +11,7 @@ pub(crate) enum InspectError {
     CibUnreachable(pcmk_client::cib::Error),
     CibFrozen,
     CibRefused(ReturnCode),
-    CibTooNew(sched_model::TooNew),
+    CibTooNew(sched_model::FeatureSetTooNew),
     UnknownSubject(String),
     NoSavedInput { subject: String, time: String, unanswered: String },
     NotPrivileged,
@@ -95,8 +95,8 @@ impl From<pcmk_client::cib::Error> for InspectError {
     }
 }
 
-impl From<sched_model::TooNew> for InspectError {
-    fn from(why: sched_model::TooNew) -> Self {
+impl From<sched_model::FeatureSetTooNew> for InspectError {
+    fn from(why: sched_model::FeatureSetTooNew) -> Self {
         Self::CibTooNew(why)
     }
 }

@@ -21,7 +21,7 @@ use super::{CLIENT_NAME, InspectError, cib, settings, startable};
 
 const DIRECTORIES: [&str; 6] = [
     "/var/lib/pacemaker/cib",
-    schedulerd::FOLDER,
+    schedulerd::INPUT_DIR,
     "/var/lib/corosync",
     "/var/log/pacemaker",
     "/run",
@@ -131,7 +131,7 @@ pub(super) fn sbd(file: Option<&Path>) -> Result<SbdFacts, InspectError> {
         settings.get("SBD_DEVICE").into_iter().flat_map(|list| list.split(';')).map(str::trim);
     for path in devices.filter(|path| !path.is_empty()) {
         let args = ["-d", path, "dump"].map(String::from).into();
-        let dump = pcmk_client::local_agents::Run {
+        let dump = pcmk_client::local_agents::ProgramInvocation {
             program: "/usr/sbin/sbd".into(),
             args,
             env: Vec::new(),
@@ -139,7 +139,7 @@ pub(super) fn sbd(file: Option<&Path>) -> Result<SbdFacts, InspectError> {
             timeout: WAIT,
         };
         let header = match pcmk_client::local_agents::run(&dump) {
-            ChildEvent::Exited { code: 0, said } => {
+            ChildEvent::Exited { code: 0, output: said } => {
                 String::from_utf8_lossy(&said.stdout).into_owned()
             }
             _ => String::new(),
@@ -171,11 +171,11 @@ fn agent_version((class, provider, name): (&str, Option<&str>, &str)) -> Option<
     let standard = Standard::from_name(class)?;
     let programs = |standard| {
         Agent { standard, provider: provider.unwrap_or_default(), name }
-            .programs(&pcmk_client::local_agents::places(Vec::new()))
+            .candidate_paths(&pcmk_client::local_agents::default_agent_paths(Vec::new()))
     };
     let candidates = match standard {
         Standard::Stonith if name.starts_with("fence_") => {
-            vec![agents::fence::program(name)]
+            vec![agents::fence::agent_path(name)]
         }
         Standard::Stonith => {
             return pcmk_client::local_agents::fence_agents()

@@ -61,7 +61,7 @@ impl LoggedEvents {
             generations(log)?.iter().filter(|(modified, _)| modified >= wanted.start())
         {
             let read = read_lines(path, &mut budget, |line| {
-                let events = inspect::failover::read(line)
+                let events = inspect::failover::parse_log(line)
                     .into_iter()
                     .map(|it| (epoch_ms(it.time, *modified), it.event));
                 self.events
@@ -132,7 +132,7 @@ fn epoch_ms(time: LogTime, modified: i64) -> i64 {
     let (year, ..) = times::local(modified).gregorian();
     let is_older = time.epoch_ms_in_year(year) / 1000 > modified + CLOCK_STEP_S;
     let local_ms = time.epoch_ms_in_year(year - i32::from(is_older));
-    let in_utc = |near_ms: i64| local_ms - i64::from(host::offset_at(near_ms / 1000)) * 1000;
+    let in_utc = |near_ms: i64| local_ms - i64::from(host::utc_offset_at(near_ms / 1000)) * 1000;
     in_utc(in_utc(local_ms))
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
-use messaging::peer_query::{Answer, ClockOffset, Inquiry, NoAnswer};
+use messaging::peer_query::{Answer, ClockOffset, PeerQuery, QueryFailure};
 use qb_ipc::BlockingClient;
 use sansio::Core;
 use sansio::edge::{Conn, Input, Output};
@@ -29,7 +29,7 @@ enum PeerError {
     #[error("the local Corosync is stopped or does not respond")]
     NoCorosync,
     #[error(transparent)]
-    Query(NoAnswer),
+    Query(QueryFailure),
     /// This process could not answer for the local node.
     #[error(transparent)]
     Local(InspectError),
@@ -92,7 +92,7 @@ type Outcome = (String, BTreeMap<String, Result<Answer, PeerError>>);
 fn ask_cluster(question: Vec<u8>, timeout: Duration) -> Option<Outcome> {
     let mut corosync = CorosyncClient::connect().ok()?;
     let (names, local) = (corosync.node_names(), corosync.local_node().ok()?);
-    let inquiry = Inquiry::new(host::now(), std::process::id(), random(), question, timeout);
+    let inquiry = PeerQuery::new(host::now(), std::process::id(), random(), question, timeout);
     let replies = drive(inquiry).ok()?.into_results()?;
     let members = corosync.members().unwrap_or_default();
     let name = |id: u32| names.get(&id).cloned().unwrap_or_else(|| format!("node {id}"));
@@ -116,7 +116,7 @@ fn ask_locally(question: Question, timeout: Duration) -> Result<Answer, PeerErro
     let answer = move || sender.send(questions::answer(&question).map_err(PeerError::Local));
     stack::builder().spawn(answer).map_err(|why| PeerError::Local(InspectError::Io(why)))?;
     let bytes =
-        receiver.recv_timeout(timeout).map_err(|_| PeerError::Query(NoAnswer::TimedOut))??;
+        receiver.recv_timeout(timeout).map_err(|_| PeerError::Query(QueryFailure::TimedOut))??;
     Ok(Answer { bytes, clock: ClockOffset::default() })
 }
 
@@ -125,7 +125,7 @@ fn without_cluster() -> Outcome {
     (local, BTreeMap::from([("the other nodes".to_owned(), Err(PeerError::NoCorosync))]))
 }
 
-fn drive(mut inquiry: Inquiry) -> Result<Inquiry, qb_ipc::Error> {
+fn drive(mut inquiry: PeerQuery) -> Result<PeerQuery, qb_ipc::Error> {
     let mut link: Option<(Conn, BlockingClient)> = None;
     while let Some(due) = inquiry.poll_timeout() {
         let now = host::now();

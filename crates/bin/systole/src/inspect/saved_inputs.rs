@@ -98,7 +98,7 @@ pub(super) fn search(name: &str, at: Option<i64>) -> Result<Decisions, InspectEr
 
 /// The numbers in the names wrap around and run in three series, so the files' times give the order.
 fn newest_first() -> Result<Vec<(i64, PathBuf)>, InspectError> {
-    let directory = Path::new(schedulerd::FOLDER);
+    let directory = Path::new(schedulerd::INPUT_DIR);
     let entries = directory.read_dir().map_err(|why| InspectError::file(directory, why))?;
     let files = entries.flatten().filter_map(|entry| {
         let number: u32 =

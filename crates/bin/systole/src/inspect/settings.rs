@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use corosync_conf::{Document, Files, Host, Wanted};
+use corosync_conf::{AccountNames, Document, Files, Host};
 
 use super::InspectError;
 use super::cib::read_at_most;
@@ -14,10 +14,10 @@ const FILE_MAX: usize = 16 << 20;
 pub(super) fn corosync_conf(path: &Path) -> Result<Document, InspectError> {
     let files = Files::main(path.display().to_string(), read_at_most(path, FILE_MAX)?);
     // The file may be from another machine, so its users and groups are not looked up.
-    let Wanted { users, groups } = Wanted::of(&files);
+    let AccountNames { users, groups } = AccountNames::of(&files);
     let [users, groups] = [users, groups].map(|names| names.into_iter().zip(1..).collect());
-    let read = corosync_conf::read(&files, &Host { users, groups, ..Host::default() });
-    read.map_err(|why| InspectError::file(path, why.reference_text()))
+    let read = corosync_conf::parse(&files, &Host { users, groups, ..Host::default() });
+    read.map_err(|why| InspectError::file(path, why.upstream_text()))
 }
 
 /// The environment file of a service, in the directory that the distribution uses.

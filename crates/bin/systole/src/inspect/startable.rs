@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
-use corosync_conf::host::{address_names, literal};
-use corosync_conf::{Document, Host, Interface, Keys, configure, startable};
+use corosync_conf::host::{address_names, parse_ip_literal};
+use corosync_conf::{Document, Host, Interface, Keys, check_startable, configure};
 
 /// Each node costs one pass over the node list.
 const NODES_MAX: u32 = 128;
@@ -20,7 +20,8 @@ pub(super) fn refusal(document: &Document) -> Option<String> {
         let prefix = format!("nodelist.node.{index}.");
         let field = |name: &str| keys.text(&format!("{prefix}{name}"));
         let own = link_addresses(keys).filter(|(key, _)| key.starts_with(&prefix));
-        let own = own.filter_map(|(_, text)| literal(text).or(addresses.get(text).map(|it| it[0])));
+        let own = own
+            .filter_map(|(_, text)| parse_ip_literal(text).or(addresses.get(text).map(|it| it[0])));
         let host = Host {
             nodename: field("name").or(field("ring0_addr"))?.to_owned(),
             interfaces: own
@@ -29,7 +30,7 @@ pub(super) fn refusal(document: &Document) -> Option<String> {
             addresses: addresses.clone(),
             ..Host::default()
         };
-        let result = configure(document.clone(), &host).and_then(|config| startable(&config));
+        let result = configure(document.clone(), &host).and_then(|config| check_startable(&config));
         result.err().map(|why| why.reason)
     })
 }
@@ -39,10 +40,10 @@ fn assumed_addresses(keys: &Keys) -> BTreeMap<String, Vec<IpAddr>> {
     let is_ipv6 = |key: &str| {
         let mut same_link =
             link_addresses(keys).filter(|(it, _)| it.rsplit('.').next() == key.rsplit('.').next());
-        let known = same_link.find_map(|(_, text)| literal(text));
+        let known = same_link.find_map(|(_, text)| parse_ip_literal(text));
         known.map_or(keys.text("totem.ip_version") == Some("ipv6"), |it| it.is_ipv6())
     };
-    let names = link_addresses(keys).filter(|(_, text)| literal(text).is_none());
+    let names = link_addresses(keys).filter(|(_, text)| parse_ip_literal(text).is_none());
     // 198.18.0.0/15 is reserved for benchmarks.
     let assumed = names.zip(Ipv4Addr::new(198, 18, 0, 1).to_bits()..).map(|((key, name), bits)| {
         let address = Ipv4Addr::from_bits(bits);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use inspect::failover::{ClusterEvent, EventTimeline, LogTime, Said};
+use inspect::failover::{ClusterEvent, EventTimeline, LogEntry, LogTime};
 use serde::Serialize;
 
 use super::logs::LoggedEvents;
@@ -47,7 +47,7 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
         }));
         warnings.extend(found.gaps.iter().map(|gap| format!("On {node}, {gap}.")));
         logged.extend(found.events.into_iter().filter_map(|(time_ms, event)| {
-            Some(Said {
+            Some(LogEntry {
                 time: LogTime(time_ms.checked_sub(ahead_ms)?.try_into().ok()?),
                 logged_by: node.clone(),
                 event,
@@ -58,7 +58,7 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
     let merged = if is_range {
         inspect::failover::full_timeline(logged)
     } else {
-        inspect::failover::last(logged)
+        inspect::failover::last_failover(logged)
     };
     let events = merged.as_ref().map(events).unwrap_or_default();
     let shown = || merged.iter().flat_map(|merged| &merged.steps).map(|step| &step.event);

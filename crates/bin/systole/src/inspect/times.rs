@@ -1,6 +1,6 @@
 //! Reads and prints times, which are seconds since the epoch elsewhere.
 
-use pcmk_types::time::{Here, Time};
+use pcmk_types::time::{LocalClock, Time};
 
 pub(crate) fn now_ms() -> i64 {
     host::now().wall.0.div_euclid(1_000_000)
@@ -65,8 +65,8 @@ fn span_s(text: &str) -> Option<i64> {
     Some(i64::from(number.parse::<u16>().ok()?) * factor)
 }
 
-fn here(epoch_s: i64) -> Here {
-    Here { epoch_s, utc_offset_s: host::offset_at(epoch_s) }
+fn here(epoch_s: i64) -> LocalClock {
+    LocalClock { epoch_s, utc_offset_s: host::utc_offset_at(epoch_s) }
 }
 
 #[cfg(test)]

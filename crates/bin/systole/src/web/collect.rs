@@ -116,7 +116,7 @@ impl Collectors {
     /// A notification only triggers a query, because upstream applies no ACL to its patchset.
     fn follow_cib(&self) -> Failure {
         let mut client = cib::connect()?;
-        client.notify(DIFF_NOTIFY, true)?;
+        client.set_subscription(DIFF_NOTIFY, true)?;
         loop {
             let began = Instant::now();
             let document = cib::query(&mut client, CallOptions::SYNC_CALL)?;
@@ -133,7 +133,7 @@ impl Collectors {
     ) -> Result<(), InspectError> {
         let mut due = earliest + REFRESH;
         while let Some(left) = due.checked_duration_since(Instant::now()) {
-            match client.notification(left.min(INTERVAL)) {
+            match client.next_notification(left.min(INTERVAL)) {
                 Ok(_) => {
                     due = earliest;
                     self.dashboard()
@@ -143,7 +143,7 @@ impl Collectors {
                 }
                 // Silence could also mean a frozen daemon or a revoked permission.
                 Err(pcmk_client::cib::Error::TimedOut) if due != earliest => {
-                    cib::query(client, CallOptions::SYNC_CALL.with(CallOptions::NO_CHILDREN))?;
+                    cib::query(client, CallOptions::SYNC_CALL.union(CallOptions::NO_CHILDREN))?;
                     self.dashboard().cib.confirmed_ms = monotonic_ms();
                 }
                 Err(pcmk_client::cib::Error::TimedOut) => {}

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use sansio::Mono;
 use sansio::cluster::Node;
 
-use crate::{ReplayGuard, Reports, Stamp, Verdict};
+use crate::{RejectionLogLimiter, ReplayGuard, Stamp, Verdict};
 
 /// Why a datagram was rejected. A rejected datagram has no effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,12 +84,10 @@ impl fmt::Display for RejectReason {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rejection {
-    #[deprecated = "later:why=reason"]
-    pub why: RejectReason,
+    pub reason: RejectReason,
     /// [CRYPT-7] Set if this rejection should be logged. It is the number of datagrams rejected
     /// from the same address since the last log line.
-    #[deprecated = "later:report=count_to_log"]
-    pub report: Option<u64>,
+    pub count_to_log: Option<u64>,
 }
 
 /// The replay protection and rejection counters for all links of one node.
@@ -98,14 +96,14 @@ pub struct DatagramFilter {
     me: Node,
     address: IpAddr,
     replay_guard: ReplayGuard,
-    log_limiter: Reports,
+    log_limiter: RejectionLogLimiter,
     rejected: [u64; RejectReason::ALL.len()],
 }
 
 impl DatagramFilter {
     /// Creates the filter of node `me`, which sends from `address`.
     pub fn new(me: Node, address: IpAddr) -> Self {
-        let (replay_guard, log_limiter) = (ReplayGuard::new(), Reports::new());
+        let (replay_guard, log_limiter) = (ReplayGuard::new(), RejectionLogLimiter::new());
         Self { me, address, replay_guard, log_limiter, rejected: [0; RejectReason::ALL.len()] }
     }
 
@@ -127,8 +125,8 @@ impl DatagramFilter {
         self.rejected[reason as usize] += 1;
         // [CRYPT-9] A node receives its own broadcasts, which is normal and not logged.
         let is_echo = reason == RejectReason::Own && from == self.address;
-        let report = if is_echo { None } else { self.log_limiter.refused(now, from) };
-        Err(Rejection { why: reason, report })
+        let report = if is_echo { None } else { self.log_limiter.on_rejected(now, from) };
+        Err(Rejection { reason, count_to_log: report })
     }
 
     fn check_replay(&mut self, stamp: Stamp) -> Result<(), RejectReason> {
@@ -165,7 +163,7 @@ mod tests {
     fn every_reason_has_its_count() {
         assert!(RejectReason::ALL.iter().enumerate().all(|(at, reason)| *reason as usize == at));
         let (mut filter, from) = (filter(), "10.0.0.2".parse().unwrap());
-        let mut check = |verified| filter.check(Mono(1), from, verified).map_err(|r| r.why);
+        let mut check = |verified| filter.check(Mono(1), from, verified).map_err(|r| r.reason);
         assert_eq!(check(Ok(stamp(2, 1))), Ok(()));
         assert_eq!(check(Ok(stamp(2, 1))), Err(RejectReason::Repeated));
         assert_eq!(
@@ -185,8 +183,8 @@ mod tests {
         let mut filter = filter();
         let (own, other) = (filter.address, "10.0.0.2".parse().unwrap());
         let echo = filter.check(Mono(1), own, Ok(stamp(1, 1)));
-        assert_eq!(echo, Err(Rejection { why: RejectReason::Own, report: None }));
+        assert_eq!(echo, Err(Rejection { reason: RejectReason::Own, count_to_log: None }));
         let twin = filter.check(Mono(1), other, Ok(stamp(1, 1)));
-        assert_eq!(twin, Err(Rejection { why: RejectReason::Own, report: Some(1) }));
+        assert_eq!(twin, Err(Rejection { reason: RejectReason::Own, count_to_log: Some(1) }));
     }
 }

@@ -6,8 +6,7 @@ use sansio::mutant;
 use crate::Stamp;
 
 /// The name of the state file that holds a node's last start, as eight little-endian bytes.
-#[deprecated = "later:start_file=start_file_name"]
-pub fn start_file(node: Node) -> String {
+pub fn start_file_name(node: Node) -> String {
     format!("datagram_start_{}", node.0)
 }
 
@@ -23,13 +22,12 @@ pub enum StartFileError {
 
 /// A new incarnation whose start is not on disk yet, and which therefore cannot stamp datagrams.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Life=Incarnation"]
-pub struct Life {
+pub struct Incarnation {
     sender: Node,
     start: u64,
 }
 
-impl Life {
+impl Incarnation {
     /// Chooses the start of a new incarnation. `stored` is the content of [`start_file_name`], and
     /// `clock` is the wall clock in nanoseconds.
     ///
@@ -59,8 +57,7 @@ impl Life {
     }
 
     /// [CRYPT-6] Allows datagrams to be sent. The caller must have stored [`Self::bytes`] durably.
-    #[deprecated = "later:is_stored=into_stamper"]
-    pub fn is_stored(self) -> Stamper {
+    pub fn into_stamper(self) -> Stamper {
         Stamper { sender: self.sender, start: self.start, counter: 0 }
     }
 }
@@ -93,9 +90,9 @@ mod tests {
     fn start(stored: Option<u64>, clock: u64) -> u64 {
         let stored = stored.map(u64::to_le_bytes);
         let incarnation =
-            Life::begin(Node(1), stored.as_ref().map(<[u8; 8]>::as_slice), clock).unwrap();
+            Incarnation::begin(Node(1), stored.as_ref().map(<[u8; 8]>::as_slice), clock).unwrap();
         assert_eq!(incarnation.bytes(), incarnation.start.to_le_bytes());
-        incarnation.is_stored().next_stamp().unwrap().start
+        incarnation.into_stamper().next_stamp().unwrap().start
     }
 
     #[test]
@@ -108,7 +105,7 @@ mod tests {
     #[test]
     fn a_damaged_file_is_an_error() {
         for damaged in [&[][..], &[1; 7], &[1; 9], &[0xff; 8]] {
-            assert!(Life::begin(Node(1), Some(damaged), 5).is_err(), "{damaged:?}");
+            assert!(Incarnation::begin(Node(1), Some(damaged), 5).is_err(), "{damaged:?}");
         }
     }
 

@@ -19,8 +19,8 @@ use sansio::cluster::Node;
 use sansio::mutant;
 
 pub use filter::{DatagramFilter, RejectReason, Rejection};
-pub use incarnation::{Life, Stamper, StartFileError, start_file};
-pub use log_limiter::Reports;
+pub use incarnation::{Incarnation, Stamper, StartFileError, start_file_name};
+pub use log_limiter::RejectionLogLimiter;
 use window::ReplayWindow;
 
 /// The mutants that the tests must detect.

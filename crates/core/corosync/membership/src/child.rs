@@ -15,7 +15,7 @@ pub(crate) const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin
 pub(crate) fn describe_failure(event: &ChildEvent) -> Option<String> {
     match event {
         ChildEvent::Exited { code: 0, .. } => None,
-        ChildEvent::Exited { code, said: output } => {
+        ChildEvent::Exited { code, output } => {
             let stdout = String::from_utf8_lossy(&output.stdout).trim().replace('\n', " / ");
             Some(format!("exit status {code} {stdout}"))
         }

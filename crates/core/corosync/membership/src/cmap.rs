@@ -7,11 +7,11 @@ use corosync_conf::reload::Change;
 use corosync_conf::{Config, Keys};
 use corosync_proto::{MapValue, View};
 use sansio::cluster::Node;
-use sansio::edge::{Conn, Frame, Who};
+use sansio::edge::{Conn, Frame, Principal};
 use services::cmap::service::{CmapService, Output as CmapOutput};
 use services::cmap::stats::Stats;
 use services::cmap::sync::{self, Message, Verdict, VersionCheck};
-use services::cmap::{Event, Notice, Store, TrackFlags, Tracker, Value, access};
+use services::cmap::{Event, Notice, Store, TrackFlags, TrackerId, Value, access};
 
 const CANCEL_WAIT_FOR_ALL: &str = "quorum.cancel_wait_for_all";
 const FORCE_GATHER: &str = "runtime.force_gather";
@@ -50,20 +50,20 @@ pub(crate) struct ConfigMap {
 /// The daemon's own trackers.
 #[derive(Clone, Debug)]
 struct Trackers {
-    uidgid: Tracker,
-    cancel_wait_for_all: Tracker,
-    config_version: Tracker,
-    logging: Tracker,
-    shutdown_timeout: Tracker,
-    totem_and_quorum: [Tracker; 2],
-    triggers: [Tracker; 3],
+    uidgid: TrackerId,
+    cancel_wait_for_all: TrackerId,
+    config_version: TrackerId,
+    logging: TrackerId,
+    shutdown_timeout: TrackerId,
+    totem_and_quorum: [TrackerId; 2],
+    triggers: [TrackerId; 3],
 }
 
 /// What the daemon must do because a key has changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reaction {
     /// Allow a user or group to connect, or stop allowing it.
-    SetAccess(Who, bool),
+    SetAccess(Principal, bool),
     CancelWaitForAll,
     /// Send the new `totem.config_version` to the other members.
     AnnounceVersion,
@@ -153,14 +153,14 @@ impl ConfigMap {
     pub(crate) fn count_message(&mut self, message: &[u8], direction: Direction) {
         let Ok((id, _)) = View::message(message) else { return };
         if let Some(key) = self.counter_keys.get(&(id, direction)) {
-            let _ = self.store.count(key, 1);
+            let _ = self.store.increment(key, 1);
             return;
         }
         let (service, message_type) = (id >> 16, id & 0xffff);
         let known = SERVICES.iter().find(|(number, ..)| i32::from(*number) == service);
         if let Some((_, name, _)) = known {
             let key = direction.counter_key(name, message_type);
-            if self.store.count(&key, 1).is_ok() {
+            if self.store.increment(&key, 1).is_ok() {
                 self.counter_keys.insert((id, direction), key);
             }
         }
@@ -237,8 +237,8 @@ impl ConfigMap {
     }
 
     /// The files set keys below `uidgid.config.`, and clients below `uidgid.`. Either is enough.
-    fn is_allowed(&self, account: Who, id: u32) -> bool {
-        let kind = if matches!(account, Who::User(_)) { "uid" } else { "gid" };
+    fn is_allowed(&self, account: Principal, id: u32) -> bool {
+        let kind = if matches!(account, Principal::User(_)) { "uid" } else { "gid" };
         ["uidgid", "uidgid.config"].iter().any(|prefix| {
             let value = self.store.value(&format!("{prefix}.{kind}.{id}"));
             value.and_then(Value::as_u8) == Some(1)
@@ -365,14 +365,14 @@ impl Direction {
 }
 
 /// The user or group that a key below `uidgid.` is about, and its ID.
-fn account_of_key(key: &str) -> Option<(Who, u32)> {
+fn account_of_key(key: &str) -> Option<(Principal, u32)> {
     let name = key.strip_prefix("uidgid.")?;
     let name = name.strip_prefix("config.").unwrap_or(name);
     let (kind, id) = name.split_once('.')?;
     let id = id.parse().ok()?;
     match kind {
-        "uid" => Some((Who::User(id), id)),
-        "gid" => Some((Who::Group(id), id)),
+        "uid" => Some((Principal::User(id), id)),
+        "gid" => Some((Principal::Group(id), id)),
         _ => None,
     }
 }

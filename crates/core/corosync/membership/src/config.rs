@@ -3,7 +3,7 @@
 use sansio::cluster::Node;
 use sansio::wire::{Malformed, Reader, Writer};
 
-use crate::config_source::Reading;
+use crate::config_source::ConfigSource;
 
 /// The longest state file that is decoded. A ring ID has eight bytes, and the votes have four.
 const MAX_STORED_LEN: usize = 64;
@@ -11,8 +11,7 @@ const MAX_STORED_LEN: usize = 64;
 /// Everything that the driver reads or looks up before the daemon starts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Setup {
-    #[deprecated = "later:reading=source"]
-    pub reading: Reading,
+    pub source: ConfigSource,
     /// The contents of the ring ID file, if it exists.
     pub stored_ring_id: Option<Vec<u8>>,
     /// The contents of [`services::votequorum::TRACKING_FILE`], if it exists.
@@ -42,7 +41,7 @@ impl Setup {
     /// length.
     pub fn encode(&self) -> Vec<u8> {
         let mut w = Writer::new();
-        w.blob(&self.reading.without_key().encode()).u64(self.seed).u32(self.datagram_overhead);
+        w.blob(&self.source.without_key().encode()).u64(self.seed).u32(self.datagram_overhead);
         for stored in [&self.stored_ring_id, &self.stored_votes] {
             w.u8(stored.is_some().into()).blob(stored.as_deref().unwrap_or_default());
         }
@@ -58,7 +57,7 @@ impl Setup {
     /// The bytes were not written by [`Setup::encode`].
     pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
         let mut r = Reader::new(bytes);
-        let reading = Reading::decode(r.blob(bytes.len(), "a configuration")?)?;
+        let reading = ConfigSource::decode(r.blob(bytes.len(), "a configuration")?)?;
         let seed = r.u64("a seed")?;
         let datagram_overhead = r.u32("an overhead")?;
         let mut stored = || -> Result<Option<Vec<u8>>, Malformed> {
@@ -72,7 +71,7 @@ impl Setup {
         let cluster_uid = r.u32("a user ID").ok();
         r.end()?;
         Ok(Self {
-            reading,
+            source: reading,
             stored_ring_id,
             stored_votes,
             has_run_no_resource_manager,

@@ -8,13 +8,12 @@ use corosync_conf::host::ServiceManager;
 use corosync_conf::reload::keep_transport;
 use corosync_conf::totem::Totem;
 use corosync_conf::{Config, ConfigError, Files, Host, Interface};
-use corosync_conf::{Document, SourceFile, configure, read, startable};
+use corosync_conf::{Document, SourceFile, check_startable, configure, parse};
 use sansio::wire::{Malformed, Reader, Writer};
 
 /// The files of a configuration, and everything that the driver has looked up for them.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Reading=ConfigSource"]
-pub struct Reading {
+pub struct ConfigSource {
     pub files: Files,
     pub host: Host,
     /// Whether the crypto key that the files name differs from the one in use.
@@ -27,13 +26,13 @@ pub struct Reading {
 const MAX_FIELD_LEN: usize = 4 << 20;
 const FORMAT: u8 = 2;
 
-impl Reading {
+impl ConfigSource {
     /// Parses and validates the files.
     ///
     /// # Errors
     /// The configuration is invalid, or the daemon cannot start with it.
     pub fn config(&self) -> Result<Config, ConfigError> {
-        let document: Document = read(&self.files, &self.host)?;
+        let document: Document = parse(&self.files, &self.host)?;
         self.validate(document)
     }
 
@@ -46,14 +45,14 @@ impl Reading {
         &self,
         running: &Totem,
     ) -> Result<(Config, Option<String>), ConfigError> {
-        let mut document: Document = read(&self.files, &self.host)?;
+        let mut document: Document = parse(&self.files, &self.host)?;
         let notice = keep_transport(running, &mut document);
         Ok((self.validate(document)?, notice))
     }
 
     fn validate(&self, document: Document) -> Result<Config, ConfigError> {
         let config = configure(document, &self.host)?;
-        startable(&config)?;
+        check_startable(&config)?;
         Ok(config)
     }
 
@@ -191,7 +190,7 @@ fn host(r: &mut Reader<'_>) -> Result<Host, Malformed> {
 mod tests {
     use super::*;
 
-    fn sample() -> Reading {
+    fn sample() -> ConfigSource {
         let interface = |name: Option<&str>| Interface {
             address: "10.0.0.1".parse().unwrap(),
             prefix_len: 24,
@@ -209,12 +208,12 @@ mod tests {
             groups: [("haclient".into(), 189)].into(),
             service_manager: Some(ServiceManager { program: "/usr/sbin/service".into() }),
         };
-        Reading { files, host, keys_differ: true, key_fingerprint: 0 }
+        ConfigSource { files, host, keys_differ: true, key_fingerprint: 0 }
     }
 
     #[test]
     fn a_reading_comes_back() {
-        assert_eq!(Reading::decode(&sample().encode()), Ok(sample()));
+        assert_eq!(ConfigSource::decode(&sample().encode()), Ok(sample()));
     }
 
     #[test]
@@ -231,10 +230,10 @@ mod tests {
     fn damage_is_refused_without_panic() {
         let bytes = sample().encode();
         for cut in 0..bytes.len() {
-            assert!(Reading::decode(&bytes[..cut]).is_err());
+            assert!(ConfigSource::decode(&bytes[..cut]).is_err());
         }
         let mut longer = bytes;
         longer.push(0);
-        assert!(Reading::decode(&longer).is_err());
+        assert!(ConfigSource::decode(&longer).is_err());
     }
 }

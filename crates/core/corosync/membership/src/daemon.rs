@@ -19,7 +19,7 @@ use sansio::edge::{Child, ChildEvent, Conn, Daemon, Frame, Input, Level, Link, O
 use sansio::{Core, Inspect, Mono, NoJob, Now, TimerId};
 use services::Services;
 use services::cmap::Event as KeyEvent;
-use services::watchdog::Resources;
+use services::watchdog::ResourceWatchdog;
 use totem::Totem;
 
 use crate::child::NOZZLE_SCRIPT;
@@ -67,7 +67,7 @@ pub struct Membership {
     fast_failover: FastFailover,
     services: Services,
     /// The watchdog service, and the resources that it monitors.
-    resources: Resources,
+    resources: ResourceWatchdog,
     cmap: ConfigMap,
     clients: Clients,
     statistics: Statistics,
@@ -87,13 +87,13 @@ impl Membership {
     /// # Errors
     /// The configuration is invalid.
     pub fn new(now: Now, setup: Setup) -> Result<Self, StartError> {
-        let config = setup.reading.config()?;
+        let config = setup.source.config()?;
         let me = config.local.node;
         let services = services::Config {
-            votes: translate::votequorum_config(&config),
+            votequorum: translate::votequorum_config(&config),
             tracked_votes: setup.stored_votes,
             has_run_no_resource_manager: setup.has_run_no_resource_manager,
-            shown_addresses: translate::address_texts(&config),
+            member_addresses: translate::address_texts(&config),
         };
         let services = Services::new(me, services).map_err(StartError::Quorum)?;
         let transport = Transport::new(now, &config, setup.seed);
@@ -122,7 +122,7 @@ impl Membership {
             ring_status: RingStatus::default(),
             fast_failover: FastFailover::new(me),
             services,
-            resources: Resources::new(now, cmap.store_mut()),
+            resources: ResourceWatchdog::new(now, cmap.store_mut()),
             cmap,
             clients: Clients::new(setup.cluster_uid),
             writes: PendingWrites::default(),
@@ -174,7 +174,7 @@ impl Membership {
             return self.statistics.count_misdirected();
         }
         if let Some(node) = udp.learn_from_join(from, &datagram) {
-            self.services.show_address(node, translate::address_text(0, from));
+            self.services.set_member_address(node, translate::address_text(0, from));
             self.publish_transport_status();
         }
         if fault.is_some() {
@@ -372,7 +372,7 @@ impl Membership {
                 }
             }
             Timer::Downcheck => {
-                self.out.push(Output::LookAtLinks);
+                self.out.push(Output::CheckLinks);
                 self.schedule_interface_check(now);
             }
             Timer::Leave => {
@@ -394,8 +394,8 @@ impl Core for Membership {
                 Transport::Udp(_) => self.on_udp_datagram(now, from.ip(), bytes),
                 Transport::Knet(_) => self.on_knet_packet(now, link, from.ip(), bytes),
             },
-            Input::Links { up, why } => self.on_interface_change(now, up, &why),
-            Input::Refused(to) => {
+            Input::LinkState { up, why } => self.on_interface_change(now, up, &why),
+            Input::PortUnreachable(to) => {
                 let (links, transport) = (&self.config.links, &self.transport);
                 self.fast_failover.on_port_unreachable(now.mono, to, links, transport);
             }
@@ -405,7 +405,7 @@ impl Core for Membership {
                     self.services.restrict(conn);
                 }
             }
-            Input::Named { conn, process } => {
+            Input::ClientName { conn, process } => {
                 self.statistics.set_process_name(conn, process);
                 self.announce_connection(conn);
             }
@@ -416,7 +416,9 @@ impl Core for Membership {
             Input::Blocked(conn) => self.statistics.set_blocked(conn, true),
             Input::Writable(conn) => self.statistics.set_blocked(conn, false),
             Input::Counters(counters) => self.statistics.set_driver_counters(counters),
-            Input::Machine(machine) => self.resources.read(now, machine, self.cmap.store_mut()),
+            Input::LoadRead(machine) => {
+                self.resources.on_sample(now, machine, self.cmap.store_mut())
+            }
             Input::Persisted(id) => self.on_write_completed(now, id, None),
             Input::PersistFailed { id, errno } => self.on_write_completed(now, id, Some(errno)),
             Input::Paused { ms } => self.on_pause(now, ms),
@@ -449,7 +451,7 @@ impl Core for Membership {
             self.totem.handle_timeout(now);
             self.last_timer = self.totem.last_timer();
         } else if is_due(self.services.poll_timeout()) {
-            self.last_timer = self.services.handle_due(now);
+            self.last_timer = self.services.handle_next_timeout(now);
         } else if is_due(self.resources.poll_timeout()) {
             self.resources.handle_timeout(now, self.cmap.store_mut());
         } else if is_due(self.transport.poll_timeout()) {

@@ -8,7 +8,7 @@ use corosync_conf::Config;
 use corosync_conf::link::Link;
 use corosync_proto::FENCING_PERMIT_KEY;
 use sansio::cluster::{Node, RingId};
-use sansio::edge::{Conn, Level, NetworkOrder, Output};
+use sansio::edge::{Conn, Level, NetworkCommand, Output};
 use sansio::{Mono, Now, mutant};
 use services::cmap::Value;
 use services::cmap::sync::Message;
@@ -134,7 +134,7 @@ impl FastFailover {
         let (obstacle, is_enabled) =
             (self.local_obstacle(config, votes), config.totem.fast_failover);
         if std::mem::replace(&mut self.watches_refusals, is_enabled) != is_enabled {
-            out.push(Output::Network(NetworkOrder::WatchRefusals(is_enabled)));
+            out.push(Output::Network(NetworkCommand::WatchRefusals(is_enabled)));
         }
         let unready = self.members.difference(&self.ready).next().copied();
         let ring = self.ring.filter(|_| obstacle.is_none() && unready.is_none());

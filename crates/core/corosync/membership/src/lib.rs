@@ -53,7 +53,7 @@ mod transport;
 mod udp;
 
 pub use config::{Setup, VOTES_FILE, ring_id_file};
-pub use config_source::Reading;
+pub use config_source::ConfigSource;
 pub use daemon::{Membership, StartError};
 pub use log_settings::LogSettings;
 pub use timer::Timer;

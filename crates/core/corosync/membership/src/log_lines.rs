@@ -80,7 +80,7 @@ pub(crate) fn state_dump(totem: &Totem, services: &Services, out: &mut Outbox) {
     let quorate = if services.is_quorate() { "quorate" } else { "not quorate" };
     out.log("MAIN", Level::Notice, format!("ring {ring}: members{members}, {quorate}"));
     for (node, votes) in
-        services.votes().into_iter().flat_map(|votequorum| votequorum.nodes().iter())
+        services.votequorum().into_iter().flat_map(|votequorum| votequorum.nodes().iter())
     {
         out.log("VOTEQ", Level::Notice, format!("node {}: {votes:?}", node.0));
     }

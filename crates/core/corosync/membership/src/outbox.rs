@@ -26,7 +26,7 @@ impl Outbox {
     /// Queues an output of the watchdog service. All of them are for the driver.
     pub(crate) fn push_watchdog(&mut self, output: watchdog::Output) {
         match output {
-            watchdog::Output::ReadMachine => self.push(Output::ReadMachine),
+            watchdog::Output::ReadMachine => self.push(Output::ReadLoad),
             watchdog::Output::Watchdog(command) => self.push(Output::Watchdog(command)),
             watchdog::Output::Reset(method) => self.push(Output::Reset(method)),
             watchdog::Output::Log { part, level, text } => self.log(part, level, text),

@@ -9,7 +9,7 @@ use std::time::Duration;
 use corosync_conf::Config;
 use corosync_conf::host::ServiceManager;
 use sansio::cluster::Node;
-use sansio::edge::{Care, Child, ChildEvent, Level, Output, Spawn};
+use sansio::edge::{Child, ChildEvent, Level, Output, Spawn, SpawnOptions};
 use services::cpg::Cpg;
 
 use crate::child::{PACEMAKER_START, PACEMAKER_STOP, PATH, describe_failure};
@@ -105,6 +105,6 @@ fn manager_command(
         stdin: Vec::new(),
         timeout_ms: u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX),
         stdout_max: MAX_OUTPUT_LEN,
-        care: Care::default(),
+        options: SpawnOptions::default(),
     }
 }

@@ -6,7 +6,7 @@ use corosync_conf::Config;
 use sansio::edge::Output;
 use sansio::{Core, Now};
 use services::Services;
-use services::watchdog::Resources;
+use services::watchdog::ResourceWatchdog;
 use totem::Totem;
 
 use crate::log_lines;
@@ -57,9 +57,9 @@ impl Shutdown {
 }
 
 /// Ends the process. Only a clean exit stops the watchdog service first.
-pub(crate) fn exit(code: u8, config: &Config, resources: &mut Resources, out: &mut Outbox) {
+pub(crate) fn exit(code: u8, config: &Config, resources: &mut ResourceWatchdog, out: &mut Outbox) {
     if code == 0 {
-        resources.end();
+        resources.shut_down();
         while let Some(output) = resources.poll_output() {
             out.push_watchdog(output);
         }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use corosync_conf::Config;
-use corosync_conf::quorum::Expected;
+use corosync_conf::quorum::ExpectedVotes;
 use sansio::cluster::Node;
 
 /// The size of totem's largest datagram, in bytes, before protection adds `overhead` to it.
@@ -38,7 +38,7 @@ pub(crate) fn votequorum_config(config: &Config) -> Option<services::votequorum:
     });
     // Votequorum gets no nodelist for a 1.x member list, and so needs the expected votes.
     let counted = match quorum.expected {
-        Expected::Votes(votes) if !is_listed => Some(votes),
+        ExpectedVotes::Votes(votes) if !is_listed => Some(votes),
         _ => None,
     };
     let breaks_ties = config.keys.u8("quorum.auto_tie_breaker").is_some_and(|v| v != 0);
@@ -56,7 +56,7 @@ pub(crate) fn votequorum_config(config: &Config) -> Option<services::votequorum:
         },
         allow_downscale: quorum.allow_downscale,
         expected_votes_tracking: quorum.expected_votes_tracking,
-        highest_seen: quorum.expected == Expected::HighestSeen,
+        highest_seen: quorum.expected == ExpectedVotes::HighestSeen,
         device,
     })
 }

@@ -7,7 +7,7 @@ use corosync_conf::Config;
 use sansio::cluster::Node;
 use sansio::{Mono, Now};
 use services::cfg::Cfg;
-use totem::To;
+use totem::Destination;
 
 use crate::kronosnet::{KeyChange, KnetTransport};
 use crate::outbox::Outbox;
@@ -55,7 +55,7 @@ impl Transport {
     }
 
     /// Sends a datagram of totem.
-    pub(crate) fn send(&mut self, now: Now, to: To, datagram: &[u8], out: &mut Outbox) {
+    pub(crate) fn send(&mut self, now: Now, to: Destination, datagram: &[u8], out: &mut Outbox) {
         match self {
             Self::Udp(udp) => udp.send(to, datagram, out),
             Self::Knet(knet) => knet.send(now, to, datagram),

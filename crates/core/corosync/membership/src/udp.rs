@@ -5,11 +5,11 @@ use std::net::{IpAddr, SocketAddr};
 
 use corosync_conf::Config;
 use corosync_conf::totem::{Hash, Transport};
-use corosync_proto::NODES_MAX;
+use corosync_proto::MAX_NODES;
 use sansio::cluster::Node;
 use sansio::edge::{Link, Output};
 use services::cfg::{Cfg, Interface, LinkStatus, NodeStatus};
-use totem::To;
+use totem::Destination;
 
 use crate::outbox::Outbox;
 use crate::{addressee, translate};
@@ -78,10 +78,10 @@ impl UdpTransport {
         self.is_protected
     }
 
-    pub(crate) fn send(&self, to: To, datagram: &[u8], out: &mut Outbox) {
+    pub(crate) fn send(&self, to: Destination, datagram: &[u8], out: &mut Outbox) {
         for (link, address) in self.destinations(to) {
             let mut bytes = datagram.to_vec();
-            if let (true, To::Node(node)) = (self.is_protected, to) {
+            if let (true, Destination::Node(node)) = (self.is_protected, to) {
                 addressee::write(&mut bytes, node);
             }
             out.push(Output::Send { link, to: address, bytes });
@@ -93,13 +93,13 @@ impl UdpTransport {
     }
 
     /// The socket and the address for each copy of a datagram.
-    pub(crate) fn destinations(&self, to: To) -> Vec<(Link, SocketAddr)> {
+    pub(crate) fn destinations(&self, to: Destination) -> Vec<(Link, SocketAddr)> {
         match (to, self.multicast) {
-            (To::Node(node), _) => {
+            (Destination::Node(node), _) => {
                 self.peers.get(&node).map(|address| (UNICAST, *address)).into_iter().collect()
             }
-            (To::All | To::Ring, Some(address)) => vec![(MULTICAST, address)],
-            (To::All | To::Ring, None) => {
+            (Destination::All | Destination::Ring, Some(address)) => vec![(MULTICAST, address)],
+            (Destination::All | Destination::Ring, None) => {
                 self.listed.iter().map(|address| (UNICAST, *address)).collect()
             }
         }
@@ -145,7 +145,7 @@ impl UdpTransport {
         members: &BTreeSet<Node>,
         cfg: &mut Cfg,
     ) {
-        let mtu = totem::shown_mtu(config.totem.net_mtu);
+        let mtu = totem::reported_mtu(config.totem.net_mtu);
         let listed = config.links.first().into_iter().flat_map(|link| &link.members);
         let listed = listed.map(|member| (member.node, member.address));
         let status = listed.chain(self.unlisted_peers()).map(|(node, address)| {
@@ -168,7 +168,7 @@ impl UdpTransport {
     fn learn(&mut self, node: Node, from: IpAddr) -> bool {
         let address = SocketAddr::new(from, self.port);
         let may_learn = self.multicast.is_some() || !self.has_nodelist;
-        let has_room = self.peers.len() < NODES_MAX || self.peers.contains_key(&node);
+        let has_room = self.peers.len() < MAX_NODES || self.peers.contains_key(&node);
         may_learn
             && has_room
             && node != self.me
@@ -194,7 +194,7 @@ mod tests {
         };
         let (first, second) = (IpAddr::from([10, 0, 0, 2]), IpAddr::from([10, 0, 0, 3]));
         let learned = (2..2000).filter(|node| udp.learn(Node(*node), first)).count();
-        assert_eq!(learned, NODES_MAX);
+        assert_eq!(learned, MAX_NODES);
         assert!(udp.learn(Node(2), second), "a known node may change its address");
     }
 }

@@ -26,17 +26,9 @@ pub enum Input {
     /// The oldest pending `Persist` output has succeeded or failed.
     Persisted { written: bool },
     /// The reload that a client requested has completed.
-    Reloaded {
-        #[deprecated = "later:asker=requester"]
-        asker: Conn,
-        status: Status,
-    },
+    Reloaded { requester: Conn, status: Status },
     /// The log files have been reopened at a client's request.
-    LogsReopened {
-        #[deprecated = "later:asker=requester"]
-        asker: Conn,
-        status: Status,
-    },
+    LogsReopened { requester: Conn, status: Status },
     /// The process was paused for at least the token timeout.
     Paused,
 }
@@ -58,8 +50,8 @@ impl Services {
                     votequorum.on_persisted(now, written);
                 }
             }
-            Input::Reloaded { asker: requester, status } => self.cfg.on_reloaded(requester, status),
-            Input::LogsReopened { asker: requester, status } => {
+            Input::Reloaded { requester, status } => self.cfg.on_reloaded(requester, status),
+            Input::LogsReopened { requester, status } => {
                 self.cfg.on_logs_reopened(requester, status);
             }
             Input::Paused => {

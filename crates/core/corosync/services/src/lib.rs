@@ -54,15 +54,13 @@ const CONTROLLER_GROUPS: [&[u8]; 2] = [b"crmd\0", b"crmd"];
 #[derive(Clone, Debug, Default)]
 pub struct Config {
     /// `None` if there is no quorum provider, in which case the node is always quorate.
-    #[deprecated = "later:votes=votequorum"]
-    pub votes: Option<crate::votequorum::Config>,
+    pub votequorum: Option<crate::votequorum::Config>,
     /// The content of [`votequorum::TRACKING_FILE`], if it exists.
     pub tracked_votes: Option<Vec<u8>>,
     /// Whether Pacemaker has not run on this node since it booted.
     pub has_run_no_resource_manager: bool,
     /// The value of `runtime.members.N.ip` for each node.
-    #[deprecated = "later:shown_addresses=member_addresses"]
-    pub shown_addresses: BTreeMap<Node, String>,
+    pub member_addresses: BTreeMap<Node, String>,
 }
 
 /// The services of one node.
@@ -96,7 +94,7 @@ impl Services {
     pub fn new(me: Node, config: Config) -> Result<Self, ConfigError> {
         let tracked = config.tracked_votes.as_deref();
         let mut votequorum =
-            config.votes.map(|options| VoteQuorum::new(me, options, tracked)).transpose()?;
+            config.votequorum.map(|options| VoteQuorum::new(me, options, tracked)).transpose()?;
         if let Some(votequorum) = votequorum.as_mut().filter(|_| config.has_run_no_resource_manager)
         {
             votequorum.mark_idle(me);
@@ -111,7 +109,7 @@ impl Services {
             votequorum,
             cfg: Cfg::new(me),
             clients: BTreeMap::new(),
-            member_addresses: config.shown_addresses,
+            member_addresses: config.member_addresses,
             join_counts: BTreeMap::new(),
 
             synchronizing: true,
@@ -130,8 +128,7 @@ impl Services {
     }
 
     /// Sets the `runtime.members.N.ip` of a node that was not configured at startup.
-    #[deprecated = "later:show_address=set_member_address"]
-    pub fn show_address(&mut self, node: Node, address: String) {
+    pub fn set_member_address(&mut self, node: Node, address: String) {
         self.member_addresses.insert(node, address);
     }
 
@@ -149,8 +146,7 @@ impl Services {
     }
 
     /// Votequorum, if it is the quorum provider.
-    #[deprecated = "later:votes=votequorum"]
-    pub fn votes(&self) -> Option<&VoteQuorum> {
+    pub fn votequorum(&self) -> Option<&VoteQuorum> {
         self.votequorum.as_ref()
     }
 
@@ -194,8 +190,7 @@ impl Services {
     }
 
     /// Handles one timer that is due, and returns its name.
-    #[deprecated = "later:handle_due=handle_next_timeout"]
-    pub fn handle_due(&mut self, now: Now) -> Option<&'static str> {
+    pub fn handle_next_timeout(&mut self, now: Now) -> Option<&'static str> {
         let timer = if self.cfg.poll_timeout().is_some_and(|at| at <= now.mono) {
             self.cfg.handle_timeout(now);
             Some(crate::cfg::Timer::Shutdown.name())
@@ -214,8 +209,7 @@ impl Services {
     }
 
     /// Reports that the daemon has completed cmap's `Process` step.
-    #[deprecated = "later:map_synchronized=cmap_sync_done"]
-    pub fn map_synchronized(&mut self, now: Now) {
+    pub fn cmap_sync_done(&mut self, now: Now) {
         self.barrier.processed(Service::CMAP);
         self.pump(now);
     }
@@ -406,7 +400,7 @@ impl Core for Services {
     }
 
     fn handle_timeout(&mut self, now: Now) {
-        self.handle_due(now);
+        self.handle_next_timeout(now);
     }
 
     fn poll_output(&mut self) -> Option<Output> {

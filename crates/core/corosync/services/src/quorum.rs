@@ -96,7 +96,7 @@ impl Quorum {
     pub(crate) fn sync_init(&mut self, start: &SyncStart) {
         self.members.clone_from(&start.members);
         self.ring = start.ring;
-        let stayed = &(&self.old_members & &start.came_along) & &start.members;
+        let stayed = &(&self.old_members & &start.transitional_members) & &start.members;
         self.left = &self.old_members - &stayed;
         self.joined = &start.members - &stayed;
         self.log_nodes("Sync members", &start.members);

@@ -22,10 +22,10 @@ mod seq;
 mod stats;
 mod timing;
 
-pub use group::{Class, Delivery, Group, QueueLevel, SubmitError, shown_mtu};
-pub use ring::{Config, ExitReason, Input, Output, Timer, To, Totem};
+pub use group::{Delivery, Group, MessageClass, QueueLevel, SubmitError, reported_mtu};
+pub use ring::{Config, Destination, ExitReason, Input, Output, Timer, Totem};
 pub use stats::{Stats, TokenAverages};
-pub use timing::{BadTiming, Timing};
+pub use timing::{Timing, TimingError};
 
 /// The mutants that the tests must detect, two for each safety requirement.
 pub const MUTANTS: &[&str] = &[

@@ -50,21 +50,20 @@ pub struct Timing {
 }
 
 /// A value that the protocol cannot work with.
-#[deprecated = "later:BadTiming=TimingError"]
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct BadTiming {
+pub struct TimingError {
     /// The option's name in the `totem` section.
     pub option: &'static str,
     pub reason: String,
 }
 
-impl fmt::Display for BadTiming {
+impl fmt::Display for TimingError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "totem.{}: {}", self.option, self.reason)
     }
 }
 
-impl std::error::Error for BadTiming {}
+impl std::error::Error for TimingError {}
 
 /// The kernel tick that upstream assumes.
 const TICK_MS: u32 = 10;
@@ -133,8 +132,8 @@ impl Timing {
     }
 
     /// Checks the range of each value, and that `consensus` is not shorter than `join`.
-    pub fn validate(&self) -> Result<(), BadTiming> {
-        let invalid = |option, reason| Err(BadTiming { option, reason });
+    pub fn validate(&self) -> Result<(), TimingError> {
+        let invalid = |option, reason| Err(TimingError { option, reason });
         let timeouts = [
             ("token", self.token_ms, Self::MIN_TIMEOUT_MS),
             ("token_retransmit", self.token_retransmit_ms, Self::MIN_TIMEOUT_MS),

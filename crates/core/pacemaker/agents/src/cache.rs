@@ -21,29 +21,25 @@ const MAX_ENTRIES: usize = 10_000;
 /// The latest metadata of each agent. The controller queries it again at each start of a resource,
 /// because the agent may have been replaced.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Cache=MetadataCache"]
-pub struct Cache {
+pub struct MetadataCache {
     entries: BTreeMap<AgentName, Metadata>,
 }
 
-impl Cache {
-    #[deprecated = "later:find=get"]
-    pub fn find(&self, agent: &AgentName) -> Option<&Metadata> {
+impl MetadataCache {
+    pub fn get(&self, agent: &AgentName) -> Option<&Metadata> {
         self.entries.get(agent)
     }
 
     /// Stores an agent's metadata, replacing any earlier version. If the cache is full, another
     /// entry is evicted.
-    #[deprecated = "later:keep=insert"]
-    pub fn keep(&mut self, agent: AgentName, metadata: Metadata) {
+    pub fn insert(&mut self, agent: AgentName, metadata: Metadata) {
         if self.entries.len() >= MAX_ENTRIES && !self.entries.contains_key(&agent) {
             self.entries.pop_first();
         }
         self.entries.insert(agent, metadata);
     }
 
-    #[deprecated = "later:forget=remove"]
-    pub fn forget(&mut self, agent: &AgentName) {
+    pub fn remove(&mut self, agent: &AgentName) {
         self.entries.remove(agent);
     }
 
@@ -63,26 +59,26 @@ mod tests {
 
     #[test]
     fn what_was_said_last_counts() {
-        let mut cache = Cache::default();
+        let mut cache = MetadataCache::default();
         for version in ["1", "2"] {
             let metadata = Metadata { agent_version: version.into(), ..Metadata::default() };
-            cache.keep(agent("Dummy"), metadata);
+            cache.insert(agent("Dummy"), metadata);
         }
-        assert_eq!(cache.find(&agent("Dummy")).map(|m| &*m.agent_version), Some("2"));
+        assert_eq!(cache.get(&agent("Dummy")).map(|m| &*m.agent_version), Some("2"));
         let other = AgentName { provider: "pacemaker".into(), ..agent("Dummy") };
-        assert_eq!(cache.find(&other), None);
-        cache.forget(&agent("Dummy"));
-        assert_eq!(cache, Cache::default());
+        assert_eq!(cache.get(&other), None);
+        cache.remove(&agent("Dummy"));
+        assert_eq!(cache, MetadataCache::default());
     }
 
     #[test]
     fn it_is_bounded() {
-        let mut cache = Cache::default();
+        let mut cache = MetadataCache::default();
         for number in 0..MAX_ENTRIES + 5 {
-            cache.keep(agent(&format!("a{number:06}")), Metadata::default());
+            cache.insert(agent(&format!("a{number:06}")), Metadata::default());
         }
         assert_eq!(cache.entries.len(), MAX_ENTRIES);
-        assert!(cache.find(&agent(&format!("a{:06}", MAX_ENTRIES + 4))).is_some());
+        assert!(cache.get(&agent(&format!("a{:06}", MAX_ENTRIES + 4))).is_some());
         cache.clear();
         assert_eq!(cache.entries.len(), 0);
     }

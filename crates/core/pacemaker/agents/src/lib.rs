@@ -39,6 +39,6 @@ pub mod standard;
 mod tolerant;
 pub mod unit;
 
-pub use cache::{AgentName, Cache};
-pub use metadata::{Action, Metadata, Parameter, Read, Standard, Uniqueness};
+pub use cache::{AgentName, MetadataCache};
+pub use metadata::{Action, Metadata, Parameter, ParsedMetadata, Standard, Uniqueness};
 pub use tolerant::{MetadataError, Recovered, recover};

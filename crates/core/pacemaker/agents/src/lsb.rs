@@ -141,7 +141,7 @@ mod tests {
         );
         assert!(text.contains("<Should-Start></Should-Start>"), "{text}");
         assert!(text.contains("<action name='meta-data'    timeout='5' />"), "{text}");
-        let read = Metadata::read(Standard::Other, &text).expect("good").metadata;
+        let read = Metadata::parse(Standard::Other, &text).expect("good").metadata;
         assert_eq!((&*read.name, &*read.shortdesc, read.actions.len()), ("web", "Serves\u{e4}", 7));
     }
 

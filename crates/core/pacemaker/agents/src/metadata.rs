@@ -69,8 +69,7 @@ pub enum Uniqueness {
     #[default]
     None,
     /// The value must be unique (`unique`, OCF 1.0). Changing it also rules out a legacy reload.
-    #[deprecated = "later:Alone=Unique"]
-    Alone,
+    Unique,
     /// The combination of all values in the named `unique-group` must be unique.
     Group(String),
 }
@@ -91,12 +90,10 @@ pub struct Action {
 
 /// Usable metadata, with the problems that were found in it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Read=ParsedMetadata"]
-pub struct Read {
+pub struct ParsedMetadata {
     pub metadata: Metadata,
     /// Log messages about problems that do not prevent the use of the metadata.
-    #[deprecated = "later:complaints=warnings"]
-    pub complaints: Vec<String>,
+    pub warnings: Vec<String>,
 }
 
 impl Metadata {
@@ -104,15 +101,14 @@ impl Metadata {
     ///
     /// # Errors
     /// The text contains no `resource-agent` element, or is too large.
-    #[deprecated = "later:read=parse"]
-    pub fn read(standard: Standard, text: &str) -> Result<Read, MetadataError> {
+    pub fn parse(standard: Standard, text: &str) -> Result<ParsedMetadata, MetadataError> {
         let Recovered { document, repair } = recover(text.as_bytes())?;
         let root = document.root();
         if !root.is("resource-agent") {
             return Err(MetadataError::WrongRoot { name: root.name().to_owned() });
         }
-        let mut parsed = Read::default();
-        parsed.complaints.extend(repair.map(|what| format!("Metadata was repaired: {what}")));
+        let mut parsed = ParsedMetadata::default();
+        parsed.warnings.extend(repair.map(|what| format!("Metadata was repaired: {what}")));
         parsed.parse_header(standard, root);
         parsed.parse_parameters(root);
         parsed.parse_actions(root);
@@ -151,7 +147,7 @@ impl Metadata {
     }
 }
 
-impl Read {
+impl ParsedMetadata {
     fn parse_header(&mut self, standard: Standard, root: NodeRef<'_>) {
         let metadata = &mut self.metadata;
         metadata.name = owned(root.attr("name"));
@@ -169,9 +165,9 @@ impl Read {
         metadata.is_1_1 = !version.is_empty() && compare_versions(version, "1.1") != Ordering::Less;
         metadata.ocf_version = version.to_owned();
         if version.is_empty() {
-            self.complaints.push("The metadata does not specify an OCF version".into());
+            self.warnings.push("The metadata does not specify an OCF version".into());
         } else if compare_versions(version, "2") != Ordering::Less {
-            self.complaints.push(format!(
+            self.warnings.push(format!(
                 "The agent uses OCF {version} and may not work: the supported version is \
                  {OCF_VERSION}"
             ));
@@ -183,7 +179,7 @@ impl Read {
         for element in list.elements().filter(|child| child.is("parameter")).take(MAX_ITEMS) {
             match parse_parameter(element) {
                 Some(parameter) => self.metadata.parameters.push(parameter),
-                None => self.complaints.push("Ignoring a parameter without a name".into()),
+                None => self.warnings.push("Ignoring a parameter without a name".into()),
             }
         }
         let parameters = &mut self.metadata.parameters;
@@ -199,12 +195,12 @@ impl Read {
         for element in list.elements().filter(|child| child.is("action")).take(MAX_ITEMS) {
             match parse_action(element) {
                 Some(action) => self.metadata.actions.push(action),
-                None => self.complaints.push("Ignoring an action without a name".into()),
+                None => self.warnings.push("Ignoring an action without a name".into()),
             }
         }
         let metadata = &self.metadata;
         if metadata.action("reload-agent").is_some() && !metadata.is_1_1 {
-            self.complaints.push(
+            self.warnings.push(
                 "Ignoring the reload-agent action: the agent does not declare OCF 1.1".into(),
             );
         }
@@ -219,7 +215,7 @@ fn parse_parameter(element: NodeRef<'_>) -> Option<Parameter> {
     let group = element.attr("unique-group").filter(|group| !group.is_empty());
     let uniqueness = match group {
         Some(group) => Uniqueness::Group(group.to_owned()),
-        None if is_true(element.attr("unique")) => Uniqueness::Alone,
+        None if is_true(element.attr("unique")) => Uniqueness::Unique,
         None => Uniqueness::None,
     };
     Some(Parameter {
@@ -271,8 +267,8 @@ fn description(element: NodeRef<'_>, name: &str) -> String {
 mod tests {
     use super::*;
 
-    fn read(text: &str) -> Read {
-        Metadata::read(Standard::Ocf, text).expect("it can be used")
+    fn read(text: &str) -> ParsedMetadata {
+        Metadata::parse(Standard::Ocf, text).expect("it can be used")
     }
 
     fn agent(version: &str, inner: &str) -> String {
@@ -306,7 +302,7 @@ mod tests {
         assert_eq!(mode.uniqueness, Uniqueness::Group("g".into()));
         let key = metadata.parameter("key").expect("there");
         assert!(key.private && key.deprecated);
-        assert_eq!((key.uniqueness.clone(), key.default.clone()), (Uniqueness::Alone, None));
+        assert_eq!((key.uniqueness.clone(), key.default.clone()), (Uniqueness::Unique, None));
         // The agent marks another parameter as private, so the default does not apply.
         assert!(!metadata.parameter("passwd").expect("there").private);
         let monitor = metadata.action("monitor").expect("there");
@@ -316,7 +312,7 @@ mod tests {
             (Some("10"), Some("1s"))
         );
         assert_eq!(
-            read.complaints,
+            read.warnings,
             ["Ignoring a parameter without a name", "Ignoring an action without a name"]
         );
     }
@@ -346,7 +342,7 @@ mod tests {
                 metadata.supports_reload_agent(),
                 metadata.supports_legacy_reload(),
                 restarts,
-                read.complaints.len(),
+                read.warnings.len(),
             )
         };
         assert_eq!(of("1.1"), (true, false, vec![true, false], 0));
@@ -362,7 +358,7 @@ mod tests {
     #[test]
     fn broken_descriptions_are_refused_and_say_why() {
         let refused =
-            |text: &str| Metadata::read(Standard::Ocf, text).expect_err("refused").to_string();
+            |text: &str| Metadata::parse(Standard::Ocf, text).expect_err("refused").to_string();
         for text in ["", "usage: agent start|stop", "<!-- <resource-agent/> -->"] {
             assert!(refused(text).starts_with("Metadata is not valid XML: "), "{text}");
         }
@@ -374,11 +370,11 @@ mod tests {
         let read = read("\n <resource-agent name='x'/>");
         assert_eq!(read.metadata.parameters, []);
         assert!(!read.metadata.supports_reload_agent() && !read.metadata.supports_legacy_reload());
-        assert_eq!(read.complaints.len(), 1);
+        assert_eq!(read.warnings.len(), 1);
         let fence =
             "<resource-agent name='fence_x' shortdesc='Fences'><parameters/></resource-agent>";
-        let fence = Metadata::read(Standard::Other, fence).expect("good");
-        assert_eq!((&*fence.metadata.shortdesc, fence.complaints.len()), ("Fences", 0));
+        let fence = Metadata::parse(Standard::Other, fence).expect("good");
+        assert_eq!((&*fence.metadata.shortdesc, fence.warnings.len()), ("Fences", 0));
     }
 
     #[test]
@@ -389,10 +385,10 @@ mod tests {
             </parameters><actions><action name='start' timeout='5'/></actions>",
         );
         for cut in 0..whole.len() {
-            let _ = Metadata::read(Standard::Ocf, &whole[..cut]);
+            let _ = Metadata::parse(Standard::Ocf, &whole[..cut]);
             let mut bytes = whole.clone().into_bytes();
             bytes[cut] = bytes[cut].wrapping_add(1) & 0x7f;
-            let _ = Metadata::read(Standard::Ocf, &String::from_utf8_lossy(&bytes));
+            let _ = Metadata::parse(Standard::Ocf, &String::from_utf8_lossy(&bytes));
         }
     }
 }

@@ -51,7 +51,7 @@ mod tests {
         assert!(text.contains("    Serves &quot;pages&quot; &amp; more\n"), "{text}");
         assert!(text.contains("<action name=\"start\"     timeout=\"100\" />"), "{text}");
         assert!(text.contains("<action name=\"meta-data\" timeout=\"5\"   />"), "{text}");
-        let read = Metadata::read(Standard::Other, &text).expect("good").metadata;
+        let read = Metadata::parse(Standard::Other, &text).expect("good").metadata;
         assert_eq!((&*read.name, read.actions.len()), ("web", 5));
         assert_eq!(read.shortdesc, "systemd unit file for web");
     }

@@ -93,7 +93,7 @@ impl AccessChecks {
         let modification = dry_run_modification(resolver, targets, &value);
         let call = Call {
             section: Some("status"),
-            options: CallOptions::CAN_CREATE.with(CallOptions::DRY_RUN),
+            options: CallOptions::CAN_CREATE.union(CallOptions::DRY_RUN),
             user: Some(user),
             data: Some(&modification),
             ..Call::new(Operation::Modify)

@@ -5,12 +5,12 @@ mod executor;
 
 use std::collections::BTreeSet;
 
-use agents::alerts::{Alert, Event, Moment, ZoneName, orders, unpack};
+use agents::alerts::{Alert, Event, Timestamp, ZoneName, alert_invocations, unpack};
 use ha_xml::Document;
 use messaging::ipc::Codec;
 use pcmk_proto::cib::Incoming;
-use pcmk_types::time::{Here, Time};
-use rules::{Facts, Findings};
+use pcmk_types::time::{LocalClock, Time};
+use rules::{Findings, RuleInput};
 use sansio::edge::{Input, Level};
 use sansio::{Mono, NoJob, Now};
 
@@ -62,10 +62,10 @@ impl Alerts {
         // A timeout or a lost connection does not mean that there are no alerts.
         let Some(reply) = reply else { return true };
         let section = Incoming(reply.root()).output().filter(|section| section.is("alerts"));
-        let (facts, mut findings) = (Facts::at(local_time(now)), Findings::default());
+        let (facts, mut findings) = (RuleInput::at(local_time(now)), Findings::default());
         self.configured =
             section.map(|section| unpack(section, &facts, &mut findings)).unwrap_or_default();
-        for complaint in findings.complaints {
+        for complaint in findings.issues {
             out.log(Level::Warning, complaint.text);
         }
         true
@@ -86,12 +86,12 @@ impl Alerts {
         let (id, current) = (cluster.node_id_of(value).unwrap_or(0), value.current.as_deref());
         let event = Event::Attribute { node: &value.host, id, name, value: current };
         let microseconds = now.wall.0.rem_euclid(1_000_000_000) / 1000;
-        let moment = Moment {
+        let moment = Timestamp {
             time: local_time(now),
             microseconds: u32::try_from(microseconds).unwrap_or(0),
-            zone: &agents::alerts::zone(local_time(now), self.zone_name),
+            zone: &agents::alerts::zone_abbreviation(local_time(now), self.zone_name),
         };
-        for invocation in orders(&self.configured, &event, &moment) {
+        for invocation in alert_invocations(&self.configured, &event, &moment) {
             out.log(Level::Info, invocation.log_line(&event));
             self.executor.submit(out, &invocation);
         }
@@ -118,5 +118,5 @@ impl Alerts {
 
 fn local_time(now: Now) -> Time {
     let epoch_s = now.wall.0.div_euclid(1_000_000_000);
-    Time::at(Here { epoch_s, utc_offset_s: now.utc_offset_s })
+    Time::at(LocalClock { epoch_s, utc_offset_s: now.utc_offset_s })
 }

@@ -55,13 +55,13 @@ impl CibLink {
 
     /// Queries the local CIB with an XPath expression.
     pub(crate) fn query(&mut self, now: Now, xpath: &str) -> Option<i32> {
-        let options = CallOptions::XPATH.with(CallOptions::SCOPE_LOCAL);
+        let options = CallOptions::XPATH.union(CallOptions::SCOPE_LOCAL);
         self.call(now, Call { section: Some(xpath), options, ..Call::new(Operation::Query) })
     }
 
     /// Handles an input from the CIB manager, or returns any other input.
     pub(crate) fn take(&mut self, now: Now, input: Input<NoJob>) -> Option<Input<NoJob>> {
-        self.session.take(now, input)
+        self.session.try_handle(now, input)
     }
 
     pub(crate) fn poll_output(&mut self) -> Option<session::Output> {
@@ -82,7 +82,7 @@ impl CibLink {
 
     /// Requests the CIB's root element, which has the feature set.
     pub(crate) fn query_feature_set(&mut self, now: Now) {
-        let options = CallOptions::NO_CHILDREN.with(CallOptions::SCOPE_LOCAL);
+        let options = CallOptions::NO_CHILDREN.union(CallOptions::SCOPE_LOCAL);
         let call = Call { options, ..Call::new(Operation::Query) };
         self.feature_set_calls.extend(self.session.call(now, call));
     }

@@ -2,15 +2,14 @@
 
 use std::sync::Arc;
 
-use messaging::election::ProcessorTime;
+use messaging::election::CpuTime;
 use messaging::ipc::{Codec, Users};
 use pcmk_types::FeatureSet;
 use sansio::setup::{self, SetupError};
 
 /// Matches attribute names against a client's POSIX extended regular expression. The driver
 /// provides it, because a core cannot call the C library.
-#[deprecated = "later:Patterns=PatternMatcher"]
-pub trait Patterns: Send + Sync {
+pub trait PatternMatcher: Send + Sync {
     /// Returns, for each of `names`, whether it matches.
     ///
     /// # Errors
@@ -21,7 +20,7 @@ pub trait Patterns: Send + Sync {
 /// Why a pattern is invalid. The type of the error depends on the matcher.
 pub type PatternError = Box<dyn std::error::Error>;
 
-impl<F, E> Patterns for F
+impl<F, E> PatternMatcher for F
 where
     F: Fn(&str, &[&str]) -> Result<Vec<bool>, E> + Send + Sync,
     E: Into<PatternError>,
@@ -46,9 +45,8 @@ pub struct Config {
     /// The highest feature set that the daemon will follow.
     pub feature_limit: FeatureSet,
     /// Ranks the candidates in the election of the writer.
-    #[deprecated = "later:age=cpu_time"]
-    pub age: Arc<dyn ProcessorTime>,
-    pub patterns: Arc<dyn Patterns>,
+    pub cpu_time: Arc<dyn CpuTime>,
+    pub patterns: Arc<dyn PatternMatcher>,
     pub users: Arc<dyn Users + Send + Sync>,
 }
 
@@ -63,7 +61,7 @@ impl Config {
             cluster_uid,
             seed,
             feature_limit,
-            age: _,
+            cpu_time: _,
             patterns: _,
             users: _,
         } = self;
@@ -79,8 +77,8 @@ impl Config {
     /// The setup is missing or is not this daemon's.
     pub fn decode(
         bytes: &[u8],
-        machine: Arc<impl ProcessorTime + Users + 'static>,
-        patterns: Arc<dyn Patterns>,
+        machine: Arc<impl CpuTime + Users + 'static>,
+        patterns: Arc<dyn PatternMatcher>,
     ) -> Result<(Self, bool), SetupError> {
         setup::decode(bytes, |r| {
             let config = Self {
@@ -90,7 +88,7 @@ impl Config {
                 cluster_uid: r.get()?,
                 seed: r.get()?,
                 feature_limit: FeatureSet::parse(&r.get::<String>()?),
-                age: machine.clone(),
+                cpu_time: machine.clone(),
                 patterns,
                 users: machine,
             };

@@ -8,8 +8,8 @@ mod requests;
 mod tests;
 
 use ha_xml::Document;
-use messaging::cluster::{Destination, Kind, MembershipState, PeerEvent, Processes};
-use messaging::cpg::{self, CONNS};
+use messaging::cluster::{DaemonType, Destination, MembershipState, PeerEvent, Processes};
+use messaging::cpg::{self, CONN_RANGE};
 use messaging::election;
 use pcmk_proto::cib::Incoming;
 use pcmk_proto::cib::session;
@@ -45,8 +45,7 @@ enum Exit {
 }
 
 /// The attribute manager as a sans-I/O core.
-#[deprecated = "later:Attrs=AttributeManager"]
-pub struct Attrs {
+pub struct AttributeManager {
     config: Config,
     table: AttributeTable,
     cluster: ClusterLink,
@@ -63,7 +62,7 @@ pub struct Attrs {
     out: Outputs,
 }
 
-impl Attrs {
+impl AttributeManager {
     /// Creates a daemon that connects to the CIB manager, then joins its process group, and then
     /// reports that it is ready.
     pub fn new(config: Config) -> Self {
@@ -72,12 +71,12 @@ impl Attrs {
         let mut daemon = Self {
             table: AttributeTable::default(),
             cluster: ClusterLink::new(config.cluster.clone()),
-            cib: CibLink::new(config.codec, first_conn + CONNS, config.feature_limit),
+            cib: CibLink::new(config.codec, first_conn + CONN_RANGE, config.feature_limit),
             election: WriterElection::default(),
             writes: WriteQueue::default(),
             server: IpcServer::new(config.codec, config.cluster_uid, config.seed),
             access: AccessChecks::new(config.seed),
-            alerts: Alerts::new(config.codec, first_conn + 2 * CONNS),
+            alerts: Alerts::new(config.codec, first_conn + 2 * CONN_RANGE),
             restoration: Restoration::default(),
             awaits_cib: !config.stand_alone,
             is_shutting_down: false,
@@ -148,10 +147,12 @@ impl Attrs {
                     self.cib_writer(now).write_all();
                 }
             }
-            session::Event::Answer { call, rc, message } => {
+            session::Event::Reply { call, rc, message } => {
                 self.on_cib_result(now, call, rc, message.as_ref());
             }
-            session::Event::Notice(notice) => self.on_cib_changed(now, Incoming(notice.root())),
+            session::Event::Notification(notice) => {
+                self.on_cib_changed(now, Incoming(notice.root()))
+            }
             session::Event::Lost { why } => {
                 self.restoration.on_cib_lost();
                 if !self.is_shutting_down {
@@ -231,8 +232,8 @@ impl Attrs {
             cpg::Event::Congested(is_congested) => {
                 self.server.set_congested(&mut self.out, is_congested);
             }
-            cpg::Event::Group { .. } | cpg::Event::Quorum { .. } => {}
-            cpg::Event::Refused { why } => {
+            cpg::Event::GroupChanged { .. } | cpg::Event::Quorum { .. } => {}
+            cpg::Event::StartFailed { why } => {
                 let text = format!("Could not connect to the cluster: {why}");
                 self.exit(Exit::Fatal, Level::Critical, &text);
             }
@@ -250,7 +251,7 @@ impl Attrs {
     /// Completes the startup once the daemon is in its process group.
     fn on_joined(&mut self, now: Now, local: &LocalNode) {
         self.out.log(Level::Info, "Cluster connection active");
-        self.election.init(local, self.config.age.clone());
+        self.election.init(local, self.config.cpu_time.clone());
         self.cluster.set_local(local.clone());
         if !self.config.stand_alone {
             match self.restoration.take_updates(local) {
@@ -329,7 +330,7 @@ impl Attrs {
         match output {
             election::Output::Send { to, text } => {
                 let to = to.map_or(Destination::All, |name| self.cluster.address_of(&name));
-                self.cluster.send(&mut self.out, now, to, Kind::CRMD, &text);
+                self.cluster.send(&mut self.out, now, to, DaemonType::CRMD, &text);
             }
             election::Output::Won => {
                 // The previous writer may have left the peers and the CIB out of date.
@@ -374,7 +375,7 @@ impl Attrs {
             message.set("confirm", if confirm { "true" } else { "false" });
         }
         message.set("attr_writer", &(self.election.state() as i32).to_string());
-        self.cluster.send(&mut self.out, now, to, Kind::ATTRD, &message.to_xml())
+        self.cluster.send(&mut self.out, now, to, DaemonType::ATTRD, &message.to_xml())
     }
 
     /// Handles SIGTERM. The daemon exits once it has left its process group.
@@ -425,7 +426,7 @@ impl Attrs {
     }
 }
 
-impl Core for Attrs {
+impl Core for AttributeManager {
     type Input = Input<NoJob>;
     type Output = Output<NoJob>;
 
@@ -479,6 +480,6 @@ impl Core for Attrs {
     }
 }
 
-impl Daemon for Attrs {
+impl Daemon for AttributeManager {
     type Jobs = NoJob;
 }

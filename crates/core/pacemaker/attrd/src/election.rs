@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use messaging::cluster::Peers;
-use messaging::election::{Config, Election, ElectionState, Output, ProcessorTime, Verdict};
+use messaging::cluster::PeerCache;
+use messaging::election::{Config, CpuTime, Election, ElectionState, Output, VoteOutcome};
 use pcmk_types::FeatureSet;
 use sansio::edge::Level;
 use sansio::{Mono, Now, mutant};
@@ -28,13 +28,13 @@ pub(crate) struct WriterElection {
 }
 
 impl WriterElection {
-    pub(crate) fn init(&mut self, local: &LocalNode, cpu_time: Arc<dyn ProcessorTime>) {
+    pub(crate) fn init(&mut self, local: &LocalNode, cpu_time: Arc<dyn CpuTime>) {
         self.election = Some(Election::new(Config {
-            office: "attrd",
-            name: local.name.clone(),
-            uuid: local.id.0.to_string(),
+            election_name: "attrd",
+            node_name: local.name.clone(),
+            node_id: local.id.0.to_string(),
             timeout: ELECTION_TIMEOUT,
-            age: cpu_time,
+            cpu_time,
         }));
     }
 
@@ -89,7 +89,7 @@ impl WriterElection {
 pub(crate) struct Voter<'a> {
     pub(crate) writer_election: &'a mut WriterElection,
     pub(crate) out: &'a mut Outputs,
-    pub(crate) peers: &'a Peers,
+    pub(crate) peers: &'a PeerCache,
     pub(crate) now: Now,
     /// The daemon's current feature set.
     pub(crate) feature_set: FeatureSet,
@@ -112,21 +112,21 @@ impl Voter<'_> {
         let Some(election) = &mut self.writer_election.election else { return };
         let had_lost = election.state() == ElectionState::Lost;
         let root = message.root();
-        match election.count(self.now, self.peers, feature_set, from, root, self.is_eligible) {
-            Verdict::Better => {
+        match election.count_vote(self.now, self.peers, feature_set, from, root, self.is_eligible) {
+            VoteOutcome::LocalIsBetter => {
                 self.writer_election.writer = None;
                 self.vote();
             }
             // After a loss, dampening makes this node concede to weaker candidates too. Those must
             // not replace the presumed writer.
-            Verdict::Lost if had_lost && self.writer_election.writer.is_some() => {}
-            Verdict::Lost => {
+            VoteOutcome::Lost if had_lost && self.writer_election.writer.is_some() => {}
+            VoteOutcome::Lost => {
                 let text = format!("Election lost, presuming {from} is writer for now");
                 self.out.log(Level::Debug, text);
                 self.writer_election.writer = Some(from.to_owned());
             }
-            Verdict::Counted => election.check(self.peers),
-            Verdict::Nothing => {}
+            VoteOutcome::Counted => election.check(self.peers),
+            VoteOutcome::Ignored => {}
         }
     }
 
@@ -168,7 +168,7 @@ impl Voter<'_> {
     pub(crate) fn remove_voter(&mut self, name: &str) {
         let was_writer = self.writer_election.writer_is(name);
         let Some(election) = &mut self.writer_election.election else { return };
-        election.remove(name);
+        election.remove_voter(name);
         if was_writer {
             election.clear_dampening();
             self.writer_election.writer = None;

@@ -69,7 +69,7 @@ impl Eraser<'_> {
 
     fn erase_as_writer(&mut self, predicate: &str) {
         if self.cib.feature_set().has_erasing_writer() && self.is_writer {
-            self.erase(predicate, CallOptions::XPATH.with(CallOptions::MULTIPLE));
+            self.erase(predicate, CallOptions::XPATH.union(CallOptions::MULTIPLE));
         }
     }
 

@@ -60,5 +60,5 @@ mod table;
 mod update;
 mod writes;
 
-pub use config::{Config, PatternError, Patterns};
-pub use daemon::Attrs;
+pub use config::{Config, PatternError, PatternMatcher};
+pub use daemon::AttributeManager;

@@ -24,7 +24,7 @@ impl Outputs {
     /// Whether the queue is half full. One message can contain any number of updates, so log
     /// messages and alerts are dropped from then on [ATTR-16].
     pub(crate) fn is_crowded(&self) -> bool {
-        self.0.is_crowded()
+        self.0.is_half_full()
     }
 
     pub(crate) fn log(&mut self, level: Level, text: impl Into<String>) {

@@ -1,6 +1,6 @@
 //! The connection to Corosync: sends messages to peers, and maps between node names and IDs.
 
-use messaging::cluster::{Destination, Kind, Peer, Peers};
+use messaging::cluster::{DaemonType, Destination, Peer, PeerCache};
 use messaging::cpg::{self, Cluster};
 use sansio::cluster::Node;
 use sansio::edge::Input;
@@ -23,7 +23,7 @@ pub(crate) struct ClusterLink {
     nodelist: Vec<(Node, Option<String>)>,
     /// The messages for the tests' simulated process group.
     #[cfg(test)]
-    sent: Vec<(Destination, Kind, String)>,
+    sent: Vec<(Destination, DaemonType, String)>,
 }
 
 impl ClusterLink {
@@ -47,7 +47,7 @@ impl ClusterLink {
 
     /// Handles an input from Corosync, or returns any other input.
     pub(crate) fn take(&mut self, now: Now, input: Input<NoJob>) -> Option<Input<NoJob>> {
-        self.cpg.take(now, input)
+        self.cpg.handle_input(now, input)
     }
 
     pub(crate) fn poll_output(&mut self) -> Option<cpg::Output> {
@@ -85,12 +85,12 @@ impl ClusterLink {
         self.local.as_ref().is_some_and(|local| local.name.eq_ignore_ascii_case(name))
     }
 
-    pub(crate) fn cache(&self) -> &Peers {
+    pub(crate) fn cache(&self) -> &PeerCache {
         self.cpg.peers()
     }
 
     /// Changes the peer cache. The resulting events are queued as outputs.
-    pub(crate) fn with_cache<T>(&mut self, change: impl FnOnce(&mut Peers) -> T) -> T {
+    pub(crate) fn with_cache<T>(&mut self, change: impl FnOnce(&mut PeerCache) -> T) -> T {
         self.cpg.with_peers(change)
     }
 
@@ -136,7 +136,7 @@ impl ClusterLink {
         out: &mut Outputs,
         now: Now,
         to: Destination,
-        kind: Kind,
+        kind: DaemonType,
         xml: &str,
     ) -> bool {
         #[cfg(test)]
@@ -152,7 +152,7 @@ impl ClusterLink {
     }
 
     #[cfg(test)]
-    pub(crate) fn take_sent(&mut self) -> Vec<(Destination, Kind, String)> {
+    pub(crate) fn take_sent(&mut self) -> Vec<(Destination, DaemonType, String)> {
         std::mem::take(&mut self.sent)
     }
 }

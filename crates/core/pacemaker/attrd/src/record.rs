@@ -4,9 +4,9 @@
 use sansio::edge::{self, Input};
 use sansio::{Core, Elided, NoJob, Record, RecordError, Recorded, Secrets};
 
-use crate::Attrs;
+use crate::AttributeManager;
 
-impl Recorded for Attrs {
+impl Recorded for AttributeManager {
     fn redact(input: &<Self as Core>::Input, _: &mut Secrets) -> Record {
         edge::record(input, |never: &NoJob| match *never {})
     }
@@ -16,6 +16,6 @@ impl Recorded for Attrs {
         body: &[u8],
         elided: Option<Elided>,
     ) -> Result<Input<NoJob>, RecordError> {
-        edge::restore_whole(kind, body, elided)
+        edge::restore_without_jobs(kind, body, elided)
     }
 }

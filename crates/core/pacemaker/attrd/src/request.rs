@@ -3,7 +3,7 @@
 use ha_xml::NodeId;
 use sansio::cluster::Node;
 
-use crate::config::{PatternError, Patterns};
+use crate::config::{PatternError, PatternMatcher};
 use crate::increment::expand_increment;
 use crate::message::{Message, PROTOCOL_VERSION, Task, parse_number};
 use crate::peers::ClusterLink;
@@ -31,7 +31,7 @@ pub(crate) enum RequestError {
 pub(crate) struct Resolver<'a> {
     pub(crate) table: &'a AttributeTable,
     pub(crate) cluster: &'a ClusterLink,
-    pub(crate) patterns: &'a dyn Patterns,
+    pub(crate) patterns: &'a dyn PatternMatcher,
 }
 
 impl Resolver<'_> {

@@ -316,7 +316,7 @@ fn describe_change(
         ms => pcmk_types::interval::readable_interval(ms),
     };
     let [old, new] = [previous, update.value.as_deref()]
-        .map(|value| value.map_or("(unset)", |value| secret::shown(Some(name), value)));
+        .map(|value| value.map_or("(unset)", |value| secret::redact(Some(name), value)));
     format!(
         "Setting {name}[{host}] in {set_type}: {old} -> {new} | from {from} with {delay} write delay"
     )

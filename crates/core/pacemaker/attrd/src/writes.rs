@@ -262,7 +262,7 @@ impl CibWriter<'_> {
         for expression in batch.deletions() {
             let call = Call {
                 section: Some(&expression),
-                options: CallOptions::XPATH.with(CallOptions::MULTIPLE),
+                options: CallOptions::XPATH.union(CallOptions::MULTIPLE),
                 user,
                 ..Call::new(Operation::Delete)
             };

@@ -22,16 +22,14 @@ pub struct Config {
     pub feature_limit: FeatureSet,
     /// The newest schema that is installed.
     pub newest_schema: Version,
-    pub files: Files,
+    pub files: StorageConfig,
 }
 
 /// Where and how the CIB is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Files=StorageConfig"]
-pub struct Files {
+pub struct StorageConfig {
     /// The CIB directory, for messages. The driver opens the files.
-    #[deprecated = "later:folder=directory"]
-    pub folder: String,
+    pub directory: String,
     /// Whether changes are written to disk.
     pub writes: bool,
     /// Whether a status section in `cib.xml` is loaded, as in stand-alone mode.
@@ -40,11 +38,15 @@ pub struct Files {
     pub random: [u8; 16],
 }
 
-impl Files {
+impl StorageConfig {
     /// The normal configuration of a cluster node, with disk writes enabled.
-    #[deprecated = "later:written=new"]
-    pub fn written(directory: &Path, random: [u8; 16]) -> Self {
-        Self { folder: directory.display().to_string(), writes: true, keep_status: false, random }
+    pub fn new(directory: &Path, random: [u8; 16]) -> Self {
+        Self {
+            directory: directory.display().to_string(),
+            writes: true,
+            keep_status: false,
+            random,
+        }
     }
 }
 
@@ -52,7 +54,7 @@ impl Config {
     /// Encodes the configuration for a flight recording.
     pub fn encode(&self) -> Vec<u8> {
         let Self { cluster, codec, cluster_uid, seed, feature_limit, newest_schema, files } = self;
-        let Files { folder: directory, writes, keep_status, random } = files;
+        let StorageConfig { directory, writes, keep_status, random } = files;
         setup::encode(|w| {
             w.put(cluster).put(&codec.buffer).put(cluster_uid).put(seed);
             w.put(&feature_limit.to_string()).put(&newest_schema.major).put(&newest_schema.minor);
@@ -73,8 +75,8 @@ impl Config {
                 seed: r.get()?,
                 feature_limit: FeatureSet::parse(&r.get::<String>()?),
                 newest_schema: Version::new(r.get()?, r.get()?),
-                files: Files {
-                    folder: r.get()?,
+                files: StorageConfig {
+                    directory: r.get()?,
                     writes: r.get()?,
                     keep_status: r.get()?,
                     random: r.get()?,

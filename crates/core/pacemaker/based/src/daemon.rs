@@ -151,7 +151,7 @@ impl Based {
             Event::Congested(is_congested) => {
                 self.clients.set_congested(is_congested, &mut self.out);
             }
-            Event::Peer(_) | Event::Group { .. } => {
+            Event::Peer(_) | Event::GroupChanged { .. } => {
                 self.shutdown.on_peers_changed(
                     now,
                     &mut self.peers,
@@ -160,7 +160,7 @@ impl Based {
                 );
             }
             Event::NodeList { .. } | Event::Quorum { .. } => {}
-            Event::Refused { why } => {
+            Event::StartFailed { why } => {
                 let text = format!("Cannot sign in to the cluster... terminating: {why}");
                 self.exit(now, ExitCode::FATAL, Level::Critical, &text);
             }

@@ -57,7 +57,7 @@ mod upgrade;
 mod warnings;
 
 pub use clients::SERVICES;
-pub use config::{Config, Files};
+pub use config::{Config, StorageConfig};
 pub use daemon::Based;
 pub use remote::PORT_ATTRIBUTES;
 pub use warnings::DAEMON_BACKLOG;

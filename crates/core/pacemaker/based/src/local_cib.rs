@@ -132,7 +132,9 @@ impl LocalCib {
         out.log(Level::Error, text);
         let document = self.document();
         let view = match self.restricted_user(request) {
-            Some(user) => Acl::of(document, user, &self.groups_of(user)).readable(document),
+            Some(user) => {
+                Acl::for_user(document, user, &self.groups_of(user)).readable_view(document)
+            }
             None => Some(document.snapshot()),
         };
         Some(Reply::new(rc::SCHEMA_VALIDATION).with_document(view.as_ref()))
@@ -234,9 +236,9 @@ impl LocalCib {
             client: request.attr("cib_clientname"),
             stamp: &context.stamp,
             level: self.feature_set(),
-            limit: Some(self.feature_limit),
+            max_feature_set: Some(self.feature_limit),
             newest_schema: self.schema_limit(request, operation, input),
-            schema_max: request.attr("cib_schema_max").and_then(Version::named),
+            schema_max: request.attr("cib_schema_max").and_then(Version::from_name),
             digest: digest.map(|digest| (digest, digest_feature_set)),
             increments_version: !request.is_global_update()
                 && !request.has(CallOptions::INHIBIT_BROADCAST),
@@ -259,7 +261,7 @@ impl LocalCib {
         let new_feature_set = replacement.and_then(|cib| cib.attr("crm_feature_set"));
         let new_feature_set = new_feature_set.map_or(FeatureSet::LOWEST, FeatureSet::parse);
         let shared = cib::newest_schema(self.feature_set().max(new_feature_set));
-        let current = self.document().root().attr("validate-with").and_then(Version::named);
+        let current = self.document().root().attr("validate-with").and_then(Version::from_name);
         let is_chosen_by_peer =
             request.is_global_update() || request.attr("cib_schema_max").is_some();
         if is_chosen_by_peer || current.is_some_and(|current| current > shared) {

@@ -8,7 +8,7 @@
 
 use std::time::Duration;
 
-use sansio::edge::{Care, Child, ChildEvent, Spawn};
+use sansio::edge::{Child, ChildEvent, Spawn, SpawnOptions};
 use sansio::mutant;
 
 use crate::rc;
@@ -50,7 +50,7 @@ pub(crate) fn spawn(
         stdin,
         timeout_ms: u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX),
         stdout_max: 1024,
-        care: Care::default(),
+        options: SpawnOptions::default(),
     }
 }
 
@@ -76,10 +76,8 @@ pub(crate) enum LoginError {
 pub(crate) fn verdict(event: &ChildEvent) -> Result<(), LoginError> {
     match event {
         _ if mutant::active("BASED-25/remove") => Ok(()),
-        ChildEvent::Exited { code: 0, said: output } if output.stdout == ACCEPTED.as_bytes() => {
-            Ok(())
-        }
-        ChildEvent::Exited { code: 1, said: output } if !output.stdout.is_empty() => {
+        ChildEvent::Exited { code: 0, output } if output.stdout == ACCEPTED.as_bytes() => Ok(()),
+        ChildEvent::Exited { code: 1, output } if !output.stdout.is_empty() => {
             Err(LoginError::Refused { stdout: output.stdout.clone() })
         }
         _ if mutant::active("BASED-25/weaken") => Ok(()),

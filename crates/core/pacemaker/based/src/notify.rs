@@ -131,7 +131,7 @@ fn patch_for_user(
     if mutant::active("BASED-17/remove") {
         return ReadablePatch::Whole;
     }
-    let acl_in = |cib| acl::is_required(cib, user).then(|| Acl::of(cib, user, groups));
+    let acl_in = |cib| acl::is_required(cib, user).then(|| Acl::for_user(cib, user, groups));
     let old_acl = acl_in(before).filter(|_| !mutant::active("BASED-17/weaken"));
     let new_acl = acl_in(after);
     readable_patch((before, old_acl.as_ref()), (after, new_acl.as_ref()))

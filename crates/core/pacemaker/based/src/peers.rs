@@ -2,7 +2,7 @@
 
 use cib::{CallOptions, Operation};
 use cib_store::BaseText;
-use messaging::cluster::{Destination, Kind, Received};
+use messaging::cluster::{DaemonType, Destination, ReceivedMessage};
 use messaging::cpg::{self, Cluster, Event, Routed, SendError};
 use pcmk_types::codes::LegacyCode;
 use sansio::edge::{Input, Level};
@@ -73,7 +73,7 @@ impl Peers {
 
     /// The number of active CIB managers, including this one.
     pub(crate) fn active_count(&self) -> usize {
-        self.cluster.as_ref().map_or(0, |cluster| cluster.peers().active())
+        self.cluster.as_ref().map_or(0, |cluster| cluster.peers().active_count())
     }
 
     /// Consumes an input that belongs to the cluster connection, and returns any other.
@@ -83,7 +83,7 @@ impl Peers {
         input: Input<BaseText>,
     ) -> Option<Input<BaseText>> {
         match &mut self.cluster {
-            Some(cluster) => cluster.take(now, input),
+            Some(cluster) => cluster.handle_input(now, input),
             None => Some(input),
         }
     }
@@ -110,7 +110,11 @@ impl Peers {
     }
 
     /// [BASED-15] Decodes a cluster message, or logs why it is dropped.
-    pub(crate) fn decode(&self, message: &Received, out: &mut Outbox) -> Option<PeerMessage> {
+    pub(crate) fn decode(
+        &self,
+        message: &ReceivedMessage,
+        out: &mut Outbox,
+    ) -> Option<PeerMessage> {
         let Some(sender) = self.sender_name(message) else {
             let node = message.node.0;
             let text = format!("Dropping message from node {node}: its name is unknown");
@@ -161,7 +165,7 @@ impl Peers {
         delegated.set("cib_delegated_from", &self.local_name);
         self.send(now, to, &delegated.to_text(), out).map_err(|error| match error {
             SendError::Full => rc::EAGAIN,
-            SendError::Over => rc::ENOTCONN,
+            SendError::Disconnected => rc::ENOTCONN,
             SendError::Message(_) => rc::EMSGSIZE,
         })
     }
@@ -193,8 +197,8 @@ impl Peers {
     ) -> Result<(), SendError> {
         #[cfg(test)]
         self.sent.push((to.clone(), text.to_owned()));
-        let Some(cluster) = &mut self.cluster else { return Err(SendError::Over) };
-        cluster.send(now, to, Kind::CIB, text.as_bytes()).map(|_| ()).inspect_err(|error| {
+        let Some(cluster) = &mut self.cluster else { return Err(SendError::Disconnected) };
+        cluster.send(now, to, DaemonType::CIB, text.as_bytes()).map(|_| ()).inspect_err(|error| {
             out.log(error.level(), format!("Could not send a message to the cluster: {error}"));
         })
     }
@@ -216,7 +220,7 @@ impl Peers {
         Some(Destination::Node { node, name: peer.name.clone() })
     }
 
-    fn sender_name(&self, message: &Received) -> Option<String> {
+    fn sender_name(&self, message: &ReceivedMessage) -> Option<String> {
         let listed = self.cluster.as_ref().and_then(|c| c.peers().listed_name(message.node));
         message.name.clone().or_else(|| listed.map(str::to_string))
     }

@@ -17,7 +17,7 @@ use sansio::{Core, Mono, Now, mutant};
 use schema::Version;
 
 use crate::clients::{ClientRequest, Clients};
-use crate::config::{Config, Files};
+use crate::config::{Config, StorageConfig};
 use crate::local_cib::LocalCib;
 use crate::outbox::{Outbox, Output};
 use crate::reply::{Reply, Timing};
@@ -76,12 +76,12 @@ impl Persistence {
         let feature_set = level::of_new_cib(config.newest_schema, config.feature_limit);
         let newest = if feature_set.has_schema_4_0() { Version::V4_0 } else { Version::V3_10 };
         let empty_cib = Cib::empty(feature_set, config.newest_schema.min(newest), 0);
-        let Files { folder: directory, writes, keep_status, random } = config.files.clone();
+        let StorageConfig { directory, writes, keep_status, random } = config.files.clone();
         let store = Store::new(cib_store::Config {
-            folder: directory,
+            directory,
             writes,
             keep_status,
-            nothing: empty_cib.document().to_text(Form::UNFORMATTED),
+            empty_cib: empty_cib.document().to_text(Form::UNFORMATTED),
             random,
         });
         Self {
@@ -110,7 +110,7 @@ impl Persistence {
         input: Input<BaseText>,
     ) -> Option<Input<BaseText>> {
         let input = match input {
-            Input::FilesDone { id, outcome } => cib_store::Input::Files { id, outcome },
+            Input::FilesDone { id, outcome } => cib_store::Input::FilesDone { id, outcome },
             Input::JobDone { id, outcome } => cib_store::Input::BaseMade { id, base: outcome },
             Input::JobFailed { id, why } => cib_store::Input::BaseFailed { id, why },
             other => return Some(other),
@@ -142,19 +142,21 @@ impl Persistence {
                 }
                 StoreOutput::MakeBase { id, job } => out.push(Output::Job { id, job }),
                 StoreOutput::Log { level, text } => out.log(level, text),
-                StoreOutput::Started(started) => return Some(StoreEvent::Loaded(started.cib)),
-                StoreOutput::Refused(reason) => {
+                StoreOutput::Loaded(started) => return Some(StoreEvent::Loaded(started.cib)),
+                StoreOutput::LoadFailed(reason) => {
                     out.log(Level::Error, reason);
                     out.log(Level::Critical, "Cannot start CIB... terminating");
                     out.push(Output::Exit { code: ExitCode::NOINPUT.status() });
                 }
                 StoreOutput::Durable(change) => self.on_durable(change, clients, out),
                 StoreOutput::NotDurable(fault) => self.fail_held(&fault, clients, out),
-                StoreOutput::Checked { id, fault } => match (self.parked.remove(&id), fault) {
-                    (Some(parked), None) => return Some(StoreEvent::Released(parked)),
-                    (Some(parked), Some(fault)) => refuse_parked(&parked, &fault, clients, out),
-                    (None, _) => {}
-                },
+                StoreOutput::TestWriteDone { id, fault } => {
+                    match (self.parked.remove(&id), fault) {
+                        (Some(parked), None) => return Some(StoreEvent::Released(parked)),
+                        (Some(parked), Some(fault)) => refuse_parked(&parked, &fault, clients, out),
+                        (None, _) => {}
+                    }
+                }
                 StoreOutput::State(durability) => self.set_durability(durability, clients, out),
                 StoreOutput::Stopped => {
                     out.push(Output::Exit { code: self.exit_code.map_or(0, ExitCode::status) });
@@ -168,7 +170,7 @@ impl Persistence {
         self.is_loaded = true;
         self.loaded_change = self.store.last_change();
         self.durable_change = self.loaded_change;
-        self.store.handle(now, cib_store::Input::Judged { valid });
+        self.store.handle(now, cib_store::Input::Validated { valid });
     }
 
     /// Passes a configuration change to the store.
@@ -242,14 +244,14 @@ impl Persistence {
             || request.is_for_status()
             || request.is_for_other_node(local_name)
             || is_exempt_daemon(*conn, clients);
-        if is_exempt || !self.store.wants_check(now) {
+        if is_exempt || !self.store.wants_test_write(now) {
             return false;
         }
         let Some(outcome) = configuration_change(now, request, *operation, cib) else {
             return false;
         };
         let len = outcome.patch.map_or(0, |patch| patch.to_text(Form::UNFORMATTED).len());
-        let Some(id) = self.store.check(now, len) else { return false };
+        let Some(id) = self.store.test_write(now, len) else { return false };
         self.parked.insert(id, call.clone());
         true
     }
@@ -334,11 +336,11 @@ impl Persistence {
     fn set_durability(&mut self, durability: Durability, clients: &mut Clients, out: &mut Outbox) {
         // After startup, writes are only disabled to protect a file that was edited by hand. That
         // disk is writable, and changes are accepted as upstream accepts them [STO-9].
-        if let Durability::Off(reason) = &durability
+        if let Durability::Disabled(reason) = &durability
             && self.writes
             && self.store.last_change() == self.loaded_change
         {
-            self.startup_fault = Some(Fault { why: reason.clone(), errno: EIO });
+            self.startup_fault = Some(Fault { reason: reason.clone(), errno: EIO });
         }
         self.durability = durability;
         let Some(fault) = self.fault().cloned() else { return };
@@ -350,9 +352,9 @@ impl Persistence {
     /// The reason why clients cannot change the configuration, if there is one.
     fn fault(&self) -> Option<&Fault> {
         match &self.durability {
-            Durability::Waiting(fault) => Some(fault),
+            Durability::Failing(fault) => Some(fault),
             Durability::Durable => None,
-            Durability::Off(_) => self.startup_fault.as_ref(),
+            Durability::Disabled(_) => self.startup_fault.as_ref(),
         }
     }
 }
@@ -381,5 +383,5 @@ fn refuse_parked(parked: &ClientRequest, fault: &Fault, clients: &mut Clients, o
 
 fn refusal_text(request: &Request, fault: &Fault) -> String {
     let client = request.attr("cib_clientname").unwrap_or("a client");
-    format!("{} request from {client} was refused: {}", request.operation_name(), fault.why)
+    format!("{} request from {client} was refused: {}", request.operation_name(), fault.reason)
 }

@@ -1,12 +1,12 @@
 //! The time for `cib-last-written`.
 
-use pcmk_types::time::{Here, Time};
+use pcmk_types::time::{LocalClock, Time};
 use sansio::Now;
 
 /// The local time in the format of `ctime(3)`, without the newline.
 pub(crate) fn stamp(now: Now) -> String {
     let epoch_s = now.wall.0.div_euclid(1_000_000_000);
-    Time::at(Here { epoch_s, utc_offset_s: now.utc_offset_s }).show_like_ctime()
+    Time::at(LocalClock { epoch_s, utc_offset_s: now.utc_offset_s }).format_ctime()
 }
 
 #[cfg(test)]

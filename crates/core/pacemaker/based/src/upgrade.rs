@@ -75,7 +75,7 @@ pub(crate) fn schemas_reply(request: &Request, newest: Version, out: &mut Outbox
         out.log(Level::Warning, "Rejecting schema request without a version");
         return Reply::new(rc::EPROTO);
     };
-    let version = Version::named(version.trim_end_matches(".rng"));
+    let version = Version::from_name(version.trim_end_matches(".rng"));
     match version.and_then(|version| schema_files(version, newest)) {
         Some(files) => Reply::ok().with_text(files),
         None => Reply::new(rc::EPROTO),

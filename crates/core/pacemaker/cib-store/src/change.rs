@@ -5,7 +5,7 @@
 use ha_xml::patchset::{self, PatchError, Version};
 use ha_xml::{Document, EditError, Form, NodeRef, ParseError};
 
-use crate::journal::{Record, What};
+use crate::journal::{Payload, Record};
 use crate::text;
 
 /// A configuration change that has been executed.
@@ -24,10 +24,10 @@ pub(crate) fn record(change: &Change, number: u64) -> Record {
     let after = Version::of(change.after.root());
     let patch = change.patch.as_ref().filter(|patch| is_exact(patch, change, before, after));
     let what = match patch {
-        Some(patch) => What::Patch(stored_patch(patch, &change.after)),
-        None => What::Whole(text::whole_text(&change.after)),
+        Some(patch) => Payload::Patch(stored_patch(patch, &change.after)),
+        None => Payload::Whole(text::whole_text(&change.after)),
     };
-    Record { number, before, after, what }
+    Record { number, before, after, payload: what }
 }
 
 /// [STO-11] Whether applying the patchset to the stored CIB, which has no status section, is
@@ -182,20 +182,20 @@ pub(crate) fn replay(cib: &mut Document, record: &Record) -> Result<(), ReplayEr
         let actual = Version::of(cib.root());
         return Err(ReplayError::WrongVersion { expected: record.before, actual });
     }
-    match &record.what {
-        What::Patch(text) => {
+    match &record.payload {
+        Payload::Patch(text) => {
             let patch = Document::parse(text.as_bytes())?;
             let before = cib.snapshot();
             // Status updates have incremented `num_updates` since the previous record, and they are
             // not stored.
             text::set(cib, "num_updates", &record.before.0[2].to_string());
-            let check = patchset::Check { version: true, digest: None };
+            let check = patchset::ApplyChecks { version: true, digest: None };
             if let Err(error) = patchset::apply(cib, patch.root(), check) {
                 *cib = before;
                 return Err(error.into());
             }
         }
-        What::Whole(text) => {
+        Payload::Whole(text) => {
             let mut whole = Document::parse(text.as_bytes())?;
             text::prepare_for_use(&mut whole, false);
             *cib = whole;

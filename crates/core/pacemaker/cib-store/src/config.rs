@@ -10,16 +10,14 @@ use crate::text;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
     /// The CIB directory, for messages.
-    #[deprecated = "later:folder=directory"]
-    pub folder: String,
+    pub directory: String,
     /// Whether files are written. If not, none is set aside either, and every change counts as
     /// durable. This is `pacemaker-based -s` without `-w`.
     pub writes: bool,
     /// Whether a status section in the file is loaded, as with `pacemaker-based -s`.
     pub keep_status: bool,
     /// The CIB to use if there is no usable file: version 0.0.0, with empty sections.
-    #[deprecated = "later:nothing=empty_cib"]
-    pub nothing: String,
+    pub empty_cib: String,
     /// Random bytes from the operating system, which must differ in each run.
     pub random: [u8; 16],
 }

@@ -4,7 +4,7 @@ use sansio::JobId;
 use sansio::edge::{FileError, FileStep, FilesId, FilesOutcome, Lane, Level};
 
 use crate::change::Change;
-use crate::loaded::Started;
+use crate::loaded::LoadedCib;
 use crate::text::{BaseJob, BaseText};
 
 /// The lane for writing the journal. Lanes run in parallel, and each one runs its steps in order.
@@ -16,12 +16,10 @@ pub const BASE_LANE: Lane = Lane(1);
 #[derive(Clone, Debug)]
 pub enum Input {
     /// The result of an [`Output::Files`].
-    #[deprecated = "later:Files=FilesDone"]
-    Files { id: FilesId, outcome: FilesOutcome },
+    FilesDone { id: FilesId, outcome: FilesOutcome },
     /// Whether the CIB from [`Output::Loaded`] is valid against its schema. An invalid one stays on
     /// disk unchanged until a change replaces it.
-    #[deprecated = "later:Judged=Validated"]
-    Judged { valid: bool },
+    Validated { valid: bool },
     /// The configuration has changed; see [`Store::change`](crate::Store::change).
     Changed(Box<Change>),
     /// An [`Output::MakeBase`] job has completed.
@@ -52,19 +50,16 @@ pub enum Output {
         job: BaseJob,
     },
     /// The files have been read, and this is the resulting CIB.
-    #[deprecated = "later:Started=Loaded"]
-    Started(Box<Started>),
+    Loaded(Box<LoadedCib>),
     /// The files cannot be used, so the daemon must not start. The text is for the log.
-    #[deprecated = "later:Refused=LoadFailed"]
-    Refused(String),
+    LoadFailed(String),
     /// All changes up to this number are durable.
     Durable(u64),
     /// Neither the journal nor `cib.xml` could take the changes that are not durable yet. The store
     /// keeps trying, and reports each further failure.
     NotDurable(Fault),
     /// The result of [`Store::test_write`](crate::Store::test_write).
-    #[deprecated = "later:Checked=TestWriteDone"]
-    Checked {
+    TestWriteDone {
         /// The ID that [`Store::test_write`](crate::Store::test_write) returned.
         id: FilesId,
         /// Why the test write failed, if it did.
@@ -86,21 +81,18 @@ pub enum Durability {
     Durable,
     /// The disk is full, failing or not responding. The daemon refuses clients' configuration
     /// changes before it broadcasts them.
-    #[deprecated = "later:Waiting=Failing"]
-    Waiting(Fault),
+    Failing(Fault),
     /// Writes are disabled for this reason, and nothing waits for the disk. Either the
     /// administrator disabled them, another process modified a file, or a file could not be set
     /// aside.
-    #[deprecated = "later:Off=Disabled"]
-    Off(String),
+    Disabled(String),
 }
 
 /// Why changes cannot be made durable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fault {
     /// The reason, for the log.
-    #[deprecated = "later:why=reason"]
-    pub why: String,
+    pub reason: String,
     /// The error for clients: `ENOSPC`, `EROFS` or `EDQUOT`, which suggest a remedy, or else `EIO`.
     pub errno: i32,
 }
@@ -116,6 +108,6 @@ impl Fault {
             Some(FileError::System(errno)) if Self::SPECIFIC_ERRNOS.contains(&errno) => errno,
             _ => Self::EIO,
         };
-        Self { why, errno }
+        Self { reason: why, errno }
     }
 }

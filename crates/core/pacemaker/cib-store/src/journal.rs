@@ -26,33 +26,29 @@ use sansio::wire::{Malformed, Reader, Writer};
 /// The random ID of a journal.
 pub type JournalId = [u8; 16];
 /// An MD5 digest.
-#[deprecated = "later:Check=Checksum"]
-pub type Check = [u8; 16];
+pub type Checksum = [u8; 16];
 
 const JOURNAL_MAGIC: &[u8; 8] = b"SYSCIBJ1";
 const BASE_ENTRY_MAGIC: &[u8; 8] = b"SYSCIBN1";
 /// The longest text in a record. A greater length indicates corruption.
-#[deprecated = "later:TEXT_MAX=MAX_TEXT_BYTES"]
-pub const TEXT_MAX: usize = 256 << 20;
+pub const MAX_TEXT_BYTES: usize = 256 << 20;
 /// The most bases in one base entry: the current `cib.xml`, and the failed attempts since then, any
 /// of which may have replaced it.
 pub(crate) const MAX_BASES: usize = 16;
 /// The offset of the first record.
-#[deprecated = "later:HEAD_LEN=HEADER_BYTES"]
-pub const HEAD_LEN: usize = 8 + 16 + 16 + 8 + 12 + 16;
+pub const HEADER_BYTES: usize = 8 + 16 + 16 + 8 + 12 + 16;
 
 /// A `cib.xml` that a journal's changes apply to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Base {
     /// The digest, as in `cib.xml.sig`.
-    pub digest: Check,
+    pub digest: Checksum,
     /// The number of the last change that the file contains.
     pub number: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Head=Header"]
-pub struct Head {
+pub struct Header {
     pub id: JournalId,
     /// The `cib.xml` that was current when the journal was created.
     pub base: Base,
@@ -62,8 +58,7 @@ pub struct Head {
 
 /// The content of a change.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:What=Payload"]
-pub enum What {
+pub enum Payload {
     /// A format 2 patchset, without a digest and without changes to the status section.
     Patch(String),
     /// The whole CIB, without the status section.
@@ -79,15 +74,13 @@ pub struct Record {
     pub before: Version,
     /// The CIB's version after the change.
     pub after: Version,
-    #[deprecated = "later:what=payload"]
-    pub what: What,
+    pub payload: Payload,
 }
 
 /// A decoded journal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Journal {
-    #[deprecated = "later:head=header"]
-    pub head: Head,
+    pub header: Header,
     /// The valid records.
     pub records: Vec<Record>,
     pub tail: Tail,
@@ -98,15 +91,13 @@ pub struct Journal {
 pub enum Tail {
     None,
     /// This many bytes of a record whose write was interrupted.
-    #[deprecated = "later:Cut=Truncated"]
-    Cut(usize),
+    Truncated(usize),
     /// This many bytes, in which an invalid record is followed by another record. An interrupted
     /// write cannot leave that.
-    #[deprecated = "later:Damaged=Corrupt"]
-    Damaged(usize),
+    Corrupt(usize),
 }
 
-fn md5(parts: &[&[u8]]) -> Check {
+fn md5(parts: &[&[u8]]) -> Checksum {
     let mut hash = Md5::new();
     for part in parts {
         hash.update(part);
@@ -115,8 +106,7 @@ fn md5(parts: &[&[u8]]) -> Check {
 }
 
 /// Encodes a journal's header. Also returns its checksum, which the first record is chained to.
-#[deprecated = "later:encode_head=encode_header"]
-pub fn encode_head(head: &Head) -> (Vec<u8>, Check) {
+pub fn encode_header(head: &Header) -> (Vec<u8>, Checksum) {
     let mut w = Writer::new();
     w.raw(JOURNAL_MAGIC).raw(&head.id);
     put_version(put_base(&mut w, head.base), head.version);
@@ -128,9 +118,9 @@ pub fn encode_head(head: &Head) -> (Vec<u8>, Check) {
 
 /// Encodes a record's body, which does not depend on its journal or its position.
 pub fn encode_body(record: &Record) -> Vec<u8> {
-    let (kind, text) = match &record.what {
-        What::Patch(text) => (0, text),
-        What::Whole(text) => (1, text),
+    let (kind, text) = match &record.payload {
+        Payload::Patch(text) => (0, text),
+        Payload::Whole(text) => (1, text),
     };
     let mut w = Writer::new();
     put_version(put_version(w.u64(record.number).u8(kind), record.before), record.after).text(text);
@@ -138,7 +128,7 @@ pub fn encode_body(record: &Record) -> Vec<u8> {
 }
 
 /// Appends a record to `into`, chained to the checksum `last`. Returns the record's own checksum.
-pub fn encode_record(into: &mut Vec<u8>, id: JournalId, last: Check, body: &[u8]) -> Check {
+pub fn encode_record(into: &mut Vec<u8>, id: JournalId, last: Checksum, body: &[u8]) -> Checksum {
     let checksum = chained_checksum(last, body);
     let mut w = Writer::new();
     w.raw(record_marker(&id)).blob(body).raw(&checksum);
@@ -153,7 +143,7 @@ fn record_marker(id: &JournalId) -> &[u8] {
 
 /// [STO-5] A record's checksum. It covers the previous one, so a record is valid only directly
 /// after the record that preceded it when it was written.
-fn chained_checksum(last: Check, body: &[u8]) -> Check {
+fn chained_checksum(last: Checksum, body: &[u8]) -> Checksum {
     if mutant::active("STO-5/weaken") {
         return md5(&[body]);
     }
@@ -161,8 +151,7 @@ fn chained_checksum(last: Check, body: &[u8]) -> Check {
 }
 
 /// Encodes a base entry for one journal. Only the newest `MAX_BASES` bases are kept.
-#[deprecated = "later:encode_note=encode_base_entry"]
-pub fn encode_note(id: JournalId, bases: &[Base]) -> Vec<u8> {
+pub fn encode_base_entry(id: JournalId, bases: &[Base]) -> Vec<u8> {
     let bases = &bases[bases.len().saturating_sub(MAX_BASES)..];
     let mut w = Writer::new();
     w.raw(BASE_ENTRY_MAGIC).raw(&id).u32(u32::try_from(bases.len()).unwrap_or(0));
@@ -188,8 +177,7 @@ fn put_version(w: &mut Writer, version: Version) -> &mut Writer {
 ///
 /// # Errors
 /// The entry is truncated or corrupt, or other bytes follow it.
-#[deprecated = "later:decode_note=decode_base_entry"]
-pub fn decode_note(bytes: &[u8]) -> Result<(JournalId, Vec<Base>), Malformed> {
+pub fn decode_base_entry(bytes: &[u8]) -> Result<(JournalId, Vec<Base>), Malformed> {
     let mut r = Reader::new(bytes);
     let entry = read_base_entry(&mut r, bytes)?;
     r.end()?;
@@ -234,13 +222,13 @@ pub fn decode(bytes: &[u8]) -> Result<Journal, Malformed> {
     }
     let id = read_16_bytes(&mut r, "a journal ID")?;
     let base = read_base(&mut r)?;
-    let head = Head { id, base, version: read_version(&mut r)? };
+    let head = Header { id, base, version: read_version(&mut r)? };
     let covered = r.offset();
     let mut last = read_16_bytes(&mut r, "a checksum")?;
     if last != md5(&[&bytes[..covered]]) {
         return Err(r.refuse("a matching checksum"));
     }
-    let mut journal = Journal { head, records: Vec::new(), tail: Tail::None };
+    let mut journal = Journal { header: head, records: Vec::new(), tail: Tail::None };
     let mut number = head.base.number;
     loop {
         let rest = &bytes[r.offset()..];
@@ -264,7 +252,7 @@ fn follows(record: &Record, number: u64) -> bool {
 }
 
 /// [STO-5] Reads the next record, if it is complete and was written after the previous one.
-fn read_record(r: &mut Reader<'_>, id: &JournalId, last: Check) -> Option<(Record, Check)> {
+fn read_record(r: &mut Reader<'_>, id: &JournalId, last: Checksum) -> Option<(Record, Checksum)> {
     let (body, checksum) = read_frame(r, id).ok()?;
     let is_valid = checksum == chained_checksum(last, body) || mutant::active("STO-5/remove");
     if !is_valid {
@@ -273,11 +261,11 @@ fn read_record(r: &mut Reader<'_>, id: &JournalId, last: Check) -> Option<(Recor
     Some((decode_body(body).ok()?, checksum))
 }
 
-fn read_frame<'a>(r: &mut Reader<'a>, id: &JournalId) -> Result<(&'a [u8], Check), Malformed> {
+fn read_frame<'a>(r: &mut Reader<'a>, id: &JournalId) -> Result<(&'a [u8], Checksum), Malformed> {
     if r.take(4, "a record marker")? != record_marker(id) {
         return Err(r.refuse("a record marker"));
     }
-    let body = r.blob(TEXT_MAX, "a record")?;
+    let body = r.blob(MAX_TEXT_BYTES, "a record")?;
     Ok((body, read_16_bytes(r, "a checksum")?))
 }
 
@@ -287,14 +275,14 @@ fn decode_body(body: &[u8]) -> Result<Record, Malformed> {
     let kind = r.u8("a record type")?;
     let before = read_version(&mut r)?;
     let after = read_version(&mut r)?;
-    let text = r.text(TEXT_MAX, "a text")?.to_string();
+    let text = r.text(MAX_TEXT_BYTES, "a text")?.to_string();
     let what = match kind {
-        0 => What::Patch(text),
-        1 => What::Whole(text),
+        0 => Payload::Patch(text),
+        1 => Payload::Whole(text),
         _ => return Err(r.refuse("a patch or a whole CIB")),
     };
     r.end()?;
-    Ok(Record { number, before, after, what })
+    Ok(Record { number, before, after, payload: what })
 }
 
 /// Distinguishes an interrupted write from corruption. Nothing is appended before the previous
@@ -304,7 +292,7 @@ fn classify_tail(rest: &[u8], id: &JournalId) -> Tail {
     let mut r = Reader::new(rest);
     let has_next_record =
         read_frame(&mut r, id).is_ok() && r.take(4, "a mark").is_ok_and(|m| m == record_marker(id));
-    if has_next_record { Tail::Damaged(rest.len()) } else { Tail::Cut(rest.len()) }
+    if has_next_record { Tail::Corrupt(rest.len()) } else { Tail::Truncated(rest.len()) }
 }
 
 fn read_base(r: &mut Reader<'_>) -> Result<Base, Malformed> {

@@ -38,7 +38,7 @@ use sansio::{Core, Mono, Now, Outbox};
 pub use change::Change;
 pub use config::Config;
 pub use interface::{BASE_LANE, Durability, Fault, Input, JOURNAL_LANE, Output};
-pub use loaded::{From, Started};
+pub use loaded::{CibSource, LoadedCib};
 pub use text::{BaseJob, BaseText};
 
 use loader::{LoadStep, Loader};
@@ -81,15 +81,13 @@ impl Store {
     }
 
     /// Whether the next change that can still be refused should wait for [`Store::test_write`].
-    #[deprecated = "later:wants_check=wants_test_write"]
-    pub fn wants_check(&self, now: Now) -> bool {
+    pub fn wants_test_write(&self, now: Now) -> bool {
         matches!(&self.phase, Phase::Running(writer) if writer.wants_test_write(now))
     }
 
     /// Tests whether the disk can take a change of `len` bytes. The result is
     /// [`Output::TestWriteDone`]. Returns `None` unless the store is running.
-    #[deprecated = "later:check=test_write"]
-    pub fn check(&mut self, now: Now, len: usize) -> Option<FilesId> {
+    pub fn test_write(&mut self, now: Now, len: usize) -> Option<FilesId> {
         let Phase::Running(writer) = &mut self.phase else { return None };
         Some(writer.test_write(now, len, &mut self.out))
     }
@@ -108,9 +106,9 @@ impl Store {
         match &self.phase {
             Phase::Running(writer) => writer.durability().clone(),
             Phase::Loading(..) => {
-                Durability::Waiting(Fault::new("the CIB files are still being read".into(), None))
+                Durability::Failing(Fault::new("the CIB files are still being read".into(), None))
             }
-            Phase::Stopped(_) => Durability::Off("CIB storage has shut down".into()),
+            Phase::Stopped(_) => Durability::Disabled("CIB storage has shut down".into()),
         }
     }
 
@@ -127,7 +125,7 @@ impl Store {
             }
             LoadStep::Refused(why) => {
                 self.phase = Phase::Stopped(0);
-                self.out.push(Output::Refused(why));
+                self.out.push(Output::LoadFailed(why));
             }
             LoadStep::Done(outcome) => {
                 let writer =
@@ -144,7 +142,7 @@ impl Core for Store {
 
     fn handle(&mut self, now: Now, input: Input) {
         match (&mut self.phase, input) {
-            (Phase::Loading(..), Input::Files { id, outcome }) => {
+            (Phase::Loading(..), Input::FilesDone { id, outcome }) => {
                 self.on_files_read(now, id, outcome);
             }
             (Phase::Loading(..), Input::Stop) => {

@@ -12,9 +12,9 @@ use sansio::wire::Malformed;
 use crate::change::ReplayError;
 use crate::config::Config;
 use crate::journal::Journal;
-use crate::loaded::From;
+use crate::loaded::CibSource;
 use crate::names::{JOURNAL, LAST, SIG, XML};
-use crate::text::Unusable;
+use crate::text::UnusableFile;
 
 /// The changes of a journal that could not be replayed.
 pub(crate) struct LostChanges {
@@ -25,7 +25,7 @@ pub(crate) struct LostChanges {
 }
 
 fn path_of(config: &Config, name: &str) -> String {
-    format!("{}/{name}", config.folder)
+    format!("{}/{name}", config.directory)
 }
 
 fn reason(failed: FilesFailed) -> String {
@@ -45,7 +45,7 @@ fn reason(failed: FilesFailed) -> String {
 }
 
 pub(crate) fn unreadable(config: &Config, name: Option<&String>, failed: FilesFailed) -> String {
-    let name = name.map_or_else(|| config.folder.clone(), |name| path_of(config, name));
+    let name = name.map_or_else(|| config.directory.clone(), |name| path_of(config, name));
     format!(
         "{name} cannot be read: {}. This node cannot load the CIB. Check the disk and the \
          ownership of the files, then start Pacemaker again",
@@ -85,23 +85,23 @@ pub(crate) fn no_digest(config: &Config) -> String {
     )
 }
 
-pub(crate) fn archive_unusable(config: &Config, name: &str, why: &Unusable) -> String {
+pub(crate) fn archive_unusable(config: &Config, name: &str, why: &UnusableFile) -> String {
     format!("Skipping archive {}: {}", path_of(config, name), describe_unusable(why, name))
 }
 
-fn describe_unusable(why: &Unusable, name: &str) -> String {
+fn describe_unusable(why: &UnusableFile, name: &str) -> String {
     match why {
-        Unusable::Missing => "it does not exist".into(),
-        Unusable::Empty => "it is empty".into(),
-        Unusable::Malformed(error) => format!("it is not well-formed XML ({error})"),
-        Unusable::WrongRoot { name: root } => {
+        UnusableFile::Missing => "it does not exist".into(),
+        UnusableFile::Empty => "it is empty".into(),
+        UnusableFile::Malformed(error) => format!("it is not well-formed XML ({error})"),
+        UnusableFile::WrongRoot { name: root } => {
             format!("it is not well-formed XML (its root element is <{root}>, not <cib>)")
         }
-        Unusable::Misplaced => {
+        UnusableFile::Misplaced => {
             "its resources are not inside <configuration> and <resources>; check the tags".into()
         }
-        Unusable::NoDigest => format!("its digest file {name}.sig is empty"),
-        Unusable::WrongDigest { expected, calculated } => format!(
+        UnusableFile::NoDigest => format!("its digest file {name}.sig is empty"),
+        UnusableFile::WrongDigest { expected, calculated } => format!(
             "its digest is {calculated}, but {name}.sig contains {expected}; it was edited \
              manually or is corrupt"
         ),
@@ -112,7 +112,7 @@ fn describe_unusable(why: &Unusable, name: &str) -> String {
 /// aside.
 pub(crate) fn unusable(
     config: &Config,
-    why: &Unusable,
+    why: &UnusableFile,
     xml: Option<&str>,
     sig: Option<&str>,
 ) -> (Level, String) {
@@ -126,7 +126,7 @@ pub(crate) fn unusable(
         (Some(saved_as), None) => text += &format!(". It was saved as {saved_as}"),
         (None, Some(saved_as)) => text += &format!(". Its digest was saved as {saved_as}"),
     }
-    if matches!(why, Unusable::WrongDigest { .. } | Unusable::NoDigest) {
+    if matches!(why, UnusableFile::WrongDigest { .. } | UnusableFile::NoDigest) {
         text += ". If it was edited on purpose, load it with cibadmin --replace --xml-file";
     }
     (Level::Error, text)
@@ -137,10 +137,14 @@ pub(crate) fn repaired(config: &Config, repair: Repair) -> String {
 }
 
 /// The reason for not starting, where the node would otherwise run without resources [STO-15].
-pub(crate) fn would_lose_resources(config: &Config, why: &Unusable, from: &From) -> String {
+pub(crate) fn would_lose_resources(
+    config: &Config,
+    why: &UnusableFile,
+    from: &CibSource,
+) -> String {
     let fallback = match from {
-        From::Archive(name) => format!("The newest usable archive, {name}, has no resources"),
-        From::File | From::Nothing => "There is no usable archive".into(),
+        CibSource::Archive(name) => format!("The newest usable archive, {name}, has no resources"),
+        CibSource::File | CibSource::Empty => "There is no usable archive".into(),
     };
     format!(
         "{} cannot be used: {}. {fallback}, so this node does not start, and no file was changed. \
@@ -152,10 +156,14 @@ pub(crate) fn would_lose_resources(config: &Config, why: &Unusable, from: &From)
 }
 
 /// Reports the fallback if the CIB does not come from `cib.xml`.
-pub(crate) fn report_fallback(config: &Config, from: &From, messages: &mut Vec<(Level, String)>) {
+pub(crate) fn report_fallback(
+    config: &Config,
+    from: &CibSource,
+    messages: &mut Vec<(Level, String)>,
+) {
     match from {
-        From::File => {}
-        From::Archive(name) => messages.push((
+        CibSource::File => {}
+        CibSource::Archive(name) => messages.push((
             Level::Error,
             format!(
                 "Continuing with the newest usable archive, {}. Later changes are lost unless \
@@ -163,10 +171,10 @@ pub(crate) fn report_fallback(config: &Config, from: &From, messages: &mut Vec<(
                 path_of(config, name)
             ),
         )),
-        From::Nothing => {
+        CibSource::Empty => {
             let text = format!(
                 "Continuing with an empty configuration: {} contains no usable CIB",
-                config.folder
+                config.directory
             );
             messages.push((Level::Notice, text));
         }
@@ -198,12 +206,12 @@ pub(crate) fn journal_not_replayed(
     lost: &LostChanges,
     saved_as: &str,
 ) -> String {
-    let end = found.records.last().map_or(found.head.version, |record| record.after);
+    let end = found.records.last().map_or(found.header.version, |record| record.after);
     let why = lost.why.as_ref().map_or_else(
         || {
             format!(
                 "is based on version {} of a file that has been replaced or removed",
-                found.head.version
+                found.header.version
             )
         },
         |why| format!("could not be replayed completely: {why}"),
@@ -255,7 +263,7 @@ pub(crate) fn cannot_set_aside(config: &Config, failed: FilesFailed) -> String {
     format!(
         "Could not set aside unusable files in {}: {}. Disk writes are disabled until the CIB \
          manager restarts, so only other nodes save changes",
-        config.folder,
+        config.directory,
         reason(failed)
     )
 }
@@ -284,7 +292,7 @@ pub(crate) fn journal_failed(config: &Config, failed: FilesFailed) -> String {
 }
 
 pub(crate) fn test_write_failed(config: &Config, failed: FilesFailed) -> String {
-    format!("{} is not writable: {}", config.folder, reason(failed))
+    format!("{} is not writable: {}", config.directory, reason(failed))
 }
 
 pub(crate) fn base_failed(config: &Config, failed: FilesFailed) -> String {
@@ -304,7 +312,7 @@ pub(crate) fn base_up_to_date(config: &Config) -> String {
 }
 
 pub(crate) fn unresponsive(config: &Config, time: Duration) -> String {
-    format!("the disk that holds {} has not responded for {} s", config.folder, time.as_secs())
+    format!("the disk that holds {} has not responded for {} s", config.directory, time.as_secs())
 }
 
 pub(crate) fn not_durable(why: &str) -> String {
@@ -316,7 +324,7 @@ pub(crate) fn not_durable(why: &str) -> String {
 }
 
 pub(crate) fn durable_again(config: &Config) -> String {
-    format!("Configuration changes are being saved in {} again", config.folder)
+    format!("Configuration changes are being saved in {} again", config.directory)
 }
 
 pub(crate) fn shutdown_incomplete(config: &Config, unsaved_changes: u64) -> String {

@@ -10,11 +10,9 @@ pub const LAST: &str = "cib.last";
 /// Changes that `cib.xml` may not have yet.
 pub const JOURNAL: &str = "cib.journal";
 /// The base entries, which identify the versions of `cib.xml` that the journal applies to.
-#[deprecated = "later:NOTE=JOURNAL_BASE"]
-pub const NOTE: &str = "cib.journal.base";
+pub const JOURNAL_BASE: &str = "cib.journal.base";
 /// The prefix of a file that was set aside, as in Pacemaker. Six random characters follow.
-#[deprecated = "later:ASIDE=SET_ASIDE_PREFIX"]
-pub const ASIDE: &str = "cib.auto.";
+pub const SET_ASIDE_PREFIX: &str = "cib.auto.";
 
 pub(crate) const NEW_XML: &str = "cib.new";
 pub(crate) const NEW_SIG: &str = "cib.new.sig";
@@ -29,8 +27,7 @@ pub(crate) const TEMPORARY: [&str; 7] =
     [NEW_XML, NEW_SIG, NEW_LAST, NEW_JOURNAL, NEW_JOURNAL_BASE, OLD_XML, OLD_SIG];
 
 /// The number of archives, after which the first is overwritten.
-#[deprecated = "later:SERIES_MAX=MAX_ARCHIVES"]
-pub const SERIES_MAX: u32 = 100;
+pub const MAX_ARCHIVES: u32 = 100;
 
 /// The name of the archive with this number.
 pub fn archive(number: u32) -> String {

@@ -2,7 +2,7 @@
 //! histories and power losses.
 
 use ha_xml::{Document, patchset};
-use sansio::edge::{FileError, FileFound, FileStep, FilesFailed, Lane, Level, Listing};
+use sansio::edge::{FileEntry, FileError, FileStep, FileStepResult, FilesFailed, Lane, Level};
 use sansio::{Cancel, Job, Wall, step};
 
 use super::*;
@@ -15,7 +15,13 @@ fn at(ms: u64) -> Now {
 
 fn config() -> Config {
     let nothing = "<cib epoch=\"0\" num_updates=\"0\" admin_epoch=\"0\"/>".into();
-    Config { folder: "/cib".into(), writes: true, keep_status: false, nothing, random: [5; 16] }
+    Config {
+        directory: "/cib".into(),
+        writes: true,
+        keep_status: false,
+        empty_cib: nothing,
+        random: [5; 16],
+    }
 }
 
 fn files(outputs: &[Output]) -> Vec<(FilesId, Lane, Vec<FileStep>)> {
@@ -35,7 +41,7 @@ fn durable(outputs: &[Output]) -> Vec<u64> {
 }
 
 fn answer(store: &mut Store, now: Now, id: FilesId, outcome: FilesOutcome) -> Vec<Output> {
-    step(store, now, Input::Files { id, outcome })
+    step(store, now, Input::FilesDone { id, outcome })
 }
 
 /// A store that has loaded a valid `cib.xml`, and its CIB.
@@ -45,8 +51,8 @@ fn running() -> (Store, Document) {
     let asked: Vec<_> = std::iter::from_fn(|| store.poll_output()).collect();
     let (id, _, steps) = files(&asked).remove(0);
     assert_eq!(steps, [FileStep::List { prefix: "cib".into() }]);
-    let listing = |name: &str| Listing { name: name.into(), len: 9, ctime_ns: 1, usable: true };
-    let listed = FileFound::Listed(vec![listing(names::XML), listing(names::SIG)]);
+    let listing = |name: &str| FileEntry { name: name.into(), len: 9, ctime_ns: 1, usable: true };
+    let listed = FileStepResult::Listed(vec![listing(names::XML), listing(names::SIG)]);
     let outputs = answer(&mut store, at(0), id, Ok(vec![listed]));
     let (id, _, steps) = files(&outputs).remove(0);
     let content = |step: &FileStep| match step {
@@ -54,13 +60,13 @@ fn running() -> (Store, Document) {
         FileStep::Read { name, .. } if name == names::SIG => Some(file.digest.clone().into_bytes()),
         _ => None,
     };
-    let found = steps.iter().map(|step| FileFound::Content(content(step))).collect();
+    let found = steps.iter().map(|step| FileStepResult::Content(content(step))).collect();
     let outputs = answer(&mut store, at(0), id, Ok(found));
     let started = outputs.into_iter().find_map(|output| match output {
-        Output::Started(started) => Some(started),
+        Output::Loaded(started) => Some(started),
         _ => None,
     });
-    assert!(step(&mut store, at(0), Input::Judged { valid: true }).is_empty());
+    assert!(step(&mut store, at(0), Input::Validated { valid: true }).is_empty());
     (store, started.unwrap().cib)
 }
 
@@ -94,7 +100,7 @@ fn all_that_waits_goes_with_one_sync() {
     assert!(matches!(&steps[..], [
         FileStep::Create { .. },
         FileStep::Rename { to, .. },
-        FileStep::SyncFolder
+        FileStep::SyncDirectory
     ] if to == names::JOURNAL));
     for value in ["2", "3", "4"] {
         let changed = Input::Changed(Box::new(change(&mut cib, value)));
@@ -118,7 +124,7 @@ fn the_file_follows_and_the_journal_goes() {
     let outputs = make_base(&mut store, at(701), &outputs);
     let (id, lane, steps) = files(&outputs).remove(0);
     assert_eq!(lane, BASE_LANE);
-    assert_eq!(steps.iter().filter(|step| **step == FileStep::SyncFolder).count(), 3);
+    assert_eq!(steps.iter().filter(|step| **step == FileStep::SyncDirectory).count(), 3);
     let outputs = answer(&mut store, at(720), id, Ok(vec![]));
     let (id, lane, steps) = files(&outputs).remove(0);
     assert_eq!((lane, &steps[0]), (JOURNAL_LANE, &FileStep::Remove { name: "cib.journal".into() }));
@@ -135,7 +141,7 @@ fn a_disk_that_does_not_answer_is_said_to_be_silent_and_then_well() {
     assert_eq!(store.durability(), Durability::Durable);
     let outputs = sansio::run_due(&mut store, at(5000));
     assert!(
-        matches!(store.durability(), Durability::Waiting(Fault { why, errno: 5 }) if why.contains("5 s"))
+        matches!(store.durability(), Durability::Failing(Fault { reason: why, errno: 5 }) if why.contains("5 s"))
     );
     assert!(outputs.iter().any(|o| matches!(o, Output::Log { level: Level::Error, .. })));
     let outputs = answer(&mut store, at(9000), journal, Ok(vec![]));
@@ -150,7 +156,7 @@ fn a_full_disk_is_tried_again_and_gets_a_whole_file() {
     let outputs = step(&mut store, at(0), Input::Changed(Box::new(change(&mut cib, "1"))));
     let outputs = answer(&mut store, at(1), files(&outputs)[0].0, full());
     assert!(
-        matches!(store.durability(), Durability::Waiting(Fault { why, errno: 28 }) if why.contains("full"))
+        matches!(store.durability(), Durability::Failing(Fault { reason: why, errno: 28 }) if why.contains("full"))
     );
     let outputs = make_base(&mut store, at(1), &outputs);
     answer(&mut store, at(2), files(&outputs)[0].0, full());
@@ -170,17 +176,17 @@ fn without_disk_writes_nothing_is_written_and_nothing_waits() {
     let mut store = Store::new(Config { writes: false, ..config() });
     let asked: Vec<_> = std::iter::from_fn(|| store.poll_output()).collect();
     let outputs =
-        answer(&mut store, at(0), files(&asked)[0].0, Ok(vec![FileFound::Listed(vec![])]));
-    let none = vec![FileFound::Content(None); 5];
+        answer(&mut store, at(0), files(&asked)[0].0, Ok(vec![FileStepResult::Listed(vec![])]));
+    let none = vec![FileStepResult::Content(None); 5];
     let outputs = answer(&mut store, at(0), files(&outputs)[0].0, Ok(none));
     let mut cib = outputs
         .into_iter()
         .find_map(|output| match output {
-            Output::Started(started) => Some(started.cib),
+            Output::Loaded(started) => Some(started.cib),
             _ => None,
         })
         .unwrap();
-    step(&mut store, at(0), Input::Judged { valid: true });
+    step(&mut store, at(0), Input::Validated { valid: true });
     let before = cib.snapshot();
     text::set(&mut cib, "epoch", "1");
     let changed = Change { before, after: cib, patch: None };
@@ -203,7 +209,7 @@ fn status_is_not_in_the_journal() {
     for patch in [patch, None] {
         let changed = Change { before: before.snapshot(), after: cib.snapshot(), patch };
         let record = change::record(&changed, 1);
-        let (journal::What::Patch(text) | journal::What::Whole(text)) = &record.what;
+        let (journal::Payload::Patch(text) | journal::Payload::Whole(text)) = &record.payload;
         assert!(!text.contains("secret") && text.contains("epoch=\"5\""), "{text}");
     }
     store.change(at(0), Change { before, after: cib, patch: None });
@@ -214,8 +220,8 @@ fn status_is_not_in_the_journal() {
 fn start_with_unreadable(unreadable: &str) -> (Store, Vec<Output>) {
     let mut store = Store::new(config());
     let asked: Vec<_> = std::iter::from_fn(|| store.poll_output()).collect();
-    let listing = |name: &str| Listing { name: name.into(), len: 9, ctime_ns: 1, usable: false };
-    let listed = FileFound::Listed(vec![listing(names::XML), listing(unreadable)]);
+    let listing = |name: &str| FileEntry { name: name.into(), len: 9, ctime_ns: 1, usable: false };
+    let listed = FileStepResult::Listed(vec![listing(names::XML), listing(unreadable)]);
     let mut outputs = answer(&mut store, at(0), files(&asked)[0].0, Ok(vec![listed]));
     while let Some((id, _, steps)) = files(&outputs).pop() {
         let read = |(step, number): (&FileStep, u32)| match step {
@@ -223,9 +229,9 @@ fn start_with_unreadable(unreadable: &str) -> (Store, Vec<Output>) {
                 Err(FilesFailed { step: number, error: FileError::System(13) })
             }
             FileStep::Read { name, .. } if name == names::XML => {
-                Ok(FileFound::Content(Some(CIB.into())))
+                Ok(FileStepResult::Content(Some(CIB.into())))
             }
-            _ => Ok(FileFound::Content(None)),
+            _ => Ok(FileStepResult::Content(None)),
         };
         outputs = answer(&mut store, at(0), id, steps.iter().zip(0..).map(read).collect());
     }
@@ -237,16 +243,16 @@ fn an_unreadable_file_that_is_needed_is_named() {
     for name in [names::SIG, names::JOURNAL] {
         let (_, outputs) = start_with_unreadable(name);
         let expected = format!("/cib/{name} must be");
-        assert!(matches!(&outputs[..], [Output::Refused(why)] if why.starts_with(&expected)));
+        assert!(matches!(&outputs[..], [Output::LoadFailed(why)] if why.starts_with(&expected)));
     }
 }
 
 #[test]
 fn files_that_an_editor_left_to_root_are_used_and_replaced() {
     let (mut store, outputs) = start_with_unreadable(names::LAST);
-    assert!(outputs.iter().any(|o| matches!(o, Output::Started(s) if s.from == From::File)));
+    assert!(outputs.iter().any(|o| matches!(o, Output::Loaded(s) if s.source == CibSource::File)));
     // Without a digest, the file is written again at once.
-    let outputs = step(&mut store, at(0), Input::Judged { valid: true });
+    let outputs = step(&mut store, at(0), Input::Validated { valid: true });
     let (id, _, steps) = files(&make_base(&mut store, at(0), &outputs)).remove(0);
     let is_link = |step: &FileStep| matches!(step, FileStep::Link { .. });
     let link = u32::try_from(steps.iter().position(is_link).unwrap()).unwrap();

@@ -8,23 +8,21 @@ use pcmk_types::FeatureSet;
 use sansio::wire::{Malformed, Reader, Writer};
 use sansio::{Cancel, Job};
 
-use crate::journal::{Check, TEXT_MAX};
+use crate::journal::{Checksum, MAX_TEXT_BYTES};
 
 /// A CIB file that has passed its integrity check.
 #[derive(Clone, Debug)]
-#[deprecated = "later:Read=VerifiedFile"]
-pub struct Read {
+pub struct VerifiedFile {
     pub document: Document,
     /// The digest, by which a journal identifies its base.
-    pub digest: Check,
+    pub digest: Checksum,
     /// The errors from manual editing that were repaired while reading.
     pub repairs: Vec<Repair>,
 }
 
 /// Why a CIB file cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Unusable=UnusableFile"]
-pub enum Unusable {
+pub enum UnusableFile {
     Missing,
     Empty,
     /// It is not well-formed XML. The text is the parser's message.
@@ -50,15 +48,18 @@ pub enum Unusable {
 ///
 /// # Errors
 /// The file must not be used.
-pub fn read(content: Option<&[u8]>, signature: Option<&[u8]>) -> Result<Read, Unusable> {
-    let content = content.ok_or(Unusable::Missing)?;
+pub fn read(
+    content: Option<&[u8]>,
+    signature: Option<&[u8]>,
+) -> Result<VerifiedFile, UnusableFile> {
+    let content = content.ok_or(UnusableFile::Missing)?;
     if content.is_empty() {
-        return Err(Unusable::Empty);
+        return Err(UnusableFile::Empty);
     }
     let Parsed { mut document, repairs } = ha_xml::file::read(content, ParseOptions::default())
-        .map_err(|error| Unusable::Malformed(error.to_string()))?;
+        .map_err(|error| UnusableFile::Malformed(error.to_string()))?;
     if document.root().name() != "cib" {
-        return Err(Unusable::WrongRoot { name: document.root().name().to_owned() });
+        return Err(UnusableFile::WrongRoot { name: document.root().name().to_owned() });
     }
     let mut calculated = digest_of(&document);
     match signature.map(|signature| (signature, verify(&document, signature, &calculated))) {
@@ -69,10 +70,10 @@ pub fn read(content: Option<&[u8]>, signature: Option<&[u8]>) -> Result<Read, Un
             calculated = digest_of(&document);
             verify(&document, signature, &calculated).map_err(|_| why)?;
         }
-        None if has_misplaced_resources(document.root()) => return Err(Unusable::Misplaced),
+        None if has_misplaced_resources(document.root()) => return Err(UnusableFile::Misplaced),
         Some((_, Ok(()))) | None => {}
     }
-    Ok(Read { document, digest: unhex(&calculated), repairs })
+    Ok(VerifiedFile { document, digest: unhex(&calculated), repairs })
 }
 
 /// Whether the cluster would find any resource in this CIB.
@@ -102,9 +103,9 @@ fn has_misplaced_resources(cib: NodeRef<'_>) -> bool {
     !is_validated && !has_resources(cib) && defines_resources(cib)
 }
 
-fn verify(document: &Document, signature: &[u8], calculated: &str) -> Result<(), Unusable> {
+fn verify(document: &Document, signature: &[u8], calculated: &str) -> Result<(), UnusableFile> {
     if signature.is_empty() {
-        return Err(Unusable::NoDigest);
+        return Err(UnusableFile::NoDigest);
     }
     // `cibadmin --md5-sum > cib.xml.sig` and editors add a newline.
     let signature = signature.trim_ascii();
@@ -117,7 +118,7 @@ fn verify(document: &Document, signature: &[u8], calculated: &str) -> Result<(),
         return Ok(());
     }
     let expected = String::from_utf8_lossy(signature).chars().take(40).collect();
-    Err(Unusable::WrongDigest { expected, calculated: calculated.to_string() })
+    Err(UnusableFile::WrongDigest { expected, calculated: calculated.to_string() })
 }
 
 /// The digest that the Pacemaker release with this CIB's feature set would write.
@@ -132,7 +133,7 @@ pub fn escaping(cib: NodeRef<'_>) -> Escaping {
 }
 
 /// Decodes 32 hexadecimal digits.
-pub(crate) fn unhex(digest: &str) -> Check {
+pub(crate) fn unhex(digest: &str) -> Checksum {
     let mut bytes = [0; 16];
     for (byte, at) in bytes.iter_mut().zip((0..digest.len()).step_by(2)) {
         *byte =
@@ -170,7 +171,7 @@ impl BaseText {
     /// The data is truncated or malformed.
     pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
         let mut r = Reader::new(bytes);
-        let text = r.blob(TEXT_MAX, "a text")?.to_vec();
+        let text = r.blob(MAX_TEXT_BYTES, "a text")?.to_vec();
         let digest = r.text(64, "a digest")?.to_string();
         let is_empty = r.u8("the empty flag")? != 0;
         let mut number = || r.i32("a version number");

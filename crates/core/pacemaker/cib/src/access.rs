@@ -21,7 +21,7 @@ pub(crate) fn user_view(document: &Document, call: &Call<'_>) -> Result<Option<D
     if mutant::active("CIB-10/weaken") && call.has(CallOptions::XPATH) {
         return Ok(None);
     }
-    match acl.readable(document) {
+    match acl.readable_view(document) {
         Some(readable) => Ok(Some(readable)),
         None => Err(denied(format!(
             "ACLs do not allow user {} to read any part of the CIB",
@@ -71,7 +71,7 @@ pub(crate) fn authorize(log: &Changes, after: &Document, call: &Call<'_>) -> Res
     if is_status || mutant::active("CIB-11/remove") {
         return Ok(());
     }
-    acl.judge(after, log).map_err(|why| denied(why.to_string()))
+    acl.check_changes(after, log).map_err(|why| denied(why.to_string()))
 }
 
 /// [CIB-13] Refuses a request that states the values of an element that the user may not read, even
@@ -129,7 +129,7 @@ pub(crate) fn readable_part(
     call: &Call<'_>,
 ) -> Option<Document> {
     match acl_for(log.before(), call) {
-        Some(acl) => acl.readable(rejected),
+        Some(acl) => acl.readable_view(rejected),
         None => Some(rejected.snapshot()),
     }
 }
@@ -137,7 +137,7 @@ pub(crate) fn readable_part(
 /// The user's permissions in `document`, or `None` if ACLs do not apply.
 fn acl_for(document: &Document, call: &Call<'_>) -> Option<Acl> {
     let user = call.user.filter(|user| crate::acl::is_required(document, user))?;
-    Some(Acl::of(document, user, call.groups))
+    Some(Acl::for_user(document, user, call.groups))
 }
 
 fn denied(why: String) -> Refusal {

@@ -186,20 +186,6 @@ impl CallOptions {
     pub const NONE: Self = Self::empty();
 }
 
-// COMPAT: bitflags defines the new names. Delete this block once the renames are applied.
-impl CallOptions {
-    #[deprecated = "later:has=contains"]
-    pub fn has(self, other: Self) -> bool {
-        self.contains(other)
-    }
-
-    #[must_use]
-    #[deprecated = "later:with=union"]
-    pub fn with(self, other: Self) -> Self {
-        self.union(other)
-    }
-}
-
 /// A request. Start from [`Call::new`] and set the fields that matter.
 #[derive(Debug, Clone, Copy)]
 pub struct Call<'a> {
@@ -222,8 +208,7 @@ pub struct Call<'a> {
     /// The cluster's feature set, which selects the Pacemaker release whose behaviour is followed.
     pub level: FeatureSet,
     /// The highest feature set that the resulting CIB may have. `None` allows any.
-    #[deprecated = "later:limit=max_feature_set"]
-    pub limit: Option<FeatureSet>,
+    pub max_feature_set: Option<FeatureSet>,
     /// The newest schema that the resulting CIB may use.
     pub newest_schema: Version,
     /// The target schema of an upgrade (`cib_schema_max`).
@@ -260,7 +245,7 @@ impl Call<'_> {
             client: None,
             stamp: "",
             level: FeatureSet::DEFAULT,
-            limit: None,
+            max_feature_set: None,
             newest_schema: Version::V3_10,
             schema_max: None,
             digest: None,
@@ -276,8 +261,7 @@ impl Call<'_> {
     ///
     /// All other fields come from `template`. In particular, a user that the message names is
     /// ignored, because only the daemon can decide whether to trust it.
-    #[deprecated = "later:of_request=from_request"]
-    pub fn of_request<'a>(request: NodeRef<'a>, template: &Call<'a>) -> Option<Call<'a>> {
+    pub fn from_request<'a>(request: NodeRef<'a>, template: &Call<'a>) -> Option<Call<'a>> {
         let operation = Operation::from_wire(request.attr("cib_op")?)?;
         let bits = request.attr("cib_callopt").and_then(pcmk_types::number::clipped_integer);
         let bits = bits.and_then(|bits| u32::try_from(bits).ok()).unwrap_or(0);
@@ -289,7 +273,7 @@ impl Call<'_> {
             section: request.attr("cib_section"),
             input: request.child("cib_calldata").and_then(|data| data.elements().next()),
             options,
-            schema_max: request.attr("cib_schema_max").and_then(Version::named),
+            schema_max: request.attr("cib_schema_max").and_then(Version::from_name),
             digest: digest.map(|digest| (digest, set)),
             increments_version: !options.contains(CallOptions::INHIBIT_BROADCAST),
             ..*template

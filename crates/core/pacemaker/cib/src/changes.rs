@@ -54,7 +54,7 @@ pub(crate) fn increment_version(
 pub(crate) fn update_stamps(document: &mut Document, call: &Call<'_>) -> Result<(), EditError> {
     let root = document.root().id();
     document.set_attr(root, "cib-last-written", call.stamp)?;
-    let named = document.root().attr("validate-with").and_then(schema::Version::named);
+    let named = document.root().attr("validate-with").and_then(schema::Version::from_name);
     if named.is_none_or(|version| version < schema::Version::new(1, 2)) {
         return Ok(());
     }

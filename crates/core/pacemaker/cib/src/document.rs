@@ -136,7 +136,7 @@ impl Cib {
         let call = &Call { budget: Some(&budget), ..*call };
         let calls: Vec<Call<'_>> = match (call.operation, call.input) {
             (Operation::CommitTransaction, Some(input)) => {
-                input.elements().filter_map(|request| Call::of_request(request, call)).collect()
+                input.elements().filter_map(|request| Call::from_request(request, call)).collect()
             }
             _ => vec![*call],
         };
@@ -242,7 +242,7 @@ impl Cib {
     fn check_level(&self, call: &Call<'_>) -> Result<(), Refusal> {
         let root = self.document.root();
         let level = root.attr("crm_feature_set").map(FeatureSet::parse);
-        if let (Some(level), Some(limit)) = (level, call.limit)
+        if let (Some(level), Some(limit)) = (level, call.max_feature_set)
             && level > limit
         {
             let reason =

@@ -21,7 +21,7 @@ pub fn newest_schema(feature_set: FeatureSet) -> Version {
 /// libraries are, because they would then require that schema of every CIB.
 pub fn usable_schema(installed: Version, cib: NodeRef<'_>) -> Version {
     let feature_set = FeatureSet::parse_or_zero(cib.attr("crm_feature_set"));
-    let named = cib.attr("validate-with").and_then(Version::named);
+    let named = cib.attr("validate-with").and_then(Version::from_name);
     if feature_set.has_schema_4_0() || named == Some(Version::V4_0) {
         Version::V4_0
     } else {
@@ -32,7 +32,7 @@ pub fn usable_schema(installed: Version, cib: NodeRef<'_>) -> Version {
 /// Describes what makes a CIB newer than Systole supports, if anything does.
 pub fn too_new(cib: NodeRef<'_>) -> Option<String> {
     let feature_set = FeatureSet::parse_or_zero(cib.attr("crm_feature_set"));
-    let schema = cib.attr("validate-with").and_then(Version::named);
+    let schema = cib.attr("validate-with").and_then(Version::from_name);
     let (what, limit) = match schema.filter(|schema| *schema > Version::V4_0) {
         Some(schema) => (format!("schema {schema}"), Version::V4_0.to_string()),
         None if feature_set <= FeatureSet::HIGHEST => return None,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use ha_xml::Document;
 use pcmk_types::codes::ReturnCode;
-use schema::{Names, NamesChange, VERSIONS, Validator, Version, Violation};
+use schema::{IdCounts, IdCountsChange, VERSIONS, Validator, Version, Violation};
 
 use crate::outcome::Refusal;
 
@@ -17,7 +17,7 @@ pub(crate) struct Validity(Option<Arc<ValidState>>);
 #[derive(Debug, Clone)]
 struct ValidState {
     validator: Validator,
-    names: Names,
+    names: IdCounts,
 }
 
 /// How a validated change affects the cache. It is applied when the change is committed.
@@ -27,7 +27,7 @@ pub(crate) enum ValidityUpdate {
     #[default]
     Unchanged,
     /// The schema is the same, and the IDs and references changed in this way.
-    Incremental(NamesChange),
+    Incremental(IdCountsChange),
     /// The whole document was validated, or validation is off.
     Replace(Validity),
 }
@@ -55,7 +55,7 @@ impl Validity {
             Some("pacemaker-next") => newest.min(Version::V3_10),
             Some(name) => {
                 let supported =
-                    Version::named(name).filter(|v| VERSIONS.contains(v) && *v <= newest);
+                    Version::from_name(name).filter(|v| VERSIONS.contains(v) && *v <= newest);
                 supported.ok_or_else(|| unknown_schema(name, newest))?
             }
         };
@@ -93,7 +93,7 @@ impl Validity {
 
 fn unknown_schema(name: &str, newest: Version) -> Refusal {
     let truncated: String = name.chars().take(60).collect();
-    let what = match Version::named(name) {
+    let what = match Version::from_name(name) {
         Some(Version::V4_0) => format!("schema {truncated:?} needs feature set 3.20.0 or higher"),
         Some(version) if version > Version::V4_0 => {
             format!("schema {truncated:?} is newer than this release of Systole supports (4.0)")

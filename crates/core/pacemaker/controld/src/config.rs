@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use messaging::election::ProcessorTime;
+use messaging::election::CpuTime;
 use messaging::ipc::Codec;
 use pcmk_types::FeatureSet;
 use sansio::setup::{self, SetupError};
@@ -11,7 +11,7 @@ use sansio::setup::{self, SetupError};
 pub const REMOTE_PORT: u16 = 3121;
 
 /// What the machine is asked now and then; handed in, as a core cannot ask.
-pub trait Machine: ProcessorTime {
+pub trait Machine: CpuTime {
     /// The source of time zone abbreviations for the timestamps of alerts.
     fn zone_name(&self) -> Option<agents::alerts::ZoneName> {
         None
@@ -26,7 +26,7 @@ pub trait Machine: ProcessorTime {
     fn has_sbd(&self) -> bool;
 
     /// The matcher for `rsc-pattern`. Without one, constraints with patterns prove nothing.
-    fn patterns(&self) -> Option<&'static dyn sched_model::Patterns> {
+    fn patterns(&self) -> Option<&'static dyn sched_model::RegexMatcher> {
         None
     }
     /// The port of remote nodes whose connection names none: `PCMK_remote_port`.

@@ -295,7 +295,7 @@ impl Controller {
     /// Performs the queued outputs of the CPG client, the election and the executors.
     fn drain(&mut self) {
         loop {
-            self.cib.set_active_nodes(self.nodes.cache().active());
+            self.cib.set_active_nodes(self.nodes.cache().active_count());
             self.cib.expect_probes(self.probes.deadline().is_some());
             match self.nodes.poll() {
                 Some(Routed::Output(output)) => self.rt.push(output),

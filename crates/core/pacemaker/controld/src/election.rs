@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use ha_xml::NodeRef;
-use messaging::cluster::Kind;
-use messaging::election::{Election, Output, Verdict};
+use messaging::cluster::DaemonType;
+use messaging::election::{Election, Output, VoteOutcome};
 
 use crate::fsm::{Fsm, Signal, State};
 use crate::nodes::{LocalNode, Nodes};
@@ -17,11 +17,11 @@ pub(crate) struct DcElection(Option<Election>);
 impl DcElection {
     pub(crate) fn new(rt: &Runtime, local: &LocalNode, timeout: Duration) -> Self {
         Self(Some(Election::new(messaging::election::Config {
-            office: "DC",
-            name: local.name.clone(),
-            uuid: local.id.to_string(),
+            election_name: "DC",
+            node_name: local.name.clone(),
+            node_id: local.id.to_string(),
             timeout,
-            age: rt.machine().clone(),
+            cpu_time: rt.machine().clone(),
         })))
     }
 
@@ -46,17 +46,24 @@ impl DcElection {
     ) {
         let (Some(election), Some(from)) = (&mut self.0, message.attr("src")) else { return };
         let may_win = fsm.state().is_running();
-        match election.count(rt.now(), nodes.cache(), fsm.feature_set(), from, message, may_win) {
-            Verdict::Better => {
+        match election.count_vote(
+            rt.now(),
+            nodes.cache(),
+            fsm.feature_set(),
+            from,
+            message,
+            may_win,
+        ) {
+            VoteOutcome::LocalIsBetter => {
                 election.reset();
                 fsm.raise(Signal::Elect(format!("{from} is a weaker candidate")));
             }
-            Verdict::Lost => {
+            VoteOutcome::Lost => {
                 fsm.unset_dc(rt);
                 fsm.raise(Signal::ElectionLost);
             }
-            Verdict::Counted => self.check(fsm, nodes),
-            Verdict::Nothing => {}
+            VoteOutcome::Counted => self.check(fsm, nodes),
+            VoteOutcome::Ignored => {}
         }
     }
 
@@ -70,7 +77,7 @@ impl DcElection {
     /// If the voter was the DC, the next election is not delayed by the last lost one.
     pub(crate) fn remove_voter(&mut self, fsm: &Fsm, name: &str) {
         let Some(election) = &mut self.0 else { return };
-        election.remove(name);
+        election.remove_voter(name);
         if fsm.dc_is(name) {
             election.clear_dampening();
         }
@@ -99,7 +106,7 @@ impl DcElection {
             Output::Won => fsm.raise(Signal::ElectionWon),
             Output::Log { level, text } => rt.log(level, text),
             Output::Send { to, text } => {
-                nodes.send_text(rt, to.as_deref(), Kind::CRMD, &text);
+                nodes.send_text(rt, to.as_deref(), DaemonType::CRMD, &text);
             }
         }
         true

@@ -470,7 +470,7 @@ fn history_request(request: &crate::local_resources::CibRequest) -> CibRequest<'
         CibCall::Modify(data) => (Operation::Modify, "status", Some(data), CallOptions::CAN_CREATE),
         CibCall::Delete(data) => (Operation::Delete, "status", Some(data), CallOptions::NONE),
         CibCall::DeletePath { xpath, multiple } => {
-            let options = CallOptions::XPATH.with(when(*multiple, CallOptions::MULTIPLE));
+            let options = CallOptions::XPATH.union(when(*multiple, CallOptions::MULTIPLE));
             (Operation::Delete, xpath.as_str(), None, options)
         }
     };

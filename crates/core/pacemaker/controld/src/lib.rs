@@ -50,8 +50,8 @@ mod xml;
 
 pub use config::{Config, Machine, REMOTE_PORT};
 pub use daemon::{Controller, SERVICE};
-pub use dc::scheduling::FOLDER;
-pub use sched_model::Patterns;
+pub use dc::scheduling::SCHEDULER_INPUT_DIR;
+pub use sched_model::RegexMatcher;
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &[

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use messaging::cluster::{Leaving, MembershipState, Peer, Processes, Reason};
+use messaging::cluster::{ChangeReason, MemberChange, MembershipState, Peer, Processes};
 use sansio::edge::Level;
 use sansio::mutant;
 
@@ -59,11 +59,11 @@ impl Membership<'_> {
 
     /// [CTRL-34] A controller that requested a shutdown and then leaves the group cleanly runs no
     /// resources any more. One that is lost before it leaves may still run some.
-    pub(crate) fn on_left_group(&mut self, leaving: &Leaving) {
+    pub(crate) fn on_left_group(&mut self, leaving: &MemberChange) {
         let (node, roster) = (leaving.member.node.0, self.nodes.roster_mut());
-        let is_node_down = leaving.reason == Reason::NodeDown;
+        let is_node_down = leaving.reason == ChangeReason::NodeDown;
         roster.mark_left_group(node, is_node_down);
-        let is_clean = leaving.reason == Reason::Leave || mutant::active("CTRL-34/weaken");
+        let is_clean = leaving.reason == ChangeReason::Leave || mutant::active("CTRL-34/weaken");
         match roster.get(node).expected {
             Some(Expected::Leaving) if is_clean => roster.expect(node, Expected::Down),
             // [CTRL-35] The node never joined, so it may be the DC of another partition.

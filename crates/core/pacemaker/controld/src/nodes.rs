@@ -4,7 +4,7 @@ mod roster;
 pub(crate) mod status;
 
 use ha_xml::NodeRef;
-use messaging::cluster::{Destination, Kind, Known, MembershipState, Peer, Peers};
+use messaging::cluster::{DaemonType, Destination, KnownNode, MembershipState, Peer, PeerCache};
 use messaging::cpg::{Cluster, Routed};
 use sansio::cluster::Node;
 use sansio::edge::Input;
@@ -69,7 +69,7 @@ impl Nodes {
 
     /// Consumes an input that concerns a connection to Corosync, and returns any other.
     pub(crate) fn take(&mut self, now: Now, input: Input<NoJob>) -> Option<Input<NoJob>> {
-        self.cluster.take(now, input)
+        self.cluster.handle_input(now, input)
     }
 
     pub(crate) fn poll(&mut self) -> Option<Routed<NoJob>> {
@@ -166,12 +166,12 @@ impl Nodes {
     }
 
     /// The peer cache.
-    pub(crate) fn cache(&self) -> &Peers {
+    pub(crate) fn cache(&self) -> &PeerCache {
         self.cluster.peers()
     }
 
     /// Changes the peer cache. The resulting events come from [`Nodes::poll`].
-    pub(crate) fn with_cache<T>(&mut self, change: impl FnOnce(&mut Peers) -> T) -> T {
+    pub(crate) fn with_cache<T>(&mut self, change: impl FnOnce(&mut PeerCache) -> T) -> T {
         self.cluster.with_peers(change)
     }
 
@@ -202,17 +202,17 @@ impl Nodes {
 
     /// Like [`Nodes::id_of`], but also finds a node that only the CIB still lists.
     pub(crate) fn configured_id_of(&mut self, name: &str) -> Option<u32> {
-        match self.with_cache(|peers| peers.known(0, Some(name), false))? {
-            Known::Peer(_) => self.id_of(name),
-            Known::Configured(node) => node.uuid.parse().ok(),
+        match self.with_cache(|peers| peers.find_known(0, Some(name), false))? {
+            KnownNode::Peer(_) => self.id_of(name),
+            KnownNode::Configured(node) => node.uuid.parse().ok(),
         }
     }
 
     /// A node's name as the CIB spells it. Clients may use any case, but XPath compares exactly.
     pub(crate) fn canonical_name(&mut self, name: &str) -> String {
-        let known = match self.with_cache(|peers| peers.known(0, Some(name), true)) {
-            Some(Known::Peer(key)) => self.cache().peer(key).and_then(|peer| peer.name.clone()),
-            Some(Known::Configured(node)) => Some(node.name),
+        let known = match self.with_cache(|peers| peers.find_known(0, Some(name), true)) {
+            Some(KnownNode::Peer(key)) => self.cache().peer(key).and_then(|peer| peer.name.clone()),
+            Some(KnownNode::Configured(node)) => Some(node.name),
             None => None,
         };
         known.unwrap_or_else(|| name.to_owned())
@@ -232,7 +232,7 @@ impl Nodes {
         host: Option<&str>,
     ) {
         self.with_cache(|peers| {
-            peers.remote(name);
+            peers.get_or_insert_remote(name);
             peers.set_remote_host(now, name, host);
             peers.set_remote_state(now, name, state);
         });
@@ -260,12 +260,12 @@ impl Nodes {
 
     /// Sends a message to all controllers, including this one.
     pub(crate) fn broadcast(&mut self, rt: &mut Runtime, message: &CrmMessage) {
-        self.send_text(rt, None, Kind::CRMD, &message.text());
+        self.send_text(rt, None, DaemonType::CRMD, &message.text());
     }
 
     /// Sends a message to one controller. Returns whether it was queued.
     pub(crate) fn send(&mut self, rt: &mut Runtime, node: &str, message: &CrmMessage) -> bool {
-        self.send_text(rt, Some(node), Kind::CRMD, &message.text())
+        self.send_text(rt, Some(node), DaemonType::CRMD, &message.text())
     }
 
     /// Sends a text to a subsystem on one node or on all. Returns whether it was queued.
@@ -273,7 +273,7 @@ impl Nodes {
         &mut self,
         rt: &mut Runtime,
         node: Option<&str>,
-        kind: Kind,
+        kind: DaemonType,
         text: &str,
     ) -> bool {
         let destination = node.map_or(Destination::All, |name| Destination::Node {
@@ -284,7 +284,13 @@ impl Nodes {
     }
 
     #[cfg(not(test))]
-    fn transmit(&mut self, rt: &mut Runtime, to: Destination, kind: Kind, text: &str) -> bool {
+    fn transmit(
+        &mut self,
+        rt: &mut Runtime,
+        to: Destination,
+        kind: DaemonType,
+        text: &str,
+    ) -> bool {
         let sent = self.cluster.send(rt.now(), to, kind, text.as_bytes());
         if let Err(error) = &sent {
             let text = format!("Could not send a message to the cluster: {error}");
@@ -294,7 +300,7 @@ impl Nodes {
     }
 
     #[cfg(test)]
-    fn transmit(&mut self, _: &mut Runtime, to: Destination, _: Kind, text: &str) -> bool {
+    fn transmit(&mut self, _: &mut Runtime, to: Destination, _: DaemonType, text: &str) -> bool {
         self.sent.push((to, text.to_owned()));
         true
     }

@@ -10,8 +10,8 @@ use cib::CallOptions;
 use ha_xml::NodeRef;
 use pcmk_types::FeatureSet;
 use pcmk_types::options::{cluster as spec, resolve_names};
-use pcmk_types::time::{Here, Time};
-use rules::{Facts, Findings, Sets};
+use pcmk_types::time::{LocalClock, Time};
+use rules::{AttributeSets, Findings, RuleInput};
 use sansio::Now;
 use sansio::edge::Level;
 
@@ -103,9 +103,9 @@ impl Options {
 
     /// Reads `crm_config`.
     pub(crate) fn read(section: NodeRef<'_>, now: Now, feature_set: FeatureSet) -> Self {
-        let facts = Facts { feature_set, ..Facts::at(local_time(now)) };
+        let facts = RuleInput { feature_set, ..RuleInput::at(local_time(now)) };
         let mut values: BTreeMap<String, String> = BTreeMap::new();
-        let sets = Sets::new("cluster_property_set").first(BOOTSTRAP);
+        let sets = AttributeSets::new("cluster_property_set").first(BOOTSTRAP);
         sets.unpack(section, &facts, &mut Findings::default(), &mut values);
         let (renamed, ignored) = resolve_names(feature_set, |name| values.get(name).cloned());
         values.extend(renamed.into_iter().map(|(name, value)| (name.to_owned(), value)));
@@ -130,7 +130,10 @@ impl Options {
 }
 
 fn local_time(now: Now) -> Time {
-    Time::at(Here { epoch_s: now.wall.0.div_euclid(1_000_000_000), utc_offset_s: now.utc_offset_s })
+    Time::at(LocalClock {
+        epoch_s: now.wall.0.div_euclid(1_000_000_000),
+        utc_offset_s: now.utc_offset_s,
+    })
 }
 
 impl Options {
@@ -170,10 +173,10 @@ impl Options {
             return None;
         };
         let mut options = Self::read(section, rt.now(), feature_set);
-        let facts = Facts { feature_set, ..Facts::at(local_time(rt.now())) };
+        let facts = RuleInput { feature_set, ..RuleInput::at(local_time(rt.now())) };
         let mut findings = Findings::default();
         let alerts = find("alerts").map(|list| agents::alerts::unpack(list, &facts, &mut findings));
-        options.invalid.extend(findings.complaints.into_iter().map(|complaint| complaint.text));
+        options.invalid.extend(findings.issues.into_iter().map(|complaint| complaint.text));
         for warning in options.invalid.iter().filter(|warning| !self.invalid.contains(warning)) {
             rt.log(Level::Warning, warning.clone());
         }

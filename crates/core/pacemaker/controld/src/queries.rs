@@ -1,7 +1,7 @@
 //! The data of the responses to `crmadmin` and `crm_node`.
 
 use ha_xml::{Document, NodeRef};
-use messaging::cluster::{Known, MembershipState};
+use messaging::cluster::{KnownNode, MembershipState};
 
 use crate::fsm::State;
 use crate::message::system;
@@ -24,14 +24,15 @@ pub(crate) fn node_info(nodes: &mut Nodes, request: NodeRef<'_>) -> Document {
     let id = number(request, "id").unwrap_or(0);
     let local = nodes.local_name().to_owned();
     let name = request.attr("uname").or((id == 0).then_some(local.as_str()));
-    let (id, name, state, is_remote) = match nodes.with_cache(|peers| peers.known(id, name, true)) {
-        Some(Known::Peer(key)) => match nodes.cache().peer(key) {
-            Some(peer) => (peer.uuid.clone(), peer.name.clone(), peer.state, peer.remote),
+    let (id, name, state, is_remote) =
+        match nodes.with_cache(|peers| peers.find_known(id, name, true)) {
+            Some(KnownNode::Peer(key)) => match nodes.cache().peer(key) {
+                Some(peer) => (peer.uuid.clone(), peer.name.clone(), peer.state, peer.remote),
+                None => return info,
+            },
+            Some(KnownNode::Configured(node)) => (Some(node.uuid), Some(node.name), None, false),
             None => return info,
-        },
-        Some(Known::Configured(node)) => (Some(node.uuid), Some(node.name), None, false),
-        None => return info,
-    };
+        };
     let state = state.map(MembershipState::name);
     for (key, value) in [("id", id.as_deref()), ("uname", name.as_deref()), ("crmd", state)] {
         if let Some(value) = value {

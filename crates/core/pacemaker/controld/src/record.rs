@@ -15,7 +15,7 @@ impl Recorded for Controller {
         body: &[u8],
         elided: Option<Elided>,
     ) -> Result<Input<NoJob>, RecordError> {
-        edge::restore_whole(kind, body, elided)
+        edge::restore_without_jobs(kind, body, elided)
     }
 
     /// The controller starts agents only for their metadata, in an environment that it inherited.

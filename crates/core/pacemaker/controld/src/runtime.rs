@@ -12,7 +12,7 @@ use crate::config::Machine;
 /// The most outputs of one input. A transition may initiate thousands of actions at once.
 const OUTPUTS_MAX: usize = 1 << 18;
 /// The controller numbers its connections after those of the CPG client.
-const FIRST_CONN: u64 = 2 * messaging::cpg::CONNS;
+const FIRST_CONN: u64 = 2 * messaging::cpg::CONN_RANGE;
 
 /// The exit statuses of the daemon, which determine what pacemakerd does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -158,7 +158,7 @@ impl Runtime {
 
     /// Drops the line if the outputs are nearly full, so that logging never displaces work.
     pub(crate) fn log(&mut self, level: Level, text: impl Into<String>) {
-        if !self.outputs.is_crowded() {
+        if !self.outputs.is_half_full() {
             self.push(Output::Log { part: "controld", level, text: text.into() });
         }
     }

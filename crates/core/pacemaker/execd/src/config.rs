@@ -1,6 +1,6 @@
 //! What the executor is built from, and its encoding for recordings.
 
-use agents::standard::Places;
+use agents::standard::AgentSettings;
 use sansio::edge::User;
 use sansio::setup::{self, SetupError};
 
@@ -8,7 +8,7 @@ use sansio::setup::{self, SetupError};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Config {
     /// The search paths for agents and secrets, and the environment that agents inherit.
-    pub places: Places,
+    pub places: AgentSettings,
     /// The user that alert agents run as. With `None`, they run as the daemon's user.
     pub cluster_user: Option<User>,
     /// The size of an IPC connection's buffer, in bytes.
@@ -28,7 +28,7 @@ impl Config {
     pub fn encode(&self) -> Vec<u8> {
         let Self { places, cluster_user, buffer, seed, sbd_timeout_ms, start_state, stores_claims } =
             self;
-        let Places { ocf_path, ocf_root, secrets, environment } = places;
+        let AgentSettings { ocf_path, ocf_root, secrets, environment } = places;
         setup::encode(|w| {
             w.put(ocf_path).put(ocf_root).put(secrets).put_environment(environment);
             w.put(cluster_user).put(buffer).put(seed).put(sbd_timeout_ms).put(start_state);
@@ -43,7 +43,7 @@ impl Config {
     pub fn decode(bytes: &[u8]) -> Result<Self, SetupError> {
         setup::decode(bytes, |r| {
             Ok(Self {
-                places: Places {
+                places: AgentSettings {
                     ocf_path: r.get()?,
                     ocf_root: r.get()?,
                     secrets: r.get()?,

@@ -329,16 +329,16 @@ impl Core for Executor {
             | Input::Paused { .. }
             | Input::ConfigRead(_)
             | Input::Counters(_)
-            | Input::Named { .. }
-            | Input::Machine(_)
+            | Input::ClientName { .. }
+            | Input::LoadRead(_)
             | Input::Process(_)
             | Input::Dialed { .. }
             | Input::DialFailed { .. }
             | Input::Listening(_)
             | Input::ListenFailed { .. }
             | Input::Incoming { .. }
-            | Input::Refused(_)
-            | Input::Links { .. } => {}
+            | Input::PortUnreachable(_)
+            | Input::LinkState { .. } => {}
         }
         self.check_invariants();
     }

@@ -16,7 +16,7 @@ impl Recorded for Executor {
         body: &[u8],
         elided: Option<Elided>,
     ) -> Result<Input<NoJob>, RecordError> {
-        edge::restore_whole(kind, body, elided)
+        edge::restore_without_jobs(kind, body, elided)
     }
 
     fn summarize(&self, output: &Self::Output) -> Option<String> {

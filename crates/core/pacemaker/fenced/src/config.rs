@@ -4,7 +4,7 @@ use messaging::ipc::Codec;
 use sansio::edge::Reset;
 use sansio::setup::{self, SetupError};
 
-use crate::engine::{Matches, Settings};
+use crate::engine::{PatternMatcher, Settings};
 
 /// Everything that the process supplies to create a [`Fencer`](crate::Fencer).
 #[derive(Clone, Debug)]
@@ -29,7 +29,15 @@ impl Config {
     /// The setup for a flight recording.
     pub fn encode(&self) -> Vec<u8> {
         let Self { cluster, with_cib, codec, cluster_uid, settings, reset, flush } = self;
-        let Settings { own, pid, alone, environment, seed, matches: _, sbd_timeout_ms } = settings;
+        let Settings {
+            node_name: own,
+            pid,
+            stand_alone: alone,
+            environment,
+            seed,
+            pattern_matcher: _,
+            sbd_timeout_ms,
+        } = settings;
         setup::encode(|w| {
             w.put(cluster).put(with_cib).put(&codec.buffer).put(cluster_uid);
             w.put(own).put(pid).put(alone).put_environment(environment).put(seed);
@@ -41,7 +49,7 @@ impl Config {
     ///
     /// # Errors
     /// The setup is missing or is not this daemon's.
-    pub fn decode(bytes: &[u8], matches: Matches) -> Result<Self, SetupError> {
+    pub fn decode(bytes: &[u8], matches: PatternMatcher) -> Result<Self, SetupError> {
         setup::decode(bytes, |r| {
             Ok(Self {
                 cluster: r.get()?,
@@ -49,12 +57,12 @@ impl Config {
                 codec: Codec { buffer: r.get()? },
                 cluster_uid: r.get()?,
                 settings: Settings {
-                    own: r.get()?,
+                    node_name: r.get()?,
                     pid: r.get()?,
-                    alone: r.get()?,
+                    stand_alone: r.get()?,
                     environment: r.get()?,
                     seed: r.get()?,
-                    matches,
+                    pattern_matcher: matches,
                     sbd_timeout_ms: r.get()?,
                 },
                 reset: r.get()?,

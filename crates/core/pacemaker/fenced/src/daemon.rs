@@ -9,7 +9,7 @@ mod watchdog_file;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use messaging::cluster::{Destination, Kind, PeerEvent, Received};
+use messaging::cluster::{DaemonType, Destination, PeerEvent, ReceivedMessage};
 use messaging::cpg::{Cluster, Event, Routed, SendError};
 use messaging::ipc::{Clients, Users};
 use pcmk_proto::cib::copy::{self, CibCopy};
@@ -18,9 +18,9 @@ use sansio::edge::{Conn, Daemon, Frame, Input, Level, Output};
 use sansio::{Core, Mono, Now, Outbox};
 
 use crate::config::Config;
-use crate::engine::{Configured, Deed, Engine, Settings};
+use crate::engine::{Engine, EngineOutput, FencingConfig, Settings};
 use crate::permit::unfenced_recovery;
-use crate::read_config::{ReadConfigError, Reading};
+use crate::read_config::{ReadConfigError, ReadConfigJob};
 use clients::{ClientRequest, Sessions};
 use config_loader::ConfigLoader;
 use watchdog_file::WatchdogFile;
@@ -34,7 +34,7 @@ mod exit {
     pub(super) const PANIC: u8 = 101;
 }
 
-type Outputs = Outbox<Output<Reading>>;
+type Outputs = Outbox<Output<ReadConfigJob>>;
 
 /// The core of `pacemaker-fenced`.
 pub struct Fencer {
@@ -57,7 +57,8 @@ impl Fencer {
     /// Creates the fencer and begins to join the cluster. In stand-alone mode it is ready at once.
     pub fn new(now: Now, config: Config, users: Arc<dyn Users>) -> Self {
         let first_conn = config.cluster.as_ref().map_or(1, |cluster| cluster.first_conn);
-        let cib = || CibCopy::new(config.codec, "stonith-ng", first_conn + messaging::cpg::CONNS);
+        let cib =
+            || CibCopy::new(config.codec, "stonith-ng", first_conn + messaging::cpg::CONN_RANGE);
         let clients = Clients::new(config.codec, config.cluster_uid, config.settings.seed);
         let mut fencer = Self {
             engine: None,
@@ -88,7 +89,7 @@ impl Fencer {
 
     /// Sets the matcher for `rsc-pattern` in location constraints on fence devices.
     #[must_use]
-    pub fn with_patterns(mut self, patterns: &'static dyn sched_model::Patterns) -> Self {
+    pub fn with_patterns(mut self, patterns: &'static dyn sched_model::RegexMatcher) -> Self {
         self.config_loader.set_patterns(patterns);
         self
     }
@@ -100,13 +101,13 @@ impl Fencer {
     /// Creates the engine once this node's name is known, and starts to accept clients.
     fn start_engine(&mut self, now: Now, node_name: &str) {
         let settings = Settings {
-            own: node_name.to_owned(),
-            alone: self.cluster.is_none(),
+            node_name: node_name.to_owned(),
+            stand_alone: self.cluster.is_none(),
             ..self.config.settings.clone()
         };
         let engine = self.engine.insert(Engine::new(settings));
         if let Some(cib) = &mut self.cib {
-            engine.begins(now);
+            engine.await_first_config(now);
             cib.start();
         }
         // Test suites connect as soon as they see the log message.
@@ -128,7 +129,7 @@ impl Fencer {
                     copy::Routed::Output(output) => self.out.push(output),
                     copy::Routed::Event(event) => self.on_cib_event(&event),
                 }
-            } else if let Some(output) = self.engine.as_mut().and_then(Engine::poll) {
+            } else if let Some(output) = self.engine.as_mut().and_then(Engine::poll_output) {
                 self.on_engine_output(now, output);
             } else if self.config_loader.take_due() {
                 let cib = self.cib.as_ref().and_then(CibCopy::document);
@@ -145,18 +146,20 @@ impl Fencer {
         }
     }
 
-    fn on_engine_output(&mut self, now: Now, output: Deed) {
+    fn on_engine_output(&mut self, now: Now, output: EngineOutput) {
         match output {
-            Deed::Send { to, text } => self.send(now, to.as_deref(), &text),
-            Deed::Answer { client, sync, text } => {
+            EngineOutput::Send { to, text } => self.send(now, to.as_deref(), &text),
+            EngineOutput::Reply { client, sync, text } => {
                 self.sessions.reply(&client, sync, &text, &mut self.out);
             }
-            Deed::Notify { notice, text } => self.sessions.notify(notice, &text, &mut self.out),
-            Deed::Spawn(spawn) => self.out.push(Output::Spawn(spawn)),
-            Deed::Log { level, text } => self.log(level, text),
-            Deed::Panic => {
+            EngineOutput::Notify { notice, text } => {
+                self.sessions.notify(notice, &text, &mut self.out)
+            }
+            EngineOutput::Spawn(spawn) => self.out.push(Output::Spawn(spawn)),
+            EngineOutput::Log { level, text } => self.log(level, text),
+            EngineOutput::Panic => {
                 if self.config.flush {
-                    self.out.push(Output::Flush);
+                    self.out.push(Output::SyncDisks);
                 }
                 self.out.push(Output::Reset(self.config.reset));
                 self.out.push(Output::Exit { code: exit::PANIC });
@@ -178,9 +181,9 @@ impl Fencer {
             );
         };
         let Some(cluster) = &mut self.cluster else { return };
-        match cluster.send(now, destination, Kind::STONITH_NG, text.as_bytes()) {
+        match cluster.send(now, destination, DaemonType::STONITH_NG, text.as_bytes()) {
             Ok(_) => {}
-            Err(SendError::Over) if self.is_shutting_down => {}
+            Err(SendError::Disconnected) if self.is_shutting_down => {}
             Err(why) => {
                 self.log(Level::Error, format!("Could not send message to the cluster: {why}"));
             }
@@ -194,7 +197,7 @@ impl Fencer {
                 self.update_peers(now);
             }
             Event::Message(message) => self.on_peer_message(now, &message),
-            Event::Group { .. } => self.update_peers(now),
+            Event::GroupChanged { .. } => self.update_peers(now),
             Event::Peer(event) => {
                 self.update_peers(now);
                 let is_in_group = self.engine.is_some() && !self.is_shutting_down;
@@ -208,13 +211,16 @@ impl Fencer {
             Event::Quorum { quorate, members, idle, .. } => {
                 if let (Some(engine), Some(cluster)) = (&mut self.engine, &self.cluster) {
                     let name = |node| cluster.peers().listed_name(node).map(str::to_owned);
-                    engine.ring(now, members.iter().map(|node| (node.0, name(*node))).collect());
-                    engine.quorum(now, quorate);
-                    engine.idle_members(now, idle.iter().map(|node| node.0).collect());
+                    engine.set_ring_members(
+                        now,
+                        members.iter().map(|node| (node.0, name(*node))).collect(),
+                    );
+                    engine.set_quorum(now, quorate);
+                    engine.set_idle_members(now, idle.iter().map(|node| node.0).collect());
                 }
             }
             Event::Congested(_) | Event::NodeList { .. } => {}
-            Event::Refused { why } => {
+            Event::StartFailed { why } => {
                 self.log_and_exit(
                     exit::FATAL,
                     Level::Critical,
@@ -247,16 +253,16 @@ impl Fencer {
         let active = cluster.peers().iter().filter(|(_, peer)| peer.is_active());
         let mut names: BTreeSet<String> =
             active.filter_map(|(_, peer)| peer.name.clone()).collect();
-        names.insert(engine.own().to_owned());
+        names.insert(engine.node_name().to_owned());
         let known = cluster.peers().iter();
         let known = known.filter_map(|(_, peer)| Some((peer.node?.0, peer.name.clone()?)));
         engine.set_peer_names(known.collect());
-        engine.members(now, names);
+        engine.set_peers(now, names);
     }
 
     /// Handles a CPG message. The engine's safety rules rely on the sender's name (FENCE-9), so a
     /// message is dropped if that is unknown or contradicts Corosync's node list.
-    fn on_peer_message(&mut self, now: Now, received: &Received) {
+    fn on_peer_message(&mut self, now: Now, received: &ReceivedMessage) {
         let listed =
             self.cluster.as_ref().and_then(|cluster| cluster.peers().listed_name(received.node));
         let Some(from) = received.name.clone().or_else(|| listed.map(str::to_owned)) else {
@@ -284,7 +290,7 @@ impl Fencer {
                 cluster.with_peers(|peers| peers.purge(node, name.as_deref()));
             }
         } else if let Some(engine) = &mut self.engine {
-            engine.peer(now, &from, message);
+            engine.handle_peer_message(now, &from, message);
         }
     }
 
@@ -318,15 +324,15 @@ impl Fencer {
         match self.sessions.on_frame(conn, frame, &mut self.out) {
             Some(ClientRequest::Engine(client, message)) => {
                 if let Some(engine) = &mut self.engine {
-                    engine.client(now, &client, &message);
+                    engine.handle_client_message(now, &client, &message);
                 }
             }
             Some(ClientRequest::PurgeNode(client, mut message)) if client.privileged => {
-                let node = self.engine.as_ref().map(Engine::own).unwrap_or_default();
+                let node = self.engine.as_ref().map(Engine::node_name).unwrap_or_default();
                 message.set("t", SERVICE).set("st_op", "rm_node_cache");
                 message.set("st_clientid", &client.id).set("st_clientname", &client.name);
                 message.set("st_clientnode", node);
-                self.send(now, None, &message.text());
+                self.send(now, None, &message.to_xml());
             }
             Some(ClientRequest::PurgeNode(..)) | None => {}
         }
@@ -356,16 +362,16 @@ fn destination(cluster: &Cluster, name: &str) -> Option<Destination> {
 }
 
 impl Core for Fencer {
-    type Input = Input<Result<Configured, ReadConfigError>>;
-    type Output = Output<Reading>;
+    type Input = Input<Result<FencingConfig, ReadConfigError>>;
+    type Output = Output<ReadConfigJob>;
 
     fn handle(&mut self, now: Now, input: Self::Input) {
         let input = match &mut self.cluster {
-            Some(cluster) => cluster.take(now, input),
+            Some(cluster) => cluster.handle_input(now, input),
             None => Some(input),
         };
         let input = match &mut self.cib {
-            Some(cib) => input.and_then(|input| cib.take(now, input)),
+            Some(cib) => input.and_then(|input| cib.try_handle(now, input)),
             None => input,
         };
         match input {
@@ -381,7 +387,7 @@ impl Core for Fencer {
             Some(Input::Blocked(conn)) => self.sessions.on_blocked(conn, &mut self.out),
             Some(Input::Child { child, event }) => {
                 if let Some(engine) = &mut self.engine {
-                    engine.child(now, child, &event);
+                    engine.handle_child_event(now, child, &event);
                 }
             }
             Some(Input::JobDone { id, outcome }) => {
@@ -445,5 +451,5 @@ impl Core for Fencer {
 }
 
 impl Daemon for Fencer {
-    type Jobs = Reading;
+    type Jobs = ReadConfigJob;
 }

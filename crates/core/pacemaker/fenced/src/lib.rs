@@ -30,8 +30,8 @@ mod timers;
 
 pub use config::Config;
 pub use daemon::Fencer;
-pub use engine::{Configured, Engine};
-pub use read_config::{ReadConfigError, Reading};
+pub use engine::{Engine, FencingConfig};
+pub use read_config::{ReadConfigError, ReadConfigJob};
 
 /// The mutants of the safety requirements in `docs/spec/fencer.md`, which the tests must detect.
 pub const MUTANTS: &[&str] = &[

@@ -3,28 +3,26 @@
 //! The scheduler's own rules determine which devices the local node may use (FENCE-10). That can be
 //! slow for a large CIB, so it runs as a job outside the event loop.
 
-use agents::fence::Definition;
+use agents::fence::DeviceDefinition;
 use ha_xml::{Document, NodeRef};
 
 use pcmk_types::options::cluster::STONITH_WATCHDOG_TIMEOUT;
 use pcmk_types::score::readable_score;
 use sansio::{Cancel, Job};
 use sched_model::digest::is_parameter_name;
-use sched_model::{Cluster, RscFlags, RscIdx, TooNew, View};
+use sched_model::{Cluster, FeatureSetTooNew, RscFlags, RscIdx, UnpackOptions};
 use scheduler::Plan;
 
-use crate::engine::{Configured, Level, Nodes, WATCHDOG};
+use crate::engine::{CibNodes, FencingConfig, TopologyLevel, WATCHDOG};
 
 /// The job that extracts one node's [`FencingConfig`] from a snapshot of the CIB.
 #[derive(Clone, Debug)]
-#[deprecated = "later:Reading=ReadConfigJob"]
-pub struct Reading {
+pub struct ReadConfigJob {
     pub cib: Document,
     /// The matcher for `rsc-pattern` in location constraints.
-    pub patterns: Option<&'static dyn sched_model::Patterns>,
+    pub patterns: Option<&'static dyn sched_model::RegexMatcher>,
     /// The node for which location constraints and device parameters are evaluated.
-    #[deprecated = "later:own=node_name"]
-    pub own: String,
+    pub node_name: String,
     /// Seconds since the epoch.
     pub now: i64,
     /// How far local time is east of UTC, in seconds.
@@ -33,10 +31,11 @@ pub struct Reading {
     pub sbd_timeout_ms: Option<u64>,
 }
 
-impl PartialEq for Reading {
+impl PartialEq for ReadConfigJob {
     fn eq(&self, other: &Self) -> bool {
-        let comparable =
-            |this: &Self| (this.own.clone(), this.now, this.utc_offset_s, this.sbd_timeout_ms);
+        let comparable = |this: &Self| {
+            (this.node_name.clone(), this.now, this.utc_offset_s, this.sbd_timeout_ms)
+        };
         comparable(self) == comparable(other) && self.cib.same_as(&other.cib)
     }
 }
@@ -45,15 +44,15 @@ impl PartialEq for Reading {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadConfigError {
     #[error(transparent)]
-    TooNew(#[from] TooNew),
+    TooNew(#[from] FeatureSetTooNew),
     /// A failure that is known only as text: the driver could not complete the job, or the result
     /// comes from a flight recording.
     #[error("{message}")]
     Reported { message: String },
 }
 
-impl Job for Reading {
-    type Outcome = Result<Configured, ReadConfigError>;
+impl Job for ReadConfigJob {
+    type Outcome = Result<FencingConfig, ReadConfigError>;
 
     fn kind(&self) -> &'static str {
         "configuration"
@@ -61,30 +60,36 @@ impl Job for Reading {
 
     fn run(&self, _: &Cancel<'_>) -> Self::Outcome {
         let Self { now, utc_offset_s, patterns, .. } = *self;
-        let view = View { now, utc_offset_s, patterns, without_status: true, ..View::default() };
-        let cluster = Cluster::unpack_at(&self.cib_with_local_node(), view)?;
-        let mut cluster = Plan::by_location(cluster).into_cluster();
-        let mut config = Configured {
+        let view = UnpackOptions {
+            now,
+            utc_offset_s,
+            patterns,
+            without_status: true,
+            ..UnpackOptions::default()
+        };
+        let cluster = Cluster::unpack_with_options(&self.cib_with_local_node(), view)?;
+        let mut cluster = Plan::with_location_scores(cluster).into_cluster();
+        let mut config = FencingConfig {
             levels: levels(self.cib.root()),
             watchdog_ms: self.watchdog_ms(&cluster),
             nodes: nodes(self.cib.root()),
             feature_set: cluster.feature_set,
-            ..Configured::default()
+            ..FencingConfig::default()
         };
-        for rsc in cluster.top.clone() {
+        for rsc in cluster.top_level.clone() {
             self.collect_devices(&mut cluster, rsc, &mut config);
         }
         Ok(config)
     }
 }
 
-impl Reading {
+impl ReadConfigJob {
     /// The CIB with an entry for this node. Only a DC adds that entry, and a new node must be able
     /// to fence before there is one.
     fn cib_with_local_node(&self) -> Document {
         let mut cib = self.cib.snapshot();
         let is_local = |node: NodeRef<'_>| {
-            node.attr("uname").is_some_and(|name| name.eq_ignore_ascii_case(&self.own))
+            node.attr("uname").is_some_and(|name| name.eq_ignore_ascii_case(&self.node_name))
         };
         let nodes = cib.root().child("configuration").and_then(|node| node.child("nodes"));
         let nodes = nodes.filter(|nodes| !nodes.elements().any(is_local)).map(NodeRef::id);
@@ -92,7 +97,7 @@ impl Reading {
             for name in ["id", "uname"] {
                 // If the name is not a valid attribute value, the node stays unknown and uses no
                 // device.
-                let _ = cib.set_attr(node, name, &self.own);
+                let _ = cib.set_attr(node, name, &self.node_name);
             }
         }
         cib
@@ -109,10 +114,10 @@ impl Reading {
 
     /// Adds the fence devices in `rsc` and its descendants to `config`. All instances of a clone
     /// have the same definition, so only the first is read.
-    fn collect_devices(&self, cluster: &mut Cluster, rsc: RscIdx, config: &mut Configured) {
+    fn collect_devices(&self, cluster: &mut Cluster, rsc: RscIdx, config: &mut FencingConfig) {
         let children = cluster[rsc].children.clone();
         if !children.is_empty() {
-            let is_clone = cluster[rsc].kind() == sched_model::Kind::Clone;
+            let is_clone = cluster[rsc].kind() == sched_model::ResourceKind::Clone;
             let count = if is_clone { 1 } else { children.len() };
             return children
                 .into_iter()
@@ -128,12 +133,12 @@ impl Reading {
                 config.ignored_devices.push(format!("Ignoring fencing device {id} because {why}"));
             }
             None => {
-                let node = cluster.node_named(&self.own);
+                let node = cluster.node_named(&self.node_name);
                 let params = cluster.params(rsc, node);
                 let to_strings = |(name, value): (&std::sync::Arc<str>, &std::sync::Arc<str>)| {
                     (name.to_string(), value.to_string())
                 };
-                config.devices.push(Definition {
+                config.devices.push(DeviceDefinition {
                     id: id.to_string(),
                     agent: cluster[rsc].def.attr("type").unwrap_or_default().to_owned(),
                     namespace: None,
@@ -143,7 +148,7 @@ impl Reading {
                         .map(to_strings)
                         .filter(|p| is_parameter_name(&p.0))
                         .collect(),
-                    unfences: cluster[rsc]
+                    provides_unfencing: cluster[rsc]
                         .meta("provides")
                         .is_some_and(|what| what.eq_ignore_ascii_case("unfencing")),
                 });
@@ -162,7 +167,7 @@ impl Reading {
             return (watchdog_ms == 0).then(|| "watchdog fencing is disabled".into());
         }
         let score = |rsc: RscIdx| {
-            let node = cluster.node_named(&self.own)?;
+            let node = cluster.node_named(&self.node_name)?;
             cluster[rsc].allowed.get(node).map(|entry| entry.score)
         };
         let Some(local_score) = score(rsc) else {
@@ -174,21 +179,21 @@ impl Reading {
         }
         let group = cluster[rsc]
             .parent
-            .filter(|parent| cluster[*parent].kind() == sched_model::Kind::Group);
+            .filter(|parent| cluster[*parent].kind() == sched_model::ResourceKind::Group);
         let group_score = group.and_then(score).filter(|score| *score < 0)?;
         let group_score = readable_score(group_score);
         Some(format!("local node has preference {group_score} for its group"))
     }
 }
 
-fn levels(cib: NodeRef<'_>) -> Vec<Level> {
+fn levels(cib: NodeRef<'_>) -> Vec<TopologyLevel> {
     let topology = cib.child("configuration").and_then(|node| node.child("fencing-topology"));
     let levels = topology.into_iter().flat_map(NodeRef::elements);
-    levels.filter(|node| node.is("fencing-level")).map(Level::read).collect()
+    levels.filter(|node| node.is("fencing-level")).map(TopologyLevel::read).collect()
 }
 
-fn nodes(cib: NodeRef<'_>) -> Nodes {
-    let mut nodes = Nodes::default();
+fn nodes(cib: NodeRef<'_>) -> CibNodes {
+    let mut nodes = CibNodes::default();
     let all = cib.child("configuration").and_then(|node| node.child("nodes"));
     for node in all.into_iter().flat_map(NodeRef::elements).filter(|node| node.is("node")) {
         let Some(name) = node.attr("uname") else { continue };
@@ -209,7 +214,7 @@ mod tests {
     use super::*;
 
     /// What `n1` reads from a CIB that does not list it yet, if sbd's timeout is 5 s.
-    fn read(watchdog_timeout: &str, resources: &str, constraints: &str) -> Configured {
+    fn read(watchdog_timeout: &str, resources: &str, constraints: &str) -> FencingConfig {
         let text = format!(
             "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' epoch='1' num_updates='0' \
              admin_epoch='0'><configuration><crm_config><cluster_property_set id='s'>\
@@ -218,10 +223,10 @@ mod tests {
              <resources>{resources}</resources><constraints>{constraints}</constraints>\
              </configuration><status/></cib>"
         );
-        let reading = Reading {
+        let reading = ReadConfigJob {
             cib: Document::parse(text.as_bytes()).expect("XML"),
             patterns: None,
-            own: "n1".into(),
+            node_name: "n1".into(),
             now: 0,
             utc_offset_s: 0,
             sbd_timeout_ms: Some(5000),

@@ -5,7 +5,7 @@
 //! it interprets itself. A replay therefore does not compare the parameters that agents receive, or
 //! the replies that list them.
 
-use agents::fence::Definition;
+use agents::fence::DeviceDefinition;
 use ha_xml::{Document, Form, NodeId, NodeRef};
 use messaging::ipc::Codec;
 use pcmk_types::FeatureSet;
@@ -14,15 +14,15 @@ use sansio::wire::{Malformed, Reader, Writer};
 use sansio::{Core, Elided, Record, RecordError, Recorded, Secrets, setup};
 
 use super::Fencer;
-use crate::engine::{Configured, Level, Nodes, Whom};
-use crate::read_config::{ReadConfigError, Reading};
+use crate::engine::{CibNodes, FencingConfig, LevelTarget, TopologyLevel};
+use crate::read_config::{ReadConfigError, ReadConfigJob};
 
 /// The longest text in a recording. A longer one indicates a damaged file.
 const MAX_TEXT_BYTES: usize = 1 << 30;
 /// Re-encodes redacted frames without a size limit.
 const CODEC: Codec = Codec { buffer: u32::MAX as usize };
 
-type Outcome = Result<Configured, ReadConfigError>;
+type Outcome = Result<FencingConfig, ReadConfigError>;
 
 impl Recorded for Fencer {
     fn redact(input: &<Self as Core>::Input, secrets: &mut Secrets) -> Record {
@@ -62,7 +62,7 @@ impl Recorded for Fencer {
     fn summarize(&self, output: &Self::Output) -> Option<String> {
         match output {
             Output::Job { id, job } => {
-                let Reading { own, now, utc_offset_s, sbd_timeout_ms, .. } = job;
+                let ReadConfigJob { node_name: own, now, utc_offset_s, sbd_timeout_ms, .. } = job;
                 Some(format!("{:?}", (id, own, now, utc_offset_s, sbd_timeout_ms)))
             }
             Output::Spawn(spawn) => {
@@ -209,22 +209,23 @@ fn write_optional(w: &mut Writer, text: Option<&String>) {
     write_texts(w, text.into_iter());
 }
 
-fn write_config(w: &mut Writer, config: &Configured) {
-    let Configured { devices, levels, watchdog_ms, nodes, ignored_devices, feature_set } = config;
+fn write_config(w: &mut Writer, config: &FencingConfig) {
+    let FencingConfig { devices, levels, watchdog_ms, nodes, ignored_devices, feature_set } =
+        config;
     write_count(w, devices.len());
     for device in devices {
-        w.text(&device.id).text(&device.agent).u8(device.unfences.into());
+        w.text(&device.id).text(&device.agent).u8(device.provides_unfencing.into());
         write_optional(w, device.namespace.as_ref());
         write_pairs(w, device.params.iter());
     }
     write_count(w, levels.len());
     for level in levels {
         // The number of texts encodes the kind of target.
-        let target: &[&String] = match &level.whom {
+        let target: &[&String] = match &level.target {
             None => &[],
-            Some(Whom::Name(name)) => &[name],
-            Some(Whom::Attribute(name, value)) => &[name, value],
-            Some(Whom::Pattern(pattern)) => &[pattern, pattern, pattern],
+            Some(LevelTarget::Name(name)) => &[name],
+            Some(LevelTarget::Attribute(name, value)) => &[name, value],
+            Some(LevelTarget::Pattern(pattern)) => &[pattern, pattern, pattern],
         };
         write_texts(w, target.iter().copied());
         w.i32(level.index);
@@ -268,21 +269,21 @@ fn read_optional(r: &mut Reader<'_>) -> Result<Option<String>, Malformed> {
     read_list::<_, Vec<String>>(r, text).map(|texts| texts.into_iter().next())
 }
 
-fn read_config(r: &mut Reader<'_>) -> Result<Configured, Malformed> {
+fn read_config(r: &mut Reader<'_>) -> Result<FencingConfig, Malformed> {
     let devices = read_list(r, |r| {
         let (id, agent, unfences) = (text(r)?, text(r)?, r.u8("a flag")? != 0);
         let (namespace, params) = (read_optional(r)?, read_list(r, read_pair)?);
-        Ok(Definition { id, agent, namespace, params, unfences })
+        Ok(DeviceDefinition { id, agent, namespace, params, provides_unfencing: unfences })
     })?;
     let levels = read_list(r, |r| {
         let target = match &read_list::<_, Vec<String>>(r, text)?[..] {
-            [name] => Some(Whom::Name(name.clone())),
-            [name, value] => Some(Whom::Attribute(name.clone(), value.clone())),
-            [pattern, ..] => Some(Whom::Pattern(pattern.clone())),
+            [name] => Some(LevelTarget::Name(name.clone())),
+            [name, value] => Some(LevelTarget::Attribute(name.clone(), value.clone())),
+            [pattern, ..] => Some(LevelTarget::Pattern(pattern.clone())),
             [] => None,
         };
         let (index, id) = (r.i32("a level")?, read_optional(r)?);
-        Ok(Level { whom: target, index, id, devices: read_list(r, text)? })
+        Ok(TopologyLevel { target, index, id, devices: read_list(r, text)? })
     })?;
     let watchdog_ms = r.u64("a timeout")?;
     let names = read_list(r, |r| Ok((r.u32("a node")?, text(r)?)))?;
@@ -292,8 +293,8 @@ fn read_config(r: &mut Reader<'_>) -> Result<Configured, Malformed> {
     let feature_set =
         if r.remaining() > 0 { FeatureSet::parse(&text(r)?) } else { FeatureSet::DEFAULT };
     r.end()?;
-    let nodes = Nodes { names, attributes };
-    Ok(Configured { devices, levels, watchdog_ms, nodes, ignored_devices, feature_set })
+    let nodes = CibNodes { names, attributes };
+    Ok(FencingConfig { devices, levels, watchdog_ms, nodes, ignored_devices, feature_set })
 }
 
 #[cfg(test)]
@@ -390,27 +391,32 @@ mod tests {
     #[test]
     fn a_configuration_comes_back() {
         let text = |text: &str| text.to_owned();
-        let device = |passwd: &str| Definition {
+        let device = |passwd: &str| DeviceDefinition {
             id: text("f"),
             agent: text("fence_x"),
             namespace: Some(text("internal")),
             params: [("passwd", passwd), ("pcmk_host_list", "n1")]
                 .map(|(name, value)| (text(name), text(value)))
                 .into(),
-            unfences: true,
+            provides_unfencing: true,
         };
-        let level = |whom| Level { whom, index: 2, id: Some(text("l")), devices: vec![text("f")] };
-        let config = |passwd| Configured {
+        let level = |whom| TopologyLevel {
+            target: whom,
+            index: 2,
+            id: Some(text("l")),
+            devices: vec![text("f")],
+        };
+        let config = |passwd| FencingConfig {
             devices: vec![device(passwd)],
             levels: vec![
                 level(None),
-                level(Some(Whom::Name(text("n1")))),
-                level(Some(Whom::Pattern(text("n.*")))),
-                level(Some(Whom::Attribute(text("rack"), text("7")))),
+                level(Some(LevelTarget::Name(text("n1")))),
+                level(Some(LevelTarget::Pattern(text("n.*")))),
+                level(Some(LevelTarget::Attribute(text("rack"), text("7")))),
             ],
             watchdog_ms: 10_000,
             feature_set: FeatureSet::HIGHEST,
-            nodes: Nodes {
+            nodes: CibNodes {
                 names: BTreeMap::from([(1, text("n1"))]),
                 attributes: BTreeMap::from([(text("n1"), vec![(text("rack"), text("7"))])]),
             },

@@ -66,8 +66,7 @@ pub struct Update<'a> {
 
 /// The failures to clear. A field that is `None` matches all.
 #[derive(Clone, Copy, Debug, Default)]
-#[deprecated = "later:Failures=FailureFilter"]
-pub struct Failures<'a> {
+pub struct FailureFilter<'a> {
     pub node: Option<&'a str>,
     /// Whether the node is a Pacemaker Remote node.
     pub is_remote: bool,
@@ -84,7 +83,7 @@ pub enum Request<'a> {
     /// Sets or deletes an attribute.
     Update(Update<'a>),
     /// Clears fail counts and the times of failures.
-    ClearFailures(Failures<'a>),
+    ClearFailures(FailureFilter<'a>),
     /// Asks for an attribute's values.
     Query {
         /// The attribute's name.
@@ -170,8 +169,7 @@ impl UpdateKind {
 /// Why the attribute manager did not complete a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{}", self.code().text())]
-#[deprecated = "later:Refusal=RequestError"]
-pub enum Refusal {
+pub enum RequestError {
     /// The client's user may not make the change.
     NotPermitted,
     /// The sync point was not reached in time.
@@ -186,7 +184,7 @@ pub enum Refusal {
     Invalid,
 }
 
-impl Refusal {
+impl RequestError {
     /// The code that a tool reports.
     pub fn code(self) -> ReturnCode {
         ReturnCode(match self {
@@ -204,14 +202,14 @@ impl Refusal {
 ///
 /// # Errors
 /// The request was refused, or did not reach its sync point in time.
-pub fn check_acknowledgement(ack: NodeRef<'_>) -> Result<(), Refusal> {
+pub fn check_acknowledgement(ack: NodeRef<'_>) -> Result<(), RequestError> {
     match ack.attr("status").and_then(|status| status.parse().ok()).map(ExitCode) {
-        Some(ExitCode::INSUFFICIENT_PRIV) => Err(Refusal::NotPermitted),
-        Some(ExitCode::TIMEOUT) => Err(Refusal::TimedOut),
-        Some(ExitCode::DISCONNECT) => Err(Refusal::Disconnected),
-        Some(ExitCode::TEMPFAIL) => Err(Refusal::Busy),
-        Some(ExitCode::PROTOCOL) => Err(Refusal::Malformed),
-        Some(ExitCode::NOSUCH) => Err(Refusal::Invalid),
+        Some(ExitCode::INSUFFICIENT_PRIV) => Err(RequestError::NotPermitted),
+        Some(ExitCode::TIMEOUT) => Err(RequestError::TimedOut),
+        Some(ExitCode::DISCONNECT) => Err(RequestError::Disconnected),
+        Some(ExitCode::TEMPFAIL) => Err(RequestError::Busy),
+        Some(ExitCode::PROTOCOL) => Err(RequestError::Malformed),
+        Some(ExitCode::NOSUCH) => Err(RequestError::Invalid),
         _ => Ok(()),
     }
 }

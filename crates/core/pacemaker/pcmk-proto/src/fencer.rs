@@ -14,9 +14,9 @@ mod request;
 mod result;
 mod watchdogs;
 
-pub use action_result::Verdict;
+pub use action_result::ActionResult;
 pub use incoming::{EventKind, FenceEvent, HistoryEntry, HistoryState, Incoming};
-pub use message::{Message, integer};
+pub use message::{Message, parse_int};
 pub use request::{Command, Fencing, LevelTarget, Request, Sender, registration, subscription};
 pub use result::FenceResult;
 pub use watchdogs::WatchdogReport;
@@ -40,15 +40,13 @@ pub mod options {
     /// The target may fence itself.
     pub const SELF_FENCING: i32 = 1 << 1;
     /// An administrator confirms that the target is down, so no device is used.
-    #[deprecated = "later:CONFIRMED=MANUAL_ACK"]
-    pub const CONFIRMED: i32 = 1 << 3;
+    pub const MANUAL_ACK: i32 = 1 << 3;
     /// The client wants no reply.
     pub const NO_REPLY: i32 = 1 << 4;
     /// The target is fenced according to its fencing topology.
     pub const TOPOLOGY: i32 = 1 << 6;
     /// The target is given as a node ID instead of a name.
-    #[deprecated = "later:NUMBER=TARGET_IS_NODE_ID"]
-    pub const NUMBER: i32 = 1 << 9;
+    pub const TARGET_IS_NODE_ID: i32 = 1 << 9;
     /// The client waits for an IPC response instead of an event.
     pub const SYNC: i32 = 1 << 12;
     /// In a history request: delete the entries.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cib_status::{Held, Hold, Selection, Verdict};
 use ha_xml::Document;
-use sched_model::View;
+use sched_model::UnpackOptions;
 
 use crate::absences::{self, Absence};
 use crate::reach::{Constraints, Permitted};
@@ -27,7 +27,7 @@ impl Doubts {
     /// `unseen` are the remote nodes that may run resources from before the cluster restarted.
     pub(crate) fn read(
         cib: &Document,
-        view: View,
+        view: UnpackOptions,
         unseen: BTreeSet<String>,
         permitted: &mut Permitted,
     ) -> Self {
@@ -99,6 +99,6 @@ impl Doubts {
 
     #[cfg(test)]
     pub(crate) fn of(cib: &Document) -> Self {
-        Self::read(cib, View::default(), BTreeSet::new(), &mut Permitted::default())
+        Self::read(cib, UnpackOptions::default(), BTreeSet::new(), &mut Permitted::default())
     }
 }

@@ -9,7 +9,7 @@ use ha_xml::NodeRef;
 use pcmk_types::key::clone_strip;
 use pcmk_types::{Task, ocf};
 use sansio::mutant;
-use transition::{Action, Kind};
+use transition::{Action, ActionKind};
 
 use crate::status::{connections, may_be_active, may_be_promoted, running_on};
 
@@ -68,7 +68,8 @@ impl Guard {
 
     /// The other instances, if there are so many that the action must not run.
     pub fn objection(&self, action: &Action) -> Option<Vec<Holder>> {
-        let (rsc, node) = instance_of(action).filter(|_| action.header.kind == Kind::Resource)?;
+        let (rsc, node) =
+            instance_of(action).filter(|_| action.header.kind == ActionKind::Resource)?;
         let number = |name| action.meta(name).and_then(|text| text.parse().ok());
         let is_promotion = action.header.operation == Task::Promote;
         let limit = match action.header.operation {
@@ -89,7 +90,7 @@ impl Guard {
     /// The DC has sent an action to its node.
     pub fn on_initiated(&mut self, action: &Action) {
         let task = &action.header.operation;
-        let is_guarded = action.header.kind == Kind::Resource
+        let is_guarded = action.header.kind == ActionKind::Resource
             && matches!(task, Task::Start | Task::Promote)
             && action
                 .resource
@@ -108,7 +109,7 @@ impl Guard {
         if *task == Task::Stonith && action.meta("stonith_action") != Some("on") {
             self.holders.values_mut().for_each(|all| all.retain(|holder| holder.node != node));
         }
-        let rsc = instance_of(action).filter(|_| action.header.kind == Kind::Resource);
+        let rsc = instance_of(action).filter(|_| action.header.kind == ActionKind::Resource);
         let Some((rsc, _)) = rsc else { return };
         let Some(holders) = self.holders.get_mut(clone_strip(rsc)) else { return };
         let probed = action.meta("op_target_rc").filter(|_| action.is_probe());

@@ -33,10 +33,10 @@ use cib_status::Verdict;
 pub use cib_status::{Held, Hold};
 use ha_xml::Document;
 use pcmk_types::boolean::is_true;
-use sched_model::View;
-use sched_model::options::Options;
-use sched_model::role::NoQuorum;
-use sched_model::rules::Facts;
+use sched_model::UnpackOptions;
+use sched_model::options::ClusterOptions;
+use sched_model::role::NoQuorumPolicy;
+use sched_model::rules::RuleContext;
 
 pub use self::absences::Absence;
 pub use self::doubts::Doubts;
@@ -95,10 +95,10 @@ pub struct Planner {
 
 impl Planner {
     /// Turns a CIB into the scheduler's input.
-    pub fn prepare(&mut self, cib: Document, view: View) -> Input {
+    pub fn prepare(&mut self, cib: Document, view: UnpackOptions) -> Input {
         let options = options_of(&cib, view);
         let (mut input, doubts) = self.correct_histories(cib, view, &options);
-        let guard = Guard::read(input.root(), options.fencing);
+        let guard = Guard::read(input.root(), options.fencing_enabled);
         self.contradicted.retain(|holder| guard.has(holder));
         corrections::present_as_failed(&mut input, &self.contradicted);
         self.complete(&mut input, view, &doubts);
@@ -110,13 +110,13 @@ impl Planner {
     fn correct_histories(
         &mut self,
         cib: Document,
-        view: View,
-        options: &Options,
+        view: UnpackOptions,
+        options: &ClusterOptions,
     ) -> (Document, Doubts) {
         let lacks_quorum = !is_true(cib.root().attr("have-quorum"));
-        let is_frozen = options.no_quorum == NoQuorum::Freeze && lacks_quorum;
+        let is_frozen = options.no_quorum == NoQuorumPolicy::Freeze && lacks_quorum;
         let mut unseen = self.unseen.update(cib.root());
-        unseen.retain(|_| options.fencing && options.startup_fencing);
+        unseen.retain(|_| options.fencing_enabled && options.startup_fencing);
         let mut doubts = Doubts::read(&cib, view, unseen, &mut self.permitted);
         let mut input = cib;
         corrections::drop_unfinished_shutdowns(&mut input, &doubts);
@@ -130,7 +130,7 @@ impl Planner {
         migrations::drop_earlier_arrivals(&mut input);
         migrations::settle_unanswered(&mut input);
         migrations::assume_started_on_target(&mut input);
-        if lacks_quorum && options.no_quorum != NoQuorum::Ignore {
+        if lacks_quorum && options.no_quorum != NoQuorumPolicy::Ignore {
             migrations::suspend_until_fencing(&mut input);
         }
         if is_frozen {
@@ -140,7 +140,7 @@ impl Planner {
     }
 
     /// Adjusts times and digests, also those of the entries that the corrections have added.
-    fn complete(&mut self, input: &mut Document, view: View, doubts: &Doubts) {
+    fn complete(&mut self, input: &mut Document, view: UnpackOptions, doubts: &Doubts) {
         expiry::postpone(input, view.now);
         corrections::share_restart_digests(input);
         self.future_failures.backdate(input, view.now);
@@ -157,7 +157,7 @@ impl Planner {
 }
 
 /// The input from which a tool predicts the DC's actions. A saved input is returned unchanged.
-pub fn predicted(cib: &Document, view: View) -> Document {
+pub fn predicted(cib: &Document, view: UnpackOptions) -> Document {
     if is_saved_input(cib) {
         return cib.snapshot();
     }
@@ -169,12 +169,12 @@ pub fn predicted(cib: &Document, view: View) -> Document {
 }
 
 /// As [`predicted`], but only if the input has a hold.
-pub fn predicted_if_held(cib: &Document, view: View) -> Option<Document> {
+pub fn predicted_if_held(cib: &Document, view: UnpackOptions) -> Option<Document> {
     Some(predicted(cib, view)).filter(|input| !Verdict::read(input.root()).holds.is_empty())
 }
 
 /// The CIB from which a tool shows the status. It has only the corrections that hide nothing.
-pub fn observed(cib: &Document, view: View) -> Document {
+pub fn observed(cib: &Document, view: UnpackOptions) -> Document {
     let mut shown = cib.snapshot();
     if !is_saved_input(cib) {
         expiry::keep_open_entries(&mut shown, view.now);
@@ -186,11 +186,15 @@ fn is_saved_input(cib: &Document) -> bool {
     cib.root().attr("execution-date").is_some()
 }
 
-fn options_of(cib: &Document, view: View) -> Options {
+fn options_of(cib: &Document, view: UnpackOptions) -> ClusterOptions {
     let feature_set =
         view.feature_set.or(sched_model::feature_set_of(cib).ok()).unwrap_or_default();
-    let facts =
-        Facts { now: view.now, utc_offset_s: view.utc_offset_s, feature_set, ..Facts::default() };
+    let facts = RuleContext {
+        now: view.now,
+        utc_offset_s: view.utc_offset_s,
+        feature_set,
+        ..RuleContext::default()
+    };
     sched_model::options::read(&Arc::new(cib.snapshot()), &facts)
 }
 

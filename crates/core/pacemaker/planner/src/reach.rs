@@ -4,18 +4,18 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ha_xml::Document;
-use sched_model::{Cluster, View};
+use sched_model::{Cluster, UnpackOptions};
 use scheduler::{Plan, Reach};
 
 /// Reads the constraints when they are first needed, because most inputs have no node in doubt.
 pub(crate) struct Constraints<'a> {
     cib: &'a Document,
-    view: View,
+    view: UnpackOptions,
     plan: OnceCell<Option<Plan>>,
 }
 
 impl<'a> Constraints<'a> {
-    pub(crate) fn new(cib: &'a Document, view: View) -> Self {
+    pub(crate) fn new(cib: &'a Document, view: UnpackOptions) -> Self {
         Self { cib, view, plan: OnceCell::new() }
     }
 
@@ -26,8 +26,9 @@ impl<'a> Constraints<'a> {
     }
 
     fn reach_on(&self, node: &str) -> BTreeMap<String, Reach> {
-        let read =
-            || Cluster::unpack_at(&without_status(self.cib), self.view).ok().map(Plan::check);
+        let read = || {
+            Cluster::unpack_with_options(&without_status(self.cib), self.view).ok().map(Plan::check)
+        };
         let plan = self.plan.get_or_init(read).as_ref();
         plan.and_then(|plan| Some(plan.reach_on(plan.node_named(node)?))).unwrap_or_default()
     }

@@ -189,7 +189,10 @@ pub(crate) mod tests {
                  </resources><constraints>{constraint}</constraints></configuration><status/></cib>"
             );
             let cib = ha_xml::Document::parse(cib.as_bytes()).expect("XML");
-            planner.prepare(cib, sched_model::View::default()).doubts.may_be_on("far", "db", false)
+            planner
+                .prepare(cib, sched_model::UnpackOptions::default())
+                .doubts
+                .may_be_on("far", "db", false)
         };
         let ban = |id| format!("<rsc_location id='{id}' rsc='db' node='far' score='-INFINITY'/>");
         let rule = |name| {

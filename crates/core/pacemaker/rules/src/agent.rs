@@ -4,12 +4,12 @@ use ha_xml::NodeRef;
 use pcmk_types::codes::ReturnCode;
 use pcmk_types::interval::interval_ms;
 
-use crate::{Facts, Findings};
+use crate::{Findings, RuleInput};
 
 /// Passes if the resource's agent matches every field that the expression specifies.
 pub(crate) fn rsc_expression(
     element: NodeRef<'_>,
-    input: &Facts<'_>,
+    input: &RuleInput<'_>,
     findings: &mut Findings,
 ) -> ReturnCode {
     if element.xml_id().is_none_or(str::is_empty) {
@@ -25,7 +25,7 @@ pub(crate) fn rsc_expression(
 /// Passes if the operation has the expression's name and, if one is specified, its interval.
 pub(crate) fn op_expression(
     element: NodeRef<'_>,
-    input: &Facts<'_>,
+    input: &RuleInput<'_>,
     findings: &mut Findings,
 ) -> ReturnCode {
     let id = match element.xml_id() {

@@ -6,7 +6,7 @@ use ha_xml::NodeRef;
 use pcmk_types::codes::ReturnCode;
 
 use crate::value::{ValueType, compare};
-use crate::{Facts, Findings, Values};
+use crate::{Findings, RuleInput, ValueLookup};
 
 /// An expression's `operation`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +41,7 @@ const TYPES: [(&str, ValueType); 4] = [
 
 pub(crate) fn expression(
     element: NodeRef<'_>,
-    input: &Facts<'_>,
+    input: &RuleInput<'_>,
     findings: &mut Findings,
 ) -> ReturnCode {
     let id = id_for_messages(element, findings);
@@ -130,12 +130,12 @@ fn reference<'a>(
     element: NodeRef<'a>,
     comparison: Comparison,
     id: &str,
-    input: &Facts<'a>,
+    input: &RuleInput<'a>,
     findings: &mut Findings,
 ) -> Option<&'a str> {
     let source = element.attr("value-source").unwrap_or("literal");
     let is = |name: &str| source.eq_ignore_ascii_case(name);
-    let lookup: Option<Option<&'a dyn Values>> = if is("param") {
+    let lookup: Option<Option<&'a dyn ValueLookup>> = if is("param") {
         Some(input.parameters)
     } else if is("meta") {
         Some(input.meta)

@@ -8,13 +8,13 @@ use pcmk_types::number::integer;
 use pcmk_types::time::Time;
 
 use crate::value::range;
-use crate::{Facts, Findings};
+use crate::{Findings, RuleInput};
 
 /// Returns the code for before, within or after the range, `OK` for a `date_spec` that passes, or
 /// `UNDETERMINED` for a malformed expression.
 pub(crate) fn expression(
     element: NodeRef<'_>,
-    input: &Facts<'_>,
+    input: &RuleInput<'_>,
     findings: &mut Findings,
 ) -> ReturnCode {
     let id = match element.xml_id() {
@@ -44,7 +44,7 @@ pub(crate) fn expression(
 struct DateExpression<'d, 'f> {
     element: NodeRef<'d>,
     id: &'d str,
-    input: &'f Facts<'f>,
+    input: &'f RuleInput<'f>,
     findings: &'f mut Findings,
     /// A part is invalid, and the feature set does not allow skipping it.
     is_rejected: bool,

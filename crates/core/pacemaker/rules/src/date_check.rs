@@ -3,7 +3,7 @@
 use ha_xml::{Document, NodeRef};
 use pcmk_types::codes::ReturnCode;
 
-use crate::{Facts, Findings, date_expression};
+use crate::{Findings, RuleInput, date_expression};
 
 /// Why a rule cannot be checked by date. The messages are Pacemaker's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -44,11 +44,10 @@ impl DateCheckError {
 ///
 /// # Errors
 /// If the rule is not unique, or does not have exactly one date expression of a supported kind.
-#[deprecated = "later:in_effect=check_date_rule"]
-pub fn in_effect(
+pub fn check_date_rule(
     cib: &Document,
     id: &str,
-    input: &Facts<'_>,
+    input: &RuleInput<'_>,
     findings: &mut Findings,
 ) -> Result<ReturnCode, DateCheckError> {
     let constraints = cib.root().child("configuration").and_then(|all| all.child("constraints"));

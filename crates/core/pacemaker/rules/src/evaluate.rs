@@ -3,16 +3,16 @@
 use ha_xml::NodeRef;
 use pcmk_types::codes::ReturnCode;
 
-use crate::{Facts, Findings, agent, attribute, date, reference};
+use crate::{Findings, RuleInput, agent, attribute, date, reference};
 
 /// Whether a rule passes.
-pub fn evaluate(rule: NodeRef<'_>, input: &Facts<'_>, findings: &mut Findings) -> bool {
+pub fn evaluate(rule: NodeRef<'_>, input: &RuleInput<'_>, findings: &mut Findings) -> bool {
     evaluate_to_code(rule, input, findings) == ReturnCode::OK
 }
 
 /// Whether any top-level rule of an element passes. An element without rules always applies
 /// [RULE-3]. From schema 4.0 on, only the first rule counts.
-pub fn evaluate_all(element: NodeRef<'_>, input: &Facts<'_>, findings: &mut Findings) -> bool {
+pub fn evaluate_all(element: NodeRef<'_>, input: &RuleInput<'_>, findings: &mut Findings) -> bool {
     let mut rules = element.elements().filter(|child| child.is("rule")).peekable();
     if rules.peek().is_none() {
         return true;
@@ -36,7 +36,7 @@ pub fn evaluate_all(element: NodeRef<'_>, input: &Facts<'_>, findings: &mut Find
 /// Like [`evaluate`], but returns `OK` or the reason why the rule does not pass.
 pub fn evaluate_to_code(
     rule: NodeRef<'_>,
-    input: &Facts<'_>,
+    input: &RuleInput<'_>,
     findings: &mut Findings,
 ) -> ReturnCode {
     Evaluator { input, findings, steps_left: MAX_STEPS }.rule(rule, 0)
@@ -46,7 +46,7 @@ pub fn evaluate_to_code(
 /// for a `date_spec` that passes, or `UNDETERMINED` if it is malformed.
 pub fn date_expression(
     element: NodeRef<'_>,
-    input: &Facts<'_>,
+    input: &RuleInput<'_>,
     findings: &mut Findings,
 ) -> ReturnCode {
     date::expression(element, input, findings)
@@ -57,11 +57,10 @@ pub fn date_expression(
 const MAX_STEPS: u32 = 100_000;
 const MAX_DEPTH: u32 = 200;
 /// The end of the error message for a rule that exceeds those limits.
-#[deprecated = "later:OVER_LIMIT=LIMIT_EXCEEDED_REASON"]
-pub const OVER_LIMIT: &str = "it has too many conditions or refers to itself (the limits are 100000 conditions and 200 levels)";
+pub const LIMIT_EXCEEDED_REASON: &str = "it has too many conditions or refers to itself (the limits are 100000 conditions and 200 levels)";
 
 struct Evaluator<'f> {
-    input: &'f Facts<'f>,
+    input: &'f RuleInput<'f>,
     findings: &'f mut Findings,
     steps_left: u32,
 }
@@ -127,8 +126,9 @@ impl Evaluator<'_> {
     fn condition(&mut self, condition: NodeRef<'_>, rule: &str, depth: u32) -> ReturnCode {
         self.steps_left = self.steps_left.saturating_sub(1);
         if self.steps_left == 0 || depth > MAX_DEPTH {
-            self.findings
-                .error(format!("Treating rule {rule} as not passing because {OVER_LIMIT}"));
+            self.findings.error(format!(
+                "Treating rule {rule} as not passing because {LIMIT_EXCEEDED_REASON}"
+            ));
             return ReturnCode::UNPACK_ERROR;
         }
         match condition.name() {

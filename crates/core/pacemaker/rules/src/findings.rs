@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use ha_xml::NodeRef;
 use pcmk_types::time::Time;
 
-use crate::Facts;
+use crate::RuleInput;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
@@ -17,8 +17,7 @@ pub enum Severity {
 
 /// A problem in the configuration, in Pacemaker's wording [RULE-30].
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Complaint=ConfigIssue"]
-pub struct Complaint {
+pub struct ConfigIssue {
     pub severity: Severity,
     pub text: String,
 }
@@ -29,8 +28,7 @@ pub struct Findings {
     /// The earliest known time at which the result of an evaluated rule changes [RULE-6].
     pub next_change: Option<Time>,
     /// The distinct problems, in the order in which they were found.
-    #[deprecated = "later:complaints=issues"]
-    pub complaints: Vec<Complaint>,
+    pub issues: Vec<ConfigIssue>,
 }
 
 impl Findings {
@@ -49,7 +47,7 @@ impl Findings {
     /// must fail instead. `workaround` is the warning of those feature sets.
     pub(crate) fn rejects(
         &mut self,
-        input: &Facts<'_>,
+        input: &RuleInput<'_>,
         condition: NodeRef<'_>,
         defect: &str,
         workaround: String,
@@ -69,9 +67,9 @@ impl Findings {
     }
 
     fn report(&mut self, severity: Severity, text: String) {
-        let issue = Complaint { severity, text };
-        if self.complaints.len() < MAX_ISSUES && !self.complaints.contains(&issue) {
-            self.complaints.push(issue);
+        let issue = ConfigIssue { severity, text };
+        if self.issues.len() < MAX_ISSUES && !self.issues.contains(&issue) {
+            self.issues.push(issue);
         }
     }
 }

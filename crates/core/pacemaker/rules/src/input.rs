@@ -4,21 +4,20 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use pcmk_types::FeatureSet;
-use pcmk_types::time::{Here, Time};
+use pcmk_types::time::{LocalClock, Time};
 
 /// A lookup of values by name, such as a node's attributes.
-#[deprecated = "later:Values=ValueLookup"]
-pub trait Values {
+pub trait ValueLookup {
     fn value(&self, name: &str) -> Option<&str>;
 }
 
-impl Values for BTreeMap<String, String> {
+impl ValueLookup for BTreeMap<String, String> {
     fn value(&self, name: &str) -> Option<&str> {
         self.get(name).map(String::as_str)
     }
 }
 
-impl Values for BTreeMap<&str, &str> {
+impl ValueLookup for BTreeMap<&str, &str> {
     fn value(&self, name: &str) -> Option<&str> {
         self.get(name).copied()
     }
@@ -26,8 +25,7 @@ impl Values for BTreeMap<&str, &str> {
 
 /// The result of matching a constraint's `rsc-pattern` against a resource's ID.
 #[derive(Clone, Copy, Debug)]
-#[deprecated = "later:Match=PatternMatch"]
-pub struct Match<'a> {
+pub struct PatternMatch<'a> {
     /// The resource's ID.
     pub text: &'a str,
     /// The byte ranges of the whole match and then of each group. A group that took no part in the
@@ -38,18 +36,17 @@ pub struct Match<'a> {
 /// Everything that a rule can test, like Pacemaker's `pcmk_rule_input_t`. An unset field matches
 /// nothing.
 #[derive(Clone, Copy)]
-#[deprecated = "later:Facts=RuleInput"]
-pub struct Facts<'a> {
+pub struct RuleInput<'a> {
     /// The time that date expressions are compared with, in local time.
     pub now: Time,
     /// Supplies the day and the UTC offset for dates in the configuration that omit them.
-    pub here: Here,
+    pub here: LocalClock,
     /// The attributes of the node.
-    pub node: Option<&'a dyn Values>,
+    pub node: Option<&'a dyn ValueLookup>,
     /// The resource's parameters (`value-source="param"`).
-    pub parameters: Option<&'a dyn Values>,
+    pub parameters: Option<&'a dyn ValueLookup>,
     /// The resource's meta-attributes (`value-source="meta"`).
-    pub meta: Option<&'a dyn Values>,
+    pub meta: Option<&'a dyn ValueLookup>,
     /// The class of the resource's agent, such as `ocf`.
     pub standard: Option<&'a str>,
     pub provider: Option<&'a str>,
@@ -59,17 +56,17 @@ pub struct Facts<'a> {
     pub operation: Option<&'a str>,
     pub interval_ms: u32,
     /// The match of the constraint's `rsc-pattern`, for `%0` to `%9`.
-    pub matched: Option<Match<'a>>,
+    pub matched: Option<PatternMatch<'a>>,
     /// The cluster's feature set, which decides whether an invalid part is skipped or fails.
     pub feature_set: FeatureSet,
 }
 
-impl Facts<'_> {
+impl RuleInput<'_> {
     /// An input with only the time set.
     pub fn at(now: Time) -> Self {
         Self {
             now,
-            here: Here { epoch_s: now.epoch_s(), utc_offset_s: now.offset_s() },
+            here: LocalClock { epoch_s: now.epoch_s(), utc_offset_s: now.offset_s() },
             node: None,
             parameters: None,
             meta: None,
@@ -84,7 +81,7 @@ impl Facts<'_> {
     }
 }
 
-impl Match<'_> {
+impl PatternMatch<'_> {
     /// Replaces each `%0` to `%9` in `text` with that group's match, or with nothing if the group
     /// did not match [RULE-9]. Returns `None` if there is nothing to replace.
     pub fn replace(&self, text: &str) -> Option<String> {
@@ -123,10 +120,10 @@ mod tests {
     #[test]
     fn groups_replace_their_numbers() {
         let groups = [Some(0..7), Some(3..7), None, Some(5..99)];
-        let matched = Match { text: "db-main", groups: &groups };
+        let matched = PatternMatch { text: "db-main", groups: &groups };
         assert_eq!(matched.replace("site-%1").as_deref(), Some("site-main"));
         assert_eq!(matched.replace("%0%2%3%9%").as_deref(), Some("db-main%"));
         assert_eq!(matched.replace("100% %x"), None);
-        assert_eq!(Match { text: "", groups: &groups }.replace("%1"), None);
+        assert_eq!(PatternMatch { text: "", groups: &groups }.replace("%1"), None);
     }
 }

@@ -44,10 +44,12 @@ mod reference;
 mod sets;
 mod value;
 
-pub use date_check::{DateCheckError, in_effect};
-pub use evaluate::{OVER_LIMIT, date_expression, evaluate, evaluate_all, evaluate_to_code};
-pub use findings::{Complaint, Findings, Severity};
-pub use input::{Facts, Match, Values};
-pub use patterns::{Groups, PatternError, Patterns};
+pub use date_check::{DateCheckError, check_date_rule};
+pub use evaluate::{
+    LIMIT_EXCEEDED_REASON, date_expression, evaluate, evaluate_all, evaluate_to_code,
+};
+pub use findings::{ConfigIssue, Findings, Severity};
+pub use input::{PatternMatch, RuleInput, ValueLookup};
+pub use patterns::{CaptureGroups, PatternError, RegexMatcher};
 pub use reference::resolve;
-pub use sets::{Sets, Table};
+pub use sets::{AttributeSets, AttributeTable};

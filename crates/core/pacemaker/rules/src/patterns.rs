@@ -5,19 +5,21 @@ use std::ops::Range;
 
 /// Byte ranges of a match: the whole match, then each group. A group that took no part in
 /// the match is `None`.
-#[deprecated = "later:Groups=CaptureGroups"]
-pub type Groups = Vec<Option<Range<usize>>>;
+pub type CaptureGroups = Vec<Option<Range<usize>>>;
 
 /// Matches POSIX extended regular expressions, such as a constraint's `rsc-pattern`.
 ///
 /// The result must depend on the arguments alone, so that cores stay deterministic.
-#[deprecated = "later:Patterns=RegexMatcher"]
-pub trait Patterns: Debug + Sync {
+pub trait RegexMatcher: Debug + Sync {
     /// Matches `pattern` against each name. An entry is `None` if that name does not match.
     ///
     /// # Errors
     /// If the pattern is invalid or exceeds a limit.
-    fn captures(&self, pattern: &str, names: &[&str]) -> Result<Vec<Option<Groups>>, PatternError>;
+    fn captures(
+        &self,
+        pattern: &str,
+        names: &[&str],
+    ) -> Result<Vec<Option<CaptureGroups>>, PatternError>;
 }
 
 /// Why a regular expression cannot be used. Each message is a fragment that the caller embeds.

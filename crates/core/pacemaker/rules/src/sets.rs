@@ -7,17 +7,16 @@ use std::collections::BTreeMap;
 use ha_xml::NodeRef;
 use pcmk_types::score::parse_score;
 
-use crate::{Facts, Findings, evaluate_all, resolve};
+use crate::{Findings, RuleInput, evaluate_all, resolve};
 
 /// The destination of the merged name-value pairs.
-#[deprecated = "later:Table=AttributeTable"]
-pub trait Table<'d> {
+pub trait AttributeTable<'d> {
     fn has(&self, name: &str) -> bool;
     fn set(&mut self, name: &'d str, value: &'d str);
     fn remove(&mut self, name: &str);
 }
 
-impl<'d> Table<'d> for BTreeMap<&'d str, &'d str> {
+impl<'d> AttributeTable<'d> for BTreeMap<&'d str, &'d str> {
     fn has(&self, name: &str) -> bool {
         self.contains_key(name)
     }
@@ -31,7 +30,7 @@ impl<'d> Table<'d> for BTreeMap<&'d str, &'d str> {
     }
 }
 
-impl<'d> Table<'d> for BTreeMap<String, String> {
+impl<'d> AttributeTable<'d> for BTreeMap<String, String> {
     fn has(&self, name: &str) -> bool {
         self.contains_key(name)
     }
@@ -47,14 +46,13 @@ impl<'d> Table<'d> for BTreeMap<String, String> {
 
 /// Selects an element's attribute sets, and specifies how they are merged.
 #[derive(Clone, Copy, Debug)]
-#[deprecated = "later:Sets=AttributeSets"]
-pub struct Sets<'a> {
+pub struct AttributeSets<'a> {
     name: &'a str,
     first: Option<&'a str>,
     overwrite: bool,
 }
 
-impl<'a> Sets<'a> {
+impl<'a> AttributeSets<'a> {
     /// Selects the child elements with this name. By default, a value that the table already has is
     /// kept, and the set with the highest score wins [RULE-20].
     pub fn new(name: &'a str) -> Self {
@@ -81,9 +79,9 @@ impl<'a> Sets<'a> {
     pub fn unpack<'d>(
         &self,
         element: NodeRef<'d>,
-        input: &Facts<'_>,
+        input: &RuleInput<'_>,
         findings: &mut Findings,
-        table: &mut impl Table<'d>,
+        table: &mut impl AttributeTable<'d>,
     ) {
         for set in self.in_order(element, findings) {
             if evaluate_all(set, input, findings) {
@@ -115,7 +113,12 @@ impl<'a> Sets<'a> {
         sets.into_iter().map(|(_, set)| set).collect()
     }
 
-    fn apply_set<'d>(&self, set: NodeRef<'d>, findings: &mut Findings, table: &mut impl Table<'d>) {
+    fn apply_set<'d>(
+        &self,
+        set: NodeRef<'d>,
+        findings: &mut Findings,
+        table: &mut impl AttributeTable<'d>,
+    ) {
         // Old configurations wrap the pairs in an `attributes` element.
         let wrapper = set.elements().next().filter(|first| first.is("attributes"));
         for pair in wrapper.unwrap_or(set).elements().filter(|child| child.is("nvpair")) {

@@ -5,19 +5,17 @@ use std::sync::Arc;
 
 use pcmk_types::Task;
 
-use crate::attributes::{Attrs, put, value};
-use crate::flags::{ActionFlags, Relation};
+use crate::attributes::{Attrs, get_attr, set_attr};
+use crate::flags::{ActionFlags, OrderingFlags};
 use crate::ids::{ActionIdx, NodeIdx, RscIdx};
 use crate::role::{OnFail, Requires, Role};
 
 /// One end of an ordering between two actions, as the action at the other end stores it.
 #[derive(Debug, Clone, Copy)]
-#[deprecated = "later:Related=RelatedAction"]
-pub struct Related {
+pub struct RelatedAction {
     pub action: ActionIdx,
     /// The ordering's flags.
-    #[deprecated = "later:how=relation"]
-    pub how: Relation,
+    pub relation: OrderingFlags,
     /// Whether the ordering is included in the transition graph.
     pub in_graph: bool,
 }
@@ -57,14 +55,14 @@ pub struct Action {
     /// The number of inputs that must be runnable for this action to be.
     pub required_runnable_before: i32,
     /// The actions that are ordered before this one. Iterate in reverse for upstream's order.
-    pub before: Vec<Related>,
+    pub before: Vec<RelatedAction>,
     /// The actions that are ordered after this one. Iterate in reverse for upstream's order.
-    pub after: Vec<Related>,
+    pub after: Vec<RelatedAction>,
 }
 
 impl Action {
     pub fn meta(&self, name: &str) -> Option<&str> {
-        value(&self.meta, name)
+        get_attr(&self.meta, name)
     }
 
     /// For a notification, the task that it announces.
@@ -73,18 +71,17 @@ impl Action {
     }
 
     pub fn set_meta(&mut self, name: &str, value: &str) {
-        put(Arc::make_mut(&mut self.meta), name, value);
+        set_attr(Arc::make_mut(&mut self.meta), name, value);
     }
 
     /// Whether all of these flags are set.
     #[inline]
     pub fn is(&self, flags: ActionFlags) -> bool {
-        self.flags.has(flags)
+        self.flags.contains(flags)
     }
 
     /// Sets the reason. An existing reason is kept unless `overwrite` is true.
-    #[deprecated = "later:because=set_reason"]
-    pub fn because(&mut self, reason: Option<&str>, overwrite: bool) {
+    pub fn set_reason(&mut self, reason: Option<&str>, overwrite: bool) {
         if self.reason.is_none() || overwrite {
             self.reason = reason.map(str::to_owned);
         }
@@ -106,7 +103,7 @@ pub struct Actions {
     /// The actions that belong to no resource, such as fencing, by key.
     singletons: BTreeMap<Arc<str>, ActionIdx>,
     /// The union of the ordering flags of each (first, then) pair, to detect duplicates.
-    pairs: BTreeMap<(ActionIdx, ActionIdx), Relation>,
+    pairs: BTreeMap<(ActionIdx, ActionIdx), OrderingFlags>,
     /// The actions that were borrowed mutably, or `None` while changes are not tracked.
     changes: Option<Vec<ActionIdx>>,
 }
@@ -115,7 +112,7 @@ impl std::ops::Index<ActionIdx> for Actions {
     type Output = Action;
     #[inline]
     fn index(&self, index: ActionIdx) -> &Action {
-        &self.table[index.at()]
+        &self.table[index.index()]
     }
 }
 
@@ -125,7 +122,7 @@ impl std::ops::IndexMut<ActionIdx> for Actions {
         if let Some(changes) = &mut self.changes {
             changes.push(index);
         }
-        &mut self.table[index.at()]
+        &mut self.table[index.index()]
     }
 }
 
@@ -148,8 +145,8 @@ impl Actions {
     /// Sets or clears a flag, which counts as a change only if it had the other value.
     pub fn set_flag(&mut self, index: ActionIdx, flag: ActionFlags, value: bool) {
         match (self[index].is(flag), value) {
-            (false, true) => self[index].flags.set(flag),
-            (true, false) => self[index].flags.clear(flag),
+            (false, true) => self[index].flags.insert(flag),
+            (true, false) => self[index].flags.remove(flag),
             _ => {}
         }
     }
@@ -183,23 +180,22 @@ impl Actions {
 
     /// Orders `first` before `then`, and returns whether an ordering was added. None is added if
     /// the pair already has any of these flags.
-    pub fn order(&mut self, first: ActionIdx, then: ActionIdx, how: Relation) -> bool {
-        if how.is_none() {
+    pub fn order(&mut self, first: ActionIdx, then: ActionIdx, how: OrderingFlags) -> bool {
+        if how.is_empty() {
             return false;
         }
         let existing = self.pairs.entry((first, then)).or_default();
-        if existing.any(how) {
+        if existing.intersects(how) {
             return false;
         }
-        existing.set(how);
-        self[first].after.push(Related { action: then, how, in_graph: false });
-        self[then].before.push(Related { action: first, how, in_graph: false });
+        existing.insert(how);
+        self[first].after.push(RelatedAction { action: then, relation: how, in_graph: false });
+        self[then].before.push(RelatedAction { action: first, relation: how, in_graph: false });
         true
     }
 
     /// The newest action in `among` that matches the key, task and node, as far as they are given.
-    #[deprecated = "later:latest=find_latest"]
-    pub fn latest(
+    pub fn find_latest(
         &self,
         among: &[ActionIdx],
         key: Option<&str>,
@@ -217,8 +213,7 @@ impl Actions {
     /// The actions in `among` whose key matches and that are not on another node, oldest first.
     ///
     /// As upstream's `find_actions` does, this assigns `node` to each match that has no node yet.
-    #[deprecated = "later:matching=find_and_assign_node"]
-    pub fn matching(
+    pub fn find_and_assign_node(
         &mut self,
         among: &[ActionIdx],
         matches_key: impl Fn(&str) -> bool,
@@ -239,8 +234,7 @@ impl Actions {
     }
 
     /// The actions in `among` whose key matches and that are on exactly this node, oldest first.
-    #[deprecated = "later:exactly=find_on_node"]
-    pub fn exactly(
+    pub fn find_on_node(
         &self,
         among: &[ActionIdx],
         matches_key: impl Fn(&str) -> bool,

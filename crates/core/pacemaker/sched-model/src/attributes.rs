@@ -7,32 +7,28 @@ use std::sync::Arc;
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::score::parse_score;
 
-use crate::rules::{self, Facts};
+use crate::rules::{self, RuleContext};
 
 /// Evaluated name/value pairs.
 pub type Attrs = BTreeMap<Arc<str>, Arc<str>>;
 
-#[deprecated = "later:value=get_attr"]
-pub fn value<'a>(attrs: &'a Attrs, name: &str) -> Option<&'a str> {
+pub fn get_attr<'a>(attrs: &'a Attrs, name: &str) -> Option<&'a str> {
     attrs.get(name).map(|value| &**value)
 }
 
-#[deprecated = "later:put=set_attr"]
-pub fn put(attrs: &mut Attrs, name: &str, value: &str) {
+pub fn set_attr(attrs: &mut Attrs, name: &str, value: &str) {
     attrs.insert(name.into(), value.into());
 }
 
 /// An XML element that keeps its document alive, so that the model needs no lifetime.
 #[derive(Debug, Clone)]
-#[deprecated = "later:Element=SharedElement"]
-pub struct Element {
+pub struct SharedElement {
     document: Arc<Document>,
     node: NodeId,
 }
 
-impl Element {
-    #[deprecated = "later:of=new"]
-    pub fn of(document: &Arc<Document>, node: NodeRef<'_>) -> Self {
+impl SharedElement {
+    pub fn new(document: &Arc<Document>, node: NodeRef<'_>) -> Self {
         Self { document: Arc::clone(document), node: node.id() }
     }
 
@@ -47,8 +43,7 @@ impl Element {
 
 /// Resolves an `id-ref`. Returns the element itself if it has none, and `None` if the target does
 /// not exist.
-#[deprecated = "later:referenced=resolve_id_ref"]
-pub fn referenced<'a>(document: &'a Document, node: NodeRef<'a>) -> Option<NodeRef<'a>> {
+pub fn resolve_id_ref<'a>(document: &'a Document, node: NodeRef<'a>) -> Option<NodeRef<'a>> {
     let Some(id) = node.attr("id-ref") else { return Some(node) };
     document
         .root()
@@ -62,7 +57,7 @@ pub struct AttrSet {
     id: Arc<str>,
     score: i32,
     /// The set's element, kept only if it has a rule to evaluate.
-    element: Option<Element>,
+    element: Option<SharedElement>,
     pairs: Vec<(Arc<str>, Arc<str>)>,
     /// Whether any value is `#default`.
     has_default_value: bool,
@@ -125,8 +120,7 @@ impl AttrSets {
     }
 
     /// The names that the applicable sets reset with the value `#default`.
-    #[deprecated = "later:defaulted=names_reset_to_default"]
-    pub fn defaulted(&self, facts: &Facts<'_>) -> Vec<Arc<str>> {
+    pub fn names_reset_to_default(&self, facts: &RuleContext<'_>) -> Vec<Arc<str>> {
         let mut names = Vec::new();
         for set in self.0.iter().filter(|set| set.has_default_value && set.applies(facts)) {
             let pairs = set.pairs.iter().filter(|(_, value)| is_default(value));
@@ -136,12 +130,12 @@ impl AttrSets {
     }
 
     /// Adds the pairs of the applicable sets. Values that are already in `into` are kept.
-    pub fn fill(&self, into: &mut Attrs, facts: &Facts<'_>) {
+    pub fn fill(&self, into: &mut Attrs, facts: &RuleContext<'_>) {
         self.fill_first(into, facts, None);
     }
 
     /// As [`AttrSets::fill`], but the set whose ID is `first` takes precedence over all others.
-    pub fn fill_first(&self, into: &mut Attrs, facts: &Facts<'_>, first: Option<&str>) {
+    pub fn fill_first(&self, into: &mut Attrs, facts: &RuleContext<'_>, first: Option<&str>) {
         let is_first = |set: &&AttrSet| Some(&*set.id) == first;
         for set in self.0.iter().filter(is_first).chain(self.0.iter().filter(|s| !is_first(s))) {
             set.apply(into, facts, false);
@@ -149,7 +143,7 @@ impl AttrSets {
     }
 
     /// Adds the pairs of the applicable sets, replacing values that are already in `into`.
-    pub fn overwrite(&self, into: &mut Attrs, facts: &Facts<'_>) {
+    pub fn overwrite(&self, into: &mut Attrs, facts: &RuleContext<'_>) {
         // Apply the lowest score first, so that the highest wins. The sort is stable, so among
         // equal scores the earlier set in the XML is applied last and wins.
         let mut sets: Vec<&AttrSet> = self.0.iter().collect();
@@ -161,11 +155,11 @@ impl AttrSets {
 }
 
 impl AttrSet {
-    fn applies(&self, facts: &Facts<'_>) -> bool {
+    fn applies(&self, facts: &RuleContext<'_>) -> bool {
         self.element.as_ref().is_none_or(|element| rules::applies(element.get(), facts))
     }
 
-    fn apply(&self, into: &mut Attrs, facts: &Facts<'_>, overwrite: bool) {
+    fn apply(&self, into: &mut Attrs, facts: &RuleContext<'_>, overwrite: bool) {
         if !self.applies(facts) {
             return;
         }
@@ -180,14 +174,14 @@ impl AttrSet {
 }
 
 fn read_set(document: &Arc<Document>, node: NodeRef<'_>) -> Option<AttrSet> {
-    let set = referenced(document, node)?;
+    let set = resolve_id_ref(document, node)?;
     let pairs_in = set.child("attributes").unwrap_or(set);
     let has_rule = set.child("rule").is_some();
     let pairs: Vec<(Arc<str>, Arc<str>)> = pairs_in
         .elements()
         .filter(|pair| pair.is("nvpair"))
         .filter_map(|pair| {
-            let other = referenced(document, pair);
+            let other = resolve_id_ref(document, pair);
             let attr = |name| pair.attr(name).or_else(|| other.and_then(|o| o.attr(name)));
             Some((attr("name")?.into(), attr("value")?.into()))
         })
@@ -196,7 +190,7 @@ fn read_set(document: &Arc<Document>, node: NodeRef<'_>) -> Option<AttrSet> {
     Some(AttrSet {
         id: set.attr("id").unwrap_or_default().into(),
         score: score.unwrap_or(0),
-        element: has_rule.then(|| Element::of(document, set)),
+        element: has_rule.then(|| SharedElement::new(document, set)),
         has_default_value: pairs.iter().any(|(_, value)| is_default(value)),
         pairs,
     })

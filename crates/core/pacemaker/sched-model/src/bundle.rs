@@ -11,8 +11,8 @@ use pcmk_types::boolean::parse_boolean;
 use pcmk_types::number::{int_at_least, integer};
 
 use self::builder::DefinitionBuilder;
-use crate::definition::{self, Definition, Kind};
-use crate::report::{Once, Reports};
+use crate::definition::{self, ResourceDefinition, ResourceKind};
+use crate::report::{Reports, WarnOnce};
 
 /// The default port of `pacemaker-remoted`.
 const REMOTE_PORT: &str = "3121";
@@ -22,15 +22,14 @@ const REMOTED: &str = "/usr/sbin/pacemaker-remoted";
 
 /// The container technology of a bundle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[deprecated = "later:Agent=ContainerAgent"]
-pub enum Agent {
+pub enum ContainerAgent {
     Docker,
     /// Deprecated, and found only in old configurations.
     Rkt,
     Podman,
 }
 
-impl Agent {
+impl ContainerAgent {
     /// The name of the `ocf:heartbeat` agent that runs the containers.
     pub fn name(self) -> &'static str {
         match self {
@@ -58,9 +57,8 @@ struct Port {
 
 /// The settings of a `bundle` element.
 #[derive(Debug, Clone)]
-#[deprecated = "later:Configured=BundleConfig"]
-pub struct Configured {
-    pub agent: Agent,
+pub struct BundleConfig {
+    pub agent: ContainerAgent,
     pub image: Option<String>,
     /// The maximum number of promoted instances, or 0 if the bundle is not promotable.
     pub promoted_max: i32,
@@ -73,7 +71,7 @@ pub struct Configured {
     /// The IP address of the first replica.
     pub ip_range_start: Option<String>,
     /// The implicit clone of the bundled primitive, if the bundle has one.
-    pub clone: Option<Arc<Definition>>,
+    pub clone: Option<Arc<ResourceDefinition>>,
     run_command: Option<String>,
     options: Option<String>,
     network: Option<String>,
@@ -85,7 +83,7 @@ pub struct Configured {
     mounts: Vec<Mount>,
 }
 
-impl Configured {
+impl BundleConfig {
     /// Whether the cluster can connect to the replicas.
     pub fn has_network(&self) -> bool {
         self.ip_range_start.is_some() || self.control_port.is_some()
@@ -117,7 +115,7 @@ impl Configured {
         let mut text = String::new();
         for (offset, ip) in addresses.iter().enumerate() {
             let Some(ip) = ip else { continue };
-            let entry = if self.agent != Agent::Rkt && self.add_host {
+            let entry = if self.agent != ContainerAgent::Rkt && self.add_host {
                 format!(" --add-host={prefix}-{offset}:{ip}")
             } else {
                 format!(" --hosts-entry={ip}={prefix}-{offset}")
@@ -128,14 +126,13 @@ impl Configured {
     }
 
     /// The definition of a replica's container resource. `prefix` is the bundle's ID.
-    #[deprecated = "later:container=container_definition"]
-    pub fn container(
+    pub fn container_definition(
         &self,
         prefix: &str,
         offset: usize,
         ip: Option<&str>,
         host_entries: &str,
-    ) -> Option<Definition> {
+    ) -> Option<ResourceDefinition> {
         let agent = self.agent.name();
         let id = sanitize_id(&format!("{prefix}-{agent}-{offset}"));
         let (options, mount_points) = self.run_options(prefix, offset, ip, host_entries);
@@ -166,8 +163,12 @@ impl Configured {
     }
 
     /// The definition of a replica's `IPaddr2` resource.
-    #[deprecated = "later:address=ip_definition"]
-    pub fn address(&self, prefix: &str, offset: usize, ip: &str) -> Option<Definition> {
+    pub fn ip_definition(
+        &self,
+        prefix: &str,
+        offset: usize,
+        ip: &str,
+    ) -> Option<ResourceDefinition> {
         let id = sanitize_id(&format!("{prefix}-ip-{ip}"));
         let netmask = self.host_netmask.as_deref().unwrap_or("32");
         let params = [
@@ -193,10 +194,10 @@ impl Configured {
         ip: Option<&str>,
         host_entries: &str,
     ) -> (String, String) {
-        let rkt = self.agent == Agent::Rkt;
+        let rkt = self.agent == ContainerAgent::Rkt;
         let (hostname, env) = if rkt { ("--hostname=", "--environment=") } else { ("-h ", "-e ") };
         let mut text = String::new();
-        if self.agent == Agent::Docker {
+        if self.agent == ContainerAgent::Docker {
             text.push_str(" --restart=no");
         }
         if self.ip_range_start.is_some() {
@@ -257,8 +258,8 @@ impl Configured {
     fn port_option(&self, port: &Port, ip: Option<&str>) -> String {
         let Port { source, target } = port;
         match (self.agent, ip) {
-            (Agent::Rkt, Some(ip)) => format!(" --port={target}:{ip}:{source}"),
-            (Agent::Rkt, None) => format!(" --port={target}:{source}"),
+            (ContainerAgent::Rkt, Some(ip)) => format!(" --port={target}:{ip}:{source}"),
+            (ContainerAgent::Rkt, None) => format!(" --port={target}:{source}"),
             (_, Some(ip)) => format!(" -p {ip}:{source}:{target}"),
             (_, None) if self.network.as_deref() == Some("host") => String::new(),
             (_, None) => format!(" -p {source}:{target}"),
@@ -283,8 +284,7 @@ fn mount_option(rkt: bool, volume: usize, source: &str, mount: &Mount) -> String
 /// The settings of an implicit `ocf:pacemaker:remote` resource, for a guest node or a bundle
 /// replica.
 #[derive(Debug, Clone, Copy, Default)]
-#[deprecated = "later:Connection=ConnectionConfig"]
-pub struct Connection<'a> {
+pub struct ConnectionConfig<'a> {
     pub name: &'a str,
     /// The ID of the container or virtual machine resource in which the node runs.
     pub container: Option<&'a str>,
@@ -299,9 +299,9 @@ pub struct Connection<'a> {
     pub port: Option<&'a str>,
 }
 
-impl Connection<'_> {
+impl ConnectionConfig<'_> {
     /// The definition of the connection resource.
-    pub fn definition(&self) -> Option<Definition> {
+    pub fn definition(&self) -> Option<ResourceDefinition> {
         let mut builder = DefinitionBuilder::primitive(self.name, "pacemaker", "remote");
         let meta = [
             ("internal_rsc", Some("true")),
@@ -328,13 +328,20 @@ impl Connection<'_> {
 
 /// Reads a `bundle` element. Returns `None` if it names no container technology, or if its
 /// primitive is invalid or cannot be reached.
-pub fn read(document: &Arc<Document>, node: NodeRef<'_>, reports: &Reports) -> Option<Configured> {
+pub fn read(
+    document: &Arc<Document>,
+    node: NodeRef<'_>,
+    reports: &Reports,
+) -> Option<BundleConfig> {
     const FUNCTION: &str = "pe__unpack_bundle";
     let name = node.attr("id").unwrap_or_default();
-    let (agent, container) =
-        [("docker", Agent::Docker), ("rkt", Agent::Rkt), ("podman", Agent::Podman)]
-            .into_iter()
-            .find_map(|(name, agent)| Some((agent, node.child(name)?)))?;
+    let (agent, container) = [
+        ("docker", ContainerAgent::Docker),
+        ("rkt", ContainerAgent::Rkt),
+        ("podman", ContainerAgent::Podman),
+    ]
+    .into_iter()
+    .find_map(|(name, agent)| Some((agent, node.child(name)?)))?;
     let owned = |node: NodeRef<'_>, name| node.attr(name).map(str::to_owned);
     warn_of_deprecated_settings(name, agent, container, reports);
     report_invalid_mappings(node, reports);
@@ -347,7 +354,7 @@ pub fn read(document: &Arc<Document>, node: NodeRef<'_>, reports: &Reports) -> O
     let network = node.child("network");
     let network_attr = |name| network.and_then(|n| owned(n, name));
     let replicas_per_host = int_at_least(container.attr("replicas-per-host"), 1);
-    let mut bundle = Configured {
+    let mut bundle = BundleConfig {
         agent,
         image: owned(container, "image"),
         promoted_max,
@@ -401,13 +408,13 @@ fn bounded_replicas(name: &str, replicas: i32, reports: &Reports) -> i32 {
 
 fn warn_of_deprecated_settings(
     name: &str,
-    agent: Agent,
+    agent: ContainerAgent,
     container: NodeRef<'_>,
     reports: &Reports,
 ) {
     const FUNCTION: &str = "pe__unpack_bundle";
-    if agent == Agent::Rkt {
-        reports.once(Once::Rkt, FUNCTION, || {
+    if agent == ContainerAgent::Rkt {
+        reports.warn_once(WarnOnce::Rkt, FUNCTION, || {
             format!(
                 "Support for rkt in bundles (such as {name}) is deprecated and will be removed in \
                  a future release"
@@ -415,7 +422,7 @@ fn warn_of_deprecated_settings(
         });
     }
     if container.attr("promoted-max").is_none() && container.attr("masters").is_some() {
-        reports.once(Once::BundleMasters, FUNCTION, || {
+        reports.warn_once(WarnOnce::BundleMasters, FUNCTION, || {
             format!(
                 "Support for the masters attribute (such as in {name}) is deprecated and will be \
                  removed in a future release. Use promoted-max instead."
@@ -474,7 +481,11 @@ fn read_mounts(storage: NodeRef<'_>) -> Vec<Mount> {
 }
 
 /// The definition of the implicit clone of the bundled primitive.
-fn clone_definition(prefix: &str, bundle: &Configured, inner: Definition) -> Option<Definition> {
+fn clone_definition(
+    prefix: &str,
+    bundle: &BundleConfig,
+    inner: ResourceDefinition,
+) -> Option<ResourceDefinition> {
     let suffix = if bundle.promoted_max > 0 { "master" } else { "clone" };
     let max = bundle.replicas.to_string();
     let per_host = bundle.replicas_per_host.to_string();
@@ -492,7 +503,7 @@ fn clone_definition(prefix: &str, bundle: &Configured, inner: Definition) -> Opt
     let mut builder =
         DefinitionBuilder::element("clone", &sanitize_id(&format!("{prefix}-{suffix}")));
     builder.add_nvpairs("meta_attributes", &format!("{prefix}-clone-meta"), &meta);
-    let mut clone = builder.finish_as(Kind::Clone)?;
+    let mut clone = builder.finish_as(ResourceKind::Clone)?;
     clone.children = vec![Arc::new(inner)];
     Some(clone)
 }

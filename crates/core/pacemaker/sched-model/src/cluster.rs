@@ -10,17 +10,17 @@ use ha_xml::Document;
 use pcmk_types::FeatureSet;
 
 use crate::action::Actions;
-use crate::attributes::{AttrSets, value};
-use crate::digest::KnownDigests;
+use crate::attributes::{AttrSets, get_attr};
+use crate::digest::DigestCache;
 use crate::history::{Histories, RscHistory};
 use crate::ids::{NodeIdx, RscIdx};
-use crate::names::Names;
+use crate::names::ResourceIndex;
 use crate::node::{Node, NodeKind};
-use crate::node_table::Entry;
-use crate::options::Options;
+use crate::node_table::AllowedNode;
+use crate::options::ClusterOptions;
 use crate::report::Reports;
 use crate::resource::Resource;
-use crate::role::NoQuorum;
+use crate::role::NoQuorumPolicy;
 
 /// The state of a ticket.
 #[derive(Debug, Clone, Default)]
@@ -65,13 +65,13 @@ pub struct Cluster {
     pub feature_set: FeatureSet,
     /// The configuration problems and log messages that have been collected so far.
     pub reports: Reports,
-    pub options: Options,
+    pub options: ClusterOptions,
     pub quorate: bool,
     /// Whether private parameters were masked in the input, so that digests must also be compared
     /// without them.
     pub sanitized: bool,
     /// The matcher for `rsc-pattern`.
-    pub patterns: Option<&'static dyn crate::Patterns>,
+    pub patterns: Option<&'static dyn crate::RegexMatcher>,
     pub nodes: Vec<Node>,
     /// All nodes, sorted by name.
     pub node_order: Vec<NodeIdx>,
@@ -79,13 +79,11 @@ pub struct Cluster {
     pub have_remote_nodes: bool,
     pub resources: Vec<Resource>,
     /// The resources without a parent: the configured ones by descending priority, then orphans.
-    #[deprecated = "later:top=top_level"]
-    pub top: Vec<RscIdx>,
+    pub top_level: Vec<RscIdx>,
     /// The index of resources by ID and by history ID.
-    pub names: Names,
+    pub names: ResourceIndex,
     /// The first resource that was created from each definition, by the definition's ID.
-    #[deprecated = "later:first_made=first_instances"]
-    pub first_made: BTreeMap<Arc<str>, RscIdx>,
+    pub first_instances: BTreeMap<Arc<str>, RscIdx>,
     /// The IDs of the resources that use each template.
     pub templates: BTreeMap<Arc<str>, Vec<Arc<str>>>,
     /// The IDs that each tag refers to.
@@ -102,8 +100,7 @@ pub struct Cluster {
     /// What the planner has added to the input.
     pub verdict: Verdict,
     /// The failed operations that status output lists.
-    #[deprecated = "later:failed=failed_ops"]
-    pub failed: Vec<crate::history::FailedOp>,
+    pub failed_ops: Vec<crate::history::FailedOp>,
     /// The meta-attributes in `op_defaults`.
     pub op_defaults: AttrSets,
     /// The meta-attributes in `rsc_defaults`.
@@ -112,19 +109,16 @@ pub struct Cluster {
     pub rsc_default_params: AttrSets,
     /// Bundle containers that must stop after a failure. The stops are created when all history has
     /// been unpacked, because only then is each container's node known.
-    #[deprecated = "later:stop_needed=containers_to_stop"]
-    pub stop_needed: Vec<RscIdx>,
+    pub containers_to_stop: Vec<RscIdx>,
     pub param_checks: Vec<ParamCheck>,
     /// A cache of parameter digests.
-    #[deprecated = "later:known_digests=digest_cache"]
-    pub known_digests: KnownDigests,
+    pub digest_cache: DigestCache,
     /// When the scheduler must run again at the latest, in seconds since the epoch.
     pub recheck_by: Option<i64>,
     /// When the result of a date rule changes next.
-    #[deprecated = "later:due=next_rule_change"]
-    pub due: crate::rules::Due,
+    pub next_rule_change: crate::rules::NextRuleChange,
     /// The causes of scores and fencing. They are recorded only for an explanation.
-    pub reasons: Option<Box<crate::reasons::Ledger>>,
+    pub reasons: Option<Box<crate::reasons::ReasonLedger>>,
     /// Informational lines for `crm_simulate` to print.
     pub messages: Vec<String>,
 }
@@ -133,14 +127,14 @@ impl std::ops::Index<RscIdx> for Cluster {
     type Output = Resource;
     #[inline]
     fn index(&self, at: RscIdx) -> &Resource {
-        &self.resources[at.at()]
+        &self.resources[at.index()]
     }
 }
 
 impl std::ops::IndexMut<RscIdx> for Cluster {
     #[inline]
     fn index_mut(&mut self, at: RscIdx) -> &mut Resource {
-        &mut self.resources[at.at()]
+        &mut self.resources[at.index()]
     }
 }
 
@@ -148,14 +142,14 @@ impl std::ops::Index<NodeIdx> for Cluster {
     type Output = Node;
     #[inline]
     fn index(&self, at: NodeIdx) -> &Node {
-        &self.nodes[at.at()]
+        &self.nodes[at.index()]
     }
 }
 
 impl std::ops::IndexMut<NodeIdx> for Cluster {
     #[inline]
     fn index_mut(&mut self, at: NodeIdx) -> &mut Node {
-        &mut self.nodes[at.at()]
+        &mut self.nodes[at.index()]
     }
 }
 
@@ -168,8 +162,7 @@ impl Cluster {
     }
 
     /// Finds a node by ID, or else by name.
-    #[deprecated = "later:node_with=find_node"]
-    pub fn node_with(&self, id: &str, name: Option<&str>) -> Option<NodeIdx> {
+    pub fn find_node(&self, id: &str, name: Option<&str>) -> Option<NodeIdx> {
         let is = |node: &NodeIdx| self[*node].id.eq_ignore_ascii_case(id);
         let by_id = self.node_order.iter().copied().find(is);
         by_id.or_else(|| name.and_then(|name| self.node_named(name)))
@@ -205,7 +198,7 @@ impl Cluster {
     }
 
     /// Whether a node is available and a resource's entry for it has no negative score.
-    pub fn is_usable(&self, node: NodeIdx, entry: &Entry) -> bool {
+    pub fn is_usable(&self, node: NodeIdx, entry: &AllowedNode) -> bool {
         self.is_available(node) && entry.score >= 0
     }
 
@@ -216,10 +209,10 @@ impl Cluster {
             let hosts = &self[container].running_on;
             return hosts.iter().all(|host| self[*host].online || self.can_fence(*host));
         }
-        self.options.fencing
-            && self.options.have_fencing
+        self.options.fencing_enabled
+            && self.options.has_fence_device
             && (self.quorate
-                || self.options.no_quorum == NoQuorum::Ignore
+                || self.options.no_quorum == NoQuorumPolicy::Ignore
                 || (self[node].online && !self.may_belong_to_other_partition(node)))
     }
 
@@ -248,12 +241,12 @@ impl Cluster {
             }
             _ => node,
         };
-        value(&self[host].attrs, name)
+        get_attr(&self[host].attrs, name)
     }
 
     /// A node attribute, without the redirection of [`Cluster::node_attr`].
     pub fn own_attr(&self, node: NodeIdx, name: &str) -> Option<&str> {
-        value(&self[node].attrs, name)
+        get_attr(&self[node].attrs, name)
     }
 
     /// Whether the node's `shutdown` attribute is set.
@@ -262,13 +255,12 @@ impl Cluster {
     }
 
     /// The cluster-wide inputs for evaluating rules.
-    #[deprecated = "later:facts=rule_context"]
-    pub fn facts(&self) -> crate::rules::Facts<'_> {
-        crate::rules::Facts {
+    pub fn rule_context(&self) -> crate::rules::RuleContext<'_> {
+        crate::rules::RuleContext {
             now: self.now,
             utc_offset_s: self.utc_offset_s,
             reports: Some(&self.reports),
-            due: Some(&self.due),
+            next_change: Some(&self.next_rule_change),
             feature_set: self.feature_set,
             ..Default::default()
         }
@@ -285,8 +277,7 @@ impl Cluster {
 
 /// Selects the nodes that [`Cluster::locations`] returns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[deprecated = "later:Whence=LocationKind"]
-pub enum Whence {
+pub enum LocationKind {
     /// The node to which the resource is assigned.
     Assigned,
     /// The nodes on which the resource is active.

@@ -9,13 +9,13 @@ use pcmk_types::key::{is_key_of, op_key, split_op_key};
 use crate::action::Action;
 use crate::attributes::Attrs;
 use crate::cluster::Cluster;
-use crate::definition::Kind;
-use crate::digest::Verdict;
-use crate::flags::{ActionFlags, Relation, RscFlags};
+use crate::definition::ResourceKind;
+use crate::digest::DigestComparison;
+use crate::flags::{ActionFlags, OrderingFlags, RscFlags};
 use crate::ids::{ActionIdx, NodeIdx, RscIdx};
 use crate::node::NodeKind;
-use crate::role::{NoQuorum, OnFail, Requires, Role};
-use crate::rules::Facts;
+use crate::role::{NoQuorumPolicy, OnFail, Requires, Role};
+use crate::rules::RuleContext;
 
 /// The upstream function that logs why an action is unrunnable.
 const RUNNABLE_FUNCTION: &str = "update_resource_action_runnable";
@@ -34,7 +34,7 @@ impl Cluster {
         let existing = std::mem::take(&mut self[rsc].actions);
         let found = self
             .actions
-            .matching(&existing, |existing| existing.eq_ignore_ascii_case(key), node)
+            .find_and_assign_node(&existing, |existing| existing.eq_ignore_ascii_case(key), node)
             .first()
             .copied();
         self[rsc].actions = existing;
@@ -45,11 +45,11 @@ impl Cluster {
         if let (Some(node), Some(op)) = (current.node, current.op)
             && !current.is(ActionFlags::ATTRS_EVALUATED)
         {
-            let facts = Facts { node: Some(&self[node].attrs), ..self.facts() };
+            let facts = RuleContext { node: Some(&self[node].attrs), ..self.rule_context() };
             let mut params = Attrs::new();
             self[rsc].def.ops[op].params.fill(&mut params, &facts);
             self.actions[action].params = params;
-            self.actions[action].flags.set(ActionFlags::ATTRS_EVALUATED);
+            self.actions[action].flags.insert(ActionFlags::ATTRS_EVALUATED);
         }
         self.update_runnable(action, rsc);
         let (stops, starts) = {
@@ -57,12 +57,12 @@ impl Cluster {
             (action.task.eq_ignore_case(&Task::Stop), action.task.eq_ignore_case(&Task::Start))
         };
         if stops {
-            self[rsc].flags.set(RscFlags::STOPPING);
+            self[rsc].flags.insert(RscFlags::STOPPING);
         } else if starts {
             if self.actions[action].is(ActionFlags::RUNNABLE) {
-                self[rsc].flags.set(RscFlags::STARTING);
+                self[rsc].flags.insert(RscFlags::STARTING);
             } else {
-                self[rsc].flags.clear(RscFlags::STARTING);
+                self[rsc].flags.remove(RscFlags::STARTING);
             }
         }
         action
@@ -89,9 +89,9 @@ impl Cluster {
         runnable: bool,
     ) -> ActionIdx {
         let action = self.task_action(rsc, task, None, optional);
-        self.actions[action].flags.set(ActionFlags::PSEUDO);
+        self.actions[action].flags.insert(ActionFlags::PSEUDO);
         if runnable {
-            self.actions[action].flags.set(ActionFlags::RUNNABLE);
+            self.actions[action].flags.insert(ActionFlags::RUNNABLE);
         }
         action
     }
@@ -105,7 +105,8 @@ impl Cluster {
         node: Option<NodeIdx>,
     ) -> Vec<ActionIdx> {
         let (id, existing) = (Arc::clone(&self[rsc].id), std::mem::take(&mut self[rsc].actions));
-        let found = self.actions.matching(&existing, |key| is_key_of(key, &id, task), node);
+        let found =
+            self.actions.find_and_assign_node(&existing, |key| is_key_of(key, &id, task), node);
         self[rsc].actions = existing;
         found
     }
@@ -113,7 +114,7 @@ impl Cluster {
     /// A resource's actions for a non-recurring task that are on exactly this node.
     pub fn actions_on(&self, rsc: RscIdx, task: &Task, node: NodeIdx) -> Vec<ActionIdx> {
         let resource = &self[rsc];
-        self.actions.exactly(&resource.actions, |key| is_key_of(key, &resource.id, task), node)
+        self.actions.find_on_node(&resource.actions, |key| is_key_of(key, &resource.id, task), node)
     }
 
     /// A resource's newest action for a task.
@@ -123,7 +124,7 @@ impl Cluster {
         task: &Task,
         node: Option<NodeIdx>,
     ) -> Option<ActionIdx> {
-        self.actions.latest(&self[rsc].actions, None, Some(task), node)
+        self.actions.find_latest(&self[rsc].actions, None, Some(task), node)
     }
 
     fn create_action(
@@ -157,10 +158,10 @@ impl Cluster {
             after: Vec::new(),
         };
         if action.task.eq_ignore_case(&Task::LrmDelete) {
-            action.flags.set(ActionFlags::ON_DC);
+            action.flags.insert(ActionFlags::ON_DC);
         }
         if optional {
-            action.flags.set(ActionFlags::OPTIONAL);
+            action.flags.insert(ActionFlags::OPTIONAL);
         }
         if let Some(rsc) = rsc {
             self.apply_operation_config(&mut action, rsc);
@@ -199,9 +200,9 @@ impl Cluster {
             && !current.is(ActionFlags::PSEUDO)
             && current.meta("interval").is_none();
         if stays_optional {
-            self.actions[action].flags.set(ActionFlags::OPTIONAL);
+            self.actions[action].flags.insert(ActionFlags::OPTIONAL);
         } else if !optional {
-            self.actions[action].flags.clear(ActionFlags::OPTIONAL);
+            self.actions[action].flags.remove(ActionFlags::OPTIONAL);
         }
     }
 
@@ -212,7 +213,7 @@ impl Cluster {
         }
         let on_dc = current.is(ActionFlags::ON_DC);
         let Some(node) = current.node else {
-            self.actions[action].flags.clear(ActionFlags::RUNNABLE);
+            self.actions[action].flags.remove(ActionFlags::RUNNABLE);
             return;
         };
         let guest = self.is_guest(node);
@@ -220,8 +221,8 @@ impl Cluster {
             let stops = current.task.eq_ignore_case(&Task::Stop);
             let text =
                 format!("{} on {} is unrunnable (node is offline)", current.key, self[node].name);
-            self.reports.remark(RUNNABLE_FUNCTION, text);
-            self.actions[action].flags.clear(ActionFlags::RUNNABLE);
+            self.reports.log_only_warning(RUNNABLE_FUNCTION, text);
+            self.actions[action].flags.remove(ActionFlags::RUNNABLE);
             if self[rsc].is(RscFlags::MANAGED) && stops && !self[node].unclean {
                 self.fence_node(node, "stop is unrunnable", false);
             }
@@ -230,14 +231,14 @@ impl Cluster {
                 "Action {} on {} is unrunnable (node is pending)",
                 current.key, self[node].name
             );
-            self.reports.remark(RUNNABLE_FUNCTION, text);
-            self.actions[action].flags.clear(ActionFlags::RUNNABLE);
+            self.reports.log_only_warning(RUNNABLE_FUNCTION, text);
+            self.actions[action].flags.remove(ActionFlags::RUNNABLE);
         } else if current.needs == Requires::Nothing {
             self.actions[action].reason = None;
             if guest && !self.can_fence(node) {
-                self.actions[action].flags.clear(ActionFlags::RUNNABLE);
+                self.actions[action].flags.remove(ActionFlags::RUNNABLE);
             } else {
-                self.actions[action].flags.set(ActionFlags::RUNNABLE);
+                self.actions[action].flags.insert(ActionFlags::RUNNABLE);
             }
         } else {
             self.update_for_quorum(action, rsc);
@@ -246,36 +247,36 @@ impl Cluster {
 
     fn update_for_quorum(&mut self, action: ActionIdx, rsc: RscIdx) {
         match self.effective_policy(rsc) {
-            NoQuorum::Stop => {
-                self.actions[action].flags.clear(ActionFlags::RUNNABLE);
-                self.actions[action].because(Some("no quorum"), true);
+            NoQuorumPolicy::Stop => {
+                self.actions[action].flags.remove(ActionFlags::RUNNABLE);
+                self.actions[action].set_reason(Some("no quorum"), true);
             }
-            NoQuorum::Freeze => {
+            NoQuorumPolicy::Freeze => {
                 if !self.is_active(rsc, true) || self[rsc].next_role > self[rsc].role {
-                    self.actions[action].flags.clear(ActionFlags::RUNNABLE);
-                    self.actions[action].because(Some("quorum freeze"), true);
+                    self.actions[action].flags.remove(ActionFlags::RUNNABLE);
+                    self.actions[action].set_reason(Some("quorum freeze"), true);
                 }
             }
-            _ => self.actions[action].flags.set(ActionFlags::RUNNABLE),
+            _ => self.actions[action].flags.insert(ActionFlags::RUNNABLE),
         }
     }
 
     /// The `no-quorum-policy` that currently applies to a resource. With `demote`, this also limits
     /// the next role of a promotable instance.
-    fn effective_policy(&mut self, rsc: RscIdx) -> NoQuorum {
+    fn effective_policy(&mut self, rsc: RscIdx) -> NoQuorumPolicy {
         if self.quorate {
-            return NoQuorum::Ignore;
+            return NoQuorumPolicy::Ignore;
         }
-        if self.options.no_quorum != NoQuorum::Demote {
+        if self.options.no_quorum != NoQuorumPolicy::Demote {
             return self.options.no_quorum;
         }
         match self[rsc].role {
             Role::Promoted | Role::Unpromoted => {
                 let resource = &mut self[rsc];
                 resource.next_role = resource.next_role.min(Role::Unpromoted);
-                NoQuorum::Ignore
+                NoQuorumPolicy::Ignore
             }
-            _ => NoQuorum::Stop,
+            _ => NoQuorumPolicy::Stop,
         }
     }
 }
@@ -311,7 +312,7 @@ impl Cluster {
             return existing;
         }
         let action = self.cluster_action(task.as_str(), task.clone(), None, true);
-        self.actions[action].flags.set(ActionFlags::PSEUDO | ActionFlags::RUNNABLE);
+        self.actions[action].flags.insert(ActionFlags::PSEUDO | ActionFlags::RUNNABLE);
         action
     }
 
@@ -338,7 +339,7 @@ impl Cluster {
                 created.set_meta("on_node", &name);
                 created.set_meta("on_node_uuid", &id);
                 created.set_meta("stonith_action", &op);
-                if self.options.unfencing {
+                if self.options.unfencing_enabled {
                     optional &= !self.add_unfencing_digests(action, node);
                 }
                 action
@@ -351,10 +352,10 @@ impl Cluster {
             self.actions[action].set_meta("priority-fencing-delay", &delay);
         }
         if !optional && self.can_fence(node) {
-            self.actions[action].flags.clear(ActionFlags::OPTIONAL);
+            self.actions[action].flags.remove(ActionFlags::OPTIONAL);
         }
         if let Some(reason) = reason {
-            self.actions[action].because(Some(reason), false);
+            self.actions[action].set_reason(Some(reason), false);
         }
         action
     }
@@ -363,7 +364,7 @@ impl Cluster {
     /// parameters have changed since the node was last unfenced.
     fn add_unfencing_digests(&mut self, action: ActionIdx, node: NodeIdx) -> bool {
         let mut devices = Vec::new();
-        for rsc in self.top.clone() {
+        for rsc in self.top_level.clone() {
             self.find_unfencing_devices(rsc, &mut devices);
         }
         let (mut all, mut secure, mut changed) = (String::new(), String::new(), false);
@@ -371,7 +372,7 @@ impl Cluster {
             let agent = self[device].meta("type").unwrap_or_default().to_owned();
             let digest = self.compare_fencing_digest(device, &agent, node);
             let id = Arc::clone(&self[device].id);
-            if digest.verdict == Verdict::Mismatch {
+            if digest.comparison == DigestComparison::Mismatch {
                 changed = true;
                 let name = &self[node].name;
                 let message =
@@ -452,7 +453,7 @@ impl Cluster {
             }
             let container = &mut self[container];
             if !failed && managed {
-                container.flags.set(RscFlags::FAILED | RscFlags::STOP_IF_FAILED);
+                container.flags.insert(RscFlags::FAILED | RscFlags::STOP_IF_FAILED);
                 self[node].remote_requires_reset = true;
             }
             return;
@@ -462,7 +463,7 @@ impl Cluster {
             && let Some(connection) = connection
             && self[connection].is(RscFlags::REMOVED_FILLER)
         {
-            self[connection].flags.set(RscFlags::FAILED | RscFlags::STOP_IF_FAILED);
+            self[connection].flags.insert(RscFlags::FAILED | RscFlags::STOP_IF_FAILED);
         } else if self[node].is_remote() {
             let unmanaged = connection.is_some_and(|rsc| !self[rsc].is(RscFlags::MANAGED));
             let name = &self[node].name;
@@ -500,7 +501,7 @@ impl Cluster {
         dependency: Option<ActionIdx>,
     ) {
         let is_device = rsc.is_none_or(|rsc| self[rsc].is(RscFlags::FENCE_DEVICE));
-        if !self.options.unfencing || !is_device {
+        if !self.options.unfencing_enabled || !is_device {
             return;
         }
         let usable = |cluster: &Self, node: NodeIdx| {
@@ -510,7 +511,7 @@ impl Cluster {
         if let Some(node) = node.filter(|node| usable(self, *node)) {
             let unfence = self.fence_op(node, Some("on"), false, Some(reason), false);
             if let Some(dependency) = dependency {
-                self.actions.order(unfence, dependency, Relation::ORDERED);
+                self.actions.order(unfence, dependency, OrderingFlags::ORDERED);
             }
         } else if let Some(rsc) = rsc {
             for node in self[rsc].allowed.nodes() {
@@ -539,6 +540,6 @@ impl Cluster {
 
     /// Whether a resource is a group, a clone or a bundle.
     pub fn is_collective(&self, rsc: RscIdx) -> bool {
-        self[rsc].kind() > Kind::Primitive
+        self[rsc].kind() > ResourceKind::Primitive
     }
 }

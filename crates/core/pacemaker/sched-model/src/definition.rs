@@ -8,14 +8,13 @@ use pcmk_types::Task;
 use pcmk_types::boolean::parse_boolean;
 use pcmk_types::interval::interval_ms_or_zero;
 
-use crate::attributes::{AttrSets, referenced};
+use crate::attributes::{AttrSets, resolve_id_ref};
 use crate::history::RscHistory;
 use crate::report::Reports;
 
 /// The kind of a resource, in the order of upstream's `pe_obj_types`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[deprecated = "later:Kind=ResourceKind"]
-pub enum Kind {
+pub enum ResourceKind {
     Primitive,
     Group,
     Clone,
@@ -46,11 +45,10 @@ impl OpConfig {
 
 /// The configuration of a resource, merged with its template.
 #[derive(Debug, Clone)]
-#[deprecated = "later:Definition=ResourceDefinition"]
-pub struct Definition {
+pub struct ResourceDefinition {
     /// The XML element's name, which distinguishes the legacy `master` from `clone`.
     pub element: Arc<str>,
-    pub kind: Kind,
+    pub kind: ResourceKind,
     pub id: Arc<str>,
     /// The XML attributes. With a template, all but `id` are the template's.
     pub attrs: Vec<(Arc<str>, Arc<str>)>,
@@ -62,12 +60,12 @@ pub struct Definition {
     /// The ID of the template.
     pub template: Option<Arc<str>>,
     /// The members of a group, or the one child of a clone.
-    pub children: Vec<Arc<Definition>>,
+    pub children: Vec<Arc<ResourceDefinition>>,
     /// The settings of a bundle.
-    pub bundle: Option<Arc<crate::bundle::Configured>>,
+    pub bundle: Option<Arc<crate::bundle::BundleConfig>>,
 }
 
-impl Definition {
+impl ResourceDefinition {
     pub fn attr(&self, name: &str) -> Option<&str> {
         self.attrs.iter().find(|(n, _)| &**n == name).map(|(_, v)| &**v)
     }
@@ -112,14 +110,13 @@ impl Definition {
     }
 
     /// The definition of an orphan, built from the attributes of its `lrm_resource` element.
-    #[deprecated = "later:of_history=from_history"]
-    pub fn of_history(id: &str, history: &RscHistory) -> Self {
+    pub fn from_history(id: &str, history: &RscHistory) -> Self {
         let attrs = history.attrs().filter(|attr| attr.name != "id");
         let mut attrs: Vec<_> = attrs.map(|a| (a.name.into(), a.value.into())).collect();
         attrs.push(("id".into(), id.into()));
         Self {
             element: "primitive".into(),
-            kind: Kind::Primitive,
+            kind: ResourceKind::Primitive,
             id: id.into(),
             attrs,
             meta: AttrSets::default(),
@@ -135,7 +132,11 @@ impl Definition {
 
 /// Reads a resource element. An element that is invalid or is not a resource is reported, and
 /// `None` is returned.
-pub fn read(document: &Arc<Document>, node: NodeRef<'_>, reports: &Reports) -> Option<Definition> {
+pub fn read(
+    document: &Arc<Document>,
+    node: NodeRef<'_>,
+    reports: &Reports,
+) -> Option<ResourceDefinition> {
     let Some(id) = node.attr("id") else {
         let text = format!("Ignoring <{}> configuration without id", node.name());
         reports.config_error("pe__unpack_resource", text);
@@ -158,17 +159,19 @@ pub fn read(document: &Arc<Document>, node: NodeRef<'_>, reports: &Reports) -> O
     let elements = || template.into_iter().flat_map(NodeRef::elements).chain(node.elements());
     let sets = |name| AttrSets::read_many(document, elements(), name);
     let children = match kind {
-        Kind::Group => elements().filter(|c| c.is("primitive")).collect(),
-        Kind::Clone => elements().filter(|c| c.is("primitive") || c.is("group")).take(1).collect(),
-        Kind::Primitive | Kind::Bundle => Vec::new(),
+        ResourceKind::Group => elements().filter(|c| c.is("primitive")).collect(),
+        ResourceKind::Clone => {
+            elements().filter(|c| c.is("primitive") || c.is("group")).take(1).collect()
+        }
+        ResourceKind::Primitive | ResourceKind::Bundle => Vec::new(),
     };
     let children: Vec<_> =
         children.into_iter().filter_map(|c| read(document, c, reports).map(Arc::new)).collect();
     let bundle = match kind {
-        Kind::Bundle => Some(Arc::new(crate::bundle::read(document, node, reports)?)),
+        ResourceKind::Bundle => Some(Arc::new(crate::bundle::read(document, node, reports)?)),
         _ => None,
     };
-    Some(Definition {
+    Some(ResourceDefinition {
         element: node.name().into(),
         kind,
         id,
@@ -183,12 +186,12 @@ pub fn read(document: &Arc<Document>, node: NodeRef<'_>, reports: &Reports) -> O
     })
 }
 
-fn kind_of(element: &str) -> Option<Kind> {
+fn kind_of(element: &str) -> Option<ResourceKind> {
     match element.to_ascii_lowercase().as_str() {
-        "primitive" => Some(Kind::Primitive),
-        "group" => Some(Kind::Group),
-        "clone" | "master" => Some(Kind::Clone),
-        "bundle" => Some(Kind::Bundle),
+        "primitive" => Some(ResourceKind::Primitive),
+        "group" => Some(ResourceKind::Group),
+        "clone" | "master" => Some(ResourceKind::Clone),
+        "bundle" => Some(ResourceKind::Bundle),
         _ => None,
     }
 }
@@ -228,7 +231,7 @@ fn read_ops(
 ) -> Vec<OpConfig> {
     let section = |parent: NodeRef<'_>| -> Option<Vec<OpConfig>> {
         let ops = parent.child("operations")?;
-        let ops = referenced(document, ops)?;
+        let ops = resolve_id_ref(document, ops)?;
         let is_op = |op: &NodeRef<'_>| op.is("op");
         Some(ops.elements().filter(is_op).map(|op| read_op(document, op)).collect())
     };

@@ -9,17 +9,16 @@ use ha_xml::Document;
 use ha_xml::digest::v1_of_attributes;
 use pcmk_types::{FeatureSet, Task};
 
-use crate::attributes::{Attrs, put, value};
+use crate::attributes::{Attrs, get_attr, set_attr};
 use crate::cluster::Cluster;
 use crate::history::EntryId;
 use crate::ids::{NodeIdx, RscIdx};
 use crate::role::has_fence_params;
-use crate::rules::Facts;
+use crate::rules::RuleContext;
 
 /// The result of comparing the configured parameters with the digests of a history entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[deprecated = "later:Verdict=DigestComparison"]
-pub enum Verdict {
+pub enum DigestComparison {
     /// There is no recorded digest to compare with.
     Unknown,
     Match,
@@ -31,10 +30,8 @@ pub enum Verdict {
 
 /// The digests of an operation's configured parameters.
 #[derive(Debug, Clone)]
-#[deprecated = "later:Digest=OpDigests"]
-pub struct Digest {
-    #[deprecated = "later:verdict=comparison"]
-    pub verdict: Verdict,
+pub struct OpDigests {
+    pub comparison: DigestComparison,
     /// The digest of all parameters (`op-digest`).
     pub all: Arc<str>,
     /// The digest without the private parameters (`op-secure-digest`).
@@ -49,10 +46,9 @@ type Parameters = Attrs;
 /// A cache of digests by resource. Unless a rule applies, an operation has the same parameters on
 /// every node.
 #[derive(Debug, Clone, Default)]
-#[deprecated = "later:KnownDigests=DigestCache"]
-pub struct KnownDigests(BTreeMap<RscIdx, Vec<(Parameters, Arc<str>)>>);
+pub struct DigestCache(BTreeMap<RscIdx, Vec<(Parameters, Arc<str>)>>);
 
-impl KnownDigests {
+impl DigestCache {
     /// The maximum number of digests that are cached for one resource.
     const MAX_PER_RESOURCE: usize = 16;
 
@@ -71,7 +67,7 @@ impl KnownDigests {
 
 fn add(parameters: &mut Parameters, name: &str, value: &str) {
     if !parameters.contains_key(name) {
-        put(parameters, name, value);
+        set_attr(parameters, name, value);
     }
 }
 
@@ -117,8 +113,7 @@ fn digest_of(parameters: &Parameters) -> String {
 }
 
 /// The `op-digest` of an operation with these parameters, after [`filter_parameters`].
-#[deprecated = "later:of_parameters=operation_digest"]
-pub fn of_parameters<'a>(parameters: impl Iterator<Item = (&'a str, &'a str)>) -> String {
+pub fn operation_digest<'a>(parameters: impl Iterator<Item = (&'a str, &'a str)>) -> String {
     let mut all = Parameters::new();
     for (name, value) in parameters {
         add(&mut all, name, value);
@@ -128,8 +123,7 @@ pub fn of_parameters<'a>(parameters: impl Iterator<Item = (&'a str, &'a str)>) -
 }
 
 /// The digest of exactly these parameters, for `op-restart-digest` and `op-secure-digest`.
-#[deprecated = "later:of_exactly=unfiltered_digest"]
-pub fn of_exactly<'a>(parameters: impl Iterator<Item = (&'a str, &'a str)>) -> String {
+pub fn unfiltered_digest<'a>(parameters: impl Iterator<Item = (&'a str, &'a str)>) -> String {
     let mut all = Parameters::new();
     for (name, value) in parameters {
         add(&mut all, name, value);
@@ -138,8 +132,7 @@ pub fn of_exactly<'a>(parameters: impl Iterator<Item = (&'a str, &'a str)>) -> S
 }
 
 /// Removes the parameters that digests ignore.
-#[deprecated = "later:filtered=filter_parameters"]
-pub fn filtered(mut parameters: BTreeMap<String, String>) -> BTreeMap<String, String> {
+pub fn filter_parameters(mut parameters: BTreeMap<String, String>) -> BTreeMap<String, String> {
     filter(&mut parameters);
     parameters
 }
@@ -174,25 +167,24 @@ impl Cluster {
         node: NodeIdx,
         entry: Option<EntryId>,
         secure: bool,
-    ) -> Digest {
-        let first_instance = self[rsc].kin;
+    ) -> OpDigests {
+        let first_instance = self[rsc].first_instance;
         let (verdict, all) = self.all_parameters(rsc, (task, interval_ms), node, &[]);
         let secure = secure.then(|| {
             let selected = self.secure_parameters(rsc, node, &all, entry, &[]);
-            self.known_digests.digest_of(first_instance, &selected)
+            self.digest_cache.digest_of(first_instance, &selected)
         });
         let restart = entry.and_then(|entry| self.restart_parameters(entry, &all));
         let restart =
-            restart.map(|selected| self.known_digests.digest_of(first_instance, &selected));
-        let all = self.known_digests.digest_of(first_instance, &all);
-        Digest { verdict, all, secure, restart }
+            restart.map(|selected| self.digest_cache.digest_of(first_instance, &selected));
+        let all = self.digest_cache.digest_of(first_instance, &all);
+        OpDigests { comparison: verdict, all, secure, restart }
     }
 
     /// Returns each digest together with its parameters, after applying `overrides`. The order is:
     /// all parameters, the non-private ones, and those that require a restart. The last needs an
     /// entry with a restart digest.
-    #[deprecated = "later:digests_with=digests_with_overrides"]
-    pub fn digests_with(
+    pub fn digests_with_overrides(
         &mut self,
         rsc: RscIdx,
         operation: (&Task, u32),
@@ -218,7 +210,7 @@ impl Cluster {
         (task, interval_ms): (&Task, u32),
         node: NodeIdx,
         overrides: &[(String, String)],
-    ) -> (Verdict, Parameters) {
+    ) -> (DigestComparison, Parameters) {
         let params = self.params(rsc, Some(node));
         let mut all = Parameters::new();
         if let Some(name) = self.replica_address(rsc) {
@@ -230,16 +222,19 @@ impl Cluster {
         let config = def.op(task, interval_ms, true);
         let mut own = Attrs::new();
         if let Some(config) = config {
-            let facts = Facts { node: Some(&self[node].attrs), ..self.facts() };
+            let facts = RuleContext { node: Some(&self[node].attrs), ..self.rule_context() };
             config.params.fill(&mut own, &facts);
         }
-        let verdict =
-            if interval_ms == 0 && !own.is_empty() { Verdict::Restart } else { Verdict::Match };
+        let verdict = if interval_ms == 0 && !own.is_empty() {
+            DigestComparison::Restart
+        } else {
+            DigestComparison::Match
+        };
         add_all(&mut all, &own);
         let meta = self.op_meta(rsc, Some(node), task, interval_ms, config);
         // `filter` would remove all other meta-attributes.
         for name in ["interval", "timeout"] {
-            if let Some(value) = value(&meta, name) {
+            if let Some(value) = get_attr(&meta, name) {
                 add(&mut all, &meta_name(name), value);
             }
         }
@@ -297,7 +292,7 @@ impl Cluster {
 
     /// Compares a history entry's digests with the configured parameters. The calculated digests
     /// are cached for that operation on that node.
-    pub fn compare_digest(&mut self, rsc: RscIdx, entry: EntryId, node: NodeIdx) -> Digest {
+    pub fn compare_digest(&mut self, rsc: RscIdx, entry: EntryId, node: NodeIdx) -> OpDigests {
         let (task, interval_ms) = {
             let entry = &self.histories[entry];
             (entry.task.clone().unwrap_or_default(), entry.interval_ms)
@@ -315,16 +310,16 @@ impl Cluster {
             (Some(recorded), Some(current)) => *recorded != **current,
             _ => entry.repeats_after_expiry(),
         };
-        digest.verdict = if restart_differs {
-            Verdict::Restart
+        digest.comparison = if restart_differs {
+            DigestComparison::Restart
         } else {
             match entry.digest() {
-                None => Verdict::Unknown,
-                Some(recorded) if *recorded == *digest.all => Verdict::Match,
-                Some(_) if interval_ms == 0 && digest.verdict == Verdict::Restart => {
-                    Verdict::Restart
+                None => DigestComparison::Unknown,
+                Some(recorded) if *recorded == *digest.all => DigestComparison::Match,
+                Some(_) if interval_ms == 0 && digest.comparison == DigestComparison::Restart => {
+                    DigestComparison::Restart
                 }
-                Some(_) => Verdict::Mismatch,
+                Some(_) => DigestComparison::Mismatch,
             }
         };
         self[node].digests.insert(operation, digest.clone());
@@ -332,7 +327,7 @@ impl Cluster {
     }
 
     /// Compares a fence device's parameters with those that were used to unfence a node.
-    pub fn compare_fencing_digest(&mut self, rsc: RscIdx, agent: &str, node: NodeIdx) -> Digest {
+    pub fn compare_fencing_digest(&mut self, rsc: RscIdx, agent: &str, node: NodeIdx) -> OpDigests {
         let operation = (rsc, Task::StonithOn, 0);
         let mut digest = match self[node].digests.get(&operation) {
             Some(cached) => cached.clone(),
@@ -345,22 +340,23 @@ impl Cluster {
         let id = Arc::clone(&self[rsc].id);
         let listed = |digest: &str, list: &str| list.contains(&format!("{id}:{agent}:{digest}"));
         let name = Arc::clone(&self[node].name);
-        let Some(all) = value(&self[node].attrs, "#digests-all") else {
-            digest.verdict = Verdict::Unknown;
+        let Some(all) = get_attr(&self[node].attrs, "#digests-all") else {
+            digest.comparison = DigestComparison::Unknown;
             return digest;
         };
         if listed(&digest.all, all) {
-            digest.verdict = Verdict::Match;
+            digest.comparison = DigestComparison::Match;
             return digest;
         }
         let secure = digest.secure.clone().unwrap_or_default();
-        if value(&self[node].attrs, "#digests-secure").is_some_and(|list| listed(&secure, list)) {
-            digest.verdict = Verdict::Match;
+        if get_attr(&self[node].attrs, "#digests-secure").is_some_and(|list| listed(&secure, list))
+        {
+            digest.comparison = DigestComparison::Match;
             self.messages
                 .push(format!("Only 'private' parameters to {id} for unfencing {name} changed"));
             return digest;
         }
-        digest.verdict = Verdict::Mismatch;
+        digest.comparison = DigestComparison::Mismatch;
         if self.sanitized {
             self.messages.push(format!(
                 "Parameters to {id} for unfencing {name} changed, try '{id}:{agent}:{secure}'"

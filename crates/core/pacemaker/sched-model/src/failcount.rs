@@ -10,17 +10,16 @@ use pcmk_types::score::{add_scores, parse_score_with};
 
 use crate::attributes::Attrs;
 use crate::cluster::Cluster;
-use crate::definition::{Kind, OpConfig};
+use crate::definition::{OpConfig, ResourceKind};
 use crate::flags::RscFlags;
-use crate::history::{Entry, EntryId, RscHistory};
+use crate::history::{EntryId, HistoryEntry, RscHistory};
 use crate::ids::{NodeIdx, RscIdx};
-use crate::options::Health;
+use crate::options::HealthStrategy;
 use crate::role::Role;
 
 /// Selects the failures that [`Cluster::fail_count`] includes.
 #[derive(Debug, Clone, Copy, Default)]
-#[deprecated = "later:Counting=FailCountOptions"]
-pub struct Counting {
+pub struct FailCountOptions {
     /// Ignore failures whose `failure-timeout` has expired.
     pub effective: bool,
     /// Include the failures of the resources that run inside a container.
@@ -29,8 +28,7 @@ pub struct Counting {
 
 /// The fail count of a resource on a node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[deprecated = "later:Failures=FailCount"]
-pub struct Failures {
+pub struct FailCount {
     pub count: i32,
     /// The time of the last failure in seconds since the epoch, or 0 if there is none.
     pub last: i64,
@@ -73,14 +71,13 @@ impl Cluster {
     ///
     /// If the failed operation has `on-fail=block`, this also disables the resource's
     /// `failure-timeout`. `entry` limits that check to one history entry.
-    #[deprecated = "later:failures=fail_count"]
-    pub fn failures(
+    pub fn fail_count(
         &mut self,
         node: NodeIdx,
         rsc: RscIdx,
-        counting: Counting,
+        counting: FailCountOptions,
         entry: Option<EntryId>,
-    ) -> Failures {
+    ) -> FailCount {
         let mut found = self.recorded_failures(node, rsc);
         if found.count > 0 && self[rsc].failure_timeout > 0 && self.failure_blocks(node, rsc, entry)
         {
@@ -102,7 +99,7 @@ impl Cluster {
         }
         if counting.fillers && !self.is_bundled(rsc) {
             for filler in self[rsc].fillers.clone() {
-                let of_filler = self.failures(node, filler, counting, entry);
+                let of_filler = self.fail_count(node, filler, counting, entry);
                 found.count = found.count.saturating_add(of_filler.count);
                 found.last = found.last.max(of_filler.last);
             }
@@ -120,9 +117,9 @@ impl Cluster {
         next.is_some_and(|(name, _)| name.starts_with("fail-count-"))
     }
 
-    fn recorded_failures(&self, node: NodeIdx, rsc: RscIdx) -> Failures {
+    fn recorded_failures(&self, node: NodeIdx, rsc: RscIdx) -> FailCount {
         if !self.has_failures(node) {
-            return Failures::default();
+            return FailCount::default();
         }
         let attrs = &self[node].attrs;
         let resource = &self[rsc];
@@ -133,18 +130,18 @@ impl Cluster {
         // Pacemaker 3 does not support fail counts without an operation.
         let legacy = !FeatureSet::parse_or_zero(feature_set).has_operation_fail_counts()
             && !self.feature_set.has_schema_4_0();
-        let colours = &self.options.colours;
+        let colours = &self.options.health_scores;
         let counts = failure_attrs(attrs, "fail-count", name, unique, legacy);
         let count = counts.filter_map(|value| parse_score_with(value, colours)).fold(0, add_scores);
         let times = failure_attrs(attrs, "last-failure", name, unique, legacy);
         let last = times.filter_map(integer).max().unwrap_or(0).max(0);
-        Failures { count, last }
+        FailCount { count, last }
     }
 
     /// Whether the failed operation has `on-fail=block`, so that its failure must not expire.
     fn failure_blocks(&self, node: NodeIdx, rsc: RscIdx, entry: Option<EntryId>) -> bool {
         let resource = &self[rsc];
-        if resource.kind() != Kind::Primitive {
+        if resource.kind() != ResourceKind::Primitive {
             return false;
         }
         let name = clone_strip(&resource.id);
@@ -153,7 +150,7 @@ impl Cluster {
             let matches = match entry {
                 Some(entry) => is_failure_of(name, op, &self.histories[entry]),
                 None => {
-                    let histories = self.histories.of(&self[node].name, name);
+                    let histories = self.histories.for_resource(&self[node].name, name);
                     let mut entries = histories.flat_map(RscHistory::entries);
                     entries.any(|entry| {
                         let entry = &self.histories[entry];
@@ -173,7 +170,7 @@ impl Cluster {
     /// The numbers of resource instances: disabled, blocked, and in total.
     pub fn count_instances(&self) -> (usize, usize, usize) {
         let mut counts = (0, 0, 0);
-        for rsc in &self.top {
+        for rsc in &self.top_level {
             self.count_in(*rsc, &mut counts);
         }
         counts
@@ -208,20 +205,23 @@ impl Cluster {
     /// The sum of a node's `#health` attributes, plus `node-health-base` if the strategy is
     /// `progressive`.
     pub fn health_sum(&self, node: NodeIdx) -> i32 {
-        let base =
-            if self.options.health == Health::Progressive { self.options.health_base } else { 0 };
+        let base = if self.options.health == HealthStrategy::Progressive {
+            self.options.health_base
+        } else {
+            0
+        };
         let attrs = self.health_attrs(node);
         attrs
-            .filter_map(|value| parse_score_with(value, &self.options.colours))
+            .filter_map(|value| parse_score_with(value, &self.options.health_scores))
             .fold(base, |sum, score| add_scores(score, sum))
     }
 
     /// A node's health for status output: negative for red, 0 for yellow, and positive for green.
     pub fn health(&self, node: NodeIdx) -> i32 {
-        if self.options.health == Health::None {
+        if self.options.health == HealthStrategy::None {
             return 1;
         }
-        let colours = &self.options.colours;
+        let colours = &self.options.health_scores;
         let mut health = 1;
         let attrs = self.health_attrs(node);
         for value in attrs {
@@ -243,7 +243,7 @@ impl Cluster {
 }
 
 /// Whether a history entry records a failure of this configured operation.
-fn is_failure_of(rsc: &str, op: &OpConfig, entry: &Entry) -> bool {
+fn is_failure_of(rsc: &str, op: &OpConfig, entry: &HistoryEntry) -> bool {
     let Some(name) = op.name.as_ref() else { return false };
     let task = entry.task.clone().unwrap_or_default();
     if op.interval_ms != entry.interval_ms || !name.eq_ignore_case(&task) {

@@ -13,7 +13,7 @@ use pcmk_types::key::{key_of_magic, parse_transition_key};
 use pcmk_types::{ExecStatus, ocf};
 use pcmk_types::{FeatureSet, Task};
 
-use crate::attributes::{AttrSets, Element};
+use crate::attributes::{AttrSets, SharedElement};
 use crate::sort::merge_sort;
 
 pub use read::read;
@@ -30,9 +30,8 @@ pub struct EntryId(u32);
 ///
 /// String attributes are read from the document on demand, because few are ever needed.
 #[derive(Debug, Clone)]
-#[deprecated = "later:Entry=HistoryEntry"]
-pub struct Entry {
-    element: Element,
+pub struct HistoryEntry {
+    element: SharedElement,
     pub task: Option<Task>,
     pub interval_ms: u32,
     /// The executor's call ID, or -1 if the operation is pending or has none.
@@ -53,7 +52,7 @@ pub struct Entry {
 
 macro_rules! string_attrs {
     ($($(#[$doc:meta])* $name:ident: $attr:literal),+ $(,)?) => {
-        impl Entry {
+        impl HistoryEntry {
             $($(#[$doc])* pub fn $name(&self) -> Option<&str> { self.element.get().attr($attr) })+
         }
     };
@@ -87,7 +86,7 @@ string_attrs! {
     secure_params: "op-secure-params",
 }
 
-impl Entry {
+impl HistoryEntry {
     /// The operation key, or the entry's ID if it has none.
     pub fn history_key(&self) -> Option<&str> {
         self.key().or_else(|| self.id())
@@ -161,7 +160,7 @@ impl Entry {
 pub struct RscHistory {
     pub id: Option<Arc<str>>,
     agent: AgentAttrs,
-    element: Element,
+    element: SharedElement,
     /// The indices of the entries, which are contiguous in [`Histories`].
     entries: Range<u32>,
     pub(crate) owes_notifications: bool,
@@ -214,7 +213,7 @@ impl NodeState {
 /// A failed operation, as status output lists it.
 #[derive(Debug, Clone)]
 pub struct FailedOp {
-    pub entry: Entry,
+    pub entry: HistoryEntry,
     pub node: Arc<str>,
     pub rsc: Arc<str>,
 }
@@ -225,7 +224,7 @@ type ByName = BTreeMap<(Arc<str>, Arc<str>), Vec<(usize, usize)>>;
 /// The parsed status section.
 #[derive(Debug, Clone, Default)]
 pub struct Histories {
-    entries: Vec<Entry>,
+    entries: Vec<HistoryEntry>,
     pub states: Vec<NodeState>,
     /// Built on first use, because most clusters have no migration that needs it.
     by_name: OnceCell<ByName>,
@@ -233,22 +232,21 @@ pub struct Histories {
 }
 
 impl std::ops::Index<EntryId> for Histories {
-    type Output = Entry;
-    fn index(&self, at: EntryId) -> &Entry {
+    type Output = HistoryEntry;
+    fn index(&self, at: EntryId) -> &HistoryEntry {
         &self.entries[at.0 as usize]
     }
 }
 
 impl std::ops::IndexMut<EntryId> for Histories {
-    fn index_mut(&mut self, at: EntryId) -> &mut Entry {
+    fn index_mut(&mut self, at: EntryId) -> &mut HistoryEntry {
         &mut self.entries[at.0 as usize]
     }
 }
 
 impl Histories {
     /// The histories of a resource on a node, by their names. A valid CIB has at most one.
-    #[deprecated = "later:of=for_resource"]
-    pub fn of(&self, node: &str, rsc: &str) -> impl Iterator<Item = &RscHistory> {
+    pub fn for_resource(&self, node: &str, rsc: &str) -> impl Iterator<Item = &RscHistory> {
         let key = (Arc::from(node), Arc::from(rsc));
         let by_name = self.by_name.get_or_init(|| self.build_index());
         let positions = by_name.get(&key).map_or(&[][..], |positions| &positions[..]);
@@ -273,9 +271,9 @@ impl Histories {
         &self,
         node: &str,
         rsc: &str,
-        is_match: impl Fn(&Entry) -> bool,
+        is_match: impl Fn(&HistoryEntry) -> bool,
     ) -> Option<EntryId> {
-        let entries = self.of(node, rsc).flat_map(RscHistory::entries);
+        let entries = self.for_resource(node, rsc).flat_map(RscHistory::entries);
         let mut matching = entries.filter(|entry| is_match(&self[*entry]));
         matching.next().filter(|_| matching.next().is_none())
     }
@@ -347,8 +345,8 @@ impl Histories {
 }
 
 /// Compares two entries, of which one is pending, by the transitions that requested them.
-fn compare_transitions(a: &Entry, b: &Entry) -> Ordering {
-    let of = |entry: &Entry| -> Option<(i64, String)> {
+fn compare_transitions(a: &HistoryEntry, b: &HistoryEntry) -> Ordering {
+    let of = |entry: &HistoryEntry| -> Option<(i64, String)> {
         let key = key_of_magic(entry.magic()?)?;
         let (_, transition, _, uuid) = parse_transition_key(key)?;
         Some((transition, uuid.to_ascii_lowercase()))

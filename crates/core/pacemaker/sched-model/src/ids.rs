@@ -19,8 +19,7 @@ macro_rules! index {
 
             /// The position in the table.
             #[inline]
-            #[deprecated = "later:at=index"]
-            pub const fn at(self) -> usize {
+            pub const fn index(self) -> usize {
                 self.0 as usize
             }
         }
@@ -42,8 +41,7 @@ index! {
 
 impl ActionIdx {
     /// The action's ID in the transition graph, which counts from 1.
-    #[deprecated = "later:number=graph_id"]
-    pub const fn number(self) -> u32 {
+    pub const fn graph_id(self) -> u32 {
         self.0 + 1
     }
 }

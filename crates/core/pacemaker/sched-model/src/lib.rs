@@ -40,12 +40,12 @@ mod target_role;
 pub mod text;
 mod unpack;
 
-pub use ::rules::Patterns;
-pub use cluster::{Cluster, Whence};
-pub use definition::Kind;
-pub use flags::{ActionFlags, Relation, RscFlags};
+pub use ::rules::RegexMatcher;
+pub use cluster::{Cluster, LocationKind};
+pub use definition::ResourceKind;
+pub use flags::{ActionFlags, OrderingFlags, RscFlags};
 pub use ids::{ActionIdx, NodeIdx, RscIdx};
 pub use report::{Report, Reports};
 pub use resource::Resource;
 pub use role::Role;
-pub use unpack::{TooNew, View, feature_set_of};
+pub use unpack::{FeatureSetTooNew, UnpackOptions, feature_set_of};

@@ -5,15 +5,15 @@ use std::sync::Arc;
 use pcmk_types::Task;
 use pcmk_types::interval::milliseconds;
 
-use crate::attributes::{Attrs, put, value};
+use crate::attributes::{Attrs, get_attr, set_attr};
 use crate::cluster::Cluster;
-use crate::definition::{Definition, Kind, OpConfig};
+use crate::definition::{OpConfig, ResourceDefinition, ResourceKind};
 use crate::flags::RscFlags;
 use crate::ids::{NodeIdx, RscIdx};
-use crate::report::Once;
-use crate::resource::{OpPlace, Resource};
+use crate::report::WarnOnce;
+use crate::resource::{OpCacheKey, Resource};
 use crate::role::{OnFail, Requires, Role, has_fence_params};
-use crate::rules::Facts;
+use crate::rules::RuleContext;
 
 /// The timeout of an operation that has none configured.
 const DEFAULT_TIMEOUT_MS: i64 = 20_000;
@@ -24,14 +24,14 @@ impl Cluster {
     /// evaluated meta-attributes.
     pub fn resource_meta(
         &self,
-        def: &Definition,
+        def: &ResourceDefinition,
         instance: Option<&str>,
         parent: Option<RscIdx>,
     ) -> Attrs {
         let agent = def
             .class()
             .map(|class| (class, def.attr("provider"), def.attr("type").unwrap_or_default()));
-        let facts = Facts { agent, ..self.facts() };
+        let facts = RuleContext { agent, ..self.rule_context() };
         let mut meta = Attrs::new();
         for (name, value) in &def.attrs {
             if !value.eq_ignore_ascii_case("#default") {
@@ -39,10 +39,10 @@ impl Cluster {
             }
         }
         if let Some(instance) = instance {
-            put(&mut meta, "clone", instance);
+            set_attr(&mut meta, "clone", instance);
         }
         def.meta.fill(&mut meta, &facts);
-        for name in def.meta.defaulted(&facts) {
+        for name in def.meta.names_reset_to_default(&facts) {
             self.reports.tolerated_warning(
                 "populate_hash",
                 format!(
@@ -68,12 +68,12 @@ impl Cluster {
     /// The parameters of a resource, with rules evaluated for `node`. The result is cached.
     pub fn params(&mut self, rsc: RscIdx, node: Option<NodeIdx>) -> Arc<Attrs> {
         let node = node.filter(|_| self.params_vary(rsc));
-        let first_instance = self[rsc].kin;
+        let first_instance = self[rsc].first_instance;
         let mut cache = self[rsc].params.iter().chain(&self[first_instance].params);
         if let Some((_, cached)) = cache.find(|(of, _)| *of == node) {
             return Arc::clone(cached);
         }
-        let facts = Facts { node: self.attrs_of(node), ..self.facts() };
+        let facts = RuleContext { node: self.attrs_of(node), ..self.rule_context() };
         let mut params = Attrs::new();
         let mut at = Some(rsc);
         while let Some(rsc) = at {
@@ -103,7 +103,7 @@ impl Cluster {
     pub fn set_param(&mut self, rsc: RscIdx, node: Option<NodeIdx>, name: &str, to: &str) {
         let node = node.filter(|_| self.params_vary(rsc));
         let mut params = self.params(rsc, node);
-        put(Arc::make_mut(&mut params), name, to);
+        set_attr(Arc::make_mut(&mut params), name, to);
         let own = &mut self[rsc].params;
         own.retain(|(of, _)| *of != node);
         own.push((node, params));
@@ -115,7 +115,7 @@ impl Cluster {
             return false;
         }
         let params = self.params(rsc, None);
-        value(&params, "addr").is_some_and(|addr| addr.eq_ignore_ascii_case("#uname"))
+        get_attr(&params, "addr").is_some_and(|addr| addr.eq_ignore_ascii_case("#uname"))
     }
 
     /// The address that replaces `#uname` for a replica's connection: the name of the node to which
@@ -139,10 +139,10 @@ impl Cluster {
         interval_ms: u32,
         config: Option<&OpConfig>,
     ) -> Arc<Attrs> {
-        let Resource { kin: first_instance, def, .. } = &self[rsc];
+        let Resource { first_instance, def, .. } = &self[rsc];
         let (first_instance, ops) = (*first_instance, &def.ops);
         let op_index = config.and_then(|op| ops.iter().position(|other| std::ptr::eq(other, op)));
-        let is_match = |((of, ms, at), _): &&(OpPlace, Arc<Attrs>)| {
+        let is_match = |((of, ms, at), _): &&(OpCacheKey, Arc<Attrs>)| {
             of == task && *ms == interval_ms && *at == op_index
         };
         if let Some((_, cached)) = self[first_instance].op_metas.iter().find(is_match) {
@@ -177,11 +177,11 @@ impl Cluster {
             .class()
             .map(|class| (class, def.attr("provider"), def.attr("type").unwrap_or_default()));
         let is_uniform = self.feature_set.has_uniform_meta_attributes();
-        let facts = Facts {
+        let facts = RuleContext {
             node: self.attrs_of(node).filter(|_| !is_uniform),
             agent,
             op: Some((task.as_str(), interval_ms)),
-            ..self.facts()
+            ..self.rule_context()
         };
         let mut meta = Attrs::new();
         if !is_uniform {
@@ -191,7 +191,7 @@ impl Cluster {
             && let Some(monitor) = def.most_frequent_monitor()
             && let Some(timeout) = monitor.attr("timeout")
         {
-            put(&mut meta, "timeout", timeout);
+            set_attr(&mut meta, "timeout", timeout);
         }
         if let Some(config) = config {
             if is_uniform {
@@ -210,19 +210,19 @@ impl Cluster {
         }
         meta.remove("id");
         if interval_ms > 0 {
-            put(&mut meta, "interval", &interval_ms.to_string());
+            set_attr(&mut meta, "interval", &interval_ms.to_string());
         } else {
             meta.remove("interval");
         }
         if def.class().is_some_and(has_fence_params) && (*task == Task::Start || is_probe) {
             let params = self.params(rsc, node);
-            if let Some(timeout) = value(&params, "pcmk_monitor_timeout") {
-                put(&mut meta, "timeout", timeout);
+            if let Some(timeout) = get_attr(&params, "pcmk_monitor_timeout") {
+                set_attr(&mut meta, "timeout", timeout);
             }
         }
-        let timeout = value(&meta, "timeout").and_then(milliseconds).unwrap_or(-1);
+        let timeout = get_attr(&meta, "timeout").and_then(milliseconds).unwrap_or(-1);
         let timeout = if timeout <= 0 { DEFAULT_TIMEOUT_MS } else { timeout };
-        put(&mut meta, "timeout", &timeout.min(i64::from(i32::MAX)).to_string());
+        set_attr(&mut meta, "timeout", &timeout.min(i64::from(i32::MAX)).to_string());
         self.validate_on_fail(rsc, task, config, &mut meta);
         self.set_start_delay(config, interval_ms, &mut meta);
         meta
@@ -230,11 +230,11 @@ impl Cluster {
 
     /// Normalizes `start-delay` to milliseconds, or derives it from `interval-origin`.
     fn set_start_delay(&self, config: Option<&OpConfig>, interval_ms: u32, meta: &mut Attrs) {
-        if let Some(delay) = value(meta, "start-delay") {
+        if let Some(delay) = get_attr(meta, "start-delay") {
             let delay = milliseconds(delay).unwrap_or(-1).clamp(0, i64::from(i32::MAX));
-            put(meta, "start-delay", &delay.to_string());
-        } else if let Some(origin) = value(meta, "interval-origin") {
-            let parsed = crate::rules::moment(origin, self.now, self.utc_offset_s);
+            set_attr(meta, "start-delay", &delay.to_string());
+        } else if let Some(origin) = get_attr(meta, "interval-origin") {
+            let parsed = crate::rules::parse_epoch_s(origin, self.now, self.utc_offset_s);
             if interval_ms != 0 && parsed.is_none() {
                 let id = config.and_then(|config| config.id.as_deref()).unwrap_or("(missing ID)");
                 let text = format!(
@@ -244,7 +244,7 @@ impl Cluster {
             }
             if let Some(delay) = parsed.and_then(|origin| self.delay_to_origin(origin, interval_ms))
             {
-                put(meta, "start-delay", &delay.to_string());
+                set_attr(meta, "start-delay", &delay.to_string());
             }
         }
     }
@@ -286,7 +286,7 @@ impl Cluster {
         self.report_invalid_on_fail(rsc, task, configured);
         let mut chosen = match configured.map(str::to_ascii_lowercase).as_deref() {
             Some("block") => Some(OnFail::Block),
-            Some("fence") if self.options.fencing => Some(OnFail::Fence),
+            Some("fence") if self.options.fencing_enabled => Some(OnFail::Fence),
             Some("fence" | "stop") => Some(OnFail::Stop),
             Some("standby") => Some(OnFail::Standby),
             Some("ignore" | "nothing") => Some(OnFail::Ignore),
@@ -297,7 +297,7 @@ impl Cluster {
             _ => None,
         };
         let is_probe = *task == Task::Monitor && interval_ms == 0;
-        let is_remote_connection = resource.is_remote_node
+        let is_remote_connection = resource.is_remote_connection
             && !is_probe
             && *task != Task::Start
             && self.node_named(&resource.id).is_some_and(|node| self.is_remote_node(node));
@@ -309,7 +309,7 @@ impl Cluster {
         } else if is_remote_connection {
             if managed { OnFail::ResetRemote } else { OnFail::Stop }
         } else if *task == Task::Stop {
-            if self.options.fencing { OnFail::Fence } else { OnFail::Block }
+            if self.options.fencing_enabled { OnFail::Fence } else { OnFail::Block }
         } else {
             OnFail::Restart
         })
@@ -334,7 +334,7 @@ impl Cluster {
             format!(
                 "Using default 'on-fail' for {task} of {id} because '{configured}' is not valid"
             )
-        } else if configured.eq_ignore_ascii_case("fence") && !self.options.fencing {
+        } else if configured.eq_ignore_ascii_case("fence") && !self.options.fencing_enabled {
             format!(
                 "Resetting 'on-fail' for {task} of {id} to 'stop' because 'fence' is not valid when \
                  fencing is disabled"
@@ -358,16 +358,16 @@ impl Cluster {
             OnFail::ResetRemote if self[rsc].remote_reconnect_ms != 0 => Role::Stopped,
             _ => Role::Unknown,
         };
-        let configured = value(meta, "role_after_failure");
+        let configured = get_attr(meta, "role_after_failure");
         if let Some(configured) = configured.filter(|_| !self.feature_set.has_schema_4_0()) {
             const FUNCTION: &str = "pcmk__role_after_failure";
-            self.reports.once(Once::RoleAfterFailure, FUNCTION, || {
+            self.reports.warn_once(WarnOnce::RoleAfterFailure, FUNCTION, || {
                 "Support for role_after_failure is deprecated and will be removed in a future \
                  release"
                     .into()
             });
             if role == Role::Unknown {
-                role = self.role_named(Some(configured));
+                role = self.parse_role(Some(configured));
                 if role == Role::Unknown {
                     let text =
                         format!("Ignoring invalid value {configured} for role_after_failure");
@@ -382,7 +382,7 @@ impl Cluster {
         }
     }
 
-    pub fn has_kind(&self, rsc: RscIdx, kind: Kind) -> bool {
+    pub fn has_kind(&self, rsc: RscIdx, kind: ResourceKind) -> bool {
         self[rsc].kind() == kind
     }
 }
@@ -405,10 +405,12 @@ impl Cluster {
         config: Option<&OpConfig>,
         meta: &mut Attrs,
     ) {
-        let before = value(meta, "on-fail").map(str::to_owned);
+        let before = get_attr(meta, "on-fail").map(str::to_owned);
         let def = &self[rsc].def;
         normalize_on_fail(def, task, config, meta);
-        let Some(configured) = before.filter(|_| value(meta, "on-fail").is_none()) else { return };
+        let Some(configured) = before.filter(|_| get_attr(meta, "on-fail").is_none()) else {
+            return;
+        };
         let id = &self[rsc].id;
         let text = if *task == Task::Stop {
             format!(
@@ -428,8 +430,13 @@ impl Cluster {
 
 /// Removes an `on-fail` value that is not allowed for the task, and sets the values that some tasks
 /// imply.
-fn normalize_on_fail(def: &Definition, task: &Task, config: Option<&OpConfig>, meta: &mut Attrs) {
-    let configured = value(meta, "on-fail").map(str::to_ascii_lowercase);
+fn normalize_on_fail(
+    def: &ResourceDefinition,
+    task: &Task,
+    config: Option<&OpConfig>,
+    meta: &mut Attrs,
+) {
+    let configured = get_attr(meta, "on-fail").map(str::to_ascii_lowercase);
     let is_promoted_monitor = |op: &OpConfig| {
         let promoted = op.role.as_deref().is_some_and(|role| {
             role.eq_ignore_ascii_case("Promoted") || role.eq_ignore_ascii_case("Master")
@@ -446,12 +453,12 @@ fn normalize_on_fail(def: &Definition, task: &Task, config: Option<&OpConfig>, m
                 if let Some(inherited) = op.attr("on-fail")
                     && !inherited.eq_ignore_ascii_case("demote")
                 {
-                    put(meta, "on-fail", inherited);
+                    set_attr(meta, "on-fail", inherited);
                 }
             }
         }
         (Task::LrmDelete, configured) if configured != Some("ignore") => {
-            put(meta, "on-fail", "ignore");
+            set_attr(meta, "on-fail", "ignore");
         }
         (_, Some("demote")) => {
             let is_allowed =

@@ -12,13 +12,11 @@ type Table = std::collections::HashMap<Arc<str>, Vec<RscIdx>, BuildHasherDefault
 /// Maps IDs and history IDs to resources. It offers no iteration, because a hash table's order is
 /// arbitrary.
 #[derive(Debug, Clone, Default)]
-#[deprecated = "later:Names=ResourceIndex"]
-pub struct Names(Table);
+pub struct ResourceIndex(Table);
 
-impl Names {
+impl ResourceIndex {
     /// The resources with this name, in order of creation.
-    #[deprecated = "later:of=get"]
-    pub fn of(&self, name: &str) -> &[RscIdx] {
+    pub fn get(&self, name: &str) -> &[RscIdx] {
         self.0.get(name).map_or(&[], |named| named)
     }
 
@@ -39,7 +37,7 @@ impl Names {
     /// Removes all resources whose index is `first` or higher.
     pub(crate) fn truncate(&mut self, first: usize) {
         self.0.retain(|_, named| {
-            named.retain(|rsc| rsc.at() < first);
+            named.retain(|rsc| rsc.index() < first);
             !named.is_empty()
         });
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use pcmk_types::Task;
 
 use crate::attributes::Attrs;
-use crate::digest::Digest;
+use crate::digest::OpDigests;
 use crate::ids::RscIdx;
 use crate::role::Discovery;
 
@@ -72,12 +72,11 @@ pub struct Node {
     /// The primitives that are active on the node.
     pub running: Vec<RscIdx>,
     /// The number of resources that have been assigned to the node.
-    #[deprecated = "later:placed=assigned_count"]
-    pub placed: u32,
+    pub assigned_count: u32,
     /// The sum of the priorities of the active resources, for `priority-fencing-delay`.
     pub priority: i32,
     /// A cache of parameter digests, by resource, task and interval.
-    pub digests: BTreeMap<(RscIdx, Task, u32), Digest>,
+    pub digests: BTreeMap<(RscIdx, Task, u32), OpDigests>,
 }
 
 impl Node {
@@ -108,7 +107,7 @@ impl Node {
             capacity: Capacity::new(),
             connection: None,
             running: Vec::new(),
-            placed: 0,
+            assigned_count: 0,
             priority: 0,
             digests: BTreeMap::new(),
         }

@@ -5,8 +5,7 @@ use crate::role::Discovery;
 
 /// A resource's entry for one of its allowed nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[deprecated = "later:Entry=AllowedNode"]
-pub struct Entry {
+pub struct AllowedNode {
     /// The resource's preference for the node. A negative score prevents it from running there.
     pub score: i32,
     /// The number of the resource's instances that are assigned to the node.
@@ -15,10 +14,9 @@ pub struct Entry {
     pub discovery: Discovery,
 }
 
-impl Entry {
+impl AllowedNode {
     /// An entry without assigned instances.
-    #[deprecated = "later:scored=new"]
-    pub fn scored(score: i32, discovery: Discovery) -> Self {
+    pub fn new(score: i32, discovery: Discovery) -> Self {
         Self { score, count: 0, discovery }
     }
 }
@@ -29,7 +27,7 @@ pub struct NodeSet(Vec<u64>);
 
 impl NodeSet {
     pub fn insert(&mut self, node: NodeIdx) {
-        let (word, bit) = (node.at() / 64, node.at() % 64);
+        let (word, bit) = (node.index() / 64, node.index() % 64);
         if self.0.len() <= word {
             self.0.resize(word + 1, 0);
         }
@@ -38,7 +36,7 @@ impl NodeSet {
 
     #[inline]
     pub fn contains(&self, node: NodeIdx) -> bool {
-        self.0.get(node.at() / 64).is_some_and(|word| (word >> (node.at() % 64)) & 1 == 1)
+        self.0.get(node.index() / 64).is_some_and(|word| (word >> (node.index() % 64)) & 1 == 1)
     }
 
     pub fn is_empty(&self) -> bool {
@@ -52,43 +50,42 @@ impl NodeSet {
 
 /// A resource's allowed nodes. Iteration is in the order of the nodes' indices.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct NodeTable(Vec<Option<Entry>>);
+pub struct NodeTable(Vec<Option<AllowedNode>>);
 
 impl NodeTable {
     #[inline]
-    pub fn get(&self, node: NodeIdx) -> Option<&Entry> {
-        self.0.get(node.at())?.as_ref()
+    pub fn get(&self, node: NodeIdx) -> Option<&AllowedNode> {
+        self.0.get(node.index())?.as_ref()
     }
 
     #[inline]
-    pub fn get_mut(&mut self, node: NodeIdx) -> Option<&mut Entry> {
-        self.0.get_mut(node.at())?.as_mut()
+    pub fn get_mut(&mut self, node: NodeIdx) -> Option<&mut AllowedNode> {
+        self.0.get_mut(node.index())?.as_mut()
     }
 
-    #[deprecated = "later:has=contains"]
-    pub fn has(&self, node: NodeIdx) -> bool {
+    pub fn contains(&self, node: NodeIdx) -> bool {
         self.get(node).is_some()
     }
 
-    pub fn insert(&mut self, node: NodeIdx, entry: Entry) {
-        if self.0.len() <= node.at() {
-            self.0.resize(node.at() + 1, None);
+    pub fn insert(&mut self, node: NodeIdx, entry: AllowedNode) {
+        if self.0.len() <= node.index() {
+            self.0.resize(node.index() + 1, None);
         }
-        self.0[node.at()] = Some(entry);
+        self.0[node.index()] = Some(entry);
     }
 
     pub fn remove(&mut self, node: NodeIdx) {
-        if let Some(slot) = self.0.get_mut(node.at()) {
+        if let Some(slot) = self.0.get_mut(node.index()) {
             *slot = None;
         }
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = (NodeIdx, &Entry)> {
+    pub fn iter(&self) -> impl Iterator<Item = (NodeIdx, &AllowedNode)> {
         let slots = self.0.iter().enumerate();
         slots.filter_map(|(at, slot)| slot.as_ref().map(|entry| (NodeIdx::new(at), entry)))
     }
 
-    pub fn iter_mut(&mut self) -> impl Iterator<Item = (NodeIdx, &mut Entry)> {
+    pub fn iter_mut(&mut self) -> impl Iterator<Item = (NodeIdx, &mut AllowedNode)> {
         let slots = self.0.iter_mut().enumerate();
         slots.filter_map(|(at, slot)| slot.as_mut().map(|entry| (NodeIdx::new(at), entry)))
     }

@@ -8,17 +8,16 @@ use pcmk_types::number::integer;
 use pcmk_types::options::{OptionSpec, cluster, resolve_names};
 use pcmk_types::score::{HealthScores, INFINITY};
 
-use crate::attributes::{AttrSets, Attrs, value};
-use crate::role::NoQuorum;
-use crate::rules::Facts;
+use crate::attributes::{AttrSets, Attrs, get_attr};
+use crate::role::NoQuorumPolicy;
+use crate::rules::RuleContext;
 
 mod validity;
 
 /// The option `node-health-strategy`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[deprecated = "later:Health=HealthStrategy"]
-pub enum Health {
-    /// Health attributes are ignored.
+pub enum HealthStrategy {
+    /// HealthStrategy attributes are ignored.
     #[default]
     None,
     /// Resources move away from red nodes.
@@ -33,8 +32,7 @@ pub enum Health {
 
 /// The option `placement-strategy`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[deprecated = "later:Placement=PlacementStrategy"]
-pub enum Placement {
+pub enum PlacementStrategy {
     /// Utilization is ignored.
     #[default]
     Default,
@@ -48,20 +46,15 @@ pub enum Placement {
 
 /// The parsed cluster options, with upstream's defaults.
 #[derive(Debug, Clone)]
-#[deprecated = "later:Options=ClusterOptions"]
-pub struct Options {
+pub struct ClusterOptions {
     /// `enable-startup-probes`.
-    #[deprecated = "later:probe=startup_probes"]
-    pub probe: bool,
+    pub startup_probes: bool,
     /// Whether a fence device is configured, or `have-watchdog` is set.
-    #[deprecated = "later:have_fencing=has_fence_device"]
-    pub have_fencing: bool,
+    pub has_fence_device: bool,
     /// Whether any resource requires or provides unfencing.
-    #[deprecated = "later:unfencing=unfencing_enabled"]
-    pub unfencing: bool,
+    pub unfencing_enabled: bool,
     /// `stonith-enabled`.
-    #[deprecated = "later:fencing=fencing_enabled"]
-    pub fencing: bool,
+    pub fencing_enabled: bool,
     /// `stonith-action`.
     pub fence_action: Arc<str>,
     /// Whether several nodes may be fenced at a time.
@@ -75,7 +68,7 @@ pub struct Options {
     /// `symmetric-cluster`: resources may run on any node by default.
     pub symmetric: bool,
     /// `no-quorum-policy`, after the fallback from `fence` to `stop`.
-    pub no_quorum: NoQuorum,
+    pub no_quorum: NoQuorumPolicy,
     /// `stop-orphan-resources`.
     pub stop_removed: bool,
     /// `stop-orphan-actions`.
@@ -88,15 +81,14 @@ pub struct Options {
     pub start_failure_fatal: bool,
     /// Whether unseen nodes are fenced. This is false if fencing is disabled.
     pub startup_fencing: bool,
-    pub health: Health,
+    pub health: HealthStrategy,
     /// `node-health-strategy` as it is written.
     pub health_name: Arc<str>,
     /// `node-health-base`.
     pub health_base: i32,
     /// The scores of red, yellow and green under the health strategy.
-    #[deprecated = "later:colours=health_scores"]
-    pub colours: HealthScores,
-    pub placement: Placement,
+    pub health_scores: HealthScores,
+    pub placement: PlacementStrategy,
     /// Whether resources stay locked to a node that shuts down cleanly.
     pub shutdown_lock: bool,
     /// The duration of a shutdown lock in seconds, or 0 for no limit.
@@ -107,20 +99,20 @@ pub struct Options {
     pub all: Attrs,
 }
 
-impl Options {
+impl ClusterOptions {
     /// An option as it was written, or its default.
     pub fn raw(&self, option: &OptionSpec) -> &str {
         option.text(configured(&self.all, option))
     }
 
-    /// As [`Options::raw`], but an invalid value gives the default too.
+    /// As [`ClusterOptions::raw`], but an invalid value gives the default too.
     pub fn raw_if_valid(&self, option: &OptionSpec) -> &str {
         option.text(configured(&self.all, option).filter(|value| option.allows(value)))
     }
 }
 
 /// Reads `crm_config`. If the context has reports, invalid values are reported and reset.
-pub fn read(document: &Arc<Document>, facts: &Facts<'_>) -> Options {
+pub fn read(document: &Arc<Document>, facts: &RuleContext<'_>) -> ClusterOptions {
     let mut all = Attrs::new();
     let section = document.root().descendants().find(|n| n.is("crm_config"));
     if let Some(section) = section {
@@ -151,11 +143,11 @@ pub fn read(document: &Arc<Document>, facts: &Facts<'_>) -> Options {
         action => action,
     };
     let (health, health_name) = read_health(&all);
-    Options {
-        probe: flag(&cluster::ENABLE_STARTUP_PROBES),
-        have_fencing: flag(&cluster::HAVE_WATCHDOG),
-        unfencing: uses_unfencing(document),
-        fencing,
+    ClusterOptions {
+        startup_probes: flag(&cluster::ENABLE_STARTUP_PROBES),
+        has_fence_device: flag(&cluster::HAVE_WATCHDOG),
+        unfencing_enabled: uses_unfencing(document),
+        fencing_enabled: fencing,
         fence_action: fence_action.into(),
         concurrent_fencing: flag(&cluster::CONCURRENT_FENCING),
         fence_remote_without_quorum: if_supported(&cluster::FENCE_REMOTE_WITHOUT_QUORUM)
@@ -173,7 +165,7 @@ pub fn read(document: &Arc<Document>, facts: &Facts<'_>) -> Options {
         health,
         health_name,
         health_base: score(&cluster::NODE_HEALTH_BASE),
-        colours: read_health_scores(health, score),
+        health_scores: read_health_scores(health, score),
         placement: read_placement(&all),
         shutdown_lock: flag(&cluster::SHUTDOWN_LOCK),
         shutdown_lock_limit: seconds(&cluster::SHUTDOWN_LOCK_LIMIT),
@@ -183,55 +175,55 @@ pub fn read(document: &Arc<Document>, facts: &Facts<'_>) -> Options {
 }
 
 fn configured<'a>(all: &'a Attrs, option: &OptionSpec) -> Option<&'a str> {
-    value(all, option.name())
+    get_attr(all, option.name())
 }
 
 fn choice(all: &Attrs, option: &OptionSpec) -> &'static str {
     option.choice(configured(all, option))
 }
 
-fn read_no_quorum(document: &Document, all: &Attrs, fencing: bool) -> NoQuorum {
+fn read_no_quorum(document: &Document, all: &Attrs, fencing: bool) -> NoQuorumPolicy {
     let root = document.root();
     match choice(all, &cluster::NO_QUORUM_POLICY) {
-        "ignore" => NoQuorum::Ignore,
-        "freeze" => NoQuorum::Freeze,
-        "demote" => NoQuorum::Demote,
+        "ignore" => NoQuorumPolicy::Ignore,
+        "freeze" => NoQuorumPolicy::Freeze,
+        "demote" => NoQuorumPolicy::Demote,
         "fence" | "suicide" if fencing => {
             let panic = root.attr("no-quorum-panic").and_then(integer).unwrap_or(0) != 0;
             let quorate = is_true(root.attr("have-quorum"));
-            if panic || quorate { NoQuorum::Fence } else { NoQuorum::Stop }
+            if panic || quorate { NoQuorumPolicy::Fence } else { NoQuorumPolicy::Stop }
         }
-        _ => NoQuorum::Stop,
+        _ => NoQuorumPolicy::Stop,
     }
 }
 
-fn read_placement(all: &Attrs) -> Placement {
+fn read_placement(all: &Attrs) -> PlacementStrategy {
     match choice(all, &cluster::PLACEMENT_STRATEGY) {
-        "utilization" => Placement::Utilization,
-        "minimal" => Placement::Minimal,
-        "balanced" => Placement::Balanced,
-        _ => Placement::Default,
+        "utilization" => PlacementStrategy::Utilization,
+        "minimal" => PlacementStrategy::Minimal,
+        "balanced" => PlacementStrategy::Balanced,
+        _ => PlacementStrategy::Default,
     }
 }
 
-fn read_health(all: &Attrs) -> (Health, Arc<str>) {
+fn read_health(all: &Attrs) -> (HealthStrategy, Arc<str>) {
     let option = &cluster::NODE_HEALTH_STRATEGY;
     let health = match choice(all, option) {
-        "migrate-on-red" => Health::MigrateOnRed,
-        "only-green" => Health::OnlyGreen,
-        "progressive" => Health::Progressive,
-        "custom" => Health::Custom,
-        _ => Health::None,
+        "migrate-on-red" => HealthStrategy::MigrateOnRed,
+        "only-green" => HealthStrategy::OnlyGreen,
+        "progressive" => HealthStrategy::Progressive,
+        "custom" => HealthStrategy::Custom,
+        _ => HealthStrategy::None,
     };
     (health, option.text(configured(all, option)).into())
 }
 
-fn read_health_scores(health: Health, score: impl Fn(&OptionSpec) -> i32) -> HealthScores {
+fn read_health_scores(health: HealthStrategy, score: impl Fn(&OptionSpec) -> i32) -> HealthScores {
     match health {
-        Health::None => HealthScores::default(),
-        Health::MigrateOnRed => HealthScores { red: -INFINITY, ..HealthScores::default() },
-        Health::OnlyGreen => HealthScores { red: -INFINITY, yellow: -INFINITY, green: 0 },
-        Health::Progressive | Health::Custom => HealthScores {
+        HealthStrategy::None => HealthScores::default(),
+        HealthStrategy::MigrateOnRed => HealthScores { red: -INFINITY, ..HealthScores::default() },
+        HealthStrategy::OnlyGreen => HealthScores { red: -INFINITY, yellow: -INFINITY, green: 0 },
+        HealthStrategy::Progressive | HealthStrategy::Custom => HealthScores {
             red: score(&cluster::NODE_HEALTH_RED),
             yellow: score(&cluster::NODE_HEALTH_YELLOW),
             green: score(&cluster::NODE_HEALTH_GREEN),

@@ -18,7 +18,7 @@ use pcmk_types::{ExecStatus, Task};
 
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
-use crate::history::{Entry, EntryId};
+use crate::history::{EntryId, HistoryEntry};
 use crate::ids::{NodeIdx, RscIdx};
 
 /// The part of the CIB that a cause comes from.
@@ -88,16 +88,14 @@ impl Cause {
 
     /// Adds a configuration element as an origin.
     #[must_use]
-    #[deprecated = "later:from=with_config_origin"]
-    pub fn from(mut self, id: &str) -> Self {
+    pub fn with_config_origin(mut self, id: &str) -> Self {
         self.origins.push(Origin::Configuration(id.into()));
         self
     }
 
     /// Adds the configuration of a resource, of its bundle and of its container as origins.
     #[must_use]
-    #[deprecated = "later:of=with_resource_origin"]
-    pub fn of(mut self, cluster: &Cluster, rsc: RscIdx) -> Self {
+    pub fn with_resource_origin(mut self, cluster: &Cluster, rsc: RscIdx) -> Self {
         let mut ids = vec![Arc::clone(&cluster[rsc].def.id)];
         if cluster.is_bundled(rsc) {
             ids.push(Arc::clone(&cluster[cluster.outermost(rsc)].id));
@@ -117,17 +115,16 @@ impl Cause {
         let nodes = cluster.node_order.iter().map(|node| &cluster[*node].name);
         let mut entries = nodes.filter_map(|node| Some((node, cluster.last_entry(node, name)?)));
         match entries.next() {
-            Some((node, entry)) => self.done(node, &entry),
+            Some((node, entry)) => self.with_history_origin(node, &entry),
             None => self,
         }
     }
 
     /// Adds the configuration of a node as an origin, or that of a remote node's connection.
     #[must_use]
-    #[deprecated = "later:at=with_node_origin"]
-    pub fn at(self, cluster: &Cluster, node: NodeIdx) -> Self {
+    pub fn with_node_origin(self, cluster: &Cluster, node: NodeIdx) -> Self {
         match cluster[node].connection {
-            Some(connection) => self.of(cluster, connection),
+            Some(connection) => self.with_resource_origin(cluster, connection),
             None if cluster[node].is_remote() => {
                 // The connection is not configured, so cite the node's history.
                 let name = &cluster[node].name;
@@ -137,26 +134,24 @@ impl Cause {
                 let last = all.find_map(|history| history.entries().last());
                 let id = last.and_then(|entry| cluster.histories[entry].id().map(Arc::from));
                 match id {
-                    Some(id) => self.done(name, &id),
-                    None => self.from(&cluster[node].id),
+                    Some(id) => self.with_history_origin(name, &id),
+                    None => self.with_config_origin(&cluster[node].id),
                 }
             }
-            None => self.from(&cluster[node].id),
+            None => self.with_config_origin(&cluster[node].id),
         }
     }
 
     /// Adds a history entry as an origin.
     #[must_use]
-    #[deprecated = "later:done=with_history_origin"]
-    pub fn done(mut self, node: &Arc<str>, entry: &str) -> Self {
+    pub fn with_history_origin(mut self, node: &Arc<str>, entry: &str) -> Self {
         self.origins.push(Origin::History(Arc::clone(node), entry.into()));
         self
     }
 
     /// Adds the origins of another cause, and its remedy if this one has none.
     #[must_use]
-    #[deprecated = "later:after=with_origins_of"]
-    pub fn after(mut self, other: Option<&Self>) -> Self {
+    pub fn with_origins_of(mut self, other: Option<&Self>) -> Self {
         self.origins.extend(other.into_iter().flat_map(|other| other.origins.iter().cloned()));
         self.remedy = self.remedy.take().or_else(|| other?.remedy.clone());
         self
@@ -165,15 +160,14 @@ impl Cause {
 
 /// A change of a score.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[deprecated = "later:Change=ScoreChange"]
-pub enum Change {
+pub enum ScoreChange {
     /// Adds an amount, with Pacemaker's rules for infinity.
     Add(i32),
     /// Replaces the score.
     Set(i32),
 }
 
-impl Change {
+impl ScoreChange {
     /// The score after the change.
     pub fn applied_to(self, score: i32) -> i32 {
         match self {
@@ -195,54 +189,47 @@ impl Change {
 
 /// One recorded change of a resource's score on a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[deprecated = "later:Step=ScoreStep"]
-pub struct Step {
+pub struct ScoreStep {
     pub node: NodeIdx,
-    pub change: Change,
+    pub change: ScoreChange,
     pub cause: Arc<Cause>,
 }
 
 /// The recorded score changes of one resource, oldest first.
 #[derive(Debug, Clone, Default)]
-#[deprecated = "later:Account=ScoreHistory"]
-pub struct Account {
-    pub steps: Vec<Step>,
+pub struct ScoreHistory {
+    pub steps: Vec<ScoreStep>,
     /// The score on each node that results from `steps`.
     scores: BTreeMap<NodeIdx, i32>,
 }
 
 /// A resource's scores and their recorded changes, at a moment when the scores were reported.
 #[derive(Debug, Clone)]
-#[deprecated = "later:Statement=ScoreSnapshot"]
-pub struct Statement {
+pub struct ScoreSnapshot {
     /// The upstream function that reports the scores, such as `pcmk__primitive_assign`.
     pub phase: &'static str,
     pub rsc: RscIdx,
-    pub steps: Vec<Step>,
+    pub steps: Vec<ScoreStep>,
     pub scores: Vec<(NodeIdx, i32)>,
 }
 
 /// The causes that are recorded during unpacking and planning.
 #[derive(Debug, Clone, Default)]
-#[deprecated = "later:Ledger=ReasonLedger"]
-pub struct Ledger {
+pub struct ReasonLedger {
     /// The cause of the changes that are recorded next.
     cause: Arc<Cause>,
-    score_histories: BTreeMap<RscIdx, Account>,
+    score_histories: BTreeMap<RscIdx, ScoreHistory>,
     failures: BTreeMap<(RscIdx, NodeIdx), Arc<Cause>>,
     /// The causes for which each node must be fenced.
     pub fencing: BTreeMap<NodeIdx, Vec<Arc<Cause>>>,
     /// The causes that keep a resource from running anywhere without changing its scores.
-    #[deprecated = "later:refusals=blockers"]
-    pub refusals: BTreeMap<RscIdx, Vec<Arc<Cause>>>,
+    pub blockers: BTreeMap<RscIdx, Vec<Arc<Cause>>>,
     /// The snapshots of all reported scores, in order.
-    #[deprecated = "later:statements=snapshots"]
-    pub statements: Vec<Statement>,
+    pub snapshots: Vec<ScoreSnapshot>,
 }
 
-impl Ledger {
-    #[deprecated = "later:account=score_history"]
-    pub fn account(&self, rsc: RscIdx) -> Option<&Account> {
+impl ReasonLedger {
+    pub fn score_history(&self, rsc: RscIdx) -> Option<&ScoreHistory> {
         self.score_histories.get(&rsc)
     }
 
@@ -260,16 +247,14 @@ impl Ledger {
 
 impl Cluster {
     /// Starts to record causes.
-    #[deprecated = "later:keep_reasons=record_reasons"]
-    pub fn keep_reasons(&mut self) {
+    pub fn record_reasons(&mut self) {
         self.reasons = Some(Box::default());
     }
 
     /// Sets the cause of the changes that are recorded next. `cause` is called only if there is a
     /// ledger.
     #[inline]
-    #[deprecated = "later:because=set_cause"]
-    pub fn because(&mut self, cause: impl FnOnce(&Self) -> Cause) {
+    pub fn set_cause(&mut self, cause: impl FnOnce(&Self) -> Cause) {
         if self.reasons.is_some() {
             let cause = Arc::new(cause(self));
             if let Some(ledger) = &mut self.reasons {
@@ -280,8 +265,7 @@ impl Cluster {
 
     /// Records that `amount` has been added to a resource's score on a node.
     #[inline]
-    #[deprecated = "later:entered=record_score_added"]
-    pub fn entered(&mut self, rsc: RscIdx, node: NodeIdx, amount: i32) {
+    pub fn record_score_added(&mut self, rsc: RscIdx, node: NodeIdx, amount: i32) {
         if self.reasons.is_some() {
             self.record_score(rsc, node, Some(amount));
         }
@@ -290,8 +274,7 @@ impl Cluster {
     /// Records every change of a resource's scores that is not recorded yet, with the current
     /// cause.
     #[inline]
-    #[deprecated = "later:settle=record_score_changes"]
-    pub fn settle(&mut self, rsc: RscIdx) {
+    pub fn record_score_changes(&mut self, rsc: RscIdx) {
         if self.reasons.is_some() {
             for node in self[rsc].allowed.nodes() {
                 self.record_score(rsc, node, None);
@@ -300,12 +283,11 @@ impl Cluster {
     }
 
     /// As [`Cluster::record_score_changes`], including the resource's descendants.
-    #[deprecated = "later:settle_tree=record_score_changes_recursive"]
-    pub fn settle_tree(&mut self, rsc: RscIdx) {
+    pub fn record_score_changes_recursive(&mut self, rsc: RscIdx) {
         if self.reasons.is_some() {
-            self.settle(rsc);
+            self.record_score_changes(rsc);
             for child in self[rsc].children.clone() {
-                self.settle_tree(child);
+                self.record_score_changes_recursive(child);
             }
         }
     }
@@ -323,40 +305,38 @@ impl Cluster {
         let base = self[node].score;
         let base_cause = (recorded.is_none() && base != 0).then(|| {
             let text = format!("the base score of node {}", self[node].name);
-            Arc::new(Cause::new("node", text).at(self, node))
+            Arc::new(Cause::new("node", text).with_node_origin(self, node))
         });
         let Some(ledger) = &mut self.reasons else { return };
         let cause = Arc::clone(&ledger.cause);
         let log = ledger.score_histories.entry(rsc).or_default();
         let mut score = recorded.unwrap_or(0);
-        let mut step = |change: Change, cause: &Arc<Cause>| {
-            log.steps.push(Step { node, change, cause: Arc::clone(cause) });
+        let mut step = |change: ScoreChange, cause: &Arc<Cause>| {
+            log.steps.push(ScoreStep { node, change, cause: Arc::clone(cause) });
             change
         };
         if let (Some(base_cause), Some(_)) = (base_cause.as_ref(), amount) {
             // A newly allowed node starts with its base score.
-            score = step(Change::Add(base), base_cause).applied_to(score);
+            score = step(ScoreChange::Add(base), base_cause).applied_to(score);
         }
         if let Some(amount) = amount {
-            score = step(Change::Add(amount), &cause).applied_to(score);
+            score = step(ScoreChange::Add(amount), &cause).applied_to(score);
         }
         if score != actual {
             let only_base = base_cause.as_ref().filter(|_| amount.is_none() && actual == base);
-            step(Change::between(score, actual), only_base.unwrap_or(&cause));
+            step(ScoreChange::between(score, actual), only_base.unwrap_or(&cause));
         }
         log.scores.insert(node, actual);
     }
 
     /// The length of a resource's score history, for [`Cluster::rollback_score_history`].
-    #[deprecated = "later:mark=score_checkpoint"]
-    pub fn mark(&self, rsc: RscIdx) -> usize {
+    pub fn score_checkpoint(&self, rsc: RscIdx) -> usize {
         let account = self.reasons.as_ref().and_then(|ledger| ledger.score_histories.get(&rsc));
         account.map_or(0, |account| account.steps.len())
     }
 
     /// Discards the records after a checkpoint. The caller has already restored the scores.
-    #[deprecated = "later:take_back=rollback_score_history"]
-    pub fn take_back(&mut self, rsc: RscIdx, mark: usize) {
+    pub fn rollback_score_history(&mut self, rsc: RscIdx, mark: usize) {
         let Some(ledger) = &mut self.reasons else { return };
         let Some(account) = ledger.score_histories.get_mut(&rsc) else { return };
         account.steps.truncate(mark);
@@ -367,37 +347,34 @@ impl Cluster {
             let score = account.scores.entry(step.node).or_insert(0);
             *score = step.change.applied_to(*score);
         }
-        self.because(|_| Cause::default());
-        self.settle(rsc);
+        self.set_cause(|_| Cause::default());
+        self.record_score_changes(rsc);
     }
 
     /// Takes a snapshot of a resource's scores, which are being reported, and of their causes.
-    #[deprecated = "later:state_scores=snapshot_scores"]
-    pub fn state_scores(&mut self, rsc: RscIdx, phase: &'static str) {
+    pub fn snapshot_scores(&mut self, rsc: RscIdx, phase: &'static str) {
         if self.reasons.is_none() {
             return;
         }
-        self.because(|_| Cause::default());
-        self.settle(rsc);
+        self.set_cause(|_| Cause::default());
+        self.record_score_changes(rsc);
         let scores = self[rsc].allowed.iter().map(|(node, entry)| (node, entry.score)).collect();
         if let Some(ledger) = &mut self.reasons {
             let account = ledger.score_histories.get(&rsc).cloned().unwrap_or_default();
-            ledger.statements.push(Statement { phase, rsc, steps: account.steps, scores });
+            ledger.snapshots.push(ScoreSnapshot { phase, rsc, steps: account.steps, scores });
         }
     }
 
     /// Records that the current cause keeps a resource from running anywhere.
-    #[deprecated = "later:refuse=record_blocker"]
-    pub fn refuse(&mut self, rsc: RscIdx) {
+    pub fn record_blocker(&mut self, rsc: RscIdx) {
         if let Some(ledger) = &mut self.reasons {
             let cause = Arc::clone(&ledger.cause);
-            ledger.refusals.entry(rsc).or_default().push(cause);
+            ledger.blockers.entry(rsc).or_default().push(cause);
         }
     }
 
     /// Records the current cause as a failure of a resource on a node.
-    #[deprecated = "later:failed_because=record_failure_cause"]
-    pub fn failed_because(&mut self, rsc: RscIdx, node: NodeIdx) {
+    pub fn record_failure_cause(&mut self, rsc: RscIdx, node: NodeIdx) {
         if let Some(ledger) = &mut self.reasons {
             let cause = Arc::clone(&ledger.cause);
             ledger.failures.insert((rsc, node), cause);
@@ -416,7 +393,7 @@ impl Cluster {
             return;
         }
         let name = Arc::clone(&self[node].name);
-        let node_origin = Cause::new("", "").at(self, node);
+        let node_origin = Cause::new("", "").with_node_origin(self, node);
         let running: Vec<RscIdx> =
             about.map_or_else(|| self[node].running.clone(), |rsc| vec![rsc]);
         let history = running.iter().find_map(|rsc| {
@@ -431,16 +408,16 @@ impl Cluster {
         };
         let Some(ledger) = &mut self.reasons else { return };
         let ticket = Some(&*ledger.cause).filter(|cause| cause.kind == "ticket");
-        let mut cause = Cause::new("fencing", text).after(ticket);
+        let mut cause = Cause::new("fencing", text).with_origins_of(ticket);
         for ((rsc, on), failure) in &ledger.failures {
             if *on == node && about.is_none_or(|about| about == *rsc) {
-                cause = cause.after(Some(&**failure));
+                cause = cause.with_origins_of(Some(&**failure));
             }
         }
         if let Some(entry) = history {
-            cause = cause.done(&name, &entry);
+            cause = cause.with_history_origin(&name, &entry);
         }
-        cause = cause.after(Some(&node_origin));
+        cause = cause.with_origins_of(Some(&node_origin));
         // The remedies of unrelated failures on the node do not apply to the fencing.
         cause.remedy = cause.remedy.take().filter(|_| failed.is_some());
         ledger.fencing.entry(node).or_default().push(Arc::new(cause));
@@ -451,7 +428,7 @@ impl Cluster {
         let states = self.histories.states.iter();
         let mut of_node = states.filter(|state| {
             let known =
-                state.id.as_deref().and_then(|id| self.node_with(id, state.name.as_deref()));
+                state.id.as_deref().and_then(|id| self.find_node(id, state.name.as_deref()));
             known.is_some_and(|known| &*self[known].name == node)
         });
         let histories = of_node.next()?.resources.iter();
@@ -496,13 +473,15 @@ impl Cluster {
 
     /// The latest failed operation of a resource on any node, even if it is ignored or a probe.
     pub fn latest_failure(&self, rsc: RscIdx) -> Option<Cause> {
-        let own =
-            self.failed.iter().filter(|failure| clone_strip(&failure.rsc) == &*self[rsc].def.id);
+        let own = self
+            .failed_ops
+            .iter()
+            .filter(|failure| clone_strip(&failure.rsc) == &*self[rsc].def.id);
         let latest = own.max_by_key(|failure| failure.entry.last_change)?;
         Some(self.cause_of_result(&latest.entry, rsc, self.node_named(&latest.node)?))
     }
 
-    fn cause_of_result(&self, entry: &Entry, rsc: RscIdx, node: NodeIdx) -> Cause {
+    fn cause_of_result(&self, entry: &HistoryEntry, rsc: RscIdx, node: NodeIdx) -> Cause {
         let task =
             if entry.is_probe() { Some("probe") } else { entry.task.as_ref().map(Task::as_str) };
         let operation = self.possessive(rsc, task.unwrap_or("operation"));
@@ -512,12 +491,14 @@ impl Cluster {
             text.push_str(&format!(" ({why})"));
         }
         let remedy = format!("{}, then run {}.", repair_advice(entry), self.cleanup_command(rsc));
-        Cause::new("history", text).done(node, entry.id().unwrap_or_default()).with_remedy(remedy)
+        Cause::new("history", text)
+            .with_history_origin(node, entry.id().unwrap_or_default())
+            .with_remedy(remedy)
     }
 }
 
 /// The result of an operation, as the predicate of a sentence.
-fn result_text(entry: &Entry) -> String {
+fn result_text(entry: &HistoryEntry) -> String {
     match (entry.status, entry.rc) {
         (Some(ExecStatus::Timeout), _) => "timed out".to_owned(),
         (Some(ExecStatus::NotInstalled), _) => {
@@ -532,7 +513,7 @@ fn result_text(entry: &Entry) -> String {
 }
 
 /// What to do about a failed operation before cleaning it up.
-fn repair_advice(entry: &Entry) -> &'static str {
+fn repair_advice(entry: &HistoryEntry) -> &'static str {
     match (entry.status, entry.rc) {
         (Some(ExecStatus::Timeout), _) => {
             "Find out why the operation was slow, or raise its timeout"

@@ -17,8 +17,7 @@ const MAX_INFO_REPORTS: usize = 20_000;
 
 /// The severity of a report, and whether it affects the result of the calculation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[deprecated = "later:Kind=ReportKind"]
-pub enum Kind {
+pub enum ReportKind {
     /// Part of the configuration is ignored.
     ConfigError,
     /// Part of the configuration is reinterpreted or deprecated.
@@ -28,22 +27,20 @@ pub enum Kind {
     /// A warning about the cluster's state, which marks the calculation as having warnings.
     Warning,
     /// An error that is logged but does not mark the calculation.
-    #[deprecated = "later:Complaint=LogOnlyError"]
-    Complaint,
+    LogOnlyError,
     /// A warning that is logged but does not mark the calculation.
-    #[deprecated = "later:Remark=LogOnlyWarning"]
-    Remark,
+    LogOnlyWarning,
     Notice,
     /// A state or a step of the calculation, for the detail log.
     Info,
 }
 
-impl Kind {
+impl ReportKind {
     /// The name of the log level.
     pub fn severity(self) -> &'static str {
         match self {
-            Self::ConfigError | Self::Error | Self::Complaint => "error",
-            Self::ConfigWarning | Self::Warning | Self::Remark => "warning",
+            Self::ConfigError | Self::Error | Self::LogOnlyError => "error",
+            Self::ConfigWarning | Self::Warning | Self::LogOnlyWarning => "warning",
             Self::Notice => "notice",
             Self::Info => "info",
         }
@@ -52,10 +49,9 @@ impl Kind {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Report {
-    pub kind: Kind,
+    pub kind: ReportKind,
     /// The upstream function that logs this message.
-    #[deprecated = "later:place=function"]
-    pub place: &'static str,
+    pub function: &'static str,
     pub text: String,
     /// Whether this is about deprecated or invalid input with which the cluster still works.
     /// `crm_verify` prints such a report as a warning and does not fail [SCHED-11].
@@ -65,11 +61,9 @@ pub struct Report {
 /// Warnings that a process logs only once, as upstream's `pcmk__warn_once` does. Most
 /// announce a deprecation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[deprecated = "later:Once=WarnOnce"]
-pub enum Once {
+pub enum WarnOnce {
     /// Unseen nodes are not fenced. This is the only one that is not a configuration warning.
-    #[deprecated = "later:Blind=UnseenNodesNotFenced"]
-    Blind,
+    UnseenNodesNotFenced,
     /// `restart-type`.
     RestartType,
     /// `role_after_failure`.
@@ -139,8 +133,7 @@ pub struct Reports {
 impl Reports {
     /// An empty collection that suppresses the one-time warnings of earlier calculations.
     /// `warned_once` comes from [`Reports::warned_once`].
-    #[deprecated = "later:after=with_warned_once"]
-    pub fn after(warned_once: u32) -> Self {
+    pub fn with_warned_once(warned_once: u32) -> Self {
         Self { warned_once: Cell::new(warned_once), ..Self::default() }
     }
 
@@ -157,8 +150,7 @@ impl Reports {
     }
 
     /// The one-time warnings that have been issued, with one bit for each [`WarnOnce`] variant.
-    #[deprecated = "later:said=warned_once"]
-    pub fn said(&self) -> u32 {
+    pub fn warned_once(&self) -> u32 {
         self.warned_once.get()
     }
 
@@ -170,63 +162,63 @@ impl Reports {
         self.list.borrow().len()
     }
 
-    #[deprecated = "later:have=has_kind"]
-    pub fn have(&self, kind: Kind) -> bool {
+    pub fn has_kind(&self, kind: ReportKind) -> bool {
         self.list.borrow().iter().any(|report| report.kind == kind)
     }
 
     pub fn config_error(&self, function: &'static str, text: impl Into<String>) {
-        self.add(Kind::ConfigError, function, text.into());
+        self.add(ReportKind::ConfigError, function, text.into());
     }
 
     pub fn config_warning(&self, function: &'static str, text: impl Into<String>) {
-        self.add(Kind::ConfigWarning, function, text.into());
+        self.add(ReportKind::ConfigWarning, function, text.into());
     }
 
     pub fn error(&self, function: &'static str, text: impl Into<String>) {
-        self.add(Kind::Error, function, text.into());
+        self.add(ReportKind::Error, function, text.into());
     }
 
     pub fn warning(&self, function: &'static str, text: impl Into<String>) {
-        self.add(Kind::Warning, function, text.into());
+        self.add(ReportKind::Warning, function, text.into());
     }
 
-    #[deprecated = "later:complaint=log_only_error"]
-    pub fn complaint(&self, function: &'static str, text: impl Into<String>) {
-        self.add(Kind::Complaint, function, text.into());
+    pub fn log_only_error(&self, function: &'static str, text: impl Into<String>) {
+        self.add(ReportKind::LogOnlyError, function, text.into());
     }
 
-    #[deprecated = "later:remark=log_only_warning"]
-    pub fn remark(&self, function: &'static str, text: impl Into<String>) {
-        self.add(Kind::Remark, function, text.into());
+    pub fn log_only_warning(&self, function: &'static str, text: impl Into<String>) {
+        self.add(ReportKind::LogOnlyWarning, function, text.into());
     }
 
     pub fn notice(&self, function: &'static str, text: impl Into<String>) {
-        self.add(Kind::Notice, function, text.into());
+        self.add(ReportKind::Notice, function, text.into());
     }
 
     /// A line for the detail log. `text` is called only if the line is kept.
     #[inline]
     pub fn info(&self, function: &'static str, text: impl FnOnce() -> String) {
-        self.add_for_daemon(Kind::Info, function, text);
+        self.add_for_daemon(ReportKind::Info, function, text);
     }
 
     /// A notice that only the scheduler daemon logs. It counts against the limit of info lines.
     #[inline]
-    #[deprecated = "later:log_notice=daemon_notice"]
-    pub fn log_notice(&self, function: &'static str, text: impl FnOnce() -> String) {
-        self.add_for_daemon(Kind::Notice, function, text);
+    pub fn daemon_notice(&self, function: &'static str, text: impl FnOnce() -> String) {
+        self.add_for_daemon(ReportKind::Notice, function, text);
     }
 
     /// An error that only the scheduler daemon logs. It counts against the limit of info lines.
     #[inline]
-    #[deprecated = "later:log_error=daemon_error"]
-    pub fn log_error(&self, function: &'static str, text: impl FnOnce() -> String) {
-        self.add_for_daemon(Kind::Complaint, function, text);
+    pub fn daemon_error(&self, function: &'static str, text: impl FnOnce() -> String) {
+        self.add_for_daemon(ReportKind::LogOnlyError, function, text);
     }
 
     #[inline]
-    fn add_for_daemon(&self, kind: Kind, function: &'static str, text: impl FnOnce() -> String) {
+    fn add_for_daemon(
+        &self,
+        kind: ReportKind,
+        function: &'static str,
+        text: impl FnOnce() -> String,
+    ) {
         if !self.wants_info() {
             return;
         }
@@ -237,14 +229,14 @@ impl Reports {
                 "Omitting further info messages for this transition (limit: {MAX_INFO_REPORTS})"
             )
         };
-        self.list.borrow_mut().push(Report { kind, place: function, text, tolerated: false });
+        self.list.borrow_mut().push(Report { kind, function, text, tolerated: false });
     }
 
     /// A configuration error that does not make `crm_verify` fail.
     pub fn tolerated_error(&self, function: &'static str, text: impl Into<String>) {
         self.push(Report {
-            kind: Kind::ConfigError,
-            place: function,
+            kind: ReportKind::ConfigError,
+            function,
             text: text.into(),
             tolerated: true,
         });
@@ -253,8 +245,8 @@ impl Reports {
     /// A configuration warning that does not make `crm_verify` fail.
     pub fn tolerated_warning(&self, function: &'static str, text: impl Into<String>) {
         self.push(Report {
-            kind: Kind::ConfigWarning,
-            place: function,
+            kind: ReportKind::ConfigWarning,
+            function,
             text: text.into(),
             tolerated: true,
         });
@@ -263,18 +255,17 @@ impl Reports {
     /// A warning about an invalid value that upstream accepts silently. It is logged, but it
     /// changes neither the reply to the controller nor the series of the saved input.
     pub fn invalid_value(&self, function: &'static str, text: String) {
-        self.push(Report { kind: Kind::Remark, place: function, text, tolerated: true });
+        self.push(Report { kind: ReportKind::LogOnlyWarning, function, text, tolerated: true });
     }
 
     /// Adds a warning unless this process has already issued it.
-    #[deprecated = "later:once=warn_once"]
-    pub fn once(&self, once: Once, function: &'static str, text: impl FnOnce() -> String) {
+    pub fn warn_once(&self, once: WarnOnce, function: &'static str, text: impl FnOnce() -> String) {
         let bit = 1_u32 << (once as u32);
         if self.warned_once.get() & bit == 0 {
             self.warned_once.set(self.warned_once.get() | bit);
             match once {
-                Once::Blind => self.remark(function, text()),
-                Once::NegativeThreshold => self.config_warning(function, text()),
+                WarnOnce::UnseenNodesNotFenced => self.log_only_warning(function, text()),
+                WarnOnce::NegativeThreshold => self.config_warning(function, text()),
                 // All others announce a deprecation.
                 _ => self.tolerated_warning(function, text()),
             }
@@ -282,8 +273,7 @@ impl Reports {
     }
 
     /// Warns if `validate-with` is missing or names a deprecated schema.
-    #[deprecated = "later:deprecated_schema=warn_if_schema_deprecated"]
-    pub fn deprecated_schema(&self, name: Option<&str>) {
+    pub fn warn_if_schema_deprecated(&self, name: Option<&str>) {
         let is = |other: &str| name.is_some_and(|name| name.eq_ignore_ascii_case(other));
         if name.is_none() || is("pacemaker-next") || is("none") {
             self.tolerated_warning(
@@ -299,27 +289,28 @@ impl Reports {
     }
 
     /// Adds the problems that the evaluation of a rule has found.
-    #[deprecated = "later:of_rules=add_rule_findings"]
-    pub fn of_rules(&self, findings: &rules::Findings) {
+    pub fn add_rule_findings(&self, findings: &rules::Findings) {
         const MULTIPLE: &str = "Support for multiple top-level rules";
-        for complaint in &findings.complaints {
+        for complaint in &findings.issues {
             if complaint.text.starts_with(MULTIPLE) {
-                self.once(Once::MultipleRules, "pcmk_evaluate_rules", || complaint.text.clone());
+                self.warn_once(WarnOnce::MultipleRules, "pcmk_evaluate_rules", || {
+                    complaint.text.clone()
+                });
                 continue;
             }
             let kind = match complaint.severity {
-                rules::Severity::Error => Kind::ConfigError,
-                rules::Severity::Warning => Kind::ConfigWarning,
+                rules::Severity::Error => ReportKind::ConfigError,
+                rules::Severity::Warning => ReportKind::ConfigWarning,
             };
             // Pacemaker 2.1.5 accepts every rule that the schema allows, but it has no limits.
             let (text, tolerated) =
-                (complaint.text.clone(), !complaint.text.ends_with(rules::OVER_LIMIT));
-            self.push(Report { kind, place: "pcmk_evaluate_rule", text, tolerated });
+                (complaint.text.clone(), !complaint.text.ends_with(rules::LIMIT_EXCEEDED_REASON));
+            self.push(Report { kind, function: "pcmk_evaluate_rule", text, tolerated });
         }
     }
 
-    fn add(&self, kind: Kind, function: &'static str, text: String) {
-        self.push(Report { kind, place: function, text, tolerated: false });
+    fn add(&self, kind: ReportKind, function: &'static str, text: String) {
+        self.push(Report { kind, function, text, tolerated: false });
     }
 
     fn push(&self, report: Report) {
@@ -346,13 +337,16 @@ mod tests {
     fn what_is_told_once_is_told_once_in_a_life() {
         let reports = Reports::default();
         for _ in 0..2 {
-            reports.once(Once::SlaveRole, "here", || "old".into());
+            reports.warn_once(WarnOnce::SlaveRole, "here", || "old".into());
         }
         assert_eq!(reports.list().len(), 1);
-        let later = Reports::after(reports.said());
-        later.once(Once::SlaveRole, "here", || "old".into());
-        later.once(Once::Blind, "here", || "blind".into());
-        assert!(later.have(Kind::Remark) && !later.have(Kind::ConfigWarning));
+        let later = Reports::with_warned_once(reports.warned_once());
+        later.warn_once(WarnOnce::SlaveRole, "here", || "old".into());
+        later.warn_once(WarnOnce::UnseenNodesNotFenced, "here", || "blind".into());
+        assert!(
+            later.has_kind(ReportKind::LogOnlyWarning)
+                && !later.has_kind(ReportKind::ConfigWarning)
+        );
     }
 
     #[test]
@@ -365,7 +359,7 @@ mod tests {
         assert!(list[MAX_INFO_REPORTS].text.contains("limit: 20000"));
         assert_eq!(
             (list.len(), list[MAX_INFO_REPORTS + 1].kind),
-            (MAX_INFO_REPORTS + 2, Kind::Error)
+            (MAX_INFO_REPORTS + 2, ReportKind::Error)
         );
     }
 

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
 
-use crate::attributes::{Attrs, value};
-use crate::bundle::Configured;
-use crate::definition::{Definition, Kind};
+use crate::attributes::{Attrs, get_attr};
+use crate::bundle::BundleConfig;
+use crate::definition::{ResourceDefinition, ResourceKind};
 use crate::flags::RscFlags;
 use crate::ids::{ActionIdx, NodeIdx, RscIdx};
 use crate::node::Capacity;
@@ -15,8 +15,7 @@ use crate::node_table::{NodeSet, NodeTable};
 use crate::role::{MultiplyActive, Role};
 
 #[derive(Debug, Clone, Copy, Default)]
-#[deprecated = "later:Group=GroupData"]
-pub struct Group {
+pub struct GroupData {
     /// Whether each member starts after the previous one.
     pub ordered: bool,
     /// Whether all members run on the same node.
@@ -24,8 +23,7 @@ pub struct Group {
 }
 
 #[derive(Debug, Clone, Copy, Default)]
-#[deprecated = "later:CloneOf=CloneData"]
-pub struct CloneOf {
+pub struct CloneData {
     /// `clone-max`.
     pub max: i32,
     /// `clone-node-max`.
@@ -61,10 +59,8 @@ pub struct Replica {
 }
 
 #[derive(Debug, Clone)]
-#[deprecated = "later:Bundle=BundleData"]
-pub struct Bundle {
-    #[deprecated = "later:configured=config"]
-    pub configured: Arc<Configured>,
+pub struct BundleData {
+    pub config: Arc<BundleConfig>,
     /// `replicas-per-host`.
     pub per_host: i32,
     /// The implicit clone of the bundled primitive.
@@ -74,18 +70,16 @@ pub struct Bundle {
 
 /// The data that is specific to the kind of a resource.
 #[derive(Debug, Clone)]
-#[deprecated = "later:Variant=VariantData"]
-pub enum Variant {
+pub enum VariantData {
     Primitive,
-    Group(Group),
-    Clone(CloneOf),
-    Bundle(Bundle),
+    Group(GroupData),
+    Clone(CloneData),
+    Bundle(BundleData),
 }
 
 /// Identifies an operation in a cache: its task, its interval in milliseconds, and its index among
 /// the configured operations.
-#[deprecated = "later:OpPlace=OpCacheKey"]
-pub type OpPlace = (Task, u32, Option<usize>);
+pub type OpCacheKey = (Task, u32, Option<usize>);
 
 /// A resource's configuration, its state according to the history, and the scheduler's decisions
 /// for it.
@@ -93,21 +87,20 @@ pub type OpPlace = (Task, u32, Option<usize>);
 pub struct Resource {
     /// The ID, including the instance number of a clone instance (`web:0`).
     pub id: Arc<str>,
-    pub def: Arc<Definition>,
+    pub def: Arc<ResourceDefinition>,
     /// The first resource with the same definition. It holds the caches that all instances of a
     /// clone share.
-    #[deprecated = "later:kin=first_instance"]
-    pub kin: RscIdx,
+    pub first_instance: RscIdx,
     pub parent: Option<RscIdx>,
     /// Group members, clone instances or the parts of a bundle. The scheduler may reorder them.
     pub children: Vec<RscIdx>,
-    pub variant: Variant,
+    pub variant: VariantData,
     pub flags: RscFlags,
     pub meta: Attrs,
     /// A cache of the parameters, by the node for which their rules were evaluated.
     pub params: Vec<(Option<NodeIdx>, Arc<Attrs>)>,
     /// A cache of the operations' meta-attributes, for those that are the same on all nodes.
-    pub op_metas: Vec<(OpPlace, Arc<Attrs>)>,
+    pub op_metas: Vec<(OpCacheKey, Arc<Attrs>)>,
     /// The capacity that the resource consumes on its node.
     pub utilization: Capacity,
     /// The current role.
@@ -130,8 +123,7 @@ pub struct Resource {
     /// The deprecated `restart-type=restart`: optional orderings also restart the resource.
     pub restarts_with_optional: bool,
     /// Whether the resource is the connection to a Pacemaker Remote node.
-    #[deprecated = "later:is_remote_node=is_remote_connection"]
-    pub is_remote_node: bool,
+    pub is_remote_connection: bool,
     /// The `reconnect_interval` of a remote connection, or 0 if it has none.
     pub remote_reconnect_ms: u32,
     /// Whether the resource is probed only on nodes with `resource-discovery=exclusive`.
@@ -156,8 +148,7 @@ pub struct Resource {
     /// The target of a partial migration.
     pub partial_target: Option<NodeIdx>,
     /// The sources of dangling migrations, newest first. The resource must still be stopped there.
-    #[deprecated = "later:dangling=dangling_migrations"]
-    pub dangling: Vec<NodeIdx>,
+    pub dangling_migrations: Vec<NodeIdx>,
     /// The container or virtual machine resource in which this resource runs.
     pub container: Option<RscIdx>,
     /// The resources whose `container` is this resource.
@@ -174,17 +165,17 @@ impl Resource {
     /// A stopped, unassigned resource without allowed nodes.
     pub fn new(
         id: &str,
-        def: Arc<Definition>,
+        def: Arc<ResourceDefinition>,
         first_instance: RscIdx,
         parent: Option<RscIdx>,
     ) -> Self {
         Self {
             id: id.into(),
             def,
-            kin: first_instance,
+            first_instance,
             parent,
             children: Vec::new(),
-            variant: Variant::Primitive,
+            variant: VariantData::Primitive,
             flags: RscFlags::UNASSIGNED,
             meta: Attrs::new(),
             params: Vec::new(),
@@ -199,7 +190,7 @@ impl Resource {
             migration_threshold: INFINITY,
             failure_timeout: 0,
             restarts_with_optional: false,
-            is_remote_node: false,
+            is_remote_connection: false,
             remote_reconnect_ms: 0,
             exclusive_discovery: false,
             allowed: NodeTable::default(),
@@ -211,7 +202,7 @@ impl Resource {
             lock_time: 0,
             partial_source: None,
             partial_target: None,
-            dangling: Vec::new(),
+            dangling_migrations: Vec::new(),
             container: None,
             fillers: Vec::new(),
             history_name: None,
@@ -220,48 +211,47 @@ impl Resource {
         }
     }
 
-    pub fn kind(&self) -> Kind {
+    pub fn kind(&self) -> ResourceKind {
         self.def.kind
     }
 
     /// Whether all of these flags are set.
     #[inline]
     pub fn is(&self, flags: RscFlags) -> bool {
-        self.flags.has(flags)
+        self.flags.contains(flags)
     }
 
     pub fn meta(&self, name: &str) -> Option<&str> {
-        value(&self.meta, name)
+        get_attr(&self.meta, name)
     }
 
     pub fn assigned_node(&self) -> Option<NodeIdx> {
         self.assigned.map(|(node, _)| node)
     }
 
-    pub fn as_clone(&self) -> Option<&CloneOf> {
+    pub fn as_clone(&self) -> Option<&CloneData> {
         match &self.variant {
-            Variant::Clone(clone) => Some(clone),
+            VariantData::Clone(clone) => Some(clone),
             _ => None,
         }
     }
 
-    pub fn as_bundle(&self) -> Option<&Bundle> {
+    pub fn as_bundle(&self) -> Option<&BundleData> {
         match &self.variant {
-            Variant::Bundle(bundle) => Some(bundle),
+            VariantData::Bundle(bundle) => Some(bundle),
             _ => None,
         }
     }
 
-    pub fn as_group(&self) -> Option<&Group> {
+    pub fn as_group(&self) -> Option<&GroupData> {
         match &self.variant {
-            Variant::Group(group) => Some(group),
+            VariantData::Group(group) => Some(group),
             _ => None,
         }
     }
 
     /// The ID for output. Instances of an anonymous clone are shown without their number.
-    #[deprecated = "later:shown_id=display_id"]
-    pub fn shown_id(&self) -> &str {
+    pub fn display_id(&self) -> &str {
         if self.is(RscFlags::UNIQUE) { &self.id } else { &self.def.id }
     }
 }

@@ -98,8 +98,7 @@ impl OnFail {
     ///
     /// Source: upstream ranks `Demote`, `ResetRemote` and `RestartContainer` between the other
     /// responses, although they come last in its enum.
-    #[deprecated = "later:gravity=severity"]
-    pub fn gravity(self) -> u32 {
+    pub fn severity(self) -> u32 {
         match self {
             Self::Ignore => 0,
             Self::Demote => 1,
@@ -142,8 +141,7 @@ pub enum MultiplyActive {
 
 /// The option `no-quorum-policy`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[deprecated = "later:NoQuorum=NoQuorumPolicy"]
-pub enum NoQuorum {
+pub enum NoQuorumPolicy {
     /// Stop all resources.
     #[default]
     Stop,

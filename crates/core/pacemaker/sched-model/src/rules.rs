@@ -4,20 +4,18 @@ use std::cell::Cell;
 
 use ha_xml::NodeRef;
 use pcmk_types::FeatureSet;
-use pcmk_types::time::{Here, Time};
-use rules::{Findings, Match, Values};
+use pcmk_types::time::{LocalClock, Time};
+use rules::{Findings, PatternMatch, ValueLookup};
 
-use crate::attributes::{Attrs, value};
+use crate::attributes::{Attrs, get_attr};
 use crate::report::Reports;
 
 /// The earliest time at which the result of an evaluated rule changes, in seconds since the epoch.
-#[deprecated = "later:Due=NextRuleChange"]
-pub type Due = Cell<Option<i64>>;
+pub type NextRuleChange = Cell<Option<i64>>;
 
 /// The inputs of a rule's evaluation, and the destinations of its side effects.
 #[derive(Debug, Clone, Copy, Default)]
-#[deprecated = "later:Facts=RuleContext"]
-pub struct Facts<'a> {
+pub struct RuleContext<'a> {
     /// The time of the calculation, in seconds since the epoch.
     pub now: i64,
     /// The offset of local time east of UTC, in seconds.
@@ -25,8 +23,7 @@ pub struct Facts<'a> {
     /// Receives the problems of invalid rules.
     pub reports: Option<&'a Reports>,
     /// Receives the time at which the result changes next.
-    #[deprecated = "later:due=next_change"]
-    pub due: Option<&'a Due>,
+    pub next_change: Option<&'a NextRuleChange>,
     /// The node's attributes, if the rule is evaluated for a node.
     pub node: Option<&'a Attrs>,
     /// Parameters of the resource.
@@ -38,7 +35,7 @@ pub struct Facts<'a> {
     /// Name and interval of the operation.
     pub op: Option<(&'a str, u32)>,
     /// The submatches of `rsc-pattern`.
-    pub matched: Option<Match<'a>>,
+    pub matched: Option<PatternMatch<'a>>,
     /// The feature set whose behaviour applies.
     pub feature_set: FeatureSet,
 }
@@ -46,32 +43,31 @@ pub struct Facts<'a> {
 /// Adapts [`Attrs`] to the lookup trait of the `rules` crate.
 struct AttrLookup<'a>(&'a Attrs);
 
-impl Values for AttrLookup<'_> {
+impl ValueLookup for AttrLookup<'_> {
     fn value(&self, name: &str) -> Option<&str> {
-        value(self.0, name)
+        get_attr(self.0, name)
     }
 }
 
 /// Whether an element has no rules, or any of its rules is satisfied.
-pub fn applies(element: NodeRef<'_>, facts: &Facts<'_>) -> bool {
+pub fn applies(element: NodeRef<'_>, facts: &RuleContext<'_>) -> bool {
     evaluate_with(facts, |facts, findings| rules::evaluate_all(element, facts, findings))
 }
 
 /// Whether a rule is satisfied.
-#[deprecated = "later:holds=is_satisfied"]
-pub fn holds(rule: NodeRef<'_>, facts: &Facts<'_>) -> bool {
+pub fn is_satisfied(rule: NodeRef<'_>, facts: &RuleContext<'_>) -> bool {
     evaluate_with(facts, |facts, findings| rules::evaluate(rule, facts, findings))
 }
 
 fn evaluate_with(
-    facts: &Facts<'_>,
-    evaluate: impl FnOnce(&rules::Facts<'_>, &mut Findings) -> bool,
+    facts: &RuleContext<'_>,
+    evaluate: impl FnOnce(&rules::RuleInput<'_>, &mut Findings) -> bool,
 ) -> bool {
     let [node, params, meta] = [facts.node, facts.params, facts.meta].map(|a| a.map(AttrLookup));
-    fn as_lookup<'k>(attrs: Option<&'k AttrLookup<'k>>) -> Option<&'k dyn Values> {
-        attrs.map(|attrs| attrs as &dyn Values)
+    fn as_lookup<'k>(attrs: Option<&'k AttrLookup<'k>>) -> Option<&'k dyn ValueLookup> {
+        attrs.map(|attrs| attrs as &dyn ValueLookup)
     }
-    let input = rules::Facts {
+    let input = rules::RuleInput {
         node: as_lookup(node.as_ref()),
         parameters: as_lookup(params.as_ref()),
         meta: as_lookup(meta.as_ref()),
@@ -82,14 +78,17 @@ fn evaluate_with(
         interval_ms: facts.op.map_or(0, |(_, interval_ms)| interval_ms),
         matched: facts.matched,
         feature_set: facts.feature_set,
-        ..rules::Facts::at(Time::at(Here { epoch_s: facts.now, utc_offset_s: facts.utc_offset_s }))
+        ..rules::RuleInput::at(Time::at(LocalClock {
+            epoch_s: facts.now,
+            utc_offset_s: facts.utc_offset_s,
+        }))
     };
     let mut findings = Findings::default();
     let is_satisfied = evaluate(&input, &mut findings);
     if let Some(reports) = facts.reports {
-        reports.of_rules(&findings);
+        reports.add_rule_findings(&findings);
     }
-    if let (Some(due), Some(next)) = (facts.due, findings.next_change) {
+    if let (Some(due), Some(next)) = (facts.next_change, findings.next_change) {
         let next = next.epoch_s();
         if next > facts.now && due.get().is_none_or(|earliest| earliest > next) {
             due.set(Some(next));
@@ -99,8 +98,7 @@ fn evaluate_with(
 }
 
 /// Parses a date and time to seconds since the epoch. Without an offset it is local time.
-#[deprecated = "later:moment=parse_epoch_s"]
-pub fn moment(text: &str, now: i64, utc_offset_s: i32) -> Option<i64> {
-    let here = Here { epoch_s: now, utc_offset_s };
+pub fn parse_epoch_s(text: &str, now: i64, utc_offset_s: i32) -> Option<i64> {
+    let here = LocalClock { epoch_s: now, utc_offset_s };
     Time::parse(text, here).ok().map(Time::epoch_s)
 }

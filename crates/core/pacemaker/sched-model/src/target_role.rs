@@ -2,7 +2,7 @@
 
 use crate::cluster::Cluster;
 use crate::ids::RscIdx;
-use crate::report::{Once, explicit_default_warning};
+use crate::report::{WarnOnce, explicit_default_warning};
 use crate::role::Role;
 
 impl Cluster {
@@ -22,7 +22,7 @@ impl Cluster {
             self.reports.tolerated_warning(FUNCTION, text);
             return None;
         }
-        let role = self.role_named(Some(configured));
+        let role = self.parse_role(Some(configured));
         let id = &self[rsc].id;
         match role {
             Role::Started => None,
@@ -46,15 +46,16 @@ impl Cluster {
     }
 
     /// As [`Role::parse`], with a deprecation warning for `Master` and `Slave`.
-    #[deprecated = "later:role_named=parse_role"]
-    pub fn role_named(&self, configured: Option<&str>) -> Role {
+    pub fn parse_role(&self, configured: Option<&str>) -> Role {
         let is =
             |name: &str| configured.is_some_and(|configured| configured.eq_ignore_ascii_case(name));
-        let old =
-            [("Slave", "Unpromoted", Once::SlaveRole), ("Master", "Promoted", Once::MasterRole)];
+        let old = [
+            ("Slave", "Unpromoted", WarnOnce::SlaveRole),
+            ("Master", "Promoted", WarnOnce::MasterRole),
+        ];
         for (legacy, current, once) in old {
             if is(legacy) {
-                self.reports.once(once, "pcmk_parse_role", || {
+                self.reports.warn_once(once, "pcmk_parse_role", || {
                     format!(
                         "Support for the {legacy} role is deprecated and will be removed in a \
                          future release. Use {current} instead."

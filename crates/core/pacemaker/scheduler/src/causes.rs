@@ -12,7 +12,8 @@ use crate::common::resources::{lineage, parent_entry};
 use crate::constraints::{ColocationIdx, Colocations, Location, Locations};
 
 pub(crate) fn stickiness(cluster: &Cluster, rsc: RscIdx, stickiness: i32) -> Cause {
-    Cause::new("stickiness", format!("resource-stickiness={stickiness}")).of(cluster, rsc)
+    Cause::new("stickiness", format!("resource-stickiness={stickiness}"))
+        .with_resource_origin(cluster, rsc)
 }
 
 /// The cause of a ban because of the fail count on a node.
@@ -30,7 +31,8 @@ pub(crate) fn failures(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Cause {
         None if threshold >= INFINITY => format!("{count} on {name} is INFINITY"),
         _ => format!("{count} on {name} reached migration-threshold={threshold}"),
     };
-    let cause = Cause::new("failures", text).of(cluster, rsc).after(known);
+    let cause =
+        Cause::new("failures", text).with_resource_origin(cluster, rsc).with_origins_of(known);
     if known.is_some() {
         return cause;
     }
@@ -38,7 +40,7 @@ pub(crate) fn failures(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Cause {
     let cause = cause.with_remedy(format!("To clear the fail count, run {cleanup}."));
     let of = cluster[rsc].history_name.as_deref().unwrap_or(&cluster[rsc].id);
     match cluster.last_entry(name, of) {
-        Some(entry) => cause.done(name, &entry),
+        Some(entry) => cause.with_history_origin(name, &entry),
         None => cause,
     }
 }
@@ -47,19 +49,22 @@ pub(crate) fn shutdown_lock(cluster: &Cluster, rsc: RscIdx, lock: NodeIdx) -> Ca
     let (id, name) = (&cluster[rsc].def.id, &cluster[lock].name);
     let text = format!("it is locked to {name} until that node rejoins (shutdown-lock)");
     let remedy = format!("To release the lock, run `crm_resource --refresh -r {id} -N {name}`.");
-    Cause::new("shutdown-lock", text).of(cluster, rsc).at(cluster, lock).with_remedy(remedy)
+    Cause::new("shutdown-lock", text)
+        .with_resource_origin(cluster, rsc)
+        .with_node_origin(cluster, lock)
+        .with_remedy(remedy)
 }
 
 /// The cause that ties each instance of a bundle's primitive to the node of its replica.
 pub(crate) fn bundle(cluster: &Cluster, bundle: RscIdx) -> Cause {
     let text = format!("each replica of bundle {} runs its own instance", cluster[bundle].id);
-    Cause::new("bundle", text).of(cluster, bundle)
+    Cause::new("bundle", text).with_resource_origin(cluster, bundle)
 }
 
 /// The cause that stops the instances beyond `clone-max` or `replicas`.
 pub(crate) fn instance_limit(cluster: &Cluster, collective: RscIdx) -> Cause {
     let text = format!("{} already has all its instances", cluster[collective].id);
-    Cause::new("instances", text).of(cluster, collective)
+    Cause::new("instances", text).with_resource_origin(cluster, collective)
 }
 
 /// A node has less free capacity than `needed`.
@@ -69,13 +74,15 @@ pub(crate) fn capacity(cluster: &Cluster, rsc: RscIdx, node: NodeIdx, needed: &C
     let subject = if is_alone { "it needs" } else { "it and its colocated resources need" };
     let text = format!("{subject} more capacity ({}) than is left", amounts.join(", "));
     let remedy = "Raise the capacity of a node, or lower the utilization of its resources.";
-    let cause = Cause::new("capacity", text).of(cluster, rsc).at(cluster, node);
+    let cause = Cause::new("capacity", text)
+        .with_resource_origin(cluster, rsc)
+        .with_node_origin(cluster, node);
     Cause { takes_nodes: true, ..cause.with_remedy(remedy) }
 }
 
 pub(crate) fn promotion(cluster: &Cluster, instance: RscIdx) -> Cause {
     let text = format!("the promotion score of {}", cluster[instance].id);
-    Cause::new("promotion", text).of(cluster, instance)
+    Cause::new("promotion", text).with_resource_origin(cluster, instance)
 }
 
 /// Why a resource's next role is `Stopped`.
@@ -83,11 +90,11 @@ pub(crate) fn stopped(cluster: &Cluster, rsc: RscIdx) -> Cause {
     if let Some(cause) = target_role(cluster, rsc, Role::Stopped) {
         return cause;
     }
-    let mut cause = Cause::new("role", "it must be stopped").of(cluster, rsc);
+    let mut cause = Cause::new("role", "it must be stopped").with_resource_origin(cluster, rsc);
     for node in &cluster.node_order {
         if let Some(failure) = cluster.last_failure_cause(rsc, *node) {
             cause.text = "it must stay stopped after a failure".to_owned();
-            cause = cause.after(Some(failure));
+            cause = cause.with_origins_of(Some(failure));
         }
     }
     Cause { is_derived: true, ..cause }
@@ -104,7 +111,7 @@ pub(crate) fn target_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> Option<
     };
     let goal = if role == Role::Stopped { "start it" } else { "allow promotion" };
     let remedy = set_meta_remedy(goal, id, "target-role", "Started");
-    Some(Cause::new("role", text).of(cluster, rsc).with_remedy(remedy))
+    Some(Cause::new("role", text).with_resource_origin(cluster, rsc).with_remedy(remedy))
 }
 
 /// The outermost resource from which `rsc` inherits a matching meta-attribute, or `rsc` itself.
@@ -134,16 +141,16 @@ pub(crate) fn no_quorum() -> Cause {
 
 /// Why the cluster does not manage a resource.
 pub(crate) fn unmanaged(cluster: &Cluster, rsc: RscIdx) -> Cause {
-    let cause = |text: &str| Cause::new("unmanaged", text).of(cluster, rsc);
+    let cause = |text: &str| Cause::new("unmanaged", text).with_resource_origin(cluster, rsc);
     let resource = &cluster[rsc];
-    if cluster.options.fencing && !cluster.options.have_fencing {
+    if cluster.options.fencing_enabled && !cluster.options.has_fence_device {
         return cause("fencing is enabled (stonith-enabled), but no fence device is configured")
-            .after(Some(&option(cluster, "stonith-enabled")))
+            .with_origins_of(Some(&option(cluster, "stonith-enabled")))
             .with_remedy("Configure a fence device.");
     }
     if cluster.options.maintenance {
         return cause("the cluster is in maintenance mode")
-            .after(Some(&option(cluster, "maintenance-mode")))
+            .with_origins_of(Some(&option(cluster, "maintenance-mode")))
             .with_remedy("To end it, run `crm_attribute --name maintenance-mode --delete`.");
     }
     if resource.is(RscFlags::BLOCKED) {
@@ -187,7 +194,10 @@ fn blocked(cluster: &Cluster, rsc: RscIdx) -> Cause {
             "Check the tickets and resources with `crm_mon -1 --tickets`.".to_owned(),
         ),
     };
-    Cause::new("unmanaged", text).of(cluster, rsc).after(failure).with_remedy(remedy)
+    Cause::new("unmanaged", text)
+        .with_resource_origin(cluster, rsc)
+        .with_origins_of(failure)
+        .with_remedy(remedy)
 }
 
 /// Why nothing can run on a node.
@@ -219,10 +229,10 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
     } else {
         ("offline", Some(format!("To use {name}, bring it online.")))
     };
-    let cause = Cause::new("node", format!("{name} is {state}")).at(cluster, node);
+    let cause = Cause::new("node", format!("{name} is {state}")).with_node_origin(cluster, node);
     let ledger = cluster.reasons.iter().filter(|_| of.standby_onfail);
     let failures = ledger.flat_map(|ledger| ledger.failures_on(node));
-    let cause = failures.fold(cause, |cause, (_, failure)| cause.after(Some(failure)));
+    let cause = failures.fold(cause, |cause, (_, failure)| cause.with_origins_of(Some(failure)));
     Cause { remedy, is_derived: true, ..cause }
 }
 
@@ -234,7 +244,7 @@ pub(crate) fn option(cluster: &Cluster, name: &str) -> Cause {
     let value = pair.and_then(|pair| pair.attr("value")).unwrap_or("not set");
     let cause = Cause::new("option", format!("{name} is {value}"));
     match pair.and_then(|pair| pair.attr("id")) {
-        Some(id) => cause.from(id),
+        Some(id) => cause.with_config_origin(id),
         None => cause,
     }
 }
@@ -250,9 +260,8 @@ pub(crate) fn colocation_cause(
     let pair = format!("{} {relation} {}", dependent.id, primary.id);
     let id = colocation.source.and_then(|source| cluster.document.node(source).attr("id"));
     let cause = match id {
-        Some(id) => {
-            Cause::new("colocation", format!("colocation constraint {id} ({pair})")).from(id)
-        }
+        Some(id) => Cause::new("colocation", format!("colocation constraint {id} ({pair})"))
+            .with_config_origin(id),
         None => {
             let parent = dependent.parent.filter(|parent| primary.parent == Some(*parent));
             let text = match parent.filter(|parent| cluster[*parent].as_group().is_some()) {
@@ -260,7 +269,9 @@ pub(crate) fn colocation_cause(
                 None => format!("the implicit colocation of {pair}"),
             };
             let cause = Cause::new("together", text);
-            cause.of(cluster, colocation.dependent).of(cluster, colocation.primary)
+            cause
+                .with_resource_origin(cluster, colocation.dependent)
+                .with_resource_origin(cluster, colocation.primary)
         }
     };
     Cause { colocation: Some(index), ..cause }
@@ -272,7 +283,7 @@ pub(crate) fn location_cause(cluster: &Cluster, location: &Location) -> Cause {
         let mut cause = Cause::new("health", "node health")
             .with_remedy("Check the #health attributes with `crm_mon -1 -A`.");
         for (node, _) in &location.nodes {
-            cause = cause.at(cluster, *node);
+            cause = cause.with_node_origin(cluster, *node);
         }
         return cause;
     };
@@ -294,15 +305,20 @@ pub(crate) fn location_cause(cluster: &Cluster, location: &Location) -> Cause {
     };
     if !source.is("rule") {
         let cause = Cause::new("location", format!("location constraint {id}"));
-        return cause.from(id).with_remedy(remedy(id));
+        return cause.with_config_origin(id).with_remedy(remedy(id));
     }
     let constraint = source.parent().filter(|parent| parent.is("rsc_location"));
     match constraint.and_then(|constraint| constraint.attr("id")) {
         Some(constraint) => {
             let text = format!("rule {id} of location constraint {constraint}");
-            Cause::new("rule", text).from(id).from(constraint).with_remedy(remedy(constraint))
+            Cause::new("rule", text)
+                .with_config_origin(id)
+                .with_config_origin(constraint)
+                .with_remedy(remedy(constraint))
         }
-        None => Cause::new("rule", format!("rule {id}")).from(id).with_remedy(remedy(id)),
+        None => {
+            Cause::new("rule", format!("rule {id}")).with_config_origin(id).with_remedy(remedy(id))
+        }
     }
 }
 
@@ -314,7 +330,10 @@ pub(crate) fn exclusive_cause(cluster: &Cluster, locations: &Locations, rsc: Rsc
         location.discovery == Discovery::Exclusive && (location.rsc == rsc || location.rsc == top)
     });
     let ids = of.filter_map(|location| cluster.document.node(location.source?).attr("id"));
-    ids.fold(Cause::new("exclusive", text).of(cluster, rsc), Cause::from)
+    ids.fold(
+        Cause::new("exclusive", text).with_resource_origin(cluster, rsc),
+        Cause::with_config_origin,
+    )
 }
 
 /// Why an instance of a clone or bundle is banned from a node.
@@ -324,7 +343,7 @@ pub(crate) fn no_instance_cause(cluster: &Cluster, instance: RscIdx, node: NodeI
     if !cluster.is_available(node) {
         return unavailable(cluster, node);
     }
-    let cause = |text: String| Cause::new("instances", text).of(cluster, top);
+    let cause = |text: String| Cause::new("instances", text).with_resource_origin(cluster, top);
     if parent_entry(cluster, instance, node).is_none_or(|entry| entry.score < 0) {
         Cause { is_derived: true, ..cause(format!("{id} cannot run on {name}")) }
     } else {
@@ -336,7 +355,7 @@ pub(crate) fn no_instance_cause(cluster: &Cluster, instance: RscIdx, node: NodeI
 pub(crate) fn from_hold(cluster: &Cluster, hold: &Hold) -> Cause {
     let cause = Cause::new("hold", &*hold.reason).with_remedy(&*hold.remedy);
     match cluster.node_named(&hold.node) {
-        Some(node) => cause.at(cluster, node),
+        Some(node) => cause.with_node_origin(cluster, node),
         None => cause,
     }
 }

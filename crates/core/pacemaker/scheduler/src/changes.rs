@@ -2,7 +2,7 @@
 //! `crm_simulate` and in the scheduler's log.
 
 use pcmk_types::Task;
-use sched_model::{ActionFlags, ActionIdx, Cluster, Kind, NodeIdx, Role, RscFlags, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 
 use crate::common::resources::replicas;
 
@@ -18,8 +18,7 @@ pub struct NodeChange {
 
 /// A scheduled change of a primitive. At least one of `from` and `to` is set.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[deprecated = "later:Change=ResourceChange"]
-pub struct Change {
+pub struct ResourceChange {
     pub kind: ChangeKind,
     pub rsc: RscIdx,
     /// The current node.
@@ -99,16 +98,16 @@ pub(crate) fn node_changes(cluster: &Cluster) -> Vec<NodeChange> {
 }
 
 /// Lists the changes of all primitives. The searches give a node to actions that have none [LOG-1].
-pub(crate) fn resource_changes(cluster: &mut Cluster) -> Vec<Change> {
+pub(crate) fn resource_changes(cluster: &mut Cluster) -> Vec<ResourceChange> {
     let mut changes = Vec::new();
-    for rsc in cluster.top.clone() {
+    for rsc in cluster.top_level.clone() {
         collect_changes(cluster, rsc, &mut changes);
     }
     changes
 }
 
-fn collect_changes(cluster: &mut Cluster, rsc: RscIdx, changes: &mut Vec<Change>) {
-    if cluster[rsc].kind() == Kind::Bundle {
+fn collect_changes(cluster: &mut Cluster, rsc: RscIdx, changes: &mut Vec<ResourceChange>) {
+    if cluster[rsc].kind() == ResourceKind::Bundle {
         for replica in replicas(cluster, rsc) {
             let parts = [replica.ip, Some(replica.container), replica.remote, replica.child];
             for part in parts.into_iter().flatten() {
@@ -170,11 +169,11 @@ fn new_change(
     (from, to): (Option<NodeIdx>, Option<NodeIdx>),
     action: Option<ActionIdx>,
     source: Option<ActionIdx>,
-) -> Option<Change> {
+) -> Option<ResourceChange> {
     let action = action?;
     let reason = cluster.actions[source.unwrap_or(action)].reason.clone();
     let blocked = !cluster.actions[action].is(ActionFlags::RUNNABLE);
-    Some(Change { kind, rsc, from, to, reason, blocked })
+    Some(ResourceChange { kind, rsc, from, to, reason, blocked })
 }
 
 /// The change of a resource that keeps its role, if there is one.
@@ -184,7 +183,7 @@ fn change_in_role(
     current: Option<NodeIdx>,
     next: Option<NodeIdx>,
     actions: &RoleActions,
-) -> Option<Change> {
+) -> Option<ResourceChange> {
     next?;
     let RoleActions { start, stop, promote, demote } = *actions;
     let optional = ActionFlags::OPTIONAL;
@@ -236,7 +235,7 @@ fn change_of_role(
     current: Option<NodeIdx>,
     next: Option<NodeIdx>,
     actions: &RoleActions,
-    changes: &mut Vec<Change>,
+    changes: &mut Vec<ResourceChange>,
 ) {
     let RoleActions { start, stop, promote, demote } = *actions;
     let (role, next_role) = (cluster[rsc].role, cluster[rsc].next_role);

@@ -8,7 +8,7 @@ use pcmk_types::interval::readable_interval;
 use pcmk_types::score::{INFINITY, readable_score};
 use sched_model::{Cluster, NodeIdx, RscFlags, RscIdx};
 
-use crate::changes::Change;
+use crate::changes::ResourceChange;
 use crate::constraints::Colocation;
 
 /// Logs a fail count, and how far it is from the migration threshold.
@@ -98,7 +98,7 @@ pub(crate) fn log_shutdown_lock(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) {
 
 /// Logs why a live migration that has begun ends in a restart.
 pub(crate) fn log_broken_migration(cluster: &Cluster, rsc: RscIdx, active_nodes: usize) {
-    cluster.reports.log_notice("pcmk__primitive_create_actions", || {
+    cluster.reports.daemon_notice("pcmk__primitive_create_actions", || {
         let name =
             |node: Option<NodeIdx>| node.map_or("unspecified node", |node| &cluster[node].name);
         let (source, target) =
@@ -118,7 +118,7 @@ pub(crate) fn log_implicit_stop(cluster: &Cluster, rsc: RscIdx, node: NodeIdx, w
     let (id, node) = (&cluster[rsc].id, &cluster[node].name);
     let when = if waits { "after" } else { "because" };
     if cluster[rsc].is(RscFlags::FAILED) {
-        cluster.reports.log_notice(LOG_FUNCTION, || {
+        cluster.reports.daemon_notice(LOG_FUNCTION, || {
             format!("Stop of failed resource {id} is implicit {when} {node} is fenced")
         });
     } else {
@@ -149,12 +149,12 @@ pub(crate) fn log_if_violated(
     let other = cluster[primary].assigned_node();
     let (id, with, name) = (&cluster[dependent].id, &cluster[primary].id, &cluster[node].name);
     if colocation.score >= INFINITY && other != Some(node) {
-        cluster.reports.log_error(LOG_FUNCTION, || {
+        cluster.reports.daemon_error(LOG_FUNCTION, || {
             let other = other.map_or("unspecified node", |other| &cluster[other].name);
             format!("{id} must be colocated with {with} but is not ({name} vs. {other})")
         });
     } else if colocation.score <= -INFINITY && other == Some(node) {
-        cluster.reports.log_error(LOG_FUNCTION, || {
+        cluster.reports.daemon_error(LOG_FUNCTION, || {
             format!(
                 "{id} and {with} must be anti-colocated but are assigned to the same node \
                  ({name})"
@@ -166,25 +166,28 @@ pub(crate) fn log_if_violated(
 /// Logs the stop of a resource that requires unfencing, if its node has not been unfenced.
 pub(crate) fn log_if_not_unfenced(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) {
     if cluster.own_attr(node, "#node-unfenced").is_none_or(|unfenced| unfenced == "0") {
-        cluster.reports.log_error("stop_resource", || {
+        cluster.reports.daemon_error("stop_resource", || {
             format!("Stopping {} until {} can be unfenced", cluster[rsc].id, cluster[node].name)
         });
     }
 }
 
 /// Logs a `Leave` line for each primitive that the transition does not change.
-pub(crate) fn log_unchanged(cluster: &Cluster, changes: &[Change]) {
+pub(crate) fn log_unchanged(cluster: &Cluster, changes: &[ResourceChange]) {
     if !cluster.reports.wants_info() {
         return;
     }
     let mut changed = vec![false; cluster.resources.len()];
-    changes.iter().for_each(|change| changed[change.rsc.at()] = true);
-    let mut waiting: Vec<RscIdx> = cluster.top.iter().rev().copied().collect();
+    changes.iter().for_each(|change| changed[change.rsc.index()] = true);
+    let mut waiting: Vec<RscIdx> = cluster.top_level.iter().rev().copied().collect();
     while let Some(rsc) = waiting.pop() {
         let resource = &cluster[rsc];
         waiting.extend(resource.children.iter().rev());
         let is_gone = resource.is(RscFlags::REMOVED) && resource.running_on.is_empty();
-        if resource.kind() != sched_model::Kind::Primitive || changed[rsc.at()] || is_gone {
+        if resource.kind() != sched_model::ResourceKind::Primitive
+            || changed[rsc.index()]
+            || is_gone
+        {
             continue;
         }
         cluster.reports.info("rsc_action_default", || {

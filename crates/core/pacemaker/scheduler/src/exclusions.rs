@@ -41,7 +41,7 @@ pub(crate) type Layout = BTreeMap<Arc<str>, Vec<NodeIdx>>;
 /// Applies the restrictions that concern assignment.
 pub(crate) fn apply_exclusions(cluster: &mut Cluster, exclusions: &Exclusions) {
     for rsc in &exclusions.unmigratable {
-        cluster[*rsc].flags.clear(RscFlags::MIGRATABLE);
+        cluster[*rsc].flags.remove(RscFlags::MIGRATABLE);
     }
     for rsc in &exclusions.restarted {
         cluster[*rsc].multiply_active = MultiplyActive::Restart;
@@ -55,10 +55,12 @@ pub(crate) fn apply_exclusions(cluster: &mut Cluster, exclusions: &Exclusions) {
         for node in cluster.node_order.clone() {
             let key = (Arc::clone(&cluster[rsc].def.id), node);
             let Some(&(first, _)) = exclusions.blocked.get(&key) else { continue };
-            cluster.because(|cluster| {
+            cluster.set_cause(|cluster| {
                 let id = &cluster[first].id;
                 let text = format!("it is ordered after {id}, which lacks the required role");
-                Cause::new("order", text).of(cluster, first).depending_on(Some(first))
+                Cause::new("order", text)
+                    .with_resource_origin(cluster, first)
+                    .depending_on(Some(first))
             });
             cluster.add_score(rsc, node, -INFINITY);
         }
@@ -69,12 +71,12 @@ pub(crate) fn apply_exclusions(cluster: &mut Cluster, exclusions: &Exclusions) {
 fn apply_pins(cluster: &mut Cluster, pins: &Layout) {
     for rsc in if pins.is_empty() { Vec::new() } else { primitives(cluster) } {
         let Some(nodes) = pins.get(layout_id(cluster, rsc)) else { continue };
-        cluster.because(|cluster| {
+        cluster.set_cause(|cluster| {
             Cause::new(
                 "settling",
                 "any other placement would be changed again by the next transition",
             )
-            .of(cluster, rsc)
+            .with_resource_origin(cluster, rsc)
         });
         // An instance's score also counts for its promotion.
         let preference =
@@ -101,8 +103,8 @@ pub(crate) fn block_unreachable(cluster: &mut Cluster, exclusions: &Exclusions) 
     for idx in cluster.actions.latest_first().filter(|_| !exclusions.unreachable.is_empty()) {
         let action = &mut cluster.actions[idx];
         if let Some(reason) = exclusions.unreachable.get(&(Arc::clone(&action.key), action.node)) {
-            action.flags.clear(ActionFlags::RUNNABLE);
-            action.because(reason.as_deref(), false);
+            action.flags.remove(ActionFlags::RUNNABLE);
+            action.set_reason(reason.as_deref(), false);
         }
     }
 }

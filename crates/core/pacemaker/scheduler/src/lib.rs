@@ -46,12 +46,12 @@ mod schedule;
 mod score_log;
 mod settling;
 
-pub use changes::{Change, ChangeKind, NodeChange};
+pub use changes::{ChangeKind, NodeChange, ResourceChange};
 pub use explain::{
     ActionReport, Explanation, FenceReport, NO_ACTION, NodeReport, ResourceReport, Summary,
 };
 pub use plan::{ConfiguredColocation, ConfiguredLocation, Plan, Reach};
-pub use score_log::{Telling, Told};
+pub use score_log::{ScoreLogEntry, ScoreLogOptions};
 
 /// The mutants of the scheduler's safety rules, which the tests must detect.
 pub const MUTANTS: &[&str] = &[

@@ -22,11 +22,15 @@ use crate::graph::create_graph;
 use crate::ordering::members::MemberTallies;
 use crate::ordering::{OrderingOutcome, apply_orderings};
 use crate::plan::{Diagnostics, Plan};
-use crate::score_log::{ScoreLog, Telling};
+use crate::score_log::{ScoreLog, ScoreLogOptions};
 
 /// Runs all phases. Actions are numbered as they are created, so the order of the steps is part of
 /// the result (SCHED-3).
-pub(crate) fn run(mut model: Cluster, log_options: Telling, exclusions: &Exclusions) -> Plan {
+pub(crate) fn run(
+    mut model: Cluster,
+    log_options: ScoreLogOptions,
+    exclusions: &Exclusions,
+) -> Plan {
     let cluster = &mut model;
     discard_unpack_messages(cluster);
     record_default_scores(cluster);
@@ -90,8 +94,8 @@ fn discard_unpack_messages(cluster: &mut Cluster) {
 
 /// Enters the scores that unpacking has left unexplained into the ledger, if one is kept.
 fn record_default_scores(cluster: &mut Cluster) {
-    cluster.because(|_| Cause::new("default", "the default score"));
-    for rsc in cluster.top.clone() {
-        cluster.settle_tree(rsc);
+    cluster.set_cause(|_| Cause::new("default", "the default score"));
+    for rsc in cluster.top_level.clone() {
+        cluster.record_score_changes_recursive(rsc);
     }
 }

@@ -9,8 +9,10 @@ use std::sync::Arc;
 use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use sansio::mutant;
-use sched_model::options::Placement;
-use sched_model::{ActionFlags, ActionIdx, Cluster, Relation, Role, RscFlags, RscIdx, Whence};
+use sched_model::options::PlacementStrategy;
+use sched_model::{
+    ActionFlags, ActionIdx, Cluster, LocationKind, OrderingFlags, Role, RscFlags, RscIdx,
+};
 
 use crate::assignment::interleave::missing_partner;
 use crate::common::graph_filter::belongs_in_graph;
@@ -18,7 +20,7 @@ use crate::common::resources::primitives;
 use crate::exclusions::{BlockedAssignment, Exclusions, Layout, Prerequisite};
 use crate::phases;
 use crate::plan::Plan;
-use crate::score_log::Telling;
+use crate::score_log::ScoreLogOptions;
 
 /// A resource that is kept off one node may be assigned to the next, and be blocked there too.
 const MAX_REVISIONS: usize = 8;
@@ -29,7 +31,7 @@ pub(crate) fn is_possible(cluster: &Cluster) -> bool {
     let constraints = constraints.and_then(|it| it.child("constraints"));
     cluster.verdict.is_planned
         && (constraints.is_some_and(|it| it.child("rsc_order").is_some())
-            || cluster.options.placement != Placement::Default
+            || cluster.options.placement != PlacementStrategy::Default
             || cluster.resources.iter().any(|it| {
                 it.partial_target.is_some() || it.running_on.len() > 1 && it.children.is_empty()
             }))
@@ -38,7 +40,7 @@ pub(crate) fn is_possible(cluster: &Cluster) -> bool {
 
 /// The first plan is the one that upstream computes. It is kept unless the revised one has other
 /// actions.
-pub(crate) fn plan(cluster: &Cluster, log_options: Telling, pins: &Layout) -> Plan {
+pub(crate) fn plan(cluster: &Cluster, log_options: ScoreLogOptions, pins: &Layout) -> Plan {
     let mut exclusions = Exclusions { pins: pins.clone(), ..Exclusions::default() };
     let first = phases::run(cluster.clone(), log_options, &exclusions);
     if !is_possible(cluster) {
@@ -62,17 +64,18 @@ impl Plan {
     fn readmit(&self, exclusions: &mut Exclusions) {
         let mut readmitted = BTreeSet::new();
         exclusions.blocked.retain(|(id, node), (first, role)| {
-            let top = self.first_made.get(id).map(|rsc| self.uber_parent(*rsc)).filter(|top| {
-                let is_paired =
-                    is_true(self[*top].meta("interleave")) && self[*first].as_clone().is_some();
-                let serves = |instance: &RscIdx| {
-                    self.location(*instance, Whence::Assigned) == Some(*node)
-                        && self.will_have_role(*instance, *role)
-                };
-                !exclusions.deferred.contains(top)
-                    && self.will_have_role(*first, *role)
-                    && (!is_paired || self[*first].children.iter().any(serves))
-            });
+            let top =
+                self.first_instances.get(id).map(|rsc| self.uber_parent(*rsc)).filter(|top| {
+                    let is_paired =
+                        is_true(self[*top].meta("interleave")) && self[*first].as_clone().is_some();
+                    let serves = |instance: &RscIdx| {
+                        self.location(*instance, LocationKind::Assigned) == Some(*node)
+                            && self.will_have_role(*instance, *role)
+                    };
+                    !exclusions.deferred.contains(top)
+                        && self.will_have_role(*first, *role)
+                        && (!is_paired || self[*first].children.iter().any(serves))
+                });
             readmitted.extend(top);
             top.is_none()
         });
@@ -97,7 +100,7 @@ impl Plan {
         let all = primitives(self).into_iter();
         exclusions.restarted.extend(all.filter(|rsc| self.spares_restarted_instance(*rsc)));
         let mut blocked = [self.diagnostics.unpaired.clone(), self.without_partner_role()].concat();
-        let affects_others = self.options.placement != Placement::Default
+        let affects_others = self.options.placement != PlacementStrategy::Default
             || !self.constraints.colocations.is_empty();
         if affects_others && !mutant::active("SCHED-39/weaken") {
             blocked.extend(self.blocked_by_orders());
@@ -129,7 +132,8 @@ impl Plan {
         let mut seen = BTreeSet::new();
         while let Some(idx) = open.pop() {
             let inputs = self.actions[idx].before.iter();
-            for input in inputs.filter(|it| it.how.has(Relation::FIRST_IMPLIES_THEN)) {
+            for input in inputs.filter(|it| it.relation.contains(OrderingFlags::FIRST_IMPLIES_THEN))
+            {
                 let first = &self.actions[input.action];
                 if first.is(ActionFlags::OPTIONAL) || !seen.insert(input.action) {
                     continue;
@@ -145,7 +149,7 @@ impl Plan {
 
     /// The instances of interleaved clones whose partners will not have the required role.
     fn without_partner_role(&self) -> Vec<BlockedAssignment> {
-        let clones = self.top.iter().filter(|rsc| self[**rsc].as_clone().is_some());
+        let clones = self.top_level.iter().filter(|rsc| self[**rsc].as_clone().is_some());
         let instances = clones.flat_map(|it| self[*it].children.iter().map(|child| (*it, *child)));
         let blocked = instances.filter_map(|(clone, instance)| {
             let rsc = self.first_primitive(instance).filter(|rsc| self.ends_up_stopped(*rsc))?;
@@ -162,8 +166,9 @@ impl Plan {
     /// The assigned primitives that will not run, because a resource that they are ordered after
     /// will not either. A start that only waits for quorum, a probe or a fencing does not count.
     fn blocked_by_orders(&self) -> Vec<BlockedAssignment> {
-        let blocks =
-            Relation::UNRUNNABLE_FIRST_BLOCKS | Relation::ASYMMETRIC | Relation::MIN_RUNNABLE;
+        let blocks = OrderingFlags::UNRUNNABLE_FIRST_BLOCKS
+            | OrderingFlags::ASYMMETRIC
+            | OrderingFlags::MIN_RUNNABLE;
         let is_blocked = |idx: &ActionIdx| !self.actions[*idx].is(ActionFlags::RUNNABLE);
         let roots = self.actions.latest_first().filter(is_blocked);
         let mut open: Vec<_> =
@@ -178,7 +183,10 @@ impl Plan {
                     owner.is_some() && owner == action.rsc.map(|it| self.uber_parent(it));
                 let is_stop =
                     matches!(next.task, Task::Stop | Task::Stopped | Task::Demote | Task::Demoted);
-                if is_stop || !(is_internal || then.how.any(blocks)) || !seen.insert(then.action) {
+                if is_stop
+                    || !(is_internal || then.relation.intersects(blocks))
+                    || !seen.insert(then.action)
+                {
                     continue;
                 }
                 open.push((then.action, first));
@@ -200,7 +208,7 @@ impl Plan {
             _ => return None,
         };
         let rsc = action.rsc.filter(|rsc| !self.will_have_role(*rsc, role))?;
-        Some((self.uber_parent(rsc), role)).filter(|(top, _)| !self[*top].is_remote_node)
+        Some((self.uber_parent(rsc), role)).filter(|(top, _)| !self[*top].is_remote_connection)
     }
 
     fn will_have_role(&self, rsc: RscIdx, role: Role) -> bool {

@@ -5,7 +5,7 @@ use sched_model::Cluster;
 use crate::criteria::apply_node_criteria;
 use crate::exclusions::{Exclusions, Layout};
 use crate::plan::Plan;
-use crate::score_log::Telling;
+use crate::score_log::ScoreLogOptions;
 use crate::{phases, revision, settling};
 
 impl Plan {
@@ -13,7 +13,7 @@ impl Plan {
     ///
     /// For an input that the planner has prepared, the phases may run several times (SCHED-39,
     /// SCHED-52).
-    pub fn make(cluster: Cluster, log_options: Telling) -> Self {
+    pub fn make(cluster: Cluster, log_options: ScoreLogOptions) -> Self {
         if settling::is_possible(&cluster) {
             settling::plan(&cluster, log_options)
         } else if revision::is_possible(&cluster) {
@@ -31,8 +31,7 @@ impl Plan {
 
     /// Like [`Plan::check`], but also scores the allowed nodes of each resource. The fencer uses
     /// this to find out where a device may run.
-    #[deprecated = "later:by_location=with_location_scores"]
-    pub fn by_location(cluster: Cluster) -> Self {
+    pub fn with_location_scores(cluster: Cluster) -> Self {
         let mut plan = Self::check(cluster);
         apply_node_criteria(&mut plan.cluster, &mut plan.constraints.locations);
         plan

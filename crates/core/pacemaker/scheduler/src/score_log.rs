@@ -5,12 +5,11 @@ use std::sync::Arc;
 
 use pcmk_types::score::readable_score;
 use sched_model::node::Capacity;
-use sched_model::{Cluster, NodeIdx, RscFlags, RscIdx, Whence};
+use sched_model::{Cluster, LocationKind, NodeIdx, RscFlags, RscIdx};
 
 /// Selects what [`Plan::score_log`](crate::Plan::score_log) records.
 #[derive(Debug, Clone, Copy, Default)]
-#[deprecated = "later:Telling=ScoreLogOptions"]
-pub struct Telling {
+pub struct ScoreLogOptions {
     /// The allocation and promotion scores.
     pub scores: bool,
     /// The capacities of the nodes, and the utilization of each assigned resource.
@@ -19,8 +18,7 @@ pub struct Telling {
 
 /// One line of the score log. It is displayed in upstream's wording.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[deprecated = "later:Told=ScoreLogEntry"]
-pub enum Told {
+pub enum ScoreLogEntry {
     /// The allocation score of a resource on a node.
     Score {
         /// The name of the upstream function that prints this line.
@@ -55,7 +53,7 @@ pub enum Told {
     Message(String),
 }
 
-impl fmt::Display for Told {
+impl fmt::Display for ScoreLogEntry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let listed = |capacity: &Capacity| -> String {
             capacity.iter().map(|(name, value)| format!(" {name}={value}")).collect()
@@ -86,17 +84,17 @@ impl fmt::Display for Told {
 /// Collects the entries during assignment.
 #[derive(Debug)]
 pub(crate) struct ScoreLog {
-    options: Telling,
-    entries: Vec<Told>,
+    options: ScoreLogOptions,
+    entries: Vec<ScoreLogEntry>,
 }
 
 impl ScoreLog {
-    pub(crate) fn new(options: Telling) -> Self {
+    pub(crate) fn new(options: ScoreLogOptions) -> Self {
         Self { options, entries: Vec::new() }
     }
 
     /// Returns the entries, followed by the messages that the later phases have produced.
-    pub(crate) fn finish(mut self, cluster: &mut Cluster) -> Vec<Told> {
+    pub(crate) fn finish(mut self, cluster: &mut Cluster) -> Vec<ScoreLogEntry> {
         self.flush_messages(cluster);
         self.entries
     }
@@ -125,7 +123,7 @@ impl ScoreLog {
             let Some(entry) = cluster[rsc].allowed.get(node) else { continue };
             let (score, rsc, node) =
                 (entry.score, Arc::clone(&id), Arc::clone(&cluster[node].name));
-            self.push(cluster, Told::Score { phase, rsc, node, score });
+            self.push(cluster, ScoreLogEntry::Score { phase, rsc, node, score });
         }
         for child in cluster[rsc].children.clone() {
             self.push_scores(cluster, child, phase);
@@ -137,9 +135,9 @@ impl ScoreLog {
             return;
         }
         let (rsc, score) = (Arc::clone(&cluster[instance].id), cluster[instance].sort_index);
-        let node = cluster.location(instance, Whence::Assigned);
+        let node = cluster.location(instance, LocationKind::Assigned);
         let node = node.map(|node| Arc::clone(&cluster[node].name));
-        self.push(cluster, Told::Promotion { rsc, node, score });
+        self.push(cluster, ScoreLogEntry::Promotion { rsc, node, score });
     }
 
     pub(crate) fn record_capacities(&mut self, cluster: &mut Cluster, when: &'static str) {
@@ -151,7 +149,7 @@ impl ScoreLog {
                 continue;
             }
             let (node, left) = (Arc::clone(&cluster[node].name), cluster[node].capacity.clone());
-            self.push(cluster, Told::Capacity { when, node, left });
+            self.push(cluster, ScoreLogEntry::Capacity { when, node, left });
         }
     }
 
@@ -161,11 +159,11 @@ impl ScoreLog {
         }
         let (taken, node) = (cluster[rsc].utilization.clone(), Arc::clone(&cluster[node].name));
         let (phase, rsc) = ("pcmk__assign_resource", Arc::clone(&cluster[rsc].id));
-        self.push(cluster, Told::Utilization { phase, rsc, node, taken });
+        self.push(cluster, ScoreLogEntry::Utilization { phase, rsc, node, taken });
     }
 
     /// Appends an entry after the messages that have accumulated since the previous one.
-    fn push(&mut self, cluster: &mut Cluster, entry: Told) {
+    fn push(&mut self, cluster: &mut Cluster, entry: ScoreLogEntry) {
         self.flush_messages(cluster);
         self.entries.push(entry);
     }
@@ -173,7 +171,7 @@ impl ScoreLog {
     fn flush_messages(&mut self, cluster: &mut Cluster) {
         if self.options.scores || self.options.utilization {
             let messages = std::mem::take(&mut cluster.messages);
-            self.entries.extend(messages.into_iter().map(Told::Message));
+            self.entries.extend(messages.into_iter().map(ScoreLogEntry::Message));
         }
     }
 }
@@ -182,7 +180,7 @@ fn record_scores_in_ledger(cluster: &mut Cluster, rsc: RscIdx, phase: &'static s
     if cluster[rsc].is(RscFlags::REMOVED) {
         return;
     }
-    cluster.state_scores(rsc, phase);
+    cluster.snapshot_scores(rsc, phase);
     for child in cluster[rsc].children.clone() {
         record_scores_in_ledger(cluster, child, phase);
     }

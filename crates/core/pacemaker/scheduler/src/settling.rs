@@ -10,14 +10,14 @@ use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
 use sched_model::history::NodeState;
-use sched_model::options::Placement;
-use sched_model::{ActionFlags, Cluster, Kind, NodeIdx, Role, RscFlags, RscIdx};
+use sched_model::options::PlacementStrategy;
+use sched_model::{ActionFlags, Cluster, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 
 use crate::common::resources::primitives;
 use crate::exclusions::{Layout, layout_id};
 use crate::plan::Plan;
 use crate::revision;
-use crate::score_log::Telling;
+use crate::score_log::ScoreLogOptions;
 
 /// The number of later transitions that are simulated.
 const MAX_TRANSITIONS: usize = 6;
@@ -27,18 +27,18 @@ pub(crate) fn is_possible(cluster: &Cluster) -> bool {
     let constraints = cluster.document.root().child("configuration");
     let constraints = constraints.and_then(|it| it.child("constraints"));
     cluster.verdict.is_planned
-        && (cluster.options.placement != Placement::Default
+        && (cluster.options.placement != PlacementStrategy::Default
             || constraints.is_some_and(|it| it.child("rsc_colocation").is_some()))
-        && cluster.resources.iter().all(|rsc| rsc.kind() != Kind::Bundle)
+        && cluster.resources.iter().all(|rsc| rsc.kind() != ResourceKind::Bundle)
         && !mutant::active("SCHED-52/remove")
 }
 
 /// Simulates the following transitions, and plans for the placement that they end in. In a cycle,
 /// that is the placement which needs the fewest changes.
-pub(crate) fn plan(cluster: &Cluster, log_options: Telling) -> Plan {
+pub(crate) fn plan(cluster: &Cluster, log_options: ScoreLogOptions) -> Plan {
     let first = revision::plan(cluster, log_options, &Layout::new());
     let is_optional = |score: i32| score.abs() < INFINITY;
-    let may_change = first.options.placement != Placement::Default
+    let may_change = first.options.placement != PlacementStrategy::Default
         || first.constraints.colocations.iter().any(|it| is_optional(it.score));
     let current = first.layout(|rsc| first[rsc].running_on.clone());
     if !may_change || first.outcome() == current {
@@ -63,7 +63,7 @@ pub(crate) fn plan(cluster: &Cluster, log_options: Telling) -> Plan {
 fn simulate_transitions(cluster: &Cluster, first: &Plan) -> (Vec<Layout>, usize) {
     let (mut layouts, mut next) = (vec![first.outcome()], first.executed_on(cluster));
     for _ in 0..MAX_TRANSITIONS {
-        let plan = revision::plan(&next, Telling::default(), &Layout::new());
+        let plan = revision::plan(&next, ScoreLogOptions::default(), &Layout::new());
         let outcome = plan.outcome();
         if let Some(index) = layouts.iter().position(|layout| *layout == outcome) {
             let is_cycle = index + 1 < layouts.len();
@@ -119,7 +119,7 @@ impl Plan {
             if is_placed || nodes.is_empty() {
                 let resource = &mut next[rsc];
                 resource.role = if is_placed { self[rsc].next_role } else { Role::Stopped };
-                resource.flags.clear(RscFlags::FAILED | RscFlags::START_PENDING);
+                resource.flags.remove(RscFlags::FAILED | RscFlags::START_PENDING);
                 (resource.partial_source, resource.partial_target) = (None, None);
             }
             active.extend(nodes.into_iter().map(|node| (node, rsc)));

@@ -3,11 +3,11 @@
 use ha_xml::{Document, EditError, NodeRef, digest};
 use pcmk_types::FeatureSet;
 use sansio::edge::Level;
-use sched_model::report::{Kind, Report, Reports};
-use sched_model::{Cluster, NodeIdx, Patterns, RscFlags, View};
-use scheduler::{Plan, Telling};
+use sched_model::report::{Report, ReportKind, Reports};
+use sched_model::{Cluster, NodeIdx, RegexMatcher, RscFlags, UnpackOptions};
+use scheduler::{Plan, ScoreLogOptions};
 use schema::Version;
-use status::{Planned, Show};
+use status::{PlannedChange, ShowOptions};
 
 use crate::reply::{Reply, ReplySummary};
 use crate::{InputEncoder, Series, compression};
@@ -34,7 +34,7 @@ pub struct Calculation {
     /// The warnings that are logged only once and have been logged, as the bit set of [`Reports`].
     pub warned_once: u32,
     /// The matcher for `rsc-pattern`.
-    pub patterns: &'static dyn Patterns,
+    pub patterns: &'static dyn RegexMatcher,
     /// Encodes the input for saving.
     pub encode: InputEncoder,
 }
@@ -128,10 +128,10 @@ impl Calculation {
         let has_report = |kind| run.reports.iter().any(|report| report.kind == kind);
         let mut summary = ReplySummary {
             file: None,
-            errors: has_report(Kind::Error),
-            warnings: has_report(Kind::Warning),
-            config_errors: has_report(Kind::ConfigError),
-            config_warnings: has_report(Kind::ConfigWarning),
+            errors: has_report(ReportKind::Error),
+            warnings: has_report(ReportKind::Warning),
+            config_errors: has_report(ReportKind::ConfigError),
+            config_warnings: has_report(ReportKind::ConfigWarning),
         };
         let series = if summary.errors || summary.config_errors {
             Series::Error
@@ -214,22 +214,22 @@ impl Calculation {
 
     /// Upgrades and unpacks the CIB, runs the scheduler, and adds the graph to the reply.
     fn plan(&self, cib: &Document) -> Result<SchedulerRun, EditError> {
-        let reports = Reports::after(self.warned_once);
+        let reports = Reports::with_warned_once(self.warned_once);
         let feature_set = feature_set_of(cib.root());
         let mut reply = Reply::new(self.request.root(), &feature_set.to_string())?;
         let mut cib = cib.snapshot();
         let usable = upgrade_if_needed(&mut cib, &reports);
-        let view = View {
+        let view = UnpackOptions {
             now: self.now,
             utc_offset_s: self.utc_offset_s,
             sanitized: false,
-            said: reports.said(),
+            warned_once: reports.warned_once(),
             without_status: false,
             patterns: Some(self.patterns),
             with_info: true,
             feature_set: None,
         };
-        let cluster = match usable.then(|| Cluster::unpack_at(&cib, view)) {
+        let cluster = match usable.then(|| Cluster::unpack_with_options(&cib, view)) {
             Some(Ok(cluster)) => cluster,
             Some(Err(why)) => {
                 reports.config_error(
@@ -248,7 +248,7 @@ impl Calculation {
         let mut cluster = cluster;
         cluster.feature_set = feature_set;
         log_resources(&cluster);
-        let mut plan = Plan::make(cluster, Telling::default());
+        let mut plan = Plan::make(cluster, ScoreLogOptions::default());
         let actions = action_lines(&mut plan);
         let (document, parent) = reply.graph_parent();
         plan.graph().write_into(document, parent)?;
@@ -260,7 +260,7 @@ impl Calculation {
         all.extend(cluster.reports.list());
         let max_files =
             Series::ALL.map(|series| series.max_files(Some(cluster.options.raw(series.option()))));
-        let warned_once = cluster.reports.said();
+        let warned_once = cluster.reports.warned_once();
         Ok(SchedulerRun { reply, reports: all, warned_once, max_files, actions, has_run: true })
     }
 }
@@ -271,7 +271,7 @@ fn empty_run(mut reply: Reply, reports: &Reports) -> Result<SchedulerRun, EditEr
     Ok(SchedulerRun {
         reply,
         reports: reports.list(),
-        warned_once: reports.said(),
+        warned_once: reports.warned_once(),
         max_files: Series::ALL.map(Series::default_max),
         actions: Vec::new(),
         has_run: false,
@@ -293,8 +293,8 @@ fn feature_set_of(cib: NodeRef<'_>) -> FeatureSet {
 fn upgrade_if_needed(cib: &mut Document, reports: &Reports) -> bool {
     const FUNCTION: &str = "cli_config_update";
     let named = cib.root().attr("validate-with").map(str::to_owned);
-    reports.deprecated_schema(named.as_deref());
-    let version = named.as_deref().and_then(Version::named);
+    reports.warn_if_schema_deprecated(named.as_deref());
+    let version = named.as_deref().and_then(Version::from_name);
     let needs_no_upgrade = named
         .as_deref()
         .is_some_and(|name| schema::disables_validation(name) || name == "pacemaker-next");
@@ -342,8 +342,8 @@ fn upgrade_if_needed(cib: &mut Document, reports: &Reports) -> bool {
 
 /// [SCHEDD-10] Adds the state of each resource to the info-level reports, as `crm_mon` shows it.
 fn log_resources(cluster: &Cluster) {
-    let show = Show { pending: true, ..Show::SIMULATION };
-    for rsc in cluster.top.iter().copied().take_while(|_| cluster.reports.wants_info()) {
+    let show = ShowOptions { pending: true, ..ShowOptions::SIMULATION };
+    for rsc in cluster.top_level.iter().copied().take_while(|_| cluster.reports.wants_info()) {
         if cluster[rsc].is(RscFlags::REMOVED) && !cluster.is_active(rsc, false) {
             continue;
         }
@@ -371,10 +371,10 @@ fn action_lines(plan: &mut Plan) -> Vec<String> {
     let changes = plan.changes();
     let cluster = plan.cluster();
     let name = |node: Option<NodeIdx>| node.map(|node| &*cluster[node].name);
-    let planned: Vec<Planned<'_>> = changes
+    let planned: Vec<PlannedChange<'_>> = changes
         .iter()
         .take(MAX_LOGGED_CHANGES)
-        .map(|change| Planned {
+        .map(|change| PlannedChange {
             change: change.kind.as_str(),
             resource: &cluster[change.rsc].id,
             role: cluster[change.rsc].role,
@@ -385,20 +385,24 @@ fn action_lines(plan: &mut Plan) -> Vec<String> {
             blocked: change.blocked,
         })
         .collect();
-    lines.extend(status::planned(&planned).into_iter().filter_map(|entry| match entry {
-        status::Entry::Item { text, .. } => Some(format!("Actions: {text}")),
-        _ => None,
-    }));
+    lines.extend(status::planned_change_list(&planned).into_iter().filter_map(
+        |entry| match entry {
+            status::OutputItem::Item { text, .. } => Some(format!("Actions: {text}")),
+            _ => None,
+        },
+    ));
     lines
 }
 
 /// The scheduler's reports and the scheduled actions, with their log levels.
 fn log_lines(run: &SchedulerRun) -> Vec<(Level, String)> {
     let level = |kind| match kind {
-        Kind::ConfigError | Kind::Error | Kind::Complaint => Level::Error,
-        Kind::ConfigWarning | Kind::Warning | Kind::Remark => Level::Warning,
-        Kind::Notice => Level::Notice,
-        Kind::Info => Level::Info,
+        ReportKind::ConfigError | ReportKind::Error | ReportKind::LogOnlyError => Level::Error,
+        ReportKind::ConfigWarning | ReportKind::Warning | ReportKind::LogOnlyWarning => {
+            Level::Warning
+        }
+        ReportKind::Notice => Level::Notice,
+        ReportKind::Info => Level::Info,
     };
     let reports = run.reports.iter().map(|report| (level(report.kind), report.text.clone()));
     let actions = run.actions.iter().map(|line| (Level::Notice, line.clone()));

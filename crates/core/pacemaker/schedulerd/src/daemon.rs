@@ -4,15 +4,15 @@ use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 use ha_xml::{Document, Form};
-use messaging::ipc::{Clients, Codec, Flags, Text, Users, acknowledgement};
+use messaging::ipc::{Clients, Codec, Flags, IpcMessage, Users, acknowledgement};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use sansio::edge::{
-    Conn, Credentials, Daemon, FileError, FileFound, FilesId, FilesOutcome, Frame, Input, Lane,
-    Level, Output,
+    Conn, Credentials, Daemon, FileError, FileStepResult, FilesId, FilesOutcome, Frame, Input,
+    Lane, Level, Output,
 };
 use sansio::{Core, JobId, JobSlot, Mono, Now, Outbox, mutant};
-use sched_model::Patterns;
+use sched_model::RegexMatcher;
 
 use crate::calculation::{self, Calculation, CalculationResult, InputToSave, LastInput};
 use crate::config::Config;
@@ -61,7 +61,7 @@ pub struct Schedulerd {
     last_input: Option<LastInput>,
     /// See [`Calculation::warned_once`].
     warned_once: u32,
-    patterns: &'static dyn Patterns,
+    patterns: &'static dyn RegexMatcher,
     encode: InputEncoder,
     unsaved: SaveQueue,
     /// The file programs that are writing inputs.
@@ -84,7 +84,7 @@ impl Users for NoUserNames {
 impl Schedulerd {
     /// Creates the daemon. It reports readiness once it has read the next file number of each
     /// series.
-    pub fn new(config: Config, patterns: &'static dyn Patterns) -> Self {
+    pub fn new(config: Config, patterns: &'static dyn RegexMatcher) -> Self {
         let codec = Codec { buffer: config.buffer.max(messaging::ipc::BUFFER_MIN) };
         let uid = config.cluster_user.map(|user| user.uid);
         let mut scheduler = Self {
@@ -154,7 +154,7 @@ impl Schedulerd {
         self.start_next_calculation(now);
     }
 
-    fn acknowledge(&mut self, conn: Conn, text: &Text, status: ExitCode) {
+    fn acknowledge(&mut self, conn: Conn, text: &IpcMessage, status: ExitCode) {
         let Some(ack) = acknowledgement(text.flags, "ack", "pe_ipc_dispatch", None, status) else {
             return;
         };
@@ -370,7 +370,7 @@ impl Schedulerd {
         if let Err(why) = outcome {
             let text = format!(
                 "Could not save the scheduler input in {}: {}",
-                crate::FOLDER,
+                crate::INPUT_DIR,
                 file_error_text(why.error)
             );
             self.log(Level::Error, text);
@@ -382,8 +382,8 @@ impl Schedulerd {
         match outcome {
             Ok(found) => {
                 let contents = found.iter().map(|found| match found {
-                    FileFound::Content(content) => content.as_deref(),
-                    FileFound::Listed(_) => None,
+                    FileStepResult::Content(content) => content.as_deref(),
+                    FileStepResult::Listed(_) => None,
                 });
                 for (next, content) in self.next_numbers.iter_mut().zip(contents) {
                     *next = Series::parse_next(content);
@@ -394,7 +394,7 @@ impl Schedulerd {
             }
             Err(why) => {
                 let is_locked = why.error == FileError::System(EAGAIN);
-                let directory = crate::FOLDER;
+                let directory = crate::INPUT_DIR;
                 let text = if is_locked {
                     format!("Exiting because another pacemaker-schedulerd has locked {directory}")
                 } else {
@@ -470,15 +470,15 @@ impl Core for Schedulerd {
             | Input::Paused { .. }
             | Input::ConfigRead(_)
             | Input::Counters(_)
-            | Input::Named { .. }
-            | Input::Machine(_)
+            | Input::ClientName { .. }
+            | Input::LoadRead(_)
             | Input::Dialed { .. }
             | Input::DialFailed { .. }
             | Input::Listening(_)
             | Input::ListenFailed { .. }
             | Input::Incoming { .. }
-            | Input::Refused(_)
-            | Input::Links { .. }
+            | Input::PortUnreachable(_)
+            | Input::LinkState { .. }
             | Input::Process(_)
             | Input::Unit { .. } => {}
         }

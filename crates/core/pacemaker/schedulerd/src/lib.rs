@@ -40,8 +40,7 @@ pub use series::Series;
 pub const SERVICE: &str = "pengine";
 
 /// The directory of saved inputs, as replies and logs name it.
-#[deprecated = "later:FOLDER=INPUT_DIR"]
-pub const FOLDER: &str = "/var/lib/pacemaker/pengine";
+pub const INPUT_DIR: &str = "/var/lib/pacemaker/pengine";
 
 /// The mutants that the specification defines.
 pub const MUTANTS: &[&str] = &["SCHEDD-1/remove", "SCHEDD-1/weaken"];

@@ -6,7 +6,7 @@ use pcmk_types::options::{OptionSpec, cluster};
 use pcmk_types::secret::is_secret;
 use sansio::edge::FileStep;
 
-use crate::FOLDER;
+use crate::INPUT_DIR;
 
 /// The mode of the files, as Debian's daemon creates them.
 const MODE: u32 = 0o640;
@@ -68,7 +68,7 @@ impl Series {
     }
 
     pub fn path(self, number: u32) -> String {
-        format!("{FOLDER}/{}", self.file_name(number))
+        format!("{INPUT_DIR}/{}", self.file_name(number))
     }
 
     /// The name of the file that holds the next number.

@@ -1,7 +1,7 @@
 //! The datatypes of attribute values: the XML Schema types that the CIB uses, checked as libxml2
 //! checks them, and a few restrictions of those.
 
-use crate::version::{OTHER_NAMES, VERSIONS};
+use crate::version::{OTHER_SCHEMA_NAMES, VERSIONS};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Datatype {
@@ -59,7 +59,8 @@ impl Datatype {
                 Self::Positive.accepts(collapsed) && digits.len() == 1
             }
             Self::SchemaName => {
-                OTHER_NAMES.contains(&collapsed) || VERSIONS.iter().any(|v| v.name() == collapsed)
+                OTHER_SCHEMA_NAMES.contains(&collapsed)
+                    || VERSIONS.iter().any(|v| v.name() == collapsed)
             }
             Self::DeviceList => value.split(',').all(is_device),
             Self::DigitsAndDashes => {

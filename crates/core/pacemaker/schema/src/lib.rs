@@ -22,5 +22,5 @@ mod version;
 
 pub use rng::{files, rng, versions_rng};
 pub use upgrade::{TransformError, UpgradeError, UpgradeReport, upgrade, without_legacy_syntax};
-pub use validate::{MAX_VIOLATIONS, Names, NamesChange, Validator, Violation, ViolationKind};
-pub use version::{OTHER_NAMES, ParseVersionError, VERSIONS, Version, disables_validation};
+pub use validate::{IdCounts, IdCountsChange, MAX_VIOLATIONS, Validator, Violation, ViolationKind};
+pub use version::{OTHER_SCHEMA_NAMES, ParseVersionError, VERSIONS, Version, disables_validation};

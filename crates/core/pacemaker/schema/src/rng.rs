@@ -8,7 +8,7 @@ use std::fmt::Write;
 use crate::Version;
 use crate::datatype::Datatype;
 use crate::description::{Pattern, ValueSet, definitions};
-use crate::version::{OTHER_NAMES, VERSIONS};
+use crate::version::{OTHER_SCHEMA_NAMES, VERSIONS};
 
 const NAMESPACE: &str = "http://relaxng.org/ns/structure/1.0";
 const DATATYPES: &str = "http://www.w3.org/2001/XMLSchema-datatypes";
@@ -186,7 +186,7 @@ impl Writer {
             Datatype::DeviceList => self.string_pattern("[A-Za-z0-9._\\-]+(,[A-Za-z0-9._\\-]+)*"),
             Datatype::DigitsAndDashes => self.string_pattern("[0-9\\-]+"),
             Datatype::SchemaName => {
-                let names = OTHER_NAMES.iter().map(ToString::to_string);
+                let names = OTHER_SCHEMA_NAMES.iter().map(ToString::to_string);
                 let names: Vec<_> = names.chain(VERSIONS.iter().map(|v| v.name())).collect();
                 self.choice(&names, &[]);
             }

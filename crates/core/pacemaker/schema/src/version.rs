@@ -27,8 +27,7 @@ impl Version {
     }
 
     /// Parses a value of `validate-with`.
-    #[deprecated = "later:named=from_name"]
-    pub fn named(name: &str) -> Option<Self> {
+    pub fn from_name(name: &str) -> Option<Self> {
         name.strip_prefix("pacemaker-")?.parse().ok()
     }
 }
@@ -79,8 +78,7 @@ pub const VERSIONS: [Version; 26] = {
 
 /// The other valid values of `validate-with`, which have no schema file: the names in very old
 /// documents, `none`, and `pacemaker-next`.
-#[deprecated = "later:OTHER_NAMES=OTHER_SCHEMA_NAMES"]
-pub const OTHER_NAMES: [&str; 6] = [
+pub const OTHER_SCHEMA_NAMES: [&str; 6] = [
     "none",
     "pacemaker-0.6",
     "transitional-0.6",
@@ -95,12 +93,12 @@ mod tests {
 
     #[test]
     fn versions_are_numbers_not_texts() {
-        assert!(Version::named("pacemaker-2.10") > Version::named("pacemaker-2.9"));
-        assert_eq!(Version::named("pacemaker-3.9"), Some(Version::new(3, 9)));
+        assert!(Version::from_name("pacemaker-2.10") > Version::from_name("pacemaker-2.9"));
+        assert_eq!(Version::from_name("pacemaker-3.9"), Some(Version::new(3, 9)));
         for odd in
             ["pacemaker-3", "pacemaker-3.+9", "pacemaker-3.", "none", "3.9", "pacemaker-3.9.1"]
         {
-            assert_eq!(Version::named(odd), None, "{odd}");
+            assert_eq!(Version::from_name(odd), None, "{odd}");
         }
     }
 

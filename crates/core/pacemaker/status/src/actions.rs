@@ -1,14 +1,13 @@
 //! [STATUS-8] The lines that `crm_simulate` prints for the actions that it executes.
 
 use pcmk_types::Task;
-use transition::{Action, Kind};
+use transition::{Action, ActionKind};
 
 use crate::Element;
 
-/// The line for one action, such as `Resource action: db  start on node1`. `resource` is the name
+/// The line for one action, such as `ActionResource action: db  start on node1`. `resource` is the name
 /// to show for its resource. A request to probe again has no line.
-#[deprecated = "later:executed=executed_action_line"]
-pub fn executed(action: &Action, resource: Option<&str>) -> Option<String> {
+pub fn executed_action_line(action: &Action, resource: Option<&str>) -> Option<String> {
     let header = &action.header;
     if header.operation == Task::ProbeAgain {
         return None;
@@ -16,8 +15,8 @@ pub fn executed(action: &Action, resource: Option<&str>) -> Option<String> {
     let node = header.node.as_ref().map(|node| &*node.name);
     let on = node.map_or(String::new(), |node| format!(" on {node}"));
     Some(match header.kind {
-        Kind::Pseudo => format!("Pseudo action:   {}{on}", header.key),
-        Kind::Resource => {
+        ActionKind::Pseudo => format!("Pseudo action:   {}{on}", header.key),
+        ActionKind::Resource => {
             let resource = resource.unwrap_or_default();
             let interval = match action.interval_ms() {
                 0 => String::new(),
@@ -25,11 +24,11 @@ pub fn executed(action: &Action, resource: Option<&str>) -> Option<String> {
             };
             format!("Resource action: {resource:<15} {}{interval}{on}", header.operation)
         }
-        Kind::Cluster if is_fencing(action) => {
+        ActionKind::Cluster if is_fencing(action) => {
             let fence_action = action.meta("stonith_action").unwrap_or("(null)");
             format!("Fencing {} ({fence_action})", node.unwrap_or("(null)"))
         }
-        Kind::Cluster => {
+        ActionKind::Cluster => {
             let resource = action.resource.as_ref();
             let resource =
                 resource.map_or(String::new(), |resource| format!(" for {}", resource.id));
@@ -39,18 +38,17 @@ pub fn executed(action: &Action, resource: Option<&str>) -> Option<String> {
 }
 
 /// As [`executed_action_line`], in XML.
-#[deprecated = "later:executed_xml=executed_action_xml"]
-pub fn executed_xml(action: &Action, resource: Option<&str>) -> Option<Element> {
+pub fn executed_action_xml(action: &Action, resource: Option<&str>) -> Option<Element> {
     let header = &action.header;
     if header.operation == Task::ProbeAgain {
         return None;
     }
     let node = header.node.as_ref().map(|node| &*node.name);
     Some(match header.kind {
-        Kind::Pseudo => {
+        ActionKind::Pseudo => {
             Element::new("pseudo_action").with("task", &*header.key).with_opt("node", node)
         }
-        Kind::Resource => {
+        ActionKind::Resource => {
             let interval = action.interval_ms();
             let interval = (interval > 0).then(|| interval.to_string());
             Element::new("rsc_action")
@@ -59,10 +57,10 @@ pub fn executed_xml(action: &Action, resource: Option<&str>) -> Option<Element> 
                 .with_opt("node", node)
                 .with_opt("interval", interval)
         }
-        Kind::Cluster if is_fencing(action) => Element::new("fencing_action")
+        ActionKind::Cluster if is_fencing(action) => Element::new("fencing_action")
             .with_opt("target", node)
             .with_opt("op", action.meta("stonith_action")),
-        Kind::Cluster => Element::new("cluster_action")
+        ActionKind::Cluster => Element::new("cluster_action")
             .with("task", header.operation.as_str())
             .with_opt("node", node)
             .with_opt("id", action.resource.as_ref().map(|resource| &*resource.id)),

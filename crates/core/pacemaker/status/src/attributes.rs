@@ -1,27 +1,31 @@
 //! The "Node Attributes" section.
 
-use sched_model::attributes::value;
+use sched_model::attributes::get_attr;
 use sched_model::{Cluster, NodeIdx};
 
-use crate::output_item::Entry;
-use crate::{Element, Only, Show, node_name};
+use crate::output_item::OutputItem;
+use crate::{Element, ShowOptions, StatusFilter, node_name};
 
 /// The prefixes of the attributes that are not shown.
 const HIDDEN_PREFIXES: [&str; 6] =
     ["fail-count-", "last-failure-", "shutdown", "terminate", "standby", "#"];
 
 /// The attributes of the online nodes.
-pub fn attribute_list(cluster: &mut Cluster, filter: &Only, show: Show) -> Vec<Entry> {
+pub fn attribute_list(
+    cluster: &mut Cluster,
+    filter: &StatusFilter,
+    show: ShowOptions,
+) -> Vec<OutputItem> {
     let lists = attributes(cluster, filter).into_iter().map(|(node, attributes)| {
         let lines = attributes.into_iter().map(|Attribute { name, value, expected }| {
             let line = format!("{name:<32}\t: {value:<10}");
-            Entry::item(match expected {
+            OutputItem::item(match expected {
                 None => line,
                 Some(expected) => connectivity(line, &value, expected),
             })
         });
         let title = format!("Node: {}", node_name(cluster, node, show.node_ids));
-        Entry::list(title, lines.collect())
+        OutputItem::list(title, lines.collect())
     });
     section("Node Attributes", lists.collect())
 }
@@ -29,9 +33,9 @@ pub fn attribute_list(cluster: &mut Cluster, filter: &Only, show: Show) -> Vec<E
 /// As [`attribute_list`], for HTML, which has no column alignment.
 pub(crate) fn attribute_list_for_html(
     cluster: &mut Cluster,
-    filter: &Only,
-    show: Show,
-) -> Vec<Entry> {
+    filter: &StatusFilter,
+    show: ShowOptions,
+) -> Vec<OutputItem> {
     let lists = attributes(cluster, filter).into_iter().map(|(node, attributes)| {
         let lines = attributes.into_iter().map(|Attribute { name, value, expected }| {
             let line = format!("{name}: {value}");
@@ -42,22 +46,22 @@ pub(crate) fn attribute_list_for_html(
                     Some(format!("(connectivity is degraded -- expected {expected})"))
                 }
                 Some(_) => None,
-                None => return Entry::item(line),
+                None => return OutputItem::item(line),
             };
             let warning = warning.map(|warning| (Some("bold"), warning));
-            Entry::Spans {
+            OutputItem::Spans {
                 spans: [(None, line)].into_iter().chain(warning).collect(),
                 entries: vec![],
             }
         });
         let title = format!("{}:", node_name(cluster, node, show.node_ids));
-        Entry::list(title, lines.collect())
+        OutputItem::list(title, lines.collect())
     });
     section("Node Attributes", lists.collect())
 }
 
 /// As [`attribute_list`], in XML.
-pub fn attribute_list_xml(cluster: &mut Cluster, filter: &Only) -> Option<Element> {
+pub fn attribute_list_xml(cluster: &mut Cluster, filter: &StatusFilter) -> Option<Element> {
     let nodes = attributes(cluster, filter).into_iter().map(|(node, attributes)| {
         let attributes = attributes.into_iter().map(|Attribute { name, value, expected }| {
             let expected = expected.map(|expected| expected.to_string());
@@ -77,11 +81,11 @@ struct Attribute {
     expected: Option<i64>,
 }
 
-fn section(title: &str, entries: Vec<Entry>) -> Vec<Entry> {
-    if entries.is_empty() { Vec::new() } else { vec![Entry::list(title, entries)] }
+fn section(title: &str, entries: Vec<OutputItem>) -> Vec<OutputItem> {
+    if entries.is_empty() { Vec::new() } else { vec![OutputItem::list(title, entries)] }
 }
 
-fn attributes(cluster: &mut Cluster, filter: &Only) -> Vec<(NodeIdx, Vec<Attribute>)> {
+fn attributes(cluster: &mut Cluster, filter: &StatusFilter) -> Vec<(NodeIdx, Vec<Attribute>)> {
     let mut all = Vec::new();
     for node in cluster.node_order.clone() {
         let details = &cluster[node];
@@ -130,12 +134,12 @@ fn expected(cluster: &mut Cluster, node: NodeIdx, name: &str) -> Option<i64> {
             return None;
         }
         let parameters = cluster.params(rsc, Some(node));
-        let written = value(&parameters, "name").unwrap_or("pingd");
+        let written = get_attr(&parameters, "name").unwrap_or("pingd");
         if !written.eq_ignore_ascii_case(name) {
             return None;
         }
-        let hosts = value(&parameters, "host_list").map_or(0, |hosts| hosts.split(' ').count());
-        let multiplier = value(&parameters, "multiplier").and_then(pcmk_types::number::integer);
+        let hosts = get_attr(&parameters, "host_list").map_or(0, |hosts| hosts.split(' ').count());
+        let multiplier = get_attr(&parameters, "multiplier").and_then(pcmk_types::number::integer);
         Some(i64::try_from(hosts).unwrap_or(0).saturating_mul(multiplier.unwrap_or(1)))
     })
 }

@@ -2,8 +2,8 @@
 
 use sched_model::{Cluster, NodeIdx, RscIdx};
 
-use crate::output_item::Entry;
-use crate::report::Report;
+use crate::output_item::OutputItem;
+use crate::report::StatusReport;
 use crate::{Element, node_name};
 
 /// A location constraint with a negative score for a resource on a node.
@@ -19,30 +19,30 @@ pub struct Ban {
     pub promoted_only: bool,
 }
 
-impl Report<'_> {
+impl StatusReport<'_> {
     fn shown_bans<'a>(&'a self, cluster: &'a Cluster) -> impl Iterator<Item = &'a Ban> {
         self.bans.iter().filter(|ban| {
             let outermost = cluster.uber_parent(ban.rsc);
             let is_selected =
-                |rsc: RscIdx| self.filter.resources.accepts_resource(cluster[rsc].shown_id());
+                |rsc: RscIdx| self.filter.resources.accepts_resource(cluster[rsc].display_id());
             ban.constraint.starts_with(self.ban_prefix)
                 && (is_selected(ban.rsc) || is_selected(outermost))
         })
     }
 
     /// The section, or nothing if no ban is shown.
-    pub(crate) fn ban_list(&self, cluster: &Cluster) -> Vec<Entry> {
+    pub(crate) fn ban_list(&self, cluster: &Cluster) -> Vec<OutputItem> {
         let lines = self.shown_bans(cluster).map(|ban| {
             let node = node_name(cluster, ban.node, self.show.node_ids);
             let role = if ban.promoted_only { "in Promoted role " } else { "" };
             let (constraint, rsc) = (&ban.constraint, &cluster[ban.rsc].id);
-            Entry::item(format!("{constraint}\tprevents {rsc} from running {role}on {node}"))
+            OutputItem::item(format!("{constraint}\tprevents {rsc} from running {role}on {node}"))
         });
-        let lines: Vec<Entry> = lines.collect();
+        let lines: Vec<OutputItem> = lines.collect();
         if lines.is_empty() {
             lines
         } else {
-            vec![Entry::list("Negative Location Constraints", lines)]
+            vec![OutputItem::list("Negative Location Constraints", lines)]
         }
     }
 

@@ -3,10 +3,15 @@
 use sched_model::resource::Replica;
 use sched_model::{Cluster, RscFlags, RscIdx};
 
-use crate::output_item::Entry;
-use crate::{Only, Show, primitive, resources};
+use crate::output_item::OutputItem;
+use crate::{ShowOptions, StatusFilter, primitive, resources};
 
-pub(crate) fn entry(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Option<Entry> {
+pub(crate) fn entry(
+    cluster: &Cluster,
+    rsc: RscIdx,
+    filter: &StatusFilter,
+    show: ShowOptions,
+) -> Option<OutputItem> {
     let resource = &cluster[rsc];
     let bundle = resource.as_bundle()?;
     if !filter.includes(cluster, rsc, true) {
@@ -20,22 +25,22 @@ pub(crate) fn entry(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -
         if show.implicit || !filter.names_directly(resource) {
             let several = bundle.replicas.len() > 1;
             let title = several.then(|| format!("Replica[{}]", replica.offset));
-            let show = Show { implicit: true, ..show };
+            let show = ShowOptions { implicit: true, ..show };
             let inside =
                 parts.iter().filter_map(|part| resources::entry(cluster, *part, filter, show));
-            entries.push(Entry::Part { title, entries: inside.collect() });
+            entries.push(OutputItem::Sublist { title, entries: inside.collect() });
         } else {
             entries.extend(replica_line(cluster, replica, show));
         }
     }
-    has_title.then(|| Entry::list(title(cluster, rsc, show), entries))
+    has_title.then(|| OutputItem::list(title(cluster, rsc, show), entries))
 }
 
 /// The replicas that pass the filter.
 pub(crate) fn shown_replicas<'c>(
     cluster: &'c Cluster,
     rsc: RscIdx,
-    filter: &Only,
+    filter: &StatusFilter,
 ) -> Vec<&'c Replica> {
     let is_bundle_selected = filter.names_directly(&cluster[rsc]);
     let replicas = cluster[rsc].as_bundle().into_iter().flat_map(|bundle| &bundle.replicas);
@@ -52,7 +57,7 @@ pub(crate) fn shown_parts(
     cluster: &Cluster,
     rsc: RscIdx,
     replica: &Replica,
-    filter: &Only,
+    filter: &StatusFilter,
 ) -> Vec<RscIdx> {
     let is_bundle_selected = filter.names_directly(&cluster[rsc]);
     let parts = [replica.ip, replica.child, Some(replica.container), replica.remote];
@@ -65,20 +70,20 @@ pub(crate) fn shown_parts(
 
 /// A replica in one line: the state of its primitive, or else of its container, with the replica's
 /// name, address and host.
-fn replica_line(cluster: &Cluster, replica: &Replica, show: Show) -> Option<Entry> {
+fn replica_line(cluster: &Cluster, replica: &Replica, show: ShowOptions) -> Option<OutputItem> {
     let rsc = replica.child.unwrap_or(replica.container);
     let named = &cluster[replica.remote.unwrap_or(replica.container)];
-    let mut name = named.shown_id().to_string();
+    let mut name = named.display_id().to_string();
     if let Some(address) = &replica.ip_address {
         name.push_str(&format!(" ({address})"));
     }
     primitive::named_entry(cluster, rsc, &name, cluster.current_node(replica.container), show)
 }
 
-fn title(cluster: &Cluster, rsc: RscIdx, show: Show) -> String {
+fn title(cluster: &Cluster, rsc: RscIdx, show: ShowOptions) -> String {
     let resource = &cluster[rsc];
     let bundle = resource.as_bundle();
-    let image = bundle.and_then(|bundle| bundle.configured.image.as_deref()).unwrap_or_default();
+    let image = bundle.and_then(|bundle| bundle.config.image.as_deref()).unwrap_or_default();
     let several = bundle.is_some_and(|bundle| bundle.replicas.len() > 1);
     let set = if several { " set" } else { "" };
     let unique = if resource.is(RscFlags::UNIQUE) { " (unique)" } else { "" };

@@ -3,14 +3,19 @@
 use std::collections::BTreeMap;
 
 use pcmk_types::ocf::agent_status_text_at;
-use sched_model::cluster::Whence;
+use sched_model::cluster::LocationKind;
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 
-use crate::output_item::Entry;
+use crate::output_item::OutputItem;
 use crate::resources::{NodeKey, common_notes, in_parentheses};
-use crate::{Only, Show, primitive, resources};
+use crate::{ShowOptions, StatusFilter, primitive, resources};
 
-pub(crate) fn entry(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Option<Entry> {
+pub(crate) fn entry(
+    cluster: &Cluster,
+    rsc: RscIdx,
+    filter: &StatusFilter,
+    show: ShowOptions,
+) -> Option<OutputItem> {
     if !filter.includes(cluster, rsc, true) {
         return None;
     }
@@ -22,7 +27,7 @@ pub(crate) fn entry(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -
 }
 
 /// The instances that pass the filter.
-pub(crate) fn instances(cluster: &Cluster, rsc: RscIdx, filter: &Only) -> Vec<RscIdx> {
+pub(crate) fn instances(cluster: &Cluster, rsc: RscIdx, filter: &StatusFilter) -> Vec<RscIdx> {
     let is_clone_selected = filter.names_directly(&cluster[rsc]);
     let shown = |child: &RscIdx| {
         !filter.runs_only_on_hidden_nodes(cluster, *child)
@@ -35,10 +40,10 @@ pub(crate) fn instances(cluster: &Cluster, rsc: RscIdx, filter: &Only) -> Vec<Rs
 struct CloneLines<'a> {
     cluster: &'a Cluster,
     rsc: RscIdx,
-    filter: &'a Only,
-    show: Show,
+    filter: &'a StatusFilter,
+    show: ShowOptions,
     has_title: bool,
-    lines: Vec<Entry>,
+    lines: Vec<OutputItem>,
     promoted: Vec<NodeIdx>,
     started: Vec<NodeIdx>,
     /// The status text for each node on which the clone is stopped, or for each stopped instance.
@@ -46,7 +51,7 @@ struct CloneLines<'a> {
 }
 
 impl<'a> CloneLines<'a> {
-    fn new(cluster: &'a Cluster, rsc: RscIdx, filter: &'a Only, show: Show) -> Self {
+    fn new(cluster: &'a Cluster, rsc: RscIdx, filter: &'a StatusFilter, show: ShowOptions) -> Self {
         let (lines, promoted, started) = (Vec::new(), Vec::new(), Vec::new());
         Self {
             cluster,
@@ -100,7 +105,7 @@ impl<'a> CloneLines<'a> {
         if is_unusual || !cluster.is_active(child, true) {
             return true;
         }
-        let Some(node) = cluster.location(child, Whence::Current) else { return true };
+        let Some(node) = cluster.location(child, LocationKind::Current) else { return true };
         if !cluster[node].online && cluster[node].unclean {
             return true;
         }
@@ -112,7 +117,7 @@ impl<'a> CloneLines<'a> {
         false
     }
 
-    fn finish(mut self) -> Option<Entry> {
+    fn finish(mut self) -> Option<OutputItem> {
         if !self.show.clone_detail {
             let promoted = std::mem::take(&mut self.promoted);
             let started = std::mem::take(&mut self.started);
@@ -123,7 +128,7 @@ impl<'a> CloneLines<'a> {
                 self.add_stopped(active);
             }
         }
-        self.has_title.then(|| Entry::list(self.title(), self.lines))
+        self.has_title.then(|| OutputItem::list(self.title(), self.lines))
     }
 
     fn started_text(&self) -> &'static str {
@@ -153,7 +158,7 @@ impl<'a> CloneLines<'a> {
         names.retain(|name| self.filter.includes_node(name));
         if !names.is_empty() {
             self.has_title = true;
-            self.lines.push(Entry::item(format!("{role}: [ {} ]", names.join(" "))));
+            self.lines.push(OutputItem::item(format!("{role}: [ {} ]", names.join(" "))));
         }
         names.len()
     }
@@ -180,7 +185,7 @@ impl<'a> CloneLines<'a> {
         }
         for (status, mut names) in by_status {
             names.sort_by(|left, right| NodeKey(left).cmp(&NodeKey(right)));
-            self.lines.push(Entry::item(format!("{status}: [ {} ]", names.join(" "))));
+            self.lines.push(OutputItem::item(format!("{status}: [ {} ]", names.join(" "))));
         }
     }
 

@@ -1,21 +1,20 @@
 //! The "Migration Summary" section: the fail counts of resources on each node.
 
-use sched_model::failcount::Counting;
+use sched_model::failcount::FailCountOptions;
 use sched_model::{Cluster, NodeIdx};
 
 use crate::filter::shows_history;
-use crate::output_item::Entry;
-use crate::{Element, Only, Show, node_name};
+use crate::output_item::OutputItem;
+use crate::{Element, ShowOptions, StatusFilter, node_name};
 
 /// The fail counts on the online nodes. The section is present even without failures, unless no
 /// node is online. `format_time` formats seconds since the epoch as C's `ctime` does.
-#[deprecated = "later:failure_list=fail_count_list"]
-pub fn failure_list(
+pub fn fail_count_list(
     cluster: &mut Cluster,
-    filter: &Only,
-    show: Show,
+    filter: &StatusFilter,
+    show: ShowOptions,
     format_time: &dyn Fn(i64) -> String,
-) -> Vec<Entry> {
+) -> Vec<OutputItem> {
     let Some(failures) = failures(cluster, filter, format_time) else { return Vec::new() };
     let lists = failures.into_iter().map(|(node, resources)| {
         let lines = resources.into_iter().map(|failure| {
@@ -25,18 +24,20 @@ pub fn failure_list(
             if let Some(last) = &failure.last {
                 text.push_str(&format!(" last-failure='{last}'"));
             }
-            Entry::item(text)
+            OutputItem::item(text)
         });
-        Entry::list(format!("Node: {}", node_name(cluster, node, show.node_ids)), lines.collect())
+        OutputItem::list(
+            format!("Node: {}", node_name(cluster, node, show.node_ids)),
+            lines.collect(),
+        )
     });
-    vec![Entry::list("Migration Summary", lists.collect())]
+    vec![OutputItem::list("Migration Summary", lists.collect())]
 }
 
 /// As [`fail_count_list`], in XML.
-#[deprecated = "later:failure_list_xml=fail_count_list_xml"]
-pub fn failure_list_xml(
+pub fn fail_count_list_xml(
     cluster: &mut Cluster,
-    filter: &Only,
+    filter: &StatusFilter,
     format_time: &dyn Fn(i64) -> String,
 ) -> Option<Element> {
     let nodes = failures(cluster, filter, format_time)?.into_iter().map(|(node, resources)| {
@@ -64,7 +65,7 @@ struct FailCountLine {
 
 fn failures(
     cluster: &mut Cluster,
-    filter: &Only,
+    filter: &StatusFilter,
     format_time: &dyn Fn(i64) -> String,
 ) -> Option<Vec<(NodeIdx, Vec<FailCountLine>)>> {
     let states: Vec<(NodeIdx, Vec<String>)> = cluster
@@ -72,7 +73,7 @@ fn failures(
         .states
         .iter()
         .filter_map(|state| {
-            let node = cluster.node_with(state.id.as_deref()?, None)?;
+            let node = cluster.find_node(state.id.as_deref()?, None)?;
             let details = &cluster[node];
             let names = state.resources.iter().filter_map(|resource| resource.id.as_ref());
             let names = names.map(ToString::to_string).collect();
@@ -90,7 +91,7 @@ fn failures(
             else {
                 continue;
             };
-            let found = cluster.failures(node, rsc, Counting::default(), None);
+            let found = cluster.fail_count(node, rsc, FailCountOptions::default(), None);
             if found.count > 0 {
                 let threshold = cluster[rsc].migration_threshold;
                 let last = (found.last > 0).then(|| format_time(found.last));

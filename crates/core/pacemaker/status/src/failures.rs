@@ -8,8 +8,8 @@ use pcmk_types::{ExecStatus, Task};
 use sched_model::Cluster;
 use sched_model::history::FailedOp;
 
-use crate::output_item::Entry;
-use crate::{Element, Only};
+use crate::output_item::OutputItem;
+use crate::{Element, StatusFilter};
 
 /// An operation's `queue-time` and `exec-time`, which the model does not keep.
 struct Durations<'a> {
@@ -21,13 +21,13 @@ struct Durations<'a> {
 /// since the epoch as C's `ctime` does.
 pub fn failed_action_list(
     cluster: &Cluster,
-    filter: &Only,
+    filter: &StatusFilter,
     format_time: &dyn Fn(i64) -> String,
-) -> Vec<Entry> {
-    let lines: Vec<Entry> = shown_failures(cluster, filter)
-        .map(|failed| Entry::item(detailed_line(cluster, failed, format_time)))
+) -> Vec<OutputItem> {
+    let lines: Vec<OutputItem> = shown_failures(cluster, filter)
+        .map(|failed| OutputItem::item(detailed_line(cluster, failed, format_time)))
         .collect();
-    if lines.is_empty() { lines } else { vec![Entry::list("Failed Resource Actions", lines)] }
+    if lines.is_empty() { lines } else { vec![OutputItem::list("Failed Resource Actions", lines)] }
 }
 
 fn detailed_line(
@@ -63,13 +63,13 @@ fn detailed_line(
 /// As [`failed_action_list`], with one readable sentence for each failure.
 pub fn failed_action_sentences(
     cluster: &Cluster,
-    filter: &Only,
+    filter: &StatusFilter,
     format_time: &dyn Fn(i64) -> String,
-) -> Vec<Entry> {
-    let lines: Vec<Entry> = shown_failures(cluster, filter)
-        .map(|failed| Entry::item(sentence(cluster, failed, format_time)))
+) -> Vec<OutputItem> {
+    let lines: Vec<OutputItem> = shown_failures(cluster, filter)
+        .map(|failed| OutputItem::item(sentence(cluster, failed, format_time)))
         .collect();
-    if lines.is_empty() { lines } else { vec![Entry::list("Failed Resource Actions", lines)] }
+    if lines.is_empty() { lines } else { vec![OutputItem::list("Failed Resource Actions", lines)] }
 }
 
 fn sentence(cluster: &Cluster, failed: &FailedOp, format_time: &dyn Fn(i64) -> String) -> String {
@@ -110,10 +110,10 @@ fn sentence(cluster: &Cluster, failed: &FailedOp, format_time: &dyn Fn(i64) -> S
 /// As [`failed_action_list`], in XML. Here `format_time` must include the UTC offset.
 pub fn failed_action_list_xml(
     cluster: &Cluster,
-    filter: &Only,
+    filter: &StatusFilter,
     format_time: &dyn Fn(i64) -> String,
 ) -> Option<Element> {
-    if cluster.failed.is_empty() {
+    if cluster.failed_ops.is_empty() {
         return None;
     }
     let failures: Vec<Element> = shown_failures(cluster, filter)
@@ -147,9 +147,9 @@ fn element(cluster: &Cluster, failed: &FailedOp, format_time: &dyn Fn(i64) -> St
 /// The failures that pass the filter, without probes that are treated as "not running".
 fn shown_failures<'a>(
     cluster: &'a Cluster,
-    filter: &'a Only,
+    filter: &'a StatusFilter,
 ) -> impl Iterator<Item = &'a FailedOp> {
-    cluster.failed.iter().filter(|failed| {
+    cluster.failed_ops.iter().filter(|failed| {
         let key_parts = failed.entry.history_key().and_then(|key| parse_op_key(key));
         filter.includes_node(&failed.node)
             && !failed.entry.is_masked_probe()
@@ -162,7 +162,7 @@ fn durations<'a>(cluster: &'a Cluster, failed: &FailedOp) -> Durations<'a> {
     let status = cluster.document.root().child("status");
     let states = status.into_iter().flat_map(NodeRef::elements);
     let of_node = |state: &NodeRef<'_>| {
-        let node = cluster.node_with(state.attr("id").unwrap_or_default(), state.attr("uname"));
+        let node = cluster.find_node(state.attr("id").unwrap_or_default(), state.attr("uname"));
         node.is_some_and(|node| cluster[node].name == failed.node)
     };
     let entries = states.filter(of_node).flat_map(cib_status::Entry::all_in).map(|entry| entry.0);

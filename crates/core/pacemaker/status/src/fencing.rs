@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 
-use crate::output_item::Entry;
-use crate::report::Report;
+use crate::output_item::OutputItem;
+use crate::report::StatusReport;
 use crate::{Element, Sections};
 
 /// The state of a fencing action.
@@ -103,14 +103,14 @@ impl FenceEvent {
     }
 }
 
-impl Report<'_> {
+impl StatusReport<'_> {
     fn completed(&self, event: &FenceEvent) -> Option<String> {
         let (seconds, nanos) = event.completed;
-        (!event.is_pending()).then(|| with_micros(&(self.clock.dated)(seconds), nanos))
+        (!event.is_pending()).then(|| with_micros(&(self.formatters.with_offset)(seconds), nanos))
     }
 
     /// The line for one event. `newer` holds the events before it in the sorted history.
-    fn event_line(&self, event: &FenceEvent, newer: &[FenceEvent]) -> Entry {
+    fn event_line(&self, event: &FenceEvent, newer: &[FenceEvent]) -> OutputItem {
         let action = match event.action.as_str() {
             "on" => "unfencing",
             "off" => "turning off",
@@ -149,35 +149,39 @@ impl Report<'_> {
         if let Some(node) = event.later_success(newer).filter(|_| failed) {
             text.push_str(&format!(" (a later attempt from {node} succeeded)"));
         }
-        Entry::Item { text, class: Some(event.class()) }
+        OutputItem::Item { text, class: Some(event.class()) }
     }
 
-    fn fencing_list(&self, title: &str, is_selected: impl Fn(&FenceEvent) -> bool) -> Vec<Entry> {
+    fn fencing_list(
+        &self,
+        title: &str,
+        is_selected: impl Fn(&FenceEvent) -> bool,
+    ) -> Vec<OutputItem> {
         let history = self.fencing.as_ref().and_then(|result| result.as_ref().ok());
         let history = history.map_or(&[][..], Vec::as_slice);
         let shown =
             |event: &FenceEvent| self.filter.includes_node(&event.target) && is_selected(event);
         let lines = history.iter().enumerate().filter(|(_, event)| shown(event));
-        let lines: Vec<Entry> =
+        let lines: Vec<OutputItem> =
             lines.map(|(at, event)| self.event_line(event, &history[..at])).collect();
-        if lines.is_empty() { lines } else { vec![Entry::list(title, lines)] }
+        if lines.is_empty() { lines } else { vec![OutputItem::list(title, lines)] }
     }
 
     /// The failed fencing actions, or the error if the history could not be retrieved.
-    pub(crate) fn failed_fencing(&self) -> Vec<Entry> {
+    pub(crate) fn failed_fencing(&self) -> Vec<OutputItem> {
         const TITLE: &str = "Failed Fencing Actions";
         match &self.fencing {
             None => Vec::new(),
             Some(Err(code)) => {
                 let text = format!("Failed to get fencing history: {}", code.text());
-                vec![Entry::list(TITLE, vec![Entry::item(text)])]
+                vec![OutputItem::list(TITLE, vec![OutputItem::item(text)])]
             }
             Some(Ok(_)) => self.fencing_list(TITLE, |event| event.state == FenceState::Failed),
         }
     }
 
     /// The successful and pending fencing actions, as far as those sections are selected.
-    pub(crate) fn other_fencing(&self) -> Vec<Entry> {
+    pub(crate) fn other_fencing(&self) -> Vec<OutputItem> {
         if self.sections.intersects(Sections::FENCING_SUCCEEDED) {
             self.fencing_list("Fencing History", |event| event.state != FenceState::Failed)
         } else if self.sections.intersects(Sections::FENCING_PENDING) {

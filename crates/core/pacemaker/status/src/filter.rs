@@ -1,12 +1,11 @@
 //! [STATUS-5] Filters the output by node and resource names.
 
-use sched_model::definition::Kind;
+use sched_model::definition::ResourceKind;
 use sched_model::{Cluster, Resource, RscIdx};
 
 /// The names that a filter accepts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Names=NameFilter"]
-pub enum Names {
+pub enum NameFilter {
     #[default]
     All,
     Only(Vec<String>),
@@ -14,13 +13,12 @@ pub enum Names {
 
 /// The nodes and resources to show, as `--node` and `--resource` select them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Only=StatusFilter"]
-pub struct Only {
-    pub nodes: Names,
-    pub resources: Names,
+pub struct StatusFilter {
+    pub nodes: NameFilter,
+    pub resources: NameFilter,
 }
 
-impl Names {
+impl NameFilter {
     fn accepts_node(&self, name: &str) -> bool {
         match self {
             Self::All => true,
@@ -37,11 +35,11 @@ impl Names {
     }
 }
 
-impl Only {
+impl StatusFilter {
     /// The same filter without the restriction on resources, for the members of a resource that is
     /// shown.
     pub(crate) fn all_resources(&self) -> Self {
-        Self { nodes: self.nodes.clone(), resources: Names::All }
+        Self { nodes: self.nodes.clone(), resources: NameFilter::All }
     }
 
     pub(crate) fn includes_node(&self, name: &str) -> bool {
@@ -50,12 +48,12 @@ impl Only {
 
     /// Whether the filter accepts all resources.
     pub(crate) fn includes_all_resources(&self) -> bool {
-        self.resources == Names::All
+        self.resources == NameFilter::All
     }
 
     /// Whether the filter names this resource itself, by its display ID or its instance ID.
     pub(crate) fn names_directly(&self, resource: &Resource) -> bool {
-        self.resources.accepts_resource(resource.shown_id())
+        self.resources.accepts_resource(resource.display_id())
             || (resource.id.contains(':') && self.resources.accepts_resource(&resource.id))
     }
 
@@ -68,7 +66,7 @@ impl Only {
         let resource = &cluster[rsc];
         let outermost = || &cluster[cluster.outermost(rsc)];
         match resource.kind() {
-            Kind::Primitive => {
+            ResourceKind::Primitive => {
                 self.names_directly(resource)
                     || self.resources.accepts_resource(&resource.id)
                     || (with_parents && resource.parent.is_some() && {
@@ -76,19 +74,19 @@ impl Only {
                         top != rsc && self.includes(cluster, top, false)
                     })
             }
-            Kind::Group => {
-                (with_parents && self.resources.accepts_resource(outermost().shown_id()))
+            ResourceKind::Group => {
+                (with_parents && self.resources.accepts_resource(outermost().display_id()))
                     || self.names_directly(resource)
                     || self.includes_any(cluster, &resource.children)
             }
-            Kind::Clone => {
+            ResourceKind::Clone => {
                 let child = resource.def.children.first();
-                self.resources.accepts_resource(resource.shown_id())
+                self.resources.accepts_resource(resource.display_id())
                     || child.is_some_and(|child| self.resources.accepts_resource(&child.id))
                     || self.includes_any(cluster, &resource.children)
             }
-            Kind::Bundle => {
-                self.resources.accepts_resource(resource.shown_id()) || {
+            ResourceKind::Bundle => {
+                self.resources.accepts_resource(resource.display_id()) || {
                     let replicas = resource.as_bundle().map(|bundle| &bundle.replicas);
                     replicas.into_iter().flatten().any(|replica| {
                         let parts =
@@ -118,9 +116,9 @@ impl Only {
 
 /// Whether a resource's history is shown. A group member's is shown only if the filter names it or
 /// its group.
-pub(crate) fn shows_history(cluster: &Cluster, rsc: RscIdx, filter: &Only) -> bool {
+pub(crate) fn shows_history(cluster: &Cluster, rsc: RscIdx, filter: &StatusFilter) -> bool {
     let outermost = cluster.outermost(rsc);
-    if cluster[outermost].kind() == Kind::Group {
+    if cluster[outermost].kind() == ResourceKind::Group {
         filter.names_directly(&cluster[rsc]) || filter.names_directly(&cluster[outermost])
     } else {
         filter.includes(cluster, rsc, true)

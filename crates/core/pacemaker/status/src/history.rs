@@ -3,19 +3,19 @@
 use ha_xml::NodeRef;
 use pcmk_types::Task;
 use pcmk_types::ocf::agent_status_text_at;
-use sched_model::failcount::{Counting, Failures};
+use sched_model::failcount::{FailCount, FailCountOptions};
 use sched_model::sort::merge_sort;
 use sched_model::{Cluster, NodeIdx, RscIdx};
 
 use crate::filter::shows_history;
-use crate::output_item::Entry;
-use crate::report::Report;
+use crate::output_item::OutputItem;
+use crate::report::StatusReport;
 use crate::{Element, node_name};
 
 /// The fail count and the operations of a resource on a node.
 struct ResourceOperations {
     rsc: RscIdx,
-    failures: Failures,
+    failures: FailCount,
     operations: Vec<Operation>,
 }
 
@@ -31,31 +31,34 @@ struct Operation {
     queued: Option<String>,
 }
 
-impl Report<'_> {
+impl StatusReport<'_> {
     /// The operations on the online nodes.
-    pub(crate) fn operations(&self, cluster: &mut Cluster) -> Vec<Entry> {
+    pub(crate) fn operations(&self, cluster: &mut Cluster) -> Vec<OutputItem> {
         let Some(nodes) = self.collect_operations(cluster) else { return Vec::new() };
         let mut lists = Vec::new();
         for (node, resources) in nodes.into_iter().filter(|(_, resources)| !resources.is_empty()) {
             let format_resource = |resource_ops: ResourceOperations| {
                 let resource = &cluster[resource_ops.rsc];
-                let (id, threshold) = (resource.shown_id(), resource.migration_threshold);
+                let (id, threshold) = (resource.display_id(), resource.migration_threshold);
                 let mut title = format!("{id}: migration-threshold={threshold}");
                 if resource_ops.failures.count > 0 {
                     title.push_str(&format!(" fail-count={}", resource_ops.failures.count));
                 }
                 if resource_ops.failures.last > 0 {
-                    let last = (self.clock.ctime)(resource_ops.failures.last);
+                    let last = (self.formatters.ctime)(resource_ops.failures.last);
                     title.push_str(&format!(" last-failure='{last}'"));
                 }
                 let lines =
-                    resource_ops.operations.iter().map(|op| Entry::item(self.operation(op)));
-                Entry::list(title, lines.collect())
+                    resource_ops.operations.iter().map(|op| OutputItem::item(self.operation(op)));
+                OutputItem::list(title, lines.collect())
             };
             let title = format!("Node: {}", node_name(cluster, node, self.show.node_ids));
-            lists.push(Entry::list(title, resources.into_iter().map(format_resource).collect()));
+            lists.push(OutputItem::list(
+                title,
+                resources.into_iter().map(format_resource).collect(),
+            ));
         }
-        vec![Entry::list("Operations", lists)]
+        vec![OutputItem::list("Operations", lists)]
     }
 
     fn operation(&self, op: &Operation) -> String {
@@ -71,7 +74,7 @@ impl Report<'_> {
             return text;
         }
         if let Some(when) = op.last_change {
-            text.push_str(&format!(" last-rc-change=\"{}\"", (self.clock.ctime)(when)));
+            text.push_str(&format!(" last-rc-change=\"{}\"", (self.formatters.ctime)(when)));
         }
         for (name, time) in [("exec-time", &op.executed), ("queue-time", &op.queued)] {
             if let Some(time) = time {
@@ -90,9 +93,9 @@ impl Report<'_> {
                 let resource = &cluster[resource_ops.rsc];
                 let failures = resource_ops.failures;
                 let count = (failures.count > 0).then(|| failures.count.to_string());
-                let last = (failures.last > 0).then(|| (self.clock.ctime)(failures.last));
+                let last = (failures.last > 0).then(|| (self.formatters.ctime)(failures.last));
                 Element::new("resource_history")
-                    .with("id", resource.shown_id())
+                    .with("id", resource.display_id())
                     .flag("orphan", false)
                     .with_opt("removed", crate::xml::removed(cluster, false))
                     .with("migration-threshold", resource.migration_threshold.to_string())
@@ -121,7 +124,7 @@ impl Report<'_> {
             return element;
         }
         element
-            .with_opt("last-rc-change", op.last_change.map(|when| (self.clock.ctime)(when)))
+            .with_opt("last-rc-change", op.last_change.map(|when| (self.formatters.ctime)(when)))
             .with_opt("exec-time", milliseconds(op.executed))
             .with_opt("queue-time", milliseconds(op.queued))
     }
@@ -137,7 +140,7 @@ impl Report<'_> {
         let states = status.elements().filter(|state| state.is("node_state"));
         let mut nodes = Vec::new();
         for (at, state) in states.enumerate() {
-            let Some(node) = state.attr("id").and_then(|id| cluster.node_with(id, None)) else {
+            let Some(node) = state.attr("id").and_then(|id| cluster.find_node(id, None)) else {
                 continue;
             };
             if !cluster[node].online || !self.filter.includes_node(&cluster[node].name) {
@@ -150,7 +153,7 @@ impl Report<'_> {
                 let rsc = history.attr("id").and_then(|id| cluster.find(id))?;
                 let shown = shows_history(cluster, rsc, &self.filter);
                 let operations = shown.then(|| operations(cluster, history, (at, position)))?;
-                let failures = cluster.failures(node, rsc, Counting::default(), None);
+                let failures = cluster.fail_count(node, rsc, FailCountOptions::default(), None);
                 (!operations.is_empty()).then_some(ResourceOperations { rsc, failures, operations })
             });
             nodes.push((node, resource_ops.collect()));

@@ -1,9 +1,9 @@
 //! Renders output items as HTML, with the line breaks of libxml2's serializer.
 
-use crate::Entry;
+use crate::OutputItem;
 
 /// The content of a page's `body`. Top-level lists get an `h2` heading, and nested ones `h3`.
-pub fn html(entries: &[Entry]) -> String {
+pub fn html(entries: &[OutputItem]) -> String {
     let body: Vec<HtmlNode> = entries.iter().flat_map(|entry| nodes(entry, 0)).collect();
     let mut text = String::new();
     for node in &body {
@@ -26,30 +26,31 @@ fn span(class: Option<&'static str>, text: &str) -> HtmlNode {
     HtmlNode::Element { name: "span", class, children: vec![HtmlNode::Text(text.to_string())] }
 }
 
-fn nodes(entry: &Entry, depth: usize) -> Vec<HtmlNode> {
+fn nodes(entry: &OutputItem, depth: usize) -> Vec<HtmlNode> {
     match entry {
-        Entry::Blank | Entry::Aside(_) => Vec::new(),
-        Entry::Item { text, class: None } => {
+        OutputItem::Blank | OutputItem::TextOnly(_) => Vec::new(),
+        OutputItem::Item { text, class: None } => {
             vec![element("li", vec![HtmlNode::Text(text.clone())])]
         }
         // A fencing event has its class on the list item instead of a span.
-        Entry::Item { text, class: Some(class) } if class.ends_with("-stonith-event") => {
+        OutputItem::Item { text, class: Some(class) } if class.ends_with("-stonith-event") => {
             vec![HtmlNode::Element {
                 name: "li",
                 class: Some(class),
                 children: vec![HtmlNode::Text(text.clone())],
             }]
         }
-        Entry::Item { text, class } => vec![element("li", vec![span(*class, text)])],
-        Entry::Spans { spans, entries } => {
+        OutputItem::Item { text, class } => vec![element("li", vec![span(*class, text)])],
+        OutputItem::Spans { spans, entries } => {
             let spans = spans.iter().map(|(class, text)| span(*class, text));
             let inside = entries.iter().flat_map(|entry| nodes(entry, depth + 1));
             vec![element("li", spans.chain(inside).collect())]
         }
-        Entry::Part { title: None, entries } => {
+        OutputItem::Sublist { title: None, entries } => {
             entries.iter().flat_map(|entry| nodes(entry, depth)).collect()
         }
-        Entry::Part { title: Some(title), entries } | Entry::List { title, entries } => {
+        OutputItem::Sublist { title: Some(title), entries }
+        | OutputItem::List { title, entries } => {
             let heading = if depth > 0 { "h3" } else { "h2" };
             let title = element(heading, vec![HtmlNode::Text(title.clone())]);
             let inside = entries.iter().flat_map(|entry| nodes(entry, depth + 1)).collect();

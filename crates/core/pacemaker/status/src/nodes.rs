@@ -3,9 +3,9 @@
 use sched_model::node::{Node, NodeKind};
 use sched_model::{Cluster, NodeIdx};
 
-use crate::output_item::Entry;
+use crate::output_item::OutputItem;
 use crate::xml::resource_xml;
-use crate::{Element, Only, Show, resources};
+use crate::{Element, ShowOptions, StatusFilter, resources};
 
 /// A node's name. With `detail`, a guest's host is added, and the ID if it differs from the name.
 pub fn node_name(cluster: &Cluster, node: NodeIdx, detail: bool) -> String {
@@ -27,7 +27,7 @@ pub fn node_name(cluster: &Cluster, node: NodeIdx, detail: bool) -> String {
 
 /// The node list: a line for each node in a notable state, and then the other nodes grouped by
 /// state. It is empty if no node passes the filter.
-pub fn node_list(cluster: &Cluster, filter: &Only, show: Show) -> Vec<Entry> {
+pub fn node_list(cluster: &Cluster, filter: &StatusFilter, show: ShowOptions) -> Vec<OutputItem> {
     let shown = |node: &&NodeIdx| filter.includes_node(&cluster[**node].name);
     let nodes: Vec<NodeIdx> = cluster.node_order.iter().filter(shown).copied().collect();
     if nodes.is_empty() {
@@ -56,12 +56,12 @@ pub fn node_list(cluster: &Cluster, filter: &Only, show: Show) -> Vec<Entry> {
         lists[list].1.push(node_name(cluster, node, show.node_ids));
     }
     for (state, names) in lists.iter().filter(|(_, names)| !names.is_empty()) {
-        entries.push(Entry::item(format!("{state}: [ {} ]", names.join(" "))));
+        entries.push(OutputItem::item(format!("{state}: [ {} ]", names.join(" "))));
     }
-    vec![Entry::list("Node List", entries)]
+    vec![OutputItem::list("Node List", entries)]
 }
 
-fn needs_own_line(cluster: &Cluster, node: NodeIdx, show: Show) -> bool {
+fn needs_own_line(cluster: &Cluster, node: NodeIdx, show: ShowOptions) -> bool {
     let details = &cluster[node];
     details.unclean
         || details.pending
@@ -73,7 +73,12 @@ fn needs_own_line(cluster: &Cluster, node: NodeIdx, show: Show) -> bool {
         || cluster.health(node) <= 0
 }
 
-fn node_entry(cluster: &Cluster, node: NodeIdx, filter: &Only, show: Show) -> Option<Entry> {
+fn node_entry(
+    cluster: &Cluster,
+    node: NodeIdx,
+    filter: &StatusFilter,
+    show: ShowOptions,
+) -> Option<OutputItem> {
     let kind = if cluster.is_guest(node) {
         "GuestNode"
     } else if cluster.is_remote_node(node) {
@@ -92,7 +97,7 @@ fn node_entry(cluster: &Cluster, node: NodeIdx, filter: &Only, show: Show) -> Op
         text.push_str(&format!(", feature set {set}"));
     }
     if !show.by_node {
-        return Some(Entry::item(text));
+        return Some(OutputItem::item(text));
     }
     let inside = resources::on_node(cluster, node, filter, show);
     if show.brief
@@ -101,7 +106,7 @@ fn node_entry(cluster: &Cluster, node: NodeIdx, filter: &Only, show: Show) -> Op
         // Upstream omits such a node.
         return None;
     }
-    Some(Entry::list(text, vec![Entry::list("Resources", inside)]))
+    Some(OutputItem::list(text, vec![OutputItem::list("Resources", inside)]))
 }
 
 fn state_text(node: &Node) -> &'static str {
@@ -124,24 +129,34 @@ fn state_text(node: &Node) -> &'static str {
 /// The feature set of an online cluster node. Nodes before 3.15.1 do not publish it.
 pub(crate) fn feature_set(node: &Node) -> Option<&str> {
     let member = node.online && node.expected_up && !node.is_remote();
-    let known = sched_model::attributes::value(&node.attrs, "#feature-set");
+    let known = sched_model::attributes::get_attr(&node.attrs, "#feature-set");
     member.then(|| known.unwrap_or("<3.15.1"))
 }
 
 /// The node list for HTML, in which every node has its own line.
-pub fn node_list_for_html(cluster: &Cluster, filter: &Only, show: Show) -> Vec<Entry> {
+pub fn node_list_for_html(
+    cluster: &Cluster,
+    filter: &StatusFilter,
+    show: ShowOptions,
+) -> Vec<OutputItem> {
     let shown = |node: &&NodeIdx| filter.includes_node(&cluster[**node].name);
     let nodes = cluster.node_order.iter().filter(shown);
-    let nodes: Vec<Entry> = nodes.map(|node| node_for_html(cluster, *node, filter, show)).collect();
-    if nodes.is_empty() { Vec::new() } else { vec![Entry::list("Node List", nodes)] }
+    let nodes: Vec<OutputItem> =
+        nodes.map(|node| node_for_html(cluster, *node, filter, show)).collect();
+    if nodes.is_empty() { Vec::new() } else { vec![OutputItem::list("Node List", nodes)] }
 }
 
-fn node_for_html(cluster: &Cluster, node: NodeIdx, filter: &Only, show: Show) -> Entry {
+fn node_for_html(
+    cluster: &Cluster,
+    node: NodeIdx,
+    filter: &StatusFilter,
+    show: ShowOptions,
+) -> OutputItem {
     let name = format!("{}:", node_name(cluster, node, show.node_ids));
     let mut spans = state_spans(cluster, node, show);
     if !show.by_node {
         spans.insert(0, (Some("bold"), name));
-        return Entry::Spans { spans, entries: Vec::new() };
+        return OutputItem::Spans { spans, entries: Vec::new() };
     }
     spans.insert(0, (None, "Status:".to_string()));
     let running = &cluster[node].running;
@@ -151,14 +166,14 @@ fn node_for_html(cluster: &Cluster, node: NodeIdx, filter: &Only, show: Show) ->
         !running.is_empty()
     };
     let inside = resources::on_node(cluster, node, filter, show);
-    let entries = if any { vec![Entry::list("Resources", inside)] } else { Vec::new() };
-    Entry::list(name, vec![Entry::Spans { spans, entries }])
+    let entries = if any { vec![OutputItem::list("Resources", inside)] } else { Vec::new() };
+    OutputItem::list(name, vec![OutputItem::Spans { spans, entries }])
 }
 
 fn state_spans(
     cluster: &Cluster,
     node: NodeIdx,
-    show: Show,
+    show: ShowOptions,
 ) -> Vec<(Option<&'static str>, String)> {
     let details = &cluster[node];
     let mut spans = Vec::new();
@@ -192,13 +207,13 @@ fn state_spans(
 }
 
 /// The nodes as XML.
-pub fn node_list_xml(cluster: &Cluster, filter: &Only, show: Show) -> Element {
+pub fn node_list_xml(cluster: &Cluster, filter: &StatusFilter, show: ShowOptions) -> Element {
     let shown = |node: &&NodeIdx| filter.includes_node(&cluster[**node].name);
     let nodes = cluster.node_order.iter().filter(shown);
     Element::new("nodes").with_children(nodes.map(|node| node_xml(cluster, *node, filter, show)))
 }
 
-fn node_xml(cluster: &Cluster, node: NodeIdx, filter: &Only, show: Show) -> Element {
+fn node_xml(cluster: &Cluster, node: NodeIdx, filter: &StatusFilter, show: ShowOptions) -> Element {
     let details = &cluster[node];
     let health = match cluster.health(node) {
         ..0 => "red",
@@ -232,7 +247,7 @@ fn node_xml(cluster: &Cluster, node: NodeIdx, filter: &Only, show: Show) -> Elem
     if !show.by_node {
         return element;
     }
-    let show = Show { resource_only: true, ..show };
+    let show = ShowOptions { resource_only: true, ..show };
     element.with_children(
         details.running.iter().flat_map(|rsc| resource_xml(cluster, *rsc, filter, show)),
     )

@@ -3,7 +3,7 @@
 
 use pcmk_types::key::clone_strip;
 use pcmk_types::{Task, ocf};
-use sched_model::definition::Kind;
+use sched_model::definition::ResourceKind;
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 
 /// Records each group, clone and bundle as running on the offline nodes where one of its
@@ -13,13 +13,13 @@ use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 /// 2.1.9, so that its decisions agree with those of an upstream DC.
 pub fn include_offline_members(cluster: &mut Cluster) {
     for (node, name, role) in ignored_activity(cluster) {
-        if let Some(rsc) = idle_member(cluster, &cluster.top, &name) {
+        if let Some(rsc) = idle_member(cluster, &cluster.top_level, &name) {
             cluster[rsc].role = role;
             cluster[rsc].running_on.push(node);
             cluster[node].running.push(rsc);
         }
     }
-    for rsc in cluster.top.clone() {
+    for rsc in cluster.top_level.clone() {
         offline_nodes(cluster, rsc);
     }
 }
@@ -30,7 +30,7 @@ fn ignored_activity(cluster: &Cluster) -> Vec<(NodeIdx, String, Role)> {
     let histories = &cluster.histories;
     let mut active = Vec::new();
     for state in &histories.states {
-        let Some(node) = state.id.as_deref().and_then(|id| cluster.node_with(id, None)) else {
+        let Some(node) = state.id.as_deref().and_then(|id| cluster.find_node(id, None)) else {
             continue;
         };
         if cluster[node].online || cluster[node].unpacked || cluster[node].is_remote() {
@@ -55,7 +55,7 @@ fn ignored_activity(cluster: &Cluster) -> Vec<(NodeIdx, String, Role)> {
 fn idle_member(cluster: &Cluster, among: &[RscIdx], name: &str) -> Option<RscIdx> {
     among.iter().find_map(|rsc| {
         let resource = &cluster[*rsc];
-        if resource.kind() != Kind::Primitive {
+        if resource.kind() != ResourceKind::Primitive {
             return idle_member(cluster, &resource.children, name);
         }
         let is_named = &*resource.id == name || clone_strip(&resource.id) == name;
@@ -67,7 +67,7 @@ fn idle_member(cluster: &Cluster, among: &[RscIdx], name: &str) -> Option<RscIdx
 /// Updates a resource and its members, and returns the offline nodes found among them.
 fn offline_nodes(cluster: &mut Cluster, rsc: RscIdx) -> Vec<NodeIdx> {
     let resource = &cluster[rsc];
-    if resource.kind() == Kind::Primitive {
+    if resource.kind() == ResourceKind::Primitive {
         let is_unmanaged = !resource.is(RscFlags::MANAGED);
         let nodes = resource.running_on.iter().copied();
         return nodes.filter(|node| is_unmanaged && !cluster[*node].online).collect();

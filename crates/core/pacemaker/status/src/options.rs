@@ -2,25 +2,24 @@
 
 /// The level of detail of node and resource lists, like upstream's `pcmk_show_opt_e`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Show=ShowOptions"]
-pub struct Show {
+pub struct ShowOptions {
     /// Include inactive resources.
     pub inactive: bool,
-    /// Show pending operations, as in `Starting`.
+    /// ShowOptions pending operations, as in `Starting`.
     pub pending: bool,
-    /// Show counts by agent instead of each primitive.
+    /// ShowOptions counts by agent instead of each primitive.
     pub brief: bool,
     /// List resources under their nodes.
     pub by_node: bool,
-    /// Show node IDs and the hosts of guest nodes.
+    /// ShowOptions node IDs and the hosts of guest nodes.
     pub node_ids: bool,
     /// List every instance of a clone.
     pub clone_detail: bool,
     /// Include implicit resources, such as a bundle's containers and connections.
     pub implicit: bool,
-    /// Show each node's feature set.
+    /// ShowOptions each node's feature set.
     pub feature_sets: bool,
-    /// Show the resources' descriptions.
+    /// ShowOptions the resources' descriptions.
     pub descriptions: bool,
     /// Omit the nodes on which resources are active.
     pub resource_only: bool,
@@ -28,7 +27,7 @@ pub struct Show {
     pub newer_api: bool,
 }
 
-impl Show {
+impl ShowOptions {
     /// API version 2.42, which the feature set can require, includes the changes of 2.38.
     pub(crate) fn has_newer_api(&self, cluster: &sched_model::Cluster) -> bool {
         self.newer_api || cluster.feature_set.has_fencing_names()

@@ -2,13 +2,12 @@
 
 /// A line, or a list of lines and lists.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Entry=OutputItem"]
-pub enum Entry {
+pub enum OutputItem {
     /// A list with a title.
     List {
         /// The title, without the colon that text output adds.
         title: String,
-        entries: Vec<Entry>,
+        entries: Vec<OutputItem>,
     },
     /// A single line.
     Item {
@@ -21,22 +20,20 @@ pub enum Entry {
     Spans {
         spans: Vec<(Option<&'static str>, String)>,
         /// The items that are nested below the line.
-        entries: Vec<Entry>,
+        entries: Vec<OutputItem>,
     },
     /// A sublist whose title is optional and has no colon. Without a title, HTML output puts the
     /// items directly into the enclosing list.
-    #[deprecated = "later:Part=Sublist"]
-    Part {
+    Sublist {
         title: Option<String>,
-        entries: Vec<Entry>,
+        entries: Vec<OutputItem>,
     },
     /// An unindented line that appears only in text output.
-    #[deprecated = "later:Aside=TextOnly"]
-    Aside(String),
+    TextOnly(String),
     Blank,
 }
 
-impl Entry {
+impl OutputItem {
     /// A line without a CSS class.
     pub(crate) fn item(text: impl Into<String>) -> Self {
         Self::Item { text: text.into(), class: None }
@@ -57,7 +54,7 @@ impl Entry {
         };
         match self {
             Self::Blank => into.push('\n'),
-            Self::Aside(text) => {
+            Self::TextOnly(text) => {
                 into.push_str(text);
                 into.push('\n');
             }
@@ -66,7 +63,7 @@ impl Entry {
                 into.push_str(text);
                 into.push('\n');
             }
-            Self::Part { title, entries } => {
+            Self::Sublist { title, entries } => {
                 if let Some(title) = title {
                     indent(into);
                     into.push_str(title);
@@ -96,13 +93,13 @@ impl Entry {
     }
 }
 
-impl Entry {
+impl OutputItem {
     /// Renders only the lines, without list titles, bullets or indentation.
     pub fn write_plain(&self, into: &mut String) {
         let (line, entries): (Option<&str>, &[Self]) = match self {
             Self::Blank => (Some(""), &[]),
-            Self::Item { text, .. } | Self::Aside(text) => (Some(text), &[]),
-            Self::Part { title, entries } => (title.as_deref(), entries),
+            Self::Item { text, .. } | Self::TextOnly(text) => (Some(text), &[]),
+            Self::Sublist { title, entries } => (title.as_deref(), entries),
             Self::Spans { spans, entries } => {
                 into.extend(spans.iter().map(|(_, text)| text.as_str()));
                 (Some(""), entries)
@@ -118,9 +115,9 @@ impl Entry {
 }
 
 /// Appends a section, separated from the previous one by a blank line.
-pub(crate) fn join(entries: &mut Vec<Entry>, section: Vec<Entry>) {
+pub(crate) fn join(entries: &mut Vec<OutputItem>, section: Vec<OutputItem>) {
     if !entries.is_empty() && !section.is_empty() {
-        entries.push(Entry::Blank);
+        entries.push(OutputItem::Blank);
     }
     entries.extend(section);
 }

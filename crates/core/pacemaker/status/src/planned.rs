@@ -3,12 +3,11 @@
 use sched_model::Role;
 
 use crate::Element;
-use crate::output_item::Entry;
+use crate::output_item::OutputItem;
 
 /// The planned change of one resource. At least one of `from` and `to` is set.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Planned=PlannedChange"]
-pub struct Planned<'a> {
+pub struct PlannedChange<'a> {
     /// `Start`, `Stop`, `Move`, `Restart`, `Recover`, `Migrate`, `Reload`,
     /// `Promote`, `Demote`, `Re-promote`.
     pub change: &'static str,
@@ -30,8 +29,7 @@ pub struct Planned<'a> {
 /// One line for each change, in the given order. A column widens for a value that does not fit, and
 /// the name column by two more. All lines use the final widths, because upstream logs them all
 /// before it prints them.
-#[deprecated = "later:planned=planned_change_list"]
-pub fn planned(plan: &[Planned<'_>]) -> Vec<Entry> {
+pub fn planned_change_list(plan: &[PlannedChange<'_>]) -> Vec<OutputItem> {
     let (mut name_width, mut detail_width) = (5, 5);
     for planned in plan {
         if planned.resource.len() > name_width {
@@ -39,7 +37,7 @@ pub fn planned(plan: &[Planned<'_>]) -> Vec<Entry> {
         }
         detail_width = detail_width.max(planned.details().len());
     }
-    let line = |planned: &Planned<'_>| {
+    let line = |planned: &PlannedChange<'_>| {
         let details = planned.details();
         let reason = match (planned.reason, planned.blocked) {
             (Some(reason), true) => format!("  due to {reason} (blocked)"),
@@ -50,14 +48,13 @@ pub fn planned(plan: &[Planned<'_>]) -> Vec<Entry> {
         let (change, name) = (planned.change, planned.resource);
         let text =
             format!("{change:<8}   {name:<name_width$}   ( {details:>detail_width$} ){reason}");
-        Entry::item(text)
+        OutputItem::item(text)
     };
     plan.iter().map(line).collect()
 }
 
 /// One change as XML.
-#[deprecated = "later:planned_xml=planned_change_xml"]
-pub fn planned_xml(planned: &Planned<'_>) -> Element {
+pub fn planned_change_xml(planned: &PlannedChange<'_>) -> Element {
     let element = Element::new("rsc_action")
         .with("action", planned.change.to_ascii_lowercase())
         .with("resource", planned.resource);
@@ -92,7 +89,7 @@ pub fn planned_xml(planned: &Planned<'_>) -> Element {
     if planned.blocked { element.flag("blocked", true) } else { element }
 }
 
-impl Planned<'_> {
+impl PlannedChange<'_> {
     /// Roles are shown only for promotable instances.
     fn shows_roles(&self) -> bool {
         self.role > Role::Started || self.next_role > Role::Unpromoted

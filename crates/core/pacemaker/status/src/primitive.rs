@@ -5,17 +5,22 @@ use pcmk_types::ocf::agent_status_text_at;
 use sched_model::role::has_provider;
 use sched_model::{Cluster, NodeIdx, Resource, Role, RscFlags, RscIdx};
 
-use crate::output_item::Entry;
-use crate::{Only, Show};
+use crate::output_item::OutputItem;
+use crate::{ShowOptions, StatusFilter};
 
 /// A primitive's line, if it passes the filter.
-pub(crate) fn entry(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Option<Entry> {
+pub(crate) fn entry(
+    cluster: &Cluster,
+    rsc: RscIdx,
+    filter: &StatusFilter,
+    show: ShowOptions,
+) -> Option<OutputItem> {
     if !filter.includes(cluster, rsc, true) {
         return None;
     }
     let resource = &cluster[rsc];
     let node = cluster.current_node(rsc).or(resource.pending_node);
-    named_entry(cluster, rsc, resource.shown_id(), node, show)
+    named_entry(cluster, rsc, resource.display_id(), node, show)
 }
 
 /// A primitive's line with the given name and node. An implicit connection is omitted unless
@@ -25,15 +30,15 @@ pub(crate) fn named_entry(
     rsc: RscIdx,
     name: &str,
     node: Option<NodeIdx>,
-    show: Show,
-) -> Option<Entry> {
+    show: ShowOptions,
+) -> Option<OutputItem> {
     let internal = cluster[rsc].meta("internal_rsc");
     let internal = internal.is_some_and(pcmk_types::boolean::is_true);
     if internal && !show.implicit {
         return None;
     }
     let text = describe(cluster, rsc, name, node, show);
-    Some(Entry::Item { text, class: Some(class(&cluster[rsc])) })
+    Some(OutputItem::Item { text, class: Some(class(&cluster[rsc])) })
 }
 
 /// The CSS class of a primitive's line. Upstream uses `rsc-managed` for unmanaged resources.
@@ -57,7 +62,7 @@ pub(crate) fn describe(
     rsc: RscIdx,
     name: &str,
     node: Option<NodeIdx>,
-    show: Show,
+    show: ShowOptions,
 ) -> String {
     let resource = &cluster[rsc];
     let several = resource.running_on.len() > 1;
@@ -101,7 +106,7 @@ fn agent_of(resource: &Resource) -> String {
     }
 }
 
-fn state_words(cluster: &Cluster, rsc: RscIdx, show: Show) -> Vec<&'static str> {
+fn state_words(cluster: &Cluster, rsc: RscIdx, show: ShowOptions) -> Vec<&'static str> {
     let resource = &cluster[rsc];
     let role = shown_role(cluster, rsc);
     let mut words = Vec::new();
@@ -120,7 +125,7 @@ fn state_words(cluster: &Cluster, rsc: RscIdx, show: Show) -> Vec<&'static str> 
 }
 
 /// The role, or the pending operation (such as `Starting`) if those are shown.
-pub(crate) fn shown_state(cluster: &Cluster, rsc: RscIdx, show: Show) -> &'static str {
+pub(crate) fn shown_state(cluster: &Cluster, rsc: RscIdx, show: ShowOptions) -> &'static str {
     let task = cluster[rsc].pending_task.as_ref().map(Task::to_lowercase).unwrap_or_default();
     let pending_state = match task {
         Task::Start => Some("Starting"),
@@ -134,7 +139,7 @@ pub(crate) fn shown_state(cluster: &Cluster, rsc: RscIdx, show: Show) -> &'stati
 }
 
 /// `Monitoring`, if a monitor is pending and pending operations are shown.
-pub(crate) fn shown_task(resource: &Resource, show: Show) -> Option<&'static str> {
+pub(crate) fn shown_task(resource: &Resource, show: ShowOptions) -> Option<&'static str> {
     let task = resource.pending_task.as_ref().filter(|_| show.pending)?;
     task.eq_ignore_case(&Task::Monitor).then_some("Monitoring")
 }
@@ -144,7 +149,7 @@ fn shown_role(cluster: &Cluster, rsc: RscIdx) -> Role {
     if role == Role::Started && cluster.top_is_promotable(rsc) { Role::Unpromoted } else { role }
 }
 
-fn flags(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>, show: Show) -> Vec<String> {
+fn flags(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>, show: ShowOptions) -> Vec<String> {
     let resource = &cluster[rsc];
     let mut flags = Vec::new();
     let mut add = |flag: &str| flags.push(flag.to_string());
@@ -185,7 +190,7 @@ pub(crate) fn failed_probe(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>
     let outermost = &cluster[cluster.outermost(rsc)];
     let cloned = outermost.as_clone().and(outermost.def.children.first());
     let name = cloned.map_or(&cluster[rsc].id, |named| &named.id);
-    let failed = cluster.failed.iter().find(|failed| {
+    let failed = cluster.failed_ops.iter().find(|failed| {
         // Old history entries do not name their node.
         let Some(on_node) = failed.entry.on_node() else { return false };
         let is_on_node = node.is_none_or(|node| on_node.eq_ignore_ascii_case(&cluster[node].name));

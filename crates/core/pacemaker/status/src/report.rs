@@ -5,23 +5,20 @@ use sched_model::Cluster;
 
 use crate::output_item::join;
 use crate::summary::unmanaged_banner;
-use crate::{Ban, Element, Entry, FenceEvent, Only, Sections, Show};
+use crate::{Ban, Element, FenceEvent, OutputItem, Sections, ShowOptions, StatusFilter};
 
 /// Functions that format a time, given in seconds since the epoch.
 #[derive(Clone, Copy)]
-#[deprecated = "later:Clock=TimeFormatters"]
-pub struct Clock<'a> {
+pub struct TimeFormatters<'a> {
     /// As C's `ctime` does, in local time.
     pub ctime: &'a dyn Fn(i64) -> String,
     /// As date, time and UTC offset.
-    #[deprecated = "later:dated=with_offset"]
-    pub dated: &'a dyn Fn(i64) -> String,
+    pub with_offset: &'a dyn Fn(i64) -> String,
 }
 
 /// The state of `pacemakerd`, which starts the cluster's daemons.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Launcher=PacemakerdState"]
-pub enum Launcher {
+pub enum PacemakerdState {
     Init,
     /// It is starting the subdaemons.
     Starting,
@@ -37,7 +34,7 @@ pub enum Launcher {
     Remote,
 }
 
-impl Launcher {
+impl PacemakerdState {
     const NAMES: [(Self, &'static str, &'static str); 7] = [
         (Self::Init, "init", "Initializing pacemaker"),
         (Self::Starting, "starting_daemons", "Pacemaker daemons are starting"),
@@ -49,8 +46,7 @@ impl Launcher {
     ];
 
     /// Parses a state's name, as `pacemakerd` reports it.
-    #[deprecated = "later:named=from_name"]
-    pub fn named(name: &str) -> Option<Self> {
+    pub fn from_name(name: &str) -> Option<Self> {
         let known = Self::NAMES.iter().find(|(_, known, _)| *known == name);
         known.map(|(state, ..)| *state)
     }
@@ -61,8 +57,7 @@ impl Launcher {
     }
 
     /// Whether the CIB manager and the fencer may be reachable in this state.
-    #[deprecated = "later:serves=may_be_reachable"]
-    pub fn serves(self) -> bool {
+    pub fn may_be_reachable(self) -> bool {
         matches!(self, Self::Running | Self::ShuttingDown | Self::Remote)
     }
 
@@ -71,18 +66,16 @@ impl Launcher {
     }
 
     /// The description for text output.
-    #[deprecated = "later:sentence=description"]
-    pub fn sentence(self) -> &'static str {
+    pub fn description(self) -> &'static str {
         self.labels().1
     }
 }
 
 /// The settings of a status report, and the data that does not come from the cluster model.
-#[deprecated = "later:Report=StatusReport"]
-pub struct Report<'a> {
+pub struct StatusReport<'a> {
     pub sections: Sections,
-    pub filter: Only,
-    pub show: Show,
+    pub filter: StatusFilter,
+    pub show: ShowOptions,
     /// Whether operations are shown with their times and durations.
     pub timing: bool,
     /// Whether failed actions and fencing events are shown with all fields instead of as a
@@ -97,25 +90,22 @@ pub struct Report<'a> {
     /// The sorted fencing history, or the error from retrieving it. `None` if it was not requested.
     pub fencing: Option<Result<Vec<FenceEvent>, ExitCode>>,
     /// The state of `pacemakerd`.
-    #[deprecated = "later:launcher=pacemakerd_state"]
-    pub launcher: Option<Launcher>,
+    pub pacemakerd_state: Option<PacemakerdState>,
     /// The local node's name.
-    #[deprecated = "later:here=local_node"]
-    pub here: Option<&'a str>,
+    pub local_node: Option<&'a str>,
     /// The current time, in seconds since the epoch.
     pub now: i64,
-    #[deprecated = "later:clock=formatters"]
-    pub clock: Clock<'a>,
+    pub formatters: TimeFormatters<'a>,
 }
 
-impl Report<'_> {
+impl StatusReport<'_> {
     /// The report for text output, with blank lines between the sections.
-    pub fn text(&self, cluster: &mut Cluster) -> Vec<Entry> {
+    pub fn text(&self, cluster: &mut Cluster) -> Vec<OutputItem> {
         let mut all = self.summary(cluster, false);
         let unmanaged_banner = unmanaged_banner(cluster);
         if self.sections.intersects(Sections::MAINTENANCE) && !unmanaged_banner.is_empty() {
-            all.push(Entry::Blank);
-            all.extend(unmanaged_banner.into_iter().map(Entry::item));
+            all.push(OutputItem::Blank);
+            all.extend(unmanaged_banner.into_iter().map(OutputItem::item));
         }
         if self.sections.intersects(Sections::NODES) {
             join(&mut all, crate::node_list(cluster, &self.filter, self.show));
@@ -129,7 +119,7 @@ impl Report<'_> {
     }
 
     /// The report for [`crate::html()`].
-    pub fn html(&self, cluster: &mut Cluster) -> Vec<Entry> {
+    pub fn html(&self, cluster: &mut Cluster) -> Vec<OutputItem> {
         let mut all = self.summary(cluster, true);
         if self.sections.intersects(Sections::NODES) {
             all.extend(crate::node_list_for_html(cluster, &self.filter, self.show));
@@ -144,9 +134,9 @@ impl Report<'_> {
 
     /// Appends the sections that text and HTML have in the same order: resources, node attributes,
     /// history and failures.
-    fn resources(&self, cluster: &mut Cluster, all: &mut Vec<Entry>, for_html: bool) {
+    fn resources(&self, cluster: &mut Cluster, all: &mut Vec<OutputItem>, for_html: bool) {
         let has = |sections| self.sections.intersects(sections);
-        let (filter, show, ctime) = (&self.filter, self.show, self.clock.ctime);
+        let (filter, show, ctime) = (&self.filter, self.show, self.formatters.ctime);
         if has(Sections::RESOURCES) {
             join(all, crate::resource_list(cluster, filter, show, true));
         }
@@ -163,7 +153,7 @@ impl Report<'_> {
         if has(Sections::OPERATIONS) {
             history = self.operations(cluster);
         } else if has(Sections::FAIL_COUNTS) {
-            history = crate::failure_list(cluster, filter, show, ctime);
+            history = crate::fail_count_list(cluster, filter, show, ctime);
         }
         if for_html {
             history.iter_mut().for_each(use_html_node_titles);
@@ -183,7 +173,7 @@ impl Report<'_> {
         }
     }
 
-    fn tickets_and_bans(&self, cluster: &Cluster, all: &mut Vec<Entry>) {
+    fn tickets_and_bans(&self, cluster: &Cluster, all: &mut Vec<OutputItem>) {
         if self.sections.intersects(Sections::TICKETS) {
             join(all, self.tickets(cluster));
         }
@@ -195,7 +185,7 @@ impl Report<'_> {
     /// The report as XML.
     pub fn xml(&self, cluster: &mut Cluster) -> Vec<Element> {
         let has = |sections| self.sections.intersects(sections);
-        let (filter, show, clock) = (&self.filter, self.show, self.clock);
+        let (filter, show, clock) = (&self.filter, self.show, self.formatters);
         let mut all: Vec<Element> = self.summary_xml(cluster).into_iter().collect();
         if has(Sections::NODES) {
             all.push(crate::node_list_xml(cluster, filter, show));
@@ -209,10 +199,10 @@ impl Report<'_> {
         if has(Sections::OPERATIONS) {
             all.extend(self.operations_xml(cluster));
         } else if has(Sections::FAIL_COUNTS) {
-            all.extend(crate::failure_list_xml(cluster, filter, clock.ctime));
+            all.extend(crate::fail_count_list_xml(cluster, filter, clock.ctime));
         }
         if has(Sections::FAILURES) {
-            all.extend(crate::failed_action_list_xml(cluster, filter, clock.dated));
+            all.extend(crate::failed_action_list_xml(cluster, filter, clock.with_offset));
         }
         if self.sections.contains(Sections::FENCING) {
             all.extend(self.fencing_xml());
@@ -228,10 +218,10 @@ impl Report<'_> {
 }
 
 /// Changes the titles `Node: NAME` to `NAME:`, as HTML output has them.
-fn use_html_node_titles(list: &mut Entry) {
-    let Entry::List { entries, .. } = list else { return };
+fn use_html_node_titles(list: &mut OutputItem) {
+    let OutputItem::List { entries, .. } = list else { return };
     for node in entries {
-        if let Entry::List { title, .. } = node
+        if let OutputItem::List { title, .. } = node
             && let Some(name) = title.strip_prefix("Node: ").map(str::to_owned)
         {
             *title = name + ":";

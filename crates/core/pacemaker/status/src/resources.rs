@@ -2,19 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use sched_model::definition::Kind;
+use sched_model::definition::ResourceKind;
 use sched_model::{Cluster, NodeIdx, RscFlags, RscIdx};
 
-use crate::output_item::Entry;
-use crate::{Only, Show, bundles, clones, primitive};
+use crate::output_item::OutputItem;
+use crate::{ShowOptions, StatusFilter, bundles, clones, primitive};
 
 /// The resource list. With `note_if_empty`, an empty list gets a line such as "No resources".
 pub fn resource_list(
     cluster: &Cluster,
-    filter: &Only,
-    show: Show,
+    filter: &StatusFilter,
+    show: ShowOptions,
     note_if_empty: bool,
-) -> Vec<Entry> {
+) -> Vec<OutputItem> {
     if show.by_node && !show.inactive {
         return Vec::new();
     }
@@ -22,7 +22,7 @@ pub fn resource_list(
     let mut entries = Vec::new();
     if show.brief && !show.by_node {
         has_title = true;
-        let shown = selected_resources(cluster, &cluster.top, filter);
+        let shown = selected_resources(cluster, &cluster.top_level, filter);
         entries.extend(brief(cluster, &shown, show));
     }
     for rsc in listed(cluster, filter, show) {
@@ -31,7 +31,7 @@ pub fn resource_list(
     }
     if entries.is_empty() && note_if_empty {
         has_title = true;
-        entries.push(Entry::item(match (show.by_node, show.inactive) {
+        entries.push(OutputItem::item(match (show.by_node, show.inactive) {
             (true, _) => "No inactive resources",
             (false, true) => "No resources",
             (false, false) => "No active resources",
@@ -42,11 +42,11 @@ pub fn resource_list(
         (false, true) => "Full List of Resources",
         (false, false) => "Active Resources",
     };
-    if has_title { vec![Entry::list(title, entries)] } else { Vec::new() }
+    if has_title { vec![OutputItem::list(title, entries)] } else { Vec::new() }
 }
 
 /// The top-level resources that appear in the list.
-pub(crate) fn listed(cluster: &Cluster, filter: &Only, show: Show) -> Vec<RscIdx> {
+pub(crate) fn listed(cluster: &Cluster, filter: &StatusFilter, show: ShowOptions) -> Vec<RscIdx> {
     let listed = |rsc: &RscIdx| {
         let rsc = *rsc;
         let active = cluster.is_active(rsc, true);
@@ -55,7 +55,7 @@ pub(crate) fn listed(cluster: &Cluster, filter: &Only, show: Show) -> Vec<RscIdx
             true
         } else if show.by_node {
             active
-        } else if show.brief && cluster[rsc].kind() == Kind::Primitive {
+        } else if show.brief && cluster[rsc].kind() == ResourceKind::Primitive {
             true
         } else {
             (!is_partly_active && !show.inactive)
@@ -63,45 +63,59 @@ pub(crate) fn listed(cluster: &Cluster, filter: &Only, show: Show) -> Vec<RscIdx
         };
         !left_out
     };
-    cluster.top.iter().copied().filter(listed).collect()
+    cluster.top_level.iter().copied().filter(listed).collect()
 }
 
 /// One resource, unfiltered.
-pub fn resource_entry(cluster: &Cluster, rsc: RscIdx, show: Show) -> Vec<Entry> {
-    entry(cluster, rsc, &Only::default(), show).into_iter().collect()
+pub fn resource_entry(cluster: &Cluster, rsc: RscIdx, show: ShowOptions) -> Vec<OutputItem> {
+    entry(cluster, rsc, &StatusFilter::default(), show).into_iter().collect()
 }
 
 /// A primitive in one line, without its node.
 pub fn resource_line(cluster: &Cluster, rsc: RscIdx) -> String {
     let resource = &cluster[rsc];
     let node = cluster.current_node(rsc).or(resource.pending_node);
-    let show = Show { resource_only: true, pending: true, ..Show::default() };
-    primitive::describe(cluster, rsc, resource.shown_id(), node, show)
+    let show = ShowOptions { resource_only: true, pending: true, ..ShowOptions::default() };
+    primitive::describe(cluster, rsc, resource.display_id(), node, show)
 }
 
 /// Formats a resource of any kind, if it passes the filter.
-pub(crate) fn entry(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Option<Entry> {
+pub(crate) fn entry(
+    cluster: &Cluster,
+    rsc: RscIdx,
+    filter: &StatusFilter,
+    show: ShowOptions,
+) -> Option<OutputItem> {
     match cluster[rsc].kind() {
-        Kind::Primitive => primitive::entry(cluster, rsc, filter, show),
-        Kind::Group => group(cluster, rsc, filter, show),
-        Kind::Clone => clones::entry(cluster, rsc, filter, show),
-        Kind::Bundle => bundles::entry(cluster, rsc, filter, show),
+        ResourceKind::Primitive => primitive::entry(cluster, rsc, filter, show),
+        ResourceKind::Group => group(cluster, rsc, filter, show),
+        ResourceKind::Clone => clones::entry(cluster, rsc, filter, show),
+        ResourceKind::Bundle => bundles::entry(cluster, rsc, filter, show),
     }
 }
 
 /// The resources that are active on a node, for listing under that node.
-pub(crate) fn on_node(cluster: &Cluster, node: NodeIdx, filter: &Only, show: Show) -> Vec<Entry> {
+pub(crate) fn on_node(
+    cluster: &Cluster,
+    node: NodeIdx,
+    filter: &StatusFilter,
+    show: ShowOptions,
+) -> Vec<OutputItem> {
     let running = &cluster[node].running;
-    let show = Show { resource_only: true, ..show };
+    let show = ShowOptions { resource_only: true, ..show };
     if show.brief {
         let shown = selected_resources(cluster, running, filter);
-        return brief(cluster, &shown, Show { inactive: false, ..show });
+        return brief(cluster, &shown, ShowOptions { inactive: false, ..show });
     }
     running.iter().filter_map(|rsc| entry(cluster, *rsc, filter, show)).collect()
 }
 
 /// The resources that the filter names, directly or through their parent.
-pub(crate) fn selected_resources(cluster: &Cluster, all: &[RscIdx], filter: &Only) -> Vec<RscIdx> {
+pub(crate) fn selected_resources(
+    cluster: &Cluster,
+    all: &[RscIdx],
+    filter: &StatusFilter,
+) -> Vec<RscIdx> {
     let named = |rsc: &RscIdx| {
         let resource = &cluster[*rsc];
         filter.names_directly(resource)
@@ -110,31 +124,36 @@ pub(crate) fn selected_resources(cluster: &Cluster, all: &[RscIdx], filter: &Onl
     all.iter().copied().filter(named).collect()
 }
 
-fn group(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Option<Entry> {
+fn group(
+    cluster: &Cluster,
+    rsc: RscIdx,
+    filter: &StatusFilter,
+    show: ShowOptions,
+) -> Option<OutputItem> {
     if !filter.includes(cluster, rsc, true) {
         return None;
     }
     let children = &cluster[rsc].children;
     if show.brief {
         let shown = selected_resources(cluster, children, filter);
-        let lines = brief(cluster, &shown, Show { inactive: true, ..show });
+        let lines = brief(cluster, &shown, ShowOptions { inactive: true, ..show });
         let title = group_title(cluster, rsc, show);
-        return (!shown.is_empty()).then(|| Entry::list(title, lines));
+        return (!shown.is_empty()).then(|| OutputItem::list(title, lines));
     }
     let members = shown_members(cluster, rsc, filter, show);
     if members.is_empty() {
         return None;
     }
     let entries = members.iter().filter_map(|child| entry(cluster, *child, filter, show)).collect();
-    Some(Entry::list(group_title(cluster, rsc, show), entries))
+    Some(OutputItem::list(group_title(cluster, rsc, show), entries))
 }
 
 /// The members of a group that are shown.
 pub(crate) fn shown_members(
     cluster: &Cluster,
     rsc: RscIdx,
-    filter: &Only,
-    show: Show,
+    filter: &StatusFilter,
+    show: ShowOptions,
 ) -> Vec<RscIdx> {
     let is_group_selected = filter.names_directly(&cluster[rsc]);
     let shown = |child: &RscIdx| {
@@ -146,7 +165,7 @@ pub(crate) fn shown_members(
     cluster[rsc].children.iter().copied().filter(shown).collect()
 }
 
-fn group_title(cluster: &Cluster, rsc: RscIdx, show: Show) -> String {
+fn group_title(cluster: &Cluster, rsc: RscIdx, show: ShowOptions) -> String {
     let resource = &cluster[rsc];
     let is_partly_active = !cluster.is_active(rsc, true) && cluster.is_active(rsc, false);
     let inactive = resource.children.iter().filter(|child| !cluster.is_active(**child, true));
@@ -180,7 +199,7 @@ pub(crate) fn in_parentheses(
     cluster: &Cluster,
     rsc: RscIdx,
     notes: &[String],
-    show: Show,
+    show: ShowOptions,
 ) -> String {
     let mut text = String::new();
     if !notes.is_empty() {
@@ -191,16 +210,17 @@ pub(crate) fn in_parentheses(
 }
 
 /// The description in parentheses, if it is shown.
-pub(crate) fn description(cluster: &Cluster, rsc: RscIdx, show: Show) -> String {
+pub(crate) fn description(cluster: &Cluster, rsc: RscIdx, show: ShowOptions) -> String {
     let wanted = show.resource_only || show.descriptions;
     let text = cluster[rsc].def.attr("description").filter(|_| wanted);
     text.map_or(String::new(), |text| format!(" ({text})"))
 }
 
 /// The brief format: the number of active primitives for each agent and node.
-fn brief(cluster: &Cluster, resources: &[RscIdx], show: Show) -> Vec<Entry> {
+fn brief(cluster: &Cluster, resources: &[RscIdx], show: ShowOptions) -> Vec<OutputItem> {
     let mut agents: BTreeMap<String, (usize, BTreeMap<NodeKey<'_>, usize>)> = BTreeMap::new();
-    let primitives = resources.iter().filter(|rsc| cluster[**rsc].kind() == Kind::Primitive);
+    let primitives =
+        resources.iter().filter(|rsc| cluster[**rsc].kind() == ResourceKind::Primitive);
     for rsc in primitives {
         let resource = &cluster[*rsc];
         let Some((class, provider, kind)) = resource.def.agent() else { continue };
@@ -222,14 +242,14 @@ fn brief(cluster: &Cluster, resources: &[RscIdx], show: Show) -> Vec<Entry> {
     for (agent, (count, nodes)) in agents {
         for (node, active) in &nodes {
             let node = if show.resource_only { "" } else { node.0 };
-            lines.push(Entry::item(if show.inactive {
+            lines.push(OutputItem::item(if show.inactive {
                 format!("{active}/{count}\t({agent}):\tActive {node}")
             } else {
                 format!("{active}\t({agent}):\tActive {node}")
             }));
         }
         if show.inactive && nodes.is_empty() {
-            lines.push(Entry::item(format!("0/{count}\t({agent}):\tActive")));
+            lines.push(OutputItem::item(format!("0/{count}\t({agent}):\tActive")));
         }
     }
     lines

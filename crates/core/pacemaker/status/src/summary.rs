@@ -3,12 +3,12 @@
 
 use pcmk_types::options::cluster::STONITH_TIMEOUT;
 use sched_model::Cluster;
-use sched_model::role::NoQuorum;
+use sched_model::role::NoQuorumPolicy;
 
 use crate::nodes::feature_set;
-use crate::output_item::Entry;
-use crate::report::Report;
-use crate::{Element, Launcher, Sections, node_name};
+use crate::output_item::OutputItem;
+use crate::report::StatusReport;
+use crate::{Element, PacemakerdState, Sections, node_name};
 
 type Span = (Option<&'static str>, String);
 
@@ -57,9 +57,9 @@ fn is_mixed(cluster: &Cluster) -> bool {
     sets.any(|set| Some(set) != first)
 }
 
-impl Report<'_> {
+impl StatusReport<'_> {
     /// The summary as a list. In HTML, the options form a second list.
-    pub(crate) fn summary(&self, cluster: &Cluster, for_html: bool) -> Vec<Entry> {
+    pub(crate) fn summary(&self, cluster: &Cluster, for_html: bool) -> Vec<OutputItem> {
         let data = SummaryData::new(cluster);
         let has = |section| self.sections.intersects(section);
         let mut entries = Vec::new();
@@ -78,26 +78,26 @@ impl Report<'_> {
         }
         let mut lists = Vec::new();
         if has(Sections::OPTIONS) && for_html {
-            lists.push(Entry::list("Config Options", options(cluster, true)));
+            lists.push(OutputItem::list("Config Options", options(cluster, true)));
         } else if has(Sections::OPTIONS) {
             entries.extend(options(cluster, false));
         }
         if !entries.is_empty() {
-            lists.insert(0, Entry::list("Cluster Summary", entries));
+            lists.insert(0, OutputItem::list("Cluster Summary", entries));
         }
         lists
     }
 
-    fn stack(&self, data: &SummaryData<'_>) -> Entry {
+    fn stack(&self, data: &SummaryData<'_>) -> OutputItem {
         let mut spans = vec![(Some("bold"), "Stack: ".into()), (None, data.stack.into())];
-        if let Some(launcher) = self.launcher {
-            let words = [" (", launcher.sentence(), ")"];
+        if let Some(launcher) = self.pacemakerd_state {
+            let words = [" (", launcher.description(), ")"];
             spans.extend(words.map(|word| (None, word.to_owned())));
         }
         line(spans)
     }
 
-    fn dc_line(&self, cluster: &Cluster, data: &SummaryData<'_>) -> Entry {
+    fn dc_line(&self, cluster: &Cluster, data: &SummaryData<'_>) -> OutputItem {
         let mut spans = vec![(Some("bold"), "Current DC: ".into())];
         let Some(dc) = &data.dc else {
             spans.push((Some("warning"), "NONE".into()));
@@ -118,10 +118,10 @@ impl Report<'_> {
         line(spans)
     }
 
-    fn times(&self, data: &SummaryData<'_>, for_html: bool) -> [Entry; 2] {
-        let now = (self.clock.ctime)(self.now);
+    fn times(&self, data: &SummaryData<'_>, for_html: bool) -> [OutputItem; 2] {
+        let now = (self.formatters.ctime)(self.now);
         let mut updated = vec![(Some("bold"), "Last updated: ".into()), (None, now)];
-        if let Some(here) = self.here {
+        if let Some(here) = self.local_node {
             updated.extend([" on ", here].map(|word| (None, word.to_owned())));
         }
         let mut changed = String::new();
@@ -142,8 +142,10 @@ impl Report<'_> {
         let has = |section| self.sections.intersects(section);
         let mut elements = Vec::new();
         if has(Sections::STACK) {
-            let state =
-                self.launcher.filter(|_| self.show.has_newer_api(cluster)).map(Launcher::name);
+            let state = self
+                .pacemakerd_state
+                .filter(|_| self.show.has_newer_api(cluster))
+                .map(PacemakerdState::name);
             let stack = Element::new("stack").with("type", data.stack);
             elements.push(stack.with_opt("pacemakerd-state", state));
         }
@@ -151,8 +153,9 @@ impl Report<'_> {
             elements.push(dc_xml(cluster, &data));
         }
         if has(Sections::TIMES) {
-            let here = self.here.filter(|_| self.show.has_newer_api(cluster));
-            let updated = Element::new("last_update").with("time", (self.clock.ctime)(self.now));
+            let here = self.local_node.filter(|_| self.show.has_newer_api(cluster));
+            let updated =
+                Element::new("last_update").with("time", (self.formatters.ctime)(self.now));
             elements.push(updated.with_opt("origin", here));
             let [time, user, client, origin] = data.changed.map(Option::unwrap_or_default);
             let changed = Element::new("last_change").with("time", time).with("user", user);
@@ -168,8 +171,8 @@ impl Report<'_> {
     }
 }
 
-fn line(spans: Vec<Span>) -> Entry {
-    Entry::Spans { spans, entries: Vec::new() }
+fn line(spans: Vec<Span>) -> OutputItem {
+    OutputItem::Spans { spans, entries: Vec::new() }
 }
 
 fn dc_xml(cluster: &Cluster, data: &SummaryData<'_>) -> Element {
@@ -189,7 +192,7 @@ fn plural(count: usize) -> &'static str {
     if count == 1 { "" } else { "s" }
 }
 
-fn counts(cluster: &Cluster, (disabled, blocked, all): (usize, usize, usize)) -> [Entry; 2] {
+fn counts(cluster: &Cluster, (disabled, blocked, all): (usize, usize, usize)) -> [OutputItem; 2] {
     let nodes = cluster.nodes.len();
     let mut text = format!("{all} resource instance{} configured", plural(all));
     let mut spans: Vec<Span> = Vec::new();
@@ -225,24 +228,24 @@ fn counts_xml(cluster: &Cluster, (disabled, blocked, all): (usize, usize, usize)
     ]
 }
 
-fn options(cluster: &Cluster, for_html: bool) -> Vec<Entry> {
+fn options(cluster: &Cluster, for_html: bool) -> Vec<OutputItem> {
     let options = &cluster.options;
-    let fencing = if options.fencing { "enabled" } else { "disabled" };
+    let fencing = if options.fencing_enabled { "enabled" } else { "disabled" };
     let has_new_wording = cluster.feature_set.has_pacemaker_3_wording();
     let symmetric = if options.symmetric { "symmetric" } else { "asymmetric" };
     let policy = match options.no_quorum {
-        NoQuorum::Freeze => "Freeze resources",
-        NoQuorum::Stop => "Stop ALL resources",
-        NoQuorum::Demote => "Demote promotable resources and stop all other resources",
-        NoQuorum::Ignore => "Ignore",
-        NoQuorum::Fence if has_new_wording => "Fence nodes in partition",
-        NoQuorum::Fence => "Suicide",
+        NoQuorumPolicy::Freeze => "Freeze resources",
+        NoQuorumPolicy::Stop => "Stop ALL resources",
+        NoQuorumPolicy::Demote => "Demote promotable resources and stop all other resources",
+        NoQuorumPolicy::Ignore => "Ignore",
+        NoQuorumPolicy::Fence if has_new_wording => "Fence nodes in partition",
+        NoQuorumPolicy::Fence => "Suicide",
     };
     let term = if cluster.feature_set.has_fencing_names() { "Fencing" } else { "STONITH" };
     let mut entries = vec![
-        Entry::item(format!("{term} of failed nodes {fencing}")),
-        Entry::item(format!("Cluster is {symmetric}")),
-        Entry::item(format!("No quorum policy: {policy}")),
+        OutputItem::item(format!("{term} of failed nodes {fencing}")),
+        OutputItem::item(format!("Cluster is {symmetric}")),
+        OutputItem::item(format!("No quorum policy: {policy}")),
     ];
     if for_html {
         let not = |word: &str, why: &str| {
@@ -254,7 +257,7 @@ fn options(cluster: &Cluster, for_html: bool) -> Vec<Entry> {
         } else if options.stop_all {
             not("STOPPED", " (the cluster will keep all resources stopped)")
         } else {
-            Entry::item("Resource management: enabled")
+            OutputItem::item("Resource management: enabled")
         });
     }
     entries
@@ -263,19 +266,19 @@ fn options(cluster: &Cluster, for_html: bool) -> Vec<Entry> {
 fn options_xml(cluster: &Cluster) -> Element {
     let options = &cluster.options;
     let policy = match options.no_quorum {
-        NoQuorum::Freeze => "freeze",
-        NoQuorum::Stop => "stop",
-        NoQuorum::Demote => "demote",
-        NoQuorum::Ignore => "ignore",
-        NoQuorum::Fence if cluster.feature_set.has_pacemaker_3_wording() => "fence",
-        NoQuorum::Fence => "suicide",
+        NoQuorumPolicy::Freeze => "freeze",
+        NoQuorumPolicy::Stop => "stop",
+        NoQuorumPolicy::Demote => "demote",
+        NoQuorumPolicy::Ignore => "ignore",
+        NoQuorumPolicy::Fence if cluster.feature_set.has_pacemaker_3_wording() => "fence",
+        NoQuorumPolicy::Fence => "suicide",
     };
     let timeout = options.raw_if_valid(&STONITH_TIMEOUT);
     let timeout = pcmk_types::interval::interval_ms_or_zero(Some(timeout));
     let is_renamed = cluster.feature_set.has_fencing_names();
     let pair = |is_here: bool| {
         let value = |value: String| is_here.then_some(value);
-        (value(options.fencing.to_string()), value(timeout.to_string()))
+        (value(options.fencing_enabled.to_string()), value(timeout.to_string()))
     };
     // API 2.42 moves the old names to the end.
     let (old, new) = (pair(!is_renamed), pair(is_renamed));

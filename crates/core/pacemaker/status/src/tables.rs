@@ -45,8 +45,7 @@ const MODULI: [u32; 32] = [
 
 /// A hash table with string keys and GLib's iteration order.
 #[derive(Clone, Debug)]
-#[deprecated = "later:Table=GlibHashTable"]
-pub struct Table<V> {
+pub struct GlibHashTable<V> {
     slots: Vec<Option<Slot<V>>>,
     shift: usize,
     count: usize,
@@ -59,7 +58,7 @@ struct Slot<V> {
     value: V,
 }
 
-impl<V> Default for Table<V> {
+impl<V> Default for GlibHashTable<V> {
     fn default() -> Self {
         Self { slots: empty_slots(MIN_SHIFT), shift: MIN_SHIFT, count: 0 }
     }
@@ -69,7 +68,7 @@ fn empty_slots<V>(shift: usize) -> Vec<Option<Slot<V>>> {
     std::iter::repeat_with(|| None).take(1 << shift).collect()
 }
 
-impl<V> Table<V> {
+impl<V> GlibHashTable<V> {
     pub fn len(&self) -> usize {
         self.count
     }
@@ -171,7 +170,7 @@ mod tests {
 
     #[test]
     fn names_come_as_the_reference_hands_them_out() {
-        let mut table = Table::default();
+        let mut table = GlibHashTable::default();
         for name in ["ta", "tb", "td", "tc"] {
             table.insert(name, ());
         }
@@ -183,7 +182,7 @@ mod tests {
 
     #[test]
     fn what_is_put_in_is_found_again() {
-        let mut table = Table::default();
+        let mut table = GlibHashTable::default();
         for number in 0..1000 {
             table.insert(&format!("name-{number}"), number);
             table.insert(&format!("name-{}", number / 2), number / 2);

@@ -1,13 +1,17 @@
 //! [STATUS-6] Formats resources as XML, for API version 2.25 or 2.38.
 
-use sched_model::definition::Kind;
+use sched_model::definition::ResourceKind;
 use sched_model::{Cluster, Resource, RscFlags, RscIdx};
 
-use crate::{Element, Only, Show, bundles, clones, primitive, resources};
+use crate::{Element, ShowOptions, StatusFilter, bundles, clones, primitive, resources};
 
 /// The `resources` element, unless no resource is listed.
-pub fn resource_list_xml(cluster: &Cluster, filter: &Only, show: Show) -> Option<Element> {
-    let show = Show { brief: false, ..show };
+pub fn resource_list_xml(
+    cluster: &Cluster,
+    filter: &StatusFilter,
+    show: ShowOptions,
+) -> Option<Element> {
+    let show = ShowOptions { brief: false, ..show };
     if show.by_node && !show.inactive {
         return None;
     }
@@ -17,38 +21,38 @@ pub fn resource_list_xml(cluster: &Cluster, filter: &Only, show: Show) -> Option
 }
 
 /// One resource, unfiltered.
-pub fn resource_xml_alone(cluster: &Cluster, rsc: RscIdx, show: Show) -> Option<Element> {
-    resource_xml(cluster, rsc, &Only::default(), show)
+pub fn resource_xml_alone(cluster: &Cluster, rsc: RscIdx, show: ShowOptions) -> Option<Element> {
+    resource_xml(cluster, rsc, &StatusFilter::default(), show)
 }
 
 /// A resource of any kind, if it passes the filter.
 pub(crate) fn resource_xml(
     cluster: &Cluster,
     rsc: RscIdx,
-    filter: &Only,
-    show: Show,
+    filter: &StatusFilter,
+    show: ShowOptions,
 ) -> Option<Element> {
     if !filter.includes(cluster, rsc, true) {
         return None;
     }
     match cluster[rsc].kind() {
-        Kind::Primitive => Some(primitive_xml(cluster, rsc, show)),
-        Kind::Group => group_xml(cluster, rsc, filter, show),
-        Kind::Clone => clone_xml(cluster, rsc, filter, show),
-        Kind::Bundle => bundle_xml(cluster, rsc, filter, show),
+        ResourceKind::Primitive => Some(primitive_xml(cluster, rsc, show)),
+        ResourceKind::Group => group_xml(cluster, rsc, filter, show),
+        ResourceKind::Clone => clone_xml(cluster, rsc, filter, show),
+        ResourceKind::Bundle => bundle_xml(cluster, rsc, filter, show),
     }
 }
 
-fn description(resource: &Resource, show: Show) -> Option<&str> {
+fn description(resource: &Resource, show: ShowOptions) -> Option<&str> {
     resource.def.attr("description").filter(|_| show.resource_only || show.descriptions)
 }
 
 /// Schema 2.25 has no such attribute, and pcs refuses output that does not validate.
-fn maintenance(cluster: &Cluster, resource: &Resource, show: Show) -> Option<String> {
+fn maintenance(cluster: &Cluster, resource: &Resource, show: ShowOptions) -> Option<String> {
     show.has_newer_api(cluster).then(|| resource.is(RscFlags::MAINTENANCE).to_string())
 }
 
-fn primitive_xml(cluster: &Cluster, rsc: RscIdx, show: Show) -> Element {
+fn primitive_xml(cluster: &Cluster, rsc: RscIdx, show: ShowOptions) -> Element {
     let resource = &cluster[rsc];
     let (class, provider, kind) = resource.def.agent().unwrap_or(("unknown", None, "unknown"));
     let agent = match provider {
@@ -57,7 +61,7 @@ fn primitive_xml(cluster: &Cluster, rsc: RscIdx, show: Show) -> Element {
     };
     let locked = resource.lock_node.map(|node| cluster[node].name.to_string());
     let element = Element::new("resource")
-        .with("id", resource.shown_id())
+        .with("id", resource.display_id())
         .with("resource_agent", agent)
         .with("role", primitive::shown_state(cluster, rsc, show))
         .with_opt("target_role", resource.meta("target-role"))
@@ -82,7 +86,12 @@ fn primitive_xml(cluster: &Cluster, rsc: RscIdx, show: Show) -> Element {
     }))
 }
 
-fn group_xml(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Option<Element> {
+fn group_xml(
+    cluster: &Cluster,
+    rsc: RscIdx,
+    filter: &StatusFilter,
+    show: ShowOptions,
+) -> Option<Element> {
     let resource = &cluster[rsc];
     let members = resources::shown_members(cluster, rsc, filter, show);
     let first = members.first()?;
@@ -100,7 +109,12 @@ fn group_xml(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Optio
     Some(element.with_children(members))
 }
 
-fn clone_xml(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Option<Element> {
+fn clone_xml(
+    cluster: &Cluster,
+    rsc: RscIdx,
+    filter: &StatusFilter,
+    show: ShowOptions,
+) -> Option<Element> {
     let resource = &cluster[rsc];
     let children = clones::instances(cluster, rsc, filter);
     let of_instance =
@@ -121,9 +135,14 @@ fn clone_xml(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Optio
     (!children.is_empty()).then(|| element.with_children(instances))
 }
 
-fn bundle_xml(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Option<Element> {
+fn bundle_xml(
+    cluster: &Cluster,
+    rsc: RscIdx,
+    filter: &StatusFilter,
+    show: ShowOptions,
+) -> Option<Element> {
     let resource = &cluster[rsc];
-    let configured = &resource.as_bundle()?.configured;
+    let configured = &resource.as_bundle()?.config;
     let replicas = bundles::shown_replicas(cluster, rsc, filter);
     let element = Element::new("bundle")
         .with("id", &*resource.id)

@@ -1,7 +1,7 @@
 //! The IPC server, which answers `ping` and `quit` requests [PCMKD-10].
 
 use ha_xml::{Document, EditError, Form, NodeRef};
-use messaging::ipc::{Clients, Codec, Flags, IpcError, Text, Users, acknowledgement};
+use messaging::ipc::{Clients, Codec, Flags, IpcError, IpcMessage, Users, acknowledgement};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::ExitCode;
 use sansio::edge::{Conn, Credentials, Frame, Level, Output};
@@ -93,7 +93,7 @@ impl IpcServer {
         &mut self,
         rt: &mut Runtime,
         conn: Conn,
-        message: &Text,
+        message: &IpcMessage,
         request: NodeRef<'_>,
         status: Status,
     ) -> Option<ClientEvent> {
@@ -158,7 +158,13 @@ impl IpcServer {
         is_allowed
     }
 
-    fn acknowledge(&mut self, rt: &mut Runtime, conn: Conn, request: &Text, status: ExitCode) {
+    fn acknowledge(
+        &mut self,
+        rt: &mut Runtime,
+        conn: Conn,
+        request: &IpcMessage,
+        status: ExitCode,
+    ) {
         if let Some(ack) = acknowledgement(request.flags, "ack", "pcmk_ipc_dispatch", None, status)
             && let Ok(frame) =
                 self.clients.response(conn, request.id, Flags::SERVER_EVENT, ack.as_bytes())

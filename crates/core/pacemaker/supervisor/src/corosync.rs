@@ -19,8 +19,8 @@ impl CorosyncLink {
             kind: None,
             pid: config.pid,
             host_name: config.host_name.clone(),
-            quorum: false,
-            watch: true,
+            track_quorum: false,
+            veto_shutdown: true,
             admit_gid: Some(config.cluster_user.gid),
             reaping: true,
             first_conn: 1,
@@ -31,7 +31,7 @@ impl CorosyncLink {
 
     /// Handles an input from Corosync, or returns any other input.
     pub(crate) fn take(&mut self, now: Now, input: Input<NoJob>) -> Option<Input<NoJob>> {
-        self.cluster.take(now, input)
+        self.cluster.handle_input(now, input)
     }
 
     /// Whether the input reports that one of the connections to Corosync was closed.
@@ -46,7 +46,7 @@ impl CorosyncLink {
             match output.route() {
                 Routed::Output(output) => rt.push(output),
                 Routed::Event(Event::NodeList { .. }) => return true,
-                Routed::Event(Event::Refused { why }) => {
+                Routed::Event(Event::StartFailed { why }) => {
                     let text = format!(
                         "Could not connect to Corosync: {why}. Start Corosync before Pacemaker"
                     );
@@ -61,7 +61,7 @@ impl CorosyncLink {
 
     /// Whether the running Corosync has been told to admit the cluster group.
     pub(crate) fn admits_cluster_group(&self) -> bool {
-        self.cluster.knows_map()
+        self.cluster.is_cmap_ready()
     }
 
     /// Corosync's `logging.debug` setting.
@@ -70,7 +70,7 @@ impl CorosyncLink {
     }
 
     pub(crate) fn request_shutdown(&mut self) {
-        self.cluster.shut_membership_down();
+        self.cluster.shut_down_corosync();
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Mono> {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use sansio::Now;
-use sansio::edge::{Level, ProcessId, ProcessOrder};
+use sansio::edge::{Level, ProcessCommand, ProcessId};
 
 use crate::probe::{ProbePurpose, Probes};
 use crate::runtime::{Runtime, Timer};
@@ -26,7 +26,7 @@ pub(crate) struct Discovery {
 impl Discovery {
     /// Searches the process table for the executable of a subdaemon that has not responded.
     pub(crate) fn search(&mut self, rt: &mut Runtime, index: usize, program: String) {
-        let search = rt.order(|process| ProcessOrder::Find { process, program });
+        let search = rt.order(|process| ProcessCommand::Find { process, program });
         self.searches.insert(search, index);
     }
 

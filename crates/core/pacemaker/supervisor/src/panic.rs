@@ -42,7 +42,7 @@ pub(crate) fn panic_node(rt: &mut Runtime, sbd: &Sbd, action: PanicAction, cause
     } else {
         rt.log(Level::Critical, format!("Panicking the system directly: {cause}"));
         if action.flush {
-            rt.push(Output::Flush);
+            rt.push(Output::SyncDisks);
         }
         rt.push(Output::Reset(action.reset));
         // The driver performs the remaining outputs only if the reset fails.

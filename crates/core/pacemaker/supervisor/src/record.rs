@@ -1,6 +1,6 @@
 //! How the flight recorder stores the supervisor's inputs.
 
-use sansio::edge::{self, Launch, Output, ProcessOrder};
+use sansio::edge::{self, Launch, Output, ProcessCommand};
 use sansio::{Elided, Record, RecordError, Recorded, Secrets, setup};
 
 use crate::Supervisor;
@@ -15,7 +15,7 @@ impl Recorded for Supervisor {
         body: &[u8],
         elided: Option<Elided>,
     ) -> Result<Self::Input, RecordError> {
-        edge::restore_whole(kind, body, elided)
+        edge::restore_without_jobs(kind, body, elided)
     }
 
     fn summarize(&self, output: &Self::Output) -> Option<String> {
@@ -23,7 +23,9 @@ impl Recorded for Supervisor {
             // The recorded setup lacks the values of the environment.
             return Some(format!("{:?} {} {:?}", spawn.child, spawn.program, spawn.stdin));
         }
-        let Output::Process(ProcessOrder::Start { process, launch }) = output else { return None };
+        let Output::Process(ProcessCommand::Start { process, launch }) = output else {
+            return None;
+        };
         let env = setup::without_inherited_values(&launch.env, &self.config().environment);
         Some(format!("{process:?} {:?}", Launch { env, ..launch.clone() }))
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use sansio::edge::{Level, Output, ProcessId, ProcessOrder};
+use sansio::edge::{Level, Output, ProcessCommand, ProcessId};
 use sansio::{Mono, NoJob, Now, Outbox, TimerTable};
 
 /// The most outputs of one input: a few log messages and process orders for each subdaemon.
@@ -74,7 +74,7 @@ impl Runtime {
 
     /// Sends a process order under a new handle, and returns that handle. The driver's events about
     /// the process or the search refer to it.
-    pub(crate) fn order(&mut self, order: impl FnOnce(ProcessId) -> ProcessOrder) -> ProcessId {
+    pub(crate) fn order(&mut self, order: impl FnOnce(ProcessId) -> ProcessCommand) -> ProcessId {
         self.last_process += 1;
         let process = ProcessId(self.last_process);
         self.push(Output::Process(order(process)));
@@ -82,7 +82,7 @@ impl Runtime {
     }
 
     pub(crate) fn signal(&mut self, process: ProcessId, signal: i32) {
-        self.push(Output::Process(ProcessOrder::Signal { process, signal }));
+        self.push(Output::Process(ProcessCommand::Signal { process, signal }));
     }
 
     pub(crate) fn arm(&mut self, timer: Timer, now: Now, delay: Duration) {

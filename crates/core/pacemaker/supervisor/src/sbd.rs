@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use sansio::Now;
-use sansio::edge::{Conn, Level, ProcessId, ProcessOrder};
+use sansio::edge::{Conn, Level, ProcessCommand, ProcessId};
 
 use crate::runtime::{Runtime, Timer};
 
@@ -44,7 +44,7 @@ impl Sbd {
     }
 
     pub(crate) fn search(&mut self, rt: &mut Runtime) {
-        let search = rt.order(|process| ProcessOrder::Find { process, program: PROGRAM.into() });
+        let search = rt.order(|process| ProcessCommand::Find { process, program: PROGRAM.into() });
         self.state = State::Searching(search);
     }
 
@@ -58,7 +58,9 @@ impl Sbd {
             return false;
         }
         self.state = match pids.first() {
-            Some(&pid) => State::Adopting(rt.order(|process| ProcessOrder::Adopt { process, pid })),
+            Some(&pid) => {
+                State::Adopting(rt.order(|process| ProcessCommand::Adopt { process, pid }))
+            }
             None => State::Absent,
         };
         true

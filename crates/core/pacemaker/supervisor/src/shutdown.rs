@@ -109,7 +109,7 @@ impl Shutdown {
     /// Returns whether it did.
     pub(crate) fn begin_delay(&mut self, rt: &mut Runtime, now: Now) -> bool {
         let Some(delay) = self.delay.take() else { return false };
-        rt.push(Output::Flush);
+        rt.push(Output::SyncDisks);
         rt.arm(Timer::Exit, now, delay);
         true
     }

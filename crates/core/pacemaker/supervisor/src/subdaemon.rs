@@ -1,6 +1,6 @@
 //! The six subdaemons, and the state of each one's process.
 
-use sansio::edge::{Account, Credentials, Launch, Level, ProcessId, ProcessOrder};
+use sansio::edge::{Account, Credentials, Launch, Level, ProcessCommand, ProcessId};
 use sansio::mutant;
 
 use crate::runtime::{Runtime, SIGTERM};
@@ -125,12 +125,12 @@ impl Subdaemon {
 
     pub(crate) fn start(&mut self, rt: &mut Runtime, launch: Launch) {
         debug_assert!(self.process().is_none(), "{} would run twice", self.name());
-        self.track(rt.order(|process| ProcessOrder::Start { process, launch }));
+        self.track(rt.order(|process| ProcessCommand::Start { process, launch }));
     }
 
     /// Tracks a process that this supervisor has not started, in place of any other.
     pub(crate) fn adopt(&mut self, rt: &mut Runtime, pid: u32) {
-        self.track(rt.order(|process| ProcessOrder::Adopt { process, pid }));
+        self.track(rt.order(|process| ProcessCommand::Adopt { process, pid }));
     }
 
     fn track(&mut self, process: ProcessId) {

@@ -9,12 +9,11 @@ use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
 
 use self::ready::ReadyQueues;
-use crate::graph::{Action, Graph, Input, Kind};
+use crate::graph::{Action, ActionKind, Graph, SynapseInput};
 
 /// The position of an action in its graph.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[deprecated = "later:ActionIx=ActionIndex"]
-pub struct ActionIx {
+pub struct ActionIndex {
     synapse: usize,
     action: usize,
 }
@@ -22,7 +21,7 @@ pub struct ActionIx {
 /// Initiates actions on behalf of a [`GraphExecution`].
 pub trait Executor {
     /// Whether an action may be initiated now. If not, a later pass asks again.
-    fn allows(&mut self, execution: &Walk, action: &Action) -> bool;
+    fn allows(&mut self, execution: &GraphExecution, action: &Action) -> bool;
 
     /// Whether a node is at its job limit, so that none of its resource actions is allowed.
     fn is_full(&self, _node: &str) -> bool {
@@ -31,16 +30,15 @@ pub trait Executor {
 
     /// Whether an action that is ready is initiated even after an abort. A refusal is final.
     fn survives_abort(&self, action: &Action) -> bool {
-        action.header.kind == Kind::Pseudo
+        action.header.kind == ActionKind::Pseudo
     }
 
-    fn initiate(&mut self, graph: &Graph, at: ActionIx, action: &Action) -> Initiated;
+    fn initiate(&mut self, graph: &Graph, at: ActionIndex, action: &Action) -> InitiateOutcome;
 }
 
 /// The immediate result of initiating an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Initiated=InitiateOutcome"]
-pub enum Initiated {
+pub enum InitiateOutcome {
     /// The action is in flight, and its result will be passed to [`GraphExecution::confirm`].
     Sent,
     /// The action has succeeded.
@@ -54,8 +52,7 @@ pub enum Initiated {
 /// What the controller does after the transition, from the least to the most drastic. The
 /// controller logs the names of the variants.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-#[deprecated = "later:Next=NextStep"]
-pub enum Next {
+pub enum NextStep {
     /// Nothing further.
     #[default]
     Done,
@@ -69,8 +66,7 @@ pub enum Next {
 
 /// The status of a transition after a pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Pass=PassStatus"]
-pub enum Pass {
+pub enum PassStatus {
     /// At least one synapse has fired.
     Active,
     /// No synapse has fired, but some are in flight.
@@ -83,8 +79,7 @@ pub enum Pass {
 
 /// The numbers of synapses in each state after a pass.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Progress=SynapseCounts"]
-pub struct Progress {
+pub struct SynapseCounts {
     /// Confirmed before the pass.
     pub completed: usize,
     /// In flight.
@@ -99,15 +94,14 @@ pub struct Progress {
 
 /// A transition graph and the state of its execution.
 #[derive(Clone, Debug)]
-#[deprecated = "later:Walk=GraphExecution"]
-pub struct Walk {
+pub struct GraphExecution {
     graph: Graph,
     synapses: Vec<SynapseState>,
     actions: Vec<Vec<ActionState>>,
     /// The synapses that are still waiting for each action ID.
     waiters: BTreeMap<u32, Vec<usize>>,
     /// The position of each action ID.
-    positions: BTreeMap<u32, ActionIx>,
+    positions: BTreeMap<u32, ActionIndex>,
     /// The synapses that have not fired and whose inputs are all confirmed.
     ready: ReadyQueues,
     /// The synapses that were initiated and have neither completed nor failed.
@@ -142,11 +136,11 @@ struct ActionState {
 #[derive(Clone, Debug, Default)]
 struct AbortState {
     priority: i32,
-    next: Next,
+    next: NextStep,
     reason: Option<String>,
 }
 
-impl Walk {
+impl GraphExecution {
     /// An execution in which no synapse has fired.
     pub fn new(graph: Graph) -> Self {
         let mut execution = Self {
@@ -169,7 +163,7 @@ impl Walk {
             graph,
         };
         for (index, synapse) in execution.graph.synapses.iter().enumerate() {
-            let inputs: BTreeSet<u32> = synapse.inputs.iter().map(Input::id).collect();
+            let inputs: BTreeSet<u32> = synapse.inputs.iter().map(SynapseInput::id).collect();
             execution.synapses[index].open_inputs = inputs.len();
             if inputs.is_empty() {
                 execution.ready.insert(index);
@@ -178,7 +172,7 @@ impl Walk {
                 execution.waiters.entry(input).or_default().push(index);
             }
             for (action, entry) in synapse.actions.iter().enumerate() {
-                let position = ActionIx { synapse: index, action };
+                let position = ActionIndex { synapse: index, action };
                 execution.positions.entry(entry.header.id).or_insert(position);
             }
         }
@@ -189,67 +183,65 @@ impl Walk {
         &self.graph
     }
 
-    pub fn action(&self, at: ActionIx) -> &Action {
+    pub fn action(&self, at: ActionIndex) -> &Action {
         &self.graph.synapses[at.synapse].actions[at.action]
     }
 
     /// Finds an action by its ID.
-    pub fn find(&self, id: u32) -> Option<ActionIx> {
+    pub fn find(&self, id: u32) -> Option<ActionIndex> {
         self.positions.get(&id).copied()
     }
 
     /// Whether an action was initiated and has no result yet.
-    #[deprecated = "later:is_under_way=is_in_flight"]
-    pub fn is_under_way(&self, at: ActionIx) -> bool {
+    pub fn is_in_flight(&self, at: ActionIndex) -> bool {
         let state = self.actions[at.synapse][at.action];
         state.executed && !state.confirmed && !state.failed
     }
 
     /// Whether an action has a result, which may be a failure.
-    pub fn is_confirmed(&self, at: ActionIx) -> bool {
+    pub fn is_confirmed(&self, at: ActionIndex) -> bool {
         self.actions[at.synapse][at.action].confirmed
     }
 
-    pub fn is_failed(&self, at: ActionIx) -> bool {
+    pub fn is_failed(&self, at: ActionIndex) -> bool {
         self.actions[at.synapse][at.action].failed
     }
 
     /// Whether an action's synapse has neither completed nor failed.
-    pub fn is_outstanding(&self, at: ActionIx) -> bool {
+    pub fn is_outstanding(&self, at: ActionIndex) -> bool {
         let state = self.synapses[at.synapse];
         !state.confirmed && !state.failed
     }
 
     /// Whether an action has inputs that are not confirmed.
-    pub fn is_waiting(&self, at: ActionIx) -> bool {
+    pub fn is_waiting(&self, at: ActionIndex) -> bool {
         self.synapses[at.synapse].open_inputs > 0
     }
 
     /// The priority of an action's synapse, as it is compared with an abort's.
-    pub fn priority(&self, at: ActionIx) -> i32 {
+    pub fn priority(&self, at: ActionIndex) -> i32 {
         failure::effective_priority(&self.graph.synapses[at.synapse])
     }
 
     /// All actions, in the order of the graph.
-    pub fn actions(&self) -> impl Iterator<Item = (ActionIx, &Action)> {
+    pub fn actions(&self) -> impl Iterator<Item = (ActionIndex, &Action)> {
         (0..self.synapses.len()).flat_map(|synapse| self.actions_of(synapse))
     }
 
     /// The actions that were initiated and have not completed.
     pub fn pending_actions(&self) -> impl Iterator<Item = &Action> {
         let all = self.pending.iter().flat_map(|synapse| self.actions_of(*synapse));
-        all.filter(|(at, _)| self.is_under_way(*at)).map(|(_, action)| action)
+        all.filter(|(at, _)| self.is_in_flight(*at)).map(|(_, action)| action)
     }
 
-    fn actions_of(&self, synapse: usize) -> impl Iterator<Item = (ActionIx, &Action)> {
+    fn actions_of(&self, synapse: usize) -> impl Iterator<Item = (ActionIndex, &Action)> {
         let actions = self.graph.synapses[synapse].actions.iter().enumerate();
-        actions.map(move |(action, entry)| (ActionIx { synapse, action }, entry))
+        actions.map(move |(action, entry)| (ActionIndex { synapse, action }, entry))
     }
 
     /// Replaces the graph's `batch-limit`, the maximum number of synapses in flight. A value below
     /// 1 means no limit.
-    #[deprecated = "later:limit_batch=set_batch_limit"]
-    pub fn limit_batch(&mut self, limit: i32) {
+    pub fn set_batch_limit(&mut self, limit: i32) {
         self.batch_limit = limit;
     }
 
@@ -264,14 +256,13 @@ impl Walk {
     }
 
     /// The step after the transition, and the reason for the abort with the highest priority.
-    #[deprecated = "later:next=next_step"]
-    pub fn next(&self) -> (Next, Option<&str>) {
+    pub fn next_step(&self) -> (NextStep, Option<&str>) {
         (self.abort.next, self.abort.reason.as_deref())
     }
 
     /// [TRANS-14] Aborts the synapses with a lower priority. Of several aborts, the highest
     /// priority and the most drastic next step apply. Returns whether this one changed either.
-    pub fn abort(&mut self, priority: i32, next: Next, reason: &str) -> bool {
+    pub fn abort(&mut self, priority: i32, next: NextStep, reason: &str) -> bool {
         let higher = priority > self.abort.priority;
         if higher {
             self.abort.priority = priority;
@@ -283,7 +274,7 @@ impl Walk {
     }
 
     /// Records an action's result. Only pseudo-events and post-notifications can follow a failure.
-    pub fn confirm(&mut self, at: ActionIx, failed: bool) {
+    pub fn confirm(&mut self, at: ActionIndex, failed: bool) {
         let state = &mut self.actions[at.synapse][at.action];
         state.confirmed = true;
         state.failed |= failed;
@@ -294,23 +285,21 @@ impl Walk {
     /// routed through it. If there are any, the transition is aborted. Returns those actions.
     ///
     /// `lost_id` is the node's ID, and `node_id_of` maps a router node's name to its ID.
-    #[deprecated = "later:fail_on=fail_actions_on"]
-    pub fn fail_on(
+    pub fn fail_actions_on(
         &mut self,
         lost_id: &str,
         node_id_of: impl Fn(&str) -> Option<String>,
-    ) -> Vec<ActionIx> {
-        self.fail_on_except(lost_id, None, node_id_of)
+    ) -> Vec<ActionIndex> {
+        self.fail_actions_on_except(lost_id, None, node_id_of)
     }
 
     /// As [`GraphExecution::fail_actions_on`], for a node that is completing the `shutdown` action.
-    #[deprecated = "later:fail_on_except=fail_actions_on_except"]
-    pub fn fail_on_except(
+    pub fn fail_actions_on_except(
         &mut self,
         lost_id: &str,
-        shutdown: Option<ActionIx>,
+        shutdown: Option<ActionIndex>,
         node_id_of: impl Fn(&str) -> Option<String>,
-    ) -> Vec<ActionIx> {
+    ) -> Vec<ActionIndex> {
         if self.complete {
             return Vec::new();
         }
@@ -321,7 +310,7 @@ impl Walk {
                 continue;
             }
             for action in 0..self.actions[synapse].len() {
-                let at = ActionIx { synapse, action };
+                let at = ActionIndex { synapse, action };
                 let is_open = !self.actions[synapse][action].confirmed && shutdown != Some(at);
                 if is_open && self.depends_on_node(at, lost_id, &node_id_of) {
                     self.actions[synapse][action].failed = true;
@@ -332,20 +321,19 @@ impl Walk {
             }
         }
         if !failed.is_empty() {
-            self.abort(INFINITY, Next::Restart, "Node failure");
+            self.abort(INFINITY, NextStep::Restart, "Node failure");
         }
         failed
     }
 
     /// [TRANS-12] Fires the ready synapses in graph order. An action that completes immediately
     /// lets later synapses fire in the same pass.
-    #[deprecated = "later:pass=run_pass"]
-    pub fn pass(&mut self, executor: &mut impl Executor) -> (Pass, Progress) {
-        let mut progress = Progress {
+    pub fn run_pass(&mut self, executor: &mut impl Executor) -> (PassStatus, SynapseCounts) {
+        let mut progress = SynapseCounts {
             completed: self.confirmed_count,
             pending: self.pending.len(),
             skipped: self.failed_count,
-            ..Progress::default()
+            ..SynapseCounts::default()
         };
         let mut refused = 0;
         let mut from = 0;
@@ -373,9 +361,8 @@ impl Walk {
 
     /// Undoes the initiation of an action that is in flight and alone in its synapse, so that a
     /// later pass fires it again. Returns whether the action was such a one.
-    #[deprecated = "later:take_back=undo_initiation"]
-    pub fn take_back(&mut self, at: ActionIx) -> bool {
-        let applies = self.is_under_way(at) && self.actions[at.synapse].len() == 1;
+    pub fn undo_initiation(&mut self, at: ActionIndex) -> bool {
+        let applies = self.is_in_flight(at) && self.actions[at.synapse].len() == 1;
         if applies {
             self.actions[at.synapse][at.action].executed = false;
             self.synapses[at.synapse].executed = false;
@@ -386,19 +373,19 @@ impl Walk {
     }
 
     /// [TRANS-16] Derives the status from the counts of a pass, and records the transition's end.
-    fn conclude_pass(&mut self, progress: Progress) -> Pass {
+    fn conclude_pass(&mut self, progress: SynapseCounts) -> PassStatus {
         if progress.fired > 0 {
-            return Pass::Active;
+            return PassStatus::Active;
         }
         if progress.pending > 0 {
-            return Pass::Pending;
+            return PassStatus::Pending;
         }
         debug_assert!(self.pending.is_empty(), "a transition ends with nothing in flight");
         self.complete = true;
         if progress.incomplete > 0 && self.abort.priority <= 0 {
-            Pass::Terminated
+            PassStatus::Terminated
         } else {
-            Pass::Complete
+            PassStatus::Complete
         }
     }
 
@@ -430,16 +417,16 @@ impl Walk {
         self.ready.remove(synapse);
         self.pending.insert(synapse);
         for action in 0..self.actions[synapse].len() {
-            let at = ActionIx { synapse, action };
+            let at = ActionIndex { synapse, action };
             self.actions[synapse][action].executed = true;
             match executor.initiate(&self.graph, at, self.action(at)) {
-                Initiated::Sent => {}
-                Initiated::Done => self.confirm(at, false),
-                Initiated::Failed => {
+                InitiateOutcome::Sent => {}
+                InitiateOutcome::Done => self.confirm(at, false),
+                InitiateOutcome::Failed => {
                     self.abort.priority = self.abort.priority.max(INFINITY);
                     self.confirm(at, true);
                 }
-                Initiated::Refused => {
+                InitiateOutcome::Refused => {
                     let state = &mut self.actions[synapse][action];
                     (state.confirmed, state.failed) = (true, true);
                     self.complete_synapse(synapse);
@@ -453,7 +440,7 @@ impl Walk {
     }
 
     /// Propagates an action's result to the synapses that wait for it, and to its own synapse.
-    fn propagate_result(&mut self, at: ActionIx) {
+    fn propagate_result(&mut self, at: ActionIndex) {
         let id = self.action(at).header.id;
         let failed = self.actions[at.synapse][at.action].failed;
         let follows_failure = failed || self.synapses[at.synapse].follows_failure;
@@ -514,7 +501,7 @@ impl Walk {
     /// Whether an action cannot complete without the node that has this ID.
     fn depends_on_node(
         &self,
-        at: ActionIx,
+        at: ActionIndex,
         node: &str,
         node_id_of: impl Fn(&str) -> Option<String>,
     ) -> bool {
@@ -522,9 +509,9 @@ impl Walk {
         let is = |id: &str| id.eq_ignore_ascii_case(node);
         let on = header.node.as_ref().is_some_and(|target| is(&target.uuid));
         match header.kind {
-            Kind::Pseudo => false,
-            Kind::Cluster if header.operation.eq_ignore_case(&Task::Stonith) => false,
-            Kind::Cluster | Kind::Resource => {
+            ActionKind::Pseudo => false,
+            ActionKind::Cluster if header.operation.eq_ignore_case(&Task::Stonith) => false,
+            ActionKind::Cluster | ActionKind::Resource => {
                 let router = header.router.as_deref().and_then(node_id_of);
                 on || router.is_some_and(|id| is(&id))
             }
@@ -557,11 +544,11 @@ impl Walk {
     }
 }
 
-impl Input {
+impl SynapseInput {
     pub fn id(&self) -> u32 {
         match self {
             Self::Action(id) => *id,
-            Self::Other(header) => header.id,
+            Self::Inline(header) => header.id,
         }
     }
 }

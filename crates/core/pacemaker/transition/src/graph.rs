@@ -8,42 +8,40 @@ use pcmk_types::interval::interval_ms;
 use pcmk_types::number::integer;
 
 /// A shared string. The same names occur in many actions.
-#[deprecated = "later:Text=SharedStr"]
-pub type Text = Arc<str>;
+pub type SharedStr = Arc<str>;
 
 /// A transition: the actions that bring the cluster to the scheduled state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Graph {
-    pub settings: Settings,
+    pub settings: GraphSettings,
     /// Ordered by ID.
     pub synapses: Vec<Synapse>,
 }
 
 /// The attributes of the `transition_graph` element. Options are kept as they are written.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Settings=GraphSettings"]
-pub struct Settings {
+pub struct GraphSettings {
     /// The transition's number.
     pub id: u32,
     /// Option `cluster-delay`.
-    pub cluster_delay: Text,
+    pub cluster_delay: SharedStr,
     /// Option `stonith-timeout`.
-    pub stonith_timeout: Option<Text>,
+    pub stonith_timeout: Option<SharedStr>,
     /// Whether that option is written as `fencing-timeout`.
     pub has_fencing_names: bool,
     /// The fail count after a failed stop.
-    pub failed_stop_offset: Option<Text>,
+    pub failed_stop_offset: Option<SharedStr>,
     /// The fail count after a failed start.
-    pub failed_start_offset: Option<Text>,
+    pub failed_start_offset: Option<SharedStr>,
     /// Option `batch-limit`.
-    pub batch_limit: Option<Text>,
+    pub batch_limit: Option<SharedStr>,
     /// Option `migration-limit`, if it is a limit.
-    pub migration_limit: Option<Text>,
+    pub migration_limit: Option<SharedStr>,
     /// When the scheduler must run again at the latest, in seconds since the epoch.
     pub recheck_by: Option<i64>,
 }
 
-impl Settings {
+impl GraphSettings {
     /// The allowance for network delay, which is added to each action's timeout.
     pub fn network_delay_ms(&self) -> u32 {
         interval_ms(&self.cluster_delay).unwrap_or(0)
@@ -77,24 +75,21 @@ pub struct Synapse {
     /// Usually a single action.
     pub actions: Vec<Action>,
     /// The synapse fires when all of these are confirmed.
-    pub inputs: Vec<Input>,
+    pub inputs: Vec<SynapseInput>,
 }
 
 /// An action that a synapse waits for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Input=SynapseInput"]
-pub enum Input {
+pub enum SynapseInput {
     /// The ID of an action in this graph.
     Action(u32),
     /// An action that is not in this graph, or whose attributes there differ from these.
-    #[deprecated = "later:Other=Inline"]
-    Other(Box<Header>),
+    Inline(Box<ActionHeader>),
 }
 
 /// The kind of an action, which determines the daemon that executes it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Kind=ActionKind"]
-pub enum Kind {
+pub enum ActionKind {
     /// `rsc_op`: a resource operation, run by a node's executor.
     Resource,
     /// `pseudo_event`: exists only for ordering, and completes immediately.
@@ -105,65 +100,62 @@ pub enum Kind {
 
 /// The attributes that identify an action. The inputs that refer to the action repeat them.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Header=ActionHeader"]
-pub struct Header {
-    pub kind: Kind,
+pub struct ActionHeader {
+    pub kind: ActionKind,
     /// `cib` for an action that only changes the CIB.
-    pub mode: Option<Text>,
+    pub mode: Option<SharedStr>,
     /// The action's ID, counted from 1.
     pub id: u32,
     /// The task, such as `start`, `monitor` or `stonith`.
     pub operation: Task,
     /// The operation key, such as `web_monitor_10000`.
-    pub key: Text,
+    pub key: SharedStr,
     /// The operation key with the instance number, for an anonymous clone instance.
-    pub internal_key: Option<Text>,
+    pub internal_key: Option<SharedStr>,
     /// The node that the action applies to.
-    pub node: Option<Place>,
+    pub node: Option<TargetNode>,
     /// For an action on a remote node, the cluster node that hosts the connection.
-    pub router: Option<Text>,
+    pub router: Option<SharedStr>,
 }
 
 /// The node that an action applies to.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Place=TargetNode"]
-pub struct Place {
-    pub name: Text,
+pub struct TargetNode {
+    pub name: SharedStr,
     /// The node's ID in the CIB.
-    pub uuid: Text,
+    pub uuid: SharedStr,
 }
 
 /// An action with everything that is needed to execute it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Action {
-    pub header: Header,
+    pub header: ActionHeader,
     /// When the resource's shutdown lock began, in seconds since the epoch.
     pub shutdown_lock: Option<i64>,
-    pub resource: Option<Resource>,
+    pub resource: Option<ActionResource>,
     /// Parameters and meta-attributes (`CRM_meta_...`), by name.
-    pub attributes: Vec<(Text, Text)>,
+    pub attributes: Vec<(SharedStr, SharedStr)>,
     /// Parameters whose names begin with a digit, and so cannot be XML attributes.
-    pub parameters: Vec<(Text, Text)>,
+    pub parameters: Vec<(SharedStr, SharedStr)>,
     /// The IDs of the nodes that are expected to be down after the action.
-    pub downed: Vec<Text>,
+    pub downed: Vec<SharedStr>,
     /// The IDs of remote nodes whose maintenance mode changes, each with the new value.
-    pub maintenance: Option<Vec<(Text, bool)>>,
+    pub maintenance: Option<Vec<(SharedStr, bool)>>,
 }
 
 /// The resource of an action, and its agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Resource=ActionResource"]
-pub struct Resource {
+pub struct ActionResource {
     /// The XML element's name, usually `primitive`.
-    pub element: Text,
+    pub element: SharedStr,
     /// The ID under which the executor and the history know the resource.
-    pub id: Text,
+    pub id: SharedStr,
     /// The other form of a clone instance's ID, with or without the instance number.
-    pub long_id: Option<Text>,
-    pub class: Option<Text>,
-    pub provider: Option<Text>,
+    pub long_id: Option<SharedStr>,
+    pub class: Option<SharedStr>,
+    pub provider: Option<SharedStr>,
     /// The agent's type, such as `IPaddr2`.
-    pub agent: Option<Text>,
+    pub agent: Option<SharedStr>,
 }
 
 impl Action {

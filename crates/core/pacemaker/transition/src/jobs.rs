@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::graph::{Action, Kind, Text};
+use crate::graph::{Action, ActionKind, SharedStr};
 
 /// Counts the resource actions in flight on each cluster node. An action on a remote node counts
 /// for the host of its connection, and a migration for both its source and its target.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Jobs=JobCounts"]
-pub struct Jobs(BTreeMap<Text, NodeJobs>);
+pub struct JobCounts(BTreeMap<SharedStr, NodeJobs>);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct NodeJobs {
@@ -16,11 +15,10 @@ struct NodeJobs {
     migrations: u32,
 }
 
-impl Jobs {
+impl JobCounts {
     /// Whether an action may be initiated. Each node that it counts for must be below its `limit`,
     /// and for a migration also below `migration_limit`, if that is at least 1.
-    #[deprecated = "later:allow=allows"]
-    pub fn allow(
+    pub fn allows(
         &self,
         action: &Action,
         limit: impl Fn(&str) -> u32,
@@ -41,19 +39,17 @@ impl Jobs {
     }
 
     /// Counts an action that has been initiated.
-    #[deprecated = "later:begun=on_initiated"]
-    pub fn begun(&mut self, action: &Action) {
+    pub fn on_initiated(&mut self, action: &Action) {
         let migrates = counts_as_migration(action);
         for node in counted_nodes(action) {
-            let count = self.0.entry(Text::from(node)).or_default();
+            let count = self.0.entry(SharedStr::from(node)).or_default();
             count.total += 1;
             count.migrations += u32::from(migrates);
         }
     }
 
     /// Stops counting an action that has been confirmed.
-    #[deprecated = "later:ended=on_confirmed"]
-    pub fn ended(&mut self, action: &Action) {
+    pub fn on_confirmed(&mut self, action: &Action) {
         let migrates = counts_as_migration(action);
         for node in counted_nodes(action) {
             if let Some(count) = self.0.get_mut(node) {
@@ -75,7 +71,7 @@ fn counts_as_migration(action: &Action) -> bool {
 /// The cluster nodes that an action counts for. Only resource actions count.
 pub(crate) fn counted_nodes(action: &Action) -> Vec<&str> {
     let header = &action.header;
-    if header.kind != Kind::Resource {
+    if header.kind != ActionKind::Resource {
         return Vec::new();
     }
     if let Some(router) = &header.router {

@@ -13,9 +13,14 @@ mod log_format;
 mod read;
 mod write;
 
-pub use execution::{ActionIx, Executor, Initiated, Next, Pass, Progress, Walk};
-pub use graph::{Action, Graph, Header, Input, Kind, Place, Resource, Settings, Synapse, Text};
-pub use jobs::Jobs;
+pub use execution::{
+    ActionIndex, Executor, GraphExecution, InitiateOutcome, NextStep, PassStatus, SynapseCounts,
+};
+pub use graph::{
+    Action, ActionHeader, ActionKind, ActionResource, Graph, GraphSettings, SharedStr, Synapse,
+    SynapseInput, TargetNode,
+};
+pub use jobs::JobCounts;
 pub use read::ReadError;
 
 /// The mutants of the safety rules in the specification.

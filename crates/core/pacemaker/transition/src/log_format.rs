@@ -2,14 +2,13 @@
 
 use std::fmt::Write;
 
-use crate::execution::{Pass, Progress, Walk};
-use crate::graph::{Kind, Synapse};
+use crate::execution::{GraphExecution, PassStatus, SynapseCounts};
+use crate::graph::{ActionKind, Synapse};
 
-impl Walk {
+impl GraphExecution {
     /// One line for each action, with its state and its unconfirmed inputs, and one for each input
     /// that is not in the graph.
-    #[deprecated = "later:lines=log_lines"]
-    pub fn lines(&self) -> Vec<String> {
+    pub fn log_lines(&self) -> Vec<String> {
         let settings = &self.graph().settings;
         let synapses = &self.graph().synapses;
         let actions: usize = synapses.iter().map(|synapse| synapse.actions.len()).sum();
@@ -43,7 +42,7 @@ impl Walk {
             lines.push(line);
         }
         for input in synapse.inputs.iter().filter(|_| !has_fired) {
-            if let crate::Input::Other(header) = input
+            if let crate::SynapseInput::Inline(header) = input
                 && self.find(header.id).is_none()
             {
                 let node = header.node.as_ref();
@@ -59,21 +58,21 @@ impl Walk {
 
     /// The IDs of the graph's actions that a synapse is waiting for.
     fn waiting(&self, index: usize, synapse: &Synapse) -> Option<String> {
-        let ids = synapse.inputs.iter().map(crate::Input::id);
+        let ids = synapse.inputs.iter().map(crate::SynapseInput::id);
         let ids = ids.filter(|id| self.waits_for(index, *id) && self.find(*id).is_some());
         let ids: Vec<String> = ids.map(|id| id.to_string()).collect();
         (!ids.is_empty()).then(|| ids.join(" "))
     }
 
     /// The log line that summarizes a pass. `source` is the file name of the scheduler input.
-    pub fn summary(&self, pass: Pass, progress: Progress, source: &str) -> String {
+    pub fn summary(&self, pass: PassStatus, progress: SynapseCounts, source: &str) -> String {
         let status = match pass {
-            Pass::Active | Pass::Pending => "In progress",
-            Pass::Terminated => "Terminated",
-            Pass::Complete if progress.skipped > 0 => "Stopped",
-            Pass::Complete => "Complete",
+            PassStatus::Active | PassStatus::Pending => "In progress",
+            PassStatus::Terminated => "Terminated",
+            PassStatus::Complete if progress.skipped > 0 => "Stopped",
+            PassStatus::Complete => "Complete",
         };
-        let Progress { completed, pending, fired, skipped, incomplete } = progress;
+        let SynapseCounts { completed, pending, fired, skipped, incomplete } = progress;
         format!(
             "Transition {} (Complete={completed}, Pending={pending}, Fired={fired}, \
              Skipped={skipped}, Incomplete={incomplete}, Source={source}): {status}",
@@ -82,10 +81,10 @@ impl Walk {
     }
 }
 
-fn kind_name(kind: Kind) -> &'static str {
+fn kind_name(kind: ActionKind) -> &'static str {
     match kind {
-        Kind::Pseudo => "pseudo",
-        Kind::Resource => "resource",
-        Kind::Cluster => "cluster",
+        ActionKind::Pseudo => "pseudo",
+        ActionKind::Resource => "resource",
+        ActionKind::Cluster => "cluster",
     }
 }

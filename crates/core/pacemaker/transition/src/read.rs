@@ -6,7 +6,8 @@ use ha_xml::NodeRef;
 use pcmk_types::number::integer;
 
 use crate::graph::{
-    Action, Graph, Header, Input, Kind, Place, Resource, Settings, Synapse, Text, parse_i32,
+    Action, ActionHeader, ActionKind, ActionResource, Graph, GraphSettings, SharedStr, Synapse,
+    SynapseInput, TargetNode, parse_i32,
 };
 
 /// [TRANS-2] The reason why a transition graph is rejected.
@@ -42,10 +43,10 @@ impl Graph {
             headers.entry(action.header.id).or_insert_with(|| action.header.clone());
         }
         for input in self.synapses.iter_mut().flat_map(|synapse| &mut synapse.inputs) {
-            if let Input::Other(header) = input
+            if let SynapseInput::Inline(header) = input
                 && headers.get(&header.id) == Some(&**header)
             {
-                *input = Input::Action(header.id);
+                *input = SynapseInput::Action(header.id);
             }
         }
     }
@@ -53,29 +54,29 @@ impl Graph {
 
 /// Parses the parts of a graph, and allocates each distinct string only once.
 #[derive(Default)]
-struct GraphReader(BTreeSet<Text>);
+struct GraphReader(BTreeSet<SharedStr>);
 
 impl GraphReader {
-    fn text(&mut self, text: &str) -> Text {
+    fn text(&mut self, text: &str) -> SharedStr {
         if let Some(existing) = self.0.get(text) {
             return existing.clone();
         }
-        let new = Text::from(text);
+        let new = SharedStr::from(text);
         self.0.insert(new.clone());
         new
     }
 
-    fn attr(&mut self, element: NodeRef<'_>, name: &str) -> Option<Text> {
+    fn attr(&mut self, element: NodeRef<'_>, name: &str) -> Option<SharedStr> {
         element.attr(name).map(|text| self.text(text))
     }
 
-    fn settings(&mut self, element: NodeRef<'_>) -> Result<Settings, ReadError> {
+    fn settings(&mut self, element: NodeRef<'_>) -> Result<GraphSettings, ReadError> {
         let missing = |attribute| ReadError::MissingAttribute {
             element: element.name().to_owned(),
             attribute,
         };
         let id = element.attr("transition_id").ok_or_else(|| missing("transition_id"))?;
-        Ok(Settings {
+        Ok(GraphSettings {
             id: parse_i32(id).unwrap_or(1).max(0).unsigned_abs(),
             cluster_delay: self
                 .attr(element, "cluster-delay")
@@ -101,17 +102,17 @@ impl GraphReader {
         let triggers =
             children_named(element, "inputs").flat_map(|inputs| children_named(inputs, "trigger"));
         let inputs = triggers.flat_map(NodeRef::elements).filter_map(|input| self.header(input));
-        let inputs = inputs.map(|header| Input::Other(Box::new(header))).collect();
+        let inputs = inputs.map(|header| SynapseInput::Inline(Box::new(header))).collect();
         let priority = element.attr("priority").and_then(parse_i32).unwrap_or(0).max(0);
         Ok(Synapse { id, priority, actions, inputs })
     }
 
-    fn header(&mut self, element: NodeRef<'_>) -> Option<Header> {
-        let kind = Kind::of_element(element.name())?;
+    fn header(&mut self, element: NodeRef<'_>) -> Option<ActionHeader> {
+        let kind = ActionKind::of_element(element.name())?;
         let id = u32::try_from(parse_i32(element.attr("id")?)?).ok()?;
         let uuid = self.attr(element, "on_node_uuid").unwrap_or_default();
-        let node = self.attr(element, "on_node").map(|name| Place { name, uuid });
-        Some(Header {
+        let node = self.attr(element, "on_node").map(|name| TargetNode { name, uuid });
+        Some(ActionHeader {
             kind,
             mode: self.attr(element, "mode"),
             id,
@@ -165,8 +166,8 @@ impl GraphReader {
         }
     }
 
-    fn resource(&mut self, element: NodeRef<'_>) -> Option<Resource> {
-        Some(Resource {
+    fn resource(&mut self, element: NodeRef<'_>) -> Option<ActionResource> {
+        Some(ActionResource {
             element: self.text(element.name()),
             id: self.attr(element, "id")?,
             long_id: self.attr(element, "long-id"),
@@ -184,7 +185,7 @@ fn children_named<'d>(
     element.elements().filter(move |child| child.is(name))
 }
 
-impl Kind {
+impl ActionKind {
     fn of_element(name: &str) -> Option<Self> {
         [Self::Resource, Self::Pseudo, Self::Cluster]
             .into_iter()

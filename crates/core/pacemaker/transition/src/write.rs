@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use ha_xml::{Document, EditError, NodeId};
 
-use crate::graph::{Action, Graph, Header, Input, Resource, Settings, Text};
+use crate::graph::{
+    Action, ActionHeader, ActionResource, Graph, GraphSettings, SharedStr, SynapseInput,
+};
 
 impl Graph {
     /// Writes the graph as a new document.
@@ -55,7 +57,7 @@ impl Graph {
 
 struct Writer<'d, 'g> {
     document: &'d mut Document,
-    headers: BTreeMap<u32, &'g Header>,
+    headers: BTreeMap<u32, &'g ActionHeader>,
 }
 
 impl Writer<'_, '_> {
@@ -67,12 +69,12 @@ impl Writer<'_, '_> {
         &mut self,
         element: NodeId,
         name: &str,
-        value: Option<&Text>,
+        value: Option<&SharedStr>,
     ) -> Result<(), EditError> {
         value.map_or(Ok(()), |value| self.set(element, name, value))
     }
 
-    fn settings(&mut self, element: NodeId, settings: &Settings) -> Result<(), EditError> {
+    fn settings(&mut self, element: NodeId, settings: &GraphSettings) -> Result<(), EditError> {
         self.set(element, "cluster-delay", &settings.cluster_delay)?;
         let timeout =
             if settings.has_fencing_names { "fencing-timeout" } else { "stonith-timeout" };
@@ -88,11 +90,11 @@ impl Writer<'_, '_> {
         }
     }
 
-    fn input(&mut self, inputs: NodeId, input: &Input) -> Result<(), EditError> {
+    fn input(&mut self, inputs: NodeId, input: &SynapseInput) -> Result<(), EditError> {
         let header = match input {
-            Input::Other(header) => header,
+            SynapseInput::Inline(header) => header,
             // An ID that is not in the graph has no header to write.
-            Input::Action(id) => match self.headers.get(id) {
+            SynapseInput::Action(id) => match self.headers.get(id) {
                 Some(header) => *header,
                 None => return Ok(()),
             },
@@ -102,7 +104,7 @@ impl Writer<'_, '_> {
         self.header(trigger, &header).map(|_| ())
     }
 
-    fn header(&mut self, parent: NodeId, header: &Header) -> Result<NodeId, EditError> {
+    fn header(&mut self, parent: NodeId, header: &ActionHeader) -> Result<NodeId, EditError> {
         let element = self.document.add_element(parent, header.kind.element())?;
         self.set_optional(element, "mode", header.mode.as_ref())?;
         self.set(element, "id", &header.id.to_string())?;
@@ -155,7 +157,7 @@ impl Writer<'_, '_> {
         Ok(())
     }
 
-    fn resource(&mut self, element: NodeId, resource: &Resource) -> Result<(), EditError> {
+    fn resource(&mut self, element: NodeId, resource: &ActionResource) -> Result<(), EditError> {
         let resource_element = self.document.add_element(element, &resource.element)?;
         self.set(resource_element, "id", &resource.id)?;
         self.set_optional(resource_element, "long-id", resource.long_id.as_ref())?;

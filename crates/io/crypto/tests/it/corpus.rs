@@ -26,7 +26,9 @@ fn read(bytes: &[u8], envelopes: &[Envelope]) -> [Result<(), RejectReason>; 2] {
             assert!(clear.len() < datagram.len());
             stamp
         });
-        filter.check(Mono(1), IpAddr::from([10, 0, 0, 2]), stamp).map_err(|rejection| rejection.why)
+        filter
+            .check(Mono(1), IpAddr::from([10, 0, 0, 2]), stamp)
+            .map_err(|rejection| rejection.reason)
     };
     [check(), check()]
 }

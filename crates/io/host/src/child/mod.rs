@@ -16,7 +16,7 @@ mod start;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use sansio::edge::{Child, ChildEvent, Input, Said, Spawn};
+use sansio::edge::{Child, ChildEvent, ChildOutput, Input, Spawn};
 use tokio::sync::{mpsc, oneshot};
 
 use self::packed_env::PackedEnv;
@@ -123,7 +123,7 @@ impl<R: Send + 'static> Children<R> {
             self.waiting.remove(at);
             self.report(
                 child,
-                ChildEvent::Signalled { signal: libc::SIGKILL, said: Said::default() },
+                ChildEvent::Signalled { signal: libc::SIGKILL, output: ChildOutput::default() },
             );
         }
     }

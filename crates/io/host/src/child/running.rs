@@ -13,7 +13,7 @@ use std::time::Duration;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
-use sansio::edge::{ChildEvent, Said, Spawn};
+use sansio::edge::{ChildEvent, ChildOutput, Spawn};
 use tokio::io::unix::AsyncFd;
 use tokio::net::unix::pipe;
 use tokio::sync::oneshot;
@@ -50,14 +50,14 @@ pub(super) struct WatchOptions {
 
 impl WatchOptions {
     pub(super) fn of(spawn: &Spawn, grace: Duration) -> Self {
-        let requested = spawn.care.stderr_max;
+        let requested = spawn.options.stderr_max;
         Self {
             program: spawn.program.clone(),
             grace,
             stdout_max: spawn.stdout_max,
             stderr_max: if requested == 0 { LOGGED_STDERR_BYTES } else { requested },
             stderr_is_logged: requested == 0,
-            kill_leader_only: spawn.care.spares_group,
+            kill_leader_only: spawn.options.kill_leader_only,
         }
     }
 }
@@ -194,10 +194,10 @@ impl RunningChild {
         }
         self.report_stderr();
         let (pid, stdout) = (self.process.id(), self.stdout.captured);
-        let output = Said { pid, stdout, stderr: self.stderr.captured };
+        let output = ChildOutput { pid, stdout, stderr: self.stderr.captured };
         match (kill_state, status) {
             (KillState::Terminated | KillState::Killed { timed_out: true }, _) => {
-                ChildEvent::TimedOut { said: output }
+                ChildEvent::TimedOut { output }
             }
             (_, Ok(status)) => exit_event(status, output),
             (_, Err(error)) => {
@@ -221,12 +221,10 @@ impl RunningChild {
     }
 }
 
-fn exit_event(status: ExitStatus, output: Said) -> ChildEvent {
+fn exit_event(status: ExitStatus, output: ChildOutput) -> ChildEvent {
     match (status.code(), status.signal()) {
-        (Some(code), _) => ChildEvent::Exited { code, said: output },
-        (None, signal) => {
-            ChildEvent::Signalled { signal: signal.unwrap_or(libc::SIGKILL), said: output }
-        }
+        (Some(code), _) => ChildEvent::Exited { code, output },
+        (None, signal) => ChildEvent::Signalled { signal: signal.unwrap_or(libc::SIGKILL), output },
     }
 }
 

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nix::errno::Errno;
-use sansio::edge::{ChildEvent, Input, Said, Spawn};
+use sansio::edge::{ChildEvent, ChildOutput, Input, Spawn};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -76,7 +76,7 @@ async fn supervise(
 ) -> ChildEvent {
     let StartRequest { spawn, env, mut killed } = start;
     if killed.try_recv().is_ok() {
-        return ChildEvent::Signalled { signal: libc::SIGKILL, said: Said::default() };
+        return ChildEvent::Signalled { signal: libc::SIGKILL, output: ChildOutput::default() };
     }
     let grace = context.grace;
     let mut remaining = Duration::from_millis(spawn.timeout_ms).min(MAX_TIMEOUT);
@@ -89,7 +89,7 @@ async fn supervise(
         started = &mut starting => started.unwrap_or_else(|_| Err(StartError::System(Errno::EIO.into()))),
         () = count_down(&mut remaining, permit) => {
             abandon(starting);
-            return ChildEvent::TimedOut { said: Said::default() };
+            return ChildEvent::TimedOut { output: ChildOutput::default() };
         }
         _ = &mut killed => match timeout(grace, &mut starting).await {
             // The child may already have run, so kill it the normal way to collect its output.
@@ -101,7 +101,7 @@ async fn supervise(
             }
             Err(_) => {
                 abandon(starting);
-                return ChildEvent::Signalled { signal: libc::SIGKILL, said: Said::default() };
+                return ChildEvent::Signalled { signal: libc::SIGKILL, output: ChildOutput::default() };
             }
         },
     };
@@ -163,10 +163,10 @@ fn fork(spawn: Spawn, env: &PackedEnv, context: &StartContext) -> Result<Started
         env.pairs().map(|(name, value)| (name.into(), value.into())).collect();
     let (mut secrets, mut masker) =
         (Vec::new(), crate::secret::masker_for_child(&env, &spawn.stdin));
-    for secret in &spawn.care.secrets {
+    for secret in &spawn.options.secrets {
         let value = crate::secret::read(&secret.file).map_err(StartError::NoSecret)?;
         masker.add_value(&value);
-        if spawn.care.secrets_in_input {
+        if spawn.options.secrets_on_stdin {
             secrets.extend([secret.variable.as_bytes(), b"=", &value, b"\n"].concat());
         } else {
             env.insert((&secret.variable).into(), OsStr::from_bytes(&value).into());
@@ -174,9 +174,9 @@ fn fork(spawn: Spawn, env: &PackedEnv, context: &StartContext) -> Result<Started
     }
     let has_stdin = !spawn.stdin.is_empty() || !secrets.is_empty();
     let spec = ExecSpec { program: spawn.program, args: spawn.args, env, has_stdin };
-    let registration = spawn.care.recorded_as.as_deref().zip(context.registry);
+    let registration = spawn.options.registry_name.as_deref().zip(context.registry);
     let slot = registration.and_then(|(name, registry)| registry.reserve(name));
-    let setup = ChildSetup { user: spawn.care.user, slot: slot.as_ref().map(Slot::location) };
+    let setup = ChildSetup { user: spawn.options.user, slot: slot.as_ref().map(Slot::location) };
     let process = launch::launch(&spec, context.baseline, setup).map_err(StartError::System)?;
     Ok(StartedChild { process, slot, secrets, masker })
 }

@@ -12,18 +12,18 @@ fn rename(from: &str, to: &str) -> FileStep {
     FileStep::Rename { from: from.into(), to: to.into() }
 }
 
-fn content(directory: &Folder, name: &str) -> Option<Vec<u8>> {
+fn content(directory: &StateDirectory, name: &str) -> Option<Vec<u8>> {
     let read = FileStep::Read { name: name.into(), max: 100 };
-    match directory.perform(&[read]).unwrap().remove(0) {
-        FileFound::Content(content) => content,
-        FileFound::Listed(_) => unreachable!("a read gives content"),
+    match directory.execute(&[read]).unwrap().remove(0) {
+        FileStepResult::Content(content) => content,
+        FileStepResult::Listed(_) => unreachable!("a read gives content"),
     }
 }
 
 #[test]
 fn a_program_does_its_steps_in_order() {
     let dir = tempfile::tempdir().unwrap();
-    let directory = Folder::locked(dir.path());
+    let directory = StateDirectory::locked(dir.path());
     let steps = [
         create("f.new", b"old"),
         rename("f.new", "f"),
@@ -32,9 +32,9 @@ fn a_program_does_its_steps_in_order() {
         rename("f.new", "f"),
         append("f", 3, b"er"),
         FileStep::Remove { name: "nothing".into() },
-        FileStep::SyncFolder,
+        FileStep::SyncDirectory,
     ];
-    assert_eq!(directory.perform(&steps), Ok(vec![]));
+    assert_eq!(directory.execute(&steps), Ok(vec![]));
     assert_eq!(content(&directory, "f").unwrap(), b"newer");
     assert_eq!(content(&directory, "archive").unwrap(), b"old");
     assert_eq!(content(&directory, "f.new"), None);
@@ -45,63 +45,64 @@ fn a_program_does_its_steps_in_order() {
 #[test]
 fn it_ends_at_the_first_step_that_fails() {
     let dir = tempfile::tempdir().unwrap();
-    let directory = Folder::locked(dir.path());
+    let directory = StateDirectory::locked(dir.path());
     let failed =
         |step, errno: Errno| Err(FilesFailed { step, error: FileError::System(errno as i32) });
     let steps = [create("f", b"x"), rename("missing", "f"), create("g", b"x")];
-    assert_eq!(directory.perform(&steps), failed(1, Errno::ENOENT));
+    assert_eq!(directory.execute(&steps), failed(1, Errno::ENOENT));
     assert_eq!(content(&directory, "g"), None);
     let link = FileStep::Link { from: "f".into(), to: "f".into() };
-    assert_eq!(directory.perform(&[link]), failed(0, Errno::EEXIST));
+    assert_eq!(directory.execute(&[link]), failed(0, Errno::EEXIST));
     let read = FileStep::Read { name: "f".into(), max: 0 };
-    assert_eq!(directory.perform(&[read]), failed(0, Errno::EFBIG));
+    assert_eq!(directory.execute(&[read]), failed(0, Errno::EFBIG));
     for bad in ["../f", "/etc/passwd", "", "."] {
-        assert_eq!(directory.perform(&[create(bad, b"")]), failed(0, Errno::EINVAL));
-        assert_eq!(directory.perform(&[rename("f", bad)]), failed(0, Errno::EINVAL));
+        assert_eq!(directory.execute(&[create(bad, b"")]), failed(0, Errno::EINVAL));
+        assert_eq!(directory.execute(&[rename("f", bad)]), failed(0, Errno::EINVAL));
         let read = FileStep::Read { name: bad.into(), max: 9 };
-        assert_eq!(directory.perform(&[read]), failed(0, Errno::EINVAL));
+        assert_eq!(directory.execute(&[read]), failed(0, Errno::EINVAL));
     }
 }
 
 #[test]
 fn a_torn_end_is_written_over() {
     let dir = tempfile::tempdir().unwrap();
-    let directory = Folder::locked(dir.path());
-    directory.perform(&[create("f", b"whole|to")]).unwrap();
-    directory.perform(&[append("f", 6, b"more")]).unwrap();
+    let directory = StateDirectory::locked(dir.path());
+    directory.execute(&[create("f", b"whole|to")]).unwrap();
+    directory.execute(&[append("f", 6, b"more")]).unwrap();
     assert_eq!(content(&directory, "f").unwrap(), b"whole|more");
-    let shorter = directory.perform(&[append("f", 99, b"x")]);
+    let shorter = directory.execute(&[append("f", 99, b"x")]);
     assert_eq!(shorter, Err(FilesFailed { step: 0, error: FileError::Changed }));
 }
 
 #[test]
 fn what_is_expected_is_compared_by_content() {
     let dir = tempfile::tempdir().unwrap();
-    let directory = Folder::locked(dir.path());
-    let expect = |is: &[u8]| FileStep::Expect { name: "f".into(), is: vec![Print::of(is)] };
-    assert_eq!(directory.perform(&[expect(b"x")]), Ok(vec![]));
-    directory.perform(&[create("f", b"x")]).unwrap();
-    assert_eq!(directory.perform(&[expect(b"x")]), Ok(vec![]));
+    let directory = StateDirectory::locked(dir.path());
+    let expect =
+        |is: &[u8]| FileStep::Expect { name: "f".into(), any_of: vec![Fingerprint::of(is)] };
+    assert_eq!(directory.execute(&[expect(b"x")]), Ok(vec![]));
+    directory.execute(&[create("f", b"x")]).unwrap();
+    assert_eq!(directory.execute(&[expect(b"x")]), Ok(vec![]));
     let changed = Err(FilesFailed { step: 0, error: FileError::Changed });
-    assert_eq!(directory.perform(&[expect(b"y")]), changed);
+    assert_eq!(directory.execute(&[expect(b"y")]), changed);
 }
 
 #[test]
 fn no_link_is_written_through_or_read_by_root_and_no_fifo_is_waited_for() {
     let dir = tempfile::tempdir().unwrap();
-    let directory = Folder::locked(dir.path());
+    let directory = StateDirectory::locked(dir.path());
     let victim = dir.path().join("victim");
     std::fs::write(&victim, "mine").unwrap();
     std::os::unix::fs::symlink(&victim, dir.path().join("f")).unwrap();
     nix::unistd::mkfifo(&dir.path().join("fifo"), Mode::S_IRUSR).unwrap();
-    assert!(directory.perform(&[append("f", 4, b"x")]).is_err());
-    let read = |name: &str| directory.perform(&[FileStep::Read { name: name.into(), max: 99 }]);
+    assert!(directory.execute(&[append("f", 4, b"x")]).is_err());
+    let read = |name: &str| directory.execute(&[FileStep::Read { name: name.into(), max: 99 }]);
     assert!(read("fifo").is_err());
     assert_eq!(read("f").is_err(), Uid::effective().is_root());
-    directory.perform(&[create("f", b"new")]).unwrap();
+    directory.execute(&[create("f", b"new")]).unwrap();
     assert_eq!(std::fs::read_to_string(&victim).unwrap(), "mine");
-    let listed = directory.perform(&[FileStep::List { prefix: "f".into() }]).unwrap().remove(0);
-    let FileFound::Listed(listed) = listed else { unreachable!("a listing") };
+    let listed = directory.execute(&[FileStep::List { prefix: "f".into() }]).unwrap().remove(0);
+    let FileStepResult::Listed(listed) = listed else { unreachable!("a listing") };
     let usable: Vec<_> = listed.iter().map(|file| (file.name.as_str(), file.usable)).collect();
     assert_eq!(usable, [("f", true), ("fifo", false)]);
 }
@@ -109,14 +110,14 @@ fn no_link_is_written_through_or_read_by_root_and_no_fifo_is_waited_for() {
 #[test]
 fn a_second_user_finds_it_busy_and_a_reader_does_not_mind() {
     let dir = tempfile::tempdir().unwrap();
-    let first = Folder::locked(dir.path());
-    first.perform(&[create("f", b"x")]).unwrap();
-    let second = Folder::locked(dir.path());
+    let first = StateDirectory::locked(dir.path());
+    first.execute(&[create("f", b"x")]).unwrap();
+    let second = StateDirectory::locked(dir.path());
     let busy = FilesFailed { step: 0, error: FileError::System(Errno::EWOULDBLOCK as i32) };
-    assert_eq!(second.perform(&[create("f", b"y")]), Err(busy));
-    assert_eq!(content(&Folder::shared(dir.path()), "f").unwrap(), b"x");
+    assert_eq!(second.execute(&[create("f", b"y")]), Err(busy));
+    assert_eq!(content(&StateDirectory::shared(dir.path()), "f").unwrap(), b"x");
     drop(first);
-    assert_eq!(second.perform(&[create("f", b"y")]), Ok(vec![]));
+    assert_eq!(second.execute(&[create("f", b"y")]), Ok(vec![]));
 }
 
 #[tokio::test]

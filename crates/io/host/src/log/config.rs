@@ -50,13 +50,12 @@ pub enum Target {
 }
 
 /// The syslog facility `daemon`.
-#[deprecated = "later:DAEMON=DAEMON_FACILITY"]
-pub const DAEMON: u8 = 3;
+pub const DAEMON_FACILITY: u8 = 3;
 const FACILITIES: [(&str, u8); 20] = [
     ("kern", 0),
     ("user", 1),
     ("mail", 2),
-    ("daemon", DAEMON),
+    ("daemon", DAEMON_FACILITY),
     ("auth", 4),
     ("syslog", 5),
     ("lpr", 6),

@@ -10,8 +10,7 @@ use crate::clock::{self, LocalTime};
 
 /// The layout of lines in files, on stderr and in syslog.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Form=Format"]
-pub enum Form {
+pub enum Format {
     /// Pacemaker's detail log: `Nov 21 09:00:00.123 host daemon [pid] (part) level: text`. The
     /// daemon's name is padded to 20 columns and a tab precedes the level, as tools that read this
     /// log expect.
@@ -34,26 +33,26 @@ pub enum Timestamp {
 #[derive(Debug, Default)]
 pub(crate) struct SharedFormat(AtomicU8);
 
-const FORMATS: [Form; 4] = [
-    Form::Detail,
-    Form::Corosync(Timestamp::None),
-    Form::Corosync(Timestamp::Seconds),
-    Form::Corosync(Timestamp::Milliseconds),
+const FORMATS: [Format; 4] = [
+    Format::Detail,
+    Format::Corosync(Timestamp::None),
+    Format::Corosync(Timestamp::Seconds),
+    Format::Corosync(Timestamp::Milliseconds),
 ];
 
 impl SharedFormat {
-    pub(crate) fn new(format: Form) -> Self {
+    pub(crate) fn new(format: Format) -> Self {
         let this = Self::default();
         this.set(format);
         this
     }
 
-    pub(crate) fn set(&self, format: Form) {
+    pub(crate) fn set(&self, format: Format) {
         let number = FORMATS.iter().position(|known| *known == format).unwrap_or_default();
         self.0.store(u8::try_from(number).unwrap_or_default(), Ordering::Relaxed);
     }
 
-    fn get(&self) -> Form {
+    fn get(&self) -> Format {
         FORMATS[usize::from(self.0.load(Ordering::Relaxed)) % FORMATS.len()]
     }
 }
@@ -108,7 +107,7 @@ impl LogLine {
 
     /// `Nov 21 09:00:00.123 host daemon              [pid] (target) <tab>level: text`
     pub(crate) fn detail(&self, origin: &Origin) -> String {
-        if let Form::Corosync(timestamp) = origin.format.get() {
+        if let Format::Corosync(timestamp) = origin.format.get() {
             return self.corosync(origin, timestamp);
         }
         let LocalTime { month, day, hour, minute, second, millisecond } = self.at;
@@ -122,8 +121,8 @@ impl LogLine {
     /// The line for stderr. Corosync's format omits the pid, host and daemon there.
     pub(crate) fn terminal(&self, origin: &Origin) -> String {
         match origin.format.get() {
-            Form::Detail => self.detail(origin),
-            Form::Corosync(timestamp) => self.corosync_from(timestamp, ""),
+            Format::Detail => self.detail(origin),
+            Format::Corosync(timestamp) => self.corosync_from(timestamp, ""),
         }
     }
 
@@ -152,7 +151,7 @@ impl LogLine {
         let priority = u32::from(facility) * 8 + severity(self.level);
         let (daemon, pid, level, text) =
             (&origin.daemon, origin.pid, level_name(self.level), &self.text);
-        if let Form::Corosync(_) = origin.format.get() {
+        if let Format::Corosync(_) = origin.format.get() {
             let part = part_of(&self.target);
             return format!(
                 "<{priority}>{month} {day:>2} {hour:02}:{minute:02}:{second:02} {daemon}[{pid}]:   [{part:<6}] {text}"
@@ -253,14 +252,14 @@ mod tests {
     #[test]
     fn corosync_s_form_names_the_part() {
         let origin = origin();
-        origin.format.set(Form::Corosync(Timestamp::Milliseconds));
+        origin.format.set(Format::Corosync(Timestamp::Milliseconds));
         assert_eq!(
             line("A ring").detail(&origin),
             "Nov 21 10:00:00.123 [42] alpha corosync notice  [MAIN  ] A ring\n"
         );
         let wall = Wall(1_795_251_600_123_000_000);
         let of_ring = LogLine::at(wall, 3600, Level::Info, "TOTEM", "A ring");
-        origin.format.set(Form::Corosync(Timestamp::Seconds));
+        origin.format.set(Format::Corosync(Timestamp::Seconds));
         assert_eq!(of_ring.terminal(&origin), "Nov 21 10:00:00 info    [TOTEM ] A ring\n");
         assert_eq!(
             of_ring.detail(&origin),

@@ -26,8 +26,8 @@ use tracing::field::{Field, Visit};
 use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 
 use config::rank;
-pub use config::{DAEMON, SinkConfig, Target, facility};
-pub use format::{Form, Timestamp};
+pub use config::{DAEMON_FACILITY, SinkConfig, Target, facility};
+pub use format::{Format, Timestamp};
 pub(crate) use format::{LogLine, Origin, SharedFormat};
 pub(crate) use sinks::{Sink, defer_wakeups};
 pub(crate) use writers::ObservationFile;
@@ -90,7 +90,7 @@ impl Logs {
     ///
     /// # Errors
     /// A thread could not be started. The previous sinks then stay in use.
-    pub fn configure(&self, sinks: &[SinkConfig], format: Form) -> std::io::Result<()> {
+    pub fn configure(&self, sinks: &[SinkConfig], format: Format) -> std::io::Result<()> {
         self.set_sinks(sinks)?;
         self.shared.origin.format.set(format);
         Ok(())
@@ -131,9 +131,8 @@ impl Logs {
     }
 
     /// Logs a line for a subsystem, from outside the core.
-    #[deprecated = "later:say=emit"]
-    pub fn say(&self, part: &str, level: Level, text: &str) {
-        say(part, level, text);
+    pub fn emit(&self, part: &str, level: Level, text: &str) {
+        emit(part, level, text);
     }
 
     /// Makes every sink reopen its file or socket before its next line.
@@ -164,8 +163,7 @@ impl Logs {
 }
 
 /// Logs a line for the subsystem `part`.
-#[deprecated = "later:say=emit"]
-pub fn say(part: &str, level: Level, text: &str) {
+pub fn emit(part: &str, level: Level, text: &str) {
     match level {
         Level::Critical => tracing::error!(part, severity = CRITICAL, "{text}"),
         Level::Error => tracing::error!(part, "{text}"),

@@ -20,7 +20,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use sansio::Mono;
-use sansio::edge::{Link, NetworkOrder};
+use sansio::edge::{Link, NetworkCommand};
 
 use self::bursts::BurstMeter;
 use self::socket::Socket;
@@ -41,8 +41,7 @@ const INTERFACE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 #[derive(Clone)]
 pub struct Network {
     /// Succeeds if the network is up. The error explains why it is not.
-    #[deprecated = "later:is_there=check_up"]
-    pub is_there: Arc<dyn Fn() -> Result<(), BoxError> + Send + Sync>,
+    pub check_up: Arc<dyn Fn() -> Result<(), BoxError> + Send + Sync>,
     /// The index of the network's interface, if the sockets depend on it.
     pub interface: Arc<dyn Fn() -> Option<u32> + Send + Sync>,
     /// Binds one socket for each link.
@@ -94,7 +93,7 @@ impl Links {
         network: Option<Network>,
         protection: Option<Box<dyn Protection>>,
     ) -> Result<Self, OpenLinksError> {
-        let down_reason = network.as_ref().and_then(|network| (network.is_there)().err());
+        let down_reason = network.as_ref().and_then(|network| (network.check_up)().err());
         let down_reason = down_reason.map(|error| error.to_string());
         let bound = match &network {
             Some(network) if down_reason.is_none() => {
@@ -132,21 +131,21 @@ impl Links {
         self
     }
 
-    pub(crate) fn apply(&mut self, command: NetworkOrder) {
+    pub(crate) fn apply(&mut self, command: NetworkCommand) {
         match command {
-            NetworkOrder::Bind(link, address) => self.bind(link, address),
-            NetworkOrder::Unbind(link) => {
+            NetworkCommand::Bind(link, address) => self.bind(link, address),
+            NetworkCommand::Unbind(link) => {
                 self.sockets.remove(&link);
                 self.unbound.remove(&link);
             }
-            NetworkOrder::CreateTap(link, tap) => match TapDevice::create(&tap) {
+            NetworkCommand::CreateTap(link, tap) => match TapDevice::create(&tap) {
                 Ok(device) => self.tap = Some((link, device)),
                 Err(error) => tracing::error!("Cannot create the interface {}: {error}", tap.name),
             },
-            NetworkOrder::RaiseTap => self.tap.iter().for_each(|(_, device)| device.bring_up()),
-            NetworkOrder::RemoveTap => self.tap = None,
-            NetworkOrder::Key(step) => self.protection.change_key(step),
-            NetworkOrder::WatchRefusals(is_on) => self.watches_refusals = is_on,
+            NetworkCommand::RaiseTap => self.tap.iter().for_each(|(_, device)| device.bring_up()),
+            NetworkCommand::RemoveTap => self.tap = None,
+            NetworkCommand::Key(step) => self.protection.change_key(step),
+            NetworkCommand::WatchRefusals(is_on) => self.watches_refusals = is_on,
         }
     }
 
@@ -174,7 +173,7 @@ impl Links {
     /// such a change, returns whether it is up, and the reason if it is not.
     pub(crate) fn check_network(&mut self) -> Option<(bool, String)> {
         let network = self.network.clone()?;
-        match ((network.is_there)(), &self.down_reason) {
+        match ((network.check_up)(), &self.down_reason) {
             (Ok(()), None) | (Err(_), Some(_)) => None,
             (Err(why), None) => {
                 let why = why.to_string();
@@ -283,7 +282,7 @@ impl Links {
         }
         self.next_interface_check = now + INTERFACE_CHECK_INTERVAL;
         let is_replaced =
-            |it: &&Network| crate::sys::is_interface_gone(index) && (it.is_there)().is_ok();
+            |it: &&Network| crate::sys::is_interface_gone(index) && (it.check_up)().is_ok();
         if self.network.as_ref().filter(is_replaced).is_some() {
             tracing::info!("Binding again, because the network interface has been replaced");
             self.sockets.clear();
@@ -335,7 +334,7 @@ mod tests {
         // A socket that is connected elsewhere acts like a closed port, but keeps the port
         // reserved.
         closed.connect(open.local_addr().unwrap()).unwrap();
-        sender.apply(NetworkOrder::WatchRefusals(true));
+        sender.apply(NetworkCommand::WatchRefusals(true));
         let mut refused = sender.refusals();
         for to in [&closed, &open] {
             sender.send(Link(0), to.local_addr().unwrap(), vec![7]);

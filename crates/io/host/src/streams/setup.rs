@@ -188,10 +188,10 @@ impl LimitedLog {
         let admitted = self.0.lock().unwrap_or_else(PoisonError::into_inner).admit(Instant::now());
         match admitted {
             None => {}
-            Some(0) => crate::log::say("remote", level, text),
+            Some(0) => crate::log::emit("remote", level, text),
             Some(count) => {
                 let text = format!("{text} ({count} similar messages were suppressed)");
-                crate::log::say("remote", level, &text);
+                crate::log::emit("remote", level, &text);
             }
         }
     }

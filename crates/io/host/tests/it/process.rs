@@ -131,8 +131,8 @@ fn a_panic_of_the_core_is_logged_and_recorded() {
     assert!(std::fs::read_to_string(&log).expect("a log").contains("as asked"));
     let report = crate::recording::play(&scratch.path().join("rec"), 0);
     assert!(report.is_same(), "{report:?}");
-    assert_eq!(report.missing.len(), 1, "{report:?}");
-    assert!(report.missing[0].contains("the core panicked"), "{report:?}");
+    assert_eq!(report.gaps.len(), 1, "{report:?}");
+    assert!(report.gaps[0].contains("the core panicked"), "{report:?}");
 }
 
 #[test]

@@ -49,7 +49,7 @@ fn a_run_replays_to_the_same_outputs() {
     wait_for("a tick", || (daemon.stats().0 > 0).then_some(()));
     stop(daemon);
     let report = play(&directory, 0);
-    assert!(report.is_same() && report.missing.is_empty(), "{report:?}");
+    assert!(report.is_same() && report.gaps.is_empty(), "{report:?}");
     assert!(report.inputs > 55 && report.deadlines > 0, "{report:?}");
     assert!(report.verified > 55, "{report:?}");
     let mode = |path: &Path| fs::metadata(path).expect("it is there").permissions().mode() & 0o777;
@@ -97,7 +97,7 @@ fn segments_are_bounded_and_each_with_a_snapshot_is_a_start() {
     }
     for first in 0..4 {
         let report = play(&directory, first);
-        assert!(report.is_same() && report.missing.is_empty(), "from {first}: {report:?}");
+        assert!(report.is_same() && report.gaps.is_empty(), "from {first}: {report:?}");
         assert_eq!(report.snapshots_verified, 3 - first as u64, "from {first}");
         assert!(report.inputs > 0);
     }
@@ -115,10 +115,10 @@ fn without_snapshots_a_middle_says_what_it_lacks() {
     }
     stop(daemon);
     let whole = play(&directory, 0);
-    assert!(whole.is_same() && whole.missing.is_empty() && whole.inputs > 200, "{whole:?}");
+    assert!(whole.is_same() && whole.gaps.is_empty() && whole.inputs > 200, "{whole:?}");
     let part = play(&directory, 1);
     assert_eq!(part.inputs, 0);
-    assert!(part.missing[0].contains("does not begin at the daemon's start"), "{part:?}");
+    assert!(part.gaps[0].contains("does not begin at the daemon's start"), "{part:?}");
 }
 
 #[test]
@@ -138,7 +138,7 @@ fn a_killed_daemon_leaves_a_good_recording_and_the_next_life_goes_on_behind_it()
         assert_eq!(segments(&directory).expect("a recording").len(), run);
     }
     let report = play(&directory, 0);
-    assert!(report.is_same() && report.missing.is_empty(), "{report:?}");
+    assert!(report.is_same() && report.gaps.is_empty(), "{report:?}");
     assert!(report.inputs > 100, "{report:?}");
 }
 
@@ -174,7 +174,7 @@ fn what_was_left_out_is_said() {
     stop(daemon);
     let report = play(&scratch.path().join("rec"), 0);
     assert!(report.is_same());
-    assert!(report.missing[0].contains("its payload was not recorded"), "{report:?}");
+    assert!(report.gaps[0].contains("its payload was not recorded"), "{report:?}");
 }
 
 #[test]
@@ -199,7 +199,7 @@ fn damage_is_reported_with_its_place_and_what_stands_before_is_used() {
         let report = play(&directory, 0);
         assert!(report.is_same(), "damage is no difference: {report:?}");
         // A cut between two entries cannot be detected.
-        if let Some(why) = report.missing.first() {
+        if let Some(why) = report.gaps.first() {
             assert!(why.contains("damaged at byte"), "{why}");
         }
     }

@@ -129,14 +129,14 @@ impl Client {
         let request = call.to_tool_xml(&self.client_id, self.last_call_id);
         let request = request.map_err(Error::Encode)?.into_bytes();
         let reply = match &mut self.link {
-            Link::Local(ipc) if call.options.has(CallOptions::SYNC_CALL) => {
+            Link::Local(ipc) if call.options.contains(CallOptions::SYNC_CALL) => {
                 let response = ipc.request(&request, Some(self.timeout));
                 let text = response.map_err(Error::Communication)?.text;
                 if let Some((envelope, output)) = split_large_reply(&text)
                     && let Some(code) = Incoming(envelope.root()).result()
                 {
                     self.check_call_id(&envelope)?;
-                    return Ok(Reply::with(code, Some(parse_range(text, output)?)));
+                    return Ok(Reply::new(code, Some(parse_range(text, output)?)));
                 }
                 let reply = parse(&text)?;
                 self.check_call_id(&reply)?;
@@ -151,7 +151,7 @@ impl Client {
                 self.wait_for_reply()?
             }
         };
-        Reply::read(reply).ok_or(Error::InvalidReply(ReplyError::NoReturnCode))
+        Reply::from_message(reply).ok_or(Error::InvalidReply(ReplyError::NoReturnCode))
     }
 
     /// Checks that a reply belongs to the last call.
@@ -194,7 +194,7 @@ impl Client {
     ) -> Result<Document, Error> {
         let remaining = deadline.saturating_duration_since(Instant::now());
         let text = match &mut self.link {
-            Link::Local(ipc) => match ipc.event(Some(remaining)) {
+            Link::Local(ipc) => match ipc.next_event(Some(remaining)) {
                 Ok(event) => event.text,
                 Err(crate::ipc::Error::Connection(qb_ipc::Error::TimedOut)) => {
                     return Err(Error::TimedOut);
@@ -212,8 +212,7 @@ impl Client {
     ///
     /// # Errors
     /// The request could not be sent, or the local CIB manager did not acknowledge it.
-    #[deprecated = "later:notify=set_subscription"]
-    pub fn notify(&mut self, kind: &str, is_enabled: bool) -> Result<(), Error> {
+    pub fn set_subscription(&mut self, kind: &str, is_enabled: bool) -> Result<(), Error> {
         match &mut self.link {
             Link::Local(ipc) => {
                 let response =
@@ -238,8 +237,7 @@ impl Client {
     ///
     /// # Errors
     /// [`Error::TimedOut`], or the connection has failed.
-    #[deprecated = "later:notification=next_notification"]
-    pub fn notification(&mut self, timeout: Duration) -> Result<Document, Error> {
+    pub fn next_notification(&mut self, timeout: Duration) -> Result<Document, Error> {
         let deadline = Instant::now() + timeout;
         loop {
             if let Some(queued) = self.notifications.pop_front() {
@@ -287,7 +285,7 @@ mod tests {
         let content = "<a b='1'/><!-- </cib_calldata> -->".repeat(40_000);
         let text = format!("<r cib_rc='0'><cib_calldata><cib>{content}</cib></cib_calldata></r>");
         let (envelope, output) = split_large_reply(text.as_bytes()).unwrap();
-        let whole = Reply::read(parse(text.as_bytes()).unwrap()).unwrap();
+        let whole = Reply::from_message(parse(text.as_bytes()).unwrap()).unwrap();
         assert_eq!(Incoming(envelope.root()).result(), Some(whole.code));
         let output = parse_range(text.into_bytes(), output).unwrap();
         assert!(output.same_as(&whole.into_output().unwrap()));

@@ -4,8 +4,8 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-use cib_store::{Config, Input, Output, Started, Store};
-use host::files::Folder;
+use cib_store::{Config, Input, LoadedCib, Output, Store};
+use host::files::StateDirectory;
 use sansio::edge::Level;
 use sansio::{Cancel, Core, Job, Mono, Now, Wall};
 
@@ -20,8 +20,8 @@ pub(super) enum Access {
 /// A [`Store`] whose file operations and jobs are executed at once, on the calling thread.
 pub(super) struct BlockingStore<'a> {
     store: Store,
-    files: &'a Folder,
-    loaded: Option<Box<Started>>,
+    files: &'a StateDirectory,
+    loaded: Option<Box<LoadedCib>>,
     /// The store's reason for rejecting the files.
     rejection: Option<String>,
     has_stopped: bool,
@@ -32,7 +32,7 @@ impl<'a> BlockingStore<'a> {
     /// Creates a store on `files`. `directory` is their path, for log messages.
     pub(super) fn new(
         directory: &Path,
-        files: &'a Folder,
+        files: &'a StateDirectory,
         access: Access,
     ) -> Result<Self, CibFilesError> {
         let mut random = [0; 16];
@@ -40,10 +40,10 @@ impl<'a> BlockingStore<'a> {
             .and_then(|mut source| source.read_exact(&mut random))
             .map_err(CibFilesError::NoRandomness)?;
         let store = Store::new(Config {
-            folder: directory.display().to_string(),
+            directory: directory.display().to_string(),
             writes: access == Access::ReadWrite,
             keep_status: false,
-            nothing: "<cib/>".into(),
+            empty_cib: "<cib/>".into(),
             random,
         });
         Ok(Self {
@@ -57,7 +57,7 @@ impl<'a> BlockingStore<'a> {
     }
 
     /// Reads the files, as the daemon does when it starts.
-    pub(super) fn load(&mut self) -> Result<Started, CibFilesError> {
+    pub(super) fn load(&mut self) -> Result<LoadedCib, CibFilesError> {
         self.execute_outputs();
         if let Some(loaded) = self.loaded.take() {
             return Ok(*loaded);
@@ -89,20 +89,20 @@ impl<'a> BlockingStore<'a> {
         while let Some(output) = self.store.poll_output() {
             match output {
                 Output::Files { id, steps, .. } => {
-                    let outcome = self.files.perform(&steps);
-                    self.handle(Input::Files { id, outcome });
+                    let outcome = self.files.execute(&steps);
+                    self.handle(Input::FilesDone { id, outcome });
                 }
                 Output::MakeBase { id, job } => {
                     let base = job.run(&Cancel::new(&|| false));
                     self.handle(Input::BaseMade { id, base });
                 }
-                Output::Started(loaded) => self.loaded = Some(loaded),
-                Output::Refused(reason) => self.rejection = Some(reason),
+                Output::Loaded(loaded) => self.loaded = Some(loaded),
+                Output::LoadFailed(reason) => self.rejection = Some(reason),
                 Output::Log { level, text } => self.log.push((level, text)),
                 Output::Stopped => self.has_stopped = true,
                 Output::Durable(_)
                 | Output::NotDurable(_)
-                | Output::Checked { .. }
+                | Output::TestWriteDone { .. }
                 | Output::State(_) => {}
             }
         }

@@ -14,11 +14,11 @@ mod error;
 use std::path::Path;
 use std::time::Duration;
 
-use cib_store::{From, Input, names};
+use cib_store::{CibSource, Input, names};
 use ha_xml::Document;
-use host::files::Folder;
+use host::files::StateDirectory;
 use nix::libc::{ENOENT, EWOULDBLOCK};
-use sansio::edge::{FileError, FileFound, FileStep, FilesFailed, Level, Listing};
+use sansio::edge::{FileEntry, FileError, FileStep, FileStepResult, FilesFailed, Level};
 
 use blocking_store::{Access, BlockingStore};
 pub use error::CibFilesError;
@@ -28,11 +28,9 @@ const MAX_READ_ATTEMPTS: usize = 20;
 
 /// The result of [`settle`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Settled=SettleOutcome"]
-pub enum Settled {
+pub enum SettleOutcome {
     /// There is no journal, or no such directory.
-    #[deprecated = "later:Nothing=NoJournal"]
-    Nothing,
+    NoJournal,
     /// `cib.xml` is up to date. These are the lines that a starting daemon would have logged.
     Done(Vec<(Level, String)>),
     /// Another process, normally the running daemon, has locked the files. Use [`read_current`].
@@ -50,31 +48,31 @@ pub fn settle(
     directory: &Path,
     owner: Option<(u32, u32)>,
     lock_timeout: Duration,
-) -> Result<Settled, CibFilesError> {
-    let mut files = Folder::locked(directory).patient(lock_timeout);
+) -> Result<SettleOutcome, CibFilesError> {
+    let mut files = StateDirectory::locked(directory).with_lock_timeout(lock_timeout);
     if let Some((uid, gid)) = owner {
         files = files.owned_by(uid, gid);
     }
     // The first file operation takes the lock, which is held until `files` is dropped.
     let entries = match list_cib_files(&files) {
         Ok(entries) => entries,
-        Err(FileError::System(EWOULDBLOCK)) => return Ok(Settled::InUse),
-        Err(FileError::System(ENOENT)) => return Ok(Settled::Nothing),
+        Err(FileError::System(EWOULDBLOCK)) => return Ok(SettleOutcome::InUse),
+        Err(FileError::System(ENOENT)) => return Ok(SettleOutcome::NoJournal),
         Err(error) => return Err(CibFilesError::unreadable(directory, error)),
     };
     if !has_journal(&entries) {
-        return Ok(Settled::Nothing);
+        return Ok(SettleOutcome::NoJournal);
     }
 
     let mut store = BlockingStore::new(directory, &files, Access::ReadWrite)?;
-    if store.load()?.from != From::Nothing {
+    if store.load()?.source != CibSource::Empty {
         // The store waits for this before it writes. The daemon validates the CIB when it starts.
-        store.handle(Input::Judged { valid: true });
+        store.handle(Input::Validated { valid: true });
     }
     // A clean stop writes all changes to `cib.xml` and removes the journal.
     store.handle(Input::Stop);
     if store.has_stopped() && list_cib_files(&files).is_ok_and(|entries| !has_journal(&entries)) {
-        return Ok(Settled::Done(store.into_log()));
+        return Ok(SettleOutcome::Done(store.into_log()));
     }
     let errors = store.into_log().into_iter().filter(|(level, _)| *level == Level::Error);
     Err(CibFilesError::NotSettled { logged_errors: errors.map(|(_, text)| text).collect() })
@@ -85,38 +83,37 @@ pub fn settle(
 ///
 /// # Errors
 /// The files cannot be read, or they keep changing.
-#[deprecated = "later:current=read_current"]
-pub fn current(directory: &Path) -> Result<Option<Document>, CibFilesError> {
+pub fn read_current(directory: &Path) -> Result<Option<Document>, CibFilesError> {
     // Each pass opens the directory again, in case it has been replaced.
     let list = || {
-        list_cib_files(&Folder::shared(directory))
+        list_cib_files(&StateDirectory::shared(directory))
             .map_err(|error| CibFilesError::unreadable(directory, error))
     };
     for _ in 0..MAX_READ_ATTEMPTS {
         let before = list()?;
-        let files = Folder::shared(directory);
+        let files = StateDirectory::shared(directory);
         let loaded = BlockingStore::new(directory, &files, Access::ReadOnly)?.load();
         // If the daemon has replaced a file meanwhile, the files that were read may not belong
         // together. Neither a result nor an error can then be trusted.
         if list()? == before {
             let loaded = loaded?;
-            return Ok((loaded.from != From::Nothing).then_some(loaded.cib));
+            return Ok((loaded.source != CibSource::Empty).then_some(loaded.cib));
         }
     }
     Err(CibFilesError::KeepsChanging { directory: directory.to_owned() })
 }
 
-fn list_cib_files(files: &Folder) -> Result<Vec<Listing>, FileError> {
+fn list_cib_files(files: &StateDirectory) -> Result<Vec<FileEntry>, FileError> {
     let results = files
-        .perform(&[FileStep::List { prefix: "cib".into() }])
+        .execute(&[FileStep::List { prefix: "cib".into() }])
         .map_err(|failed: FilesFailed| failed.error)?;
     let listings = results.into_iter().filter_map(|result| match result {
-        FileFound::Listed(entries) => Some(entries),
-        FileFound::Content(_) => None,
+        FileStepResult::Listed(entries) => Some(entries),
+        FileStepResult::Content(_) => None,
     });
     Ok(listings.flatten().collect())
 }
 
-fn has_journal(entries: &[Listing]) -> bool {
+fn has_journal(entries: &[FileEntry]) -> bool {
     entries.iter().any(|entry| entry.name == names::JOURNAL)
 }

@@ -62,9 +62,8 @@ impl Client {
 
     /// Returns a notification that has already arrived, without waiting. If there is none, the
     /// error is [`Error::Communication`].
-    #[deprecated = "later:event=poll_notification"]
-    pub fn event(&mut self) -> Result<Document, Error> {
-        let event = self.ipc.event(Some(Duration::ZERO)).map_err(Error::Communication)?;
+    pub fn poll_notification(&mut self) -> Result<Document, Error> {
+        let event = self.ipc.next_event(Some(Duration::ZERO)).map_err(Error::Communication)?;
         Document::parse(&event.text).map_err(|_| Error::Protocol)
     }
 

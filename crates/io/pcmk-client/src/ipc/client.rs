@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use messaging::ipc::{Codec, Flags, IpcError, Parts, Text};
+use messaging::ipc::{Codec, Flags, IpcError, IpcMessage, MultipartCodec};
 use qb_ipc::BlockingClient;
 use sansio::edge::Frame;
 
@@ -24,15 +24,14 @@ pub enum Error {
     Message(#[from] IpcError),
     /// The cluster user or group does not exist, so the server's credentials cannot be checked.
     #[error(transparent)]
-    #[deprecated = "later:Users=NoClusterUser"]
-    Users(ClusterUserError),
+    NoClusterUser(ClusterUserError),
 }
 
 /// A connection to one of Pacemaker's daemons, which must run as root or as the cluster user.
 pub struct Client {
     connection: BlockingClient,
     codec: Codec,
-    parts: Parts,
+    parts: MultipartCodec,
     last_request_id: i32,
 }
 
@@ -51,12 +50,12 @@ impl Client {
     /// # Errors
     /// As [`Client::connect`], or there is not enough shared memory.
     pub fn connect_with_buffer(service: &str, bytes: u32) -> Result<Self, Error> {
-        let user = ClusterUser::find().map_err(Error::Users)?;
+        let user = ClusterUser::find().map_err(Error::NoClusterUser)?;
         let mut options = crate::ipc::connect_options(user);
         options.max_msg_size = options.max_msg_size.max(bytes);
         let connection = BlockingClient::connect_with(service, &options)?;
         let buffer = usize::try_from(connection.max_msg_size()).unwrap_or(usize::MAX);
-        let parts = Parts::expecting(crate::ipc::header_format());
+        let parts = MultipartCodec::expecting(crate::ipc::header_format());
         Ok(Self { connection, codec: Codec { buffer }, parts, last_request_id: 0 })
     }
 
@@ -90,7 +89,7 @@ impl Client {
     ///
     /// # Errors
     /// The request could not be sent, or no valid response arrived in time.
-    pub fn request(&mut self, text: &[u8], timeout: Option<Duration>) -> Result<Text, Error> {
+    pub fn request(&mut self, text: &[u8], timeout: Option<Duration>) -> Result<IpcMessage, Error> {
         let request_id = self.send(Flags::CLIENT_RESPONSE, text)?;
         let deadline = timeout.map(|timeout| Instant::now() + timeout);
         loop {
@@ -109,8 +108,7 @@ impl Client {
     ///
     /// # Errors
     /// No valid event arrived in time, or the connection was closed.
-    #[deprecated = "later:event=next_event"]
-    pub fn event(&mut self, timeout: Option<Duration>) -> Result<Text, Error> {
+    pub fn next_event(&mut self, timeout: Option<Duration>) -> Result<IpcMessage, Error> {
         // After a timeout, the next call continues with the parts received so far.
         loop {
             if let Some(message) = self.parts.join(self.connection.recv_event(timeout)?)? {

@@ -6,18 +6,18 @@
 use std::path::Path;
 use std::sync::OnceLock;
 
-use messaging::ipc::Header;
+use messaging::ipc::HeaderFormat;
 
 /// The soname of libcrmcommon in all releases of Pacemaker 3.0.
 const SONAME: &str = "libcrmcommon.so.68";
 
 /// The header for connections that this process opens. `SYSTOLE_IPC_HEADER` overrides it.
-pub fn header_format() -> Header {
-    static HEADER: OnceLock<Header> = OnceLock::new();
+pub fn header_format() -> HeaderFormat {
+    static HEADER: OnceLock<HeaderFormat> = OnceLock::new();
     *HEADER.get_or_init(|| match std::env::var("SYSTOLE_IPC_HEADER").as_deref() {
-        Ok("classic") => Header::Classic,
-        Ok("multipart") => Header::Multipart,
-        _ => installed_library().map_or(Header::Classic, |file| format_of_library(&file)),
+        Ok("classic") => HeaderFormat::Classic,
+        Ok("multipart") => HeaderFormat::Multipart,
+        _ => installed_library().map_or(HeaderFormat::Classic, |file| format_of_library(&file)),
     })
 }
 
@@ -30,8 +30,12 @@ fn installed_library() -> Option<String> {
 }
 
 /// The number after the soname is 0 in Pacemaker 3.0.0, and grows with each release.
-fn format_of_library(file: &str) -> Header {
-    if file.starts_with(&format!("{SONAME}.0.")) { Header::Classic } else { Header::Multipart }
+fn format_of_library(file: &str) -> HeaderFormat {
+    if file.starts_with(&format!("{SONAME}.0.")) {
+        HeaderFormat::Classic
+    } else {
+        HeaderFormat::Multipart
+    }
 }
 
 #[cfg(test)]
@@ -40,8 +44,8 @@ mod tests {
 
     #[test]
     fn the_header_changed_in_pacemaker_3_0_1() {
-        assert_eq!(format_of_library("libcrmcommon.so.68.0.0"), Header::Classic);
-        assert_eq!(format_of_library("libcrmcommon.so.68.1.0"), Header::Multipart);
-        assert_eq!(format_of_library("libcrmcommon.so.68.2.1"), Header::Multipart);
+        assert_eq!(format_of_library("libcrmcommon.so.68.0.0"), HeaderFormat::Classic);
+        assert_eq!(format_of_library("libcrmcommon.so.68.1.0"), HeaderFormat::Multipart);
+        assert_eq!(format_of_library("libcrmcommon.so.68.2.1"), HeaderFormat::Multipart);
     }
 }

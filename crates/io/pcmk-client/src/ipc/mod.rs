@@ -10,7 +10,7 @@ mod client;
 mod header_format;
 mod users;
 
-use qb_ipc::{Rule, ServerConfig, Transport};
+use qb_ipc::{AccessRule, ServerConfig, Transport};
 
 pub use client::{Client, Error};
 pub use header_format::header_format;
@@ -38,7 +38,7 @@ fn transport() -> Transport {
 pub fn connect_options(user: ClusterUser) -> qb_ipc::ConnectOptions {
     let buffer = u32::try_from(codec().buffer).unwrap_or(u32::MAX);
     let mut options = qb_ipc::ConnectOptions::new(buffer);
-    options.expect = qb_ipc::Expectation::RootOr { uid: user.uid, gid: user.gid };
+    options.trusted_server = qb_ipc::TrustedServer::RootOr { uid: user.uid, gid: user.gid };
     options.queue_bytes = MAX_QUEUED_BYTES;
     options
 }
@@ -49,15 +49,14 @@ pub fn connect_options(user: ClusterUser) -> qb_ipc::ConnectOptions {
 ///
 /// # Errors
 /// The cluster user or group does not exist.
-#[deprecated = "later:service=server_config"]
-pub fn service(name: &str) -> Result<(ServerConfig, Rule), ClusterUserError> {
+pub fn server_config(name: &str) -> Result<(ServerConfig, AccessRule), ClusterUserError> {
     let user = ClusterUser::find()?;
     let mut config = ServerConfig::new(name);
     if name != "cib_shm" {
         config.transport = transport();
     }
-    config.message_min = u32::try_from(codec().buffer).unwrap_or(u32::MAX);
-    config.message_max = config.message_max.max(config.message_min);
+    config.min_buffer_size = u32::try_from(codec().buffer).unwrap_or(u32::MAX);
+    config.max_buffer_size = config.max_buffer_size.max(config.min_buffer_size);
     config.limits.queue_bytes = MAX_QUEUED_BYTES;
     Ok((config, qb_ipc::pacemaker_rule(user.uid, user.gid)))
 }

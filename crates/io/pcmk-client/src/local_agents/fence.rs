@@ -10,7 +10,7 @@ use agents::{linux_ha, recover};
 use ha_xml::NodeRef;
 use sansio::edge::ChildEvent;
 
-use crate::local_agents::run::{Run, run};
+use crate::local_agents::run::{ProgramInvocation, run};
 
 const AGENT_DIR: &str = "/usr/sbin";
 /// The tool of cluster-glue that lists and runs its plugins.
@@ -54,8 +54,8 @@ fn stdout_of(
     }
     let args = args.iter().map(|arg| (*arg).to_owned()).collect();
     let (program, input) = (program.to_owned(), input.to_owned());
-    match run(&Run { program, args, env, input, timeout: TIMEOUT }) {
-        ChildEvent::Exited { code: 0, said: output } => output.stdout,
+    match run(&ProgramInvocation { program, args, env, input, timeout: TIMEOUT }) {
+        ChildEvent::Exited { code: 0, output } => output.stdout,
         _ => Vec::new(),
     }
 }
@@ -183,7 +183,7 @@ mod tests {
     fn linux_ha_plugins_have_metadata() {
         for plugin in ["null", "ssh", "external/ssh"] {
             let text = metadata(plugin, &[]).expect("cluster-glue is installed");
-            let read = agents::Metadata::read(agents::Standard::Other, &text);
+            let read = agents::Metadata::parse(agents::Standard::Other, &text);
             let read = read.expect("metadata").metadata;
             assert_eq!(read.name, plugin);
             assert!(read.parameter("hostlist").is_some_and(|parameter| parameter.required));

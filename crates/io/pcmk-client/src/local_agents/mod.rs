@@ -20,12 +20,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use agents::lsb;
-use agents::standard::{Agent, Places, Standard};
+use agents::standard::{Agent, AgentSettings, Standard};
 use pcmk_types::ocf;
 use sansio::edge::ChildEvent;
 
 pub use fence::fence_agents;
-pub use run::{Run, run};
+pub use run::{ProgramInvocation, run};
 
 const OCF_ROOT: &str = "/usr/lib/ocf";
 const INIT_SCRIPT_DIR: &str = "/etc/init.d";
@@ -35,8 +35,7 @@ const SECRETS_DIR: &str = "/var/lib/pacemaker/lrm/secrets";
 const METADATA_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Provides the systemd units of this machine.
-#[deprecated = "later:Units=UnitSource"]
-pub trait Units {
+pub trait UnitSource {
     /// The names of all units that can be resources, without `.service`.
     fn list(&self) -> Vec<String>;
 
@@ -52,7 +51,7 @@ pub trait Units {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NoUnits;
 
-impl Units for NoUnits {
+impl UnitSource for NoUnits {
     fn list(&self) -> Vec<String> {
         Vec::new()
     }
@@ -64,15 +63,13 @@ impl Units for NoUnits {
 
 /// The agents that are installed on this machine.
 #[derive(Clone, Copy, Debug)]
-#[deprecated = "later:Installed=InstalledAgents"]
-pub struct Installed<'a, U> {
+pub struct InstalledAgents<'a, U> {
     pub units: &'a U,
 }
 
 /// The executor's default paths for agents and secrets. `environment` is what agents inherit.
-#[deprecated = "later:places=default_agent_paths"]
-pub fn places(environment: Vec<(String, String)>) -> Places {
-    Places {
+pub fn default_agent_paths(environment: Vec<(String, String)>) -> AgentSettings {
+    AgentSettings {
         ocf_path: format!("{OCF_ROOT}/resource.d"),
         ocf_root: OCF_ROOT.to_owned(),
         secrets: SECRETS_DIR.to_owned(),
@@ -80,7 +77,7 @@ pub fn places(environment: Vec<(String, String)>) -> Places {
     }
 }
 
-impl<U: Units> Installed<'_, U> {
+impl<U: UnitSource> InstalledAgents<'_, U> {
     /// The available standards. `systemd` and `stonith` are listed last, and only if they have
     /// agents.
     pub fn standards(&self) -> Vec<&'static str> {
@@ -173,14 +170,15 @@ impl<U: Units> Installed<'_, U> {
 
 fn ocf_metadata(provider: &str, name: &str, environment: &[(String, String)]) -> Option<String> {
     let agent = Agent { standard: Standard::Ocf, provider, name };
-    let paths = places(environment.to_vec());
-    let program = agent.programs(&paths).into_iter().find(|path| Path::new(path).exists())?;
+    let paths = default_agent_paths(environment.to_vec());
+    let program =
+        agent.candidate_paths(&paths).into_iter().find(|path| Path::new(path).exists())?;
     // Some agents derive defaults from the resource's ID, so the agent's name is passed as that ID.
     let (env, _) = agent.environment(&paths, name, &[]);
     let (args, input) = (vec!["meta-data".to_owned()], String::new());
-    let invocation = Run { program, args, env, input, timeout: METADATA_TIMEOUT };
+    let invocation = ProgramInvocation { program, args, env, input, timeout: METADATA_TIMEOUT };
     match run(&invocation) {
-        ChildEvent::Exited { code: ocf::OK, said: output } if !output.stdout.is_empty() => {
+        ChildEvent::Exited { code: ocf::OK, output } if !output.stdout.is_empty() => {
             Some(String::from_utf8_lossy(&output.stdout).into_owned())
         }
         _ => None,
@@ -228,7 +226,7 @@ mod tests {
     /// A machine with two units.
     struct TwoUnits;
 
-    impl Units for TwoUnits {
+    impl UnitSource for TwoUnits {
         fn list(&self) -> Vec<String> {
             vec!["cron".to_owned(), "ssh".to_owned()]
         }
@@ -240,14 +238,14 @@ mod tests {
 
     #[test]
     fn units_come_from_whoever_can_ask() {
-        let with = Installed { units: &TwoUnits };
+        let with = InstalledAgents { units: &TwoUnits };
         assert!(with.standards().contains(&"systemd"));
         assert_eq!(with.agents("systemd", None), ["cron", "ssh"]);
         assert!(with.exists("systemd", None, "ssh") && with.exists("service", None, "ssh"));
         assert!(!with.exists("systemd", Some("x"), "ssh") && !with.exists("systemd", None, "x"));
         assert_eq!(with.service_standard("ssh"), Standard::Systemd);
         assert!(with.metadata("service", None, "cron", &[]).is_some());
-        let without = Installed { units: &NoUnits };
+        let without = InstalledAgents { units: &NoUnits };
         assert!(!without.standards().contains(&"systemd"));
         assert_eq!(without.agents("systemd", None), [""; 0]);
         assert_eq!(without.metadata("systemd", None, "cron", &[]), None);
@@ -255,7 +253,7 @@ mod tests {
 
     #[test]
     fn what_is_nowhere_has_no_metadata() {
-        let installed = Installed { units: &NoUnits };
+        let installed = InstalledAgents { units: &NoUnits };
         for (standard, provider) in
             [("ocf", Some("nobody")), ("ocf", None), ("lsb", None), ("stonith", None), ("x", None)]
         {

@@ -11,7 +11,7 @@ use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
-use sansio::edge::{ChildEvent, Said};
+use sansio::edge::{ChildEvent, ChildOutput};
 
 /// How much of standard output and of standard error is kept.
 const MAX_OUTPUT_BYTES: usize = 10 << 20;
@@ -21,8 +21,7 @@ const SHELL: &str = "/bin/sh";
 
 /// A program to run, with its arguments, environment and input.
 #[derive(Clone, Debug)]
-#[deprecated = "later:Run=ProgramInvocation"]
-pub struct Run {
+pub struct ProgramInvocation {
     /// The path of the program.
     pub program: String,
     /// The arguments, without the program's name.
@@ -39,14 +38,14 @@ pub struct Run {
 ///
 /// Processes that it leaves behind, such as a service that an agent has started, keep running. The
 /// result has the output that was written until the program exited.
-pub fn run(invocation: &Run) -> ChildEvent {
+pub fn run(invocation: &ProgramInvocation) -> ChildEvent {
     match spawn_and_wait(invocation) {
         Ok(event) => event,
         // Like `execvp`, pass a script without a `#!` line to the shell.
         Err(error) if error.raw_os_error() == Some(ENOEXEC) && invocation.program != SHELL => {
             let mut args = vec![invocation.program.clone()];
             args.extend_from_slice(&invocation.args);
-            run(&Run { program: SHELL.to_owned(), args, ..invocation.clone() })
+            run(&ProgramInvocation { program: SHELL.to_owned(), args, ..invocation.clone() })
         }
         Err(error) => ChildEvent::SpawnFailed {
             errno: error.raw_os_error().unwrap_or(EINVAL),
@@ -55,7 +54,7 @@ pub fn run(invocation: &Run) -> ChildEvent {
     }
 }
 
-fn spawn_and_wait(invocation: &Run) -> io::Result<ChildEvent> {
+fn spawn_and_wait(invocation: &ProgramInvocation) -> io::Result<ChildEvent> {
     let (out, out_writer) = io::pipe()?;
     let (err, err_writer) = io::pipe()?;
     // Nothing is written to this pipe. The waiting thread closes it when the child has exited, so
@@ -87,12 +86,8 @@ fn spawn_and_wait(invocation: &Run) -> io::Result<ChildEvent> {
     let status = waiter.join().map_err(|_| io::Error::from(ErrorKind::Other))??;
     outputs.iter_mut().for_each(OutputPipe::read_available);
     let [stdout, stderr] = outputs.map(|output| output.bytes);
-    let output = Said { pid, stdout, stderr };
-    Ok(if exited_in_time {
-        exit_event(status, output)
-    } else {
-        ChildEvent::TimedOut { said: output }
-    })
+    let output = ChildOutput { pid, stdout, stderr };
+    Ok(if exited_in_time { exit_event(status, output) } else { ChildEvent::TimedOut { output } })
 }
 
 /// A pipe that yields `text` and then the end of file. The text is limited to the pipe's capacity,
@@ -104,12 +99,10 @@ fn input_pipe(text: &str) -> io::Result<Stdio> {
     Ok(reader.into())
 }
 
-fn exit_event(status: ExitStatus, output: Said) -> ChildEvent {
+fn exit_event(status: ExitStatus, output: ChildOutput) -> ChildEvent {
     match (status.code(), status.signal()) {
-        (Some(code), _) => ChildEvent::Exited { code, said: output },
-        (None, signal) => {
-            ChildEvent::Signalled { signal: signal.unwrap_or_default(), said: output }
-        }
+        (Some(code), _) => ChildEvent::Exited { code, output },
+        (None, signal) => ChildEvent::Signalled { signal: signal.unwrap_or_default(), output },
     }
 }
 
@@ -183,7 +176,7 @@ mod tests {
     use super::*;
 
     fn shell(script: &str, timeout: Duration) -> ChildEvent {
-        run(&Run {
+        run(&ProgramInvocation {
             program: "/bin/sh".to_owned(),
             args: vec!["-c".to_owned(), script.to_owned()],
             env: vec![("A".to_owned(), "b".to_owned())],
@@ -197,7 +190,7 @@ mod tests {
     #[test]
     fn both_outputs_and_the_status() {
         let event = shell("cat; echo $A; echo err >&2; exit 7", LONG);
-        let ChildEvent::Exited { code, said: output } = event else { panic!("{event:?}") };
+        let ChildEvent::Exited { code, output } = event else { panic!("{event:?}") };
         assert_eq!((code, &*output.stdout, &*output.stderr), (7, &b"in\nb\n"[..], &b"err\n"[..]));
         let event = shell("kill -9 $$", LONG);
         assert!(matches!(event, ChildEvent::Signalled { signal: 9, .. }), "{event:?}");
@@ -208,7 +201,7 @@ mod tests {
         let began = Instant::now();
         let event =
             shell("echo early; trap '' TERM; sleep 300 & sleep 300", Duration::from_secs(3));
-        let ChildEvent::TimedOut { said: output } = event else { panic!("{event:?}") };
+        let ChildEvent::TimedOut { output } = event else { panic!("{event:?}") };
         assert_eq!(output.stdout, b"early\n");
         assert!(began.elapsed() < LONG);
         let group = Pid::from_raw(i32::try_from(output.pid).expect("small"));
@@ -223,7 +216,7 @@ mod tests {
     fn a_service_that_holds_the_outputs_is_not_waited_for() {
         let began = Instant::now();
         let event = shell("sleep 20 & echo $!", LONG);
-        let ChildEvent::Exited { code: 0, said: output } = event else { panic!("{event:?}") };
+        let ChildEvent::Exited { code: 0, output } = event else { panic!("{event:?}") };
         assert!(began.elapsed() < Duration::from_secs(15));
         let pid: i32 = String::from_utf8_lossy(&output.stdout).trim().parse().expect("a number");
         nix::sys::signal::kill(Pid::from_raw(pid), Signal::SIGKILL).expect("it goes on");
@@ -232,7 +225,7 @@ mod tests {
     #[test]
     fn much_output_is_taken_and_cut() {
         let event = shell("head -c 12000000 /dev/zero; head -c 300000 /dev/zero >&2", LONG);
-        let ChildEvent::Exited { code: 0, said: output } = event else { panic!("not ended") };
+        let ChildEvent::Exited { code: 0, output } = event else { panic!("not ended") };
         assert_eq!((output.stdout.len(), output.stderr.len()), (MAX_OUTPUT_BYTES, 300_000));
     }
 
@@ -240,7 +233,7 @@ mod tests {
     fn what_cannot_be_run_says_why() {
         let run_of = |program: &str| {
             let (args, env, input) = (Vec::new(), Vec::new(), String::new());
-            run(&Run { program: program.to_owned(), args, env, input, timeout: LONG })
+            run(&ProgramInvocation { program: program.to_owned(), args, env, input, timeout: LONG })
         };
         assert_eq!(run_of("/nowhere/x"), ChildEvent::SpawnFailed { errno: 2, found: false });
         assert_eq!(run_of("/etc/passwd"), ChildEvent::SpawnFailed { errno: 13, found: true });

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use agents::standard::Places;
+use agents::standard::AgentSettings;
 use host::Service;
 use pcmk_client::ipc::ClusterUser;
 use sansio::Now;
@@ -35,28 +35,29 @@ pub fn prepare(setup: &mut ProcessSetup) -> Result<ClusterUser, ExitCode> {
             "Could not create resource agent temporary directory {AGENT_STATE_DIR}: {error}"
         ));
     }
-    let user = match (pcmk_client::ipc::service(pcmk_proto::executor::SERVICE), ClusterUser::find())
-    {
-        (Ok((config, rule)), Ok(user)) => {
-            process.services.push(Service { config, rule, waits_for_ready: true });
-            user
-        }
-        (Err(error), _) | (_, Err(error)) => return Err(cannot_serve(process, &error)),
-    };
+    let user =
+        match (pcmk_client::ipc::server_config(pcmk_proto::executor::SERVICE), ClusterUser::find())
+        {
+            (Ok((config, rule)), Ok(user)) => {
+                process.services.push(Service { config, rule, waits_for_ready: true });
+                user
+            }
+            (Err(error), _) | (_, Err(error)) => return Err(cannot_serve(process, &error)),
+        };
     process.recorder = crate::recorder_config();
     // This registry lets the next run find the agents that a killed daemon has left running. A
     // reboot clears it.
-    process.leftovers = Some(format!("/run/{}.children", process.daemon).into());
+    process.child_registry = Some(format!("/run/{}.children", process.daemon).into());
     let claims = format!("/run/{}.claims", process.daemon);
     // If this fails, the core warns about the first file that it cannot read or write.
     let _ = std::fs::DirBuilder::new().mode(0o700).create(&claims);
-    process.runtime_folder = Some(claims.into());
+    process.runtime_dir = Some(claims.into());
     let systemd = Arc::new(Systemd::default());
     process.units = Some(Arc::new(move |call| {
         let systemd = systemd.clone();
         Box::pin(async move { systemd.perform(call).await })
     }));
-    process.exits.cannot_start = EXIT_FATAL;
+    process.exit_codes.cannot_start = EXIT_FATAL;
     process.connect = pcmk_client::ipc::connect_options(user);
     Ok(user)
 }
@@ -64,7 +65,7 @@ pub fn prepare(setup: &mut ProcessSetup) -> Result<ClusterUser, ExitCode> {
 /// Logs that an IPC service cannot be set up, and returns the exit status.
 pub fn cannot_serve(process: &host::Config, error: &dyn Display) -> ExitCode {
     let message = format!("Failed to create IPC server: {error}: shutting down and staying down");
-    host::say_once(process, "main", &[(Level::Error, &message)]);
+    host::log_before_start(process, "main", &[(Level::Error, &message)]);
     ExitCode::from(EXIT_FATAL)
 }
 
@@ -80,7 +81,7 @@ pub fn core_config(
     };
     let ocf_root = "/usr/lib/ocf".to_owned();
     execd::Config {
-        places: Places {
+        places: AgentSettings {
             ocf_path: variable_or("OCF_RA_PATH", &format!("{ocf_root}/resource.d")),
             ocf_root,
             secrets: "/var/lib/pacemaker/lrm/secrets".into(),

@@ -116,7 +116,7 @@ fn verify_server(
     credentials: Credentials,
     description: &str,
 ) -> Result<(), Error> {
-    if options.expect.accepts(credentials) {
+    if options.trusted_server.accepts(credentials) {
         return Ok(());
     }
     let Credentials { pid, uid, gid } = credentials;

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use sansio::edge::{Channel, Credentials};
 
-use crate::access::Expectation;
+use crate::access::TrustedServer;
 use crate::directory::{self, SHM_ROOT};
 use crate::error::Error;
 use crate::message::{REQUEST_HEADER_SIZE, ResponseHeader};
@@ -29,8 +29,7 @@ pub struct ConnectOptions {
     /// choose a higher one.
     pub max_msg_size: u32,
     pub naming: Naming,
-    #[deprecated = "later:expect=trusted_server"]
-    pub expect: Expectation,
+    pub trusted_server: TrustedServer,
     /// The timeout for the server's connection response.
     pub timeout: Duration,
     /// The directory below which the files that the server names must be.
@@ -49,7 +48,7 @@ impl ConnectOptions {
         Self {
             max_msg_size,
             naming: Naming::from_system(),
-            expect: Expectation::default(),
+            trusted_server: TrustedServer::default(),
             timeout: Duration::from_secs(10),
             shm_root: SHM_ROOT.into(),
             spin: crate::spin::default_time(),

@@ -153,7 +153,7 @@ impl Server {
             self.stats.over_limit += 1;
             return handshake.refuse(limit.errno());
         }
-        let conn = self.config.numbers.next();
+        let conn = self.config.conn_ids.next();
         match handshake.finish(&self.config, received, &peer, &access, conn.0) {
             Err((handshake, e)) => {
                 let (service, shared) = (&self.config.service, self.config.shm_root.display());
@@ -192,7 +192,7 @@ impl Server {
         socket: RawFd,
     ) -> Result<(), LimitExceeded> {
         let limits = &self.config.limits;
-        let (requested, max) = (received.request.max_msg_size, self.config.message_max);
+        let (requested, max) = (received.request.max_msg_size, self.config.max_buffer_size);
         if requested > max {
             return Err(LimitExceeded::MessageSize { max, requested });
         }
@@ -213,7 +213,7 @@ impl Server {
         if socket >= max {
             return Err(LimitExceeded::Descriptors(max));
         }
-        let max_msg_size = requested.max(self.config.message_min);
+        let max_msg_size = requested.max(self.config.min_buffer_size);
         let needed = shared_bytes(max_msg_size, self.config.transport == Transport::Shm);
         let in_use = of_user().map(Connection::shared_bytes).sum::<u64>();
         if in_use + needed > limits.shared_bytes_per_user {

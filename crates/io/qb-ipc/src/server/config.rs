@@ -15,17 +15,16 @@ use crate::transport::Transport;
 
 /// Allocates connection IDs. The services of one daemon share an allocator.
 #[derive(Clone, Debug)]
-#[deprecated = "later:ConnNumbers=ConnIdAllocator"]
-pub struct ConnNumbers(Arc<AtomicU64>);
+pub struct ConnIdAllocator(Arc<AtomicU64>);
 
-impl Default for ConnNumbers {
+impl Default for ConnIdAllocator {
     /// Starts at 2^32, which is where the IDs of accepted connections begin.
     fn default() -> Self {
         Self(Arc::new(AtomicU64::new(1 << 32)))
     }
 }
 
-impl ConnNumbers {
+impl ConnIdAllocator {
     pub(super) fn next(&self) -> Conn {
         Conn(self.0.fetch_add(1, Ordering::Relaxed))
     }
@@ -56,8 +55,7 @@ pub struct Limits {
     pub queue_messages: usize,
     /// Queued bytes for all clients together. Beyond this, the client with the largest queue is
     /// disconnected.
-    #[deprecated = "later:queue_bytes_of_all=queue_bytes_total"]
-    pub queue_bytes_of_all: usize,
+    pub queue_bytes_total: usize,
     /// When a client that sends faster than it reads is slowed down. By default it never is.
     pub brake: Option<BrakeLimits>,
     /// How long a closing connection may take to receive its queued messages.
@@ -77,7 +75,7 @@ impl Default for Limits {
             queue_blocked_messages: 2048,
             queue_bytes: 16 << 20,
             queue_messages: 4096,
-            queue_bytes_of_all: 256 << 20,
+            queue_bytes_total: 256 << 20,
             brake: None,
             linger_timeout: Duration::from_secs(2),
         }
@@ -92,25 +90,21 @@ pub struct ServerConfig {
     pub transport: Transport,
     /// The lowest maximum message length that a connection gets, even if the client requests less
     /// (libqb's enforced buffer size). It is in bytes and includes the header.
-    #[deprecated = "later:message_min=min_buffer_size"]
-    pub message_min: u32,
+    pub min_buffer_size: u32,
     /// The highest maximum message length that a client may request. More is refused with
     /// `EMSGSIZE`.
-    #[deprecated = "later:message_max=max_buffer_size"]
-    pub message_max: u32,
+    pub max_buffer_size: u32,
     pub limits: Limits,
     /// The directory in which the connection directories are created.
     pub shm_root: PathBuf,
-    #[deprecated = "later:numbers=conn_ids"]
-    pub numbers: ConnNumbers,
+    pub conn_ids: ConnIdAllocator,
     /// How long to busy-wait for a client's next request before sleeping. Zero disables
     /// busy-waiting.
     pub spin: Duration,
     /// How often a client that sends bursts of requests is polled, and so the longest delay of its
     /// requests. The caller should follow [`super::Server::next_poll_in`]. Zero disables polling,
     /// and every notification then wakes the server.
-    #[deprecated = "later:patience=poll_interval"]
-    pub patience: Duration,
+    pub poll_interval: Duration,
 }
 
 impl ServerConfig {
@@ -120,13 +114,13 @@ impl ServerConfig {
             service: service.into(),
             naming: Naming::from_system(),
             transport: Transport::default(),
-            message_min: u32::try_from(CONNECTION_RESPONSE_SIZE).unwrap_or(u32::MAX),
-            message_max: 64 << 20,
+            min_buffer_size: u32::try_from(CONNECTION_RESPONSE_SIZE).unwrap_or(u32::MAX),
+            max_buffer_size: 64 << 20,
             limits: Limits::default(),
             shm_root: SHM_ROOT.into(),
-            numbers: ConnNumbers::default(),
+            conn_ids: ConnIdAllocator::default(),
             spin: crate::spin::default_time(),
-            patience: Duration::ZERO,
+            poll_interval: Duration::ZERO,
         }
     }
 }

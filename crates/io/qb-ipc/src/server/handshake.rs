@@ -105,7 +105,7 @@ impl Handshake {
         access: &FileAccess,
         cookie: u64,
     ) -> Result<(UnixStream, ServerChannels, Directory, u32), (Self, io::Error)> {
-        let max_msg_size = received.request.max_msg_size.max(config.message_min);
+        let max_msg_size = received.request.max_msg_size.max(config.min_buffer_size);
         let number: RawFd = self.stream.as_raw_fd();
         let made = (|| {
             syscall::set_pass_credentials(&self.stream, false)?;

@@ -27,14 +27,14 @@ use sansio::edge::{Channel, Conn, Frame};
 use tokio::io::unix::AsyncFd;
 use tokio::time::Sleep;
 
-use crate::access::{Peer, Rule};
+use crate::access::{AccessRule, Peer};
 use crate::directory;
 use crate::spin::SpinWait;
 use crate::stats::{ConnectionStats, ServiceStats};
 use crate::syscall;
 
 pub use brake::BrakeLimits;
-pub use config::{ConnNumbers, Limits, ServerConfig};
+pub use config::{ConnIdAllocator, Limits, ServerConfig};
 use connection::Connection;
 pub use connection::SendError;
 use handshake::Handshake;
@@ -75,7 +75,7 @@ pub enum Event {
 /// One service and its connections. It needs a tokio runtime with I/O and time enabled.
 pub struct Server {
     config: ServerConfig,
-    rule: Rule,
+    rule: AccessRule,
     listener: UnixListener,
     /// The socket file, if there is one. It is removed on drop.
     path: Option<PathBuf>,
@@ -120,7 +120,7 @@ impl Server {
     /// # Errors
     /// `AddrInUse` if another process serves the name, and `AlreadyExists` if the path of the
     /// socket file exists and is not a socket.
-    pub fn listen(config: ServerConfig, rule: Rule) -> io::Result<Self> {
+    pub fn listen(config: ServerConfig, rule: AccessRule) -> io::Result<Self> {
         match directory::reap(&config.shm_root) {
             Ok(0) => {}
             Ok(count) => tracing::info!(count, "Removed stale IPC directories"),
@@ -190,13 +190,13 @@ impl Server {
                 if let Some(event) = self.next_request() {
                     return Poll::Ready(event);
                 }
-                self.announce();
+                self.flush_notifications();
                 if self.spin_for_request() {
                     continue;
                 }
             }
             self.requests_this_turn = 0;
-            self.announce();
+            self.flush_notifications();
             let changed = self.poll_descriptors(cx, is_turn_over) || !self.runnable.is_empty();
             // Sending notifications may have detected a disconnect, which adds to `ready`.
             if !changed && !self.poll_timers(cx) && self.ready.is_empty() {
@@ -283,8 +283,7 @@ impl Server {
     /// Sends the notifications of the events since the last call. Batching them saves system calls,
     /// and wakes each client only once. A caller that does not call [`Server::poll_event`] soon
     /// after sending must call this.
-    #[deprecated = "later:announce=flush_notifications"]
-    pub fn announce(&mut self) {
+    pub fn flush_notifications(&mut self) {
         while let Some(conn) = self.to_notify.pop() {
             let Some(connection) = self.connections.get_mut(&conn) else { continue };
             let had_outstanding = connection.has_outstanding_notifications();
@@ -410,7 +409,7 @@ impl Server {
     /// Disconnects the clients with the largest queues, so that many clients that do not read
     /// cannot exhaust memory together.
     fn enforce_total_queue_limit(&mut self) {
-        while self.queued_bytes > self.config.limits.queue_bytes_of_all {
+        while self.queued_bytes > self.config.limits.queue_bytes_total {
             let largest = self.connections.values().max_by_key(|c| c.queued_bytes());
             let Some(conn) = largest.map(|connection| connection.conn) else { return };
             self.disconnect_slow_reader(conn);
@@ -421,7 +420,8 @@ impl Server {
     fn disconnect_slow_reader(&mut self, conn: Conn) {
         let Some(connection) = self.connections.get(&conn) else { return };
         let (credentials, queued) = (connection.peer.credentials, connection.stats().queued);
-        let Limits { queue_messages, queue_bytes, queue_bytes_of_all, .. } = self.config.limits;
+        let Limits { queue_messages, queue_bytes, queue_bytes_total: queue_bytes_of_all, .. } =
+            self.config.limits;
         tracing::warn!(
             service = %self.config.service,
             pid = credentials.pid,

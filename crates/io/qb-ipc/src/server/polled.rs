@@ -45,14 +45,13 @@ impl RequestRate {
 impl Server {
     /// When the caller should next call [`Server::poll_event`] even without a wake-up. The server
     /// also arms a tokio timer for this, but that is less precise.
-    #[deprecated = "later:look_again_in=next_poll_in"]
-    pub fn look_again_in(&self) -> Option<Duration> {
-        (!self.polled.is_empty()).then_some(self.config.patience)
+    pub fn next_poll_in(&self) -> Option<Duration> {
+        (!self.polled.is_empty()).then_some(self.config.poll_interval)
     }
 
     /// Starts polling a client if these notifications complete a burst.
     pub(super) fn on_notifications(&mut self, conn: Conn, count: usize) {
-        let interval = self.config.patience;
+        let interval = self.config.poll_interval;
         let Some(connection) = self.connections.get_mut(&conn) else { return };
         if interval.is_zero() || !connection.request_rate.record_requests(count, Instant::now()) {
             return;
@@ -81,7 +80,7 @@ impl Server {
             } else if connection
                 .request_rate
                 .last_request_at
-                .is_some_and(|at| now - at <= 2 * self.config.patience)
+                .is_some_and(|at| now - at <= 2 * self.config.poll_interval)
             {
                 self.polled.push(conn);
             } else {
@@ -89,7 +88,7 @@ impl Server {
                 self.update_interest(conn);
             }
         }
-        self.next_poll_at = (!self.polled.is_empty()).then(|| now + self.config.patience);
+        self.next_poll_at = (!self.polled.is_empty()).then(|| now + self.config.poll_interval);
     }
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use qb_ipc::{
-    AsyncClient, BlockingClient, Channel, ClientEvent, Error, Expectation, Transport, allow_all,
+    AsyncClient, BlockingClient, Channel, ClientEvent, Error, Transport, TrustedServer, allow_all,
 };
 
 use crate::support::{
@@ -121,7 +121,7 @@ fn doorbells_that_did_not_fit_follow() {
     let mut config = config(&name, Transport::Shm);
     // The ring buffer has room for all events, but the stream for only about 90 % of their
     // notifications. The client must not read before all are sent, even on a busy machine.
-    config.message_min = 1 << 20;
+    config.min_buffer_size = 1 << 20;
     let service = Service::start(config, allow_all());
     let mut client = c_client(&[&name, "65536", "events", "20000", "4", "2000"]);
     client.expect("connected 1048576");
@@ -138,7 +138,7 @@ fn doorbells_that_did_not_fit_follow() {
 fn a_client_that_sends_many_requests_is_looked_at() {
     let name = unique("many");
     let mut config = config(&name, Transport::Shm);
-    config.patience = Duration::from_micros(200);
+    config.poll_interval = Duration::from_micros(200);
     let service = Service::start(config, allow_all());
     let mut client = BlockingClient::connect_with(&name, &options(65536)).unwrap();
     for round in 0..5 {
@@ -276,7 +276,7 @@ fn shm_messages_end_at_the_channels_size() {
 fn the_larger_size_is_agreed_on() {
     let name = unique("size");
     let mut server_config = config(&name, Transport::Shm);
-    server_config.message_min = 40_000;
+    server_config.min_buffer_size = 40_000;
     let _service = Service::start(server_config, allow_all());
     assert_eq!(c_client(&[&name, "1", "connect"]).finish(), ["connected 40000", "done"]);
     assert_eq!(c_client(&[&name, "50000", "connect"]).finish(), ["connected 50000", "done"]);
@@ -403,7 +403,7 @@ fn our_clients_insist_on_the_server_they_expect() {
     assert!(why.contains("uid"), "{why}");
     assert!(block_on(AsyncClient::connect(&name, &connect_options)).is_err());
     let hacluster = crate::support::hacluster();
-    connect_options.expect = Expectation::RootOr { uid: hacluster.uid, gid: u32::MAX };
+    connect_options.trusted_server = TrustedServer::RootOr { uid: hacluster.uid, gid: u32::MAX };
     let mut client = BlockingClient::connect_with(&name, &connect_options).unwrap();
     assert_eq!((client.server().uid, client.listener().uid), (hacluster.uid, hacluster.uid));
     assert_eq!(client.request(5, b"x", LONG).unwrap().body, b"x");

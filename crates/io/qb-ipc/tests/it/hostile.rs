@@ -337,7 +337,7 @@ fn a_client_that_never_reads_is_dropped_with_one_line() {
 fn many_clients_that_never_read_stay_within_what_all_may_take() {
     let name = unique("deaf-all");
     let mut config = config(&name, Transport::Socket);
-    config.limits.queue_bytes_of_all = 1 << 20;
+    config.limits.queue_bytes_total = 1 << 20;
     let service = Service::start(config, allow_all());
     let mut non_reader: Vec<_> = (0..3)
         .map(|_| {

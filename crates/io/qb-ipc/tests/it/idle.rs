@@ -30,7 +30,7 @@ fn after_a_response_has_sent_the_owed_doorbells() {
         let mut client = client.join().unwrap();
         for _ in 0..EVENTS {
             server.send_event(conn, 1, 0, b"").unwrap();
-            server.announce();
+            server.flush_notifications();
         }
         let notified = client.stream.read(&mut [0; EVENTS]).unwrap();
         assert!(notified < EVENTS, "the stream never filled up");

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
 
-use qb_ipc::{BlockingClient, Expectation, Rule, Transport, corosync_rule, pacemaker_rule};
+use qb_ipc::{AccessRule, BlockingClient, Transport, TrustedServer, corosync_rule, pacemaker_rule};
 
 use crate::support::{
     ECHO_ERROR, Forked, LONG, ROOT, Service, TRANSPORTS, UNKNOWN_USER, User, c_client, c_server,
@@ -25,7 +25,12 @@ fn files_of(server: u32, service: &str) -> BTreeMap<String, (u32, u32, u32, u64)
     files
 }
 
-fn systole_server(user: User, name: &str, transport: Transport, rule: fn() -> Rule) -> Forked {
+fn systole_server(
+    user: User,
+    name: &str,
+    transport: Transport,
+    rule: fn() -> AccessRule,
+) -> Forked {
     let config = config(name, transport);
     let mut server = run_as(user, |out| {
         serve(config, rule(), || std::io::Write::write_all(out, b"ready").unwrap());
@@ -35,11 +40,11 @@ fn systole_server(user: User, name: &str, transport: Transport, rule: fn() -> Ru
     server
 }
 
-fn pacemaker() -> Rule {
+fn pacemaker() -> AccessRule {
     pacemaker_rule(hacluster().uid, haclient())
 }
 
-fn corosync() -> Rule {
+fn corosync() -> AccessRule {
     let table = qb_ipc::UidGidTable::default();
     table.set_gid(haclient(), true);
     corosync_rule(table)
@@ -118,7 +123,7 @@ fn everybody_who_may_is_served_over_both_transports() {
 fn strangers_are_refused_before_any_file_is_theirs() {
     for (transport, _) in TRANSPORTS {
         for (server, rule) in
-            [(ROOT, pacemaker as fn() -> Rule), (hacluster(), pacemaker), (ROOT, corosync)]
+            [(ROOT, pacemaker as fn() -> AccessRule), (hacluster(), pacemaker), (ROOT, corosync)]
         {
             let name = unique("stranger");
             let server = systole_server(server, &name, transport, rule);
@@ -170,7 +175,7 @@ fn the_rule_sees_who_the_client_is() {
 /// Connects Systole's blocking client as `user`, and returns the outcome as text.
 fn systole_client(user: User, name: &str) -> String {
     let mut options = options(20_000);
-    options.expect = Expectation::RootOr { uid: hacluster().uid, gid: u32::MAX };
+    options.trusted_server = TrustedServer::RootOr { uid: hacluster().uid, gid: u32::MAX };
     let client = run_as(user, |_| match BlockingClient::connect_with(name, &options) {
         Err(e) => format!("errno {}", e.errno()),
         Ok(mut client) => {

@@ -66,6 +66,6 @@ fn recordings_are_replayed_without_trust() {
         let file = entry.unwrap().path();
         let make = |_, _: &[u8]| Err::<QueryingCore, _>("no core in this test".into());
         let report = replay(std::slice::from_ref(&file), make, |_| {});
-        assert!(report.is_same() && !report.missing.is_empty(), "{}: {report:?}", file.display());
+        assert!(report.is_same() && !report.gaps.is_empty(), "{}: {report:?}", file.display());
     }
 }

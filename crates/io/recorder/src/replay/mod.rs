@@ -27,7 +27,7 @@ use crate::tape::{self, Mismatch};
 use crate::{Digest, INPUT_LIMIT_DEFAULT, INPUT_LIMIT_VARIABLE};
 
 pub use read::{ReadError, Segment, read, segments};
-pub use show::{describe, show_time};
+pub use show::{describe, format_time};
 
 /// The counts and findings of a replay.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -49,8 +49,7 @@ pub struct Report {
     /// Where the core behaved differently from the recording.
     pub differences: Vec<String>,
     /// The parts that could not be replayed, each with the reason.
-    #[deprecated = "later:missing=gaps"]
-    pub missing: Vec<String>,
+    pub gaps: Vec<String>,
 }
 
 impl Report {
@@ -394,7 +393,7 @@ impl<D: Daemon> Player<D> {
 
     fn report_gap(&mut self, text: &str, on_step: &mut impl FnMut(Step<'_, D::Output>)) {
         on_step(Step::Note(text));
-        self.report.missing.push(text.to_string());
+        self.report.gaps.push(text.to_string());
     }
 }
 

@@ -1,9 +1,9 @@
 //! Formats the entries of a recording for people.
 
 use crate::format::{Answer, Kind, Time};
-use pcmk_types::time::{self, Here, month_abbreviation};
+use pcmk_types::time::{self, LocalClock, month_abbreviation};
 use sansio::Mono;
-use sansio::edge::{self, FileFound, Input};
+use sansio::edge::{self, FileStepResult, Input};
 
 /// How many bytes of a payload are shown.
 const BYTES_SHOWN: usize = 32;
@@ -39,8 +39,7 @@ pub fn describe(entry: &Kind) -> String {
 
 /// Formats an entry's time as `Nov 21 09:00:00.123 12.034s`: the daemon's local time and its
 /// monotonic clock. The result is blank for an entry without a time.
-#[deprecated = "later:show_time=format_time"]
-pub fn show_time(entry: &Kind) -> String {
+pub fn format_time(entry: &Kind) -> String {
     let at = match entry {
         Kind::Input(input) => input.at,
         Kind::Deadline(deadline) => deadline.at,
@@ -53,7 +52,7 @@ pub fn show_time(entry: &Kind) -> String {
 fn format_clocks(at: Time) -> String {
     const NANOS: i64 = 1_000_000_000;
     let epoch_s = at.wall.div_euclid(NANOS);
-    let local = time::Time::at(Here { epoch_s, utc_offset_s: at.utc_offset_s });
+    let local = time::Time::at(LocalClock { epoch_s, utc_offset_s: at.utc_offset_s });
     let ((_, month, day), (hour, minute, second)) = (local.gregorian(), local.time_of_day());
     let (month, millisecond) = (month_abbreviation(month), at.wall.rem_euclid(NANOS) / 1_000_000);
     let mono = Mono(at.mono);
@@ -104,22 +103,22 @@ fn body(kind: &str, bytes: &[u8]) -> String {
             let parts = counters.iter().map(|(name, count)| format!("{name} {count}"));
             parts.collect::<Vec<_>>().join(", ")
         }
-        Input::Named { conn, process } => format!("{} is {process}", conn.0),
-        Input::Machine(machine) => format!("{machine:?}"),
+        Input::ClientName { conn, process } => format!("{} is {process}", conn.0),
+        Input::LoadRead(machine) => format!("{machine:?}"),
         Input::Unit { id, answer } => format!("{}: {answer:?}", id.0),
         Input::Process(event) => format!("{event:?}"),
-        Input::Refused(to) => format!("port unreachable at {to}"),
-        Input::Links { up: true, .. } => "the network is up".to_string(),
-        Input::Links { why, .. } => format!("the network is down: {why}"),
+        Input::PortUnreachable(to) => format!("port unreachable at {to}"),
+        Input::LinkState { up: true, .. } => "the network is up".to_string(),
+        Input::LinkState { why, .. } => format!("the network is down: {why}"),
         Input::Reload | Input::Stop => String::new(),
     }
 }
 
-fn files(found: &[FileFound]) -> String {
+fn files(found: &[FileStepResult]) -> String {
     let parts = found.iter().map(|found| match found {
-        FileFound::Listed(files) => format!("{} files", files.len()),
-        FileFound::Content(None) => "no file".to_string(),
-        FileFound::Content(Some(bytes)) => preview(bytes),
+        FileStepResult::Listed(files) => format!("{} files", files.len()),
+        FileStepResult::Content(None) => "no file".to_string(),
+        FileStepResult::Content(Some(bytes)) => preview(bytes),
     });
     parts.collect::<Vec<_>>().join(", ")
 }

@@ -19,7 +19,7 @@ pub(super) struct QueryingCore(Option<Output<NoJob>>);
 
 impl QueryingCore {
     fn new() -> Self {
-        let answer = tape::ask_one(format_args!("calls"), || {
+        let answer = tape::query_one(format_args!("calls"), || {
             MACHINE_CALLS.set(MACHINE_CALLS.get() + 1);
             Some(MACHINE_CALLS.get())
         });
@@ -56,7 +56,7 @@ impl Recorded for QueryingCore {
         body: &[u8],
         elided: Option<Elided>,
     ) -> Result<Self::Input, RecordError> {
-        edge::restore_whole(kind, body, elided)
+        edge::restore_without_jobs(kind, body, elided)
     }
 }
 
@@ -67,7 +67,7 @@ impl Daemon for QueryingCore {
 /// Records a start and two inputs, lets `edit` change the entries, and replays them.
 fn replay_after(edit: impl FnOnce(&mut Vec<Kind>)) -> Report {
     let scratch = tempfile::tempdir().unwrap();
-    let config = Config { segments: 1, ..Config::in_folder(scratch.path().into()) };
+    let config = Config { segments: 1, ..Config::in_directory(scratch.path().into()) };
     let mut recorder =
         Recorder::start(config, Header::default(), |_| false, Arc::default()).unwrap();
     tape::start_recording();

@@ -10,7 +10,7 @@ use std::ffi::CString;
 use std::mem::MaybeUninit;
 
 use libc::{REG_EXTENDED, REG_ICASE, regcomp, regerror, regex_t, regexec, regfree, regmatch_t};
-use rules::{Groups, PatternError, Patterns};
+use rules::{CaptureGroups, PatternError, RegexMatcher};
 
 mod limits;
 
@@ -19,11 +19,14 @@ const MAX_GROUPS: usize = 10;
 
 /// The C library's matcher, for cores that take one as a parameter.
 #[derive(Clone, Copy, Debug)]
-#[deprecated = "later:Extended=PosixMatcher"]
-pub struct Extended;
+pub struct PosixMatcher;
 
-impl Patterns for Extended {
-    fn captures(&self, pattern: &str, names: &[&str]) -> Result<Vec<Option<Groups>>, PatternError> {
+impl RegexMatcher for PosixMatcher {
+    fn captures(
+        &self,
+        pattern: &str,
+        names: &[&str],
+    ) -> Result<Vec<Option<CaptureGroups>>, PatternError> {
         let regex = Regex::new(pattern, false)?;
         let limit = limits::MAX_TEXT_WITH_REFERENCE;
         if regex.has_reference && names.iter().any(|name| name.len() > limit) {
@@ -70,7 +73,7 @@ impl Regex {
     }
 
     /// The leftmost longest match and its first nine groups.
-    fn captures(&self, text: &str) -> Option<Groups> {
+    fn captures(&self, text: &str) -> Option<CaptureGroups> {
         let text = c_string(text);
         let mut found = [regmatch_t { rm_so: -1, rm_eo: -1 }; MAX_GROUPS];
         // SAFETY: the expression is compiled, and regexec() writes at most MAX_GROUPS entries.
@@ -131,12 +134,12 @@ mod tests {
 
     #[test]
     fn the_longest_alternative_is_captured() {
-        let found = Extended.captures("^(web|webdb)(x)?", &["webdb1", "db"]).unwrap();
+        let found = PosixMatcher.captures("^(web|webdb)(x)?", &["webdb1", "db"]).unwrap();
         assert_eq!(found[0].as_ref().unwrap()[..3], [Some(0..5), Some(0..5), None]);
         assert_eq!(found[1], None);
-        assert!(Extended.captures("(", &[]).is_err());
+        assert!(PosixMatcher.captures("(", &[]).is_err());
         assert!(
-            Extended
+            PosixMatcher
                 .captures(r"(a)\1", &[&"a".repeat(129)])
                 .is_err_and(|error| error.to_string().contains("128"))
         );

@@ -12,25 +12,23 @@ use std::path::{Path, PathBuf};
 /// While this guard lives, key presses are delivered immediately and are not echoed. Dropping it
 /// restores the previous mode.
 #[derive(Debug)]
-#[deprecated = "later:Keys=CbreakMode"]
-pub struct Keys {
+pub struct CbreakMode {
     saved: sys::Mode,
 }
 
-impl Keys {
+impl CbreakMode {
     /// Switches the terminal of standard input to cbreak mode.
     ///
     /// # Errors
     /// Standard input is not a terminal, or the terminal has hung up.
-    #[deprecated = "later:take=enable"]
-    pub fn take() -> io::Result<Self> {
+    pub fn enable() -> io::Result<Self> {
         let saved = sys::mode()?;
         sys::set_mode(&saved.cbreak())?;
         Ok(Self { saved })
     }
 }
 
-impl Drop for Keys {
+impl Drop for CbreakMode {
     fn drop(&mut self) {
         // This fails only if the terminal is gone, and then there is nothing to restore.
         let _ = sys::set_mode(&self.saved);
@@ -44,7 +42,7 @@ impl Drop for Keys {
 pub fn read_password(prompt: &str) -> io::Result<String> {
     let saved = sys::mode()?;
     sys::set_mode(&saved.without_echo())?;
-    let _restore = Keys { saved };
+    let _restore = CbreakMode { saved };
     let _ = write!(io::stderr(), "{prompt}");
     let line = io::stdin().lines().next();
     let _ = writeln!(io::stderr());
@@ -57,8 +55,7 @@ pub fn size() -> Option<(usize, usize)> {
 }
 
 /// Whether standard output is a terminal that can position its cursor.
-#[deprecated = "later:can_be_steered=supports_cursor_addressing"]
-pub fn can_be_steered() -> bool {
+pub fn supports_cursor_addressing() -> bool {
     io::stdout().is_terminal() && std::env::var_os("TERM").is_none_or(|kind| kind != "dumb")
 }
 
@@ -81,8 +78,7 @@ pub enum UnknownTerminal {
 ///
 /// # Errors
 /// `TERM` is unset, or names an unknown terminal type.
-#[deprecated = "later:kind=terminal_type"]
-pub fn kind() -> Result<String, UnknownTerminal> {
+pub fn terminal_type() -> Result<String, UnknownTerminal> {
     let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
     let term = variable("TERM").ok_or(UnknownTerminal::Unset)?;
     let in_home = variable("HOME").map(|home| format!("{home}/.terminfo"));
@@ -134,7 +130,7 @@ mod tests {
     fn a_pipe_is_no_terminal() {
         // Tests normally have no terminal on standard input. If they do, its mode must be restored
         // afterwards.
-        if let Ok(keys) = super::Keys::take() {
+        if let Ok(keys) = super::CbreakMode::enable() {
             drop(keys);
         } else {
             assert!(super::sys::mode().is_err());

@@ -144,7 +144,7 @@ fn the_cib_port_accepts_only_a_users_own_key() {
     let client = |user| {
         let variable =
             |name: &str| (name == "CIB_key_file").then(|| key.path.display().to_string());
-        Settings::of_cib_client(user, variable)
+        Settings::for_cib_client(user, variable)
     };
     let [mut bob, mut served] =
         join(Security::Anonymous, &client("bob"), &server).map(Result::unwrap);

@@ -72,7 +72,7 @@ fn change(cib: &mut Cib, section: &str, input: &str, round: usize) -> Duration {
         origin: Some("node01"),
         stamp: "Sat Nov 28 12:00:00 2026",
         level: FeatureSet::LOWEST,
-        limit: Some(FeatureSet::LOWEST),
+        max_feature_set: Some(FeatureSet::LOWEST),
         newest_schema: NEWEST,
         ..Call::new(Operation::Modify)
     };

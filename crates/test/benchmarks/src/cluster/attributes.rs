@@ -244,7 +244,7 @@ fn told() -> Result<impl FnMut() -> Result<Option<u32>, String>, String> {
 fn written() -> Result<impl FnMut() -> Result<Option<u32>, String>, String> {
     let cib = pcmk_client::cib::Client::connect(Channel::Query, "lab");
     let mut cib = cib.map_err(|why| format!("cib: {why}"))?;
-    let options = CallOptions::SYNC_CALL.with(CallOptions::SCOPE_LOCAL).with(CallOptions::XPATH);
+    let options = CallOptions::SYNC_CALL.union(CallOptions::SCOPE_LOCAL).union(CallOptions::XPATH);
     let path = format!("//transient_attributes//nvpair[@name='{CIB}']");
     Ok(move || {
         let call = Call { section: Some(&path), options, ..Call::new("cib_query") };

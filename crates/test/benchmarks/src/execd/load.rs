@@ -202,7 +202,7 @@ impl Bench {
 
     /// The resource that the next notification is about.
     fn heard(&mut self) -> u32 {
-        let event = self.client.event(Some(PATIENCE)).expect("a notification");
+        let event = self.client.next_event(Some(PATIENCE)).expect("a notification");
         let doc = Document::parse(&event.text).expect("XML");
         let id = doc.root().attr("lrmd_rsc_id").and_then(|id| id.strip_prefix('r'));
         id.and_then(|id| id.parse().ok()).unwrap_or(u32::MAX)
@@ -247,7 +247,7 @@ impl Bench {
     /// Takes the notifications that are there: Pacemaker's executor hangs up on a client that
     /// leaves 500 unread.
     fn hear_all(&mut self) {
-        while self.client.event(Some(Duration::ZERO)).is_ok() {}
+        while self.client.next_event(Some(Duration::ZERO)).is_ok() {}
     }
 
     /// Processor time of the daemon and of the agents that have ended, in seconds.

@@ -17,7 +17,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use ha_xml::{Document, NodeRef};
-use messaging::ipc::{Flags, Text};
+use messaging::ipc::{Flags, IpcMessage};
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -200,7 +200,7 @@ impl Talk {
 
     fn hear(&mut self, count: &str) {
         for _ in 0..count.parse::<u32>().expect("a count") {
-            match self.clients[self.current].1.event(Some(PATIENCE)) {
+            match self.clients[self.current].1.next_event(Some(PATIENCE)) {
                 Ok(event) => self.write("*", &event),
                 Err(why) => {
                     let _ = writeln!(self.log, "* nothing: {why}");
@@ -209,7 +209,7 @@ impl Talk {
         }
     }
 
-    fn write(&mut self, mark: &str, text: &Text) {
+    fn write(&mut self, mark: &str, text: &IpcMessage) {
         assert!(!text.flags.contains(Flags::CLIENT_RESPONSE));
         let doc = Document::parse(&text.text).expect("XML");
         let _ = write!(self.log, "{mark} ");

@@ -12,7 +12,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::time::{Duration, Instant};
 
 use corosync_proto::{Group, Output, Service, Status, SyncStep};
-use qb_ipc::{ConnNumbers, Event, Frame, Server, ServerConfig, allow_all};
+use qb_ipc::{ConnIdAllocator, Event, Frame, Server, ServerConfig, allow_all};
 use sansio::cluster::ring::{Configuration, ConfigurationKind};
 use sansio::cluster::{Node, RingId};
 use sansio::edge::Conn;
@@ -42,7 +42,7 @@ struct Daemon {
 impl Daemon {
     /// Forms a ring of node 1, and listens in the current network namespace.
     fn start(votes: services::votequorum::Config) -> io::Result<Self> {
-        let config = services::Config { votes: Some(votes), ..services::Config::default() };
+        let config = services::Config { votequorum: Some(votes), ..services::Config::default() };
         let services = Services::new(Node(1), config).map_err(io::Error::other)?;
         let mut daemon = Self {
             services,
@@ -60,10 +60,10 @@ impl Daemon {
         for kind in [ConfigurationKind::Transitional, ConfigurationKind::Regular] {
             daemon.input(Input::Configuration(single_node_ring(kind)));
         }
-        let numbers = ConnNumbers::default();
+        let numbers = ConnIdAllocator::default();
         for service in SERVED {
             let name = service.ipc_name().unwrap_or_default();
-            let config = ServerConfig { numbers: numbers.clone(), ..ServerConfig::new(name) };
+            let config = ServerConfig { conn_ids: numbers.clone(), ..ServerConfig::new(name) };
             daemon.servers.push((service, Server::listen(config, allow_all())?));
         }
         Ok(daemon)
@@ -123,14 +123,13 @@ impl Daemon {
                     self.log.push(format!("{key}: {status:?}"));
                 }
             }
-            Output::Step { step: SyncStep::Process, .. } => self.services.map_synchronized(now),
+            Output::Step { step: SyncStep::Process, .. } => self.services.cmap_sync_done(now),
             Output::Persist { .. } => self.services.handle(now, Input::Persisted { written: true }),
-            Output::Reload { asker: Some(requester), .. } => {
-                self.services.handle(now, Input::Reloaded { asker: requester, status: Status::Ok });
+            Output::Reload { requester: Some(requester), .. } => {
+                self.services.handle(now, Input::Reloaded { requester, status: Status::Ok });
             }
-            Output::ReopenLogs { asker: requester } => {
-                self.services
-                    .handle(now, Input::LogsReopened { asker: requester, status: Status::Ok });
+            Output::ReopenLogs { requester } => {
+                self.services.handle(now, Input::LogsReopened { requester, status: Status::Ok });
             }
             Output::Shutdown | Output::Killed { .. } => self.has_exited = true,
             Output::Log { text, .. } => self.log.push(text),
@@ -139,7 +138,7 @@ impl Daemon {
             | Output::Step { .. }
             | Output::Deliver { .. }
             | Output::Synchronized(_)
-            | Output::Reload { asker: None, .. }
+            | Output::Reload { requester: None, .. }
             | Output::Ballot { .. }
             | Output::CryptoPhase { .. } => {}
         }

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::{env, fs};
 
-use agents::{Action, Metadata, Parameter, Read, Standard};
+use agents::{Action, Metadata, Parameter, ParsedMetadata, Standard};
 use serde_json::{Value, json};
 
 fn main() -> ExitCode {
@@ -35,7 +35,7 @@ fn convert_file(file: &Path) -> Result<Value, Box<dyn Error>> {
 
 /// The reader repairs malformed metadata, but the metadata that we ship must not need that.
 fn convert(xml: &str) -> Result<Value, Box<dyn Error>> {
-    let Read { metadata, complaints } = Metadata::read(Standard::Ocf, xml)?;
+    let ParsedMetadata { metadata, warnings: complaints } = Metadata::parse(Standard::Ocf, xml)?;
     if !complaints.is_empty() {
         return Err(complaints.join("; ").into());
     }

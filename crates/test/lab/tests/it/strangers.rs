@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use lab::mix::DAEMONS;
 use lab::{Lab, Mix, NODE_SHARE, Spec};
-use messaging::cluster::{Destination, Kind, Message, Sender};
+use messaging::cluster::{DaemonType, Destination, Message, Sender};
 
 use crate::support::{compiled, light, tree, wait_for};
 
@@ -16,11 +16,11 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const NODES: [u32; 3] = [1, 2, 3];
 
 /// The groups, and as whom one speaks there.
-const GROUPS: [(&str, Kind); 4] = [
-    ("cib", Kind::CIB),
-    ("crmd", Kind::CRMD),
-    ("attrd", Kind::ATTRD),
-    ("stonith-ng", Kind::STONITH_NG),
+const GROUPS: [(&str, DaemonType); 4] = [
+    ("cib", DaemonType::CIB),
+    ("crmd", DaemonType::CRMD),
+    ("attrd", DaemonType::ATTRD),
+    ("stonith-ng", DaemonType::STONITH_NG),
 ];
 
 /// Texts that each daemon is told: out of state, of nobody, or with what does not hold.
@@ -86,7 +86,7 @@ fn texts(group: &str) -> Vec<String> {
 }
 
 /// All that is said to a group: each text, and the first of them with heads that lie.
-fn said(group: &str, kind: Kind) -> Vec<Vec<u8>> {
+fn said(group: &str, kind: DaemonType) -> Vec<Vec<u8>> {
     let message = |number, text: &String| {
         let from = Sender { kind, pid: 4, name: "n9".into() };
         let text = text.clone().into_bytes();

@@ -3,7 +3,7 @@
 use ha_xml::Document;
 use sched_cases::config::NOW;
 use sched_model::{Cluster, RscFlags};
-use scheduler::{Plan, Telling};
+use scheduler::{Plan, ScoreLogOptions};
 
 /// A bundle is unique where more than one replica may be on a node, whatever its network
 /// leaves of that.
@@ -18,7 +18,7 @@ fn a_bundle_for_several_on_a_node_is_unique_without_addresses() {
               </bundle></resources><constraints/></configuration><status/></cib>"#
         );
         let document = Document::parse(text.as_bytes()).expect("a document");
-        let cluster = Cluster::unpack_at(&document, crate::view(NOW)).expect("a cluster");
+        let cluster = Cluster::unpack_with_options(&document, crate::view(NOW)).expect("a cluster");
         let bundle = cluster.find("b").expect("the bundle");
         assert_eq!(cluster[bundle].is(RscFlags::UNIQUE), unique, "{per_host} on a node");
     }
@@ -35,8 +35,8 @@ fn a_delay_that_is_no_duration_is_the_default() {
               </configuration><status/></cib>"#
         );
         let document = Document::parse(text.as_bytes()).expect("a document");
-        let cluster = Cluster::unpack_at(&document, crate::view(NOW)).expect("a cluster");
-        let plan = Plan::make(cluster, Telling::default());
+        let cluster = Cluster::unpack_with_options(&document, crate::view(NOW)).expect("a cluster");
+        let plan = Plan::make(cluster, ScoreLogOptions::default());
         assert_eq!(&*plan.graph().settings.cluster_delay, delay, "{value}");
     }
 }

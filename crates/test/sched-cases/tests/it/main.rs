@@ -5,7 +5,7 @@ mod properties;
 mod versions;
 
 /// The view of a saved CIB at this time, with the real matcher.
-fn view(now: i64) -> sched_model::View {
-    let patterns = Some(&sched_cases::Extended as &dyn sched_model::Patterns);
-    sched_model::View { now, sanitized: true, patterns, ..Default::default() }
+fn view(now: i64) -> sched_model::UnpackOptions {
+    let patterns = Some(&sched_cases::PosixMatcher as &dyn sched_model::RegexMatcher);
+    sched_model::UnpackOptions { now, sanitized: true, patterns, ..Default::default() }
 }

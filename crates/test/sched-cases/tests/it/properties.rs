@@ -11,8 +11,8 @@ use sched_cases::campaign::invented;
 use sched_cases::config::NOW;
 use sched_cases::tree::Element;
 use sched_model::Cluster;
-use scheduler::{Plan, Telling};
-use transition::{Action, Graph, Input, Kind};
+use scheduler::{Plan, ScoreLogOptions};
+use transition::{Action, ActionKind, Graph, SynapseInput};
 
 /// How many seeds are looked at.
 fn seeds(default: u64) -> std::ops::Range<u64> {
@@ -23,14 +23,14 @@ fn seeds(default: u64) -> std::ops::Range<u64> {
 /// The plan for a cluster; none where it cannot be read.
 fn plan(cib: &Element) -> Option<Plan> {
     let document = Document::parse(cib.text().as_bytes()).ok()?;
-    let cluster = Cluster::unpack_at(&document, crate::view(NOW)).ok()?;
-    Some(Plan::make(cluster, Telling { scores: true, utilization: true }))
+    let cluster = Cluster::unpack_with_options(&document, crate::view(NOW)).ok()?;
+    Some(Plan::make(cluster, ScoreLogOptions { scores: true, utilization: true }))
 }
 
 fn bytes(plan: &Plan) -> String {
     let graph = plan.graph().to_document().expect("a graph of ours");
-    let told: Vec<String> = plan.told().iter().map(ToString::to_string).collect();
-    graph.to_text(Form::FORMATTED) + &plan.drawing(false, false) + &told.join("\n")
+    let told: Vec<String> = plan.score_log().iter().map(ToString::to_string).collect();
+    graph.to_text(Form::FORMATTED) + &plan.to_dot(false, false) + &told.join("\n")
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn fenced_first(seed: u64, plan: &Plan, unique: &BTreeSet<String>) -> usize {
     let place = |action: &Action| action.header.node.as_ref().map(|node| node.name.to_string());
     let mut seen = 0;
     for (fence, fencing) in of(Task::Stonith) {
-        if fencing.header.kind != Kind::Cluster || turns_on(fencing) {
+        if fencing.header.kind != ActionKind::Cluster || turns_on(fencing) {
             continue;
         }
         let fenced = place(fencing);
@@ -143,7 +143,7 @@ fn before(graph: &Graph, of: usize) -> BTreeSet<usize> {
     let (mut found, mut waiting) = (BTreeSet::new(), vec![of]);
     while let Some(at) = waiting.pop() {
         for input in &graph.synapses[at].inputs {
-            let Input::Action(id) = input else { continue };
+            let SynapseInput::Action(id) = input else { continue };
             if let Some(at) = holder.get(id)
                 && found.insert(*at)
             {

@@ -4,8 +4,8 @@ use ha_xml::Document;
 use sched_cases::config::NOW;
 use sched_cases::versions::{VERSIONS, in_words_of_both};
 use sched_model::{Cluster, Role, RscFlags};
-use scheduler::{Plan, Telling};
-use transition::Input;
+use scheduler::{Plan, ScoreLogOptions};
+use transition::SynapseInput;
 
 fn text(options: &str, resources: &str, state: &str, history: &str) -> String {
     format!(
@@ -20,7 +20,7 @@ fn text(options: &str, resources: &str, state: &str, history: &str) -> String {
 
 fn read(text: &str) -> Cluster {
     let document = Document::parse(text.as_bytes()).expect("a document");
-    Cluster::unpack_at(&document, crate::view(NOW)).expect("a cluster")
+    Cluster::unpack_with_options(&document, crate::view(NOW)).expect("a cluster")
 }
 
 fn cluster(options: &str, resources: &str, state: &str, history: &str) -> Cluster {
@@ -80,7 +80,7 @@ fn actions_have_their_own_response_to_failure() {
     let operation = r#"<operations><op id="m" name="monitor" interval="10s" on-fail="demote"/>
         </operations></primitive>"#;
     let resource = dummy("a").replace("/>", ">") + operation;
-    let plan = Plan::make(cluster("", &resource, MEMBER, ""), Telling::default());
+    let plan = Plan::make(cluster("", &resource, MEMBER, ""), ScoreLogOptions::default());
     let mut actions = plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
     let monitor = actions.find(|it| &*it.header.key == "a_monitor_10000");
     let names = monitor.expect("planned").attributes.iter().map(|(name, _)| &**name);
@@ -103,7 +103,7 @@ fn a_member_since_a_time() {
 
 #[test]
 fn transitions_count_from_one() {
-    let plan = Plan::make(cluster("", "", MEMBER, ""), Telling::default());
+    let plan = Plan::make(cluster("", "", MEMBER, ""), ScoreLogOptions::default());
     assert_eq!(plan.graph().settings.id, 1);
 }
 
@@ -141,7 +141,8 @@ fn a_degraded_start_is_a_start() {
 #[test]
 fn earlier_members_start_after_later_ones_stopped() {
     let group = format!(r#"<group id="g">{}{}</group>"#, dummy("a"), dummy("b"));
-    let plan = Plan::make(cluster("", &group, MEMBER, &started("b", "1")), Telling::default());
+    let plan =
+        Plan::make(cluster("", &group, MEMBER, &started("b", "1")), ScoreLogOptions::default());
     let synapses = &plan.graph().synapses;
     let all: Vec<_> = synapses
         .iter()
@@ -154,6 +155,6 @@ fn earlier_members_start_after_later_ones_stopped() {
     let waits = start
         .inputs
         .iter()
-        .any(|input| matches!(input, Input::Action(id) if *id == stop.header.id));
+        .any(|input| matches!(input, SynapseInput::Action(id) if *id == stop.header.id));
     assert!(waits, "{start:?}");
 }

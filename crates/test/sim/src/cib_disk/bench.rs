@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
-use cib_store::{BaseJob, Config, Durability, Input, Output, Started, Store, text};
+use cib_store::{BaseJob, Config, Durability, Input, LoadedCib, Output, Store, text};
 use ha_xml::Document;
-use sansio::edge::{FileError, FileFound, FileStep, FilesFailed, FilesId, Level};
+use sansio::edge::{FileError, FileStep, FileStepResult, FilesFailed, FilesId, Level};
 use sansio::{Cancel, Core, Job, JobId, Mono, Now, Rng, Wall};
 use testkit::disk::Folder;
 
@@ -64,7 +64,7 @@ struct FileRequest {
     remaining: VecDeque<FileStep>,
     /// The index of the next step.
     step: u32,
-    found: Vec<FileFound>,
+    found: Vec<FileStepResult>,
 }
 
 /// A store on a simulated disk.
@@ -76,7 +76,7 @@ pub struct Bench {
     now: Mono,
     lanes: [VecDeque<FileRequest>; 2],
     job: Option<(JobId, BaseJob)>,
-    started: Option<Started>,
+    started: Option<LoadedCib>,
     history: Option<History>,
     /// The content of `cib.xml` after each change, by the change's number.
     files: BTreeMap<u64, Vec<u8>>,
@@ -98,10 +98,10 @@ fn config(random: u64) -> Config {
     bytes[..8].copy_from_slice(&random.to_le_bytes());
     let directory = "/cib".into();
     Config {
-        folder: directory,
+        directory,
         writes: true,
         keep_status: false,
-        nothing: EMPTY_CIB.into(),
+        empty_cib: EMPTY_CIB.into(),
         random: bytes,
     }
 }
@@ -149,7 +149,7 @@ impl Bench {
     }
 
     /// The CIB that the store loaded.
-    pub fn started(&self) -> &Started {
+    pub fn started(&self) -> &LoadedCib {
         self.started.as_ref().expect("it has started")
     }
 
@@ -173,16 +173,16 @@ impl Bench {
                     assert!(self.job.is_none(), "two jobs of a kind");
                     self.job = Some((id, job));
                 }
-                Output::Started(started) => self.started = Some(*started),
+                Output::Loaded(started) => self.started = Some(*started),
                 Output::Durable(number) => {
                     assert!(number > self.durable, "{number} behind {}", self.durable);
                     self.durable = number;
                 }
                 Output::State(state) => self.durability = state,
                 Output::Log { level, text } => self.log.push((level, text)),
-                Output::Refused(why) => self.log.push((Level::Error, why)),
+                Output::LoadFailed(why) => self.log.push((Level::Error, why)),
                 Output::Stopped => self.stopped = true,
-                Output::NotDurable(_) | Output::Checked { .. } => {}
+                Output::NotDurable(_) | Output::TestWriteDone { .. } => {}
             }
         }
     }
@@ -235,7 +235,7 @@ impl Bench {
             return Ok(());
         };
         let outcome = error.map_or(Ok(found), |error| Err(FilesFailed { step, error }));
-        self.feed(Input::Files { id, outcome });
+        self.feed(Input::FilesDone { id, outcome });
         self.check_power_loss(&self.disk.clone())
     }
 
@@ -293,7 +293,7 @@ impl Bench {
     /// # Errors
     /// A check has failed.
     pub fn run_events(&mut self, plan: Plan) -> Result<(), BenchError> {
-        self.feed(Input::Judged { valid: true });
+        self.feed(Input::Validated { valid: true });
         for _ in 0..plan.steps {
             self.random_event(plan)?;
         }
@@ -414,7 +414,7 @@ impl Bench {
         }
         if self.rng.chance(250) {
             self.coverage.settled += 1;
-            next.feed(Input::Judged { valid: true });
+            next.feed(Input::Validated { valid: true });
             let settled = next.stop().and_then(|()| next.check_at_rest());
             settled.map_err(|error| BenchError::WhileSettling(Box::new(error)))?;
             if next.disk.content("cib.xml") != Some(&found) {
@@ -426,7 +426,7 @@ impl Bench {
 
     /// Whether `cib.xml` existed before this run.
     fn has_file(&self) -> bool {
-        self.started().from == cib_store::From::File
+        self.started().source == cib_store::CibSource::File
     }
 
     /// Starts a store whose own power losses are not checked.

@@ -8,10 +8,10 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use corosync_conf::Config;
-use corosync_conf::quorum::Expected;
+use corosync_conf::quorum::ExpectedVotes;
 use corosync_conf::reload::{Change, plan};
 use corosync_proto::{Group, MapValue, Output as ServiceOutput, Service, Status, SyncStep};
-use membership::{Reading, Setup};
+use membership::{ConfigSource, Setup};
 use sansio::cluster::ring::{Configuration, ConfigurationKind};
 use sansio::edge::{Conn, Input, Level, Output, PersistId};
 use sansio::observe::{Event, Node, RingId};
@@ -57,10 +57,10 @@ pub struct IdealDaemon {
 
 impl IdealDaemon {
     pub(crate) fn new(now: Now, setup: Setup) -> Result<Self, String> {
-        let config = setup.reading.config().map_err(|refused| refused.to_string())?;
+        let config = setup.source.config().map_err(|refused| refused.to_string())?;
         let (votes, tracked_votes) = (votes(&config), setup.stored_votes);
         let services = services::Config {
-            votes,
+            votequorum: votes,
             tracked_votes,
             has_run_no_resource_manager: setup.has_run_no_resource_manager,
             ..services::Config::default()
@@ -163,17 +163,18 @@ impl IdealDaemon {
             }
             ServiceOutput::Quorate(_) => self.observe_quorum(),
             ServiceOutput::Step { step: SyncStep::Process, .. } => {
-                self.services.map_synchronized(now);
+                self.services.cmap_sync_done(now);
             }
             ServiceOutput::Synchronized(_) => {
                 self.is_synchronized = true;
                 self.observe_quorum();
                 self.out.push_back(Output::Ready);
             }
-            ServiceOutput::Reload { asker, .. } => self.request_config(asker),
-            ServiceOutput::ReopenLogs { asker } => {
+            ServiceOutput::Reload { requester: asker, .. } => self.request_config(asker),
+            ServiceOutput::ReopenLogs { requester: asker } => {
                 let status = Status::Ok;
-                self.services.handle(now, services::Input::LogsReopened { asker, status });
+                self.services
+                    .handle(now, services::Input::LogsReopened { requester: asker, status });
             }
             ServiceOutput::Shutdown => self.leave(now),
             ServiceOutput::Killed { .. } => self.out.push_back(Output::Exit { code: EXIT_KILLED }),
@@ -213,12 +214,12 @@ impl IdealDaemon {
             status = Status::InvalidParam;
         }
         if let Some(asker) = asker {
-            self.services.handle(now, services::Input::Reloaded { asker, status });
+            self.services.handle(now, services::Input::Reloaded { requester: asker, status });
         }
     }
 
     fn reconfigure(&mut self, now: Now, bytes: &[u8]) -> Result<(), String> {
-        let reading = Reading::decode(bytes).map_err(|why| why.to_string())?;
+        let reading = ConfigSource::decode(bytes).map_err(|why| why.to_string())?;
         let config = reading.config().map_err(|refused| refused.to_string())?;
         let plan = plan(&self.config, &self.config.keys, &config, reading.keys_differ);
         for change in plan.map_err(|refused| format!("{refused:?}"))?.changes {
@@ -281,7 +282,7 @@ impl Machine for IdealDaemon {
     fn end_job(&mut self, _: Now, _: JobId, _: Option<&str>) {}
 
     fn handle_timeout(&mut self, now: Now) {
-        self.last_timer = self.services.handle_due(now);
+        self.last_timer = self.services.handle_next_timeout(now);
         self.pump(now);
     }
 
@@ -334,7 +335,7 @@ fn votes(config: &Config) -> Option<services::votequorum::Config> {
         auto_tie_breaker_node: config.keys.text("quorum.auto_tie_breaker_node").map(str::to_owned),
         allow_downscale: quorum.allow_downscale,
         expected_votes_tracking: quorum.expected_votes_tracking,
-        highest_seen: quorum.expected == Expected::HighestSeen,
+        highest_seen: quorum.expected == ExpectedVotes::HighestSeen,
         device: None,
     })
 }

@@ -10,7 +10,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sansio::edge::{FileError, FileFound, FileStep, Listing, Print};
+use sansio::edge::{FileEntry, FileError, FileStep, FileStepResult, Fingerprint};
 
 const ENOENT: i32 = 2;
 const EIO: i32 = 5;
@@ -110,11 +110,11 @@ impl Folder {
         &mut self,
         step: &FileStep,
         watch: Watch<'_>,
-    ) -> Result<Option<FileFound>, FileError> {
+    ) -> Result<Option<FileStepResult>, FileError> {
         match step {
             FileStep::List { prefix } => return Ok(Some(self.list(prefix))),
             FileStep::Read { name, max } => return self.read(name, *max).map(Some),
-            FileStep::Expect { name, is } => self.expect(name, is)?,
+            FileStep::Expect { name, any_of: is } => self.expect(name, is)?,
             FileStep::Create { name, bytes, .. } => self.create(name, bytes, watch)?,
             FileStep::Append { name, at, bytes } => self.append(name, *at, bytes, watch)?,
             FileStep::Link { from, to } => {
@@ -133,7 +133,7 @@ impl Folder {
                     self.change_name(NameOp::Unset(name.clone()))?;
                 }
             }
-            FileStep::SyncFolder => {
+            FileStep::SyncDirectory => {
                 self.safe = self.names.clone();
                 self.pending.clear();
             }
@@ -142,27 +142,27 @@ impl Folder {
         Ok(None)
     }
 
-    fn list(&self, prefix: &str) -> FileFound {
+    fn list(&self, prefix: &str) -> FileStepResult {
         let listing = |(name, node): (&String, &usize)| {
             let node = &self.nodes[*node];
             let len = node.content.len() as u64;
-            Listing { name: name.clone(), len, ctime_ns: node.ctime_ns, usable: true }
+            FileEntry { name: name.clone(), len, ctime_ns: node.ctime_ns, usable: true }
         };
         let found = self.names.iter().filter(|(name, _)| name.starts_with(prefix));
-        FileFound::Listed(found.map(listing).collect())
+        FileStepResult::Listed(found.map(listing).collect())
     }
 
-    fn read(&self, name: &str, max: u64) -> Result<FileFound, FileError> {
+    fn read(&self, name: &str, max: u64) -> Result<FileStepResult, FileError> {
         let content = self.content(name).map(<[u8]>::to_vec);
         if content.as_ref().is_some_and(|content| content.len() as u64 > max) {
             return Err(FileError::System(EFBIG));
         }
-        Ok(FileFound::Content(content))
+        Ok(FileStepResult::Content(content))
     }
 
-    fn expect(&self, name: &str, is: &[Print]) -> Result<(), FileError> {
+    fn expect(&self, name: &str, is: &[Fingerprint]) -> Result<(), FileError> {
         match self.content(name) {
-            Some(content) if !is.contains(&Print::of(content)) => Err(FileError::Changed),
+            Some(content) if !is.contains(&Fingerprint::of(content)) => Err(FileError::Changed),
             _ => Ok(()),
         }
     }

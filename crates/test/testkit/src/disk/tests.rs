@@ -26,7 +26,7 @@ fn names_are_safe_behind_the_sync_of_the_directory_only() {
     let seen: BTreeSet<Vec<u8>> =
         folder.after_power_loss().iter().map(|left| contents(left)["f"].clone()).collect();
     assert_eq!(seen, [b"old".to_vec(), b"new".to_vec()].into());
-    perform(&mut folder, &[FileStep::SyncFolder]);
+    perform(&mut folder, &[FileStep::SyncDirectory]);
     let left = folder.after_power_loss();
     assert_eq!(left.len(), 1);
     assert_eq!(contents(&left[0])["f"], b"new");
@@ -37,7 +37,7 @@ fn a_write_that_is_not_synced_may_be_missing_whole_torn_or_an_older_files() {
     let mut folder = Folder::new();
     folder.put("f", b"AB......");
     perform(&mut folder, &[FileStep::Remove { name: "f".into() }, create("f", b"ab")]);
-    perform(&mut folder, &[FileStep::SyncFolder]);
+    perform(&mut folder, &[FileStep::SyncDirectory]);
     let mut seen = BTreeSet::new();
     let append = FileStep::Append { name: "f".into(), at: 2, bytes: b"cdef".to_vec() };
     folder
@@ -74,7 +74,8 @@ fn a_full_disk_takes_a_part() {
 #[test]
 fn what_is_expected_may_be_missing_but_not_different() {
     let mut folder = Folder::new();
-    let expect = |is: &[u8]| FileStep::Expect { name: "f".into(), is: vec![Print::of(is)] };
+    let expect =
+        |is: &[u8]| FileStep::Expect { name: "f".into(), any_of: vec![Fingerprint::of(is)] };
     assert_eq!(folder.perform(&expect(b"ab"), &mut |_| {}), Ok(None));
     folder.put("f", b"ab");
     assert_eq!(folder.perform(&expect(b"ab"), &mut |_| {}), Ok(None));

@@ -1,7 +1,7 @@
 use super::*;
 
-fn child_output() -> Said {
-    Said { pid: 4711, stdout: b"hi".to_vec(), stderr: b"oh".to_vec() }
+fn child_output() -> ChildOutput {
+    ChildOutput { pid: 4711, stdout: b"hi".to_vec(), stderr: b"oh".to_vec() }
 }
 
 fn samples() -> Vec<Input<u64>> {
@@ -24,23 +24,23 @@ fn samples() -> Vec<Input<u64>> {
         Input::Writable(conn),
         Input::Child { child, event: ChildEvent::SpawnFailed { errno: 2, found: true } },
         Input::Child { child, event: ChildEvent::NoSecret { why: "no file".into() } },
-        Input::Child { child, event: ChildEvent::Exited { code: 7, said: child_output() } },
-        Input::Child { child, event: ChildEvent::Signalled { signal: 9, said: child_output() } },
-        Input::Child { child, event: ChildEvent::TimedOut { said: Said::default() } },
+        Input::Child { child, event: ChildEvent::Exited { code: 7, output: child_output() } },
+        Input::Child { child, event: ChildEvent::Signalled { signal: 9, output: child_output() } },
+        Input::Child { child, event: ChildEvent::TimedOut { output: ChildOutput::default() } },
         Input::Persisted(PersistId(5)),
         Input::PersistFailed { id: PersistId(5), errno: 28 },
         Input::FilesDone { id: FilesId(1), outcome: Ok(vec![]) },
         Input::FilesDone {
             id: FilesId(2),
             outcome: Ok(vec![
-                FileFound::Listed(vec![Listing {
+                FileStepResult::Listed(vec![FileEntry {
                     name: "cib.xml".into(),
                     len: 9,
                     ctime_ns: -3,
                     usable: true,
                 }]),
-                FileFound::Content(None),
-                FileFound::Content(Some(b"<cib/>".to_vec())),
+                FileStepResult::Content(None),
+                FileStepResult::Content(Some(b"<cib/>".to_vec())),
             ]),
         },
         Input::FilesDone {
@@ -57,10 +57,10 @@ fn samples() -> Vec<Input<u64>> {
         Input::ConfigRead(Ok(vec![1, 2, 3])),
         Input::ConfigRead(Err("no such file".into())),
         Input::Counters(vec![("lost".into(), 3), ("refused".into(), u64::MAX)]),
-        Input::Named { conn, process: "crm_mon".into() },
-        Input::Machine(Machine { load_15min_hundredths: 51, memory_used_percent: 20 }),
-        Input::Links { up: false, why: "no such address".into() },
-        Input::Refused("10.0.0.2:5405".parse().unwrap()),
+        Input::ClientName { conn, process: "crm_mon".into() },
+        Input::LoadRead(MachineLoad { load_15min_hundredths: 51, memory_used_percent: 20 }),
+        Input::LinkState { up: false, why: "no such address".into() },
+        Input::PortUnreachable("10.0.0.2:5405".parse().unwrap()),
         Input::Reload,
         Input::Stop,
     ]
@@ -86,11 +86,11 @@ fn unit_and_process_samples() -> Vec<Input<u64>> {
         Input::Process(ProcessEvent::Gone { process: ProcessId(5) }),
         Input::Process(ProcessEvent::Found { process: ProcessId(6), pids: vec![3, 4] }),
         Input::Process(ProcessEvent::Panic),
-        unit(UnitRefusal::Unreachable("no socket".into())),
-        unit(UnitRefusal::NoAnswer),
-        unit(UnitRefusal::NoName("x@.service".into())),
-        unit(UnitRefusal::NoSuchUnit("x.service not found".into())),
-        unit(UnitRefusal::Other("x.service is masked".into())),
+        unit(UnitError::Unreachable("no socket".into())),
+        unit(UnitError::Timeout),
+        unit(UnitError::InvalidName("x@.service".into())),
+        unit(UnitError::NoSuchUnit("x.service not found".into())),
+        unit(UnitError::Other("x.service is masked".into())),
     ]
 }
 
@@ -108,7 +108,7 @@ fn stream_samples() -> Vec<Input<u64>> {
     ]
 }
 
-fn unit(refusal: UnitRefusal) -> Input<u64> {
+fn unit(refusal: UnitError) -> Input<u64> {
     Input::Unit { id: UnitId(1), answer: UnitAnswer::Refused(refusal) }
 }
 

@@ -8,10 +8,10 @@ mod arguments;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use attrd::{Attrs, Config};
-use host::Made;
+use attrd::{AttributeManager, Config};
+use host::InitialCore;
 use host::privileges::{Capabilities, Role};
-use messaging::cluster::Kind;
+use messaging::cluster::DaemonType;
 use pacemaker_daemons::startup;
 use pcmk_client::ipc::ClusterUser;
 use pcmk_daemon::{Arguments, Environment, Machine, ProcessSetup};
@@ -47,21 +47,22 @@ fn serve(args: &Arguments) -> ExitCode {
         startup::log_start(&warnings, "node attribute manager");
         let config = core_config(now, stand_alone, user);
         let setup = config.encode(respawned);
-        let core = Attrs::new(config).respawned(respawned).with_zone_name(Machine::zone_name);
-        Ok(Made { core, setup })
+        let core =
+            AttributeManager::new(config).respawned(respawned).with_zone_name(Machine::zone_name);
+        Ok(InitialCore { core, setup })
     })
 }
 
 fn core_config(now: Now, stand_alone: bool, user: ClusterUser) -> Config {
     let machine = Arc::new(Machine::default());
     Config {
-        cluster: startup::cpg_config(Kind::ATTRD),
+        cluster: startup::cpg_config(DaemonType::ATTRD),
         stand_alone,
         codec: pcmk_client::ipc::codec(),
         cluster_uid: Some(user.uid),
         seed: pcmk_daemon::seed(now),
         feature_limit: startup::feature_limit(),
-        age: machine.clone(),
+        cpu_time: machine.clone(),
         patterns: Arc::new(pcmk_daemon::patterns::match_each),
         users: machine,
     }

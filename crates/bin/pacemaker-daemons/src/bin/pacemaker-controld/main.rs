@@ -8,9 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use controld::{Config, Controller};
-use host::Made;
+use host::InitialCore;
 use host::privileges::Role;
-use messaging::cluster::Kind;
+use messaging::cluster::DaemonType;
 use messaging::cpg;
 use pacemaker_daemons::startup;
 use pcmk_client::ipc::ClusterUser;
@@ -62,8 +62,8 @@ fn serve(args: &Arguments) -> ExitCode {
         Err(status) => return status,
     };
     // The controller needs this directory only to save the CIB after a scheduler crash.
-    let directory = std::path::Path::new(controld::FOLDER);
-    process.state_folder = directory.is_dir().then(|| directory.to_owned());
+    let directory = std::path::Path::new(controld::SCHEDULER_INPUT_DIR);
+    process.state_dir = directory.is_dir().then(|| directory.to_owned());
     host::run(process, move |now, _| {
         startup::log_start(&warnings, "controller");
         let uuid = random_uuid().map_err(|error| format!("cannot read {UUID_FILE}: {error}"))?;
@@ -73,13 +73,17 @@ fn serve(args: &Arguments) -> ExitCode {
         let machine = Arc::new(ControllerMachine(Machine::default(), remote_port(&environment)));
         let core = Controller::new(config, machine, Arc::new(Machine::default()))
             .with_agent_environment(inherited);
-        Ok(Made { core, setup })
+        Ok(InitialCore { core, setup })
     })
 }
 
 fn core_config(now: Now, environment: &Environment, user: ClusterUser, uuid: String) -> Config {
     Config {
-        cluster: cpg::Config { quorum: true, reaping: false, ..startup::cpg_config(Kind::CRMD) },
+        cluster: cpg::Config {
+            track_quorum: true,
+            reaping: false,
+            ..startup::cpg_config(DaemonType::CRMD)
+        },
         codec: pcmk_client::ipc::codec(),
         cluster_uid: Some(user.uid),
         seed: pcmk_daemon::seed(now),
@@ -96,13 +100,13 @@ fn action_limit(environment: &Environment) -> Option<u32> {
     let limit = text.trim().parse().ok();
     if limit.is_none() {
         let warning = format!("Ignoring PCMK_node_action_limit={text}: expected a positive number");
-        host::log::say("main", Level::Warning, &warning);
+        host::log::emit("main", Level::Warning, &warning);
     }
     limit
 }
 
 fn remote_port(environment: &Environment) -> u16 {
-    let warn = |error| host::log::say("main", Level::Warning, &format!("{error}"));
+    let warn = |error| host::log::emit("main", Level::Warning, &format!("{error}"));
     environment.remote_port().map_err(warn).ok().flatten().unwrap_or(controld::REMOTE_PORT)
 }
 
@@ -114,7 +118,7 @@ fn random_uuid() -> std::io::Result<String> {
 /// Presents the daemons' common [`Machine`] and `PCMK_remote_port` to the controller.
 struct ControllerMachine(Machine, u16);
 
-impl messaging::election::ProcessorTime for ControllerMachine {
+impl messaging::election::CpuTime for ControllerMachine {
     fn user_time(&self) -> Duration {
         self.0.user_time()
     }
@@ -141,8 +145,8 @@ impl controld::Machine for ControllerMachine {
         self.0.has_sbd()
     }
 
-    fn patterns(&self) -> Option<&'static dyn controld::Patterns> {
-        Some(&system_libs::regex::Extended)
+    fn patterns(&self) -> Option<&'static dyn controld::RegexMatcher> {
+        Some(&system_libs::regex::PosixMatcher)
     }
 
     fn remote_port(&self) -> u16 {

@@ -9,7 +9,7 @@ mod arguments;
 use std::process::ExitCode;
 
 use execd::Executor;
-use host::Made;
+use host::InitialCore;
 use host::privileges::Role;
 use pacemaker_daemons::startup;
 use pcmk_daemon::{Arguments, Environment, ProcessSetup};
@@ -31,6 +31,6 @@ fn serve(args: &Arguments) -> ExitCode {
     host::run(process, move |now, _| {
         startup::log_start(&warnings, "local executor");
         let config = pcmk_daemon::executor::core_config(now, &environment, user, DAEMON);
-        Ok(Made { setup: config.encode(), core: Executor::new(now, config) })
+        Ok(InitialCore { setup: config.encode(), core: Executor::new(now, config) })
     })
 }

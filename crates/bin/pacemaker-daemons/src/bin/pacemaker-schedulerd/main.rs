@@ -9,7 +9,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use host::privileges::Role;
-use host::{Made, Service};
+use host::{InitialCore, Service};
 use pacemaker_daemons::startup::{self, EXIT_FATAL};
 use pcmk_client::ipc::{CLUSTER_GROUP, CLUSTER_USER, ClusterUser, ClusterUserError};
 use pcmk_daemon::{Arguments, Environment, OUTPUT_OPTIONS, PrintCommand, ProcessSetup, Program};
@@ -37,7 +37,7 @@ const PROGRAM: Program = Program {
 enum StartupError {
     #[error("{0}")]
     NoClusterUser(ClusterUserError),
-    #[error("Terminating due to bad permissions on {path}: {0}", path = schedulerd::FOLDER)]
+    #[error("Terminating due to bad permissions on {path}: {0}", path = schedulerd::INPUT_DIR)]
     InputDirectory(DirectoryError),
     #[error("Failed to create pacemaker-schedulerd server: {0}: exiting and inhibiting respawn")]
     IpcServer(ClusterUserError),
@@ -62,9 +62,9 @@ fn serve(args: &Arguments) -> ExitCode {
     let environment = Environment::from_process();
     let ProcessSetup { config: mut process, warnings } =
         pcmk_daemon::prepare_process(Role::Schedulerd, &environment, &args.logs);
-    process.state_folder = Some(schedulerd::FOLDER.into());
+    process.state_dir = Some(schedulerd::INPUT_DIR.into());
     process.recorder = pcmk_daemon::recorder_config();
-    process.exits.cannot_start = EXIT_FATAL;
+    process.exit_codes.cannot_start = EXIT_FATAL;
     let user = match prepare(&mut process) {
         Ok(user) => user,
         Err(error) => return startup::fail(&process, &error),
@@ -72,17 +72,17 @@ fn serve(args: &Arguments) -> ExitCode {
     host::run(process, move |now, _| {
         startup::log_start(&warnings, "scheduler");
         let config = core_config(now, user);
-        let core = Schedulerd::new(config, &system_libs::regex::Extended);
-        Ok(Made { core, setup: config.encode() })
+        let core = Schedulerd::new(config, &system_libs::regex::PosixMatcher);
+        Ok(InitialCore { core, setup: config.encode() })
     })
 }
 
 /// Checks that scheduler inputs can be saved, and adds the IPC service.
 fn prepare(process: &mut host::Config) -> Result<ClusterUser, StartupError> {
     let user = ClusterUser::find().map_err(StartupError::NoClusterUser)?;
-    check_writable(Path::new(schedulerd::FOLDER), user).map_err(StartupError::InputDirectory)?;
+    check_writable(Path::new(schedulerd::INPUT_DIR), user).map_err(StartupError::InputDirectory)?;
     let (config, rule) =
-        pcmk_client::ipc::service(schedulerd::SERVICE).map_err(StartupError::IpcServer)?;
+        pcmk_client::ipc::server_config(schedulerd::SERVICE).map_err(StartupError::IpcServer)?;
     process.services.push(Service { config, rule, waits_for_ready: true });
     Ok(user)
 }

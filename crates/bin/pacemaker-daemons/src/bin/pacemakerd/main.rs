@@ -14,7 +14,7 @@ use std::process::ExitCode;
 
 use arguments::{Command, RunOptions};
 use host::privileges::Role;
-use host::{Made, Service};
+use host::{InitialCore, Service};
 use pacemaker_daemons::startup::{self, EXIT_FATAL};
 use pcmk_client::ipc::{ClusterUser, ClusterUserError};
 use pcmk_daemon::{Environment, LogOptions, ProcessSetup};
@@ -89,11 +89,11 @@ fn serve(run: RunOptions) -> ExitCode {
     host::run(process, move |now, _| {
         if let Some(path) = detail_log {
             let text = format!("Additional logging available in {path}");
-            host::log::say("main", Level::Notice, &text);
+            host::log::emit("main", Level::Notice, &text);
         }
         startup::log_start(&startup_warnings, pcmk_daemon::initial_feature_set().release());
         let config = core_config(now, &environment, run, user);
-        Ok(Made { setup: config.encode(), core: Supervisor::new(now, config) })
+        Ok(InitialCore { setup: config.encode(), core: Supervisor::new(now, config) })
     })
 }
 
@@ -103,15 +103,15 @@ fn prepare(process: &mut host::Config) -> Result<(), StartupError> {
         return Err(StartupError::AlreadyRunning);
     }
     let (config, rule) =
-        pcmk_client::ipc::service(supervisor::SERVICE).map_err(StartupError::IpcServer)?;
+        pcmk_client::ipc::server_config(supervisor::SERVICE).map_err(StartupError::IpcServer)?;
     process.services.push(Service { config, rule, waits_for_ready: false });
-    process.supervises = true;
-    process.exits.cannot_start = EXIT_FATAL;
+    process.is_supervisor = true;
+    process.exit_codes.cannot_start = EXIT_FATAL;
     // The core checks the credentials of each endpoint that it probes, and sends nothing to it.
     process.connect = qb_ipc::ConnectOptions::new(process_buffer());
-    process.connect.expect = qb_ipc::Expectation::Anyone;
+    process.connect.trusted_server = qb_ipc::TrustedServer::Anyone;
     process.recorder = recording_dir()
-        .map(|directory| recorder::Config::in_folder(Path::new(&directory).join(DAEMON)));
+        .map(|directory| recorder::Config::in_directory(Path::new(&directory).join(DAEMON)));
     Ok(())
 }
 

@@ -35,7 +35,7 @@ pub(crate) fn shut_down() -> Status {
     let deadline = Instant::now() + SHUTDOWN_TIMEOUT;
     loop {
         let remaining = deadline.saturating_duration_since(Instant::now());
-        match daemon.event(Some(remaining)) {
+        match daemon.next_event(Some(remaining)) {
             Ok(reply) => {
                 let code = reply_status(&reply.text);
                 if code != ExitCode::OK {

@@ -52,7 +52,7 @@ fn values(based: &Based) -> Vec<u64> {
         let mut client = Client::connect(Channel::Query, "test").expect("it serves");
         let mut query = Call::new("cib_query");
         // Without a cluster, Debian's daemon replies only to local queries.
-        query.options = CallOptions::SYNC_CALL.with(CallOptions::SCOPE_LOCAL);
+        query.options = CallOptions::SYNC_CALL.union(CallOptions::SCOPE_LOCAL);
         client.call(query).expect("answered").into_output().expect("a CIB")
     });
     values_in(&cib.expect("its namespaces"))

@@ -20,7 +20,7 @@ use std::process::Child;
 use std::time::{Duration, Instant};
 
 use ha_xml::{Document, Form, NodeRef};
-use messaging::ipc::Text;
+use messaging::ipc::IpcMessage;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Group, Pid, User};
 
@@ -157,7 +157,7 @@ impl ScriptedClient {
 
     fn record_reply(&mut self, whole: bool) {
         let client = &mut self.clients[self.current].1;
-        let event = client.event(Some(TIMEOUT)).expect("a reply");
+        let event = client.next_event(Some(TIMEOUT)).expect("a reply");
         self.answered += 1;
         let document = parsed(&event);
         let root = document.root();
@@ -270,7 +270,7 @@ fn lines_with(word: &str) -> Vec<String> {
     lines_found
 }
 
-fn parsed(text: &Text) -> Document {
+fn parsed(text: &IpcMessage) -> Document {
     Document::parse(&text.text).expect("XML")
 }
 

@@ -96,13 +96,13 @@ fn evaluated(how: How, user: &str, output: NodeRef<'_>) -> Result<String, Return
     if users::is_privileged(user) {
         return Err(ReturnCode::ALREADY);
     }
-    let schema = output.attr("validate-with").and_then(Version::named);
+    let schema = output.attr("validate-with").and_then(Version::from_name);
     if schema.is_some_and(|schema| schema < OLDEST) {
         return Err(ReturnCode::SCHEMA_VALIDATION);
     }
     // What was found counts as a document of its own, permissions and all.
     let document = Document::from_node(output);
-    let acl = Acl::of(&document, user, &users::groups(user));
+    let acl = Acl::for_user(&document, user, &users::groups(user));
     let access = acl.access(&document).ok_or(EINVAL)?.into_iter().collect();
     let mut renderer = Renderer { how, access, text: String::new() };
     let _ = writeln!(renderer.text, "<!-- ACLs as evaluated for user {user} -->");

@@ -148,7 +148,7 @@ fn on_cib(
         ..Call::new(request.operation)
     };
     let reply = cib.call(call);
-    if reply.code.0 < 0 && request.options.has(CallOptions::XPATH) {
+    if reply.code.0 < 0 && request.options.contains(CallOptions::XPATH) {
         explain_xpath(out, request, reply.code.modern(), cib.is_live());
     }
     let mut code = if cib.answers_later(request.options) {
@@ -256,7 +256,7 @@ fn tell_upgrade(out: &mut Output, reply: Reply) {
 
 /// With `--node-path` the ids of what was found, else the XML.
 fn print_output(out: &mut Output, request: &Request, output: NodeRef<'_>) {
-    if out.is_xml() || !request.options.has(CallOptions::XPATH_ADDRESS) {
+    if out.is_xml() || !request.options.contains(CallOptions::XPATH_ADDRESS) {
         return out.embedded("output", &output.to_text(Form::FORMATTED));
     }
     if output.name().eq_ignore_ascii_case("xpath-query") {

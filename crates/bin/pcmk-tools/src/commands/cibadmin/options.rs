@@ -174,7 +174,7 @@ impl Request {
     /// Whether the command cannot work without XML input.
     pub(super) fn needs_input(&self) -> bool {
         match self.operation {
-            "cib_delete" => !self.options.has(CallOptions::XPATH),
+            "cib_delete" => !self.options.contains(CallOptions::XPATH),
             "cib_query" | "cib_bump" | "cib_erase" | "cib_upgrade" => false,
             _ => true,
         }
@@ -245,8 +245,10 @@ pub(super) fn read(
     if request.operation.is_empty() || request.mistaken {
         return Err(usage());
     }
-    if request.wants_paths && (request.options.has(CallOptions::XPATH) || !output.follows_3_0_2()) {
-        request.options = request.options.with(CallOptions::XPATH_ADDRESS);
+    if request.wants_paths
+        && (request.options.contains(CallOptions::XPATH) || !output.follows_3_0_2())
+    {
+        request.options = request.options.union(CallOptions::XPATH_ADDRESS);
     }
     request.finish();
     Ok(Asked::Request(Box::new(request)))
@@ -285,10 +287,10 @@ impl Request {
             "delete-all" => CallOptions::MULTIPLE,
             "force" => CallOptions::QUORUM_OVERRIDE,
             "xpath" => CallOptions::XPATH,
-            "no-bcast" => CallOptions::INHIBIT_BROADCAST.with(CallOptions::SCOPE_LOCAL),
+            "no-bcast" => CallOptions::INHIBIT_BROADCAST.union(CallOptions::SCOPE_LOCAL),
             _ => CallOptions::NONE,
         };
-        self.options = self.options.with(bit);
+        self.options = self.options.union(bit);
         self.dangerous |= ["upgrade", "erase", "delete-all", "no-bcast"].contains(&name);
         if let Some(operation) = operation(name) {
             self.operation = operation;
@@ -319,7 +321,7 @@ impl Request {
     fn finish(&mut self) {
         self.input = self.inputs.iter_mut().find_map(Option::take);
         if self.operation == "cib_modify" {
-            self.options = self.options.with(CallOptions::SCORE_UPDATE);
+            self.options = self.options.union(CallOptions::SCORE_UPDATE);
         }
     }
 }

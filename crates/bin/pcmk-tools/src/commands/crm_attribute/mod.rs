@@ -227,7 +227,9 @@ fn read(given: &Parsed) -> Asked {
                 asked.section = Some("nodes".to_owned());
                 asked.set_kind = Some("utilization");
             }
-            "inhibit-policy-engine" => asked.options = asked.options.with(CallOptions(0x1_0000)),
+            "inhibit-policy-engine" => {
+                asked.options = asked.options.union(CallOptions::INHIBIT_NOTIFY)
+            }
             "quiet" => asked.quiet = true,
             _ => {}
         }
@@ -548,7 +550,7 @@ fn update(
     if wanted.name.is_none() && wanted.id.is_none() {
         return Err(ReturnCode(22));
     }
-    match attributes::update(cib, wanted, value, asked.options.with(CallOptions::SCORE_UPDATE)) {
+    match attributes::update(cib, wanted, value, asked.options.union(CallOptions::SCORE_UPDATE)) {
         Ok(()) => Ok(()),
         Err(Trouble::Several(pairs)) => {
             tell_several(wanted, &pairs, output);

@@ -1,6 +1,6 @@
 //! The parsed command line of `crm_mon`. [`super::settings`] validates it and applies defaults.
 
-use status::{Sections, Show};
+use status::{Sections, ShowOptions};
 
 use crate::arguments::Parsed;
 
@@ -84,7 +84,7 @@ pub(super) struct Args<'a> {
     pub(super) section_changes: Vec<SectionChange>,
     /// The values of all `--fence-history` options. An omitted level is empty.
     pub(super) fence_history: Vec<&'a str>,
-    pub(super) show: Show,
+    pub(super) show: ShowOptions,
     pub(super) timing: bool,
     pub(super) node: Option<&'a str>,
     pub(super) resource: Option<&'a str>,
@@ -183,7 +183,7 @@ impl<'a> Args<'a> {
 }
 
 /// Switches all display options that `--show-detail` and the console's `R` key control.
-pub(super) fn set_detail(show: &mut Show, is_on: bool) {
+pub(super) fn set_detail(show: &mut ShowOptions, is_on: bool) {
     (show.node_ids, show.clone_detail, show.implicit) = (is_on, is_on, is_on);
     (show.feature_sets, show.descriptions) = (is_on, is_on);
 }

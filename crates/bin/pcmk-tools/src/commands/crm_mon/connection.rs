@@ -6,7 +6,7 @@ use ha_xml::Document;
 use pcmk_client::cib::{Channel, Client};
 use pcmk_proto::cib::{Call, CallOptions};
 use pcmk_types::codes::ReturnCode;
-use status::{Launcher, Sections};
+use status::{PacemakerdState, Sections};
 
 use super::error::{ConnectError, ENOTCONN};
 use super::render::Snapshot;
@@ -24,7 +24,7 @@ pub(super) struct Connection {
     pub(super) fencer: Option<Fencer>,
     /// The last known state of `pacemakerd`. It is `None` for a remote CIB, because the local
     /// daemons do not belong to that cluster.
-    launcher: Option<Launcher>,
+    launcher: Option<PacemakerdState>,
     /// The name of this node, if the status shows it.
     local_node: Option<String>,
     /// Whether a snapshot includes the fencing history.
@@ -47,7 +47,7 @@ impl Connection {
         let state = launcher::state(TOOL, LAUNCHER_TIMEOUT)
             .map_err(|code| ConnectError::Local { code, launcher: None })?;
         let launcher = Some(state);
-        if !state.serves() {
+        if !state.may_be_reachable() {
             return Err(ConnectError::Local { code: ENOTCONN, launcher });
         }
         let cib = Client::connect(Channel::Command, TOOL)
@@ -72,7 +72,7 @@ impl Connection {
         self.fencer.is_some()
     }
 
-    pub(super) fn launcher(&self) -> Option<Launcher> {
+    pub(super) fn launcher(&self) -> Option<PacemakerdState> {
         self.launcher
     }
 
@@ -97,7 +97,7 @@ impl Connection {
     }
 
     fn query_cib(&mut self) -> Result<Document, ReturnCode> {
-        let options = CallOptions::SCOPE_LOCAL.with(CallOptions::SYNC_CALL);
+        let options = CallOptions::SCOPE_LOCAL.union(CallOptions::SYNC_CALL);
         let user = crate::cib_source::acl_user();
         let call = Call { options, user: user.as_deref(), ..Call::new("cib_query") };
         let reply = self.cib.call(call).map_err(|error| error.code().modern())?;

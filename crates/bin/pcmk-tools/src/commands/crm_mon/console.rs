@@ -35,7 +35,7 @@ pub(super) enum KeyAction {
 /// The console. Dropping it restores the terminal.
 pub(super) struct Console {
     /// Keeps the terminal in cbreak mode. It is `None` if standard input is not a terminal.
-    cbreak: Option<system_libs::terminal::Keys>,
+    cbreak: Option<system_libs::terminal::CbreakMode>,
     text: String,
     /// The help text, while it is shown in place of the status.
     help: Option<String>,
@@ -51,8 +51,8 @@ impl Console {
     /// # Errors
     /// `TERM` is unset or names an unknown terminal type.
     pub(super) fn open(settings: &Settings) -> Result<Self, UnknownTerminal> {
-        system_libs::terminal::kind()?;
-        let cbreak = system_libs::terminal::Keys::take().ok();
+        system_libs::terminal::terminal_type()?;
+        let cbreak = system_libs::terminal::CbreakMode::enable().ok();
         print_sequences(ENTER_SCREEN);
         let has = |sections| settings.sections.intersects(sections);
         let fence_history_level = match () {
@@ -90,7 +90,8 @@ impl Console {
         let had_cbreak = self.cbreak.take().is_some();
         print_sequences(LEAVE_SCREEN);
         let _ = nix::sys::signal::raise(nix::sys::signal::Signal::SIGSTOP);
-        self.cbreak = had_cbreak.then(|| system_libs::terminal::Keys::take().ok()).flatten();
+        self.cbreak =
+            had_cbreak.then(|| system_libs::terminal::CbreakMode::enable().ok()).flatten();
         print_sequences(ENTER_SCREEN);
         self.draw();
     }

@@ -1,8 +1,8 @@
 //! The errors of `crm_mon`, and their exit statuses.
 
 use pcmk_types::codes::{ExitCode, ReturnCode};
-use sched_model::TooNew;
-use status::Launcher;
+use sched_model::FeatureSetTooNew;
+use status::PacemakerdState;
 use system_libs::terminal::UnknownTerminal;
 
 use crate::cib_source::remote::RemoteFailure;
@@ -74,15 +74,17 @@ pub(super) enum ConnectError {
     /// The local cluster is not running, or not yet. `launcher` is the state of `pacemakerd`, if
     /// that has replied.
     #[error("{}", describe_unavailable(*.code, *.launcher))]
-    Local { code: ReturnCode, launcher: Option<Launcher> },
+    Local { code: ReturnCode, launcher: Option<PacemakerdState> },
     /// The connection to the CIB of another machine has failed.
     #[error("{0}")]
     Remote(RemoteFailure),
 }
 
-fn describe_unavailable(code: ReturnCode, launcher: Option<Launcher>) -> String {
+fn describe_unavailable(code: ReturnCode, launcher: Option<PacemakerdState>) -> String {
     match (code, launcher) {
-        (_, Some(Launcher::Remote)) => "Error: remote-node not connected to cluster".to_owned(),
+        (_, Some(PacemakerdState::Remote)) => {
+            "Error: remote-node not connected to cluster".to_owned()
+        }
         (ENOTCONN, _) => "Error: cluster is not available on this node".to_owned(),
         _ => format!("Connection to cluster failed: {}", code.text()),
     }
@@ -103,7 +105,7 @@ pub(super) enum StatusError {
     #[error(transparent)]
     InvalidCib(#[from] InvalidCib),
     #[error("crm_mon: {0}")]
-    Unpack(#[from] TooNew),
+    Unpack(#[from] FeatureSetTooNew),
     #[error("{0}")]
     Explain(Box<dyn std::error::Error>),
     #[error("crm_mon: cannot set up signal handling: {0}")]

@@ -13,7 +13,7 @@ use nix::spawn::{PosixSpawnAttr, PosixSpawnFileActions, PosixSpawnFlags, posix_s
 use nix::sys::signal::SigSet;
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
-use pcmk_proto::fencer::{Incoming, NOTIFY_FENCE, Verdict};
+use pcmk_proto::fencer::{ActionResult, Incoming, NOTIFY_FENCE};
 use pcmk_types::ExecStatus;
 use pcmk_types::key::{parse_op_key, parse_transition_key, parse_transition_magic};
 use pcmk_types::ocf::{self, agent_status_text};
@@ -126,7 +126,7 @@ impl ExternalAgent {
 /// Source: `stonith__event_description()` of Pacemaker 2.1.9.
 fn fencing_notification(event: NodeRef<'_>) -> Option<Notification> {
     let fence = Incoming(event).fence_event()?;
-    let result = Verdict::read(event);
+    let result = ActionResult::read(event);
     let outcome = match result.status {
         Some(ExecStatus::Done) if result.is_ok() => "OK",
         Some(ExecStatus::Done) => ExecStatus::Error.text(),

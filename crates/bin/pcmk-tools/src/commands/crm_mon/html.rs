@@ -1,6 +1,6 @@
 //! The HTML page around the status.
 
-use status::Entry;
+use status::OutputItem;
 
 use super::args::Args;
 
@@ -44,7 +44,7 @@ impl PageHeader {
 }
 
 /// A complete page, with `errors` listed at its end.
-pub(super) fn page(header: &PageHeader, entries: &[Entry], errors: &[String]) -> String {
+pub(super) fn page(header: &PageHeader, entries: &[OutputItem], errors: &[String]) -> String {
     let mut text = String::new();
     if header.is_cgi {
         text.push_str("Content-Type: text/html\n\n");
@@ -67,7 +67,7 @@ pub(super) fn page(header: &PageHeader, entries: &[Entry], errors: &[String]) ->
 }
 
 /// Lays out the body as libxml2 does: an only child is on the same line as its parent.
-fn body(entries: &[Entry], errors: &[String]) -> String {
+fn body(entries: &[OutputItem], errors: &[String]) -> String {
     let list: Vec<String> = errors
         .iter()
         .map(|error| format!("<li>{}</li>", ha_xml::Escape::Markup.apply(error)))
@@ -79,7 +79,7 @@ fn body(entries: &[Entry], errors: &[String]) -> String {
     };
     match entries {
         [] => format!("<body>{list}</body>\n"),
-        [Entry::Item { .. }] if errors.is_empty() => {
+        [OutputItem::Item { .. }] if errors.is_empty() => {
             format!("<body>{}</body>\n", status::html(entries).trim_end())
         }
         _ if errors.is_empty() => format!("<body>\n{}</body>\n", status::html(entries)),
@@ -94,7 +94,7 @@ mod tests {
     #[test]
     fn what_stands_alone_has_no_line() {
         let (one, two) = (["a<b".to_owned()], ["a".to_owned(), "b".to_owned()]);
-        let item = [Entry::Item { text: "x".to_owned(), class: None }];
+        let item = [OutputItem::Item { text: "x".to_owned(), class: None }];
         assert_eq!(body(&[], &one), "<body><ul><li>a&lt;b</li></ul></body>\n");
         assert_eq!(body(&[], &two), "<body><ul>\n<li>a</li>\n<li>b</li>\n</ul></body>\n");
         assert_eq!(body(&item, &[]), "<body><li>x</li></body>\n");

@@ -19,7 +19,7 @@ mod render;
 mod settings;
 
 use pcmk_types::codes::ExitCode;
-use status::Launcher;
+use status::PacemakerdState;
 
 use self::args::{Args, Format, Mode};
 use self::connection::Connection;
@@ -52,7 +52,7 @@ pub(crate) fn run(called: &str, argv: &[String]) -> ExitCode {
     let context = Context {
         reads_file: matches!(source, Place::File(_)),
         is_cgi_program: called.ends_with(".cgi"),
-        has_terminal: system_libs::terminal::can_be_steered(),
+        has_terminal: system_libs::terminal::supports_cursor_addressing(),
     };
     let mut settings = match Settings::new(&args, context) {
         Ok(settings) => settings,
@@ -150,9 +150,9 @@ fn print_live_status(settings: &Settings, printer: &Printer) -> ExitCode {
     let Some(launcher) = launcher.filter(|_| settings.format != Format::SimpleStatus) else {
         return printer.print_no_status(&error);
     };
-    let message = launcher.serves().then(|| format!("{failed_step}: {}", code.text()));
+    let message = launcher.may_be_reachable().then(|| format!("{failed_step}: {}", code.text()));
     let exit_code = match launcher {
-        Launcher::Running | Launcher::Remote => code.exit(),
+        PacemakerdState::Running | PacemakerdState::Remote => code.exit(),
         _ => ExitCode::OK,
     };
     printer.print_launcher_state(launcher, message.as_slice(), exit_code)

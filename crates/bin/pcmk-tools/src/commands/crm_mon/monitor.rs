@@ -100,7 +100,7 @@ impl<'a> Monitor<'a> {
                 }
                 Err(error @ ConnectError::Remote(_)) => return Err(error.into()),
                 Err(ConnectError::Local { launcher, .. }) => {
-                    let state = launcher.map(|state| format!(" ({})", state.sentence()));
+                    let state = launcher.map(|state| format!(" ({})", state.description()));
                     let state = state.unwrap_or_default();
                     self.show_disconnected(&format!("Not connected to CIB: {reason}{state}"));
                 }
@@ -129,7 +129,7 @@ impl<'a> Monitor<'a> {
     /// Subscribes to the daemons' notifications. Returns whether the CIB manager has accepted that.
     fn subscribe(&self, connection: &mut Connection) -> bool {
         self.subscribe_fencer(connection);
-        connection.cib.notify(DIFF_NOTIFY, true).is_ok()
+        connection.cib.set_subscription(DIFF_NOTIFY, true).is_ok()
     }
 
     fn subscribe_fencer(&self, connection: &mut Connection) {
@@ -183,7 +183,7 @@ impl<'a> Monitor<'a> {
     /// Reads and counts the pending CIB notifications. Returns false if the connection is lost.
     fn read_cib_diffs(&mut self, connection: &mut Connection, count: &mut u32) -> bool {
         loop {
-            match connection.cib.notification(Duration::ZERO) {
+            match connection.cib.next_notification(Duration::ZERO) {
                 Ok(notification) => {
                     *count += 1;
                     if let Some(agent) = &mut self.agent {

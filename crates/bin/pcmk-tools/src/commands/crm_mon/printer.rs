@@ -4,7 +4,7 @@
 
 use ha_xml::Element;
 use pcmk_types::codes::ExitCode;
-use status::{Entry, Launcher};
+use status::{OutputItem, PacemakerdState};
 
 use super::args::Format;
 use super::error::StatusError;
@@ -86,13 +86,14 @@ impl Printer {
     /// Prints the state of `pacemakerd` or `pacemaker-remoted` in place of the status.
     pub(super) fn print_launcher_state(
         &self,
-        launcher: Launcher,
+        launcher: PacemakerdState,
         errors: &[String],
         code: ExitCode,
     ) -> ExitCode {
         let now = with_offset(crate::times::here().epoch_s);
-        let name = if launcher == Launcher::Remote { "pacemaker-remoted" } else { "pacemakerd" };
-        let text = format!("Status of {name}: '{}' (last updated {now})", launcher.sentence());
+        let name =
+            if launcher == PacemakerdState::Remote { "pacemaker-remoted" } else { "pacemakerd" };
+        let text = format!("Status of {name}: '{}' (last updated {now})", launcher.description());
         let element = Element::new("pacemakerd").with("sys_from", name);
         let element = element.with("state", launcher.name()).with("last_updated", now);
         self.print_notice(&text, element, errors, code)
@@ -117,7 +118,7 @@ impl Printer {
         match self.format {
             Format::Xml | Format::LegacyXml => self.print_xml(vec![element], errors, code),
             Format::Html => {
-                let entries = [Entry::Item { text: text.to_owned(), class: None }];
+                let entries = [OutputItem::Item { text: text.to_owned(), class: None }];
                 self.write(&html::page(&self.header, &entries, errors), code)
             }
             Format::None => code,

@@ -2,9 +2,12 @@
 
 use ha_xml::{Document, Element};
 use pcmk_types::codes::ExitCode;
-use sched_model::{Cluster, Role, View};
+use sched_model::{Cluster, Role, UnpackOptions};
 use scheduler::Plan;
-use status::{Ban, Entry, FenceEvent, Launcher, Report, Sections, health_line, reduce_fencing};
+use status::{
+    Ban, FenceEvent, OutputItem, PacemakerdState, Sections, StatusReport, health_line,
+    reduce_fencing,
+};
 
 use super::args::Format;
 use super::error::StatusError;
@@ -22,7 +25,7 @@ pub(super) struct Snapshot {
     /// without them.
     pub(super) is_live: bool,
     /// The state of `pacemakerd`, or `None` for a file or a remote CIB.
-    pub(super) launcher: Option<Launcher>,
+    pub(super) launcher: Option<PacemakerdState>,
     pub(super) local_node: Option<String>,
     /// The fencer's reply, if the history was requested.
     pub(super) fence_history: Option<Result<Vec<FenceEvent>, ExitCode>>,
@@ -44,10 +47,13 @@ pub(super) fn render(
 ) -> Result<Rendered, StatusError> {
     let clock = crate::times::here();
     let cib = upgrade_and_validate("crm_mon", snapshot.cib, None)?;
-    let view =
-        View { now: clock.epoch_s, utc_offset_s: clock.utc_offset_s, ..crate::sched_view::base() };
+    let view = UnpackOptions {
+        now: clock.epoch_s,
+        utc_offset_s: clock.utc_offset_s,
+        ..crate::sched_view::base()
+    };
     let observed = snapshot.is_live.then(|| planner::observed(&cib, view));
-    let cluster = Cluster::unpack_at(observed.as_ref().unwrap_or(&cib), view)?;
+    let cluster = Cluster::unpack_with_options(observed.as_ref().unwrap_or(&cib), view)?;
     if settings.format != Format::Console {
         tell(&cluster.reports, settings.verbosity);
     }
@@ -69,7 +75,7 @@ pub(super) fn render(
     if let Some(Ok(history)) = fencing.as_mut().filter(|_| is_reduced) {
         reduce_fencing(history);
     }
-    let report = Report {
+    let report = StatusReport {
         sections: settings.sections,
         filter: resources::only(&cluster, settings.node.as_deref(), settings.resource.as_deref()),
         show: settings.show,
@@ -79,10 +85,10 @@ pub(super) fn render(
         bans,
         ban_prefix: &settings.ban_prefix,
         fencing,
-        launcher: snapshot.launcher,
-        here: snapshot.local_node.as_deref(),
+        pacemakerd_state: snapshot.launcher,
+        local_node: snapshot.local_node.as_deref(),
         now: clock.epoch_s,
-        clock: CLOCK,
+        formatters: CLOCK,
     };
     Ok(match settings.format {
         Format::Xml | Format::LegacyXml => {
@@ -98,7 +104,7 @@ pub(super) fn render(
             let mut text = String::new();
             let mut entries = report.text(&mut cluster);
             entries.extend(
-                holds().into_iter().chain(explanation).flat_map(|list| [Entry::Blank, list]),
+                holds().into_iter().chain(explanation).flat_map(|list| [OutputItem::Blank, list]),
             );
             entries.iter().for_each(|entry| entry.write(0, &mut text));
             Rendered::Text(text)

@@ -1,6 +1,6 @@
 //! Validates the command line, and derives the format, the mode and the sections from it.
 
-use status::{Sections, Show};
+use status::{Sections, ShowOptions};
 
 use super::args::{Args, Format, FormatChoice, Mode, SectionChange};
 use super::error::UsageError;
@@ -29,7 +29,7 @@ pub(super) struct Settings {
     pub(super) sections: Sections,
     /// Whether to query the fencer for its history.
     pub(super) fence_history: bool,
-    pub(super) show: Show,
+    pub(super) show: ShowOptions,
     /// Whether the operation history has timestamps and durations.
     pub(super) timing: bool,
     pub(super) node: Option<String>,
@@ -72,7 +72,7 @@ impl Settings {
             output_file: output_file.map(str::to_owned),
             sections: selection.sections,
             fence_history: selection.fence_history_level > 0,
-            show: Show {
+            show: ShowOptions {
                 inactive: args.show.inactive || format.is_xml(),
                 pending: true,
                 newer_api: format.is_xml() && crate::output::api_is_newer(),

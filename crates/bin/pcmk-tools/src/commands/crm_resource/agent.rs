@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use agents::standard::{Action, Agent, Outcome, SECRET, Standard, ended};
+use agents::standard::{ActionContext, Agent, Outcome, SECRET, Standard, interpret_exit};
 use ha_xml::Element;
-use pcmk_client::local_agents::{Run, places, run};
+use pcmk_client::local_agents::{ProgramInvocation, default_agent_paths, run};
 use pcmk_types::ExecStatus;
 use pcmk_types::codes::ExitCode;
 use pcmk_types::ocf::{self, agent_status_text_at};
-use sansio::edge::{ChildEvent, Said};
+use sansio::edge::{ChildEvent, ChildOutput};
 
 use super::args::{AgentSpec, Args, Parameters, set_parameter};
 use super::command::AgentAction;
@@ -38,7 +38,7 @@ pub(super) struct AgentInvocation<'a> {
 struct AgentResult {
     outcome: Outcome,
     /// The agent's stdout and stderr.
-    captured: Said,
+    captured: ChildOutput,
 }
 
 /// Runs the action and prints its result.
@@ -64,7 +64,7 @@ pub(super) fn execute(
         _ => {
             let reason = format!("Manual execution of the {class} standard is unsupported");
             let outcome = Outcome::failed(ocf::UNIMPLEMENT_FEATURE, ExecStatus::Error, reason);
-            AgentResult { outcome, captured: Said::default() }
+            AgentResult { outcome, captured: ChildOutput::default() }
         }
     };
     print_result(invocation, &result, output);
@@ -91,7 +91,7 @@ fn spawn(
     for (name, value) in invocation.overrides {
         set_parameter(&mut parameters, name, value);
     }
-    let paths = places(action_environment(args, format));
+    let paths = default_agent_paths(action_environment(args, format));
     let id = invocation.rsc.unwrap_or(PLACEHOLDER_ID);
     let (mut env, secrets) = agent.environment(&paths, id, &parameters);
     env.extend(secrets.into_iter().map(|secret| {
@@ -106,30 +106,37 @@ fn spawn(
         });
         (secret.variable, String::from_utf8_lossy(&value).into_owned())
     }));
-    let program = agent.programs(&paths).into_iter().next().unwrap_or_default();
+    let program = agent.candidate_paths(&paths).into_iter().next().unwrap_or_default();
     let (standard, task) = (agent.standard, invocation.action.task());
     let name = standard.action(&task).as_str();
     let timeout = u64::try_from(timeout_ms).map_or(Duration::MAX, Duration::from_millis);
     let args = vec![name.to_owned()];
-    let event = run(&Run { program: program.clone(), args, env, input: String::new(), timeout });
-    let action = Action { standard, name, program: &program, timeout_ms, kind: "Resource agent" };
-    interpret_exit(action, event)
+    let event = run(&ProgramInvocation {
+        program: program.clone(),
+        args,
+        env,
+        input: String::new(),
+        timeout,
+    });
+    let action =
+        ActionContext { standard, name, program: &program, timeout_ms, kind: "Resource agent" };
+    agent_result(action, event)
 }
 
-fn interpret_exit(action: Action<'_>, event: ChildEvent) -> AgentResult {
-    let mut outcome = ended(action, &event);
+fn agent_result(action: ActionContext<'_>, event: ChildEvent) -> AgentResult {
+    let mut outcome = interpret_exit(action, &event);
     let mut captured = match event {
-        ChildEvent::Exited { said: captured, .. } => captured,
+        ChildEvent::Exited { output: captured, .. } => captured,
         // The output of an agent that was killed is discarded.
-        ChildEvent::Signalled { .. } => Said::default(),
+        ChildEvent::Signalled { .. } => ChildOutput::default(),
         ChildEvent::TimedOut { .. } => {
             outcome.reason = Some("Resource agent did not exit within specified timeout".into());
-            Said::default()
+            ChildOutput::default()
         }
-        ChildEvent::SpawnFailed { .. } | ChildEvent::NoSecret { .. } => Said::default(),
+        ChildEvent::SpawnFailed { .. } | ChildEvent::NoSecret { .. } => ChildOutput::default(),
     };
     // If the agent printed nothing, any text that comes with the outcome is shown as its stderr.
-    if captured == Said::default()
+    if captured == ChildOutput::default()
         && outcome.status == ExecStatus::Done
         && let Some(text) = &outcome.output
     {

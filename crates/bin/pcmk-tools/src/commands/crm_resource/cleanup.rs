@@ -4,10 +4,10 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use pcmk_proto::attrd::Failures;
+use pcmk_proto::attrd::FailureFilter;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use pcmk_types::key::clone_strip;
-use sched_model::{Cluster, Kind, NodeIdx, RscFlags, RscIdx};
+use sched_model::{Cluster, NodeIdx, ResourceKind, RscFlags, RscIdx};
 
 use super::args::Args;
 use super::error::{CommandError, EINVAL, ENODEV, ENOTCONN, ENXIO, EOPNOTSUPP};
@@ -18,7 +18,7 @@ use crate::controller::{Controller, Wanted};
 use crate::daemons::clear_failures;
 use crate::output::Output;
 use crate::resources::{BaseName, find};
-use crate::tables::Table;
+use crate::tables::GlibHashTable;
 
 /// How long to wait for all replies of the controller.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
@@ -117,7 +117,7 @@ impl<'a> Cleaner<'a> {
             return Err(ENXIO);
         };
         let resource = &cluster[rsc];
-        if resource.kind() != Kind::Primitive {
+        if resource.kind() != ResourceKind::Primitive {
             self.output.error(&format!("We can only process primitive resources, not {id}"));
             return Err(EINVAL);
         }
@@ -222,7 +222,7 @@ impl<'a> Cleaner<'a> {
     /// Sorts nodes as upstream lists them from its hash table, which decides the order of the
     /// output.
     fn in_upstream_order(&self, nodes: impl Iterator<Item = NodeIdx>) -> Vec<NodeIdx> {
-        let mut table = Table::default();
+        let mut table = GlibHashTable::default();
         nodes.for_each(|node| table.insert(&self.cluster[node].id, node));
         let mut nodes: Vec<NodeIdx> = table.iter().map(|(_, node)| *node).collect();
         nodes.reverse();
@@ -230,7 +230,7 @@ impl<'a> Cleaner<'a> {
     }
 
     /// Has the attribute manager clear fail counts. `None` selects all nodes or all resources.
-    /// `--operation` and `--interval` apply only to [`Scope::Failures`].
+    /// `--operation` and `--interval` apply only to [`Scope::FailureFilter`].
     fn clear_fail_counts(
         &self,
         node: Option<NodeIdx>,
@@ -239,7 +239,7 @@ impl<'a> Cleaner<'a> {
     ) -> Result<(), ReturnCode> {
         let given =
             |value: &'a Option<String>| value.as_deref().filter(|_| scope == Scope::Failures);
-        let failures = Failures {
+        let failures = FailureFilter {
             node: node.map(|node| &*self.cluster[node].name),
             is_remote: node.is_some_and(|node| self.cluster[node].is_remote()),
             rsc,
@@ -258,7 +258,7 @@ impl<'a> Cleaner<'a> {
     ) -> Result<(), ReturnCode> {
         let cluster = self.cluster;
         let interval_ms = pcmk_types::interval::interval_ms_or_zero(self.args.interval.as_deref());
-        let failed = cluster.failed.iter().filter(|failed| {
+        let failed = cluster.failed_ops.iter().filter(|failed| {
             let entry = &failed.entry;
             let is_rsc =
                 rsc.is_none_or(|rsc| find(cluster, &failed.rsc, BaseName::Anonymous) == Some(rsc));

@@ -6,7 +6,7 @@ use ha_xml::Element;
 use pcmk_types::score::readable_score;
 use sched_model::{NodeIdx, Role, RscIdx};
 use scheduler::{ConfiguredColocation, Plan};
-use status::Entry;
+use status::OutputItem;
 
 use super::args::Args;
 use super::error::CommandError;
@@ -62,7 +62,7 @@ impl<'a> ConstraintLister<'a> {
         &self.plan.cluster()[rsc].id
     }
 
-    fn locations(&self, rsc: RscIdx) -> Vec<Entry> {
+    fn locations(&self, rsc: RscIdx) -> Vec<OutputItem> {
         let lines = self.plan.locations_of(rsc).flat_map(|location| {
             let of_node = move |(node, score): &(NodeIdx, i32)| {
                 let name = &self.plan.cluster()[*node].name;
@@ -72,13 +72,13 @@ impl<'a> ConstraintLister<'a> {
             };
             location.nodes.iter().rev().map(of_node)
         });
-        let lines: Vec<Entry> = lines.collect();
-        if lines.is_empty() { lines } else { vec![Entry::list("Locations", lines)] }
+        let lines: Vec<OutputItem> = lines.collect();
+        if lines.is_empty() { lines } else { vec![OutputItem::list("Locations", lines)] }
     }
 
     /// Lists the colocations of a resource in one direction, each with the location constraints of
     /// the other resource.
-    fn colocation_chain(&mut self, rsc: RscIdx, direction: Direction) -> Vec<Entry> {
+    fn colocation_chain(&mut self, rsc: RscIdx, direction: Direction) -> Vec<OutputItem> {
         if !self.visited.insert(rsc) {
             return Vec::new();
         }
@@ -105,14 +105,14 @@ impl<'a> ConstraintLister<'a> {
                 inside.extend(self.colocation_chain(other, direction));
             }
             if !inside.is_empty() {
-                lines.push(Entry::Part { title: None, entries: inside });
+                lines.push(OutputItem::Sublist { title: None, entries: inside });
             }
         }
         let title = match direction {
             Direction::Dependents => format!("Resources colocated with {}", self.id(rsc)),
             Direction::Primaries => format!("Resources {} is colocated with", self.id(rsc)),
         };
-        if lines.is_empty() { lines } else { vec![Entry::list(title, lines)] }
+        if lines.is_empty() { lines } else { vec![OutputItem::list(title, lines)] }
     }
 
     /// The colocations of a resource in one direction, each with the other resource.
@@ -126,7 +126,7 @@ impl<'a> ConstraintLister<'a> {
             Direction::Dependents => {
                 plan.dependents_of(rsc).map(|it| (it.dependent.0, it)).collect()
             }
-            Direction::Primaries => plan.placed_with(rsc).map(|it| (it.primary.0, it)).collect(),
+            Direction::Primaries => plan.primaries_of(rsc).map(|it| (it.primary.0, it)).collect(),
         }
     }
 
@@ -179,6 +179,6 @@ impl<'a> ConstraintLister<'a> {
     }
 }
 
-fn item(text: String) -> Entry {
-    Entry::Item { text, class: None }
+fn item(text: String) -> OutputItem {
+    OutputItem::Item { text, class: None }
 }

@@ -3,12 +3,12 @@
 use ha_xml::Element;
 use pcmk_types::Task;
 use sched_model::history::EntryId;
-use sched_model::{Cluster, Kind, NodeIdx, RscIdx};
+use sched_model::{Cluster, NodeIdx, ResourceKind, RscIdx};
 
 use super::error::{CommandError, EOPNOTSUPP, UsageError};
 use super::session::Session;
 use crate::output::Output;
-use crate::tables::Table;
+use crate::tables::GlibHashTable;
 
 /// Prints the digests for the operation that [`best_entry`] selects, or else for a start.
 pub(super) fn digests(
@@ -19,7 +19,7 @@ pub(super) fn digests(
     let rsc = session.resource()?;
     let node = session.node.ok_or(UsageError::MissingNode)?;
     let cluster = &mut session.cluster;
-    if cluster[rsc].kind() != Kind::Primitive {
+    if cluster[rsc].kind() != ResourceKind::Primitive {
         return Err(EOPNOTSUPP.into());
     }
     let entry = best_entry(cluster, rsc, node);
@@ -31,7 +31,7 @@ pub(super) fn digests(
     if let Some(interval) = interval_override.and_then(|(_, interval)| interval.parse().ok()) {
         interval_ms = interval;
     }
-    let all = cluster.digests_with(rsc, (&task, interval_ms), node, entry, overrides);
+    let all = cluster.digests_with_overrides(rsc, (&task, interval_ms), node, entry, overrides);
     let kinds = [
         ("all", "all parameters"),
         ("nonprivate", "non-private parameters"),
@@ -50,7 +50,7 @@ pub(super) fn digests(
         // Upstream lists the parameters before the meta-attributes, each in hash table order.
         let mut parameters = Element::new("parameters");
         for part in [own, meta] {
-            let mut table = Table::default();
+            let mut table = GlibHashTable::default();
             part.into_iter().for_each(|(name, value)| table.insert(&name, value.to_string()));
             for (name, value) in table.iter() {
                 parameters = parameters.with(name.to_owned(), value.as_str());
@@ -72,7 +72,7 @@ pub(super) fn digests(
 /// - A newer entry is better than an older one.
 fn best_entry(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Option<EntryId> {
     let histories = &cluster.histories;
-    let history = histories.of(&cluster[node].name, &cluster[rsc].id).next()?;
+    let history = histories.for_resource(&cluster[node].name, &cluster[rsc].id).next()?;
     let mut best: Option<EntryId> = None;
     for id in history.entries() {
         let Some(current) = best else {

@@ -1,7 +1,7 @@
 //! The errors of `crm_resource`, their exit statuses, and how they are printed.
 
 use pcmk_types::codes::{ExitCode, ReturnCode};
-use sched_model::TooNew;
+use sched_model::FeatureSetTooNew;
 
 use crate::output::Output;
 
@@ -84,7 +84,7 @@ pub(super) enum CommandError {
     #[error("crm_resource: {0}")]
     ReadXmlFile(Box<dyn std::error::Error>),
     #[error(transparent)]
-    Unpack(#[from] TooNew),
+    Unpack(#[from] FeatureSetTooNew),
     #[error("{0}")]
     Explain(Box<dyn std::error::Error>),
     #[error("Resource '{resource}' not found")]

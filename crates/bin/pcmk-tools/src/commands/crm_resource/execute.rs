@@ -4,7 +4,7 @@
 use pcmk_types::Task;
 use pcmk_types::codes::ExitCode;
 use sched_model::digest::meta_name;
-use sched_model::{Cluster, Kind, RscIdx};
+use sched_model::{Cluster, ResourceKind, RscIdx};
 
 use super::agent::{self, AgentInvocation, DEFAULT_TIMEOUT_MS};
 use super::args::{AgentSpec, Args, set_parameter};
@@ -39,7 +39,7 @@ pub(super) fn run_configured(
     let mut rsc = session.resource()?;
     let cluster = &mut session.cluster;
     let (name, label) = (resource.unwrap_or_default(), action.label());
-    if cluster[rsc].kind() == Kind::Clone {
+    if cluster[rsc].kind() == ResourceKind::Clone {
         let activates =
             matches!(action, AgentAction::Start | AgentAction::Demote | AgentAction::Promote);
         if activates && !args.force && !active_nodes(cluster, rsc, name).is_empty() {
@@ -53,7 +53,7 @@ pub(super) fn run_configured(
         rsc = cluster[rsc].children.first().copied().unwrap_or(rsc);
     }
     let unsupported = match cluster[rsc].kind() {
-        Kind::Group => Some("group"),
+        ResourceKind::Group => Some("group"),
         _ if cluster.is_bundled(rsc) => Some("bundled"),
         _ => None,
     };
@@ -85,6 +85,6 @@ pub(super) fn action_timeout_ms(cluster: &Cluster, rsc: RscIdx, task: &Task) -> 
     let mut cluster = cluster.clone();
     let def = std::sync::Arc::clone(&cluster[rsc].def);
     let meta = cluster.op_meta(rsc, None, task, 0, def.op(task, 0, true));
-    let timeout = sched_model::attributes::value(&meta, "timeout");
+    let timeout = sched_model::attributes::get_attr(&meta, "timeout");
     timeout.and_then(|ms| ms.parse().ok()).filter(|ms| *ms > 0).unwrap_or(DEFAULT_TIMEOUT_MS.into())
 }

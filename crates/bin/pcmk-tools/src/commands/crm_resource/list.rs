@@ -6,7 +6,7 @@ use ha_xml::{Element, NodeRef};
 use pcmk_types::Task;
 use pcmk_types::codes::ExitCode;
 use sched_model::{Cluster, RscFlags, RscIdx};
-use status::{Only, Show};
+use status::{ShowOptions, StatusFilter};
 
 use super::error::CommandError;
 use super::session::Session;
@@ -15,8 +15,8 @@ use crate::output::Output;
 /// `--list`: prints the status of all resources, including the inactive ones.
 pub(super) fn list(session: &mut Session, output: &mut Output) -> Result<(), CommandError> {
     status::include_offline_members(&mut session.cluster);
-    let show = Show { inactive: true, resource_only: true, ..with_pending() };
-    let (cluster, only) = (&session.cluster, Only::default());
+    let show = ShowOptions { inactive: true, resource_only: true, ..with_pending() };
+    let (cluster, only) = (&session.cluster, StatusFilter::default());
     let entries = status::resource_list(cluster, &only, show, true);
     let mut text = String::new();
     entries.iter().for_each(|entry| entry.write(0, &mut text));
@@ -30,19 +30,23 @@ pub(super) fn list(session: &mut Session, output: &mut Output) -> Result<(), Com
 }
 
 /// The default display options, with pending operations.
-pub(super) fn with_pending() -> Show {
-    Show { pending: true, newer_api: crate::output::api_is_newer(), ..Show::default() }
+pub(super) fn with_pending() -> ShowOptions {
+    ShowOptions {
+        pending: true,
+        newer_api: crate::output::api_is_newer(),
+        ..ShowOptions::default()
+    }
 }
 
 /// `--list-raw`: prints the IDs of all primitives and clone instances.
 pub(super) fn list_raw(session: &Session, output: &mut Output) -> Result<(), CommandError> {
     let cluster = &session.cluster;
-    if cluster.top.is_empty() {
+    if cluster.top_level.is_empty() {
         output.error("NO resources configured\n");
         return Err(CommandError::Failed(ExitCode::NOSUCH));
     }
     let mut names = Vec::new();
-    cluster.top.iter().for_each(|rsc| collect_ids(cluster, *rsc, &mut names));
+    cluster.top_level.iter().for_each(|rsc| collect_ids(cluster, *rsc, &mut names));
     names.iter().for_each(|name| output.line(name));
     let items = names.iter().map(|name| Element::new("item").with("name", "resource").text(name));
     let list = Element::new("list").with("name", "resource names");
@@ -62,7 +66,7 @@ fn collect_ids(cluster: &Cluster, rsc: RscIdx, names: &mut Vec<Arc<str>>) {
 /// Suite parses.
 pub(super) fn list_cts(session: &Session, output: &mut Output) {
     let cluster = &session.cluster;
-    for rsc in &cluster.top {
+    for rsc in &cluster.top_level {
         print_cts_line(cluster, *rsc, output);
     }
     let constraints = cluster.document.root().child("configuration");
@@ -120,7 +124,7 @@ fn upstream_flags(flags: RscFlags) -> u64 {
         (RscFlags::NEEDS_QUORUM, 28),
         (RscFlags::NEEDS_FENCING, 29),
     ];
-    let set = BITS.iter().filter(|(flag, _)| flags.has(*flag));
+    let set = BITS.iter().filter(|(flag, _)| flags.contains(*flag));
     // Bit 18 is upstream's "runnable" flag, which every resource has before scheduling.
     set.fold(1 << 18, |number, (_, bit)| number | 1 << bit)
 }

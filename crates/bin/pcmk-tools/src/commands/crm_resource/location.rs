@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use ha_xml::{Document, EditError, NodeId, NodeRef};
 use pcmk_types::codes::ReturnCode;
-use pcmk_types::time::{Duration, Style, Time};
+use pcmk_types::time::{Duration, Time, TimeFormat};
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 use schema::Version;
 
@@ -218,7 +218,7 @@ fn move_source(
     promoted: bool,
 ) -> Result<(Option<NodeIdx>, usize), ReturnCode> {
     let (mut current, mut count) = (cluster.current_node(rsc), cluster.active_count(rsc));
-    let mut is_clone = cluster[rsc].kind() == sched_model::Kind::Clone;
+    let mut is_clone = cluster[rsc].kind() == sched_model::ResourceKind::Clone;
     if cluster[rsc].is(RscFlags::PROMOTABLE) {
         let instances = promoted_instances(cluster, rsc);
         if promoted || !instances.is_empty() {
@@ -247,7 +247,7 @@ fn expiry_time(
         ));
         return Err(CommandError::InvalidLifetime);
     };
-    let end = Time::at(crate::times::here()).plus(duration).show(Style::LOCAL);
+    let end = Time::at(crate::times::here()).plus(duration).format(TimeFormat::LOCAL);
     output.info(&format!("Migration will take effect until: {end}"));
     Ok(Some(end))
 }
@@ -281,8 +281,8 @@ fn add_constraint(
 fn schema_has_promoted_role(cib: &mut CibSource) -> bool {
     let document = query_cib(cib).ok();
     let schema =
-        document.as_ref().and_then(|cib| Version::named(cib.root().attr("validate-with")?));
-    schema.is_none_or(|schema| Some(schema) >= Version::named("pacemaker-3.7"))
+        document.as_ref().and_then(|cib| Version::from_name(cib.root().attr("validate-with")?));
+    schema.is_none_or(|schema| Some(schema) >= Version::from_name("pacemaker-3.7"))
 }
 
 fn set_attrs(

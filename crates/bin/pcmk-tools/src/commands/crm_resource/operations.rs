@@ -27,7 +27,7 @@ pub(super) fn list(
         let Some(name) = state.attr("uname") else { continue };
         let Some(node) = cluster.node_named(name) else { continue };
         let is_selected = args.node.as_ref().is_none_or(|node| node.eq_ignore_ascii_case(name));
-        if !is_selected || !(cluster[node].online || cluster.options.fencing) {
+        if !is_selected || !(cluster[node].online || cluster.options.fencing_enabled) {
             continue;
         }
         let lists = state.child("lrm").and_then(|lrm| lrm.child("lrm_resources"));
@@ -109,7 +109,7 @@ fn operation_xml(cluster: &Cluster, id: &str, node: &str, entry: NodeRef<'_>) ->
             let (class, provider, kind) = resource.def.agent().unwrap_or(("", None, ""));
             let provider = provider.filter(|_| sched_model::role::has_provider(class));
             let agent = format!("{class}:{}:{kind}", provider.unwrap_or_default());
-            element.with("rsc", resource.shown_id()).with("agent", agent)
+            element.with("rsc", resource.display_id()).with("agent", agent)
         }
         None => element,
     };

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use ha_xml::{Document, EditError, Element, NodeRef};
 use pcmk_types::codes::ReturnCode;
 use pcmk_types::key::clone_strip;
-use sched_model::{Cluster, Kind, RscIdx};
+use sched_model::{Cluster, ResourceKind, RscIdx};
 use scheduler::Plan;
 
 use super::args::{Args, AttributeKind};
@@ -377,7 +377,7 @@ impl Editor<'_> {
             return vec![rsc];
         }
         let name = selector.name;
-        let is_clone = |cluster: &Cluster, rsc: RscIdx| cluster[rsc].kind() == Kind::Clone;
+        let is_clone = |cluster: &Cluster, rsc: RscIdx| cluster[rsc].kind() == ResourceKind::Clone;
         let cluster = &self.session.cluster;
         if let Some(parent) = cluster[rsc].parent.filter(|parent| is_clone(cluster, *parent)) {
             let id = cluster[parent].id.to_string();
@@ -391,7 +391,7 @@ impl Editor<'_> {
         }
         if cluster[rsc].parent.is_none() && is_clone(cluster, rsc) {
             let child = cluster[rsc].children.first().copied();
-            let child = child.filter(|child| cluster[*child].kind() == Kind::Primitive);
+            let child = child.filter(|child| cluster[*child].kind() == ResourceKind::Primitive);
             let Some(child) = child else { return vec![rsc] };
             let id = clone_strip(&cluster[child].id).to_owned();
             if !self.has_attribute(&id, selector) {
@@ -419,7 +419,7 @@ impl Editor<'_> {
     ) {
         let resource = &self.session.cluster[rsc];
         // All instances of a clone have the same configuration.
-        let count = if resource.kind() == Kind::Clone { 1 } else { usize::MAX };
+        let count = if resource.kind() == ResourceKind::Clone { 1 } else { usize::MAX };
         let id = clone_strip(&resource.id).to_owned();
         for child in resource.children.iter().take(count).copied().collect::<Vec<_>>() {
             self.collect_targets(child, selector, false, targets);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ha_xml::Element;
-use sched_model::{Cluster, Kind, NodeIdx, Role, RscFlags, RscIdx};
+use sched_model::{Cluster, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 
 use super::args::{Args, AttributeKind};
 use super::error::CommandError;
@@ -45,12 +45,12 @@ pub(super) fn locate(
 pub(super) fn active_nodes(cluster: &Cluster, rsc: RscIdx, name: &str) -> Vec<(NodeIdx, bool)> {
     let resource = &cluster[rsc];
     let top = cluster.uber_parent(rsc);
-    let is_base_name = cluster[top].kind() == Kind::Clone
+    let is_base_name = cluster[top].kind() == ResourceKind::Clone
         && !resource.is(RscFlags::UNIQUE)
         && resource.history_name.as_deref() == Some(name)
         && *resource.id != *name;
     let clone = match resource.kind() {
-        Kind::Clone => Some(rsc),
+        ResourceKind::Clone => Some(rsc),
         _ if is_base_name => Some(top),
         _ => None,
     };
@@ -89,24 +89,24 @@ pub(super) fn get_parameter(
     }
     let value = match kind {
         AttributeKind::Instance => {
-            sched_model::attributes::value(&cluster.params(rsc, node), name).map(str::to_owned)
+            sched_model::attributes::get_attr(&cluster.params(rsc, node), name).map(str::to_owned)
         }
         // The scheduler adds defaults for these to a clone, so read the configured values instead.
         AttributeKind::Meta
-            if cluster[rsc].kind() == sched_model::Kind::Clone
+            if cluster[rsc].kind() == sched_model::ResourceKind::Clone
                 && matches!(name, "resource-stickiness" | "globally-unique") =>
         {
             let mut all = sched_model::attributes::Attrs::new();
-            cluster[rsc].def.meta.fill(&mut all, &cluster.facts());
-            cluster.rsc_defaults.fill(&mut all, &cluster.facts());
-            sched_model::attributes::value(&all, name).map(str::to_owned)
+            cluster[rsc].def.meta.fill(&mut all, &cluster.rule_context());
+            cluster.rsc_defaults.fill(&mut all, &cluster.rule_context());
+            sched_model::attributes::get_attr(&all, name).map(str::to_owned)
         }
         AttributeKind::Meta => cluster[rsc].meta(name).map(str::to_owned),
         AttributeKind::Element => cluster[rsc].def.attr(name).map(str::to_owned),
         AttributeKind::Utilization => {
             let mut all = sched_model::attributes::Attrs::new();
-            cluster[rsc].def.utilization.fill(&mut all, &cluster.facts());
-            sched_model::attributes::value(&all, name).map(str::to_owned)
+            cluster[rsc].def.utilization.fill(&mut all, &cluster.rule_context());
+            sched_model::attributes::get_attr(&all, name).map(str::to_owned)
         }
     };
     let Some(value) = value else {

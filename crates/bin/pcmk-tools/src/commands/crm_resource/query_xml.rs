@@ -1,7 +1,7 @@
 //! `--query-xml` and `--query-xml-raw`.
 
 use ha_xml::{Document, Element, Form, NodeRef};
-use sched_model::{Cluster, Kind, RscIdx};
+use sched_model::{Cluster, ResourceKind, RscIdx};
 
 use super::error::CommandError;
 use super::list::with_pending;
@@ -48,10 +48,10 @@ fn with_instance_number(text: &str, number: u32) -> String {
 /// The instance number of a clone instance, or of a member of a cloned group.
 fn instance_number(cluster: &Cluster, rsc: RscIdx) -> Option<u32> {
     let parent = |rsc: RscIdx| cluster[rsc].parent;
-    let is_clone = |rsc: RscIdx| cluster[rsc].kind() == Kind::Clone;
+    let is_clone = |rsc: RscIdx| cluster[rsc].kind() == ResourceKind::Clone;
     let is_instance = parent(rsc).is_some_and(|above| {
         is_clone(above)
-            || (cluster[above].kind() == Kind::Group && parent(above).is_some_and(is_clone))
+            || (cluster[above].kind() == ResourceKind::Group && parent(above).is_some_and(is_clone))
     });
     let number = cluster[rsc].id.rsplit_once(':').and_then(|(_, number)| number.parse().ok());
     is_instance.then_some(number.unwrap_or(0))

@@ -12,8 +12,8 @@ use pcmk_types::Task;
 use pcmk_types::codes::ReturnCode;
 use pcmk_types::key::clone_strip;
 use planner::simulation::SimulatedCib;
-use sched_model::{Cluster, Kind, RscFlags, RscIdx, Whence};
-use scheduler::Telling;
+use sched_model::{Cluster, LocationKind, ResourceKind, RscFlags, RscIdx};
+use scheduler::ScoreLogOptions;
 
 use super::args::Args;
 use super::error::{CommandError, EAGAIN, ENXIO, ETIME};
@@ -50,9 +50,10 @@ pub(super) fn restart(
     }
     let parent = cluster.uber_parent(named);
     let id = cluster[rsc].id.to_string();
-    let is_replicated = matches!(cluster[rsc].kind(), Kind::Clone | Kind::Bundle);
+    let is_replicated = matches!(cluster[rsc].kind(), ResourceKind::Clone | ResourceKind::Bundle);
     // A target role would stop the instances on all nodes.
-    let uses_ban = host.is_some() && (is_replicated || cluster[parent].kind() == Kind::Clone);
+    let uses_ban =
+        host.is_some() && (is_replicated || cluster[parent].kind() == ResourceKind::Clone);
     let config_id = if uses_ban && !is_replicated {
         cluster[parent].id.to_string()
     } else if cluster.is_unique_clone(parent) {
@@ -240,9 +241,10 @@ impl Restart<'_> {
     /// The resources that are active on `host`, or on any node. If the restarted resource is a
     /// member of a cloned group, it is listed too, because its clone stays active while it stops.
     fn active_ids(&self, cluster: &Cluster, host: Option<&str>) -> Vec<String> {
-        let mut ids = active_among(cluster, &cluster.top, host);
-        let is_cloned_group =
-            |rsc: RscIdx| cluster[rsc].kind() == Kind::Group && cluster[rsc].parent.is_some();
+        let mut ids = active_among(cluster, &cluster.top_level, host);
+        let is_cloned_group = |rsc: RscIdx| {
+            cluster[rsc].kind() == ResourceKind::Group && cluster[rsc].parent.is_some()
+        };
         if let Some(rsc) = find(cluster, &self.config_id, BaseName::Anonymous)
             && cluster[rsc].parent.is_some_and(is_cloned_group)
             && find_active(cluster, rsc, host).is_some()
@@ -259,11 +261,11 @@ impl Restart<'_> {
         let bundle = cluster.outermost(self.rsc);
         let has_started = |rsc: &RscIdx| {
             let resource = &cluster[*rsc];
-            resource.kind() == Kind::Primitive
+            resource.kind() == ResourceKind::Primitive
                 && !resource.running_on.is_empty()
                 && resource.pending_task != Some(Task::Start)
         };
-        let is_bundle = cluster[bundle].kind() == Kind::Bundle;
+        let is_bundle = cluster[bundle].kind() == ResourceKind::Bundle;
         let (mut stack, mut count) = (Vec::from_iter(is_bundle.then_some(bundle)), 0);
         while let Some(rsc) = stack.pop() {
             count += usize::from(has_started(&rsc));
@@ -277,7 +279,7 @@ impl Restart<'_> {
 fn after_transition(cluster: &Cluster) -> Result<Cluster, ReturnCode> {
     let mut cib = SimulatedCib::new(cluster.document.snapshot(), cluster.feature_set)
         .with_index_seed(RandomState::new().hash_one(()));
-    let plan = crate::planning::plan(cluster.clone(), Telling::default());
+    let plan = crate::planning::plan(cluster.clone(), ScoreLogOptions::default());
     let executed = cib.execute(&plan, &[], plan.cluster().now, &mut |_| {});
     executed.map_err(|_| ReturnCode::INVALID_TRANSITION)?;
     unpack(cib.into_document()).map_err(|_| ReturnCode::TRANSFORM_FAILED)
@@ -297,12 +299,14 @@ fn find_active(cluster: &Cluster, named: RscIdx, host: Option<&str>) -> Option<R
     // If the clone's instances are groups, the resource is one of their members.
     let members = children.clone().flat_map(|child| &cluster[*child].children);
     let mut instances = children.chain(members).copied().filter(is_instance);
-    instances.find(|it| cluster[parent].kind() == Kind::Clone && is_active_on(cluster, *it, host))
+    instances.find(|it| {
+        cluster[parent].kind() == ResourceKind::Clone && is_active_on(cluster, *it, host)
+    })
 }
 
 /// Whether a resource is active on `host`, or on any node.
 fn is_active_on(cluster: &Cluster, rsc: RscIdx, host: Option<&str>) -> bool {
-    let nodes = cluster.locations(rsc, Whence::Current);
+    let nodes = cluster.locations(rsc, LocationKind::Current);
     match host {
         None => !nodes.is_empty(),
         Some(host) => nodes.iter().any(|node| cluster[*node].name.eq_ignore_ascii_case(host)),
@@ -313,7 +317,7 @@ fn is_active_on(cluster: &Cluster, rsc: RscIdx, host: Option<&str>) -> bool {
 fn active_among(cluster: &Cluster, resources: &[RscIdx], host: Option<&str>) -> Vec<String> {
     let mut ids = Vec::new();
     for rsc in resources {
-        if cluster[*rsc].kind() == Kind::Group {
+        if cluster[*rsc].kind() == ResourceKind::Group {
             ids.extend(active_among(cluster, &cluster[*rsc].children, host));
         } else if is_active_on(cluster, *rsc, host) {
             ids.push(cluster[*rsc].id.to_string());

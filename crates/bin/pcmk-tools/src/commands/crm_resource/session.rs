@@ -3,7 +3,7 @@
 use ha_xml::{Document, NodeRef};
 use pcmk_proto::cib::{Call, CallOptions, Reply};
 use pcmk_types::codes::ReturnCode;
-use sched_model::{Cluster, Kind, NodeIdx, RscIdx, View};
+use sched_model::{Cluster, NodeIdx, ResourceKind, RscIdx, UnpackOptions};
 
 use super::args::Args;
 use super::command::{ClusterCommand, Command};
@@ -93,7 +93,7 @@ impl Session {
 
     /// Deletes the element that an XPath expression selects, if there is one.
     pub(super) fn delete_by_xpath(&mut self, xpath: &str) -> Result<(), ReturnCode> {
-        let options = CallOptions::SYNC_CALL.with(CallOptions::XPATH);
+        let options = CallOptions::SYNC_CALL.union(CallOptions::XPATH);
         let call = Call { section: Some(xpath), options, ..Call::new("cib_delete") };
         ignore_missing(check_reply(&self.cib.call(call)))
     }
@@ -109,7 +109,7 @@ fn find_resource(cluster: &Cluster, command: &Command) -> Result<Option<RscIdx>,
     }
     let rsc = found.ok_or_else(|| CommandError::ResourceNotFound { resource: name.into() })?;
     let is_instance = name.contains(':')
-        && cluster[rsc].parent.is_some_and(|parent| cluster[parent].kind() == Kind::Clone);
+        && cluster[rsc].parent.is_some_and(|parent| cluster[parent].kind() == ResourceKind::Clone);
     if is_instance && command.rejects_clone_instance() {
         return Err(CommandError::CloneInstance { resource: name.into() });
     }
@@ -133,16 +133,20 @@ pub(super) fn open_cib() -> Result<CibSource, CommandError> {
 
 /// Queries the whole CIB.
 pub(super) fn query_cib(cib: &mut CibSource) -> Result<Document, ReturnCode> {
-    let options = CallOptions::SCOPE_LOCAL.with(CallOptions::SYNC_CALL);
+    let options = CallOptions::SCOPE_LOCAL.union(CallOptions::SYNC_CALL);
     let reply = cib.call(Call { options, ..Call::new("cib_query") });
     check_reply(&reply)?;
     reply.into_output().ok_or(ReturnCode::NO_INPUT)
 }
 
 /// The settings for unpacking a CIB at the current time.
-pub(super) fn current_view() -> View {
+pub(super) fn current_view() -> UnpackOptions {
     let clock = crate::times::here();
-    View { now: clock.epoch_s, utc_offset_s: clock.utc_offset_s, ..crate::sched_view::base() }
+    UnpackOptions {
+        now: clock.epoch_s,
+        utc_offset_s: clock.utc_offset_s,
+        ..crate::sched_view::base()
+    }
 }
 
 /// Upgrades, validates and unpacks a CIB. Validation errors go to stderr in any output format.
@@ -151,5 +155,5 @@ pub(super) fn unpack(document: Document) -> Result<Cluster, CommandError> {
         crate::print::print_error(&format!("{error}\n"));
         CommandError::Failed(error.exit_code())
     })?;
-    Ok(Cluster::unpack_at(&document, current_view())?)
+    Ok(Cluster::unpack_with_options(&document, current_view())?)
 }

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use pcmk_types::options::cluster::DC_VERSION;
-use scheduler::{Plan, Telling};
+use scheduler::{Plan, ScoreLogOptions};
 
 use super::args::Args;
 use super::error::{CommandError, ETIME};
@@ -34,7 +34,7 @@ pub(super) fn wait(args: &Args, output: &mut Output) -> Result<(), CommandError>
             output.info("warning: wait option may not work properly in mixed-version cluster");
             warned = true;
         }
-        let plan = crate::planning::plan(cluster, Telling::default());
+        let plan = crate::planning::plan(cluster, ScoreLogOptions::default());
         let pending = describe_pending(&plan);
         remaining.extend(pending.iter().rev().map(|(_, action)| action.clone()));
         let timed_out = Instant::now() >= deadline;

@@ -3,8 +3,8 @@
 use std::io::IsTerminal;
 
 use ha_xml::Element;
-use sched_model::options::Health;
-use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx, Whence};
+use sched_model::options::HealthStrategy;
+use sched_model::{Cluster, LocationKind, NodeIdx, Role, RscFlags, RscIdx};
 
 use super::args::Args;
 use super::error::CommandError;
@@ -20,13 +20,13 @@ pub(super) fn why(
     output: &mut Output,
 ) -> Result<(), CommandError> {
     let cluster = &session.cluster;
-    let is_running = |rsc: RscIdx| !cluster.locations(rsc, Whence::Current).is_empty();
+    let is_running = |rsc: RscIdx| !cluster.locations(rsc, LocationKind::Current).is_empty();
     let state = |rsc: RscIdx| if is_running(rsc) { "running" } else { "not running" };
     let mut reason = Element::new("reason");
     match (session.rsc, session.node) {
         (None, None) => {
             let mut elements = Vec::new();
-            for rsc in &cluster.top {
+            for rsc in &cluster.top_level {
                 let id = &cluster[*rsc].id;
                 output.line(&format!("Resource {id} is {}", state(*rsc)));
                 let element = Element::new("resource").with("id", &**id);
@@ -41,7 +41,7 @@ pub(super) fn why(
             reason = reason.child(print_checks(cluster, rsc, None, output));
         }
         (Some(rsc), Some(node)) => {
-            let is_here = cluster.locations(rsc, Whence::Current).contains(&node);
+            let is_here = cluster.locations(rsc, LocationKind::Current).contains(&node);
             let not = if is_here { "" } else { "not " };
             let (id, host) = (&cluster[rsc].id, &cluster[node].name);
             output.line(&format!("Resource {id} is {not}running on host {host}"));
@@ -78,10 +78,10 @@ fn point_to_explain(session: &Session, output: &mut Output) {
     }
     let cluster = &session.cluster;
     let has_no_reason = |rsc: RscIdx| findings(cluster, rsc, session.node).0.is_empty();
-    let is_stopped = |rsc: RscIdx| cluster.locations(rsc, Whence::Current).is_empty();
+    let is_stopped = |rsc: RscIdx| cluster.locations(rsc, LocationKind::Current).is_empty();
     let needs_hint = match (session.rsc, session.node) {
         (Some(rsc), _) => has_no_reason(rsc),
-        (None, None) => cluster.top.iter().any(|rsc| is_stopped(*rsc) && has_no_reason(*rsc)),
+        (None, None) => cluster.top_level.iter().any(|rsc| is_stopped(*rsc) && has_no_reason(*rsc)),
         (None, Some(_)) => false,
     };
     if needs_hint {
@@ -100,7 +100,7 @@ fn explain(
     let is_instance = resource.is_some_and(|name| name.contains(':'));
     let selection = match session.rsc {
         Some(rsc) if is_instance => explain::Asked::Only(vec![cluster[rsc].id.to_string()]),
-        Some(rsc) => explain::Asked::Only(vec![cluster[rsc].shown_id().to_owned()]),
+        Some(rsc) => explain::Asked::Only(vec![cluster[rsc].display_id().to_owned()]),
         None => explain::Asked::All,
     };
     let explanation = explain::of_cib(&cluster.document, current_view(), &selection)
@@ -172,9 +172,9 @@ fn findings(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>) -> (Vec<Strin
 /// allowed.
 fn is_unhealthy(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>) -> bool {
     let is_excluded = |node: NodeIdx| match cluster.options.health {
-        Health::MigrateOnRed => cluster.health(node) < 0,
-        Health::OnlyGreen => cluster.health(node) <= 0,
-        Health::None | Health::Progressive | Health::Custom => false,
+        HealthStrategy::MigrateOnRed => cluster.health(node) < 0,
+        HealthStrategy::OnlyGreen => cluster.health(node) <= 0,
+        HealthStrategy::None | HealthStrategy::Progressive | HealthStrategy::Custom => false,
     };
     match node {
         Some(node) => is_excluded(node),

@@ -2,7 +2,7 @@
 
 use pcmk_types::FeatureSet;
 use planner::simulation::{NodeChange, TicketChange};
-use scheduler::Telling;
+use scheduler::ScoreLogOptions;
 
 use super::error::UsageError;
 use crate::arguments::Parsed;
@@ -169,8 +169,8 @@ impl<'a> Args<'a> {
     }
 
     /// The details that the scheduler has to collect for the output.
-    pub(super) fn scheduler_details(&self) -> Telling {
-        Telling { scores: self.show_scores, utilization: self.show_utilization }
+    pub(super) fn scheduler_details(&self) -> ScoreLogOptions {
+        ScoreLogOptions { scores: self.show_scores, utilization: self.show_utilization }
     }
 
     /// The file that `--in-place` reads and writes: that of `--xml-file`, or with

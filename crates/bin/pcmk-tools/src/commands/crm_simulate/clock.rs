@@ -1,8 +1,8 @@
 //! The time at which `crm_simulate` evaluates a CIB.
 
 use ha_xml::Document;
-use pcmk_types::time::{Here, Style, Time};
-use sched_model::View;
+use pcmk_types::time::{LocalClock, Time, TimeFormat};
+use sched_model::UnpackOptions;
 
 use super::args::{Args, Source};
 use crate::print::print_error;
@@ -27,7 +27,8 @@ impl SimulationClock {
         let utc_offset_s = now.utc_offset_s;
         let clock = |effective_s, notice| Self { effective_s, wall_s, utc_offset_s, notice };
         if let Some(text) = datetime {
-            let time = Time::parse(text, Here { epoch_s: wall_s, utc_offset_s }).map(Time::epoch_s);
+            let time =
+                Time::parse(text, LocalClock { epoch_s: wall_s, utc_offset_s }).map(Time::epoch_s);
             if let Err(error) = &time {
                 // Upstream also falls back to the current time.
                 print_error(&format!(
@@ -42,14 +43,14 @@ impl SimulationClock {
         let Some(original) = original.filter(|original| *original != 0) else {
             return clock(wall_s, None);
         };
-        let date = Time::from_epoch(original).show(Style::UTC);
+        let date = Time::from_epoch(original).format(TimeFormat::UTC);
         clock(original, Some(format!("Using the original execution date of: {date}")))
     }
 
     /// The settings for unpacking the CIB at this time. Any input other than the live CIB counts
     /// as sanitized, because its private parameters may have been masked.
-    pub(super) fn view(&self, args: &Args<'_>) -> View {
-        View {
+    pub(super) fn view(&self, args: &Args<'_>) -> UnpackOptions {
+        UnpackOptions {
             now: self.effective_s,
             utc_offset_s: self.utc_offset_s,
             sanitized: args.source != Source::Live,

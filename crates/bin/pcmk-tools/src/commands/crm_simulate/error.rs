@@ -6,7 +6,7 @@ use ha_xml::EditError;
 use pcmk_types::UnsupportedFeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use planner::simulation::SimulationError;
-use sched_model::TooNew;
+use sched_model::FeatureSetTooNew;
 
 use super::validate::InvalidCib;
 
@@ -29,7 +29,7 @@ pub(super) enum CommandError {
     #[error(transparent)]
     InvalidCib(#[from] InvalidCib),
     #[error("crm_simulate: {0}")]
-    Unpack(#[from] TooNew),
+    Unpack(#[from] FeatureSetTooNew),
     #[error("crm_simulate: {0}")]
     Simulation(#[from] SimulationError),
     #[error("crm_simulate: cannot set have-watchdog: {}", .0.text())]

@@ -68,7 +68,7 @@ pub(super) fn inject(
 fn set_have_watchdog(cib: &mut SimulatedCib, value: &str) -> Result<(), CommandError> {
     let mut copy = CibSource::in_memory("crm_simulate", cib.document().snapshot());
     let option = Wanted { section: "crm_config", name: Some("have-watchdog"), ..Wanted::default() };
-    let call_options = CallOptions::SYNC_CALL.with(CallOptions::SCOPE_LOCAL);
+    let call_options = CallOptions::SYNC_CALL.union(CallOptions::SCOPE_LOCAL);
     attributes::update(&mut copy, option, value, call_options).map_err(|error| match error {
         Trouble::Code(code) | Trouble::Refused(code, ..) => CommandError::SetWatchdog(code),
         Trouble::Several(_) => CommandError::AmbiguousWatchdog,

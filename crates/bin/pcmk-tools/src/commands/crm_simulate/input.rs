@@ -29,7 +29,7 @@ pub(super) fn read(
     };
     let mut document = origin.read().map_err(|error| CommandError::ReadInput(error.into()))?;
     let stated = FeatureSet::parse_or_zero(document.root().attr("crm_feature_set"));
-    let schema = document.root().attr("validate-with").and_then(Version::named);
+    let schema = document.root().attr("validate-with").and_then(Version::from_name);
     let validated = upgrade_and_validate(TOOL, document.snapshot(), file);
     // Pacemaker 3 upgrades before it validates, so a file may use the syntax of a later schema.
     if validated.is_err()

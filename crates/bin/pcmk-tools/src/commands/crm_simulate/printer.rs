@@ -2,7 +2,7 @@
 
 use ha_xml::Element;
 use sched_model::{Cluster, Reports};
-use status::Entry;
+use status::OutputItem;
 
 use super::args::Args;
 use super::transcript::{Line, Transcript};
@@ -40,7 +40,7 @@ impl<'a> Printer<'a> {
 
     /// Logs the scheduler's reports to stderr, as far as `-V` requests, except the first `skip`.
     pub(super) fn log_reports(&mut self, reports: &Reports, skip: usize) {
-        self.logged_warnings = reports.said();
+        self.logged_warnings = reports.warned_once();
         tell_from(reports, skip, self.verbosity);
     }
 
@@ -68,11 +68,11 @@ impl<'a> Printer<'a> {
         }
     }
 
-    pub(super) fn section(&mut self, title: &str, entries: Vec<Entry>, element: Element) {
+    pub(super) fn section(&mut self, title: &str, entries: Vec<OutputItem>, element: Element) {
         self.begin_section();
         let mut text = String::new();
         if self.fancy {
-            Entry::list(title, entries).write(0, &mut text);
+            OutputItem::list(title, entries).write(0, &mut text);
         } else {
             entries.iter().for_each(|entry| entry.write(0, &mut text));
         }

@@ -71,10 +71,10 @@ fn profile_file(
         if args.datetime.is_some() {
             clock.notice.iter().for_each(|notice| printer.info(notice));
         }
-        match Cluster::unpack_at(&document, clock.view(args)) {
+        match Cluster::unpack_with_options(&document, clock.view(args)) {
             Ok(cluster) => {
                 let plan = crate::planning::plan(cluster, args.scheduler_details());
-                let (entries, scores) = sections::scores(plan.told(), printer.quiet);
+                let (entries, scores) = sections::scores(plan.score_log(), printer.quiet);
                 for entry in entries {
                     let mut text = String::new();
                     entry.write(0, &mut text);

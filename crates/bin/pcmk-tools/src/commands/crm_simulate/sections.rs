@@ -5,8 +5,8 @@ use std::sync::Arc;
 use ha_xml::Element;
 use pcmk_types::score::readable_score;
 use sched_model::Cluster;
-use scheduler::{Plan, Told};
-use status::{Entry, Only, Planned, Show};
+use scheduler::{Plan, ScoreLogEntry};
+use status::{OutputItem, PlannedChange, ShowOptions, StatusFilter};
 
 use crate::times::{like_ctime, with_offset};
 
@@ -26,10 +26,10 @@ pub(super) fn cluster_status(
     cluster: &mut Cluster,
     name: &'static str,
     sections: StatusSections,
-) -> (Vec<Entry>, Element) {
-    let only = Only::default();
+) -> (Vec<OutputItem>, Element) {
+    let only = StatusFilter::default();
     let newer_api = crate::output::api_is_newer();
-    let show = Show { pending: sections.pending, newer_api, ..Show::SIMULATION };
+    let show = ShowOptions { pending: sections.pending, newer_api, ..ShowOptions::SIMULATION };
     let mut entries = status::cluster_status(cluster, &only, show);
     let mut elements = status::cluster_status_xml(cluster, &only, show);
     if sections.attributes {
@@ -37,61 +37,61 @@ pub(super) fn cluster_status(
         elements.extend(status::attribute_list_xml(cluster, &only));
     }
     if sections.failures {
-        append_section(&mut entries, status::failure_list(cluster, &only, show, &like_ctime));
+        append_section(&mut entries, status::fail_count_list(cluster, &only, show, &like_ctime));
         append_section(&mut entries, status::failed_action_list(cluster, &only, &like_ctime));
-        elements.extend(status::failure_list_xml(cluster, &only, &like_ctime));
+        elements.extend(status::fail_count_list_xml(cluster, &only, &like_ctime));
         elements.extend(status::failed_action_list_xml(cluster, &only, &with_offset));
     }
     (entries, Element::new(name).with_children(elements))
 }
 
-fn append_section(entries: &mut Vec<Entry>, section: Vec<Entry>) {
+fn append_section(entries: &mut Vec<OutputItem>, section: Vec<OutputItem>) {
     if !entries.is_empty() && !section.is_empty() {
-        entries.push(Entry::Blank);
+        entries.push(OutputItem::Blank);
     }
     entries.extend(section);
 }
 
 /// The scores and the utilization that the scheduler has collected. Its messages appear only in
 /// the text, and not with `quiet`.
-pub(super) fn scores(details: &[Told], quiet: bool) -> (Vec<Entry>, Vec<Element>) {
+pub(super) fn scores(details: &[ScoreLogEntry], quiet: bool) -> (Vec<OutputItem>, Vec<Element>) {
     let entries = details.iter().filter_map(|detail| match detail {
-        Told::Message(text) => (!quiet).then(|| Entry::Aside(text.clone())),
+        ScoreLogEntry::Message(text) => (!quiet).then(|| OutputItem::TextOnly(text.clone())),
         other => Some(item(other.to_string())),
     });
     (entries.collect(), details.iter().filter_map(detail_xml).collect())
 }
 
-fn detail_xml(detail: &Told) -> Option<Element> {
+fn detail_xml(detail: &ScoreLogEntry) -> Option<Element> {
     let with_amounts = |element: Element, amounts: &sched_model::node::Capacity| {
         let amount =
             |(name, value): (&Arc<str>, &i32)| Element::named(name).text(&value.to_string());
         element.with_children(amounts.iter().map(amount))
     };
     Some(match detail {
-        Told::Score { phase, rsc, node, score } => Element::new("node_weight")
+        ScoreLogEntry::Score { phase, rsc, node, score } => Element::new("node_weight")
             .with("function", *phase)
             .with("node", &**node)
             .with("score", readable_score(*score))
             .with("id", &**rsc),
-        Told::Promotion { rsc, node, score } => Element::new("promotion_score")
+        ScoreLogEntry::Promotion { rsc, node, score } => Element::new("promotion_score")
             .with("id", &**rsc)
             .with("score", readable_score(*score))
             .with_opt("node", node.as_deref()),
-        Told::Utilization { phase, rsc, node, taken } => {
+        ScoreLogEntry::Utilization { phase, rsc, node, taken } => {
             let element = Element::new("utilization").with("resource", &**rsc);
             with_amounts(element.with("node", &**node).with("function", *phase), taken)
         }
-        Told::Capacity { when, node, left } => {
+        ScoreLogEntry::Capacity { when, node, left } => {
             let element = Element::new("capacity").with("node", &**node);
             with_amounts(element.with("comment", *when), left)
         }
-        Told::Message(_) => return None,
+        ScoreLogEntry::Message(_) => return None,
     })
 }
 
 /// The planned changes of nodes and resources.
-pub(super) fn transition_summary(plan: &mut Plan) -> (Vec<Entry>, Element) {
+pub(super) fn transition_summary(plan: &mut Plan) -> (Vec<OutputItem>, Element) {
     let (mut entries, mut elements) = (Vec::new(), Vec::new());
     for change in plan.node_changes() {
         // Upstream only logs a node action that has no reason.
@@ -104,9 +104,9 @@ pub(super) fn transition_summary(plan: &mut Plan) -> (Vec<Entry>, Element) {
     let changes = plan.changes();
     let cluster = plan.cluster();
     let name = |node: Option<sched_model::NodeIdx>| node.map(|node| &*cluster[node].name);
-    let lines: Vec<Planned<'_>> = changes
+    let lines: Vec<PlannedChange<'_>> = changes
         .iter()
-        .map(|change| Planned {
+        .map(|change| PlannedChange {
             change: change.kind.as_str(),
             resource: &cluster[change.rsc].id,
             role: cluster[change.rsc].role,
@@ -117,11 +117,11 @@ pub(super) fn transition_summary(plan: &mut Plan) -> (Vec<Entry>, Element) {
             blocked: change.blocked,
         })
         .collect();
-    elements.extend(lines.iter().map(|line| status::planned_xml(line)));
-    entries.extend(status::planned(&lines));
+    elements.extend(lines.iter().map(|line| status::planned_change_xml(line)));
+    entries.extend(status::planned_change_list(&lines));
     (entries, Element::new("actions").with_children(elements))
 }
 
-fn item(text: String) -> Entry {
-    Entry::Item { text, class: None }
+fn item(text: String) -> OutputItem {
+    OutputItem::Item { text, class: None }
 }

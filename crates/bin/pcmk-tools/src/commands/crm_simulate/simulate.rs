@@ -6,9 +6,9 @@ use std::path::Path;
 
 use ha_xml::{Document, Element, Form};
 use planner::simulation::SimulatedCib;
-use sched_model::{Cluster, View};
+use sched_model::{Cluster, UnpackOptions};
 use scheduler::Plan;
-use transition::Pass;
+use transition::PassStatus;
 
 use super::args::{Args, Source, Stage};
 use super::clock::SimulationClock;
@@ -86,14 +86,17 @@ impl Simulation<'_, '_> {
     /// Unpacks the simulated CIB in its present state, and prints the messages about it.
     fn unpack(&mut self) -> Result<Cluster, CommandError> {
         self.clock.notice.iter().for_each(|notice| self.printer.info(notice));
-        let view = View { said: self.printer.logged_warnings, ..self.clock.view(self.args) };
+        let view = UnpackOptions {
+            warned_once: self.printer.logged_warnings,
+            ..self.clock.view(self.args)
+        };
         // The planner corrects the input as the DC would. A file is read as upstream reads it.
         let is_live = self.args.source == Source::Live && Place::of_environment() == Place::Live;
         let corrected = is_live.then(|| planner::predicted(self.cib.document(), view));
         let document = corrected.as_ref().unwrap_or(self.cib.document());
         let cluster = match self.args.explain {
             Some(_) => Cluster::unpack_with_reasons(document, view)?,
-            None => Cluster::unpack_at(document, view)?,
+            None => Cluster::unpack_with_options(document, view)?,
         };
         self.printer.log_reports(&cluster.reports, 0);
         cluster.messages.iter().for_each(|message| self.printer.info(message));
@@ -141,7 +144,7 @@ impl Simulation<'_, '_> {
             (false, true) => ("Utilization Information", "utilizations"),
             (false, false) => return,
         };
-        let (entries, elements) = sections::scores(plan.told(), self.printer.quiet);
+        let (entries, elements) = sections::scores(plan.score_log(), self.printer.quiet);
         self.printer.section(title, entries, Element::new(name).with_children(elements));
     }
 
@@ -151,14 +154,14 @@ impl Simulation<'_, '_> {
         let mut record = |event: planner::simulation::Event<'_>| transcript.record(event);
         let result = self.cib.execute(plan, &self.args.failures, self.clock.wall_s, &mut record);
         if let Ok(last_pass) = result
-            && last_pass != Pass::Complete
+            && last_pass != PassStatus::Complete
         {
-            let state = if last_pass == Pass::Pending { "pending" } else { "terminated" };
+            let state = if last_pass == PassStatus::Pending { "pending" } else { "terminated" };
             transcript.error(format!("Transition failed: {state}"));
             transcript.error("An invalid transition was produced".into());
         }
         self.printer.transcript("Executing Cluster Transition", "transition", transcript);
-        let is_complete = result? == Pass::Complete;
+        let is_complete = result? == PassStatus::Complete;
         if self.printer.prints_all_sections() {
             let (mut cluster, parts) = (self.unpack()?, self.status_sections());
             let (entries, element) =
@@ -182,7 +185,7 @@ fn save_graph(args: &Args<'_>, plan: &Plan) -> Result<(), CommandError> {
             .map_err(|error| CommandError::SaveGraph { path: path.into(), error })?;
     }
     if let Some(path) = args.save_dotfile {
-        std::fs::write(path, plan.drawing(args.all_actions, args.verbosity > 0))
+        std::fs::write(path, plan.to_dot(args.all_actions, args.verbosity > 0))
             .map_err(|error| CommandError::SaveDotfile { path: path.into(), error })?;
     }
     Ok(())

@@ -42,8 +42,8 @@ impl Transcript {
     pub(super) fn record(&mut self, event: Event<'_>) {
         match event {
             Event::ActionExecuted { action, resource } => {
-                if let Some(text) = status::executed(action, resource) {
-                    let element = status::executed_xml(action, resource);
+                if let Some(text) = status::executed_action_line(action, resource) {
+                    let element = status::executed_action_xml(action, resource);
                     self.item(text, element.unwrap_or(Element::new("action")));
                 }
             }

@@ -75,7 +75,7 @@ pub(crate) fn upgrade_and_validate(
         print_error(NOT_VALIDATED_WARNING);
         return Ok(document);
     }
-    if Version::named(&schema).is_some_and(|version| version < MIN_SCHEMA) {
+    if Version::from_name(&schema).is_some_and(|version| version < MIN_SCHEMA) {
         upgrade(tool, &mut document, schema)?;
     }
     // The CIB may come from a cluster whose schema is newer than those installed here.
@@ -97,7 +97,7 @@ fn upgrade(tool: &'static str, document: &mut Document, schema: String) -> Resul
     let result = schema::upgrade(document, Version::V3_10);
     let reached = match &result {
         Ok(report) => report.to,
-        Err(_) => document.root().attr("validate-with").and_then(Version::named),
+        Err(_) => document.root().attr("validate-with").and_then(Version::from_name),
     };
     if reached.is_some_and(|reached| reached >= MIN_SCHEMA) {
         return Ok(());

@@ -17,7 +17,7 @@ use crate::cib_source::CibSource;
 use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
 use crate::input;
 use crate::output::Output;
-use crate::tables::Table;
+use crate::tables::GlibHashTable;
 use ha_xml::Element;
 
 use tickets::{Ticket, Tickets};
@@ -119,7 +119,7 @@ struct Asked {
     default: Option<String>,
     force: bool,
     file: Option<String>,
-    set: Table<String>,
+    set: GlibHashTable<String>,
     delete: Vec<String>,
     /// A name or a value whose other half did not come.
     name: Option<String>,
@@ -181,7 +181,7 @@ fn read(given: &Parsed) -> Asked {
         default: None,
         force: false,
         file: None,
-        set: Table::default(),
+        set: GlibHashTable::default(),
         delete: Vec::new(),
         name: None,
         value: None,
@@ -245,7 +245,7 @@ fn open_and_act(asked: &Asked, output: &mut Output) -> Result<(), End> {
 }
 
 fn whole(cib: &mut CibSource) -> Result<Document, End> {
-    let options = CallOptions::SYNC_CALL.with(CallOptions::SCOPE_LOCAL);
+    let options = CallOptions::SYNC_CALL.union(CallOptions::SCOPE_LOCAL);
     let reply = cib.call(Call { options, ..Call::new("cib_query") });
     let code = reply.code;
     let cannot = |code| End::because("Could not get local CIB", code);

@@ -4,7 +4,7 @@ use ha_xml::{Document, NodeRef};
 use pcmk_types::boolean::is_true;
 use pcmk_types::number::integer;
 
-use crate::tables::Table;
+use crate::tables::GlibHashTable;
 use crate::times::like_ctime;
 use ha_xml::Element;
 
@@ -16,12 +16,12 @@ pub(super) struct Ticket {
     /// Seconds since 1970.
     last_granted: Option<i64>,
     /// All attributes but the id.
-    pub(super) state: Table<String>,
+    pub(super) state: GlibHashTable<String>,
 }
 
 /// Tickets by name.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Tickets(Table<Ticket>);
+pub(super) struct Tickets(GlibHashTable<Ticket>);
 
 impl Tickets {
     /// Those that have a state, and those that constraints name.

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use agents::standard::SECRET;
 use agents::{fence, linux_ha};
-use pcmk_client::local_agents::{Installed, NoUnits, Run, run};
-use pcmk_proto::fencer::Verdict;
+use pcmk_client::local_agents::{InstalledAgents, NoUnits, ProgramInvocation, run};
+use pcmk_proto::fencer::ActionResult;
 use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
-use sansio::edge::{ChildEvent, Said};
+use sansio::edge::{ChildEvent, ChildOutput};
 
 use super::options::Asked;
 use crate::output::{Format, Output};
@@ -23,8 +23,8 @@ const TARGET: &str = "node1";
 /// The timeout of a validation if `--timeout` is not positive, in seconds.
 const VALIDATE_S: i64 = 20;
 
-fn installed() -> Installed<'static, NoUnits> {
-    Installed { units: &NoUnits }
+fn installed() -> InstalledAgents<'static, NoUnits> {
+    InstalledAgents { units: &NoUnits }
 }
 
 fn environment() -> Vec<(String, String)> {
@@ -35,7 +35,7 @@ fn environment() -> Vec<(String, String)> {
 
 /// Whether the agent is an installed program, even one that prints no metadata.
 fn is_program(agent: &str) -> bool {
-    !linux_ha::is_plugin(agent) && std::path::Path::new(&fence::program(agent)).is_file()
+    !linux_ha::is_plugin(agent) && std::path::Path::new(&fence::agent_path(agent)).is_file()
 }
 
 pub(super) fn metadata(asked: &Asked, output: &mut Output) -> ExitCode {
@@ -60,17 +60,17 @@ pub(super) fn validate(asked: &Asked, output: &mut Output) -> ExitCode {
     let (code, said) = match metadata.or_else(|| is_program(agent).then(String::new)) {
         None => {
             let stderr = format!("Agent {agent} not found").into_bytes();
-            (LegacyCode(-ENOENT.0), Said { stderr, ..Said::default() })
+            (LegacyCode(-ENOENT.0), ChildOutput { stderr, ..ChildOutput::default() })
         }
         Some(_) if linux_ha::is_plugin(agent) => {
             // Plugins have no action for it, and Pacemaker refuses in the same way.
             eprintln!("Cannot validate Linux-HA fence agents: {} (95)", EOPNOTSUPP.text());
-            (LegacyCode(-EOPNOTSUPP.0), Said::default())
+            (LegacyCode(-EOPNOTSUPP.0), ChildOutput::default())
         }
         Some(metadata) => {
             let device = asked.devices.first().map(String::as_str);
             let (mut input, secrets) =
-                fence::validation(agent, &metadata, &asked.params, TARGET, device);
+                fence::validation_input(agent, &metadata, &asked.params, TARGET, device);
             for secret in secrets {
                 // As the reference does: an agent judges what there is.
                 let value = host::secret::read(&secret.file).unwrap_or_else(|why| {
@@ -82,10 +82,10 @@ pub(super) fn validate(asked: &Asked, output: &mut Output) -> ExitCode {
                 });
                 input += &format!("{}={}\n", secret.variable, String::from_utf8_lossy(&value));
             }
-            let program = fence::program(agent);
+            let program = fence::agent_path(agent);
             let timeout_s = if asked.timeout_s > 0 { asked.timeout_s } else { VALIDATE_S };
             let timeout = Duration::from_secs(timeout_s.unsigned_abs());
-            let asked_of = Run {
+            let asked_of = ProgramInvocation {
                 program: program.clone(),
                 args: Vec::new(),
                 env: environment(),
@@ -93,12 +93,14 @@ pub(super) fn validate(asked: &Asked, output: &mut Output) -> ExitCode {
                 timeout,
             };
             let event = run(&asked_of);
-            let verdict = Verdict::of_agent(&program, timeout_s, &event);
+            let verdict = ActionResult::from_child_event(&program, timeout_s, &event);
             let said = match event {
-                ChildEvent::Exited { said, .. }
-                | ChildEvent::Signalled { said, .. }
-                | ChildEvent::TimedOut { said } => said,
-                ChildEvent::SpawnFailed { .. } | ChildEvent::NoSecret { .. } => Said::default(),
+                ChildEvent::Exited { output: said, .. }
+                | ChildEvent::Signalled { output: said, .. }
+                | ChildEvent::TimedOut { output: said } => said,
+                ChildEvent::SpawnFailed { .. } | ChildEvent::NoSecret { .. } => {
+                    ChildOutput::default()
+                }
             };
             (LegacyCode(verdict.legacy_code()), said)
         }
@@ -107,7 +109,7 @@ pub(super) fn validate(asked: &Asked, output: &mut Output) -> ExitCode {
     code.modern().exit()
 }
 
-fn show(agent: &str, code: LegacyCode, said: &Said, output: &mut Output) {
+fn show(agent: &str, code: LegacyCode, said: &ChildOutput, output: &mut Output) {
     let valid = code.0 == 0;
     let outputs = [("stdout", &said.stdout), ("stderr", &said.stderr)];
     let outputs = outputs.iter().filter(|(_, bytes)| !bytes.is_empty());

@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use ha_xml::{Document, NodeRef};
 use messaging::ipc::Flags;
 use pcmk_proto::fencer::{
-    Command, EventKind, Fencing, Incoming, LevelTarget, NOTIFY_FENCE, Request, SERVICE, Sender,
-    Verdict, options as flags, registration, subscription,
+    ActionResult, Command, EventKind, Fencing, Incoming, LevelTarget, NOTIFY_FENCE, Request,
+    SERVICE, Sender, options as flags, registration, subscription,
 };
 use pcmk_proto::xml::is_storable;
 use pcmk_types::codes::{LegacyCode, ReturnCode};
@@ -195,7 +195,7 @@ impl Client {
                     Some("Fencer accepted request but did not reply in time".into()),
                 ));
             }
-            let event = match self.ipc.event(Some(left)) {
+            let event = match self.ipc.next_event(Some(left)) {
                 Ok(event) => event,
                 Err(pcmk_client::ipc::Error::Connection(qb_ipc::Error::TimedOut)) => continue,
                 Err(_) => return Err(plain(ENOTCONN)),
@@ -228,7 +228,7 @@ fn is_same(notification: Incoming<'_>, order: &Order<'_>) -> bool {
 
 /// What a message says came of it.
 fn result(node: NodeRef<'_>) -> Result<(), (ReturnCode, Option<String>)> {
-    let verdict = Verdict::read(node);
+    let verdict = ActionResult::read(node);
     if verdict.is_ok() {
         return Ok(());
     }

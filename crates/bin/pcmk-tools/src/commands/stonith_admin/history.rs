@@ -3,7 +3,7 @@
 use pcmk_proto::fencer::HistoryState::{Done, Failed, Pending};
 use pcmk_proto::fencer::{Command, HistoryEntry, Incoming, options as flags};
 use pcmk_types::codes::{ExitCode, ReturnCode};
-use pcmk_types::time::{Here, Style, Time};
+use pcmk_types::time::{LocalClock, Time, TimeFormat};
 
 use super::client::{Client, printable};
 use super::options::Asked;
@@ -24,7 +24,7 @@ impl Event {
 
     fn time(&self) -> String {
         let micros = u32::try_from(self.0.completed.1 / 1000).unwrap_or(0);
-        local(self.0.completed.0).show(Style { micros: Some(micros), ..Style::LOCAL })
+        local(self.0.completed.0).format(TimeFormat { micros: Some(micros), ..TimeFormat::LOCAL })
     }
 
     /// Who has done later what failed here, in a sorted history.
@@ -96,7 +96,7 @@ impl Event {
 }
 
 fn local(epoch_s: i64) -> Time {
-    Time::at(Here { epoch_s, ..crate::times::here() })
+    Time::at(LocalClock { epoch_s, ..crate::times::here() })
 }
 
 /// Asks for a history; what is under way comes first, then the newest.
@@ -128,15 +128,15 @@ pub(super) fn last(
 ) -> ExitCode {
     let history = match node.trim().parse::<u32>() {
         _ if !asked.by_number => ask(client, Some(node), 0, TIMEOUT_S),
-        Ok(number) if number > 0 => ask(client, Some(node), flags::NUMBER, TIMEOUT_S),
+        Ok(number) if number > 0 => ask(client, Some(node), flags::TARGET_IS_NODE_ID, TIMEOUT_S),
         // No node has such a number, and the reference's fencer would die of the question.
         _ => Ok(Vec::new()),
     };
     let history = history.unwrap_or_default();
     match last_success(&history).map(|event| event.0.completed.0) {
         Some(when) => {
-            output.line(&format!("Node {node} last fenced at: {}", local(when).show_like_ctime()));
-            let when = local(when).show(Style::LOCAL);
+            output.line(&format!("Node {node} last fenced at: {}", local(when).format_ctime()));
+            let when = local(when).format(TimeFormat::LOCAL);
             output.element(Element::new("last-fenced").with("target", node).with("when", when));
         }
         None => output.line(&format!("Node {node} has never been fenced")),

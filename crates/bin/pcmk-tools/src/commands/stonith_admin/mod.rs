@@ -88,7 +88,7 @@ fn with_fencer(asked: &Asked, client: &mut Client, output: &mut Output) -> ExitC
         }
         Action::Targets(device) => match client.execute(device, "list", timeout_s) {
             Ok(text) => {
-                let targets = ::agents::fence::targets(&text);
+                let targets = ::agents::fence::parse_targets(&text);
                 list(asked, output, "Fence Targets", "fence target", &targets);
                 ExitCode::OK
             }
@@ -111,7 +111,7 @@ fn with_fencer(asked: &Asked, client: &mut Client, output: &mut Output) -> ExitC
             ended(output, text, result)
         }
         Action::Confirm(target) => {
-            let options = flags::SYNC | flags::SELF_FENCING | flags::CONFIRMED;
+            let options = flags::SYNC | flags::SELF_FENCING | flags::MANUAL_ACK;
             let order = Order { target, action: "off", timeout_s: 0, tolerance_s: 0, delay_s: 0 };
             ended(output, String::new(), client.fence(options, &order))
         }

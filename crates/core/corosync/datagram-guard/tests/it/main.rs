@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use datagram_guard::{DatagramFilter, Life, Stamp, Stamper};
+use datagram_guard::{DatagramFilter, Incarnation, Stamp, Stamper};
 use sansio::cluster::Node;
 use sansio::{Mono, Rng};
 
@@ -23,8 +23,8 @@ struct Sender {
 
 impl Sender {
     fn new(node: Node, clock: u64) -> Self {
-        let incarnation = Life::begin(node, None, clock).unwrap();
-        Self { node, disk: Some(incarnation.bytes()), clock, stamper: incarnation.is_stored() }
+        let incarnation = Incarnation::begin(node, None, clock).unwrap();
+        Self { node, disk: Some(incarnation.bytes()), clock, stamper: incarnation.into_stamper() }
     }
 
     /// Starts a new incarnation. The process may crash repeatedly before its start is on disk.
@@ -32,12 +32,12 @@ impl Sender {
         self.clock = if rng.chance(500) { rng.below(1 << 40) } else { self.clock + 1 };
         loop {
             let stored = self.disk.as_ref().map(<[u8; 8]>::as_slice);
-            let incarnation = Life::begin(self.node, stored, self.clock).unwrap();
+            let incarnation = Incarnation::begin(self.node, stored, self.clock).unwrap();
             if rng.chance(300) {
                 continue;
             }
             self.disk = Some(incarnation.bytes());
-            self.stamper = incarnation.is_stored();
+            self.stamper = incarnation.into_stamper();
             return;
         }
     }

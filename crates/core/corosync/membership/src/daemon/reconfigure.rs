@@ -48,7 +48,7 @@ impl Membership {
         }
         let (status, clients) = conclusion.finish(&mut self.cmap, &mut self.out);
         for client in clients {
-            self.services.handle(now, services::Input::Reloaded { asker: client, status });
+            self.services.handle(now, services::Input::Reloaded { requester: client, status });
         }
     }
 
@@ -76,7 +76,7 @@ impl Membership {
             Err(error) => {
                 let text = format!(
                     "Keeping the previous totem and quorum settings: {}",
-                    error.reference_text()
+                    error.upstream_text()
                 );
                 return self.out.log("TOTEM", Level::Error, text);
             }
@@ -101,7 +101,7 @@ impl Membership {
         }
         // A node that this reload adds needs its `runtime.members.N.ip` when it joins.
         for (node, text) in translate::address_texts(&self.config) {
-            self.services.show_address(node, text);
+            self.services.set_member_address(node, text);
         }
         let timing = Box::new(self.config.totem.timing.clone());
         let nodes = translate::listed_nodes(&self.config);

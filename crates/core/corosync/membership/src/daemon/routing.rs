@@ -9,9 +9,9 @@ use sansio::observe::Event;
 use sansio::{Core, Now};
 use services::cmap::Value;
 use services::cmap::service::Output as CmapOutput;
-use services::cmap::stats::Clear;
+use services::cmap::stats::StatsGroup;
 use services::cmap::sync::{Message, Reason, Verdict};
-use totem::{Class, ExitReason, QueueLevel};
+use totem::{ExitReason, MessageClass, QueueLevel};
 
 use super::Membership;
 use crate::cmap::{Direction, Reaction};
@@ -157,7 +157,7 @@ impl Membership {
                 self.on_version_message(now, from, &bytes);
             }
             ServiceOutput::Synchronized(_) => self.on_synchronized(now),
-            ServiceOutput::Reload { asker: client, .. } => {
+            ServiceOutput::Reload { requester: client, .. } => {
                 let request = self.reloader.on_cluster_reload(now.mono, client, &mut self.timers);
                 self.request_reload(request);
             }
@@ -173,10 +173,11 @@ impl Membership {
                 }
                 self.advance_key_change(now);
             }
-            ServiceOutput::ReopenLogs { asker } => {
+            ServiceOutput::ReopenLogs { requester: asker } => {
                 self.out.push(Output::ReopenLogs);
                 let status = Status::Ok;
-                self.services.handle(now, services::Input::LogsReopened { asker, status });
+                self.services
+                    .handle(now, services::Input::LogsReopened { requester: asker, status });
             }
             ServiceOutput::Shutdown => self.leave(now),
             ServiceOutput::Killed { .. } => self.exit(EXIT_KILLED),
@@ -199,10 +200,12 @@ impl Membership {
 
     fn on_cmap_sync_step(&mut self, now: Now, step: SyncStep) {
         match step {
-            SyncStep::Init(start) => self.cmap.begin_version_check(start.came_along.len()),
+            SyncStep::Init(start) => {
+                self.cmap.begin_version_check(start.transitional_members.len())
+            }
             SyncStep::Process => {
                 self.send_version_message(now, Reason::Sync);
-                self.services.map_synchronized(now);
+                self.services.cmap_sync_done(now);
             }
             SyncStep::Activate => {
                 if let Verdict::Exit(reason) = self.cmap.end_version_check() {
@@ -217,8 +220,8 @@ impl Membership {
     /// Besides `totem.config_version`, cmap's version message announces whether this node is ready
     /// for fast failover and whether it votes on reloads.
     fn send_version_message(&mut self, now: Now, reason: Reason) {
-        let mut message = Message::of(self.cmap.store(), reason);
-        self.fast_failover.announce(&mut message, &self.config, self.services.votes());
+        let mut message = Message::from_store(self.cmap.store(), reason);
+        self.fast_failover.announce(&mut message, &self.config, self.services.votequorum());
         self.reloader.announce(&mut message);
         self.multicast_agreed(now, message.encode());
     }
@@ -250,10 +253,10 @@ impl Membership {
                     );
                     self.out.log("CMAP", Level::Warning, text);
                 }
-                CmapOutput::Tell(notice) if self.resources.tracks(&notice) => {
-                    self.resources.changed(now, &notice, self.cmap.store_mut());
+                CmapOutput::Notify(notice) if self.resources.tracks(&notice) => {
+                    self.resources.on_key_changed(now, &notice, self.cmap.store_mut());
                 }
-                CmapOutput::Tell(notice) => {
+                CmapOutput::Notify(notice) => {
                     if let Some(reaction) = self.cmap.react(&notice) {
                         self.route_reaction(now, reaction);
                     }
@@ -265,7 +268,9 @@ impl Membership {
 
     fn route_reaction(&mut self, now: Now, reaction: Reaction) {
         match reaction {
-            Reaction::SetAccess(who, allowed) => self.out.push(Output::Allow { who, allowed }),
+            Reaction::SetAccess(who, allowed) => {
+                self.out.push(Output::Allow { principal: who, allowed })
+            }
             Reaction::CancelWaitForAll => self.services.cancel_wait_for_all(now),
             Reaction::AnnounceVersion => {
                 // Otherwise the first synchronization will send the version.
@@ -287,18 +292,18 @@ impl Membership {
         }
     }
 
-    fn clear_stats(&mut self, scope: Clear) {
-        let includes = |part: Clear| scope == Clear::All || scope == part;
-        if includes(Clear::Totem) {
+    fn clear_stats(&mut self, scope: StatsGroup) {
+        let includes = |part: StatsGroup| scope == StatsGroup::All || scope == part;
+        if includes(StatsGroup::Totem) {
             self.totem.clear_stats();
         }
-        if let Some(knet) = self.transport.knet_mut().filter(|_| includes(Clear::Knet)) {
+        if let Some(knet) = self.transport.knet_mut().filter(|_| includes(StatsGroup::Knet)) {
             knet.clear_stats();
         }
-        if includes(Clear::Ipc) {
+        if includes(StatsGroup::Ipc) {
             self.statistics.clear_connections();
         }
-        if includes(Clear::SchedMiss) {
+        if includes(StatsGroup::SchedMiss) {
             self.statistics.clear_pauses();
         }
     }
@@ -306,11 +311,11 @@ impl Membership {
     /// To be called whenever a condition of fast failover may have changed.
     pub(super) fn review_fast_failover(&mut self, now: Now) {
         if self.ring_status.is_ready()
-            && self.fast_failover.must_announce(&self.config, self.services.votes())
+            && self.fast_failover.must_announce(&self.config, self.services.votequorum())
         {
             self.send_version_message(now, Reason::NewVersion);
         }
-        let votes = self.services.votes();
+        let votes = self.services.votequorum();
         self.fast_failover.review(now.mono, &self.config, votes, &mut self.cmap, &mut self.out);
     }
 
@@ -329,7 +334,11 @@ impl Membership {
 
     fn multicast(&mut self, now: Now, group: Group, guarantee: Guarantee, message: Vec<u8>) {
         // Whatever the services send while they synchronize is part of the synchronization.
-        let class = if self.services.is_synchronizing() { Class::Sync } else { Class::Ordinary };
+        let class = if self.services.is_synchronizing() {
+            MessageClass::Sync
+        } else {
+            MessageClass::Ordinary
+        };
         let to = match group {
             Group::Services => totem::Group::Services,
             Group::Sync => totem::Group::Sync,

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use corosync_conf::{Files, Host, Interface};
 use sansio::cluster::Node;
-use sansio::edge::{Channel, Conn, Credentials, Frame, Input, Level, Output, Who};
+use sansio::edge::{Channel, Conn, Credentials, Frame, Input, Level, Output, Principal};
 use sansio::observe::Event;
 use sansio::{Core, Mono, NoJob, Now, run_due, step};
 
 use crate::stats::StatsView;
-use crate::{Membership, Reading, Setup, translate};
+use crate::{ConfigSource, Membership, Setup, translate};
 
 mod fast_failover;
 mod logging;
@@ -20,11 +20,11 @@ const CONF: &str = "totem {\n version: 2\n transport: udpu\n}\n\
     nodelist {\n node {\n  nodeid: 1\n  name: one\n  ring0_addr: 10.0.0.1\n }\n}\n\
     quorum {\n provider: corosync_votequorum\n}\n";
 
-fn reading(text: &str) -> Reading {
+fn reading(text: &str) -> ConfigSource {
     let address = "10.0.0.1".parse().unwrap();
     let interface = Interface { address, prefix_len: 24, name: None };
     let host = Host { nodename: "one".into(), interfaces: vec![interface], ..Host::default() };
-    Reading {
+    ConfigSource {
         files: Files::main("corosync.conf", text),
         host,
         keys_differ: false,
@@ -37,7 +37,7 @@ fn setup(text: &str) -> Setup {
         has_run_no_resource_manager: false,
         votes_on_reload: true,
         cluster_uid: None,
-        reading: reading(text),
+        source: reading(text),
         stored_ring_id: None,
         stored_votes: None,
         datagram_overhead: 0,
@@ -154,7 +154,7 @@ fn the_map_says_who_may_connect() {
     node.core.cmap.store_mut().delete("uidgid.config.uid.100").unwrap();
     node.input(Input::Writable(Conn(9)));
     let allowed = node.outputs.iter().filter_map(|output| match output {
-        Output::Allow { who: Who::User(100), allowed } => Some(*allowed),
+        Output::Allow { principal: Principal::User(100), allowed } => Some(*allowed),
         _ => None,
     });
     let allowed: Vec<bool> = allowed.collect();

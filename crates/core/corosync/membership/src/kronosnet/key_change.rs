@@ -9,7 +9,7 @@ use corosync_conf::Config;
 use knet::{Overhead, Rotation, RotationStep};
 use sansio::Mono;
 use sansio::cluster::Node;
-use sansio::edge::{KeyStep, Level, NetworkOrder, Output};
+use sansio::edge::{KeyStep, Level, NetworkCommand, Output};
 
 use super::settings;
 use crate::outbox::Outbox;
@@ -59,7 +59,7 @@ impl KeyChange {
         // The keys of an unfinished change remain valid until this one is complete.
         let unfinished = self.old_overhead.unwrap_or_default();
         self.old_overhead = Some(settings::overhead(old).union(unfinished));
-        out.push(Output::Network(NetworkOrder::Key(KeyStep::Load)));
+        out.push(Output::Network(NetworkCommand::Key(KeyStep::Load)));
         announcement(old.local.node, PHASE_LOADED)
     }
 
@@ -92,12 +92,12 @@ impl KeyChange {
                     );
                     out.log("KNET", Level::Warning, text);
                 }
-                out.push(Output::Network(NetworkOrder::Key(KeyStep::Activate)));
+                out.push(Output::Network(NetworkCommand::Key(KeyStep::Activate)));
                 Some(KeyChangeAction::Announce(announcement(config.local.node, PHASE_ACTIVATED)))
             }
             RotationStep::Retire => {
                 self.old_overhead = None;
-                out.push(Output::Network(NetworkOrder::Key(KeyStep::Retire)));
+                out.push(Output::Network(NetworkCommand::Key(KeyStep::Retire)));
                 out.log("KNET", Level::Notice, "The new crypto configuration is in use");
                 Some(KeyChangeAction::ReconfigureLinks)
             }

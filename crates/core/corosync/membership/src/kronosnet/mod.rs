@@ -16,7 +16,7 @@ use sansio::cluster::Node;
 use sansio::edge::{ChildEvent, Link, Output};
 use sansio::{Mono, Now};
 use services::cfg::Cfg;
-use totem::To;
+use totem::Destination;
 
 pub(crate) use self::key_change::{KeyChange, KeyChangeAction};
 pub(crate) use self::nozzle::NOZZLE_LINK;
@@ -88,12 +88,14 @@ impl KnetTransport {
     }
 
     /// Sends a datagram of totem. Upstream's receivers drop a unicast that does not name them.
-    pub(crate) fn send(&mut self, now: Now, to: To, datagram: &[u8]) {
+    pub(crate) fn send(&mut self, now: Now, to: Destination, datagram: &[u8]) {
         let is_ordered = datagram.get(3) == Some(&ORDERED);
         let traffic = if is_ordered { Traffic::Ordered } else { Traffic::Control };
         match to {
-            To::All | To::Ring => self.knet.send(now.mono, Target::All, traffic, datagram),
-            To::Node(node) => {
+            Destination::All | Destination::Ring => {
+                self.knet.send(now.mono, Target::All, traffic, datagram)
+            }
+            Destination::Node(node) => {
                 let mut datagram = datagram.to_vec();
                 addressee::write(&mut datagram, node);
                 self.knet.send(now.mono, Target::Node(node_id(node)), traffic, &datagram);

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use corosync_conf::nozzle::Nozzle;
 use knet::Target;
-use sansio::edge::{Care, ChildEvent, Level, Link, NetworkOrder, Output, Spawn, Tap};
+use sansio::edge::{ChildEvent, Level, Link, NetworkCommand, Output, Spawn, SpawnOptions, Tap};
 
 use crate::child::{NOZZLE_SCRIPT, PATH, describe_failure};
 use crate::outbox::Outbox;
@@ -26,7 +26,7 @@ pub(super) struct NozzleDevice {
 
 #[derive(Clone, Debug)]
 enum Step {
-    Network(NetworkOrder),
+    Network(NetworkCommand),
     Script(String),
 }
 
@@ -38,14 +38,14 @@ impl NozzleDevice {
         }
         let script = |stage, name| Step::Script(format!("{SCRIPT_DIRECTORY}/{stage}.d/{name}"));
         if let Some(Nozzle { name, .. }) = &self.configured {
-            let remove = Step::Network(NetworkOrder::RemoveTap);
+            let remove = Step::Network(NetworkCommand::RemoveTap);
             self.steps.extend([script("down", name), remove, script("post-down", name)]);
         }
         if let Some(Nozzle { name, mac, address, prefix_len }) = nozzle {
             let tap =
                 Tap { name: name.clone(), mac: *mac, address: *address, prefix_len: *prefix_len };
-            self.steps.push_back(Step::Network(NetworkOrder::CreateTap(NOZZLE_LINK, tap)));
-            let raise = Step::Network(NetworkOrder::RaiseTap);
+            self.steps.push_back(Step::Network(NetworkCommand::CreateTap(NOZZLE_LINK, tap)));
+            let raise = Step::Network(NetworkCommand::RaiseTap);
             self.steps.extend([script("pre-up", name), raise, script("up", name)]);
         }
         self.configured = nozzle.cloned();
@@ -86,7 +86,7 @@ impl NozzleDevice {
                         stdin: Vec::new(),
                         timeout_ms: SCRIPT_TIMEOUT_MS,
                         stdout_max: 1024,
-                        care: Care::default(),
+                        options: SpawnOptions::default(),
                     }));
                 }
             }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
-use sansio::edge::{Link, NetworkOrder};
+use sansio::edge::{Link, NetworkCommand};
 
 /// A socket has the number of the first link that uses it.
 #[derive(Clone, Debug, Default)]
@@ -18,14 +18,14 @@ impl LinkSockets {
     }
 
     /// Takes the links of a new configuration, and returns the commands that adapt the sockets.
-    pub(super) fn rebind(&mut self, addresses: BTreeMap<u8, SocketAddr>) -> Vec<NetworkOrder> {
+    pub(super) fn rebind(&mut self, addresses: BTreeMap<u8, SocketAddr>) -> Vec<NetworkCommand> {
         let old = self.sockets();
         self.addresses = addresses;
         let new = self.sockets();
         let gone = old.iter().filter(|socket| !new.contains(socket));
         let added = new.iter().filter(|socket| !old.contains(socket));
-        gone.map(|(link, _)| NetworkOrder::Unbind(*link))
-            .chain(added.map(|(link, address)| NetworkOrder::Bind(*link, *address)))
+        gone.map(|(link, _)| NetworkCommand::Unbind(*link))
+            .chain(added.map(|(link, address)| NetworkCommand::Bind(*link, *address)))
             .collect()
     }
 

@@ -8,7 +8,7 @@ use sansio::edge::Level;
 use sansio::wire::Malformed;
 
 use crate::cmap::ConfigMap;
-use crate::config_source::Reading;
+use crate::config_source::ConfigSource;
 use crate::outbox::Outbox;
 
 /// The encoded `ConfigSource` that the driver has read.
@@ -54,7 +54,7 @@ impl PreparedReload {
         running: Running<'_>,
         out: &mut Outbox,
     ) -> Result<Self, ReloadFailure> {
-        let source = Reading::decode(&files?)?;
+        let source = ConfigSource::decode(&files?)?;
         let (config, transport_notice) = source.config_for_reload(&running.config.totem)?;
         let plan = plan(running.config, &running.cmap.snapshot(), &config, source.keys_differ);
         if let Err(ReloadError::LinkChanged { details, .. }) = &plan {

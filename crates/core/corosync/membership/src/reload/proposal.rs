@@ -61,7 +61,7 @@ fn proposal(old: &Config, prepared: &PreparedReload) -> Proposal {
         protection: prepared.key_fingerprint ^ algorithms,
         settings: [addresses, votes, token_timeouts]
             .map(|lines_of| (lines_of(old) != lines_of(new), fingerprint(&lines_of(new)))),
-        has_asked: false,
+        is_requester: false,
     }
 }
 

@@ -117,7 +117,7 @@ impl ReloadVote {
         if let Some(vote) = &mut self.open {
             vote.clients.extend(clients);
             if let Answer::Ready(proposal) = &mut answer {
-                proposal.has_asked = !vote.clients.is_empty();
+                proposal.is_requester = !vote.clients.is_empty();
             }
             // Files that this node has refused are not applied, whatever the others do.
             vote.files = Some(match &answer {
@@ -152,10 +152,10 @@ impl ReloadVote {
         let vote = self.open.as_mut().filter(|_| round == self.round)?;
         let outcome = if answer == Answer::TimedOut {
             let silent = self.members.iter().copied().filter(|it| !vote.answers.contains_key(it));
-            Outcome::cancelled(Objection::Silent(silent.collect()))
+            Outcome::cancelled(Objection::NoAnswer(silent.collect()))
         } else {
             vote.answers.insert(from, answer);
-            Outcome::of(&self.members, &vote.answers)?
+            Outcome::decide(&self.members, &vote.answers)?
         };
         self.close(outcome, timers)
     }
@@ -167,7 +167,7 @@ impl ReloadVote {
         let failure = objection.map(|objection| {
             let status = match objection {
                 Objection::Refused(..) => Status::InvalidParam,
-                Objection::Silent(_) => Status::Timeout,
+                Objection::NoAnswer(_) => Status::Timeout,
                 // The files may still be being copied to the nodes.
                 _ => Status::TryAgain,
             };

@@ -51,8 +51,7 @@ pub struct Proposal {
     /// For each of [`SETTINGS`], whether it changes, and a fingerprint of its new values.
     pub settings: [(bool, u64); SETTINGS.len()],
     /// Whether the reload was requested on this member.
-    #[deprecated = "later:has_asked=is_requester"]
-    pub has_asked: bool,
+    pub is_requester: bool,
 }
 
 /// Why a reload is not applied everywhere.
@@ -65,8 +64,7 @@ pub enum Objection {
     /// The listed members differ from the first node in the key, cipher or hash.
     OtherProtection(Node, Vec<Node>),
     /// These members did not answer in time.
-    #[deprecated = "later:Silent=NoAnswer"]
-    Silent(Vec<Node>),
+    NoAnswer(Vec<Node>),
     /// A new ring has formed during the vote.
     NewMembership,
 }
@@ -87,8 +85,7 @@ impl Outcome {
     }
 
     /// Returns the outcome, or `None` until every member has answered.
-    #[deprecated = "later:of=decide"]
-    pub fn of(members: &BTreeSet<Node>, answers: &BTreeMap<Node, Answer>) -> Option<Self> {
+    pub fn decide(members: &BTreeSet<Node>, answers: &BTreeMap<Node, Answer>) -> Option<Self> {
         let proposals = || {
             answers.iter().filter_map(|(node, answer)| match answer {
                 Answer::Ready(proposal) => Some((*node, proposal)),
@@ -104,7 +101,7 @@ impl Outcome {
         };
         let drops_majority = members.iter().filter(|it| is_dropped(it)).count() * 2 > members.len();
         let is_requester =
-            |node: &Node| proposals().any(|(other, it)| other == *node && it.has_asked);
+            |node: &Node| proposals().any(|(other, it)| other == *node && it.is_requester);
         let is_removed = |node: &Node| is_dropped(node) && !drops_majority && !is_requester(node);
         if !members.iter().all(|node| answers.contains_key(node)) {
             return None;
@@ -164,7 +161,7 @@ impl fmt::Display for Objection {
                 list(others),
                 first.0
             ),
-            Self::Silent(nodes) => write!(
+            Self::NoAnswer(nodes) => write!(
                 f,
                 "{} did not read the files in time. Check the disk and the name server there",
                 list(nodes)
@@ -188,7 +185,7 @@ impl Ballot {
                 for (changes, fingerprint) in it.settings {
                     w.u8(changes.into()).u64(fingerprint);
                 }
-                w.u8(it.has_asked.into());
+                w.u8(it.is_requester.into());
             }
             Answer::Refused(reason) => {
                 let fits =
@@ -220,7 +217,7 @@ impl Ballot {
                     .map(|_| r.u32("a node").map(Node))
                     .collect::<Result<_, _>>()?,
                 settings: [setting(&mut r)?, setting(&mut r)?, setting(&mut r)?],
-                has_asked: r.u8("a flag")? != 0,
+                is_requester: r.u8("a flag")? != 0,
             }),
             1 => Answer::Refused(r.text(MAX_REASON_LEN, "a reason")?.to_owned()),
             2 => Answer::TimedOut,
@@ -256,7 +253,8 @@ mod tests {
 
     fn outcome(first: Answer, second: Answer) -> (bool, String) {
         let answers = BTreeMap::from([(Node(1), first), (Node(2), second)]);
-        let outcome = Outcome::of(&answers.keys().copied().collect(), &answers).expect("complete");
+        let outcome =
+            Outcome::decide(&answers.keys().copied().collect(), &answers).expect("complete");
         (outcome.is_applied, outcome.objection.map(|it| it.to_string()).unwrap_or_default())
     }
 
@@ -286,11 +284,11 @@ mod tests {
 
     #[test]
     fn one_file_removes_neither_the_requester_nor_a_majority() {
-        assert!(!outcome(ready(&[1], new_list), ready(&[1, 2], |it| it.has_asked = true)).0);
+        assert!(!outcome(ready(&[1], new_list), ready(&[1, 2], |it| it.is_requester = true)).0);
         let old = || ready(&[1, 2, 3], |_| ());
         let answers =
             BTreeMap::from([(Node(1), ready(&[1], new_list)), (Node(2), old()), (Node(3), old())]);
-        let outcome = Outcome::of(&answers.keys().copied().collect(), &answers);
+        let outcome = Outcome::decide(&answers.keys().copied().collect(), &answers);
         assert!(outcome.is_some_and(|it| !it.is_applied));
     }
 

@@ -179,7 +179,7 @@ impl Cfg {
     fn on_reload(&mut self, by: Node, requester: Conn) {
         self.log(Level::Notice, format!("Config reload requested by node {}", by.0));
         let requester = (by == self.me && self.reloading.remove(&requester)).then_some(requester);
-        self.out.push_back(Output::Reload { by, asker: requester });
+        self.out.push_back(Output::Reload { by, requester });
     }
 
     /// Sends a message with safe delivery, except for a reload.

@@ -55,7 +55,7 @@ impl Cfg {
             }
             Request::ReopenLogs => {
                 let requester = conn;
-                self.out.push_back(Output::ReopenLogs { asker: requester });
+                self.out.push_back(Output::ReopenLogs { requester });
                 return None;
             }
             Request::NodeStatus { node, version } => self.node_status(node, version),

@@ -44,7 +44,7 @@ fn drain(cfg: &mut Cfg) -> Vec<String> {
         }
         Output::Frame { conn, frame } => format!("{} <- {} {}", conn.0, frame.id, frame.error),
         Output::Mcast { bytes, .. } => format!("{:?}", Message::decode(&bytes).expect("ours")),
-        Output::Reload { asker: requester, .. } => format!("requester: {requester:?}"),
+        Output::Reload { requester, .. } => format!("requester: {requester:?}"),
         other => format!("{other:?}"),
     };
     std::iter::from_fn(|| cfg.poll_output()).map(show).collect()

@@ -17,4 +17,4 @@ pub mod sync;
 
 pub use corosync_proto::Status;
 pub use corosync_proto::cmap::{Event, TrackFlags, Type, Value};
-pub use store::{Notice, Store, Tracker};
+pub use store::{Notice, Store, TrackerId};

@@ -7,8 +7,8 @@ use corosync_proto::cmap::{
 };
 use sansio::edge::{Channel, Conn, Frame};
 
-use crate::cmap::stats::{self, Clear, Stats};
-use crate::cmap::{Event, Notice, Status, Store, TrackFlags, Tracker, Value};
+use crate::cmap::stats::{self, Stats, StatsGroup};
+use crate::cmap::{Event, Notice, Status, Store, TrackFlags, TrackerId, Value};
 
 /// [CMAP-9] The limit for the open iterators of one connection, and likewise for its trackers.
 pub const MAX_OPEN: usize = 4096;
@@ -21,10 +21,9 @@ pub enum Output {
     /// Send a reply or an event to a client.
     Send { conn: Conn, frame: Frame },
     /// A key has changed that the daemon itself tracks.
-    #[deprecated = "later:Tell=Notify"]
-    Tell(Notice),
+    Notify(Notice),
     /// Reset these statistics.
-    Clear(Clear),
+    Clear(StatsGroup),
     /// Log that a request was refused because of [`MAX_OPEN`].
     TooManyOpen,
 }
@@ -34,7 +33,7 @@ pub enum Output {
 pub struct CmapService {
     clients: BTreeMap<Conn, Client>,
     /// The connection and the instance number of each tracker in the store that a client owns.
-    owners: BTreeMap<Tracker, (Conn, u64)>,
+    owners: BTreeMap<TrackerId, (Conn, u64)>,
 }
 
 #[derive(Clone, Debug)]
@@ -55,7 +54,7 @@ struct Iteration {
 #[derive(Clone, Debug)]
 enum Subscription {
     Icmap {
-        tracker: Tracker,
+        tracker: TrackerId,
         instance: u64,
     },
     /// Statistics are computed on demand, so a change is found by comparing with the `last` value.
@@ -231,7 +230,7 @@ impl CmapService {
     /// A tracker that no client owns is the daemon's.
     fn route(&self, notice: Notice) -> Output {
         let Some(&(conn, instance)) = self.owners.get(&notice.tracker) else {
-            return Output::Tell(notice);
+            return Output::Notify(notice);
         };
         let Notice { event, key, new, old, .. } = notice;
         Output::Send {
@@ -349,7 +348,7 @@ fn modify(
     key: &str,
     request: Request<'_>,
     store: &mut Store,
-) -> Result<Option<Clear>, Status> {
+) -> Result<Option<StatsGroup>, Status> {
     let is_read_only = match map {
         Map::Icmap => store.is_read_only(key),
         Map::Stats => stats::is_read_only(key),

@@ -13,8 +13,7 @@ pub trait Stats {
 
 /// The group of statistics that a client resets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[deprecated = "later:Clear=StatsGroup"]
-pub enum Clear {
+pub enum StatsGroup {
     /// `stats.clear.knet`
     Knet,
     /// `stats.clear.ipc`
@@ -28,12 +27,12 @@ pub enum Clear {
 }
 
 const CLEAR_PREFIX: &str = "stats.clear.";
-const CLEAR_KEYS: [(&str, Clear); 5] = [
-    ("stats.clear.knet", Clear::Knet),
-    ("stats.clear.ipc", Clear::Ipc),
-    ("stats.clear.totem", Clear::Totem),
-    ("stats.clear.schedmiss", Clear::SchedMiss),
-    ("stats.clear.all", Clear::All),
+const CLEAR_KEYS: [(&str, StatsGroup); 5] = [
+    ("stats.clear.knet", StatsGroup::Knet),
+    ("stats.clear.ipc", StatsGroup::Ipc),
+    ("stats.clear.totem", StatsGroup::Totem),
+    ("stats.clear.schedmiss", StatsGroup::SchedMiss),
+    ("stats.clear.all", StatsGroup::All),
 ];
 
 /// Only the `stats.clear.` keys can be written.
@@ -42,7 +41,7 @@ pub fn is_read_only(key: &str) -> bool {
 }
 
 /// The statistics that a write to this key resets.
-pub fn cleared_by(key: &str) -> Result<Clear, Status> {
+pub fn cleared_by(key: &str) -> Result<StatsGroup, Status> {
     let found = CLEAR_KEYS.into_iter().find(|(prefix, _)| key.starts_with(prefix));
     found.map(|(_, clear)| clear).ok_or(Status::NotSupported)
 }

@@ -7,13 +7,12 @@ use crate::cmap::{Event, Status, TrackFlags, Value, name};
 
 /// Identifies a tracker. The numbers are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[deprecated = "later:Tracker=TrackerId"]
-pub struct Tracker(pub u64);
+pub struct TrackerId(pub u64);
 
 /// A change of a key, as it is reported to one tracker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notice {
-    pub tracker: Tracker,
+    pub tracker: TrackerId,
     pub event: Event,
     pub key: String,
     /// `None` if the key was deleted.
@@ -24,7 +23,7 @@ pub struct Notice {
 
 #[derive(Clone, Debug)]
 struct Subscription {
-    tracker: Tracker,
+    tracker: TrackerId,
     /// `None` tracks all keys.
     key: Option<String>,
     flags: TrackFlags,
@@ -101,8 +100,7 @@ impl Store {
     }
 
     /// Like [`Store::adjust`], for counters that change often. Trackers do not get the old value.
-    #[deprecated = "later:count=increment"]
-    pub fn count(&mut self, key: &str, step: i32) -> Result<(), Status> {
+    pub fn increment(&mut self, key: &str, step: i32) -> Result<(), Status> {
         let value = self.keys.get_mut(key).ok_or(Status::NotExist)?;
         let counted = value.adjusted(step).ok_or(Status::InvalidParam)?;
         *value = counted.clone();
@@ -115,19 +113,19 @@ impl Store {
         &mut self,
         key: Option<&str>,
         flags: impl Into<TrackFlags>,
-    ) -> Result<Tracker, Status> {
+    ) -> Result<TrackerId, Status> {
         let flags = flags.into();
         if !TrackFlags::all().contains(flags) {
             return Err(Status::InvalidParam);
         }
-        let tracker = Tracker(self.next_tracker);
+        let tracker = TrackerId(self.next_tracker);
         self.next_tracker += 1;
         self.subscriptions.push(Subscription { tracker, key: key.map(str::to_owned), flags });
         Ok(tracker)
     }
 
     /// Removes a tracker and its queued notices.
-    pub fn untrack(&mut self, tracker: Tracker) -> Result<(), Status> {
+    pub fn untrack(&mut self, tracker: TrackerId) -> Result<(), Status> {
         let before = self.subscriptions.len();
         self.subscriptions.retain(|t| t.tracker != tracker);
         self.notices.retain(|n| n.tracker != tracker);

@@ -37,8 +37,7 @@ pub struct Message {
 
 impl Message {
     /// The message that reports the configuration version in `store`.
-    #[deprecated = "later:of=from_store"]
-    pub fn of(store: &Store, reason: Reason) -> Self {
+    pub fn from_store(store: &Store, reason: Reason) -> Self {
         let item = (CONFIG_VERSION.to_owned(), store.value(CONFIG_VERSION).cloned());
         Self { reason: Some(reason), items: vec![item] }
     }
@@ -141,8 +140,7 @@ fn padding(len: usize) -> usize {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// The daemon keeps running.
-    #[deprecated = "later:Stay=Continue"]
-    Stay,
+    Continue,
     /// The daemon logs this message and shuts down.
     Exit(String),
 }
@@ -190,10 +188,10 @@ impl VersionCheck {
     /// Compares the versions, after those of all members have been delivered.
     pub fn activate(&mut self) -> Verdict {
         if self.is_alone || std::mem::replace(&mut self.has_synced, true) {
-            return Verdict::Stay;
+            return Verdict::Continue;
         }
         if self.local_version == 0 || self.local_version == self.highest_version {
-            return Verdict::Stay;
+            return Verdict::Continue;
         }
         Verdict::Exit(format!(
             "Received config version ({}) is different than my config version ({})! Exiting",

@@ -1,7 +1,7 @@
 //! The ring messages of the CPG service, in upstream's layout.
 
 use corosync_proto::cpg::{Fragment, FragmentKind, GroupName, Reason};
-use corosync_proto::{Layout, NODES_MAX, Service, View};
+use corosync_proto::{Layout, MAX_NODES, Service, View};
 use sansio::cluster::Node;
 use sansio::edge::Conn;
 use sansio::wire::Malformed;
@@ -161,7 +161,7 @@ fn decode_partial_mcast<'a>(view: &View<'a>) -> Result<Multicast<'a>, Malformed>
 
 fn decode_down_list(view: &View<'_>) -> Result<Message, Malformed> {
     let count = view.count(24, "a number of nodes")?;
-    if count > NODES_MAX {
+    if count > MAX_NODES {
         return Err(Malformed { at: 24, wanted: "at most 384 nodes" });
     }
     let left = view.nodes(32, count)?;

@@ -17,7 +17,7 @@ impl Cpg {
         self.departed = Some(Vec::new());
         self.members.clone_from(&start.members);
         self.ring = start.ring;
-        self.lost = &self.old_members - &start.came_along;
+        self.lost = &self.old_members - &start.transitional_members;
         if sansio::mutant::active("CPG-1/weaken") {
             self.lost = &self.old_members - &start.members;
         }

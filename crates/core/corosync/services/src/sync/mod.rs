@@ -157,7 +157,7 @@ impl Barrier {
         self.out.push_back(Output::Init(SyncStart {
             ring: configuration.ring,
             members: configuration.members.clone(),
-            came_along: self.transitional_members.clone(),
+            transitional_members: self.transitional_members.clone(),
         }));
     }
 

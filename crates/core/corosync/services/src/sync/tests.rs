@@ -38,8 +38,11 @@ fn a_ring_starts_with_the_list_of_services_as_the_reference_lays_it_out() {
     assert_eq!(bytes[..16], [1, 0, 0, 0, 0, 0, 0, 0, 0x28, 2, 0, 0, 0, 0, 0, 0]);
     assert_eq!(bytes[16..32], [1, 0, 0, 0, 8, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
     assert_eq!(bytes[32..52], [2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0]);
-    let start =
-        SyncStart { ring: RING, members: [Node(1), Node(2)].into(), came_along: [Node(1)].into() };
+    let start = SyncStart {
+        ring: RING,
+        members: [Node(1), Node(2)].into(),
+        transitional_members: [Node(1)].into(),
+    };
     assert_eq!(outputs[1], Output::Init(start));
 }
 

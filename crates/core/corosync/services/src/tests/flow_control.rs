@@ -26,7 +26,7 @@ fn error(outputs: &[Output]) -> Option<i32> {
 
 #[test]
 fn requests_that_send_wait_for_the_ring() {
-    let config = Config { votes: Some(equal(1)), ..Config::default() };
+    let config = Config { votequorum: Some(equal(1)), ..Config::default() };
     let mut services = Services::new(Node(1), config).expect("a good configuration");
     while services.poll_output().is_some() {}
     for (conn, service, level) in [

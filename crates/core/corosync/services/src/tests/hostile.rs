@@ -137,7 +137,7 @@ fn a_node_cannot_bring_votes_for_others() {
     };
     deliver(&mut model, Group::Services, info.encode());
     assert_eq!(model.services(1).dropped(), 1);
-    assert_eq!(model.services(1).votes().expect("votes").nodes().len(), 2);
+    assert_eq!(model.services(1).votequorum().expect("votes").nodes().len(), 2);
 }
 
 #[test]

@@ -94,7 +94,7 @@ fn two_node_goes_on_with_one_and_starts_with_two() {
 fn two_node_means_two_nodes() {
     let mut model = Model::new(3, Config { two_node: true, ..equal(2) });
     model.become_rings(&[&[1, 2, 3]]);
-    assert_eq!(model.services(1).votes().expect("votes").quorum(), 2);
+    assert_eq!(model.services(1).votequorum().expect("votes").quorum(), 2);
     let mut model = formed(2, equal(2));
     model.become_rings(&[&[1], &[2]]);
     assert_eq!(model.quorate(), [], "without the option one of two is not enough");
@@ -165,7 +165,7 @@ fn the_last_man_stands_after_the_window() {
 fn leaving_in_good_order_shrinks_the_cluster_with_allow_downscale() {
     let config = Config { allow_downscale: true, expected_votes: Some(2), ..equal(4) };
     let mut model = formed(4, config);
-    let quorum = |model: &Model| model.services(1).votes().expect("votes").quorum();
+    let quorum = |model: &Model| model.services(1).votequorum().expect("votes").quorum();
     assert_eq!(quorum(&model), 3);
     for node in [4, 3] {
         let member = model.members.get_mut(&sansio::cluster::Node(node)).expect("a node");
@@ -255,7 +255,7 @@ fn expected_votes_can_be_set_but_not_so_that_quorum_is_lost() {
     assert_eq!(answer(&mut model, 6), 7);
     assert_eq!(answer(&mut model, 5), 1);
     for node in 1..=3 {
-        assert_eq!(model.services(node).votes().expect("votes").quorum(), 3, "node {node}");
+        assert_eq!(model.services(node).votequorum().expect("votes").quorum(), 3, "node {node}");
     }
     model.become_rings(&[&[1, 2], &[3]]);
     assert_eq!(model.quorate(), [], "two of five");
@@ -296,7 +296,7 @@ fn what_contradicts_itself_does_not_start() {
         (odd, "odd sized"),
     ] {
         let votes = Some(config);
-        let config = crate::Config { votes, ..crate::Config::default() };
+        let config = crate::Config { votequorum: votes, ..crate::Config::default() };
         let why = crate::Services::new(sansio::cluster::Node(1), config).expect_err(part);
         assert!(why.to_string().contains(part), "{why}");
     }

@@ -16,7 +16,7 @@ impl VoteQuorum {
         self.has_sent_sync_info = false;
         self.all_reported = false;
         self.device.blocks_sync = false;
-        let has_newcomers = start.members != start.came_along;
+        let has_newcomers = start.members != start.transitional_members;
         self.evidence = QuorumEvidence { has_newcomers, ..QuorumEvidence::default() };
         if start.members.len() > 1 {
             self.own_mut().flags.remove(NodeFlags::FIRST);
@@ -32,7 +32,7 @@ impl VoteQuorum {
         // [VQ-17] The other members report their idle flag again in this synchronization.
         self.idle.retain(|node| *node == self.me);
         self.ring = start.ring;
-        self.check_succession(&start.came_along);
+        self.check_succession(&start.transitional_members);
         self.await_device_poll(now);
     }
 

@@ -20,8 +20,8 @@ mod wd;
 
 use std::collections::VecDeque;
 
-use crate::cmap::{Notice, Store, TrackFlags, Tracker};
-use sansio::edge::{Level, Machine, Reset, Watchdog};
+use crate::cmap::{Notice, Store, TrackFlags, TrackerId};
+use sansio::edge::{Level, MachineLoad, Reset, WatchdogCommand};
 use sansio::{Mono, Now};
 
 use mon::Mon;
@@ -33,7 +33,7 @@ pub enum Output {
     /// Sample the load and the memory use, and pass them to [`ResourceWatchdog::on_sample`].
     ReadMachine,
     /// Send this command to the watchdog device.
-    Watchdog(Watchdog),
+    Watchdog(WatchdogCommand),
     /// Reboot or power off, because a resource with that recovery has failed.
     Reset(Reset),
     /// Write a line to the log.
@@ -49,15 +49,14 @@ const RESOURCES_PREFIX: &str = "resources.";
 
 /// The mon and wd services of one node.
 #[derive(Clone, Debug)]
-#[deprecated = "later:Resources=ResourceWatchdog"]
-pub struct Resources {
-    tracker: Tracker,
+pub struct ResourceWatchdog {
+    tracker: TrackerId,
     mon: Mon,
     wd: Wd,
     out: VecDeque<Output>,
 }
 
-impl Resources {
+impl ResourceWatchdog {
     /// Starts the services. `store` must already have the configuration's keys.
     pub fn new(now: Now, store: &mut Store) -> Self {
         let mut out = VecDeque::new();
@@ -74,21 +73,18 @@ impl Resources {
     }
 
     /// Handles a change of a key below `resources.`, including one that these services made.
-    #[deprecated = "later:changed=on_key_changed"]
-    pub fn changed(&mut self, now: Now, notice: &Notice, store: &mut Store) {
+    pub fn on_key_changed(&mut self, now: Now, notice: &Notice, store: &mut Store) {
         self.mon.on_key_changed(now, notice, store, &mut self.out);
         self.wd.on_key_changed(now, notice, store, &mut self.out);
     }
 
     /// Handles the result of [`Output::ReadMachine`].
-    #[deprecated = "later:read=on_sample"]
-    pub fn read(&mut self, now: Now, machine: Machine, store: &mut Store) {
+    pub fn on_sample(&mut self, now: Now, machine: MachineLoad, store: &mut Store) {
         self.mon.on_sample(now, machine, store);
     }
 
     /// Disarms the watchdog at a clean shutdown.
-    #[deprecated = "later:end=shut_down"]
-    pub fn end(&mut self) {
+    pub fn shut_down(&mut self) {
         self.wd.shut_down(&mut self.out);
     }
 

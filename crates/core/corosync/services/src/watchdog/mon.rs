@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use crate::cmap::{Event, Notice, Store, Value};
-use sansio::edge::{Level, Machine};
+use sansio::edge::{Level, MachineLoad};
 use sansio::{Mono, Now};
 
 use crate::watchdog::{Output, log, read_number, set_key};
@@ -86,7 +86,7 @@ impl Mon {
     }
 
     /// One sample serves both monitors.
-    pub(crate) fn on_sample(&mut self, now: Now, machine: Machine, store: &mut Store) {
+    pub(crate) fn on_sample(&mut self, now: Now, machine: MachineLoad, store: &mut Store) {
         for monitor in self.monitors.iter_mut().filter(|monitor| monitor.awaits_sample) {
             monitor.awaits_sample = false;
             monitor.record_sample(now, machine, store);
@@ -181,7 +181,7 @@ impl Monitor {
         }
     }
 
-    fn record_sample(&mut self, now: Now, machine: Machine, store: &mut Store) {
+    fn record_sample(&mut self, now: Now, machine: MachineLoad, store: &mut Store) {
         let (current, value) = match self.metric {
             Metric::MemoryUsed => {
                 let percent = machine.memory_used_percent;

@@ -6,7 +6,7 @@ use crate::cmap::Value;
 struct Node {
     now: Now,
     store: Store,
-    resources: Resources,
+    resources: ResourceWatchdog,
 }
 
 impl Node {
@@ -16,7 +16,7 @@ impl Node {
             store.set(key, Value::text(text)).unwrap();
         }
         let now = Now { mono: Mono(1), wall: Wall(1_000_000_000), ..Now::default() };
-        let resources = Resources::new(now, &mut store);
+        let resources = ResourceWatchdog::new(now, &mut store);
         let mut this = Self { now, store, resources };
         this.deliver_notices();
         this
@@ -26,7 +26,7 @@ impl Node {
     fn deliver_notices(&mut self) {
         while let Some(notice) = self.store.poll_notice() {
             if self.resources.tracks(&notice) {
-                self.resources.changed(self.now, &notice, &mut self.store);
+                self.resources.on_key_changed(self.now, &notice, &mut self.store);
             }
         }
     }
@@ -58,8 +58,8 @@ impl Node {
     }
 
     fn read(&mut self, load_15min_hundredths: u32, memory_used_percent: u32) {
-        let machine = Machine { load_15min_hundredths, memory_used_percent };
-        self.resources.read(self.now, machine, &mut self.store);
+        let machine = MachineLoad { load_15min_hundredths, memory_used_percent };
+        self.resources.on_sample(self.now, machine, &mut self.store);
         self.deliver_notices();
     }
 
@@ -153,9 +153,9 @@ fn process(node: &mut Node, recovery: &str) {
 fn a_process_that_is_not_heard_of_silences_the_watchdog() {
     let mut node = Node::new(&[("resources.watchdog_device", "/dev/watchdog")]);
     process(&mut node, "watchdog");
-    let open = Watchdog::Open { device: "/dev/watchdog".into(), timeout_s: 6 };
+    let open = WatchdogCommand::Open { device: "/dev/watchdog".into(), timeout_s: 6 };
     assert!(node.outputs().contains(&Output::Watchdog(open)));
-    assert_eq!(node.after_ms(3000), [Output::Watchdog(Watchdog::Tickle)]);
+    assert_eq!(node.after_ms(3000), [Output::Watchdog(WatchdogCommand::Tickle)]);
     let outputs = node.after_ms(60_000);
     let lines = lines(&outputs);
     let failed = "watchdog resource \"4711\" failed!";
@@ -164,7 +164,8 @@ fn a_process_that_is_not_heard_of_silences_the_watchdog() {
     let is_critical =
         |o: &&Output| matches!(o, Output::Log { level: sansio::edge::Level::Critical, .. });
     assert_eq!(outputs.iter().filter(is_critical).count(), 2, "{outputs:?}");
-    let tickles = outputs.iter().filter(|o| **o == Output::Watchdog(Watchdog::Tickle)).count();
+    let tickles =
+        outputs.iter().filter(|o| **o == Output::Watchdog(WatchdogCommand::Tickle)).count();
     assert!(tickles <= 2, "{outputs:?}");
 }
 
@@ -182,8 +183,8 @@ fn a_process_that_writes_or_goes_is_well() {
     node.deliver_notices();
     let outputs = node.after_ms(60_000);
     assert!(!lines(&outputs).iter().any(|line| line.contains("failed")), "{outputs:?}");
-    node.resources.end();
-    assert_eq!(node.outputs(), [Output::Watchdog(Watchdog::Close)]);
+    node.resources.shut_down();
+    assert_eq!(node.outputs(), [Output::Watchdog(WatchdogCommand::Close)]);
 }
 
 #[test]
@@ -194,5 +195,5 @@ fn a_timeout_out_of_range_is_put_back() {
     assert_eq!(node.store.value("resources.watchdog_timeout"), Some(&Value::U32(6)));
     node.outputs();
     node.set("resources.watchdog_timeout", Value::U32(30));
-    assert_eq!(node.outputs(), [Output::Watchdog(Watchdog::SetTimeout { timeout_s: 30 })]);
+    assert_eq!(node.outputs(), [Output::Watchdog(WatchdogCommand::SetTimeout { timeout_s: 30 })]);
 }

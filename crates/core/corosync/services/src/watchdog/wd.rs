@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use crate::cmap::{Event, Notice, Store, Value};
-use sansio::edge::{Level, Reset, Watchdog};
+use sansio::edge::{Level, Reset, WatchdogCommand};
 use sansio::{Mono, Now};
 
 use crate::watchdog::{Output, RESOURCES_PREFIX, log, read_number, set_key};
@@ -76,7 +76,7 @@ impl Wd {
             }
             Some(device) => {
                 let (device, timeout_s) = (device.to_owned(), self.timeout_s);
-                out.push_back(Output::Watchdog(Watchdog::Open { device, timeout_s }));
+                out.push_back(Output::Watchdog(WatchdogCommand::Open { device, timeout_s }));
                 self.schedule_tickle(now);
             }
         }
@@ -144,7 +144,7 @@ impl Wd {
             let before = self.timeout_s;
             self.load_timeout(store, out);
             if self.tickle_at.is_some() && self.timeout_s != before {
-                let command = Watchdog::SetTimeout { timeout_s: self.timeout_s };
+                let command = WatchdogCommand::SetTimeout { timeout_s: self.timeout_s };
                 out.push_back(Output::Watchdog(command));
                 self.schedule_tickle(now);
             }
@@ -196,7 +196,7 @@ impl Wd {
                 self.tickle_at = None;
                 log(out, SUBSYSTEM, Level::Critical, "NOT tickling the watchdog!".into());
             } else {
-                out.push_back(Output::Watchdog(Watchdog::Tickle));
+                out.push_back(Output::Watchdog(WatchdogCommand::Tickle));
                 self.schedule_tickle(now);
             }
         }
@@ -205,7 +205,7 @@ impl Wd {
     /// Closes the watchdog, unless tickling has stopped for a failed resource. It must then expire.
     pub(crate) fn shut_down(&mut self, out: &mut VecDeque<Output>) {
         if self.tickle_at.take().is_some() {
-            out.push_back(Output::Watchdog(Watchdog::Close));
+            out.push_back(Output::Watchdog(WatchdogCommand::Close));
         }
     }
 }

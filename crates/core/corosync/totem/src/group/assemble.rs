@@ -176,7 +176,7 @@ impl FrameView {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Class, SendQueues, Submission};
+    use super::super::{MessageClass, SendQueues, Submission};
     use super::*;
 
     fn byte(at: usize) -> u8 {
@@ -189,7 +189,7 @@ mod tests {
         for len in lens {
             let bytes = (0..*len).map(byte).collect::<Vec<_>>().into();
             let message = Submission { group: Group::Services, safe: false, bytes };
-            send_queues.submit(Class::Ordinary, message).unwrap();
+            send_queues.submit(MessageClass::Ordinary, message).unwrap();
         }
         std::iter::from_fn(|| send_queues.next_frame()).map(|frame| frame.body.into()).collect()
     }

@@ -9,7 +9,7 @@ mod pack;
 pub use address::Group;
 pub(crate) use assemble::Assembler;
 pub use assemble::Delivery;
-pub use pack::{Class, QueueLevel, SubmitError};
+pub use pack::{MessageClass, QueueLevel, SubmitError};
 pub(crate) use pack::{SendQueues, Submission};
 
 /// The length of a frame's header: version, type, two fragment numbers and the count of pieces.
@@ -29,8 +29,7 @@ pub(crate) fn frame_capacity(netmtu: usize, ipv6: bool) -> usize {
 /// The MTU that cfg reports in a link's status: the network MTU less two ordered-message headers.
 /// The IP and UDP headers are not subtracted, because upstream computes the value before it knows
 /// the address family.
-#[deprecated = "later:shown_mtu=reported_mtu"]
-pub fn shown_mtu(netmtu: u32) -> u32 {
+pub fn reported_mtu(netmtu: u32) -> u32 {
     let headers = u32::try_from(2 * crate::message::MCAST_LEN).unwrap_or(u32::MAX);
     netmtu.saturating_sub(headers)
 }

@@ -12,8 +12,7 @@ use super::{FRAME_HEADER_LEN, Group};
 
 /// Whether a message may be sent during the synchronization after a membership change [TOTEM-9].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[deprecated = "later:Class=MessageClass"]
-pub enum Class {
+pub enum MessageClass {
     /// It waits until the synchronization is complete.
     Ordinary,
     /// It is part of the synchronization, and does not wait.
@@ -111,14 +110,18 @@ impl SendQueues {
         self.frame_capacity = room.max(FRAME_HEADER_LEN + 256).min(self.max_frame_capacity);
     }
 
-    pub(crate) fn submit(&mut self, class: Class, message: Submission) -> Result<(), SubmitError> {
+    pub(crate) fn submit(
+        &mut self,
+        class: MessageClass,
+        message: Submission,
+    ) -> Result<(), SubmitError> {
         // Receivers count the group address against their limit, so leave room for it.
         if message.bytes.len() > self.max_message_len.min(super::MAX_ASSEMBLY_LEN - 64) {
             return Err(SubmitError::TooLong);
         }
         let queue = match class {
-            Class::Sync if self.is_syncing => &mut self.sync,
-            Class::Sync | Class::Ordinary => &mut self.ordinary,
+            MessageClass::Sync if self.is_syncing => &mut self.sync,
+            MessageClass::Sync | MessageClass::Ordinary => &mut self.ordinary,
         };
         // An empty queue accepts any message, even one that is longer than the queue's limit.
         if queue.queued_bytes > 0 && queue.queued_bytes + message.len() > self.max_queue_bytes {
@@ -309,7 +312,7 @@ mod tests {
     fn small_messages_share_a_frame_and_large_ones_are_cut() {
         let mut send_queues = send_queues();
         for len in [5, 5, 300, 5] {
-            send_queues.submit(Class::Ordinary, message(len)).unwrap();
+            send_queues.submit(MessageClass::Ordinary, message(len)).unwrap();
         }
         assert_eq!(next(&mut send_queues), Some((1, 0, vec![10, 10, 166])));
         assert_eq!(next(&mut send_queues), Some((0, 1, vec![139, 10])));
@@ -320,7 +323,7 @@ mod tests {
     fn marks_count_on_and_skip_one() {
         let mut send_queues = send_queues();
         send_queues.frame_capacity = 12;
-        send_queues.submit(Class::Ordinary, message(600)).unwrap();
+        send_queues.submit(MessageClass::Ordinary, message(600)).unwrap();
         let marks: Vec<u8> = std::iter::from_fn(|| next(&mut send_queues)).map(|f| f.0).collect();
         assert_eq!(marks[..3], [1, 2, 3]);
         assert_eq!(marks[253..257], [254, 255, 2, 3]);
@@ -330,12 +333,12 @@ mod tests {
     #[test]
     fn the_rest_of_a_message_of_an_older_ring_travels_alone() {
         let mut send_queues = send_queues();
-        send_queues.submit(Class::Ordinary, message(300)).unwrap();
-        send_queues.submit(Class::Ordinary, message(5)).unwrap();
+        send_queues.submit(MessageClass::Ordinary, message(300)).unwrap();
+        send_queues.submit(MessageClass::Ordinary, message(5)).unwrap();
         assert_eq!(next(&mut send_queues), Some((1, 0, vec![190])));
         send_queues.membership_changed();
         assert_eq!(next(&mut send_queues), None, "synchronizing");
-        send_queues.submit(Class::Sync, message(1)).unwrap();
+        send_queues.submit(MessageClass::Sync, message(1)).unwrap();
         assert_eq!(next(&mut send_queues), Some((0, 0, vec![6])));
         send_queues.sync_done();
         assert_eq!(next(&mut send_queues), Some((0, 1, vec![115])));
@@ -345,12 +348,18 @@ mod tests {
     #[test]
     fn the_queue_is_bounded_and_tells_its_level() {
         let mut send_queues = send_queues();
-        assert_eq!(send_queues.submit(Class::Ordinary, message(5_001)), Err(SubmitError::TooLong));
+        assert_eq!(
+            send_queues.submit(MessageClass::Ordinary, message(5_001)),
+            Err(SubmitError::TooLong)
+        );
         assert_eq!(send_queues.level_change(), None);
-        send_queues.submit(Class::Ordinary, message(5_000)).unwrap();
-        send_queues.submit(Class::Ordinary, message(4_000)).unwrap();
+        send_queues.submit(MessageClass::Ordinary, message(5_000)).unwrap();
+        send_queues.submit(MessageClass::Ordinary, message(4_000)).unwrap();
         assert_eq!(send_queues.level_change(), Some(QueueLevel::Critical));
-        assert_eq!(send_queues.submit(Class::Ordinary, message(4_000)), Err(SubmitError::Full));
+        assert_eq!(
+            send_queues.submit(MessageClass::Ordinary, message(4_000)),
+            Err(SubmitError::Full)
+        );
         while next(&mut send_queues).is_some() {}
         assert_eq!(send_queues.level_change(), Some(QueueLevel::Low));
         assert_eq!(send_queues.backlog(), 0);

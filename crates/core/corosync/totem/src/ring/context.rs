@@ -12,7 +12,7 @@ use sansio::{Mono, Outbox, Rng, TimerTable};
 
 use super::exclusion::MergeBackoff;
 use super::reservation::{Reservation, ReservationWrite, STEP};
-use super::{Config, ExitReason, Output, Timer, To};
+use super::{Config, Destination, ExitReason, Output, Timer};
 use crate::group::{Assembler, Delivery, Group, SendQueues, frame_capacity};
 use crate::message::Mcast;
 use crate::stats::Stats;
@@ -159,7 +159,7 @@ impl NodeContext {
     /// Sends to all other configured nodes.
     pub(crate) fn send_all(&mut self, now: Mono, bytes: Bytes) {
         self.last_broadcast_at = now;
-        self.push_send(To::All, bytes);
+        self.push_send(Destination::All, bytes);
     }
 
     /// Sends an ordered message to the members of the ring.
@@ -171,7 +171,7 @@ impl NodeContext {
         if now - self.last_broadcast_at >= merge && !self.merge_backoff.is_silent(now) {
             return self.send_all(now, bytes);
         }
-        self.push_send(To::Ring, bytes);
+        self.push_send(Destination::Ring, bytes);
     }
 
     /// Sends to one node, which may be this one.
@@ -180,10 +180,10 @@ impl NodeContext {
             self.loopback.push_back(bytes);
             return self.timers.arm_if_idle(Timer::Loopback, now);
         }
-        self.push_send(To::Node(to), bytes);
+        self.push_send(Destination::Node(to), bytes);
     }
 
-    fn push_send(&mut self, to: To, bytes: Bytes) {
+    fn push_send(&mut self, to: Destination, bytes: Bytes) {
         if self.is_interface_up {
             self.out.push(Output::Send { to, bytes });
         }

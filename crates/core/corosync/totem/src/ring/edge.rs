@@ -9,7 +9,7 @@ use sansio::cluster::ring::{Configuration, Event};
 use sansio::edge::{Level, PersistId};
 
 use super::reservation::Reservation;
-use crate::group::{Class, Delivery, Group, QueueLevel};
+use crate::group::{Delivery, Group, MessageClass, QueueLevel};
 use crate::timing::Timing;
 
 sansio::timers! {
@@ -118,7 +118,7 @@ pub enum Input {
     /// Queues a message like [`crate::Totem::submit`], but only logs a failure.
     Submit {
         group: Group,
-        class: Class,
+        class: MessageClass,
         /// Whether it is delivered only when all members have received it.
         safe: bool,
         bytes: Bytes,
@@ -151,8 +151,7 @@ pub enum Input {
 
 /// The recipients of a datagram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:To=Destination"]
-pub enum To {
+pub enum Destination {
     /// All other configured nodes, whether or not they are members.
     All,
     /// The other members of the ring. Sending to further nodes does no harm.
@@ -174,7 +173,7 @@ pub enum ExitReason {
 pub enum Output {
     /// Send a datagram. It may be lost.
     Send {
-        to: To,
+        to: Destination,
         /// The datagram before encryption.
         bytes: Bytes,
     },

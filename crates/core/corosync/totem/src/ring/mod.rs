@@ -36,11 +36,11 @@ use sansio::cluster::{Node, RingId};
 use sansio::edge::{Level, PersistId};
 use sansio::{Core, Inspect, Mono, Now, TimerId};
 
-use crate::group::{Class, Group, Submission, SubmitError};
+use crate::group::{Group, MessageClass, Submission, SubmitError};
 use crate::message::{Join, Message};
 use crate::stats::Stats;
 use crate::timing::Timing;
-pub use edge::{Config, ExitReason, Input, Output, Timer, To};
+pub use edge::{Config, Destination, ExitReason, Input, Output, Timer};
 
 use context::NodeContext;
 use exclusion::MergeBackoff;
@@ -76,7 +76,7 @@ impl Totem {
     pub fn submit(
         &mut self,
         now: Now,
-        (group, class, safe): (Group, Class, bool),
+        (group, class, safe): (Group, MessageClass, bool),
         bytes: Bytes,
     ) -> Result<(), SubmitError> {
         if matches!(self.phase, Phase::Stopped) {

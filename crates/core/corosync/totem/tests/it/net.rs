@@ -8,7 +8,9 @@ use sansio::cluster::Node;
 use sansio::cluster::ring::{Configuration, ConfigurationKind};
 use sansio::edge::PersistId;
 use sansio::{Core, Inspect, Mono, Now, Rng};
-use totem::{Class, Config, ExitReason, Group, Input, Output, SubmitError, Timing, To, Totem};
+use totem::{
+    Config, Destination, ExitReason, Group, Input, MessageClass, Output, SubmitError, Timing, Totem,
+};
 
 /// What a node has delivered to its services.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -177,7 +179,7 @@ impl Net {
         bytes: Bytes,
     ) -> Result<(), SubmitError> {
         let now = self.now();
-        let options = (Group::Services, Class::Ordinary, safe);
+        let options = (Group::Services, MessageClass::Ordinary, safe);
         let result = self.peer(node).totem.submit(now, options, bytes);
         self.drain(node);
         result
@@ -237,7 +239,7 @@ impl Net {
                     peer.barrier = Some((configuration.ring.seq, members, BTreeSet::new()));
                     let bytes = [BARRIER, &configuration.ring.seq.to_le_bytes()].concat().into();
                     peer.delivered.push(Delivered::Configuration(configuration));
-                    let options = (Group::Sync, Class::Sync, false);
+                    let options = (Group::Sync, MessageClass::Sync, false);
                     let now = Now { mono: self.now, ..Now::default() };
                     peer.totem.submit(now, options, bytes).unwrap();
                 } else {
@@ -263,7 +265,7 @@ impl Net {
         }
     }
 
-    fn send(&mut self, from: Node, to: To, bytes: &Bytes) {
+    fn send(&mut self, from: Node, to: Destination, bytes: &Bytes) {
         let mut bytes = bytes.clone();
         if bytes[3] == 0
             && let Some(forge) = self.forge.take()
@@ -276,8 +278,10 @@ impl Net {
             capture.push(bytes.clone());
         }
         let targets: Vec<Node> = match to {
-            To::All | To::Ring => self.peers.keys().copied().filter(|n| *n != from).collect(),
-            To::Node(node) => vec![node],
+            Destination::All | Destination::Ring => {
+                self.peers.keys().copied().filter(|n| *n != from).collect()
+            }
+            Destination::Node(node) => vec![node],
         };
         for target in targets {
             self.datagrams += 1;

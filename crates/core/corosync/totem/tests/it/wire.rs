@@ -16,7 +16,9 @@ use sansio::cluster::ring::{Configuration, ConfigurationKind};
 use sansio::cluster::{Node, RingId};
 use sansio::edge::Level;
 use sansio::{Core, Inspect, Mono, Now};
-use totem::{Class, Config, Delivery, Group, Input, Output, SubmitError, Timing, To, Totem};
+use totem::{
+    Config, Delivery, Destination, Group, Input, MessageClass, Output, SubmitError, Timing, Totem,
+};
 
 const DIR: &str = "/run/wire";
 const TOKEN_MS: u32 = 1000;
@@ -218,9 +220,9 @@ impl MixedRing {
         while let Some(output) = systole.totem.poll_output() {
             match output {
                 Output::Send { to, bytes } => {
-                    let meant = |to: To, other: u32| match to {
-                        To::All | To::Ring => other != id,
-                        To::Node(node) => node.0 == other,
+                    let meant = |to: Destination, other: u32| match to {
+                        Destination::All | Destination::Ring => other != id,
+                        Destination::Node(node) => node.0 == other,
                     };
                     for other in all.iter().filter(|other| meant(to, **other)) {
                         let _ = systole.socket.send_to(&bytes, format!("10.77.0.{other}:5405"));
@@ -297,7 +299,7 @@ impl MixedRing {
         bytes[8..12].copy_from_slice(&u32::try_from(20 + len).unwrap().to_le_bytes());
         bytes[16..20].copy_from_slice(&number.to_le_bytes());
         let now = self.now();
-        let options = (Group::Services, Class::Ordinary, safe);
+        let options = (Group::Services, MessageClass::Ordinary, safe);
         let result = self.systole.get_mut(&id).unwrap().totem.submit(now, options, bytes.into());
         self.drain(id);
         result
@@ -331,7 +333,7 @@ impl SystoleNode {
     }
 
     fn send_sync(&mut self, now: Now, bytes: Bytes) {
-        self.totem.submit(now, (Group::Sync, Class::Sync, false), bytes).unwrap();
+        self.totem.submit(now, (Group::Sync, MessageClass::Sync, false), bytes).unwrap();
     }
 
     fn on_delivery(&mut self, now: Now, delivery: &Delivery) {

@@ -1,7 +1,7 @@
 //! Runs the resource agent on this node, one action at a time.
 
 use sansio::Mono;
-use sansio::edge::{Care, Child, ChildEvent, Level, Output, Spawn};
+use sansio::edge::{Child, ChildEvent, Level, Output, Spawn, SpawnOptions};
 
 use super::message::{Message, Status};
 use super::{AGENT_TIMEOUT, Keeper, RETRY_DELAY, Timer};
@@ -108,7 +108,7 @@ impl Keeper {
             stdin: Vec::new(),
             timeout_ms: u64::try_from(AGENT_TIMEOUT.as_millis()).unwrap_or(u64::MAX),
             stdout_max: 0,
-            care: Care::default(),
+            options: SpawnOptions::default(),
         }));
     }
 

@@ -19,7 +19,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use sansio::edge::{
-    self, Care, Channel, Child, ChildEvent, Conn, Frame, Input, Level, Output, Spawn,
+    self, Channel, Child, ChildEvent, Conn, Frame, Input, Level, Output, Spawn, SpawnOptions,
 };
 use sansio::observe::{Event, Node, RingId};
 use sansio::{Core, Inspect, JobId, JobSlot, Mono, Now, Outbox, TimerId, TimerTable};
@@ -317,7 +317,7 @@ impl Keeper {
             stdin: format!("action=reboot\nport={node}\n").into_bytes(),
             timeout_ms: 5000,
             stdout_max: 0,
-            care: Care::default(),
+            options: SpawnOptions::default(),
         }));
     }
 
@@ -456,10 +456,10 @@ impl Core for Keeper {
             | Input::Listening(_)
             | Input::ListenFailed { .. }
             | Input::Incoming { .. }
-            | Input::Refused(_)
-            | Input::Links { .. }
-            | Input::Named { .. }
-            | Input::Machine(_)
+            | Input::PortUnreachable(_)
+            | Input::LinkState { .. }
+            | Input::ClientName { .. }
+            | Input::LoadRead(_)
             | Input::ConfigRead(_)
             | Input::Counters(_)
             | Input::Reload => {}

@@ -1,5 +1,5 @@
 use sansio::Wall;
-use sansio::edge::{Credentials, Said};
+use sansio::edge::{ChildOutput, Credentials};
 
 use super::*;
 
@@ -121,7 +121,7 @@ impl Harness {
     fn exited(&mut self, child: Child, code: i32) -> Vec<Output<Plan>> {
         self.input(Input::Child {
             child,
-            event: ChildEvent::Exited { code, said: Said::default() },
+            event: ChildEvent::Exited { code, output: ChildOutput::default() },
         })
     }
 

@@ -305,10 +305,10 @@ impl Core for Ring {
             | Input::Listening(_)
             | Input::ListenFailed { .. }
             | Input::Incoming { .. }
-            | Input::Refused(_)
-            | Input::Links { .. }
-            | Input::Named { .. }
-            | Input::Machine(_)
+            | Input::PortUnreachable(_)
+            | Input::LinkState { .. }
+            | Input::ClientName { .. }
+            | Input::LoadRead(_)
             | Input::ConfigRead(_)
             | Input::Counters(_)
             | Input::Reload => {}

@@ -35,7 +35,7 @@ impl Recorded for Ring {
         body: &[u8],
         elided: Option<Elided>,
     ) -> Result<Input<NoJob>, RecordError> {
-        edge::restore_whole(kind, body, elided)
+        edge::restore_without_jobs(kind, body, elided)
     }
 
     /// Returns `None` in the propose and promise phases. They last less than a second, and the

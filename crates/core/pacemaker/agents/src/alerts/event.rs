@@ -4,7 +4,7 @@ use pcmk_types::FeatureSet;
 use pcmk_types::ocf::agent_status_text_at;
 use pcmk_types::{ExecStatus, Task};
 
-use crate::alerts::timestamp::{Moment, format_timestamp};
+use crate::alerts::timestamp::{Timestamp, format_timestamp};
 use crate::alerts::unpack::{Alert, AttributeFilter};
 
 /// The Pacemaker version that agents receive in `CRM_alert_version`.
@@ -67,8 +67,7 @@ pub struct ResourceResult<'a> {
 
 /// One run of an alert agent, which the executor performs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Order=AlertInvocation"]
-pub struct Order {
+pub struct AlertInvocation {
     /// The ID of the `<alert>`.
     pub id: String,
     /// The agent's path.
@@ -79,13 +78,13 @@ pub struct Order {
     pub variables: Vec<(String, String)>,
 }
 
-impl Order {
+impl AlertInvocation {
     /// The line that Pacemaker logs when it sends this alert for `event`.
     pub fn log_line(&self, event: &Event<'_>) -> String {
         let recipient = self.variables.iter().find(|(name, _)| name == "CRM_alert_recipient");
         let recipient = recipient.map(|(_, value)| value.as_str()).filter(|v| !v.is_empty());
         let (kind, to) =
-            (event.kind(), recipient.map_or("(null)", |it| pcmk_types::secret::shown(None, it)));
+            (event.kind(), recipient.map_or("(null)", |it| pcmk_types::secret::redact(None, it)));
         format!("Sending {kind} alert via {} to {to}", self.id)
     }
 }
@@ -94,21 +93,24 @@ impl Order {
 ///
 /// A probe with the expected result causes none, because the cluster probes every resource on every
 /// node.
-#[deprecated = "later:orders=alert_invocations"]
-pub fn orders(alerts: &[Alert], event: &Event<'_>, moment: &Moment<'_>) -> Vec<Order> {
+pub fn alert_invocations(
+    alerts: &[Alert],
+    event: &Event<'_>,
+    moment: &Timestamp<'_>,
+) -> Vec<AlertInvocation> {
     if event.is_expected_probe() {
         return Vec::new();
     }
     let variables = event.variables();
-    let selected = alerts.iter().filter(|alert| event.is_wanted_by(alert));
+    let selected = alerts.iter().filter(|alert| event.is_selected_by(alert));
     selected.map(|alert| build_invocation(alert, &variables, moment)).collect()
 }
 
 fn build_invocation(
     alert: &Alert,
     event_variables: &[(&'static str, String)],
-    moment: &Moment<'_>,
-) -> Order {
+    moment: &Timestamp<'_>,
+) -> AlertInvocation {
     let mut all = event_variables.to_vec();
     all.push(("recipient", alert.recipient.clone().unwrap_or_default()));
     if let Some(text) = format_timestamp(&alert.timestamp_format, moment) {
@@ -125,7 +127,7 @@ fn build_invocation(
         .collect();
     variables.extend(alert.variables.clone());
     let Alert { id, path, timeout_ms, .. } = alert.clone();
-    Order { id, path, timeout_ms, variables }
+    AlertInvocation { id, path, timeout_ms, variables }
 }
 
 impl Event<'_> {
@@ -140,8 +142,7 @@ impl Event<'_> {
     }
 
     /// Whether an alert's filter selects this event.
-    #[deprecated = "later:is_wanted_by=is_selected_by"]
-    pub fn is_wanted_by(&self, alert: &Alert) -> bool {
+    pub fn is_selected_by(&self, alert: &Alert) -> bool {
         let selection = &alert.filter;
         match self {
             Self::Node { .. } => selection.nodes,
@@ -219,7 +220,7 @@ mod tests {
     use crate::alerts::unpack::unpack;
     use ha_xml::Document;
     use pcmk_types::time::Time;
-    use rules::{Facts, Findings};
+    use rules::{Findings, RuleInput};
 
     const MOMENT_S: i64 = 1_700_000_000;
 
@@ -227,9 +228,9 @@ mod tests {
         let text = format!("<alerts>{section}</alerts>");
         let doc = Document::parse(text.as_bytes()).expect("XML");
         let time = Time::from_epoch(MOMENT_S);
-        let list = unpack(doc.root(), &Facts::at(time), &mut Findings::default());
-        let moment = Moment { time, microseconds: 42, zone: "UTC" };
-        let line = |order: Order| {
+        let list = unpack(doc.root(), &RuleInput::at(time), &mut Findings::default());
+        let moment = Timestamp { time, microseconds: 42, zone: "UTC" };
+        let line = |order: AlertInvocation| {
             let shown = order.variables.iter().filter(|(name, _)| !name.starts_with("CRM_notify_"));
             let shown: Vec<String> = shown
                 .map(|(name, value)| {
@@ -238,7 +239,7 @@ mod tests {
                 .collect();
             format!("{} {} {}: {}", order.id, order.path, order.timeout_ms, shown.join(" "))
         };
-        orders(&list, event, &moment).into_iter().map(line).collect()
+        alert_invocations(&list, event, &moment).into_iter().map(line).collect()
     }
 
     const START: ResourceResult<'_> = ResourceResult {
@@ -332,9 +333,9 @@ mod tests {
     fn both_names_are_set() {
         let doc = Document::parse(b"<alerts><alert id='a' path='/a'/></alerts>").expect("XML");
         let time = Time::from_epoch(MOMENT_S);
-        let list = unpack(doc.root(), &Facts::at(time), &mut Findings::default());
-        let moment = Moment { time, microseconds: 0, zone: "UTC" };
-        let orders = orders(&list, &Event::Resource(START), &moment);
+        let list = unpack(doc.root(), &RuleInput::at(time), &mut Findings::default());
+        let moment = Timestamp { time, microseconds: 0, zone: "UTC" };
+        let orders = alert_invocations(&list, &Event::Resource(START), &moment);
         let has = |name: &str| orders[0].variables.iter().any(|(known, _)| known == name);
         assert!(has("CRM_alert_rsc") && has("CRM_notify_rsc"));
         assert_eq!(orders[0].variables.len(), 2 * 15);

@@ -35,6 +35,6 @@ mod event;
 mod timestamp;
 mod unpack;
 
-pub use event::{Event, Order, ResourceResult, orders};
-pub use timestamp::{Moment, ZoneName, format_timestamp, zone};
+pub use event::{AlertInvocation, Event, ResourceResult, alert_invocations};
+pub use timestamp::{Timestamp, ZoneName, format_timestamp, zone_abbreviation};
 pub use unpack::{Alert, AttributeFilter, DEFAULT_FORMAT, DEFAULT_TIMEOUT_MS, EventFilter, unpack};

@@ -4,8 +4,7 @@ use pcmk_types::time::{MONTH_NAMES, Time, WEEKDAY_NAMES};
 
 /// The time of an event.
 #[derive(Clone, Copy, Debug)]
-#[deprecated = "later:Moment=Timestamp"]
-pub struct Moment<'a> {
+pub struct Timestamp<'a> {
     /// In local time.
     pub time: Time,
     /// The fraction of the second, below 1,000,000.
@@ -19,8 +18,7 @@ pub struct Moment<'a> {
 pub type ZoneName = fn(i64) -> Option<String>;
 
 /// The text for `%Z`. Without an abbreviation it is the offset, as in the time zone database.
-#[deprecated = "later:zone=zone_abbreviation"]
-pub fn zone(time: Time, name: Option<ZoneName>) -> String {
+pub fn zone_abbreviation(time: Time, name: Option<ZoneName>) -> String {
     name.and_then(|name| name(time.epoch_s())).unwrap_or_else(|| {
         let sign = if time.offset_s() < 0 { '-' } else { '+' };
         let minutes = time.offset_s().abs() / 60;
@@ -48,7 +46,7 @@ const MAX_BYTES: usize = 127;
 /// let text = format_timestamp("%Y-%m-%d,%H:%M:%S.%02N", &moment);
 /// assert_eq!(text.unwrap(), "1970-01-01,00:00:00.12");
 /// ```
-pub fn format_timestamp(format: &str, moment: &Moment<'_>) -> Option<String> {
+pub fn format_timestamp(format: &str, moment: &Timestamp<'_>) -> Option<String> {
     let mut text = String::new();
     let mut rest = format;
     while let Some((plain, spec)) = rest.split_once('%') {
@@ -64,7 +62,7 @@ pub fn format_timestamp(format: &str, moment: &Moment<'_>) -> Option<String> {
 
 /// Appends the conversion at the start of `spec`, which follows a `%`, and returns the rest of the
 /// format.
-fn append_conversion<'f>(spec: &'f str, moment: &Moment<'_>, text: &mut String) -> &'f str {
+fn append_conversion<'f>(spec: &'f str, moment: &Timestamp<'_>, text: &mut String) -> &'f str {
     let digits = spec.bytes().take_while(u8::is_ascii_digit).count();
     let (width, from_letter) = spec.split_at(digits);
     if let Some(rest) = from_letter.strip_prefix('N') {
@@ -153,7 +151,7 @@ fn name(all: &'static [&'static str], at: usize, letters: usize) -> Field {
     Field::Text(name.chars().take(letters).collect())
 }
 
-fn field(letter: char, moment: &Moment<'_>) -> Option<Field> {
+fn field(letter: char, moment: &Timestamp<'_>) -> Option<Field> {
     let time = moment.time;
     let (year, month, day) = time.gregorian();
     let (hour, minute, second) = time.time_of_day();
@@ -211,12 +209,12 @@ fn field(letter: char, moment: &Moment<'_>) -> Option<Field> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use pcmk_types::time::Here;
+    use pcmk_types::time::LocalClock;
 
-    fn moment() -> Moment<'static> {
+    fn moment() -> Timestamp<'static> {
         // Tuesday, 2023-11-14 23:13:20 in a zone one hour east.
-        let here = Here { epoch_s: 1_700_000_000, utc_offset_s: 3600 };
-        Moment { time: Time::at(here), microseconds: 1234, zone: "CET" }
+        let here = LocalClock { epoch_s: 1_700_000_000, utc_offset_s: 3600 };
+        Timestamp { time: Time::at(here), microseconds: 1234, zone: "CET" }
     }
 
     #[test]
@@ -272,9 +270,12 @@ mod tests {
 
     #[test]
     fn a_zone_has_its_abbreviation_or_else_its_offset() {
-        let at = |utc_offset_s| Time::at(Here { epoch_s: 1_700_000_000, utc_offset_s });
-        assert_eq!(zone(at(3600), Some(|at| (at == 1_700_000_000).then(|| "CET".into()))), "CET");
-        let offsets = [0, 3600, -12_600].map(|offset| zone(at(offset), None));
+        let at = |utc_offset_s| Time::at(LocalClock { epoch_s: 1_700_000_000, utc_offset_s });
+        assert_eq!(
+            zone_abbreviation(at(3600), Some(|at| (at == 1_700_000_000).then(|| "CET".into()))),
+            "CET"
+        );
+        let offsets = [0, 3600, -12_600].map(|offset| zone_abbreviation(at(offset), None));
         assert_eq!(offsets, ["UTC", "+01", "-0330"]);
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ha_xml::NodeRef;
 use pcmk_types::boolean::is_true;
 use pcmk_types::interval::milliseconds;
-use rules::{Complaint, Facts, Findings, Sets, Severity};
+use rules::{AttributeSets, ConfigIssue, Findings, RuleInput, Severity};
 
 /// The default of the `timeout` meta-attribute.
 pub const DEFAULT_TIMEOUT_MS: u32 = 30_000;
@@ -70,7 +70,7 @@ impl Alert {
     fn apply_settings(
         &mut self,
         element: NodeRef<'_>,
-        rule_input: &Facts<'_>,
+        rule_input: &RuleInput<'_>,
         findings: &mut Findings,
     ) -> bool {
         // As in Pacemaker, only the first set is used, and its rules are ignored.
@@ -90,7 +90,7 @@ impl Alert {
             warn(findings, text);
         }
         let mut meta: BTreeMap<&str, &str> = BTreeMap::new();
-        Sets::new("meta_attributes").unpack(element, rule_input, findings, &mut meta);
+        AttributeSets::new("meta_attributes").unpack(element, rule_input, findings, &mut meta);
         if meta.get("enabled").is_some_and(|value| !is_true(*value)) {
             return false;
         }
@@ -130,7 +130,11 @@ impl Alert {
 ///
 /// The rules of meta-attributes are evaluated against `rule_input`. Invalid entries are skipped,
 /// with a warning in `findings`.
-pub fn unpack(section: NodeRef<'_>, rule_input: &Facts<'_>, findings: &mut Findings) -> Vec<Alert> {
+pub fn unpack(
+    section: NodeRef<'_>,
+    rule_input: &RuleInput<'_>,
+    findings: &mut Findings,
+) -> Vec<Alert> {
     let mut list = Vec::new();
     for element in section.elements().filter(|child| child.is("alert")) {
         let Some(id) = element.attr("id") else {
@@ -163,9 +167,9 @@ pub fn unpack(section: NodeRef<'_>, rule_input: &Facts<'_>, findings: &mut Findi
 }
 
 fn warn(findings: &mut Findings, text: String) {
-    let complaint = Complaint { severity: Severity::Warning, text };
-    if !findings.complaints.contains(&complaint) {
-        findings.complaints.push(complaint);
+    let complaint = ConfigIssue { severity: Severity::Warning, text };
+    if !findings.issues.contains(&complaint) {
+        findings.issues.push(complaint);
     }
 }
 
@@ -209,7 +213,7 @@ mod tests {
     fn read(text: &str) -> (Vec<Alert>, Findings) {
         let doc = Document::parse(text.as_bytes()).expect("XML");
         let mut findings = Findings::default();
-        let rule_input = Facts::at(Time::from_epoch(1_700_000_000));
+        let rule_input = RuleInput::at(Time::from_epoch(1_700_000_000));
         let list = unpack(doc.root(), &rule_input, &mut findings);
         (list, findings)
     }
@@ -244,7 +248,7 @@ mod tests {
         );
         assert_eq!((&*list[2].variables["x"], &*list[2].variables["y"]), ("2", ""));
         assert_eq!(list[1].variables["x"], "1");
-        assert!(findings.complaints.is_empty(), "{findings:?}");
+        assert!(findings.issues.is_empty(), "{findings:?}");
     }
 
     #[test]
@@ -257,7 +261,7 @@ mod tests {
              <alert path='/b'/><alert id='c'/></alerts>",
         );
         assert_eq!(list, []);
-        let texts: Vec<_> = findings.complaints.iter().map(|c| &*c.text).collect();
+        let texts: Vec<_> = findings.issues.iter().map(|c| &*c.text).collect();
         assert_eq!(texts, ["Ignoring invalid alert without id", "Ignoring alert c: No path"]);
     }
 
@@ -269,7 +273,7 @@ mod tests {
              </instance_attributes></alert></alerts>",
         );
         assert!(list[0].variables.is_empty());
-        let texts: Vec<_> = findings.complaints.iter().map(|c| &*c.text).collect();
+        let texts: Vec<_> = findings.issues.iter().map(|c| &*c.text).collect();
         assert_eq!(
             texts,
             ["Alert a: ignoring instance_attributes two because only the first set is used"]
@@ -289,11 +293,7 @@ mod tests {
                 "<alerts><alert id='a' path='/a'><meta_attributes id='m'>
                  <nvpair id='n' name='timeout' value='{value}'/></meta_attributes></alert></alerts>"
             ));
-            assert_eq!(
-                (list[0].timeout_ms, findings.complaints.len()),
-                (ms, complaints),
-                "{value}"
-            );
+            assert_eq!((list[0].timeout_ms, findings.issues.len()), (ms, complaints), "{value}");
         }
     }
 

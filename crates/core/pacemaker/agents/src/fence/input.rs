@@ -2,7 +2,7 @@
 
 use sansio::edge::Secret;
 
-use super::{AgentCapabilities, Definition, DeviceSupport, effective_action, parse_host_map};
+use super::{AgentCapabilities, DeviceDefinition, DeviceSupport, effective_action, parse_host_map};
 use crate::linux_ha;
 use crate::standard::SECRET;
 
@@ -35,8 +35,7 @@ pub struct AgentInput {
 
 /// The path of a fence agent. Directories in the name are ignored, so that a device cannot run a
 /// program outside `/usr/sbin`.
-#[deprecated = "later:program=agent_path"]
-pub fn program(agent: &str) -> String {
+pub fn agent_path(agent: &str) -> String {
     format!("{AGENT_DIR}/{}", agent.rsplit('/').next().unwrap_or_default())
 }
 
@@ -57,7 +56,7 @@ fn is_fencer_param(name: &str) -> bool {
 ///
 /// Source: `make_args()` of Pacemaker 2.1.9, and the fence agents' interface.
 pub fn agent_input(
-    device: &Definition,
+    device: &DeviceDefinition,
     capabilities: &AgentCapabilities,
     action: &str,
     target: Option<&str>,
@@ -102,7 +101,10 @@ pub fn agent_input(
 }
 
 /// The parameter that passes the target to the agent, followed by its other name if it has one.
-fn host_arguments<'a>(device: &'a Definition, capabilities: &AgentCapabilities) -> Vec<&'a str> {
+fn host_arguments<'a>(
+    device: &'a DeviceDefinition,
+    capabilities: &AgentCapabilities,
+) -> Vec<&'a str> {
     let has_only_plug =
         capabilities.supports(DeviceSupport::PLUG) && !capabilities.supports(DeviceSupport::PORT);
     let usual = if has_only_plug { "plug" } else { "port" };
@@ -127,8 +129,7 @@ fn is_dynamic(value: &str) -> bool {
 
 /// Builds the input of an agent's `validate-all` action. The agent's `metadata` determines which
 /// parameter names the target, and the secrets are those of `device`.
-#[deprecated = "later:validation=validation_input"]
-pub fn validation(
+pub fn validation_input(
     agent: &str,
     metadata: &str,
     params: &[(String, String)],
@@ -138,7 +139,8 @@ pub fn validation(
     let (capabilities, _) = AgentCapabilities::parse(metadata.as_bytes()).unwrap_or_default();
     let params = params.iter().cloned().collect();
     let id = device.unwrap_or("(null)").to_owned();
-    let def = Definition { id, agent: agent.to_owned(), params, ..Definition::default() };
+    let def =
+        DeviceDefinition { id, agent: agent.to_owned(), params, ..DeviceDefinition::default() };
     let built = agent_input(&def, &capabilities, "validate-all", Some(target), None);
     (String::from_utf8_lossy(&built.lines).into_owned(), built.secrets)
 }
@@ -149,8 +151,12 @@ mod tests {
 
     fn input(params: &[(&str, &str)], support: DeviceSupport, action: &str) -> String {
         let params = params.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
-        let def =
-            Definition { id: "f".into(), agent: "fence_x".into(), params, ..Definition::default() };
+        let def = DeviceDefinition {
+            id: "f".into(),
+            agent: "fence_x".into(),
+            params,
+            ..DeviceDefinition::default()
+        };
         let capabilities =
             AgentCapabilities { support, has_metadata: true, ..AgentCapabilities::default() };
         let built = agent_input(&def, &capabilities, action, Some("n1"), None);
@@ -214,13 +220,17 @@ mod tests {
 
     #[test]
     fn an_agent_that_has_not_described_itself_reads_both_words() {
-        let def = Definition { id: "f".into(), agent: "fence_x".into(), ..Definition::default() };
+        let def = DeviceDefinition {
+            id: "f".into(),
+            agent: "fence_x".into(),
+            ..DeviceDefinition::default()
+        };
         let built = agent_input(&def, &AgentCapabilities::default(), "off", Some("n1"), None);
         assert_eq!(built.lines, b"action=off\nnodename=n1\nport=n1\nplug=n1\n");
     }
 
     #[test]
     fn a_path_is_no_agent() {
-        assert_eq!(program("../../bin/fence_x"), "/usr/sbin/fence_x");
+        assert_eq!(agent_path("../../bin/fence_x"), "/usr/sbin/fence_x");
     }
 }

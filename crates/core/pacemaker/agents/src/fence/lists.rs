@@ -47,8 +47,7 @@ pub fn parse_host_list(text: &str) -> Vec<String> {
 /// power states that some agents print beside the names.
 ///
 /// Source: `stonith__parse_targets()` of Pacemaker 2.1.9.
-#[deprecated = "later:targets=parse_targets"]
-pub fn targets(text: &str) -> Vec<String> {
+pub fn parse_targets(text: &str) -> Vec<String> {
     let lines = text.split('\n').flat_map(|line| line.split("\\n"));
     lines
         .filter(|line| !line.contains("invalid") && !line.contains("variable"))
@@ -73,12 +72,12 @@ mod tests {
 
     #[test]
     fn lists_are_read_as_people_and_agents_write_them() {
-        assert_eq!(targets("n1 n2,n3;n4\\nn5\n n6"), ["n1", "n2", "n3", "n4", "n5", "n6"]);
+        assert_eq!(parse_targets("n1 n2,n3;n4\\nn5\n n6"), ["n1", "n2", "n3", "n4", "n5", "n6"]);
         assert_eq!(
-            targets("n1,on\nn2,OFF\nParse error: Ignoring unknown variable x\n"),
+            parse_targets("n1,on\nn2,OFF\nParse error: Ignoring unknown variable x\n"),
             ["n1", "n2"]
         );
-        assert_eq!(targets("\n;;, \t"), [""; 0]);
-        assert_eq!(targets("a/b [c]"), ["a"]);
+        assert_eq!(parse_targets("\n;;, \t"), [""; 0]);
+        assert_eq!(parse_targets("a/b [c]"), ["a"]);
     }
 }

@@ -10,8 +10,8 @@ use pcmk_types::boolean::is_true;
 
 use pcmk_types::FeatureSet;
 
-pub use self::input::{AgentInput, agent_input, program, validation};
-pub use self::lists::{parse_host_list, parse_host_map, split_entries, targets};
+pub use self::input::{AgentInput, agent_input, agent_path, validation_input};
+pub use self::lists::{parse_host_list, parse_host_map, parse_targets, split_entries};
 use crate::{MetadataError, Recovered, linux_ha, recover};
 
 /// Parameters by name.
@@ -19,8 +19,7 @@ pub type Parameters = BTreeMap<String, String>;
 
 /// The configuration of a fence device, from the CIB or from a client's registration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Definition=DeviceDefinition"]
-pub struct Definition {
+pub struct DeviceDefinition {
     pub id: String,
     /// The resource's type, such as `fence_ipmilan`.
     pub agent: String,
@@ -29,11 +28,10 @@ pub struct Definition {
     pub params: Parameters,
     /// Whether the device has `provides=unfencing`: a node must be unfenced with it before it runs
     /// resources.
-    #[deprecated = "later:unfences=provides_unfencing"]
-    pub unfences: bool,
+    pub provides_unfencing: bool,
 }
 
-impl Definition {
+impl DeviceDefinition {
     pub fn param(&self, name: &str) -> Option<&str> {
         self.params.get(name).map(String::as_str)
     }

@@ -7,7 +7,7 @@ mod outcome;
 mod results;
 
 pub use outcome::Outcome;
-pub use results::{Action, ended, lsb_to_ocf, ocf_to_ocf, output_of};
+pub use results::{ActionContext, interpret_exit, lsb_to_ocf, ocf_to_ocf, output_of};
 
 const LSB_DIR: &str = "/etc/init.d";
 
@@ -58,8 +58,7 @@ impl Standard {
 
 /// The node's settings for running agents: their directories and their inherited environment.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Places=AgentSettings"]
-pub struct Places {
+pub struct AgentSettings {
     /// The directories that contain OCF providers, separated by colons.
     pub ocf_path: String,
     /// `OCF_ROOT`.
@@ -83,8 +82,7 @@ pub struct Agent<'a> {
 
 impl Agent<'_> {
     /// The paths at which the agent may be installed. The first one that exists is used.
-    #[deprecated = "later:programs=candidate_paths"]
-    pub fn programs(&self, settings: &Places) -> Vec<String> {
+    pub fn candidate_paths(&self, settings: &AgentSettings) -> Vec<String> {
         match self.standard {
             Standard::Ocf => {
                 let dirs = settings.ocf_path.split(':').filter(|dir| !dir.is_empty());
@@ -102,7 +100,7 @@ impl Agent<'_> {
     /// files. Only OCF agents receive parameters.
     pub fn environment(
         &self,
-        settings: &Places,
+        settings: &AgentSettings,
         rsc: &str,
         parameters: &[(String, String)],
     ) -> (Vec<(String, String)>, Vec<sansio::edge::Secret>) {
@@ -159,8 +157,8 @@ fn variable(parameter: &str) -> String {
 mod tests {
     use super::*;
 
-    fn settings() -> Places {
-        Places {
+    fn settings() -> AgentSettings {
+        AgentSettings {
             ocf_path: "/a:/b".into(),
             ocf_root: "/usr/lib/ocf".into(),
             secrets: "/s".into(),
@@ -171,7 +169,7 @@ mod tests {
     #[test]
     fn programs_are_where_each_standard_has_them() {
         let programs = |standard, name| {
-            Agent { standard, provider: "heartbeat", name }.programs(&settings()).join(" ")
+            Agent { standard, provider: "heartbeat", name }.candidate_paths(&settings()).join(" ")
         };
         assert_eq!(programs(Standard::Ocf, "Dummy"), "/a/heartbeat/Dummy /b/heartbeat/Dummy");
         assert_eq!(programs(Standard::Lsb, "apache2"), "/etc/init.d/apache2");

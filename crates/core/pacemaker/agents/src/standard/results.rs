@@ -2,7 +2,7 @@
 
 use pcmk_types::interval::readable_interval;
 use pcmk_types::{ExecStatus, ocf};
-use sansio::edge::{ChildEvent, Said};
+use sansio::edge::{ChildEvent, ChildOutput};
 
 use super::{Outcome, REASON_PREFIX, Standard};
 
@@ -11,8 +11,7 @@ const MAX_REASON_BYTES: usize = 128;
 
 /// The properties of an action that affect the interpretation of its result.
 #[derive(Clone, Copy, Debug)]
-#[deprecated = "later:Action=ActionContext"]
-pub struct Action<'a> {
+pub struct ActionContext<'a> {
     pub standard: Standard,
     /// The action's name as it was passed to the agent.
     pub name: &'a str,
@@ -37,8 +36,7 @@ mod errno {
 /// [EXE-4] Interprets the exit of an agent. Only a normal exit can be a success: an agent that was
 /// killed or timed out may not have finished its work, and a stop that wrongly counts as successful
 /// lets the resource run twice.
-#[deprecated = "later:ended=interpret_exit"]
-pub fn ended(action: Action<'_>, event: &ChildEvent) -> Outcome {
+pub fn interpret_exit(action: ActionContext<'_>, event: &ChildEvent) -> Outcome {
     let mut outcome = match event {
         ChildEvent::Exited { code, .. } => Outcome {
             exit: exit_status(action, *code),
@@ -77,7 +75,7 @@ fn synthetic_failure(exit: i32, reason: &str) -> Outcome {
     Outcome { reason: Some(reason.into()), output, ..Outcome::done(exit) }
 }
 
-fn exit_status(action: Action<'_>, code: i32) -> i32 {
+fn exit_status(action: ActionContext<'_>, code: i32) -> i32 {
     match action.standard {
         Standard::Lsb | Standard::Service => lsb_to_ocf(action.name, code),
         Standard::Ocf | Standard::Systemd | Standard::Stonith => ocf_to_ocf(code),
@@ -120,7 +118,7 @@ pub fn lsb_to_ocf(action: &str, code: i32) -> i32 {
 
 /// The outcome of an agent that could not be started. If its file was found but could not be
 /// executed, the failure is reported as the agent's own exit status.
-fn not_started(action: Action<'_>, errno: i32, found: bool) -> Outcome {
+fn not_started(action: ActionContext<'_>, errno: i32, found: bool) -> Outcome {
     let (exit, status) = match errno {
         errno::ENOENT | errno::EISDIR | errno::ENOTDIR | errno::EINVAL | errno::ENOEXEC => {
             (ocf::NOT_INSTALLED, ExecStatus::NotInstalled)
@@ -180,11 +178,11 @@ fn signal_name(signal: i32) -> String {
 }
 
 /// The process ID and the output of an agent, if it was started.
-pub fn output_of(event: &ChildEvent) -> Option<&Said> {
+pub fn output_of(event: &ChildEvent) -> Option<&ChildOutput> {
     match event {
-        ChildEvent::Exited { said, .. }
-        | ChildEvent::Signalled { said, .. }
-        | ChildEvent::TimedOut { said } => Some(said),
+        ChildEvent::Exited { output: said, .. }
+        | ChildEvent::Signalled { output: said, .. }
+        | ChildEvent::TimedOut { output: said } => Some(said),
         ChildEvent::SpawnFailed { .. } | ChildEvent::NoSecret { .. } => None,
     }
 }
@@ -214,18 +212,24 @@ fn output(event: &ChildEvent) -> Option<String> {
 mod tests {
     use super::*;
 
-    fn action<'a>(standard: Standard, name: &'a str) -> Action<'a> {
-        Action { standard, name, program: "/a/x", timeout_ms: 20_000, kind: "Resource agent" }
+    fn action<'a>(standard: Standard, name: &'a str) -> ActionContext<'a> {
+        ActionContext {
+            standard,
+            name,
+            program: "/a/x",
+            timeout_ms: 20_000,
+            kind: "Resource agent",
+        }
     }
 
-    fn stderr(text: &[u8]) -> Said {
-        Said { stderr: text.to_vec(), ..Said::default() }
+    fn stderr(text: &[u8]) -> ChildOutput {
+        ChildOutput { stderr: text.to_vec(), ..ChildOutput::default() }
     }
 
     #[test]
     fn the_last_reason_counts_and_is_cut() {
         let reason = |text: &str| {
-            exit_reason(&ChildEvent::Exited { code: 1, said: stderr(text.as_bytes()) })
+            exit_reason(&ChildEvent::Exited { code: 1, output: stderr(text.as_bytes()) })
         };
         assert_eq!(reason("noise\n"), None);
         assert_eq!(reason("ocf-exit-reason:\n"), None);
@@ -237,16 +241,19 @@ mod tests {
     pub(crate) fn assert_only_exit_0_succeeds() {
         let ocf = action(Standard::Ocf, "start");
         let end = |event| {
-            let outcome = ended(ocf, &event);
+            let outcome = interpret_exit(ocf, &event);
             (outcome.exit, outcome.status, outcome.is_ok())
         };
-        let said = Said::default;
-        assert_eq!(end(ChildEvent::Exited { code: 0, said: said() }), (0, ExecStatus::Done, true));
+        let said = ChildOutput::default;
         assert_eq!(
-            end(ChildEvent::Signalled { signal: 9, said: said() }),
+            end(ChildEvent::Exited { code: 0, output: said() }),
+            (0, ExecStatus::Done, true)
+        );
+        assert_eq!(
+            end(ChildEvent::Signalled { signal: 9, output: said() }),
             (1, ExecStatus::Error, false)
         );
-        assert_eq!(end(ChildEvent::TimedOut { said: said() }), (1, ExecStatus::Timeout, false));
+        assert_eq!(end(ChildEvent::TimedOut { output: said() }), (1, ExecStatus::Timeout, false));
         assert_eq!(
             end(ChildEvent::SpawnFailed { errno: 2, found: false }),
             (5, ExecStatus::NotInstalled, false)
@@ -271,12 +278,12 @@ mod tests {
 
     #[test]
     fn reasons_are_those_of_the_reference() {
-        let reason = |standard, event| ended(action(standard, "start"), &event).reason;
-        let said = Said::default;
+        let reason = |standard, event| interpret_exit(action(standard, "start"), &event).reason;
+        let said = ChildOutput::default;
         for (event, text) in [
-            (ChildEvent::TimedOut { said: said() }, "Resource agent did not complete within 20s"),
+            (ChildEvent::TimedOut { output: said() }, "Resource agent did not complete within 20s"),
             (
-                ChildEvent::Signalled { signal: 11, said: said() },
+                ChildEvent::Signalled { signal: 11, output: said() },
                 "Resource agent interrupted by Segmentation fault signal",
             ),
             (ChildEvent::SpawnFailed { errno: 2, found: false }, "/a/x: No such file or directory"),
@@ -294,11 +301,17 @@ mod tests {
 
     #[test]
     fn binary_output_ends_at_its_first_nul() {
-        let said = Said { stdout: b"a\0b".to_vec(), ..Said::default() };
-        let outcome = ended(action(Standard::Ocf, "start"), &ChildEvent::Exited { code: 0, said });
+        let said = ChildOutput { stdout: b"a\0b".to_vec(), ..ChildOutput::default() };
+        let outcome = interpret_exit(
+            action(Standard::Ocf, "start"),
+            &ChildEvent::Exited { code: 0, output: said },
+        );
         assert_eq!(outcome.output.as_deref(), Some("a"));
-        let said = Said { stdout: vec![0xff, b'x'], ..Said::default() };
-        let outcome = ended(action(Standard::Ocf, "start"), &ChildEvent::Exited { code: 0, said });
+        let said = ChildOutput { stdout: vec![0xff, b'x'], ..ChildOutput::default() };
+        let outcome = interpret_exit(
+            action(Standard::Ocf, "start"),
+            &ChildEvent::Exited { code: 0, output: said },
+        );
         assert_eq!(outcome.output.as_deref(), Some("\u{fffd}x"));
     }
 

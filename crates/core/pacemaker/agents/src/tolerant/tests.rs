@@ -26,7 +26,7 @@ fn with(marker: &str, error: &str) -> String {
 
 /// Checks that everything the cluster acts on was read.
 fn assert_complete(text: &str) {
-    let metadata = Metadata::read(Standard::Ocf, text).expect(text).metadata;
+    let metadata = Metadata::parse(Standard::Ocf, text).expect(text).metadata;
     let actions: Vec<&str> = metadata.actions.iter().map(|action| &*action.name).collect();
     assert_eq!(actions, ["off", "reboot", "reload-agent"], "{text}");
     let parameters: Vec<_> = metadata.parameters.iter().map(|p| (&*p.name, p.reloadable)).collect();
@@ -141,7 +141,7 @@ fn the_result_is_always_well_formed() {
 #[test]
 fn size_and_depth_are_bounded() {
     let deep = "<resource-agent>".to_owned() + &"<x>".repeat(1000) + "<action name='reboot'/>";
-    let read = Metadata::read(Standard::Other, &deep).expect("repaired");
+    let read = Metadata::parse(Standard::Other, &deep).expect("repaired");
     assert!(read.metadata.action("reboot").is_some());
     let error = recover(&vec![b' '; (4 << 20) + 1]).expect_err("too large");
     assert_eq!(error.to_string(), "Metadata is larger than the limit of 4194304 bytes");

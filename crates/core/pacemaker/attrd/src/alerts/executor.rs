@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use agents::alerts::Order;
+use agents::alerts::AlertInvocation;
 use messaging::ipc::{Codec, Flags, IpcError};
 use pcmk_proto::executor::{self, Request};
 use sansio::edge::{Channel, Conn, Input, Level, Output};
@@ -51,7 +51,7 @@ impl ExecutorLink {
     }
 
     /// Asks the executor to run an alert agent, connecting first if necessary.
-    pub(super) fn submit(&mut self, out: &mut Outputs, alert: &Order) {
+    pub(super) fn submit(&mut self, out: &mut Outputs, alert: &AlertInvocation) {
         let (id, path, variables) = (&alert.id, &alert.path, &alert.variables);
         if self.queue.len() >= MAX_QUEUED || out.is_crowded() {
             let text = format!(

@@ -3,17 +3,17 @@
 
 use std::collections::BTreeSet;
 
-use messaging::cluster::{Destination, Received};
+use messaging::cluster::{Destination, ReceivedMessage};
 use sansio::Now;
 use sansio::edge::Level;
 
-use super::Attrs;
+use super::AttributeManager;
 use crate::failures::failure_attributes;
 use crate::message::{Message, Task, parse_flag};
 use crate::update::{Update, UpdateKind};
 
-impl Attrs {
-    pub(super) fn on_peer_message(&mut self, now: Now, received: &Received) {
+impl AttributeManager {
+    pub(super) fn on_peer_message(&mut self, now: Now, received: &ReceivedMessage) {
         let Some(from) = self.cluster.name_of(received.node).or_else(|| received.name.clone())
         else {
             let text =
@@ -184,7 +184,7 @@ impl Attrs {
 
     fn apply_value(&mut self, now: Now, from: &str, update: &Update, host: &str) {
         if update.remote {
-            self.cluster.with_cache(|peers| peers.remote(host));
+            self.cluster.with_cache(|peers| peers.get_or_insert_remote(host));
         }
         let change = self.table.set_value(&mut self.out, from, update, host);
         match change.write_after {

@@ -6,14 +6,14 @@ use pcmk_types::codes::ExitCode;
 use sansio::Now;
 use sansio::edge::{Conn, Frame, Level};
 
-use super::Attrs;
+use super::AttributeManager;
 use crate::access::{self, Denial};
 use crate::message::{CONFIRM_VERSION, MULTI_UPDATE_VERSION, Message, Task};
 use crate::request::{RequestError, Resolver};
 use crate::sync_points::{ReplyTo, SyncPoint};
 use crate::update::{UpdateKind, is_restricted};
 
-impl Attrs {
+impl AttributeManager {
     /// Executes a client's request, after an access check if it needs one [ATTR-18].
     pub(super) fn on_client_frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
         let Some((reply_to, mut request)) = self.server.decode(&mut self.out, conn, frame) else {

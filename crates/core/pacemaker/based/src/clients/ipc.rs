@@ -2,7 +2,7 @@
 
 use cib::CallOptions;
 use ha_xml::Element;
-use messaging::ipc::{Flags, Text, acknowledgement};
+use messaging::ipc::{Flags, IpcMessage, acknowledgement};
 use pcmk_types::codes::ExitCode;
 use sansio::edge::{Conn, Frame, Level};
 
@@ -47,7 +47,12 @@ impl Clients {
         None
     }
 
-    fn decode(&mut self, conn: Conn, frame: &Frame, out: &mut Outbox) -> Option<(Text, Request)> {
+    fn decode(
+        &mut self,
+        conn: Conn,
+        frame: &Frame,
+        out: &mut Outbox,
+    ) -> Option<(IpcMessage, Request)> {
         if !self.sessions.contains_key(&conn) {
             return None;
         }
@@ -72,7 +77,7 @@ impl Clients {
     }
 
     /// Responds to `register` with the client's ID.
-    fn register(&mut self, conn: Conn, message: &Text, out: &mut Outbox) {
+    fn register(&mut self, conn: Conn, message: &IpcMessage, out: &mut Outbox) {
         if let Some(session) = self.sessions.get_mut(&conn) {
             session.cancel_sync_call();
         }
@@ -90,7 +95,7 @@ impl Clients {
     fn acknowledge(
         &mut self,
         conn: Conn,
-        message: &Text,
+        message: &IpcMessage,
         tag: &str,
         status: ExitCode,
         out: &mut Outbox,
@@ -100,7 +105,7 @@ impl Clients {
         }
     }
 
-    fn respond(&mut self, conn: Conn, message: &Text, response: &str, out: &mut Outbox) {
+    fn respond(&mut self, conn: Conn, message: &IpcMessage, response: &str, out: &mut Outbox) {
         match self.registry.response(conn, message.id, message.flags, response.as_bytes()) {
             Ok(frame) => out.push(Output::Frame { conn, frame }),
             Err(error) => self.log_reply_error(conn, &error, out),

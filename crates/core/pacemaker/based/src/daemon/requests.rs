@@ -1,7 +1,7 @@
 //! Takes a request from a client or a peer to the nodes that execute it, and its reply back.
 
 use cib::CallOptions;
-use messaging::cluster::Received;
+use messaging::cluster::ReceivedMessage;
 use pcmk_types::codes::LegacyCode;
 use sansio::Now;
 use sansio::edge::{Conn, Frame, Level};
@@ -82,7 +82,7 @@ impl Based {
     }
 
     /// Handles a message from the process group, which includes this node's own broadcasts.
-    pub(super) fn on_peer_message(&mut self, now: Now, message: &Received) {
+    pub(super) fn on_peer_message(&mut self, now: Now, message: &ReceivedMessage) {
         let Some(mut message) = self.peers.decode(message, &mut self.out) else { return };
         let PeerMessage { request, operation, sender } = &mut message;
         let Self { sync, cib, peers, clients, out, .. } = self;

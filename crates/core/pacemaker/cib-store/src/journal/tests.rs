@@ -9,14 +9,14 @@ fn version(epoch: i32) -> Version {
 fn record(number: u64) -> Record {
     let epoch = i32::try_from(number).unwrap();
     let text = format!("<diff n=\"{number}\"/>");
-    let what = if number.is_multiple_of(2) { What::Whole(text) } else { What::Patch(text) };
-    Record { number, before: version(epoch), after: version(epoch + 1), what }
+    let what = if number.is_multiple_of(2) { Payload::Whole(text) } else { Payload::Patch(text) };
+    Record { number, before: version(epoch), after: version(epoch + 1), payload: what }
 }
 
 fn sample(count: u64) -> Vec<u8> {
     let base = Base { digest: [3; 16], number: 10 };
-    let (mut bytes, mut last) = encode_head(&Head { id: [9; 16], base, version: version(10) });
-    assert_eq!(bytes.len(), HEAD_LEN);
+    let (mut bytes, mut last) = encode_header(&Header { id: [9; 16], base, version: version(10) });
+    assert_eq!(bytes.len(), HEADER_BYTES);
     for number in 11..11 + count {
         last = encode_record(&mut bytes, [9; 16], last, &encode_body(&record(number)));
     }
@@ -27,7 +27,7 @@ fn sample(count: u64) -> Vec<u8> {
 fn a_journal_comes_back() {
     let journal = decode(&sample(3)).unwrap();
     assert_eq!(journal.records, [record(11), record(12), record(13)]);
-    assert_eq!((journal.head.base.number, journal.tail), (10, Tail::None));
+    assert_eq!((journal.header.base.number, journal.tail), (10, Tail::None));
 }
 
 #[test]
@@ -36,9 +36,9 @@ fn a_torn_journal_counts_up_to_its_last_whole_record() {
     for cut in two.len() + 1..three.len() {
         let journal = decode(&three[..cut]).unwrap();
         assert_eq!(journal.records.len(), 2, "cut at {cut}");
-        assert_eq!(journal.tail, Tail::Cut(cut - two.len()));
+        assert_eq!(journal.tail, Tail::Truncated(cut - two.len()));
     }
-    for cut in 0..HEAD_LEN {
+    for cut in 0..HEADER_BYTES {
         assert!(decode(&three[..cut]).is_err(), "cut at {cut}");
     }
 }
@@ -49,13 +49,13 @@ fn a_record_in_the_middle_that_is_not_whole_is_damage() {
     bytes[sample(1).len() + 10] ^= 1;
     let journal = decode(&bytes).unwrap();
     assert_eq!(journal.records, [record(11)]);
-    assert!(matches!(journal.tail, Tail::Damaged(_)), "{:?}", journal.tail);
+    assert!(matches!(journal.tail, Tail::Corrupt(_)), "{:?}", journal.tail);
 }
 
 #[test]
 fn records_count_in_their_order_only() {
     let base = Base { digest: [3; 16], number: 10 };
-    let (mut bytes, last) = encode_head(&Head { id: [9; 16], base, version: version(10) });
+    let (mut bytes, last) = encode_header(&Header { id: [9; 16], base, version: version(10) });
     encode_record(&mut bytes, [9; 16], last, &encode_body(&record(12)));
     assert_eq!(decode(&bytes).unwrap().records, []);
 }
@@ -74,7 +74,8 @@ fn every_changed_byte_is_noticed() {
 #[test]
 fn hostile_bytes_do_not_panic() {
     let mut rng = Rng::new(5);
-    let (journal, note) = (sample(4), encode_note([1; 16], &[Base { digest: [2; 16], number: 3 }]));
+    let (journal, note) =
+        (sample(4), encode_base_entry([1; 16], &[Base { digest: [2; 16], number: 3 }]));
     for _ in 0..20_000 {
         for good in [&journal, &note] {
             let mut bytes = good.clone();
@@ -83,7 +84,7 @@ fn hostile_bytes_do_not_panic() {
                 bytes[at] = rng.next_u64().to_le_bytes()[0];
             }
             bytes.truncate(usize::try_from(rng.below(bytes.len() as u64 + 1)).unwrap());
-            let _ = (decode(&bytes), decode_note(&bytes));
+            let _ = (decode(&bytes), decode_base_entry(&bytes));
         }
     }
 }
@@ -91,18 +92,18 @@ fn hostile_bytes_do_not_panic() {
 #[test]
 fn a_note_comes_back_and_a_damaged_one_does_not() {
     let bases = [Base { digest: [1; 16], number: 4 }, Base { digest: [2; 16], number: 9 }];
-    let bytes = encode_note([7; 16], &bases);
-    assert_eq!(decode_note(&bytes), Ok(([7; 16], bases.to_vec())));
+    let bytes = encode_base_entry([7; 16], &bases);
+    assert_eq!(decode_base_entry(&bytes), Ok(([7; 16], bases.to_vec())));
     for at in 0..bytes.len() {
         let mut bad = bytes.clone();
         bad[at] ^= 1;
-        assert!(decode_note(&bad).is_err(), "byte {at}");
+        assert!(decode_base_entry(&bad).is_err(), "byte {at}");
     }
 }
 
 #[test]
 fn of_several_notes_the_one_of_the_journal_counts() {
-    let of = |id, number| encode_note([id; 16], &[Base { digest: [2; 16], number }]);
+    let of = |id, number| encode_base_entry([id; 16], &[Base { digest: [2; 16], number }]);
     let notes = [of(1, 3), of(7, 4)].concat();
     let number = |bytes, id| find_base_entry(bytes, &[id; 16]).map(|bases| bases[0].number);
     assert_eq!([1, 7, 8].map(|id| number(&notes, id)), [Some(3), Some(4), None]);
@@ -112,7 +113,7 @@ fn of_several_notes_the_one_of_the_journal_counts() {
 #[test]
 fn a_note_keeps_the_newest_bases() {
     let bases: Vec<Base> = (0..40).map(|number| Base { digest: [1; 16], number }).collect();
-    let (_, read) = decode_note(&encode_note([7; 16], &bases)).unwrap();
+    let (_, read) = decode_base_entry(&encode_base_entry([7; 16], &bases)).unwrap();
     assert_eq!(read, bases[24..]);
 }
 
@@ -122,12 +123,12 @@ fn the_corpus_is_read_and_written_again() {
     let torn = include_bytes!("../../../../../../tests/fuzz/corpus/cib_journal/torn");
     let note = include_bytes!("../../../../../../tests/fuzz/corpus/cib_journal/note");
     let read = decode(journal).unwrap();
-    let (mut again, mut last) = encode_head(&read.head);
+    let (mut again, mut last) = encode_header(&read.header);
     for record in &read.records {
-        last = encode_record(&mut again, read.head.id, last, &encode_body(record));
+        last = encode_record(&mut again, read.header.id, last, &encode_body(record));
     }
     assert_eq!(again, journal);
     assert_eq!(decode(torn).unwrap().records, read.records[..1]);
-    let (id, bases) = decode_note(note).unwrap();
-    assert_eq!(encode_note(id, &bases), note);
+    let (id, bases) = decode_base_entry(note).unwrap();
+    assert_eq!(encode_base_entry(id, &bases), note);
 }

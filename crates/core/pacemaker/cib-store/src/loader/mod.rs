@@ -8,13 +8,13 @@ mod recovery;
 
 use std::collections::BTreeMap;
 
-use sansio::edge::{FileFound, FileStep, FilesFailed, FilesOutcome, Level, Listing};
+use sansio::edge::{FileEntry, FileStep, FileStepResult, FilesFailed, FilesOutcome, Level};
 
 use crate::config::Config;
-use crate::loaded::{From, Started};
+use crate::loaded::{CibSource, LoadedCib};
 use crate::messages;
 use crate::names;
-use crate::text::{self, Read, Unusable};
+use crate::text::{self, UnusableFile, VerifiedFile};
 
 pub(crate) use recovery::Recovery;
 
@@ -28,12 +28,12 @@ const MAX_JOURNAL_BASE_BYTES: u64 = 4096;
 /// The progress of reading the files.
 #[derive(Clone, Debug)]
 pub(crate) struct Loader {
-    listing: BTreeMap<String, Listing>,
+    listing: BTreeMap<String, FileEntry>,
     /// The files of the request in flight, in the order of its steps.
     requested: Vec<String>,
     contents: BTreeMap<String, Vec<u8>>,
     /// Why `cib.xml` is unusable, if it is.
-    primary_error: Option<Unusable>,
+    primary_error: Option<UnusableFile>,
     /// The archives that have not been tried yet, with the newest last.
     archives: Vec<String>,
     messages: Vec<(Level, String)>,
@@ -110,9 +110,9 @@ impl Loader {
         self.stage == Stage::Archives
     }
 
-    fn on_listing(&mut self, found: Vec<FileFound>, config: &Config) -> LoadStep {
-        let Some(FileFound::Listed(listed)) = found.into_iter().next() else {
-            return LoadStep::Refused(format!("Could not list directory {}", config.folder));
+    fn on_listing(&mut self, found: Vec<FileStepResult>, config: &Config) -> LoadStep {
+        let Some(FileStepResult::Listed(listed)) = found.into_iter().next() else {
+            return LoadStep::Refused(format!("Could not list directory {}", config.directory));
         };
         self.listing = listed.into_iter().map(|file| (file.name.clone(), file)).collect();
         let mut archives: Vec<_> =
@@ -129,7 +129,7 @@ impl Loader {
             (names::SIG, MAX_SIG_BYTES),
             (names::LAST, MAX_LAST_BYTES),
             (names::JOURNAL, MAX_JOURNAL_BYTES),
-            (names::NOTE, MAX_JOURNAL_BASE_BYTES),
+            (names::JOURNAL_BASE, MAX_JOURNAL_BASE_BYTES),
         ];
         let wanted =
             wanted.into_iter().filter(|(name, _)| with_archive_number || *name != names::LAST);
@@ -143,9 +143,9 @@ impl Loader {
     }
 
     /// Stores the contents of the requested files that exist.
-    fn store_contents(&mut self, found: Vec<FileFound>) {
+    fn store_contents(&mut self, found: Vec<FileStepResult>) {
         for (name, found) in std::mem::take(&mut self.requested).into_iter().zip(found) {
-            if let FileFound::Content(Some(bytes)) = found {
+            if let FileStepResult::Content(Some(bytes)) = found {
                 self.contents.insert(name, bytes);
             }
         }
@@ -155,7 +155,7 @@ impl Loader {
         self.contents.get(name).map(Vec::as_slice)
     }
 
-    fn on_primary_read(&mut self, found: Vec<FileFound>, config: &Config) -> LoadStep {
+    fn on_primary_read(&mut self, found: Vec<FileStepResult>, config: &Config) -> LoadStep {
         self.store_contents(found);
         // A dangling link is not a deliberate removal: its target may be on a missing mount
         // [STO-15].
@@ -189,7 +189,7 @@ impl Loader {
         }
     }
 
-    fn on_archive_read(&mut self, found: Vec<FileFound>, config: &Config) -> LoadStep {
+    fn on_archive_read(&mut self, found: Vec<FileStepResult>, config: &Config) -> LoadStep {
         let Some(name) = self.requested.first().cloned() else { return self.next_archive(config) };
         self.store_contents(found);
         let sig = self.content(&names::signature(&name));
@@ -204,11 +204,11 @@ impl Loader {
     }
 
     /// Recovers the CIB from the chosen file and the journal.
-    fn finish(&mut self, chosen: Option<(String, Read)>, config: &Config) -> LoadStep {
+    fn finish(&mut self, chosen: Option<(String, VerifiedFile)>, config: &Config) -> LoadStep {
         let outcome = recovery::recover(self, chosen, config);
         match &self.primary_error {
             Some(why) if self.would_lose_resources(&outcome.started) => LoadStep::Refused(
-                messages::would_lose_resources(config, why, &outcome.started.from),
+                messages::would_lose_resources(config, why, &outcome.started.source),
             ),
             Some(_) | None => LoadStep::Done(Box::new(outcome)),
         }
@@ -216,9 +216,9 @@ impl Loader {
 
     /// [STO-15] Whether the fallback for an unusable `cib.xml` may turn a cluster
     /// with resources into one without. A missing file was removed on purpose.
-    fn would_lose_resources(&self, fallback: &Started) -> bool {
+    fn would_lose_resources(&self, fallback: &LoadedCib) -> bool {
         let Some(unusable) = self.content(names::XML) else { return false };
-        fallback.from == From::Nothing
+        fallback.source == CibSource::Empty
             || !(text::has_resources(fallback.cib.root())
                 || text::is_known_without_resources(unusable))
     }

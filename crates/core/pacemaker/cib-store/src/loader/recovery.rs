@@ -3,28 +3,28 @@
 
 use ha_xml::Document;
 use ha_xml::patchset::Version;
-use sansio::edge::{FileStep, Level, Print};
+use sansio::edge::{FileStep, Fingerprint, Level};
 use sansio::mutant;
 use sansio::wire::Malformed;
 
 use super::Loader;
 use crate::config::Config;
-use crate::journal::{self, Base, Check, Journal, JournalId, Record, Tail};
-use crate::loaded::{ExpectedFiles, From, Started};
+use crate::journal::{self, Base, Checksum, Journal, JournalId, Record, Tail};
+use crate::loaded::{CibSource, ExpectedFiles, LoadedCib};
 use crate::names;
-use crate::text::{self, Read, Unusable};
+use crate::text::{self, UnusableFile, VerifiedFile};
 use crate::{change, messages};
 
 /// The loaded CIB, and the state of the files that the writer starts from.
 pub(crate) struct Recovery {
-    pub(crate) started: Started,
+    pub(crate) started: LoadedCib,
     /// The steps that set unusable files aside, and then remove leftovers.
     pub(crate) steps: Vec<FileStep>,
     pub(crate) messages: Vec<(Level, String)>,
     pub(crate) disk: ExpectedFiles,
     /// The digest of `cib.xml`, if a journal can be based on it. The file must have its digest
     /// file, have a non-empty configuration, and contain the whole loaded CIB.
-    pub(crate) base: Option<Check>,
+    pub(crate) base: Option<Checksum>,
     /// The journal that stays on disk until `cib.xml` has all its changes, and the base that it
     /// matches.
     pub(crate) old_journal: Option<(JournalId, Base)>,
@@ -34,7 +34,7 @@ pub(crate) struct Recovery {
 
 pub(super) fn recover(
     files: &mut Loader,
-    chosen: Option<(String, Read)>,
+    chosen: Option<(String, VerifiedFile)>,
     config: &Config,
 ) -> Recovery {
     let mut messages = std::mem::take(&mut files.messages);
@@ -43,16 +43,16 @@ pub(super) fn recover(
         aside.primary(why, &mut messages);
     }
     let from = match &chosen {
-        Some((name, _)) if name == names::XML => From::File,
-        Some((name, _)) => From::Archive(name.clone()),
-        None => From::Nothing,
+        Some((name, _)) if name == names::XML => CibSource::File,
+        Some((name, _)) => CibSource::Archive(name.clone()),
+        None => CibSource::Empty,
     };
     messages::report_fallback(config, &from, &mut messages);
     let digest = chosen.as_ref().map(|(_, read)| read.digest);
-    let is_signed_primary = from == From::File && files.has(names::SIG);
+    let is_signed_primary = from == CibSource::File && files.has(names::SIG);
     let mut cib = match chosen {
         Some((_, read)) => read.document,
-        None => text::parse_empty_cib(&config.nothing),
+        None => text::parse_empty_cib(&config.empty_cib),
     };
     let missing = text::prepare_for_use(&mut cib, config.keep_status);
     messages::report_missing_version(&missing, &mut messages);
@@ -75,7 +75,7 @@ pub(super) fn recover(
         is_signed_primary && journal.replayed == 0 && missing.is_empty() && can_be_base(&cib);
     let disk = expected_files(files, &from);
     Recovery {
-        started: Started { cib, from, replayed },
+        started: LoadedCib { cib, source: from, replayed },
         steps,
         messages,
         disk,
@@ -107,12 +107,12 @@ fn recover_journal(
     cib: &mut Document,
     found: &Journal,
     bases: &[Base],
-    digest: Option<Check>,
+    digest: Option<Checksum>,
     aside: &mut SetAside<'_>,
     messages: &mut Vec<(Level, String)>,
 ) -> RecoveredJournal {
     let config = aside.config;
-    let number = found.records.last().map_or(found.head.base.number, |record| record.number);
+    let number = found.records.last().map_or(found.header.base.number, |record| record.number);
     let base_number = matching_base(found, bases, digest, cib);
     let outcome = replay(cib, found, base_number);
     if let Some(lost) = &outcome.lost {
@@ -127,17 +127,17 @@ fn recover_journal(
         messages.push((Level::Notice, messages::replayed(config, outcome.replayed, cib)));
     }
     match found.tail {
-        Tail::Damaged(len) if outcome.lost.is_none() => {
+        Tail::Corrupt(len) if outcome.lost.is_none() => {
             let saved_as = aside.link();
             messages.push((Level::Error, messages::tail_damaged(config, len, cib, &saved_as)));
         }
-        Tail::Cut(len) => messages.push((Level::Info, messages::tail_truncated(config, len))),
-        Tail::Damaged(_) | Tail::None => {}
+        Tail::Truncated(len) => messages.push((Level::Info, messages::tail_truncated(config, len))),
+        Tail::Corrupt(_) | Tail::None => {}
     }
     let is_set_aside = outcome.lost.is_some() && base_number.is_none();
-    let digest = digest.unwrap_or(found.head.base.digest);
+    let digest = digest.unwrap_or(found.header.base.digest);
     let base = Base { digest, number: base_number.unwrap_or(number) };
-    let old = (!is_set_aside).then_some((found.head.id, base));
+    let old = (!is_set_aside).then_some((found.header.id, base));
     RecoveredJournal { replayed: outcome.replayed, old, number }
 }
 
@@ -155,11 +155,11 @@ fn open_journal(files: &Loader) -> FoundJournal {
         Ok(journal) => journal,
         Err(why) => return FoundJournal::Damaged(why),
     };
-    let mut bases = vec![journal.head.base];
+    let mut bases = vec![journal.header.base];
     // Invalid base entries are ignored. They are written as safely as the journal, so this is
     // corruption, which is reported if the journal then matches no base.
-    if let Some(entries) = files.content(names::NOTE)
-        && let Some(more) = journal::find_base_entry(entries, &journal.head.id)
+    if let Some(entries) = files.content(names::JOURNAL_BASE)
+        && let Some(more) = journal::find_base_entry(entries, &journal.header.id)
     {
         bases.extend(more);
     }
@@ -171,14 +171,14 @@ fn open_journal(files: &Loader) -> FoundJournal {
 fn matching_base(
     found: &Journal,
     bases: &[Base],
-    digest: Option<Check>,
+    digest: Option<Checksum>,
     cib: &Document,
 ) -> Option<u64> {
     if mutant::active("STO-6/remove")
         || (mutant::active("STO-6/weaken")
-            && found.head.version.0[..2] == Version::of(cib.root()).0[..2])
+            && found.header.version.0[..2] == Version::of(cib.root()).0[..2])
     {
-        return Some(found.head.base.number);
+        return Some(found.header.base.number);
     }
     let base = bases.iter().rev().find(|base| Some(base.digest) == digest)?;
     let last = found.records.last().map_or(0, |record| record.number);
@@ -221,11 +221,11 @@ struct SetAside<'a> {
 
 impl SetAside<'_> {
     /// Sets `cib.xml` and its digest aside.
-    fn primary(&mut self, why: &Unusable, messages: &mut Vec<(Level, String)>) {
+    fn primary(&mut self, why: &UnusableFile, messages: &mut Vec<(Level, String)>) {
         let xml = self.files.has(names::XML).then(|| self.rename(names::XML));
         // Sync before the digest is renamed. If only that rename survived a power loss, the next
         // start would accept the unusable file without a digest.
-        self.steps.push(FileStep::SyncFolder);
+        self.steps.push(FileStep::SyncDirectory);
         let sig = self.files.has(names::SIG).then(|| self.rename(names::SIG));
         messages.push(messages::unusable(self.config, why, xml.as_deref(), sig.as_deref()));
     }
@@ -259,7 +259,7 @@ impl SetAside<'_> {
                 })
         };
         (0..)
-            .map(|n| format!("{}{}", names::ASIDE, self.config.random_suffix(n)))
+            .map(|n| format!("{}{}", names::SET_ASIDE_PREFIX, self.config.random_suffix(n)))
             .find(|name| !taken(name))
             .unwrap_or_default()
     }
@@ -270,21 +270,21 @@ fn remove_leftovers(files: &Loader, keeps_journal: bool, steps: &mut Vec<FileSte
     for name in names::TEMPORARY.into_iter().filter(|name| files.has(name)) {
         steps.push(FileStep::Remove { name: name.into() });
     }
-    if files.has(names::NOTE) && !keeps_journal {
-        steps.push(FileStep::Remove { name: names::NOTE.into() });
+    if files.has(names::JOURNAL_BASE) && !keeps_journal {
+        steps.push(FileStep::Remove { name: names::JOURNAL_BASE.into() });
     }
     if !steps.is_empty() {
-        steps.push(FileStep::SyncFolder);
+        steps.push(FileStep::SyncDirectory);
     }
 }
 
-fn expected_files(files: &Loader, from: &From) -> ExpectedFiles {
+fn expected_files(files: &Loader, from: &CibSource) -> ExpectedFiles {
     let last = files.content(names::LAST).map(String::from_utf8_lossy);
     let digits = last.as_deref().map(str::trim_start).unwrap_or_default();
     let end = digits.find(|c: char| !c.is_ascii_digit()).unwrap_or(digits.len());
     let archive_number = digits[..end].parse().unwrap_or(0);
     let print = |name| match from {
-        From::File => files.content(name).map(Print::of).into_iter().collect(),
+        CibSource::File => files.content(name).map(Fingerprint::of).into_iter().collect(),
         _ => Vec::new(),
     };
     ExpectedFiles {

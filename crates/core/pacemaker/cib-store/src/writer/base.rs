@@ -1,12 +1,12 @@
 //! Writes `cib.xml` and its digest, and archives the previous version.
 
 use ha_xml::patchset::Version;
-use sansio::edge::{FileError, FileStep, FilesFailed, FilesId, FilesOutcome, Level, Print};
+use sansio::edge::{FileError, FileStep, FilesFailed, FilesId, FilesOutcome, Fingerprint, Level};
 use sansio::{JobId, Mono, Now, mutant};
 
 use super::{BASE_DELAY, DiskWriter, RETRY_INTERVAL, StoreOutbox, Timer};
 use crate::interface::{BASE_LANE, Fault, Output};
-use crate::journal::{self, Base, Check};
+use crate::journal::{self, Base, Checksum};
 use crate::loaded::ExpectedFiles;
 use crate::text::{self, BaseJob, BaseText};
 use crate::{messages, names};
@@ -63,15 +63,15 @@ struct BaseWrite {
     base: Base,
     version: Version,
     is_empty: bool,
-    xml: Print,
-    sig: Print,
+    xml: Fingerprint,
+    sig: Fingerprint,
     steps: Vec<FileStep>,
 }
 
 impl BaseState {
     pub(super) fn new(
         disk: ExpectedFiles,
-        digest: Option<Check>,
+        digest: Option<Checksum>,
         old: Option<Base>,
         number: u64,
     ) -> Self {
@@ -187,8 +187,8 @@ impl DiskWriter {
             base: Base { digest, number },
             version: text.version,
             is_empty: text.is_empty && !mutant::active("STO-7/weaken"),
-            xml: Print::of(&text.text),
-            sig: Print::of(text.digest.as_bytes()),
+            xml: Fingerprint::of(&text.text),
+            sig: Fingerprint::of(text.digest.as_bytes()),
             steps: Vec::new(),
         };
         let base_entries = self.base_entries(write.base);
@@ -208,7 +208,7 @@ impl DiskWriter {
         }
         let old = if mutant::active("STO-3/weaken") { &[][..] } else { &self.base.possible };
         let bases: Vec<Base> = old.iter().copied().chain([new]).collect();
-        Some(ids.into_iter().flat_map(|id| journal::encode_note(id, &bases)).collect())
+        Some(ids.into_iter().flat_map(|id| journal::encode_base_entry(id, &bases)).collect())
     }
 
     /// Handles the result of writing `cib.xml`.
@@ -335,7 +335,7 @@ impl DiskWriter {
 
 fn next_archive_number(archive_number: u32) -> u32 {
     let next = archive_number.saturating_add(1);
-    if next >= names::SERIES_MAX { 0 } else { next }
+    if next >= names::MAX_ARCHIVES { 0 } else { next }
 }
 
 /// [STO-2] The steps that replace `cib.xml`.
@@ -355,7 +355,10 @@ fn replacement_steps(
     let link = |from: &str, to: &str| FileStep::Link { from: from.into(), to: to.into() };
     let create =
         |name: &str, mode, bytes: Vec<u8>| FileStep::Create { name: name.into(), mode, bytes };
-    let expect = |name: &str, is: &[Print]| FileStep::Expect { name: name.into(), is: is.to_vec() };
+    let expect = |name: &str, is: &[Fingerprint]| FileStep::Expect {
+        name: name.into(),
+        any_of: is.to_vec(),
+    };
 
     let has_xml = !disk.xml.is_empty() && !disk.cannot_link;
     let has_sig = has_xml && !disk.sig.is_empty();
@@ -381,14 +384,14 @@ fn replacement_steps(
     }
     if let Some(base_entries) = base_entries {
         steps.push(create(names::NEW_JOURNAL_BASE, 0o600, base_entries));
-        steps.push(rename(names::NEW_JOURNAL_BASE, names::NOTE));
+        steps.push(rename(names::NEW_JOURNAL_BASE, names::JOURNAL_BASE));
     }
     // Remove the old digests first. A file without a digest is accepted at startup.
     steps.push(remove(&archive_sig));
     if !mutant::active("STO-2/weaken") {
         steps.push(remove(names::SIG));
     }
-    steps.push(FileStep::SyncFolder);
+    steps.push(FileStep::SyncDirectory);
     // Replace the files.
     if has_xml {
         steps.push(rename(names::OLD_XML, &archive));
@@ -397,16 +400,16 @@ fn replacement_steps(
     }
     steps.push(rename(names::NEW_XML, names::XML));
     steps.push(rename(names::NEW_LAST, names::LAST));
-    steps.push(FileStep::SyncFolder);
+    steps.push(FileStep::SyncDirectory);
     // Add the new digests last.
     if has_sig {
         steps.push(rename(names::OLD_SIG, &archive_sig));
     }
     steps.push(rename(names::NEW_SIG, names::SIG));
-    steps.push(FileStep::SyncFolder);
+    steps.push(FileStep::SyncDirectory);
     if mutant::active("STO-2/remove") {
         let final_sync = steps.pop();
-        steps.retain(|step| *step != FileStep::SyncFolder);
+        steps.retain(|step| *step != FileStep::SyncDirectory);
         steps.extend(final_sync);
     }
     steps

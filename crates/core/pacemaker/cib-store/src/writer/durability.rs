@@ -13,7 +13,7 @@ impl DiskWriter {
         out.push(Output::Log { level: Level::Error, text: why.clone() });
         self.journal.abandon();
         self.timers.clear();
-        self.state = Durability::Off(why);
+        self.state = Durability::Disabled(why);
         out.push(Output::State(self.state.clone()));
         self.mark_durable(self.last_change, out);
     }
@@ -43,8 +43,8 @@ impl DiskWriter {
         let is_unresponsive =
             self.in_flight_since().is_some_and(|since| since + DISK_TIMEOUT <= now.mono);
         let state = match &self.fault {
-            Some(fault) => Durability::Waiting(fault.clone()),
-            None if is_unresponsive => Durability::Waiting(Fault::new(
+            Some(fault) => Durability::Failing(fault.clone()),
+            None if is_unresponsive => Durability::Failing(Fault::new(
                 messages::unresponsive(&self.config, DISK_TIMEOUT),
                 None,
             )),
@@ -55,11 +55,11 @@ impl DiskWriter {
         }
         let is_worth_logging = match (&self.state, &state) {
             // The journal and `cib.xml` usually fail for the same reason, which is logged once.
-            (Durability::Waiting(old), Durability::Waiting(new)) => old.errno != new.errno,
+            (Durability::Failing(old), Durability::Failing(new)) => old.errno != new.errno,
             _ => true,
         };
         let (level, text) = match &state {
-            Durability::Waiting(Fault { why, .. }) | Durability::Off(why) => {
+            Durability::Failing(Fault { reason: why, .. }) | Durability::Disabled(why) => {
                 (Level::Error, messages::not_durable(why))
             }
             Durability::Durable => (Level::Notice, messages::durable_again(&self.config)),

@@ -9,7 +9,7 @@ use sansio::{Mono, Now, mutant};
 
 use super::{DiskWriter, RETRY_INTERVAL, StoreOutbox, Timer};
 use crate::interface::{Fault, JOURNAL_LANE};
-use crate::journal::{self, Base, Check, Head, JournalId, Record};
+use crate::journal::{self, Base, Checksum, Header, JournalId, Record};
 use crate::{messages, names};
 
 /// The limit on the records in one write, unless a single record is larger.
@@ -47,7 +47,7 @@ struct OpenJournal {
     /// The number of the last change in the base that the journal was created for.
     base_number: u64,
     len: u64,
-    last_checksum: Check,
+    last_checksum: Checksum,
 }
 
 /// A write to the journal that is in flight.
@@ -142,9 +142,9 @@ impl JournalState {
     fn encode<'a>(
         bytes: &mut Vec<u8>,
         id: JournalId,
-        mut last: Check,
+        mut last: Checksum,
         records: impl Iterator<Item = &'a EncodedRecord>,
-    ) -> Check {
+    ) -> Checksum {
         for (_, body) in records {
             last = journal::encode_record(bytes, id, last, body);
         }
@@ -236,7 +236,7 @@ impl DiskWriter {
         self.journal.created_count += 1;
         let id = self.config.derive_random(self.journal.created_count);
         let (mut bytes, check) =
-            journal::encode_head(&Head { id, base, version: self.base.version });
+            journal::encode_header(&Header { id, base, version: self.base.version });
         self.journal.submitted.retain(|(change, _)| *change > base.number);
         self.journal.waiting.retain(|(change, _)| *change > base.number);
         let count = self.journal.batch_len();
@@ -253,7 +253,7 @@ impl DiskWriter {
         let steps = vec![
             FileStep::Create { name: new.clone(), mode: 0o600, bytes },
             FileStep::Rename { from: new, to: name },
-            FileStep::SyncFolder,
+            FileStep::SyncDirectory,
         ];
         (steps, up_to, WriteKind::Create(open))
     }
@@ -331,8 +331,8 @@ fn durable_after_write(up_to: u64, number: u64) -> u64 {
 fn removal_steps() -> Vec<FileStep> {
     vec![
         FileStep::Remove { name: names::JOURNAL.into() },
-        FileStep::SyncFolder,
-        FileStep::Remove { name: names::NOTE.into() },
+        FileStep::SyncDirectory,
+        FileStep::Remove { name: names::JOURNAL_BASE.into() },
         FileStep::Remove { name: names::NEW_JOURNAL.into() },
     ]
 }

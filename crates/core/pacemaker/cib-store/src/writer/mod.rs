@@ -106,8 +106,9 @@ impl DiskWriter {
             out.push(Output::Log { level, text });
         }
         if !config.writes {
-            writer.state =
-                Durability::Off("the CIB manager was started with disk writes disabled".into());
+            writer.state = Durability::Disabled(
+                "the CIB manager was started with disk writes disabled".into(),
+            );
         } else if !steps.is_empty() {
             let last_rename =
                 steps.iter().rposition(|step| matches!(step, FileStep::Rename { .. }));
@@ -116,7 +117,7 @@ impl DiskWriter {
             writer.base.mark_started(now);
             writer.arm_disk_timeout(now);
         }
-        out.push(Output::Started(Box::new(started)));
+        out.push(Output::Loaded(Box::new(started)));
         out.push(Output::State(writer.state.clone()));
         writer
     }
@@ -139,9 +140,9 @@ impl DiskWriter {
 
     pub(crate) fn handle(&mut self, now: Now, input: Input, out: &mut StoreOutbox) {
         match input {
-            Input::Files { id, outcome } => self.on_files_done(now, id, &outcome, out),
-            Input::Judged { valid: true } => self.awaits_validation = false,
-            Input::Judged { valid: false } => {
+            Input::FilesDone { id, outcome } => self.on_files_done(now, id, &outcome, out),
+            Input::Validated { valid: true } => self.awaits_validation = false,
+            Input::Validated { valid: false } => {
                 out.push(Output::Log {
                     level: Level::Error,
                     text: messages::invalid(&self.config),
@@ -184,7 +185,7 @@ impl DiskWriter {
     }
 
     fn is_disabled(&self) -> bool {
-        matches!(self.state, Durability::Off(_))
+        matches!(self.state, Durability::Disabled(_))
     }
 
     /// Starts every write that is possible, and reports the resulting state.

@@ -94,6 +94,6 @@ impl DiskWriter {
             self.test_writes.renewal = Some(now.mono + SLOW_PAUSE);
             self.test_writes.allowance = 0;
         }
-        out.push(Output::Checked { id, fault });
+        out.push(Output::TestWriteDone { id, fault });
     }
 }

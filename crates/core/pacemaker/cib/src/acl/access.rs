@@ -77,7 +77,7 @@ mod tests {
               </acl_role></acls></configuration></cib>",
         )
         .expect("well-formed");
-        let access = Acl::of(&doc, "tony", &[]).access(&doc).expect("cheap");
+        let access = Acl::for_user(&doc, "tony", &[]).access(&doc).expect("cheap");
         let access_of = |name: &str| {
             access.iter().find(|(node, _)| doc.node(*node).is(name)).map(|(_, access)| *access)
         };
@@ -86,7 +86,7 @@ mod tests {
         assert_eq!(access_of("node"), Some(Access::Writable));
         assert_eq!(access_of("primitive"), Some(Access::Writable));
         assert_eq!(access_of("acls"), Some(Access::Readable));
-        let other = Acl::of(&doc, "other", &[]).access(&doc).expect("cheap");
+        let other = Acl::for_user(&doc, "other", &[]).access(&doc).expect("cheap");
         assert!(other.iter().all(|(_, access)| *access == Access::Denied));
     }
 }

@@ -6,7 +6,7 @@ use ha_xml::{Changes, Document, Kind, NodeId, NodeRef};
 use sansio::mutant;
 
 use crate::acl::compare::{NetChanges, first_changed_attr, match_children};
-use crate::acl::denied::{Act, Denied};
+use crate::acl::denied::{AccessDenied, DeniedAction};
 use crate::acl::evaluator::{DirectPermissions, Evaluator, TooCostly, WriteAccess};
 use crate::acl::permissions::Acl;
 
@@ -25,8 +25,7 @@ impl Acl {
     ///
     /// # Errors
     /// The first violation. Deletions are checked first, then creations, modifications and moves.
-    #[deprecated = "later:judge=check_changes"]
-    pub fn judge(&self, after: &Document, changes: &Changes) -> Result<(), Denied> {
+    pub fn check_changes(&self, after: &Document, changes: &Changes) -> Result<(), AccessDenied> {
         let checker = ChangeChecker::new(self, changes.before(), after)?;
         checker.check_log(changes).map_err(|violation| checker.to_error(violation))
     }
@@ -35,8 +34,11 @@ impl Acl {
     ///
     /// # Errors
     /// The first violation, under the same rules as for a logged change.
-    #[deprecated = "later:judge_replaced=check_replacement"]
-    pub fn judge_replaced(&self, before: &Document, after: &Document) -> Result<(), Denied> {
+    pub fn check_replacement(
+        &self,
+        before: &Document,
+        after: &Document,
+    ) -> Result<(), AccessDenied> {
         let checker = ChangeChecker::new(self, before, after)?;
         let (old, new) = (before.root(), after.root());
         let outcome = if old.name() == new.name() && old.xml_id() == new.xml_id() {
@@ -59,7 +61,7 @@ struct ChangeChecker<'a> {
 enum Violation<'a> {
     TooCostly,
     /// The action, the affected node, and the index of the `deny` permission if there is one.
-    Forbidden(Act, NodeRef<'a>, Option<usize>),
+    Forbidden(DeniedAction, NodeRef<'a>, Option<usize>),
 }
 
 type CheckResult<'a> = Result<(), Violation<'a>>;
@@ -71,20 +73,20 @@ impl From<TooCostly> for Violation<'_> {
 }
 
 impl<'a> ChangeChecker<'a> {
-    fn new(acl: &'a Acl, before: &'a Document, after: &'a Document) -> Result<Self, Denied> {
+    fn new(acl: &'a Acl, before: &'a Document, after: &'a Document) -> Result<Self, AccessDenied> {
         let too_costly = |_| too_costly(acl);
         let before = Evaluator::new(acl, before).map_err(too_costly)?;
         let after = Evaluator::new(acl, after).map_err(too_costly)?;
         Ok(Self { acl, before, after })
     }
 
-    fn to_error(&self, violation: Violation<'_>) -> Denied {
+    fn to_error(&self, violation: Violation<'_>) -> AccessDenied {
         match violation {
             Violation::TooCostly => too_costly(self.acl),
             Violation::Forbidden(act, node, rule) => {
                 let rule =
                     rule.map(|index| format!("{} denies it", self.acl.permissions[index].label));
-                Denied { user: self.acl.user.clone(), act, path: node.path(), rule }
+                AccessDenied { user: self.acl.user.clone(), action: act, path: node.path(), rule }
             }
         }
     }
@@ -141,8 +143,10 @@ impl<'a> ChangeChecker<'a> {
             WriteAccess::Writable => Ok(()),
             _ if mutant::active("ACL-3/remove") => Ok(()),
             WriteAccess::Unspecified if mutant::active("ACL-3/weaken") => Ok(()),
-            WriteAccess::Unspecified => Err(Violation::Forbidden(Act::Delete, old, None)),
-            WriteAccess::Denied(rule) => Err(Violation::Forbidden(Act::Delete, old, Some(rule))),
+            WriteAccess::Unspecified => Err(Violation::Forbidden(DeniedAction::Delete, old, None)),
+            WriteAccess::Denied(rule) => {
+                Err(Violation::Forbidden(DeniedAction::Delete, old, Some(rule)))
+            }
         }
     }
 
@@ -156,16 +160,20 @@ impl<'a> ChangeChecker<'a> {
             WriteAccess::Writable => {}
             _ if mutant::active("ACL-4/remove") => {}
             WriteAccess::Unspecified => {
-                return Err(Violation::Forbidden(Act::Change { attribute }, old, None));
+                return Err(Violation::Forbidden(DeniedAction::Change { attribute }, old, None));
             }
             WriteAccess::Denied(rule) => {
-                return Err(Violation::Forbidden(Act::Change { attribute }, old, Some(rule)));
+                return Err(Violation::Forbidden(
+                    DeniedAction::Change { attribute },
+                    old,
+                    Some(rule),
+                ));
             }
         }
         // The user must not be able to forge a denied element by renaming a writable one.
         match self.after.write_access(new)? {
             WriteAccess::Denied(rule) if !mutant::active("ACL-4/weaken") => {
-                Err(Violation::Forbidden(Act::Hide { attribute }, old, Some(rule)))
+                Err(Violation::Forbidden(DeniedAction::Hide { attribute }, old, Some(rule)))
             }
             _ => Ok(()),
         }
@@ -187,7 +195,7 @@ impl<'a> ChangeChecker<'a> {
                     WriteAccess::Denied(rule) => Some(rule),
                     WriteAccess::Unspecified | WriteAccess::Writable => None,
                 };
-                return Err(Violation::Forbidden(Act::Create, node, rule));
+                return Err(Violation::Forbidden(DeniedAction::Create, node, rule));
             }
             let child_in_acls = |child: NodeRef<'_>| is_in_acls || child.is("acls");
             stack.extend(node.children().map(|child| (child, write_access, child_in_acls(child))));
@@ -238,7 +246,7 @@ impl<'a> ChangeChecker<'a> {
             };
             let index = position(*new);
             if index < last_position {
-                return Err(Violation::Forbidden(Act::Move, *old, rule));
+                return Err(Violation::Forbidden(DeniedAction::Move, *old, rule));
             }
             last_position = index;
         }
@@ -246,10 +254,10 @@ impl<'a> ChangeChecker<'a> {
     }
 }
 
-fn too_costly(acl: &Acl) -> Denied {
-    Denied {
+fn too_costly(acl: &Acl) -> AccessDenied {
+    AccessDenied {
         user: acl.user.clone(),
-        act: Act::Anything,
+        action: DeniedAction::Everything,
         path: "/".to_owned(),
         rule: Some("the user's ACL permissions are too many or too costly to evaluate".to_owned()),
     }

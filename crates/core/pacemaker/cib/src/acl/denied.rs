@@ -4,8 +4,7 @@ use std::fmt;
 
 /// The part of a change that was denied.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[deprecated = "later:Act=DeniedAction"]
-pub enum Act {
+pub enum DeniedAction {
     /// Creating an element, a comment or text.
     Create,
     /// Deleting an element or a comment.
@@ -18,17 +17,14 @@ pub enum Act {
     Move,
     /// Every change is denied, because the user's permissions are too many or too costly to
     /// evaluate on this document.
-    #[deprecated = "later:Anything=Everything"]
-    Anything,
+    Everything,
 }
 
 /// A change that the ACLs do not allow.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[deprecated = "later:Denied=AccessDenied"]
-pub struct Denied {
+pub struct AccessDenied {
     pub user: String,
-    #[deprecated = "later:act=action"]
-    pub act: Act,
+    pub action: DeniedAction,
     /// The path of the affected node in the old document, or in the new one if the node was
     /// created.
     pub path: String,
@@ -37,17 +33,19 @@ pub struct Denied {
     pub rule: Option<String>,
 }
 
-impl fmt::Display for Denied {
+impl fmt::Display for AccessDenied {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { user, act, path, rule } = self;
+        let Self { user, action: act, path, rule } = self;
         write!(f, "user {user:?} may not ")?;
         match act {
-            Act::Create => write!(f, "create {path}")?,
-            Act::Delete => write!(f, "delete {path}")?,
-            Act::Change { attribute } => write!(f, "change {attribute} of {path}")?,
-            Act::Hide { attribute } => write!(f, "change {attribute} of {path} to this value")?,
-            Act::Move => write!(f, "move {path}")?,
-            Act::Anything => write!(f, "change the CIB")?,
+            DeniedAction::Create => write!(f, "create {path}")?,
+            DeniedAction::Delete => write!(f, "delete {path}")?,
+            DeniedAction::Change { attribute } => write!(f, "change {attribute} of {path}")?,
+            DeniedAction::Hide { attribute } => {
+                write!(f, "change {attribute} of {path} to this value")?
+            }
+            DeniedAction::Move => write!(f, "move {path}")?,
+            DeniedAction::Everything => write!(f, "change the CIB")?,
         }
         match rule {
             Some(rule) => write!(f, ": {rule}"),
@@ -56,4 +54,4 @@ impl fmt::Display for Denied {
     }
 }
 
-impl std::error::Error for Denied {}
+impl std::error::Error for AccessDenied {}

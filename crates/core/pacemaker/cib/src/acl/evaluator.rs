@@ -6,7 +6,9 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use ha_xml::xpath::{Evaluation, Found, Pattern, Reached, STEPS, Value, XPathError};
+use ha_xml::xpath::{
+    DEFAULT_STEP_BUDGET, Evaluation, Pattern, PatternState, Value, XPathError, XPathNode,
+};
 use ha_xml::{Document, NodeId, NodeRef};
 
 use crate::acl::permissions::{Acl, PermissionKind, Selector};
@@ -39,7 +41,7 @@ pub(crate) enum WriteAccess {
 pub(crate) struct TooCostly;
 
 /// The matching state of each of the user's patterns at one element.
-pub(crate) type MatchState = Vec<Vec<Reached>>;
+pub(crate) type MatchState = Vec<Vec<PatternState>>;
 
 /// Evaluates a user's permissions on one document, within one step budget.
 pub(crate) struct Evaluator<'a> {
@@ -148,7 +150,7 @@ impl<'a> Evaluator<'a> {
                 Ok(reached) => reached,
                 Err(XPathError::TooCostly) => return Err(TooCostly),
                 // A predicate that cannot be evaluated selects nothing.
-                Err(_) => vec![Reached::default(); reached.len()],
+                Err(_) => vec![PatternState::default(); reached.len()],
             };
             if pattern.selects(&reached) {
                 direct.add(*kind, *permission);
@@ -196,7 +198,7 @@ impl<'a> Evaluator<'a> {
     /// The evaluation steps that have been used so far.
     #[cfg(test)]
     pub(crate) fn steps_used(&self, acl: &Acl) -> u64 {
-        budget(acl, self.doc) - self.evaluation.left()
+        budget(acl, self.doc) - self.evaluation.steps_left()
     }
 
     fn cache_state(&self, node: NodeId, state: &MatchState) {
@@ -211,15 +213,15 @@ impl<'a> Evaluator<'a> {
 /// The steps that all of a user's permissions may take on a document. It is enough for any number
 /// of expressions, of any length, that pass over the document once.
 fn budget(acl: &Acl, doc: &Document) -> u64 {
-    STEPS / 4 + (256 + acl.expression_bytes as u64 / 2) * doc.count() as u64
+    DEFAULT_STEP_BUDGET / 4 + (256 + acl.expression_bytes as u64 / 2) * doc.count() as u64
 }
 
 /// The element that an XPath match applies to: the owner of an attribute, text or comment, or the
 /// root for the document node.
-fn element_of<'a>(doc: &'a Document, found: Found<'a>) -> NodeRef<'a> {
+fn element_of<'a>(doc: &'a Document, found: XPathNode<'a>) -> NodeRef<'a> {
     match found {
-        Found::Document => doc.root(),
-        Found::Node(node) if !node.is_element() => node.parent().unwrap_or_else(|| doc.root()),
-        Found::Node(node) | Found::Attr(node, _) => node,
+        XPathNode::Document => doc.root(),
+        XPathNode::Node(node) if !node.is_element() => node.parent().unwrap_or_else(|| doc.root()),
+        XPathNode::Node(node) | XPathNode::Attr(node, _) => node,
     }
 }

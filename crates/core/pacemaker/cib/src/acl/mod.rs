@@ -27,7 +27,7 @@ mod view;
 
 pub use access::Access;
 pub use config::{is_privileged, is_required};
-pub use denied::{Act, Denied};
+pub use denied::{AccessDenied, DeniedAction};
 pub use patch::{ReadablePatch, readable_patch};
 pub use permissions::{Acl, configuration_errors};
 

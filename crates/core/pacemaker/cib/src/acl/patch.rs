@@ -25,7 +25,7 @@ pub fn readable_patch(
     after: (&Document, Option<&Acl>),
 ) -> ReadablePatch {
     let view = |(doc, acl): (&Document, Option<&Acl>)| match acl {
-        Some(acl) => acl.readable(doc),
+        Some(acl) => acl.readable_view(doc),
         None => Some(doc.snapshot()),
     };
     let (Some(old), Some(new)) = (view(before), view(after)) else { return ReadablePatch::Nothing };

@@ -78,8 +78,7 @@ impl Acl {
     /// They come from `/cib/configuration/acls`, in the syntax of schema 2.0 and later
     /// (`acl_target`, `acl_group`, `acl_role`, `acl_permission`) or in the earlier one (`acl_user`,
     /// `role_ref`, and the elements `read`, `write` and `deny`).
-    #[deprecated = "later:of=for_user"]
-    pub fn of(doc: &Document, user: &str, groups: &[String]) -> Self {
+    pub fn for_user(doc: &Document, user: &str, groups: &[String]) -> Self {
         let mut acl = Self::empty(user);
         let Some(acls) = acls_section(doc) else { return acl };
         let roles = roles(acls);

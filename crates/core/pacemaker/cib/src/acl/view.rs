@@ -34,8 +34,7 @@ impl Acl {
     /// element with a readable descendant appears with only its `id`.
     ///
     /// If nothing is hidden, the view shares its memory with the document.
-    #[deprecated = "later:readable=readable_view"]
-    pub fn readable(&self, doc: &Document) -> Option<Document> {
+    pub fn readable_view(&self, doc: &Document) -> Option<Document> {
         let evaluator = Evaluator::new(self, doc).ok()?;
         let mut nodes = list_nodes(&evaluator).ok()?;
         set_visibility(&mut nodes);

@@ -6,7 +6,7 @@
 
 use std::cell::Cell;
 
-use ha_xml::{NodeRef, Outer};
+use ha_xml::{NodeRef, OuterChange};
 use pcmk_types::codes::ReturnCode;
 
 use super::Cib;
@@ -107,7 +107,7 @@ impl Cib {
         }
     }
 
-    fn open_inner(&mut self) -> Outer {
+    fn open_inner(&mut self) -> OuterChange {
         self.document.begin_inner().expect("the transaction's change is open")
     }
 
@@ -160,7 +160,7 @@ impl Cib {
 
 /// Decodes one request of a transaction. It inherits the outer request's user and limits.
 fn inner_call<'a>(outer: &Call<'a>, request: NodeRef<'a>) -> Result<Call<'a>, Refusal> {
-    let inner = Call::of_request(request, outer).ok_or_else(|| {
+    let inner = Call::from_request(request, outer).ok_or_else(|| {
         let name: String = request.attr("cib_op").unwrap_or("").chars().take(40).collect();
         Refusal::new(errno::EINVAL, format!("unknown operation {name:?}"))
     })?;

@@ -1,6 +1,6 @@
 //! `cib_apply_diff`: applies a patchset.
 
-use ha_xml::patchset::{self, Check, PatchError};
+use ha_xml::patchset::{self, ApplyChecks, PatchError};
 use ha_xml::{Escaping, NodeId, NodeRef};
 use pcmk_types::codes::ReturnCode;
 
@@ -16,7 +16,7 @@ pub(super) fn apply(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applied,
     // [CIB-13] Ignore a restricted user's digest. It covers the whole CIB, so checking it would
     // confirm a guess of the hidden values.
     let digest = Some(Escaping::of(editor.level)).filter(|_| editor.stated.is_none());
-    let check = Check { version: true, digest };
+    let check = ApplyChecks { version: true, digest };
     mark_stated(editor, patch);
     patchset::apply(editor.document, patch, check).map_err(|error| {
         let code = match error {

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::fmt::Display;
 
-use ha_xml::xpath::{Evaluation, Found, STEPS, Value, XPath, XPathError};
+use ha_xml::xpath::{DEFAULT_STEP_BUDGET, Evaluation, Value, XPath, XPathError, XPathNode};
 use ha_xml::{Document, NodeId, NodeRef};
 
 use super::merge::Merge;
@@ -19,8 +19,8 @@ const STEPS_PER_NODE: u64 = 1024;
 /// privileged users get a budget that grows with the CIB.
 pub(crate) fn budget(document: &Document, call: &Call<'_>) -> u64 {
     match call.user.is_none_or(crate::acl::is_privileged) {
-        true => STEPS + STEPS_PER_NODE * document.count() as u64,
-        false => STEPS,
+        true => DEFAULT_STEP_BUDGET + STEPS_PER_NODE * document.count() as u64,
+        false => DEFAULT_STEP_BUDGET,
     }
 }
 
@@ -52,13 +52,13 @@ pub(crate) fn removes(call: &Call<'_>) -> bool {
 /// What the expression selects. An exceeded limit is always an error. An invalid
 /// expression selects nothing, as in Pacemaker, except in a deletion, which would
 /// then report success.
-fn matches<'a>(document: &'a Document, call: &Call<'_>) -> Result<Vec<Found<'a>>, Refusal> {
+fn matches<'a>(document: &'a Document, call: &Call<'_>) -> Result<Vec<XPathNode<'a>>, Refusal> {
     let Some(text) = call.section else { return Ok(Vec::new()) };
     let steps = call.budget.map_or_else(|| budget(document, call), Cell::get);
     let evaluation = Evaluation::new(document, steps);
     let value = XPath::parse(text).and_then(|xpath| evaluation.value(&xpath));
     if let Some(budget) = call.budget {
-        budget.set(evaluation.left());
+        budget.set(evaluation.steps_left());
     }
     let invalid = |why: &dyn Display| match call.operation {
         Operation::Delete => Err(Refusal::new(errno::EINVAL, format!("invalid XPath: {why}"))),
@@ -75,23 +75,23 @@ fn matches<'a>(document: &'a Document, call: &Call<'_>) -> Result<Vec<Found<'a>>
     }
 }
 
-fn element_of<'a>(document: &'a Document, found: Found<'a>) -> Option<NodeRef<'a>> {
+fn element_of<'a>(document: &'a Document, found: XPathNode<'a>) -> Option<NodeRef<'a>> {
     match found {
-        Found::Document => Some(document.root()),
-        Found::Attr(node, _) => Some(node),
-        Found::Node(node) if node.is_element() => Some(node),
-        Found::Node(node) => node.parent(),
+        XPathNode::Document => Some(document.root()),
+        XPathNode::Attr(node, _) => Some(node),
+        XPathNode::Node(node) if node.is_element() => Some(node),
+        XPathNode::Node(node) => node.parent(),
     }
 }
 
 /// [CIB-14] Refuses to remove an element in place of its attribute, text or comment.
-fn require_elements(found: &[Found<'_>], call: &Call<'_>) -> Result<(), Refusal> {
+fn require_elements(found: &[XPathNode<'_>], call: &Call<'_>) -> Result<(), Refusal> {
     let affected = if call.has(CallOptions::MULTIPLE) { found.len() } else { 1 };
     for found in found.iter().take(affected) {
         let what = match found {
-            Found::Attr(_, attr) => format!("the attribute {}", attr.name),
-            Found::Node(node) if !node.is_element() => "a comment or text".to_owned(),
-            Found::Node(_) | Found::Document => continue,
+            XPathNode::Attr(_, attr) => format!("the attribute {}", attr.name),
+            XPathNode::Node(node) if !node.is_element() => "a comment or text".to_owned(),
+            XPathNode::Node(_) | XPathNode::Document => continue,
         };
         let why = format!(
             "the XPath selects {what}, but only elements can be deleted or replaced; replace the \

@@ -39,7 +39,7 @@ fn run(cib: &Cib, request: &[u8]) -> bool {
     for user in [None, Some("alice")] {
         let mut cib = cib.clone();
         let like = Call { user, newest_schema: super::NEWEST, ..Call::new(Operation::Query) };
-        let Some(call) = Call::of_request(request.root(), &like) else { return false };
+        let Some(call) = Call::from_request(request.root(), &like) else { return false };
         let before = cib.document().to_text(Form::UNFORMATTED);
         let outcome = cib.perform(&call);
         assert!(outcome.is_ok() || cib.document().to_text(Form::UNFORMATTED) == before);

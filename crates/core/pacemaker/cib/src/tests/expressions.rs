@@ -7,7 +7,7 @@ const EINVAL: i32 = -22;
 const EMSGSIZE: i32 = -90;
 
 fn call(operation: Operation, xpath: &str) -> Call<'_> {
-    let options = CallOptions::XPATH.with(CallOptions::MULTIPLE);
+    let options = CallOptions::XPATH.union(CallOptions::MULTIPLE);
     Call { section: Some(xpath), options, ..Call::new(operation) }
 }
 

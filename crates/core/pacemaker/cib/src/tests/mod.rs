@@ -224,7 +224,7 @@ fn a_whole_cib_is_taken_when_it_is_not_older() {
 #[test]
 fn a_feature_set_above_ours_and_epochs_that_go_back_are_refused() {
     let mut cib = cib();
-    let limited = |call| Call { limit: Some(FeatureSet::new(3, 16, 1)), ..call };
+    let limited = |call| Call { max_feature_set: Some(FeatureSet::new(3, 16, 1)), ..call };
     assert_eq!(code(&run_with(&mut cib, "<node id='1' uname='x'/>", limited)), -93);
     assert_eq!(code(&run(&mut cib, Operation::Modify, "", "<cib epoch='4'/>")), -205);
     assert_eq!(code(&run(&mut cib, Operation::Modify, "", "<cib admin_epoch='0'/>")), -205);
@@ -256,7 +256,7 @@ fn our_patchsets_lead_from_each_document_to_the_next() {
         });
         assert!(outcome.is_ok(), "{operation:?} {:?}", outcome.reason);
         let patch = outcome.patch.unwrap();
-        let check = patchset::Check { version: true, ..patchset::Check::default() };
+        let check = patchset::ApplyChecks { version: true, ..patchset::ApplyChecks::default() };
         assert!(patch.root().attr("digest").is_some());
         patchset::apply(&mut copy, patch.root(), check).unwrap();
         assert!(copy.same_as(cib.document()), "{operation:?}");
@@ -345,7 +345,7 @@ fn expressions_change_one_match_or_all() {
         let outcome = run_with(&mut cib, input, |call| Call {
             operation,
             section: Some("//nodes/node"),
-            options: options.with(CallOptions::XPATH),
+            options: options.union(CallOptions::XPATH),
             ..call
         });
         let nodes = cib.document().root().child("configuration").unwrap().child("nodes").unwrap();

@@ -49,7 +49,7 @@ fn each_request_is_counted_and_then_the_whole() {
     // Two increments for the nodes, and one for the transaction.
     assert_eq!(cib.version().0, [1, 8, 0]);
     let patch = outcome.patch.unwrap();
-    patchset::apply(&mut copy, patch.root(), patchset::Check { version: true, digest: None })
+    patchset::apply(&mut copy, patch.root(), patchset::ApplyChecks { version: true, digest: None })
         .unwrap();
     let filtered = |document: &Document| document.to_text(Form::UNFORMATTED.filtered());
     assert_eq!(filtered(&copy), filtered(cib.document()));

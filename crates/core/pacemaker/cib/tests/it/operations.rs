@@ -94,9 +94,9 @@ fn perform(cib: &mut Cib, request: &Request, written: &str) -> Answer {
     let valid = cib.validate(NEWEST);
     let call = Call {
         section: request.section.as_deref(),
-        options: request.options.with(CallOptions::NO_MTIME),
+        options: request.options.union(CallOptions::NO_MTIME),
         level: FeatureSet::LOWEST,
-        limit: Some(FeatureSet::LOWEST),
+        max_feature_set: Some(FeatureSet::LOWEST),
         newest_schema: NEWEST,
         ..Call::new(request.operation)
     };

@@ -36,7 +36,7 @@ fn check_requests(documents: &[String]) {
             let options =
                 [CallOptions::SCORE_UPDATE, CallOptions::MULTIPLE, CallOptions::MIXED_UPDATE];
             if rng.chance(100) {
-                request.options = request.options.with(*rng.pick(&options).unwrap());
+                request.options = request.options.union(*rng.pick(&options).unwrap());
             }
             match step(&mut cib, &request, level) {
                 Ok(is_other) => changed += usize::from(is_other),
@@ -51,7 +51,7 @@ fn check_requests(documents: &[String]) {
 fn step(cib: &mut Cib, request: &Request, level: FeatureSet) -> Result<bool, ()> {
     let call = Call {
         section: request.section.as_deref(),
-        options: request.options.with(CallOptions::NO_MTIME),
+        options: request.options.union(CallOptions::NO_MTIME),
         input: request.input.as_ref().map(Document::root),
         level,
         newest_schema: NEWEST,
@@ -93,7 +93,7 @@ fn applies(
     request: &Request,
     level: FeatureSet,
 ) {
-    let check = patchset::Check { version: true, digest: Some(Escaping::of(level)) };
+    let check = patchset::ApplyChecks { version: true, digest: Some(Escaping::of(level)) };
     match patchset::apply(&mut before, patch.root(), check) {
         Ok(()) => assert!(before.same_as(after), "{request}"),
         Err(error) => {

@@ -67,7 +67,7 @@ pub(crate) fn arguments(request: &Request) -> Vec<String> {
         Operation::Create => "-C",
         Operation::Modify => "-M",
         Operation::Replace => "-R",
-        Operation::Delete if request.options.has(CallOptions::MULTIPLE) => "-d",
+        Operation::Delete if request.options.contains(CallOptions::MULTIPLE) => "-d",
         Operation::Delete => "-D",
         Operation::Erase => "-E",
         Operation::Upgrade => "-u",
@@ -77,7 +77,7 @@ pub(crate) fn arguments(request: &Request) -> Vec<String> {
     };
     let mut arguments = vec![operation.to_owned()];
     if let Some(section) = &request.section {
-        let option = if request.options.has(CallOptions::XPATH) { "-A" } else { "-o" };
+        let option = if request.options.contains(CallOptions::XPATH) { "-A" } else { "-o" };
         arguments.extend([option.to_owned(), section.clone()]);
     }
     let switches = [
@@ -86,7 +86,7 @@ pub(crate) fn arguments(request: &Request) -> Vec<String> {
         (CallOptions::XPATH_ADDRESS, "-e"),
     ];
     for (option, switch) in switches {
-        if request.options.has(option) {
+        if request.options.contains(option) {
             arguments.push(switch.to_owned());
         }
     }
@@ -95,7 +95,7 @@ pub(crate) fn arguments(request: &Request) -> Vec<String> {
 
 /// The text that `cibadmin` prints for a reply.
 pub(crate) fn printed(answer: &Document, request: &Request) -> String {
-    if !request.options.has(CallOptions::XPATH_ADDRESS) {
+    if !request.options.contains(CallOptions::XPATH_ADDRESS) {
         return answer.to_text(Form::FORMATTED.escaped(ha_xml::Escaping::Legacy));
     }
     let root = answer.root();

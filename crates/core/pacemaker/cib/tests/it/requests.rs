@@ -79,7 +79,7 @@ pub(crate) fn request(document: &Document, rng: &mut Rng) -> Request {
     let operation = operation(rng);
     let mut request = Request { operation, section: None, options: CallOptions::NONE, input: None };
     if rng.chance(250) && operation != Operation::ApplyPatch {
-        request.options = request.options.with(CallOptions::XPATH);
+        request.options = request.options.union(CallOptions::XPATH);
         let mut expression = expression(document, rng);
         // Pacemaker removes the enclosing element or reports success for these, and
         // Systole refuses them [CIB-14].
@@ -93,7 +93,7 @@ pub(crate) fn request(document: &Document, rng: &mut Rng) -> Request {
     }
     for (option, chance) in options(&request) {
         if rng.chance(chance) {
-            request.options = request.options.with(option);
+            request.options = request.options.union(option);
         }
     }
     let takes_input = !matches!(

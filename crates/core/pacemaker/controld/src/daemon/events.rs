@@ -1,7 +1,7 @@
 //! Passes the events of the links and of the CPG client to the parts that they concern.
 
 use ha_xml::NodeRef;
-use messaging::cluster::{MembershipState, PeerEvent, Processes, Reason};
+use messaging::cluster::{ChangeReason, MembershipState, PeerEvent, Processes};
 use messaging::cpg::Event as ClusterEvent;
 use sansio::edge::{Level, Output};
 
@@ -35,9 +35,9 @@ impl Controller {
                 }
                 self.on_view(quorate, ring_seq);
             }
-            ClusterEvent::Group { left, .. } => self.on_left_group(&left),
+            ClusterEvent::GroupChanged { left, .. } => self.on_left_group(&left),
             ClusterEvent::NodeList { .. } | ClusterEvent::Congested(_) => {}
-            ClusterEvent::Refused { why } => {
+            ClusterEvent::StartFailed { why } => {
                 self.rt.stay_down();
                 self.rt.fail(Level::Error, format!("Could not connect to the cluster: {why}"));
             }
@@ -66,11 +66,11 @@ impl Controller {
         self.start_if_ready();
     }
 
-    pub(super) fn on_left_group(&mut self, left: &[messaging::cluster::Leaving]) {
+    pub(super) fn on_left_group(&mut self, left: &[messaging::cluster::MemberChange]) {
         for leaving in left {
             self.membership().on_left_group(leaving);
             // After a lost node, the new view has the votes counted again.
-            if leaving.reason != Reason::NodeDown {
+            if leaving.reason != ChangeReason::NodeDown {
                 self.election.check(&self.fsm, &self.nodes);
             }
         }

@@ -4,7 +4,7 @@ use crate::local_resources::{DirectReply, Requester};
 use cib::{CallOptions, Operation};
 use cib_status::{Entry, History};
 use ha_xml::{Document, Form, NodeRef};
-use messaging::cluster::{Kind, Received};
+use messaging::cluster::{DaemonType, ReceivedMessage};
 use sansio::edge::Level;
 
 use super::Controller;
@@ -22,7 +22,7 @@ const RESULTS_MAX: usize = 16;
 
 impl Controller {
     /// Handles a CPG message, which may be this controller's own.
-    pub(super) fn on_peer_message(&mut self, received: &Received) {
+    pub(super) fn on_peer_message(&mut self, received: &ReceivedMessage) {
         let node = received.node.0;
         let mut message = match parse(&received.text) {
             Ok(message) => message,
@@ -96,9 +96,9 @@ impl Controller {
                 self.send_to_client(&client, &message);
             }
             Route::Peers => {
-                let kind = Some(Kind::named(to)).filter(|kind| *kind != Kind::NONE);
+                let kind = Some(DaemonType::from_name(to)).filter(|kind| *kind != DaemonType::NONE);
                 let text = message.to_text(Form::UNFORMATTED);
-                self.nodes.send_text(&mut self.rt, host, kind.unwrap_or(Kind::CRMD), &text);
+                self.nodes.send_text(&mut self.rt, host, kind.unwrap_or(DaemonType::CRMD), &text);
             }
             Route::Drop => {}
         }

@@ -5,7 +5,7 @@ use ha_xml::NodeRef;
 use pcmk_types::FeatureSet;
 use planner::Planner;
 use sansio::edge::Level;
-use transition::{ActionIx, Next};
+use transition::{ActionIndex, NextStep};
 
 use super::Controller;
 use crate::dc::join::RestartRound;
@@ -267,7 +267,7 @@ impl Controller {
 
     fn halt_transition(&mut self, reason: &'static str) {
         if matches!(self.fsm.state(), State::Idle | State::Transition) {
-            self.abort(Abort::new(Next::Wait, reason));
+            self.abort(Abort::new(NextStep::Wait, reason));
         }
     }
 
@@ -275,7 +275,7 @@ impl Controller {
     pub(super) fn run_transition(&mut self) -> bool {
         let limits = Limits {
             local_name: self.nodes.local_name(),
-            active_nodes: self.nodes.cache().active(),
+            active_nodes: self.nodes.cache().active_count(),
             throttle: &self.throttle,
             queues_probes: self.nodes.roster().all_queue_probes(),
             has_fencing_failed: &|node| self.fencing.has_failed(node),
@@ -301,7 +301,7 @@ impl Controller {
                 Order::Fence(index) => self.fencing().request(index),
                 // The DC stops only after the rest of the graph has run.
                 Order::LocalShutdown => {
-                    self.abort(Abort::new(Next::Shutdown, "local shutdown").below(0));
+                    self.abort(Abort::new(NextStep::Shutdown, "local shutdown").below(0));
                 }
             }
         }
@@ -313,8 +313,8 @@ impl Controller {
                 self.dc_join().request_owed_notifications();
             }
             for holder in self.transition.take_obstacles() {
-                if self.planner.contradict(holder) && next == Next::Done {
-                    next = Next::Restart;
+                if self.planner.contradict(holder) && next == NextStep::Done {
+                    next = NextStep::Restart;
                 }
             }
             self.on_transition_end(next);
@@ -322,37 +322,37 @@ impl Controller {
         true
     }
 
-    fn on_guest_fenced(&mut self, index: ActionIx) {
+    fn on_guest_fenced(&mut self, index: ActionIndex) {
         let downed = self.transition.action(index).map(|action| action.downed.clone());
         for name in downed.unwrap_or_default() {
             self.remote_status().guest_fenced(&name);
         }
     }
 
-    fn on_transition_end(&mut self, next: Next) {
+    fn on_transition_end(&mut self, next: NextStep) {
         match (next, self.fsm.state()) {
-            (Next::Shutdown, _) if self.fsm.is_shutting_down() => {
+            (NextStep::Shutdown, _) if self.fsm.is_shutting_down() => {
                 self.shutdown.approve(&mut self.fsm);
             }
-            (Next::Shutdown, _) => {
+            (NextStep::Shutdown, _) => {
                 let text = "We didn't ask to be shut down, yet the scheduler is telling us to";
                 self.rt.log(Level::Error, text);
                 self.rt.exit(Exit::Error);
             }
             (_, State::Finalizing(Finalizing::AwaitingTransition)) => self.dc_join().finalize(),
-            (Next::Restart, State::Transition) => {
+            (NextStep::Restart, State::Transition) => {
                 self.transition.recalculate(&mut self.rt, &mut self.fsm, "Transition aborted");
             }
-            (Next::Done, State::Transition) if self.transition.take_unfinished_recovery() => {
+            (NextStep::Done, State::Transition) if self.transition.take_unfinished_recovery() => {
                 self.transition.recalculate(&mut self.rt, &mut self.fsm, "Instance recovered");
             }
-            (Next::Done, State::Transition) if self.transition.has_probed_claims() => {
+            (NextStep::Done, State::Transition) if self.transition.has_probed_claims() => {
                 self.transition.recalculate(&mut self.rt, &mut self.fsm, "Claims verified");
             }
-            (Next::Done, State::Transition) if self.fencing.finish_fallback() => {
+            (NextStep::Done, State::Transition) if self.fencing.finish_fallback() => {
                 self.transition.recalculate(&mut self.rt, &mut self.fsm, "Retrying fencing");
             }
-            (Next::Done | Next::Wait, State::Transition) => {
+            (NextStep::Done | NextStep::Wait, State::Transition) => {
                 self.fsm.raise(Signal::TransitionComplete);
             }
             _ => {}
@@ -374,7 +374,7 @@ impl Controller {
 
     pub(super) fn escalate_shutdown(&mut self) {
         self.shutdown.escalate(&mut self.rt, &self.fsm);
-        self.abort(Abort::new(Next::Shutdown, "Shutdown Escalation"));
+        self.abort(Abort::new(NextStep::Shutdown, "Shutdown Escalation"));
         self.fsm.raise(Signal::Stop);
     }
 

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use crate::local_resources::{EXPECT_ARRIVAL, Requester};
 use ha_xml::Document;
-use messaging::cluster::Kind;
+use messaging::cluster::DaemonType;
 use pcmk_types::Task;
 use sansio::edge::Level;
-use transition::{Action, ActionIx};
+use transition::{Action, ActionIndex};
 
 use super::transition::{Abort, ProbeBatch, Transition, is_no_wait, router, target};
 use crate::executors::Executors;
@@ -27,7 +27,7 @@ pub(crate) struct Dispatcher<'a> {
 }
 
 impl Dispatcher<'_> {
-    pub(crate) fn send_to_executor(&mut self, index: ActionIx) {
+    pub(crate) fn send_to_executor(&mut self, index: ActionIndex) {
         let Some((action, xml)) = self.with_key(index) else { return };
         let router = &self.transition.router_of(&action).to_owned();
         self.log_initiation(&action, router);
@@ -41,7 +41,7 @@ impl Dispatcher<'_> {
     }
 
     /// [CLAIM-12] Sends the target of a migration the parameters of the service that will arrive.
-    fn announce_arrival(&mut self, index: ActionIx) {
+    fn announce_arrival(&mut self, index: ActionIndex) {
         let Some((action, xml)) = self.with_key(index) else { return };
         let router = &self.transition.router_of(&action).to_owned();
         // Other versions would execute the action.
@@ -59,7 +59,7 @@ impl Dispatcher<'_> {
             return true;
         }
         let request = self.request(task, system::EXECUTOR, Some(router), xml);
-        self.nodes.send_text(self.rt, Some(router), Kind::LRMD, &request.text())
+        self.nodes.send_text(self.rt, Some(router), DaemonType::LRMD, &request.text())
     }
 
     /// [CTRL-59] Sends a node more probes than it may run at once.
@@ -84,7 +84,7 @@ impl Dispatcher<'_> {
         self.nodes.broadcast(self.rt, &request);
     }
 
-    pub(crate) fn send_to_controller(&mut self, index: ActionIx) {
+    pub(crate) fn send_to_controller(&mut self, index: ActionIndex) {
         let Some((action, xml)) = self.with_key(index) else { return };
         let (header, node) = (&action.header, target(&action));
         let (task, id) = (&header.operation, header.id);
@@ -107,7 +107,7 @@ impl Dispatcher<'_> {
     }
 
     /// Any controller may host the connection to a remote node, so all get the list.
-    pub(crate) fn broadcast_maintenance(&mut self, index: ActionIx) {
+    pub(crate) fn broadcast_maintenance(&mut self, index: ActionIndex) {
         let xml = self.transition.action(index).and_then(|action| self.transition.xml_of(action));
         let Some(xml) = xml else { return };
         let request = self.request("maintenance_nodes", system::CONTROLLER, None, &xml);
@@ -125,7 +125,7 @@ impl Dispatcher<'_> {
     }
 
     /// An action, and its XML with the transition key.
-    fn with_key(&self, index: ActionIx) -> Option<(Action, Document)> {
+    fn with_key(&self, index: ActionIndex) -> Option<(Action, Document)> {
         let action = self.transition.action(index)?;
         let mut xml = self.transition.xml_of(action)?;
         set_root(&mut xml, "transition-key", &self.transition.key_of(action));
@@ -137,7 +137,7 @@ impl Dispatcher<'_> {
         CrmMessage::request(self.rt, self.fsm, header).with_data(xml.root())
     }
 
-    fn fail_unsent(&mut self, index: ActionIx) {
+    fn fail_unsent(&mut self, index: ActionIndex) {
         self.transition.confirm(index, true);
         self.transition.abort(self.rt, self.fsm, Abort::restart("Action could not be sent"));
     }

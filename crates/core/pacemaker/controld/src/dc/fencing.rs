@@ -10,7 +10,7 @@ use pcmk_types::ExecStatus;
 use pcmk_types::score::INFINITY;
 use sansio::edge::Level;
 use sansio::{Mono, mutant};
-use transition::{Action, ActionIx, Next};
+use transition::{Action, ActionIndex, NextStep};
 
 use super::transition::{Abort, ActionRef, PlannedDown, Transition, is_unfencing, target};
 use crate::fsm::{Fsm, Signal};
@@ -146,8 +146,8 @@ impl FencingState {
 
 /// [CTRL-65] If no transition follows a failed fencing, this one executes the actions that do not
 /// depend on it. Otherwise an unrelated shutdown or recovery would stop halfway.
-fn abort_priority(next: Next, is_exhausted: bool) -> i32 {
-    let continues = next == Next::Wait
+fn abort_priority(next: NextStep, is_exhausted: bool) -> i32 {
+    let continues = next == NextStep::Wait
         && !mutant::active("CTRL-65/remove")
         && !(is_exhausted && mutant::active("CTRL-65/weaken"));
     if continues { 0 } else { INFINITY }
@@ -167,13 +167,13 @@ pub(crate) struct Fencing<'a> {
 
 impl Fencing<'_> {
     /// Executes a `stonith` action, which may also unfence.
-    pub(crate) fn request(&mut self, index: ActionIx) {
+    pub(crate) fn request(&mut self, index: ActionIndex) {
         let reference = self.transition.reference(index);
         if !self.link.is_ready() {
             self.state.queued.push(reference);
             return self.link.connect(self.rt, self.fsm);
         }
-        let Some(walk) = self.transition.walk().filter(|walk| walk.is_under_way(index)) else {
+        let Some(walk) = self.transition.walk().filter(|walk| walk.is_in_flight(index)) else {
             return;
         };
         let action = walk.action(index);
@@ -216,7 +216,7 @@ impl Fencing<'_> {
                     node.unwrap_or("a node")
                 );
                 self.rt.log(Level::Error, text);
-                self.fail_action(index, Next::Restart, None);
+                self.fail_action(index, NextStep::Restart, None);
             }
         }
         let level = if attempts % ATTEMPTS == 1 { Level::Notice } else { Level::Debug };
@@ -232,7 +232,7 @@ impl Fencing<'_> {
             if mutant::active("CTRL-28/weaken") {
                 self.transition.confirm(fence.action.index(), false);
             } else {
-                self.fail_action(fence.action.index(), Next::Restart, None);
+                self.fail_action(fence.action.index(), NextStep::Restart, None);
             }
         }
     }
@@ -288,14 +288,14 @@ impl Fencing<'_> {
     }
 
     /// The queued actions that belong to the current graph.
-    fn take_queued(&mut self) -> Vec<ActionIx> {
+    fn take_queued(&mut self) -> Vec<ActionIndex> {
         let queued = self.state.queued.drain(..);
         queued.filter(|action| self.transition.is_current(*action)).map(ActionRef::index).collect()
     }
 
     fn on_failure(
         &mut self,
-        index: ActionIx,
+        index: ActionIndex,
         target: &str,
         is_unfencing: bool,
         result: &FenceResult,
@@ -308,9 +308,9 @@ impl Fencing<'_> {
             self.state.retry_delay = Some(UNFENCING_RETRY);
         }
         let (level, next, consequence) = if gives_up {
-            (Level::Warning, Next::Wait, "giving up for now")
+            (Level::Warning, NextStep::Wait, "giving up for now")
         } else {
-            (Level::Notice, Next::Restart, "aborting transition")
+            (Level::Notice, NextStep::Restart, "aborting transition")
         };
         self.rt
             .log(level, format!("Fence operation for {target} failed: {result} ({consequence})"));
@@ -318,7 +318,7 @@ impl Fencing<'_> {
     }
 
     /// After `stonith-max-attempts` failures, fencing is not retried until something changes.
-    fn fail_action(&mut self, index: ActionIx, mut next: Next, target: Option<&str>) {
+    fn fail_action(&mut self, index: ActionIndex, mut next: NextStep, target: Option<&str>) {
         self.transition.confirm(index, true);
         let exhausted = self.state.failures.iter().find(|(name, count)| {
             **count >= self.options.fencing_max_attempts
@@ -327,13 +327,13 @@ impl Fencing<'_> {
         if let Some((name, count)) = exhausted {
             let text = format!("Too many failures ({count}) to fence {name}, giving up");
             self.rt.log(Level::Warning, text);
-            next = Next::Wait;
+            next = NextStep::Wait;
         }
         let fences_itself = self.options.panics_without_quorum && !self.nodes.is_quorate();
         if fences_itself && self.state.fallback != Fallback::Done {
             let text = "Stopping all resources because this partition could not fence itself";
             self.rt.log(Level::Warning, text);
-            (self.state.fallback, next) = (Fallback::Due, Next::Restart);
+            (self.state.fallback, next) = (Fallback::Due, NextStep::Restart);
         }
         let abort = Abort::new(next, "Stonith failed").by(target);
         self.transition.abort(

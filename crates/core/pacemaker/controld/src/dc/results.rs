@@ -13,7 +13,7 @@ use pcmk_types::score::{INFINITY, parse_score};
 use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::edge::Level;
 use sansio::mutant;
-use transition::{Action, Kind};
+use transition::{Action, ActionKind};
 
 use super::transition::{Abort, Transition, is_connection, target};
 use crate::fsm::{Fsm, Signal, State};
@@ -182,7 +182,7 @@ impl Results<'_> {
         }
         self.transition.confirm(index, true);
         self.abort(Abort::restart("Action lost"));
-        if action.header.kind != Kind::Resource || mutant::active("CTRL-23/weaken") {
+        if action.header.kind != ActionKind::Resource || mutant::active("CTRL-23/weaken") {
             return;
         }
         // Without an entry in the CIB, the scheduler would still see the action as pending.
@@ -248,7 +248,7 @@ impl Results<'_> {
         }
         let action = walk.action(index);
         // A resource's history must never confirm a fencing or a shutdown.
-        if action.header.kind != Kind::Resource {
+        if action.header.kind != ActionKind::Resource {
             let abort = Abort::restart("Resource result for a non-resource action");
             return self.abort(abort.by(result.key));
         }

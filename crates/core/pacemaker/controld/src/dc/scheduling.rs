@@ -25,8 +25,7 @@ use crate::runtime::{Exit, Runtime, Timer};
 use crate::watchdog::WatchdogCheck;
 
 /// The directory of the scheduler's saved inputs. The controller saves one there after a crash.
-#[deprecated = "later:FOLDER=SCHEDULER_INPUT_DIR"]
-pub const FOLDER: &str = "/var/lib/pacemaker/pengine";
+pub const SCHEDULER_INPUT_DIR: &str = "/var/lib/pacemaker/pengine";
 /// How long a calculation may take before another node gets the chance to be DC.
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// The delay if the scheduler asks for a recheck at a time that has passed.
@@ -97,7 +96,8 @@ impl Scheduler<'_> {
         };
         let configured = configured_nodes(cib);
         self.nodes.with_cache(|peers| peers.set_configured(&configured));
-        self.nodes.with_cache(|peers| peers.adopt_remotes(self.rt.now(), &remote_nodes_in(cib)));
+        self.nodes
+            .with_cache(|peers| peers.set_remotes_silently(self.rt.now(), &remote_nodes_in(cib)));
         self.watchdog.presume_from(cib, self.nodes.roster());
         let has_sbd = self.rt.machine().has_sbd();
         let view = DcView { now: self.rt.now(), fsm: self.fsm, nodes: self.nodes, has_sbd };
@@ -105,11 +105,11 @@ impl Scheduler<'_> {
         if self.fencing.must_stop_resources(self.nodes.is_quorate()) {
             sched_input::set_option(&mut observed.cib, "no-quorum-policy", "stop");
         }
-        let view = sched_model::View {
+        let view = sched_model::UnpackOptions {
             now: self.rt.epoch_s(),
             utc_offset_s: self.rt.now().utc_offset_s,
             patterns: self.rt.machine().patterns(),
-            ..sched_model::View::default()
+            ..sched_model::UnpackOptions::default()
         };
         let input = self.planner.prepare(observed.cib, view);
         self.absences.update(self.rt, cib, input.doubts.absences());
@@ -183,7 +183,7 @@ impl Scheduler<'_> {
         let Some(cib) = reply.output().filter(|cib| cib.is("cib")) else { return };
         let name = format!("pe-core-{}.bz2", self.transition.uuid());
         let text = format!(
-            "Saving the CIB to {FOLDER}/{name} because the scheduler disconnected during a \
+            "Saving the CIB to {SCHEDULER_INPUT_DIR}/{name} because the scheduler disconnected during a \
              calculation"
         );
         self.rt.log(Level::Notice, text);
@@ -200,7 +200,7 @@ impl Scheduler<'_> {
 
 pub(crate) fn on_save_failed(rt: &mut Runtime, errno: i32) {
     let text = format!(
-        "Could not save the CIB in {FOLDER} after the scheduler disconnected: errno {errno}"
+        "Could not save the CIB in {SCHEDULER_INPUT_DIR} after the scheduler disconnected: errno {errno}"
     );
     rt.log(Level::Error, text);
 }

@@ -17,7 +17,10 @@ use pcmk_types::{Task, key::transition_key};
 use planner::{Doubts, Guard, Holder};
 use sansio::edge::Level;
 use sansio::{Mono, mutant};
-use transition::{Action, ActionIx, Graph, Jobs, Kind, Next, Pass, Progress, ReadError, Walk};
+use transition::{
+    Action, ActionIndex, ActionKind, Graph, GraphExecution, JobCounts, NextStep, PassStatus,
+    ReadError, SynapseCounts,
+};
 
 pub(crate) use self::abort::Abort;
 use self::gate::Gate;
@@ -40,19 +43,19 @@ const RETRY: Duration = Duration::from_secs(1);
 pub(crate) enum PlannedDown {
     Fencing,
     /// The `do_shutdown` action.
-    Shutdown(ActionIx),
+    Shutdown(ActionIndex),
 }
 
 /// A reference to an action that may outlive its graph.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ActionRef {
     graph: u64,
-    index: ActionIx,
+    index: ActionIndex,
 }
 
 impl ActionRef {
     /// Meaningful only if [`Transition::is_current`].
-    pub(crate) fn index(self) -> ActionIx {
+    pub(crate) fn index(self) -> ActionIndex {
         self.index
     }
 }
@@ -62,7 +65,7 @@ pub(crate) struct PassResult {
     pub(crate) orders: Vec<Order>,
     /// The probes that go to the queue of each cluster node, after the orders.
     pub(crate) probes: BTreeMap<String, ProbeBatch>,
-    state: Pass,
+    state: PassStatus,
     /// The log lines for the end of the transition.
     report: Vec<String>,
 }
@@ -85,7 +88,7 @@ impl fmt::Display for GraphError {
 /// A graph, and the progress of its execution.
 #[derive(Debug)]
 struct Execution {
-    walk: Walk,
+    walk: GraphExecution,
     /// The graph as the scheduler wrote it. Nodes get their actions from it verbatim.
     xml: Document,
     elements: BTreeMap<u32, NodeId>,
@@ -93,14 +96,14 @@ struct Execution {
     source: String,
     reconnects: Reconnects,
     index: GraphIndex,
-    jobs: Jobs,
-    deadlines: BTreeMap<ActionIx, Mono>,
+    jobs: JobCounts,
+    deadlines: BTreeMap<ActionIndex, Mono>,
     /// Actions were pending after the last pass.
     is_busy: bool,
     /// Set by an abort: the time from which probes are no longer initiated either.
     probes_until: Option<Mono>,
     /// The pending probes that were sent to a queue and have not been recalled.
-    queued: BTreeSet<ActionIx>,
+    queued: BTreeSet<ActionIndex>,
     /// How often each node has returned probes. Each time halves its batches.
     returns: BTreeMap<String, u32>,
     guard: Guard,
@@ -129,7 +132,7 @@ impl Execution {
                 elements.entry(id).or_insert(action.id());
             }
         }
-        let walk = Walk::new(graph);
+        let walk = GraphExecution::new(graph);
         Ok(Self {
             reconnects: Reconnects::new(walk.graph(), doubts),
             index: GraphIndex::new(&walk),
@@ -137,7 +140,7 @@ impl Execution {
             xml,
             elements,
             source: reply.attr("crm-tgraph-in").unwrap_or("unknown").to_owned(),
-            jobs: Jobs::default(),
+            jobs: JobCounts::default(),
             deadlines: BTreeMap::new(),
             is_busy: false,
             probes_until: None,
@@ -148,12 +151,14 @@ impl Execution {
         })
     }
 
-    fn report(&self, state: Pass, progress: Progress) -> Vec<String> {
+    fn report(&self, state: PassStatus, progress: SynapseCounts) -> Vec<String> {
         let summary = || self.walk.summary(state, progress, &self.source);
         match state {
-            Pass::Active | Pass::Pending => Vec::new(),
-            Pass::Complete => vec![summary()],
-            Pass::Terminated => std::iter::once(summary()).chain(self.walk.lines()).collect(),
+            PassStatus::Active | PassStatus::Pending => Vec::new(),
+            PassStatus::Complete => vec![summary()],
+            PassStatus::Terminated => {
+                std::iter::once(summary()).chain(self.walk.log_lines()).collect()
+            }
         }
     }
 }
@@ -248,7 +253,7 @@ impl Transition {
 
     /// Deletes the placeholders for the remote probes that the current graph has left out.
     pub(crate) fn delete_obsolete_placeholders(&self, rt: &mut Runtime, cib: &mut CibLink) {
-        let graph = self.walk().filter(|walk| !walk.is_complete()).map(Walk::graph);
+        let graph = self.walk().filter(|walk| !walk.is_complete()).map(GraphExecution::graph);
         if let Some(xpath) = graph.and_then(|graph| placeholders::obsolete(graph, &self.doubts)) {
             cib.update(rt, CibRequest::delete_all(&xpath), "Deletion of empty resource histories");
         }
@@ -261,12 +266,12 @@ impl Transition {
         self.external_actions.clear();
     }
 
-    pub(crate) fn walk(&self) -> Option<&Walk> {
+    pub(crate) fn walk(&self) -> Option<&GraphExecution> {
         self.current.as_ref().map(|execution| &execution.walk)
     }
 
     pub(crate) fn is_complete(&self) -> bool {
-        self.walk().is_none_or(Walk::is_complete)
+        self.walk().is_none_or(GraphExecution::is_complete)
     }
 
     pub(crate) fn is_busy(&self) -> bool {
@@ -283,16 +288,16 @@ impl Transition {
         self.walk()?.graph().settings.recheck_by
     }
 
-    pub(crate) fn action(&self, index: ActionIx) -> Option<&Action> {
+    pub(crate) fn action(&self, index: ActionIndex) -> Option<&Action> {
         self.walk().map(|walk| walk.action(index))
     }
 
     /// The action with this ID from a transition key.
-    pub(crate) fn find(&self, id: i64) -> Option<ActionIx> {
+    pub(crate) fn find(&self, id: i64) -> Option<ActionIndex> {
         self.walk()?.find(u32::try_from(id).ok()?)
     }
 
-    pub(crate) fn reference(&self, index: ActionIx) -> ActionRef {
+    pub(crate) fn reference(&self, index: ActionIndex) -> ActionRef {
         ActionRef { graph: self.serial, index }
     }
 
@@ -319,7 +324,7 @@ impl Transition {
         let index = index
             .downing
             .get(node_id)
-            .find(|index| walk.is_under_way(*index) || walk.is_confirmed(*index))?;
+            .find(|index| walk.is_in_flight(*index) || walk.is_confirmed(*index))?;
         let is_fencing = walk.action(index).header.operation.eq_ignore_case(&Task::Stonith);
         Some(if is_fencing { PlannedDown::Fencing } else { PlannedDown::Shutdown(index) })
     }
@@ -345,7 +350,7 @@ impl Transition {
     }
 
     /// The action that cancels a recurring operation, on the node with this ID.
-    pub(crate) fn cancellation(&self, key: &str, node_id: Option<&str>) -> Option<ActionIx> {
+    pub(crate) fn cancellation(&self, key: &str, node_id: Option<&str>) -> Option<ActionIndex> {
         let Execution { walk, index, .. } = self.current.as_ref()?;
         index.cancellations.get(key).find(|at| {
             let place = walk.action(*at).header.node.as_ref();
@@ -377,7 +382,7 @@ impl Transition {
         let Execution { walk, reconnects, index, jobs, guard, .. } = execution;
         let configured = walk.graph().settings.batch_limit();
         let batch_limit = limits.throttle.batch_limit(configured, limits.active_nodes);
-        walk.limit_batch(batch_limit);
+        walk.set_batch_limit(batch_limit);
         let has_stopped_probing = execution.probes_until.is_some_and(|until| until <= now);
         // One node's queue could use up the whole batch limit.
         let queues_probes = limits.queues_probes
@@ -395,7 +400,7 @@ impl Transition {
             walk,
         );
         gate.spares_probes = execution.probes_until.is_some_and(|until| now < until);
-        let (state, progress) = walk.pass(&mut gate);
+        let (state, progress) = walk.run_pass(&mut gate);
         execution.refusals = std::mem::take(&mut gate.refusals);
         let (mut orders, probes) = gate.into_orders();
         execution.queued.extend(probes.values().flat_map(|batch| &batch.probes[batch.free..]));
@@ -407,21 +412,21 @@ impl Transition {
     }
 
     /// If the pass has ended the transition, logs that and returns what must happen next.
-    pub(crate) fn finish_pass(&mut self, rt: &mut Runtime, pass: PassResult) -> Option<Next> {
+    pub(crate) fn finish_pass(&mut self, rt: &mut Runtime, pass: PassResult) -> Option<NextStep> {
         // Pseudo-actions complete at once, and may have enabled further actions.
-        self.needs_pass |= pass.state == Pass::Active;
-        if matches!(pass.state, Pass::Active | Pass::Pending) {
+        self.needs_pass |= pass.state == PassStatus::Active;
+        if matches!(pass.state, PassStatus::Active | PassStatus::Pending) {
             return None;
         }
         for line in pass.report {
             rt.log(Level::Notice, line);
         }
-        for hold in self.doubts.holds().iter().filter(|_| pass.state == Pass::Terminated) {
+        for hold in self.doubts.holds().iter().filter(|_| pass.state == PassStatus::Terminated) {
             let (task, reason, remedy) = (hold.held.task(), &hold.reason, &hold.remedy);
             rt.log(Level::Warning, format!("A {task} action is held because {reason}. {remedy}"));
         }
         self.log_refusals(rt);
-        let (next, reason) = self.walk()?.next();
+        let (next, reason) = self.walk()?.next_step();
         let (number, reason) = (self.number(), reason.unwrap_or("unspecified reason"));
         rt.log(Level::Debug, format!("Transition {number} status: {next:?} - {reason}"));
         Some(next)
@@ -453,9 +458,9 @@ impl Transition {
     }
 
     /// Starts the timeout of a pending action, which allows for `cluster-delay` and a `wait` on its node.
-    pub(crate) fn await_result(&mut self, rt: &Runtime, index: ActionIx, wait: Duration) {
+    pub(crate) fn await_result(&mut self, rt: &Runtime, index: ActionIndex, wait: Duration) {
         let Some(Execution { walk, deadlines, .. }) = &mut self.current else { return };
-        if walk.is_under_way(index) {
+        if walk.is_in_flight(index) {
             let delay_ms = u64::from(walk.graph().settings.network_delay_ms());
             let timeout_ms = Some(walk.action(index).timeout_ms()).filter(|ms| *ms > 0);
             let total = Duration::from_millis(timeout_ms.unwrap_or(delay_ms) + delay_ms);
@@ -468,14 +473,14 @@ impl Transition {
     }
 
     /// One action whose timeout has expired.
-    pub(crate) fn pop_timed_out(&mut self, now: Mono) -> Option<ActionIx> {
+    pub(crate) fn pop_timed_out(&mut self, now: Mono) -> Option<ActionIndex> {
         let deadlines = &mut self.current.as_mut()?.deadlines;
         let (&index, _) = deadlines.iter().find(|(_, deadline)| **deadline <= now)?;
         deadlines.remove(&index).map(|_| index)
     }
 
     /// Records the completion of an action.
-    pub(crate) fn confirm(&mut self, index: ActionIx, has_failed: bool) {
+    pub(crate) fn confirm(&mut self, index: ActionIndex, has_failed: bool) {
         let Some(Execution { walk, jobs, deadlines, queued, guard, .. }) = &mut self.current else {
             return;
         };
@@ -484,8 +489,8 @@ impl Transition {
         }
         deadlines.remove(&index);
         queued.remove(&index);
-        if walk.is_under_way(index) && walk.action(index).header.kind == Kind::Resource {
-            jobs.ended(walk.action(index));
+        if walk.is_in_flight(index) && walk.action(index).header.kind == ActionKind::Resource {
+            jobs.on_confirmed(walk.action(index));
         }
         walk.confirm(index, has_failed);
         self.needs_pass = true;
@@ -503,18 +508,19 @@ impl Transition {
     /// [CLAIM-6] Whether the completed transition may have verified a claim. Only the probe's
     /// result shows whether the resource's parameters are current.
     pub(crate) fn has_probed_claims(&self) -> bool {
-        let has_probed =
-            |walk: &Walk| walk.actions().any(|(at, it)| it.is_probe() && walk.is_confirmed(at));
+        let has_probed = |walk: &GraphExecution| {
+            walk.actions().any(|(at, it)| it.is_probe() && walk.is_confirmed(at))
+        };
         self.has_claims && self.walk().is_some_and(has_probed)
     }
 
     /// Makes pending probes ready again, because their node has not started them.
-    pub(crate) fn take_back_probes(&mut self, rt: &mut Runtime, mut probes: Vec<ActionIx>) {
+    pub(crate) fn take_back_probes(&mut self, rt: &mut Runtime, mut probes: Vec<ActionIndex>) {
         let Some(Execution { walk, jobs, deadlines, queued, returns, .. }) = &mut self.current
         else {
             return;
         };
-        probes.retain(|index| walk.action(*index).is_probe() && walk.take_back(*index));
+        probes.retain(|index| walk.action(*index).is_probe() && walk.undo_initiation(*index));
         let Some(node) = probes.first().map(|index| router(walk.action(*index))) else { return };
         rt.log(
             Level::Info,
@@ -522,7 +528,7 @@ impl Transition {
         );
         *returns.entry(node.to_owned()).or_default() += 1;
         for index in probes {
-            jobs.ended(walk.action(index));
+            jobs.on_confirmed(walk.action(index));
             deadlines.remove(&index);
             queued.remove(&index);
         }
@@ -543,11 +549,11 @@ impl Transition {
         };
         let Some(Execution { walk, jobs, deadlines, .. }) = &mut self.current else { return };
         let id_of = |name: &str| nodes.id_of(name).map(|id| id.to_string());
-        let failed = walk.fail_on_except(node_id, shutdown, id_of);
+        let failed = walk.fail_actions_on_except(node_id, shutdown, id_of);
         for index in &failed {
             let action = walk.action(*index);
             if deadlines.remove(index).is_some() {
-                jobs.ended(action);
+                jobs.on_confirmed(action);
             }
             let (id, key) = (action.header.id, &action.header.key);
             let text =

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use messaging::ipc::{Codec, Flags};
-use pcmk_proto::attrd::{self, Failures, INSTANCE_ATTRIBUTES, Request, SERVICE, Sender};
+use pcmk_proto::attrd::{self, FailureFilter, INSTANCE_ATTRIBUTES, Request, SERVICE, Sender};
 use pcmk_types::Task;
 use sansio::edge::{Channel, Frame, Level};
 
@@ -87,7 +87,7 @@ impl AttrdLink {
         is_remote: bool,
     ) {
         let interval = action.filter(|(_, ms)| *ms > 0).map(|(_, ms)| format!("{ms}ms"));
-        let failures = Failures {
+        let failures = FailureFilter {
             node: Some(node),
             is_remote,
             rsc: Some(resource),

@@ -139,7 +139,7 @@ impl IpcLink {
     /// [IPC-4] Learns from a received frame whether large requests can be sent uncompressed.
     /// Compressing a large CIB blocks the event loop for hundreds of milliseconds.
     pub(crate) fn detect_multipart(&mut self, frame: &Frame) {
-        self.accepts_parts = messaging::ipc::is_marked(frame);
+        self.accepts_parts = messaging::ipc::sender_accepts_parts(frame);
     }
 
     /// Sends a request and returns its number.

@@ -102,7 +102,7 @@ impl LocalResources {
         origin: &'static str,
     ) -> EntryWriter<'_> {
         let metadata =
-            agent.needs_metadata_for(&op.action).then(|| self.metadata.find(&agent.key()));
+            agent.needs_metadata_for(&op.action).then(|| self.metadata.get(&agent.key()));
         EntryWriter {
             node: &self.host.name,
             origin,

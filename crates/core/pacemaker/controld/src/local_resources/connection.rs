@@ -176,7 +176,7 @@ impl LocalResources {
     }
 
     /// Runs an alert agent for an event on a remote node, see [`Output::Alert`].
-    pub(crate) fn run_alert(&mut self, invocation: &agents::alerts::Order) {
+    pub(crate) fn run_alert(&mut self, invocation: &agents::alerts::AlertInvocation) {
         if self.link.state != State::Off {
             self.link.alert(&mut self.out, invocation);
         }

@@ -8,7 +8,7 @@ use pcmk_types::key::{
     last_entry_id, last_failure_id, notify_key, op_key, unplanned_transition_key,
 };
 use pcmk_types::{ExecStatus, FeatureSet, Task, ocf};
-use sched_model::digest::{filtered, of_exactly, of_parameters};
+use sched_model::digest::{filter_parameters, operation_digest, unfiltered_digest};
 
 use crate::local_resources::op::{Op, Parameters};
 
@@ -103,7 +103,7 @@ impl EntryWriter<'_> {
             times: (times != Times::default() || op.changed_s != 0).then_some(times),
             migration: ["migrate_source", "migrate_target"]
                 .map(|end| op.meta(end).filter(|_| migrates)),
-            digest: Some(&of_parameters(all)),
+            digest: Some(&operation_digest(all)),
         };
         record.write(xml.document_mut(), history)
     }
@@ -165,14 +165,15 @@ fn digests(op: &Op, metadata: &Metadata, dc_feature_set: &str) -> Vec<(&'static 
             matching_parameters(metadata, |parameter| needs_restart(metadata, parameter));
         let values =
             chosen.iter().filter_map(|parameter| op.parameters.get_key_value(&parameter.name));
-        let digest = of_exactly(values.map(|(name, value)| (name.as_str(), value.as_str())));
+        let digest = unfiltered_digest(values.map(|(name, value)| (name.as_str(), value.as_str())));
         all.push(("op-force-restart", name_list(&chosen)));
         all.push(("op-restart-digest", digest));
     }
     let private = matching_parameters(metadata, |parameter| parameter.private);
     if !private.is_empty() {
         let public = public_parameters(op, metadata, dc_feature_set);
-        let digest = of_exactly(public.iter().map(|(name, value)| (name.as_str(), value.as_str())));
+        let digest =
+            unfiltered_digest(public.iter().map(|(name, value)| (name.as_str(), value.as_str())));
         all.push(("op-secure-params", name_list(&private)));
         all.push(("op-secure-digest", digest));
     }
@@ -183,7 +184,7 @@ fn needs_restart(metadata: &Metadata, parameter: &Parameter) -> bool {
     if metadata.supports_reload_agent() {
         return !parameter.reloadable;
     }
-    parameter.uniqueness == Uniqueness::Alone
+    parameter.uniqueness == Uniqueness::Unique
 }
 
 /// The parameters that match, in the reverse order of the metadata, as upstream lists them.
@@ -209,7 +210,8 @@ fn name_list(parameters: &[&Parameter]) -> String {
 /// ones. Before it, they are only the public ones that the metadata lists.
 fn public_parameters(op: &Op, metadata: &Metadata, dc_feature_set: &str) -> Parameters {
     let is_new = FeatureSet::parse(dc_feature_set).has_full_secure_digest();
-    let mut public = if is_new { filtered(op.parameters.clone()) } else { Parameters::new() };
+    let mut public =
+        if is_new { filter_parameters(op.parameters.clone()) } else { Parameters::new() };
     for parameter in &metadata.parameters {
         match op.parameters.get(&parameter.name) {
             Some(value) if !parameter.private => {

@@ -143,7 +143,7 @@ impl LocalResources {
         if !task.is_reload() {
             return task;
         }
-        let known = self.metadata.find(&agent.key());
+        let known = self.metadata.get(&agent.key());
         let is_old = known.is_some_and(agents::Metadata::supports_legacy_reload);
         if is_old { Task::Reload } else { Task::ReloadAgent }
     }

@@ -148,7 +148,11 @@ impl Link {
         );
     }
 
-    pub(crate) fn alert(&mut self, out: &mut VecDeque<Output>, invocation: &agents::alerts::Order) {
+    pub(crate) fn alert(
+        &mut self,
+        out: &mut VecDeque<Output>,
+        invocation: &agents::alerts::AlertInvocation,
+    ) {
         let timeout_ms = i32::try_from(invocation.timeout_ms).unwrap_or(i32::MAX);
         let (id, path, variables) = (&invocation.id, &invocation.path, &invocation.variables);
         let request = Request::Alert { id, path, timeout_ms, variables };

@@ -7,7 +7,7 @@ use agents::standard::{Agent as AgentProgram, Standard};
 use agents::{AgentName, Metadata, Standard as MetadataStandard, linux_ha};
 use pcmk_types::Task;
 use sansio::Now;
-use sansio::edge::{Care, Child, ChildEvent, Level, Spawn};
+use sansio::edge::{Child, ChildEvent, Level, Spawn, SpawnOptions};
 
 use crate::local_resources::invoke::RequestKind;
 use crate::local_resources::op::{Agent, Op};
@@ -53,7 +53,7 @@ impl LocalResources {
     /// Whether an action calls for a metadata query: if nothing is cached, and at each start,
     /// because the agent may have been replaced.
     pub(crate) fn should_query_metadata(&self, agent: &Agent, task: &Task) -> bool {
-        let is_stale = *task == Task::Start || self.metadata.find(&agent.key()).is_none();
+        let is_stale = *task == Task::Start || self.metadata.get(&agent.key()).is_none();
         agent.needs_metadata_for(task) && is_stale
     }
 
@@ -102,7 +102,7 @@ impl LocalResources {
             Some(Standard::Ocf) if is_plain(&agent.name) && is_plain(provider) => {
                 let program = AgentProgram { standard: Standard::Ocf, provider, name: &agent.name };
                 let (env, _) = program.environment(&self.places, &agent.name, &[]);
-                (program.programs(&self.places), vec![Task::MetaData.to_string()], "", env)
+                (program.candidate_paths(&self.places), vec![Task::MetaData.to_string()], "", env)
             }
             Some(Standard::Stonith) if linux_ha::is_plugin(&agent.name) => {
                 // cluster-glue passes the name of an external plugin to a shell.
@@ -129,7 +129,7 @@ impl LocalResources {
             stdin: stdin.as_bytes().to_vec(),
             timeout_ms: TIMEOUT_MS,
             stdout_max: MAX_METADATA_BYTES,
-            care: Care::default(),
+            options: SpawnOptions::default(),
         };
         names.into_iter().map(spawn).collect()
     }
@@ -143,10 +143,10 @@ impl LocalResources {
         let label = label.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(":");
         match parse_output(standard, event) {
             Ok(parsed) => {
-                for warning in parsed.complaints {
+                for warning in parsed.warnings {
                     self.log(Level::Debug, format!("{label}: {warning}"));
                 }
-                self.metadata.keep(agent, parsed.metadata);
+                self.metadata.insert(agent, parsed.metadata);
             }
             Err(why) => {
                 let text = format!("Unable to update metadata for {label}: {why}");
@@ -212,11 +212,11 @@ enum QueryError {
 fn parse_output(
     standard: MetadataStandard,
     event: &ChildEvent,
-) -> Result<agents::Read, QueryError> {
+) -> Result<agents::ParsedMetadata, QueryError> {
     match event {
-        ChildEvent::Exited { code: 0, said } => {
+        ChildEvent::Exited { code: 0, output: said } => {
             let text = String::from_utf8_lossy(&said.stdout);
-            Ok(Metadata::read(standard, &text)?)
+            Ok(Metadata::parse(standard, &text)?)
         }
         ChildEvent::Exited { code, .. } => Err(QueryError::Exited(*code)),
         ChildEvent::Signalled { signal, .. } => Err(QueryError::Signalled(*signal)),

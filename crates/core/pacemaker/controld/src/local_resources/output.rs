@@ -52,7 +52,7 @@ pub(crate) enum Output {
     },
     /// Alert agents run on the cluster node, so pass this to that node's
     /// [`run_alert`](super::LocalResources::run_alert).
-    Alert(agents::alerts::Order),
+    Alert(agents::alerts::AlertInvocation),
     /// Send a request to the CIB manager, and pass the result to
     /// [`on_cib_reply`](super::LocalResources::on_cib_reply).
     Cib(CibRequest),

@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use agents::Cache;
-use agents::alerts::{Alert, Event, Moment};
-use agents::standard::Places;
+use agents::MetadataCache;
+use agents::alerts::{Alert, Event, Timestamp};
+use agents::standard::AgentSettings;
 use claims::Ledger;
 use ha_xml::{Document, NodeRef};
 use pcmk_proto::executor::{HAS_CLAIMS, Reply};
 use pcmk_types::Task;
 use pcmk_types::codes::LegacyCode;
-use pcmk_types::time::{Here, Time};
+use pcmk_types::time::{LocalClock, Time};
 use sansio::Now;
 use sansio::edge::Level;
 
@@ -125,7 +125,7 @@ pub(crate) struct LocalResources {
     /// The node of this controller. It differs from `node` if that is a remote node.
     pub(crate) host: Node,
     pub(crate) controller_state: ControllerState,
-    pub(crate) places: Places,
+    pub(crate) places: AgentSettings,
     pub(crate) link: Link,
     pub(crate) registered: BTreeMap<String, Registration>,
     /// The requests that cannot be executed yet, in the order of their arrival.
@@ -148,7 +148,7 @@ pub(crate) struct LocalResources {
     pub(crate) executor_is_new: bool,
     /// The deletions that wait for a running action to complete.
     pub(crate) deletions: Vec<Deletion>,
-    pub(crate) metadata: Cache,
+    pub(crate) metadata: MetadataCache,
     pub(crate) metadata_queries: RunningQueries,
     pub(crate) cib_requests: CibRequests,
     /// The call ID of the latest action on a connection resource.
@@ -169,11 +169,11 @@ impl LocalResources {
     pub(crate) fn reached_from(host: Node, node: Node) -> Self {
         let root = "/usr/lib/ocf".to_owned();
         let path = ("PATH".to_owned(), "/sbin:/bin:/usr/sbin:/usr/bin".to_owned());
-        let places = Places {
+        let places = AgentSettings {
             ocf_path: format!("{root}/resource.d"),
             ocf_root: root,
             environment: vec![path],
-            ..Places::default()
+            ..AgentSettings::default()
         };
         Self {
             node,
@@ -193,7 +193,7 @@ impl LocalResources {
             executor_keeps_claims: false,
             executor_is_new: false,
             deletions: Vec::new(),
-            metadata: Cache::default(),
+            metadata: MetadataCache::default(),
             metadata_queries: RunningQueries::default(),
             cib_requests: CibRequests::default(),
             last_connection_call: 0,
@@ -358,14 +358,14 @@ impl LocalResources {
         if (self.link.state == State::Off && !self.node.is_remote) || self.alerts.is_empty() {
             return;
         }
-        let here = Here { epoch_s: seconds(now), utc_offset_s: now.utc_offset_s };
+        let here = LocalClock { epoch_s: seconds(now), utc_offset_s: now.utc_offset_s };
         let microseconds = now.wall.0.rem_euclid(1_000_000_000) / 1000;
-        let moment = Moment {
+        let moment = Timestamp {
             time: Time::at(here),
             microseconds: u32::try_from(microseconds).unwrap_or(0),
-            zone: &agents::alerts::zone(Time::at(here), self.zone_name),
+            zone: &agents::alerts::zone_abbreviation(Time::at(here), self.zone_name),
         };
-        for invocation in agents::alerts::orders(&self.alerts, event, &moment) {
+        for invocation in agents::alerts::alert_invocations(&self.alerts, event, &moment) {
             self.log(Level::Info, invocation.log_line(event));
             if self.node.is_remote {
                 self.out.push_back(Output::Alert(invocation));

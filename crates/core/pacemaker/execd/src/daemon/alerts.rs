@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use agents::standard::{Action, Standard, ended};
+use agents::standard::{ActionContext, Standard, interpret_exit};
 use pcmk_types::ExecStatus;
-use sansio::edge::{Care, ChildEvent, Conn, Level, Output, Spawn};
+use sansio::edge::{ChildEvent, Conn, Level, Output, Spawn, SpawnOptions};
 
 use super::errno::{EINVAL, ENOBUFS};
 use super::{ChildOwner, Executor};
@@ -102,7 +102,7 @@ impl Executor {
             stdin: Vec::new(),
             timeout_ms: timeout_ms.unwrap_or(u64::MAX),
             stdout_max: 0,
-            care: Care { user: self.config.cluster_user, ..Care::default() },
+            options: SpawnOptions { user: self.config.cluster_user, ..SpawnOptions::default() },
         }));
         self.alerts.running.insert(number, alert);
         debug_assert!(
@@ -120,14 +120,14 @@ impl Executor {
 
     pub(super) fn on_alert_exit(&mut self, number: u64, event: &ChildEvent) {
         let Some(alert) = self.alerts.running.remove(&number) else { return };
-        let action = Action {
+        let action = ActionContext {
             standard: Standard::Ocf,
             name: "",
             program: &alert.path,
             timeout_ms: alert.timeout_ms.into(),
             kind: "Alert agent",
         };
-        let outcome = ended(action, event);
+        let outcome = interpret_exit(action, event);
         let (id, client) = (&alert.id, &alert.client);
         match (event, outcome.status) {
             (ChildEvent::Exited { code: 0, .. }, _) => {

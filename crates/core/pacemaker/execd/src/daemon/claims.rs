@@ -11,7 +11,7 @@ use claims::{Agent, Call, Ledger, State};
 use ha_xml::Document;
 use pcmk_proto::xml::XmlBuilder;
 use sansio::edge::{
-    FileError, FileFound, FileStep, FilesId, FilesOutcome, Lane, Level, Output, Print,
+    FileError, FileStep, FileStepResult, FilesId, FilesOutcome, Fingerprint, Lane, Level, Output,
 };
 use sansio::{Now, mutant};
 
@@ -137,13 +137,13 @@ impl Executor {
         let Some(next) = self.claims.programs.remove(&id) else { return };
         self.log_storage_failure(outcome.as_ref().err().map(|failed| failed.error));
         match (next, outcome.unwrap_or_default().pop()) {
-            (Continuation::ReadFiles, Some(FileFound::Listed(files))) => {
+            (Continuation::ReadFiles, Some(FileStepResult::Listed(files))) => {
                 for name in files.into_iter().map(|file| file.name) {
                     let read = FileStep::Read { name: name.clone(), max: MAX_FILE_BYTES };
                     self.run_program(vec![read], Continuation::Restore(name));
                 }
             }
-            (Continuation::Restore(name), Some(FileFound::Content(Some(bytes)))) => {
+            (Continuation::Restore(name), Some(FileStepResult::Content(Some(bytes)))) => {
                 self.restore_claim(&name, &bytes);
             }
             (Continuation::ReadFiles | Continuation::Restore(_), _) => {}
@@ -209,6 +209,6 @@ fn agent_of(op: &Op) -> Agent {
 fn file_name(rsc: &str) -> String {
     let plain = rsc.chars().filter(|c| c.is_ascii_alphanumeric() || "-_.".contains(*c));
     let mut name: String = FILE_PREFIX.chars().chain(plain.take(64)).collect();
-    let _ = write!(name, "-{:016x}", Print::of(rsc.as_bytes()).hash);
+    let _ = write!(name, "-{:016x}", Fingerprint::of(rsc.as_bytes()).hash);
     name
 }

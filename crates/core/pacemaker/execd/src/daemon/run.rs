@@ -3,10 +3,10 @@
 
 use std::time::Duration;
 
-use agents::standard::{self, Action, Outcome, Standard};
+use agents::standard::{self, ActionContext, Outcome, Standard};
 use pcmk_types::key::op_key;
 use pcmk_types::{ExecStatus, Task, ocf};
-use sansio::edge::{Care, ChildEvent, Level, Output, Spawn};
+use sansio::edge::{ChildEvent, Level, Output, Spawn, SpawnOptions};
 use sansio::{Now, mutant};
 
 use super::claims::Continuation;
@@ -171,7 +171,7 @@ impl Executor {
         let Some(op) = self.ops.get(&id) else { return };
         let Some(agent) = op.agent.resolve() else { return };
         let places = &self.config.places;
-        let programs = agent.programs(places);
+        let programs = agent.candidate_paths(places);
         let Some(program) = programs.get(op.program_index).cloned() else {
             let reason = format!("{}: No such file or directory", agent.name);
             let outcome = Outcome::failed(ocf::NOT_INSTALLED, ExecStatus::NotInstalled, reason);
@@ -183,13 +183,13 @@ impl Executor {
             let plain = secrets.drain(..);
             env.extend(plain.map(|secret| (secret.variable, standard::SECRET.to_owned())));
         }
-        let care = Care {
+        let care = SpawnOptions {
             stderr_max: MAX_OUTPUT_BYTES,
             user: None,
             secrets,
-            secrets_in_input: false,
-            spares_group: op.kills_leader_only(),
-            recorded_as: Some(op_key(&op.rsc, &op.action, op.interval_ms)),
+            secrets_on_stdin: false,
+            kill_leader_only: op.kills_leader_only(),
+            registry_name: Some(op_key(&op.rsc, &op.action, op.interval_ms)),
         };
         let timeout_ms = match u64::try_from(op.timeout_ms) {
             Ok(0) | Err(_) => u64::MAX,
@@ -204,7 +204,7 @@ impl Executor {
             stdin: Vec::new(),
             timeout_ms,
             stdout_max: MAX_OUTPUT_BYTES,
-            care,
+            options: care,
         }));
     }
 
@@ -213,7 +213,7 @@ impl Executor {
     pub(super) fn on_agent_exit(&mut self, now: Now, id: OpId, event: &ChildEvent) {
         let Some(op) = self.ops.get_mut(&id) else { return };
         let Some(agent) = op.agent.resolve() else { return };
-        let programs = agent.programs(&self.config.places);
+        let programs = agent.candidate_paths(&self.config.places);
         if let ChildEvent::SpawnFailed { found: false, errno: 2 } = event
             && op.program_index + 1 < programs.len()
         {
@@ -234,9 +234,9 @@ impl Executor {
     pub(super) fn complete_from_exit(&mut self, now: Now, id: OpId, event: &ChildEvent) {
         let Some(op) = self.ops.get_mut(&id) else { return };
         let Some(agent) = op.agent.resolve() else { return };
-        let programs = agent.programs(&self.config.places);
+        let programs = agent.candidate_paths(&self.config.places);
         let program = programs.get(op.program_index).map_or(agent.name, String::as_str);
-        let action = Action {
+        let action = ActionContext {
             standard: agent.standard,
             name: agent.standard.action(&op.action).as_str(),
             // A missing OCF agent is reported by its name, not by the last path that was tried.
@@ -244,7 +244,7 @@ impl Executor {
             timeout_ms: i64::from(op.timeout_ms),
             kind: "Resource agent",
         };
-        let mut outcome = standard::ended(action, event);
+        let mut outcome = standard::interpret_exit(action, event);
         if let (true, ChildEvent::Signalled { .. }) = (op.cancelled, event) {
             // The executor killed the agent to cancel it, which is not a failure.
             outcome.exit = ocf::OK;
@@ -285,14 +285,14 @@ impl Executor {
         let text =
             format!("Considering {name} unconfigured because unable to load CIB secrets: {why}");
         self.log(Level::Error, text);
-        let action = Action {
+        let action = ActionContext {
             standard: Standard::Ocf,
             name: "",
             program: "",
             timeout_ms: 0,
             kind: "Resource agent",
         };
-        self.complete_op(now, id, standard::ended(action, event));
+        self.complete_op(now, id, standard::interpret_exit(action, event));
     }
 
     /// Logs the last lines of what an agent wrote. The controller logs a failed action's output

@@ -6,11 +6,11 @@ mod claims;
 mod fencing;
 mod units;
 
-use agents::standard::Places;
+use agents::standard::AgentSettings;
 use ha_xml::Document;
 use messaging::ipc::{Codec, Flags};
 use sansio::edge::{
-    Channel, Child, ChildEvent, Conn, Credentials, Frame, Input, Output, Said, Spawn, User,
+    Channel, Child, ChildEvent, ChildOutput, Conn, Credentials, Frame, Input, Output, Spawn, User,
 };
 use sansio::{Core, Mono, NoJob, Now, Wall};
 
@@ -38,7 +38,7 @@ impl Bench {
     fn with(configure: fn(&mut Config), start: impl FnOnce(&mut Self)) -> Self {
         let codec = Codec::default();
         let mut config = Config {
-            places: Places {
+            places: AgentSettings {
                 ocf_path: "/ocf:/more".into(),
                 ocf_root: "/usr/lib/ocf".into(),
                 secrets: "/secrets".into(),
@@ -161,7 +161,7 @@ impl Bench {
     }
 
     fn exit_agent(&mut self, child: Child, code: i32) {
-        let event = ChildEvent::Exited { code, said: Said::default() };
+        let event = ChildEvent::Exited { code, output: ChildOutput::default() };
         self.input(Input::Child { child, event });
     }
 

@@ -16,7 +16,7 @@ use std::time::Duration;
 use agents::standard::Outcome;
 use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::{
-    ChildEvent, Level, Output, UnitAnswer, UnitCall, UnitId, UnitRefusal, UnitState, UnitVerb,
+    ChildEvent, Level, Output, UnitAnswer, UnitCall, UnitError, UnitId, UnitState, UnitVerb,
 };
 use sansio::{Mono, Now};
 
@@ -93,8 +93,8 @@ impl Executor {
         let agent = &op.agent.name;
         let Some(action) = op.unit.as_mut() else { return };
         let verb = match action.goal {
-            _ if action.accepted_at.is_some() || action.may_be_script => UnitVerb::Look,
-            Goal::Status => UnitVerb::Look,
+            _ if action.accepted_at.is_some() || action.may_be_script => UnitVerb::Status,
+            Goal::Status => UnitVerb::Status,
             Goal::Start => UnitVerb::Start { drop_in: drop_in(agent, &action.unit) },
             Goal::Stop => UnitVerb::Stop,
             Goal::Restart => UnitVerb::Restart,
@@ -126,7 +126,7 @@ impl Executor {
         if cancelled && action.goal == Goal::Status {
             return self.complete_unit_action(now, id, Outcome::default());
         }
-        if !matches!(answer, UnitAnswer::Refused(UnitRefusal::Unreachable(_))) {
+        if !matches!(answer, UnitAnswer::Refused(UnitError::Unreachable(_))) {
             action.unreachable_since = None;
         }
         self.has_systemd |= matches!(answer, UnitAnswer::Accepted | UnitAnswer::State(_));
@@ -136,17 +136,17 @@ impl Executor {
                 self.send_unit_call(now, id);
             }
             UnitAnswer::State(state) => self.on_unit_state(now, id, &state),
-            UnitAnswer::Refused(UnitRefusal::Unreachable(why)) => {
+            UnitAnswer::Refused(UnitError::Unreachable(why)) => {
                 self.on_systemd_unreachable(now, id, &why);
             }
-            UnitAnswer::Refused(UnitRefusal::NoAnswer) => self.on_unit_timeout(now, id),
-            UnitAnswer::Refused(UnitRefusal::NoName(why)) => {
+            UnitAnswer::Refused(UnitError::Timeout) => self.on_unit_timeout(now, id),
+            UnitAnswer::Refused(UnitError::InvalidName(why)) => {
                 self.on_invalid_unit_name(now, id, &why);
             }
-            UnitAnswer::Refused(UnitRefusal::NoSuchUnit(why)) => {
+            UnitAnswer::Refused(UnitError::NoSuchUnit(why)) => {
                 self.on_no_such_unit(now, id, &why);
             }
-            UnitAnswer::Refused(UnitRefusal::Other(why)) => {
+            UnitAnswer::Refused(UnitError::Other(why)) => {
                 self.log(Level::Warning, format!("{}: {why}", self.unit_label(id)));
                 let reason = "Unable to invoke systemd DBus method";
                 let failed = Outcome::failed(ocf::UNKNOWN_ERROR, ExecStatus::Error, reason);

@@ -17,7 +17,7 @@ mod daemon;
 mod message;
 mod record;
 
-use sansio::edge::{ListenerId, Who};
+use sansio::edge::{ListenerId, Principal};
 
 pub use config::{Config, encode_sbd_timeout};
 pub use daemon::Remoted;
@@ -41,7 +41,7 @@ pub const PROXIED_SERVICES: [(&str, &str); 6] = [
 
 /// The user that [`sansio::edge::Output::Allow`] admits while a controller is connected. While
 /// even root is not admitted, the driver refuses every client of the proxied services.
-pub const PROXY_GATE: Who = Who::User(0);
+pub const PROXY_GATE: Principal = Principal::User(0);
 
 /// The service that only sbd may connect to. Tools conclude from its refusal that they run on a
 /// remote node.

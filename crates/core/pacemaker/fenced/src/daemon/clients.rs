@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use messaging::ipc::{Clients, Flags, Text, Users, acknowledgement};
+use messaging::ipc::{Clients, Flags, IpcMessage, Users, acknowledgement};
 use pcmk_proto::fencer::{Message, options};
 use pcmk_types::codes::ExitCode;
 use sansio::edge::{Conn, Credentials, Frame, Level, Output};
 
 use super::{Outputs, log};
-use crate::engine::{Client, Notice};
+use crate::engine::{Client, NotificationKind};
 
 /// A client's request that [`Sessions`] cannot handle itself.
 pub(super) enum ClientRequest {
@@ -24,7 +24,7 @@ struct Session {
     name: Option<String>,
     /// The IPC ID of the synchronous request that is waiting for its response.
     pending_request: Option<i32>,
-    subscriptions: Vec<Notice>,
+    subscriptions: Vec<NotificationKind>,
 }
 
 pub(super) struct Sessions {
@@ -104,7 +104,7 @@ impl Sessions {
     }
 
     /// Sends a notification to the clients that have subscribed to its kind.
-    pub(super) fn notify(&mut self, kind: Notice, text: &str, out: &mut Outputs) {
+    pub(super) fn notify(&mut self, kind: NotificationKind, text: &str, out: &mut Outputs) {
         let subscribers =
             self.by_conn.iter().filter(|(_, session)| session.subscriptions.contains(&kind));
         let conns: Vec<Conn> = subscribers.map(|(conn, _)| *conn).collect();
@@ -116,7 +116,7 @@ impl Sessions {
     fn on_request(
         &mut self,
         conn: Conn,
-        text: &Text,
+        text: &IpcMessage,
         message: Message,
         out: &mut Outputs,
     ) -> Option<ClientRequest> {
@@ -134,7 +134,7 @@ impl Sessions {
             Some("register") => {
                 let mut reply = Message::new("reply");
                 reply.set("st_op", "register").set("st_clientid", &client.id);
-                self.respond(conn, text.id, &reply.text(), out);
+                self.respond(conn, text.id, &reply.to_xml(), out);
                 None
             }
             Some("st_notify") => {
@@ -155,7 +155,7 @@ impl Sessions {
     fn acknowledge(
         &mut self,
         conn: Conn,
-        text: &Text,
+        text: &IpcMessage,
         tag: &str,
         status: ExitCode,
         out: &mut Outputs,
@@ -195,12 +195,14 @@ impl Sessions {
 
 impl Session {
     fn update_subscriptions(&mut self, message: &Message) {
-        if let Some(kind) = message.attr("st_notify_activate").and_then(Notice::from_name)
+        if let Some(kind) = message.attr("st_notify_activate").and_then(NotificationKind::from_name)
             && !self.subscriptions.contains(&kind)
         {
             self.subscriptions.push(kind);
         }
-        if let Some(kind) = message.attr("st_notify_deactivate").and_then(Notice::from_name) {
+        if let Some(kind) =
+            message.attr("st_notify_deactivate").and_then(NotificationKind::from_name)
+        {
             self.subscriptions.retain(|subscribed| *subscribed != kind);
         }
     }

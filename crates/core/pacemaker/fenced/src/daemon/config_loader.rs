@@ -5,13 +5,13 @@ use sansio::edge::{Level, Output};
 use sansio::{JobId, JobSlot, Now};
 
 use super::{Outputs, log};
-use crate::engine::{Configured, Engine};
-use crate::read_config::{ReadConfigError, Reading};
+use crate::engine::{Engine, FencingConfig};
+use crate::read_config::{ReadConfigError, ReadConfigJob};
 
 /// At most one job runs at a time. Changes during a job cause one further job.
 #[derive(Default)]
 pub(super) struct ConfigLoader {
-    patterns: Option<&'static dyn sched_model::Patterns>,
+    patterns: Option<&'static dyn sched_model::RegexMatcher>,
     job: JobSlot,
     /// Whether the configuration has changed since the latest job started.
     is_outdated: bool,
@@ -20,7 +20,7 @@ pub(super) struct ConfigLoader {
 }
 
 impl ConfigLoader {
-    pub(super) fn set_patterns(&mut self, patterns: &'static dyn sched_model::Patterns) {
+    pub(super) fn set_patterns(&mut self, patterns: &'static dyn sched_model::RegexMatcher) {
         self.patterns = Some(patterns);
     }
 
@@ -42,10 +42,10 @@ impl ConfigLoader {
         engine: &mut Engine,
         out: &mut Outputs,
     ) {
-        let job = Reading {
+        let job = ReadConfigJob {
             cib: cib.snapshot(),
             patterns: self.patterns,
-            own: engine.own().to_owned(),
+            node_name: engine.node_name().to_owned(),
             now: now.wall.0.div_euclid(1_000_000_000),
             utc_offset_s: now.utc_offset_s,
             sbd_timeout_ms,
@@ -60,7 +60,7 @@ impl ConfigLoader {
         &mut self,
         now: Now,
         id: JobId,
-        outcome: Result<Configured, ReadConfigError>,
+        outcome: Result<FencingConfig, ReadConfigError>,
         engine: Option<&mut Engine>,
         out: &mut Outputs,
     ) {
@@ -83,7 +83,7 @@ impl ConfigLoader {
             }
         }
         if let Some(engine) = engine {
-            engine.configured(now, outcome.ok());
+            engine.apply_config(now, outcome.ok());
         }
     }
 }

@@ -3,7 +3,7 @@
 use pcmk_proto::fencer::SERVICE;
 
 use super::*;
-use messaging::ipc::{Codec, Flags, Text};
+use messaging::ipc::{Codec, Flags, IpcMessage};
 use pcmk_types::codes::ExitCode;
 use sansio::Wall;
 use sansio::edge::{Channel, Credentials, Reset};
@@ -36,12 +36,12 @@ impl Harness {
             codec,
             cluster_uid: Some(189),
             settings: Settings {
-                own: String::new(),
+                node_name: String::new(),
                 pid: 1,
-                alone: true,
+                stand_alone: true,
                 environment: Vec::new(),
                 seed: 1,
-                matches: |_, _| None,
+                pattern_matcher: |_, _| None,
                 sbd_timeout_ms: None,
             },
             reset: Reset::Reboot,
@@ -59,18 +59,18 @@ impl Harness {
     }
 
     /// Sends a request, and returns the messages that this client receives, with their channels.
-    fn send(&mut self, conn: Conn, text: &str) -> Vec<(Channel, Text)> {
+    fn send(&mut self, conn: Conn, text: &str) -> Vec<(Channel, IpcMessage)> {
         self.sent += 1;
         let frame = self.codec.request(self.sent, Flags::CLIENT_RESPONSE, text.as_bytes());
         self.send_frame(conn, frame.expect("short"))
     }
 
-    fn send_frame(&mut self, conn: Conn, frame: Frame) -> Vec<(Channel, Text)> {
+    fn send_frame(&mut self, conn: Conn, frame: Frame) -> Vec<(Channel, IpcMessage)> {
         self.fencer.handle(NOW, Input::Frame { conn, frame });
         self.received(conn)
     }
 
-    fn received(&mut self, client: Conn) -> Vec<(Channel, Text)> {
+    fn received(&mut self, client: Conn) -> Vec<(Channel, IpcMessage)> {
         let mut received = Vec::new();
         while let Some(output) = self.fencer.poll_output() {
             if let Output::Frame { conn, frame } = output
@@ -106,7 +106,7 @@ fn a_client_is_given_its_id() {
     let received = harness.send(ROOT, "<stonith_command t='stonith-ng' st_op='register'/>");
     let [(Channel::Response, response)] = &received[..] else { panic!("{received:?}") };
     let response = Message::parse(&response.text).expect("XML");
-    assert!(response.attr("st_clientid").is_some_and(|id| !id.is_empty()), "{}", response.text());
+    assert!(response.attr("st_clientid").is_some_and(|id| !id.is_empty()), "{}", response.to_xml());
 }
 
 #[test]
@@ -161,8 +161,8 @@ fn who_does_not_read_is_left() {
 fn self_fencing_follows_the_panic_action() {
     let mut fencer = Harness::new().fencer;
     (fencer.config.reset, fencer.config.flush) = (Reset::CrashNow, true);
-    fencer.on_engine_output(NOW, Deed::Panic);
+    fencer.on_engine_output(NOW, EngineOutput::Panic);
     let outputs: Vec<_> = std::iter::from_fn(|| fencer.poll_output()).collect();
     let exit = Output::Exit { code: exit::PANIC };
-    assert_eq!(outputs, [Output::Flush, Output::Reset(Reset::CrashNow), exit]);
+    assert_eq!(outputs, [Output::SyncDisks, Output::Reset(Reset::CrashNow), exit]);
 }

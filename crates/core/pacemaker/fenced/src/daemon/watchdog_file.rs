@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use sansio::edge::{FileFound, FileStep, FilesId, FilesOutcome, Lane, Level, Output};
+use sansio::edge::{FileStep, FileStepResult, FilesId, FilesOutcome, Lane, Level, Output};
 
 use super::{Outputs, log};
 
@@ -34,7 +34,7 @@ impl WatchdogFile {
                 vec![
                     FileStep::Create { name: TEMPORARY.into(), mode: 0o644, bytes: encode(known) },
                     FileStep::Rename { from: TEMPORARY.into(), to: FILE.into() },
-                    FileStep::SyncFolder,
+                    FileStep::SyncDirectory,
                 ]
             }
         };
@@ -62,7 +62,7 @@ impl WatchdogFile {
             return None;
         }
         self.stored = Some(match outcome.unwrap_or_default().pop() {
-            Some(FileFound::Content(Some(bytes))) => decode(&bytes),
+            Some(FileStepResult::Content(Some(bytes))) => decode(&bytes),
             _ => BTreeMap::new(),
         });
         self.stored.clone()

@@ -3,17 +3,17 @@
 
 use std::time::Duration;
 
-use agents::fence::Definition;
-use pcmk_proto::fencer::{Message, Verdict};
+use agents::fence::DeviceDefinition;
+use pcmk_proto::fencer::{ActionResult, Message};
 use pcmk_types::ExecStatus;
 use sansio::Now;
 use sansio::edge::Level as LogLevel;
 
 use super::device::{Registrant, WATCHDOG};
-use super::replies::{Notice, Requester};
+use super::replies::{NotificationKind, Requester};
 use super::search::SearchId;
-use super::topology::{Level, Topology};
-use super::{Configured, Engine, Timer};
+use super::topology::{Topology, TopologyLevel};
+use super::{Engine, FencingConfig, Timer};
 
 /// How long queries wait for the first configuration. After that, they are answered with the
 /// devices that are registered, which may be none.
@@ -29,7 +29,7 @@ pub(super) struct ConfigState {
     /// The fencing requests that arrived before the first configuration.
     deferred: Vec<(Requester, Message)>,
     /// The levels of the latest configuration, to detect whether they change.
-    cib_levels: Vec<Level>,
+    cib_levels: Vec<TopologyLevel>,
 }
 
 impl ConfigState {
@@ -47,8 +47,7 @@ impl ConfigState {
 impl Engine {
     /// [FENCE-25] Notes that the first configuration is still to be read. Device queries wait for
     /// it for a few seconds, and fencing requests wait without a time limit.
-    #[deprecated = "later:begins=await_first_config"]
-    pub fn begins(&mut self, now: Now) {
+    pub fn await_first_config(&mut self, now: Now) {
         self.config.is_reading = true;
         self.config.awaits_topology = true;
         self.timers.arm(Timer::FirstConfig, now.mono + FIRST_CONFIG_TIMEOUT);
@@ -62,8 +61,7 @@ impl Engine {
 
     /// Applies the configuration, and resumes the requests and queries that waited for it. `None`
     /// means that it could not be read, and keeps the current one.
-    #[deprecated = "later:configured=apply_config"]
-    pub fn configured(&mut self, now: Now, config: Option<Configured>) {
+    pub fn apply_config(&mut self, now: Now, config: Option<FencingConfig>) {
         self.config.is_reading = false;
         self.timers.disarm(&Timer::FirstConfig);
         if let Some(config) = config {
@@ -94,11 +92,11 @@ impl Engine {
         &mut self,
         requester: Requester,
         message: &Message,
-    ) -> Result<(), Verdict> {
+    ) -> Result<(), ActionResult> {
         debug_assert!(self.config.awaits_topology, "only the first configuration resumes it");
         if self.config.deferred.len() >= MAX_DEFERRED_REQUESTS {
             let reason = "Too many requests are waiting for the fencer to read the CIB";
-            return Err(Verdict::failed(ExecStatus::Error, reason));
+            return Err(ActionResult::failed(ExecStatus::Error, reason));
         }
         self.log(LogLevel::Notice, "Delaying fencing request until the CIB has been read");
         self.config.deferred.push((requester, message.clone()));
@@ -107,7 +105,7 @@ impl Engine {
 
     /// Replaces the topology if the CIB's levels have changed. Until then, the levels that
     /// clients registered stay in effect.
-    fn apply_cib_levels(&mut self, levels: &[Level]) {
+    fn apply_cib_levels(&mut self, levels: &[TopologyLevel]) {
         if self.config.cib_levels == levels {
             return;
         }
@@ -116,12 +114,12 @@ impl Engine {
         for level in levels {
             let outcome = self.topology.add(level);
             let result = self.level_change_result(level, outcome);
-            self.notify_change(Notice::LevelAdded, &result, &level.label());
+            self.notify_change(NotificationKind::LevelAdded, &result, &level.label());
         }
     }
 
     /// Registers the CIB's devices, and unregisters those that it no longer has.
-    fn apply_cib_devices(&mut self, now: Now, devices: Vec<Definition>) {
+    fn apply_cib_devices(&mut self, now: Now, devices: Vec<DeviceDefinition>) {
         let mut obsolete: Vec<String> = self
             .devices
             .iter()
@@ -133,11 +131,11 @@ impl Engine {
         if self.watchdog.is_enabled() && !has_watchdog {
             // Without a configured watchdog device, the implicit one covers all nodes.
             let (id, agent) = (WATCHDOG.to_owned(), "fence_watchdog".to_owned());
-            all.push(Definition {
+            all.push(DeviceDefinition {
                 id,
                 agent,
                 namespace: Some("internal".into()),
-                ..Definition::default()
+                ..DeviceDefinition::default()
             });
         }
         for def in all {

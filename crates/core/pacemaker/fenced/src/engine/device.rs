@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use agents::fence::{
-    AgentCapabilities, Definition, DeviceSupport, effective_action, parse_host_list,
+    AgentCapabilities, DeviceDefinition, DeviceSupport, effective_action, parse_host_list,
     parse_host_map, split_entries,
 };
-use pcmk_proto::fencer::integer;
+use pcmk_proto::fencer::parse_int;
 use pcmk_types::interval::interval_ms_or_zero;
 
 use super::command::CommandId;
@@ -52,7 +52,7 @@ pub(crate) enum Registrant {
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Device {
-    pub(crate) def: Definition,
+    pub(crate) def: DeviceDefinition,
     /// The commands that are waiting for their delay or for a free slot.
     pub(crate) queue: VecDeque<CommandId>,
     /// The names in `pcmk_host_list`.
@@ -70,7 +70,7 @@ pub(crate) struct Device {
 
 impl Device {
     /// Creates a device that has no registration yet.
-    pub(crate) fn new(def: Definition) -> Self {
+    pub(crate) fn new(def: DeviceDefinition) -> Self {
         let param = |name: &str| def.params.get(name).map_or("", String::as_str);
         let host_list = parse_host_list(param("pcmk_host_list"));
         let host_map = parse_host_map(param("pcmk_host_map"));
@@ -191,7 +191,7 @@ impl Device {
     /// Whether an operation can succeed only if this device executes the action. That applies only
     /// to unfencing (FENCE-2).
     pub(crate) fn is_required(&self, capabilities: &AgentCapabilities, action: &str) -> bool {
-        action == "on" && (capabilities.automatic_unfencing || self.def.unfences)
+        action == "on" && (capabilities.automatic_unfencing || self.def.provides_unfencing)
     }
 
     /// Whether the device is known to be able to fence a target, without running its agent.
@@ -231,7 +231,7 @@ impl Device {
 
     /// How many commands may run at once (`pcmk_action_limit`), or `None` for no limit.
     pub(crate) fn action_limit(&self) -> Option<usize> {
-        match self.param("pcmk_action_limit").and_then(integer) {
+        match self.param("pcmk_action_limit").and_then(parse_int) {
             None | Some(0) => Some(1),
             Some(limit) => usize::try_from(limit).ok(),
         }
@@ -286,11 +286,11 @@ mod tests {
 
     fn device(params: &[(&str, &str)]) -> Device {
         let params = params.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
-        Device::new(Definition {
+        Device::new(DeviceDefinition {
             id: "f".into(),
             agent: "fence_x".into(),
             params,
-            ..Definition::default()
+            ..DeviceDefinition::default()
         })
     }
 

@@ -2,24 +2,23 @@
 
 use std::ops::RangeInclusive;
 
-use agents::fence::{AgentCapabilities, Definition};
+use agents::fence::{AgentCapabilities, DeviceDefinition};
 use pcmk_types::FeatureSet;
 
 use super::device::{Device, HostCheck, WATCHDOG, is_watchdog_agent};
-use super::nodes::Nodes;
-use super::topology::{Level, Matches, Topology};
+use super::nodes::CibNodes;
+use super::topology::{PatternMatcher, Topology, TopologyLevel};
 
 /// The part of the CIB that the fencer of one node needs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Configured=FencingConfig"]
-pub struct Configured {
+pub struct FencingConfig {
     /// The fence devices that this node may use.
-    pub devices: Vec<Definition>,
+    pub devices: Vec<DeviceDefinition>,
     /// The levels of the fencing topology, including invalid ones.
-    pub levels: Vec<Level>,
+    pub levels: Vec<TopologyLevel>,
     /// `stonith-watchdog-timeout` in milliseconds, or 0 if watchdog fencing is disabled.
     pub watchdog_ms: u64,
-    pub nodes: Nodes,
+    pub nodes: CibNodes,
     /// A log line for each device that this node must not use, with the reason.
     pub ignored_devices: Vec<String>,
     /// The feature set whose defaults apply to devices.
@@ -28,9 +27,8 @@ pub struct Configured {
 
 /// A device that may be able to fence a target.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Reach=CandidateDevice"]
-pub struct Reach<'a> {
-    pub device: &'a Definition,
+pub struct CandidateDevice<'a> {
+    pub device: &'a DeviceDefinition,
     /// Whether only the agent's `list` or `status` action can confirm that the device fences the
     /// target.
     pub needs_agent: bool,
@@ -38,9 +36,9 @@ pub struct Reach<'a> {
     pub delay_s: RangeInclusive<i64>,
 }
 
-impl Configured {
+impl FencingConfig {
     /// The devices that this node could use against `target`, apart from the watchdog.
-    pub fn devices_for(&self, target: &str) -> Vec<Reach<'_>> {
+    pub fn devices_for(&self, target: &str) -> Vec<CandidateDevice<'_>> {
         let devices = self.devices.iter().filter(|def| !is_watchdog_agent(&def.agent));
         let candidates = devices.filter_map(|def| {
             let device = Device::new(def.clone());
@@ -53,7 +51,11 @@ impl Configured {
             };
             let delay = device.delay("reboot", Some(target));
             let longest = if delay.max_s > 0 { delay.max_s } else { delay.base_s };
-            Some(Reach { device: def, needs_agent, delay_s: delay.base_s.min(longest)..=longest })
+            Some(CandidateDevice {
+                device: def,
+                needs_agent,
+                delay_s: delay.base_s.min(longest)..=longest,
+            })
         });
         candidates.collect()
     }
@@ -66,7 +68,7 @@ impl Configured {
     }
 
     /// The device IDs of each topology level that applies to `target`, in order.
-    pub fn levels_for(&self, target: &str, matches: Matches) -> Vec<Vec<String>> {
+    pub fn levels_for(&self, target: &str, matches: PatternMatcher) -> Vec<Vec<String>> {
         let mut topology = Topology::default();
         for level in &self.levels {
             // The fencer ignores an invalid level too.

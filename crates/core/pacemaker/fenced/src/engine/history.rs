@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ha_xml::NodeRef;
-use pcmk_proto::fencer::{Message, SERVICE, Verdict, options};
+use pcmk_proto::fencer::{ActionResult, Message, SERVICE, options};
 use pcmk_types::boolean::is_true;
 use pcmk_types::codes::ExitCode;
 use sansio::Now;
 use sansio::edge::Level;
 
 use super::operation::{Operation, State};
-use super::replies::Notice;
-use super::{Deed, Engine, epoch_s, timestamp};
+use super::replies::NotificationKind;
+use super::{Engine, EngineOutput, epoch_s, timestamp};
 
 /// The limit of completed operations. When it is exceeded, only the newest half is kept.
 const MAX_COMPLETED: usize = 500;
@@ -30,8 +30,9 @@ impl Engine {
         message: &Message,
         flags: i32,
     ) -> Option<Message> {
-        let target = message.with("st_target").and_then(|node| node.attr("st_target"));
-        let target = target.map(|target| self.resolve_target(target, flags & options::NUMBER != 0));
+        let target = message.find_with_attr("st_target").and_then(|node| node.attr("st_target"));
+        let target = target
+            .map(|target| self.resolve_target(target, flags & options::TARGET_IS_NODE_ID != 0));
         let is_from_client = message.attr("st_callid").is_some();
         if flags & options::CLEANUP != 0 {
             if is_from_client {
@@ -45,7 +46,7 @@ impl Engine {
         if flags & options::BROADCAST == 0 {
             return Some(self.history_for(target.as_deref(), false));
         }
-        self.notify(Notice::HistorySynced, &Verdict::ok(), None);
+        self.notify(NotificationKind::HistorySynced, &ActionResult::ok(), None);
         if is_from_client {
             let all = self.history_for(None, true);
             self.broadcast_history(options::BROADCAST, None, Some(&all));
@@ -60,15 +61,15 @@ impl Engine {
         let mut message = Message::new("stonith_command");
         message.set("t", SERVICE).set("subt", "broadcast").set("st_op", "st_fence_history");
         message.set_number("st_callopt", flags | options::NO_REPLY);
-        let wrapper = message.add(message.root(), "st_calldata");
-        let data = message.add(wrapper, "history");
+        let wrapper = message.add_element(message.root(), "st_calldata");
+        let data = message.add_element(wrapper, "history");
         if let Some(target) = target {
-            message.set_of(data, "st_target", target);
+            message.set_on(data, "st_target", target);
         }
         if let Some(history) = history {
-            message.copy(data, history.node(history.root()));
+            message.append_copy(data, history.node(history.root()));
         }
-        self.out.push(Deed::Send { to: None, text: message.text() });
+        self.out.push(EngineOutput::Send { to: None, text: message.to_xml() });
     }
 
     /// Whether another pending operation of this peer may be recorded. An operation that is not
@@ -141,7 +142,7 @@ impl Engine {
     /// broadcasts the entries that the peer lacks. Such a response is marked as differential, and
     /// gets no response itself.
     fn merge_history(&mut self, now: Now, from: Option<&str>, message: &Message) {
-        let history = message.element("st_history");
+        let history = message.find_element("st_history");
         let is_differential =
             history.is_some_and(|history| is_true(history.attr("st_differential")));
         let peer_entries = history.into_iter().flat_map(NodeRef::elements);
@@ -207,7 +208,7 @@ impl Engine {
             operation.state = State::Failed;
             operation.completed_at = timestamp(now);
             let reason = "Initiated by earlier fencer process and presumed failed";
-            operation.result = Verdict::invalid(ExitCode::EXPIRED, reason);
+            operation.result = ActionResult::invalid(ExitCode::EXPIRED, reason);
         }
         self.operations.insert(Arc::clone(&id), operation);
         if orphaned {
@@ -236,7 +237,7 @@ impl Engine {
 fn history_message<'a>(operations: impl Iterator<Item = &'a Operation>, with_id: bool) -> Message {
     let mut history = Message::new("st_history");
     for operation in operations {
-        let node = history.add(history.root(), "st_execute");
+        let node = history.add_element(history.root(), "st_execute");
         let (date, nsec) = operation.completed_at;
         let numbers = [date.to_string(), nsec.to_string(), (operation.state as i32).to_string()];
         for (name, value) in [
@@ -251,7 +252,7 @@ fn history_message<'a>(operations: impl Iterator<Item = &'a Operation>, with_id:
             ("st_state", Some(&*numbers[2])),
         ] {
             if let Some(value) = value {
-                history.set_of(node, name, value);
+                history.set_on(node, name, value);
             }
         }
         operation.result.write(&mut history, node);

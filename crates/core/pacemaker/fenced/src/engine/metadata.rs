@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use agents::MetadataError;
-use agents::fence::{AgentCapabilities, Definition, DeviceSupport};
+use agents::fence::{AgentCapabilities, DeviceDefinition, DeviceSupport};
 use pcmk_types::codes::ReturnCode;
 use sansio::Now;
 use sansio::edge::{ChildEvent, Level};
@@ -68,7 +68,7 @@ pub(super) struct CapabilityCache {
 
 impl CapabilityCache {
     /// The capabilities of a device's agent; `None` until its first metadata query has completed.
-    pub(super) fn capabilities(&self, device: &Definition) -> Option<Arc<AgentCapabilities>> {
+    pub(super) fn capabilities(&self, device: &DeviceDefinition) -> Option<Arc<AgentCapabilities>> {
         if is_watchdog_agent(&device.agent) {
             return Some(Arc::new(AgentCapabilities::watchdog()));
         }
@@ -85,7 +85,7 @@ impl CapabilityCache {
     /// and searches wait for its result.
     pub(super) fn settled_capabilities(
         &self,
-        device: &Definition,
+        device: &DeviceDefinition,
     ) -> Option<Arc<AgentCapabilities>> {
         let is_querying =
             matches!(self.states.get(&device.agent), Some(MetadataState::Querying { .. }));
@@ -95,8 +95,8 @@ impl CapabilityCache {
 
 /// [FENCE-12] A node that has just booted must be unfenced even if it is too busy to get the
 /// metadata in time. Only the target may try that, because agents such as fence_scsi act locally.
-fn assumed_capabilities(device: &Definition) -> AgentCapabilities {
-    match device.unfences {
+fn assumed_capabilities(device: &DeviceDefinition) -> AgentCapabilities {
+    match device.provides_unfencing {
         true => AgentCapabilities {
             support: DeviceSupport::ON,
             on_target_actions: vec!["on".into()],
@@ -214,7 +214,7 @@ fn parse_query_result(
     event: &ChildEvent,
 ) -> Result<(AgentCapabilities, Option<&'static str>), QueryError> {
     match event {
-        ChildEvent::Exited { code: 0, said } => Ok(AgentCapabilities::parse(&said.stdout)?),
+        ChildEvent::Exited { code: 0, output: said } => Ok(AgentCapabilities::parse(&said.stdout)?),
         ChildEvent::Exited { code, .. } => Err(QueryError::ExitStatus(*code)),
         ChildEvent::Signalled { signal, .. } => Err(QueryError::Signal(*signal)),
         ChildEvent::TimedOut { .. } => Err(QueryError::Timeout),

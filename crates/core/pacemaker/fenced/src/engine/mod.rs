@@ -59,10 +59,10 @@ use watchdog::Watchdog;
 use watchdog_evidence::WatchdogEvidence;
 
 pub use device::WATCHDOG;
-pub use fencing_config::{Configured, Reach};
-pub use nodes::Nodes;
-pub use replies::Notice;
-pub use topology::{Level, Matches, Whom};
+pub use fencing_config::{CandidateDevice, FencingConfig};
+pub use nodes::CibNodes;
+pub use replies::NotificationKind;
+pub use topology::{LevelTarget, PatternMatcher, TopologyLevel};
 
 /// The most outputs of one input, which may complete every pending command and operation.
 const MAX_OUTPUTS: usize = 1 << 20;
@@ -71,20 +71,17 @@ const MAX_OUTPUTS: usize = 1 << 20;
 #[derive(Clone, Debug)]
 pub struct Settings {
     /// The local node's name.
-    #[deprecated = "later:own=node_name"]
-    pub own: String,
+    pub node_name: String,
     /// The fencer's process ID, which is part of the client name of relayed requests.
     pub pid: u32,
     /// Whether there is no cluster. Fencing requests then run directly on the local devices.
-    #[deprecated = "later:alone=stand_alone"]
-    pub alone: bool,
+    pub stand_alone: bool,
     /// The environment of fence agents.
     pub environment: Vec<(String, String)>,
     /// Seeds operation IDs and random delays. It must differ between nodes and between runs.
     pub seed: u64,
     /// Evaluates the `target-pattern` of topology levels.
-    #[deprecated = "later:matches=pattern_matcher"]
-    pub matches: Matches,
+    pub pattern_matcher: PatternMatcher,
     /// `SBD_WATCHDOG_TIMEOUT` in milliseconds, if it is set.
     pub sbd_timeout_ms: Option<u64>,
 }
@@ -103,8 +100,7 @@ pub struct Client {
 
 /// An action that the engine's owner must perform.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Deed=EngineOutput"]
-pub enum Deed {
+pub enum EngineOutput {
     /// Send a message to another fencer.
     Send {
         /// The peer's name, or `None` to broadcast to all peers including this one.
@@ -112,8 +108,7 @@ pub enum Deed {
         text: String,
     },
     /// Send a message to one local client, if it is still connected.
-    #[deprecated = "later:Answer=Reply"]
-    Answer {
+    Reply {
         /// The client's [`Client::id`].
         client: String,
         /// Whether it is the response to a synchronous request. If not, it is sent as an event.
@@ -122,7 +117,7 @@ pub enum Deed {
     },
     /// Send a notification to the local clients that have subscribed to its kind.
     Notify {
-        notice: Notice,
+        notice: NotificationKind,
         text: String,
     },
     /// Start a fence agent.
@@ -183,14 +178,14 @@ pub struct Engine {
     timers: Timers<Timer>,
     /// The name of the timer that expired last, for the simulator.
     last_timer: Option<&'static str>,
-    out: Outbox<Deed>,
+    out: Outbox<EngineOutput>,
 }
 
 impl Engine {
     /// Creates an engine without devices, whose only peer is the local node.
     pub fn new(settings: Settings) -> Self {
         Self {
-            nodes: NodeDirectory::new(settings.own.clone()),
+            nodes: NodeDirectory::new(settings.node_name.clone()),
             config: ConfigState::default(),
             feature_set: FeatureSet::DEFAULT,
             devices: BTreeMap::new(),
@@ -213,35 +208,33 @@ impl Engine {
     }
 
     /// The local node's name.
-    #[deprecated = "later:own=node_name"]
-    pub fn own(&self) -> &str {
-        &self.settings.own
+    pub fn node_name(&self) -> &str {
+        &self.settings.node_name
     }
 
-    #[deprecated = "later:client=handle_client_message"]
-    pub fn client(&mut self, now: Now, client: &Client, message: &Message) {
+    pub fn handle_client_message(&mut self, now: Now, client: &Client, message: &Message) {
         self.on_request(now, Some(client), message);
     }
 
     /// Handles a message from the CPG group, which also delivers this node's own messages.
-    #[deprecated = "later:peer=handle_peer_message"]
-    pub fn peer(&mut self, now: Now, from: &str, mut message: Message) {
+    pub fn handle_peer_message(&mut self, now: Now, from: &str, mut message: Message) {
         // The cluster layer identifies the sender. What the message itself states is not trusted.
         message.set("src", from);
         match message.attr("st_op") {
             Some("poke") => self.on_poke(now, from, &message),
-            _ if !message.is_sensible() => {
+            _ if !message.has_bounded_values() => {
                 let text = format!("Dropping message from {from}: a name or ID is too long");
                 self.log(LogLevel::Warning, text);
             }
-            _ if message.element("st-reply").is_some() => self.on_peer_reply(now, from, &message),
+            _ if message.find_element("st-reply").is_some() => {
+                self.on_peer_reply(now, from, &message)
+            }
             _ => self.on_request(now, None, &message),
         }
     }
 
     /// Sets the nodes whose fencer is in the CPG group, including this one.
-    #[deprecated = "later:members=set_peers"]
-    pub fn members(&mut self, now: Now, peers: BTreeSet<String>) {
+    pub fn set_peers(&mut self, now: Now, peers: BTreeSet<String>) {
         let Some(PeerChange { joined, lost }) = self.nodes.set_peers(peers) else { return };
         self.presume_watchdogs();
         if !joined.is_empty() {
@@ -263,26 +256,22 @@ impl Engine {
 
     /// Sets Corosync's members, whether or not they run a fencer: each node ID with its name in
     /// the node list, if it has one.
-    #[deprecated = "later:ring=set_ring_members"]
-    pub fn ring(&mut self, now: Now, members: BTreeMap<u32, Option<String>>) {
+    pub fn set_ring_members(&mut self, now: Now, members: BTreeMap<u32, Option<String>>) {
         self.watchdog.set_ring(now, members, &self.nodes);
     }
 
     /// Sets the Corosync members that are idle (VQ-17), which shows whether a target has rebooted.
-    #[deprecated = "later:idle_members=set_idle_members"]
-    pub fn idle_members(&mut self, now: Now, idle: BTreeSet<u32>) {
+    pub fn set_idle_members(&mut self, now: Now, idle: BTreeSet<u32>) {
         for name in self.watchdog.set_idle(idle, &self.nodes) {
             self.on_rebooted(now, &name);
         }
     }
 
-    #[deprecated = "later:quorum=set_quorum"]
-    pub fn quorum(&mut self, now: Now, quorate: bool) {
+    pub fn set_quorum(&mut self, now: Now, quorate: bool) {
         self.watchdog.set_quorum(now, quorate);
     }
 
-    #[deprecated = "later:poll=poll_output"]
-    pub fn poll(&mut self) -> Option<Deed> {
+    pub fn poll_output(&mut self) -> Option<EngineOutput> {
         self.out.pop()
     }
 
@@ -303,13 +292,13 @@ impl Engine {
             Some(Timer::Delegate(id)) => self.on_delegate_timeout(now, &id),
             Some(Timer::Watchdog(id)) => self.on_watchdog_timeout(now, &id),
             Some(Timer::Total(id)) => self.on_total_timeout(now, &id),
-            Some(Timer::FirstConfig) => self.configured(now, None),
+            Some(Timer::FirstConfig) => self.apply_config(now, None),
             None => {}
         }
     }
 
     fn log(&mut self, level: LogLevel, text: impl Into<String>) {
-        self.out.push(Deed::Log { level, text: text.into() });
+        self.out.push(EngineOutput::Log { level, text: text.into() });
     }
 
     fn next_id(&mut self) -> u64 {
@@ -318,7 +307,7 @@ impl Engine {
     }
 
     fn is_local(&self, name: &str) -> bool {
-        self.settings.own.eq_ignore_ascii_case(name)
+        self.settings.node_name.eq_ignore_ascii_case(name)
     }
 
     /// The node name for a request's target. If the request gives a node ID that is unknown, the
@@ -330,7 +319,7 @@ impl Engine {
 
     /// The devices of each of a target's topology levels, or `None` if it has no topology.
     fn levels_for(&self, target: &str) -> Option<&BTreeMap<i32, Vec<String>>> {
-        self.topology.levels_for(target, self.settings.matches, self.nodes.attributes())
+        self.topology.levels_for(target, self.settings.pattern_matcher, self.nodes.attributes())
     }
 
     /// The IDs of the matching operations, so that the caller can change them one by one.

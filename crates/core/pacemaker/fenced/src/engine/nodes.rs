@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The CIB's `nodes` section.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Nodes=CibNodes"]
-pub struct Nodes {
+pub struct CibNodes {
     /// Node names by node ID.
     pub names: BTreeMap<u32, String>,
     /// The names and values of each node's permanent attributes, by node name.
@@ -25,7 +24,7 @@ pub(super) struct NodeDirectory {
     peers: BTreeSet<String>,
     /// Node names by ID from the cluster layer, which knows them even without a CIB.
     cluster_names: BTreeMap<u32, String>,
-    cib: Nodes,
+    cib: CibNodes,
 }
 
 impl NodeDirectory {
@@ -33,7 +32,7 @@ impl NodeDirectory {
         Self {
             peers: BTreeSet::from([local_name]),
             cluster_names: BTreeMap::new(),
-            cib: Nodes::default(),
+            cib: CibNodes::default(),
         }
     }
 
@@ -52,7 +51,7 @@ impl NodeDirectory {
         self.cluster_names = names;
     }
 
-    pub(super) fn set_cib_nodes(&mut self, nodes: Nodes) {
+    pub(super) fn set_cib_nodes(&mut self, nodes: CibNodes) {
         self.cib = nodes;
     }
 

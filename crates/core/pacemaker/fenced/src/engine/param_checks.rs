@@ -48,7 +48,7 @@ fn problem(device: &Device, name: &str, value: &str) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use agents::fence::Definition;
+    use agents::fence::DeviceDefinition;
 
     #[test]
     fn only_invalid_values_are_reported() {
@@ -63,7 +63,7 @@ mod tests {
         ] {
             let of = |value: &str| {
                 let params = [(name.to_owned(), value.to_owned())].into();
-                warnings(&Device::new(Definition { params, ..Definition::default() }))
+                warnings(&Device::new(DeviceDefinition { params, ..DeviceDefinition::default() }))
             };
             assert_eq!(of(valid), [""; 0]);
             assert!(of(invalid)[0].starts_with(&format!("Invalid value '{invalid}' for {name}")));

@@ -2,15 +2,15 @@
 
 use std::collections::btree_map::Entry;
 
-use agents::fence::{Definition, Parameters, parse_host_list};
-use pcmk_proto::fencer::Verdict;
+use agents::fence::{DeviceDefinition, Parameters, parse_host_list};
+use pcmk_proto::fencer::ActionResult;
 use pcmk_types::codes::ExitCode;
 use sansio::Now;
 use sansio::edge::Level as LogLevel;
 
 use super::command::device_removed;
 use super::device::{Device, Registrant, WATCHDOG, is_watchdog_agent};
-use super::topology::{Level, LevelError};
+use super::topology::{LevelError, TopologyLevel};
 use super::{Engine, param_checks, pluralize};
 
 /// A client cannot register a new device when this many exist.
@@ -36,7 +36,7 @@ impl Engine {
     pub(super) fn register_device(
         &mut self,
         now: Now,
-        def: Definition,
+        def: DeviceDefinition,
         registrant: Registrant,
     ) -> Result<(), RegisterError> {
         let Some(mut def) = self.prepare_watchdog_device(def.with_plugin_wrapped())? else {
@@ -52,7 +52,7 @@ impl Engine {
         let is_same = |old: &Device| {
             old.def.agent.eq_ignore_ascii_case(&def.agent)
                 && significant_params(&old.def.params).eq(significant_params(&def.params))
-                && (old.def.unfences == def.unfences || !from_cib)
+                && (old.def.provides_unfencing == def.provides_unfencing || !from_cib)
         };
         self.ensure_metadata(&def.agent);
         let is_unchanged = self.devices.get(&id).is_some_and(is_same);
@@ -82,8 +82,8 @@ impl Engine {
     /// Returns `None` if that list excludes this node. Any other device is returned unchanged.
     fn prepare_watchdog_device(
         &mut self,
-        mut def: Definition,
-    ) -> Result<Option<Definition>, RegisterError> {
+        mut def: DeviceDefinition,
+    ) -> Result<Option<DeviceDefinition>, RegisterError> {
         let has_watchdog_agent = is_watchdog_agent(&def.agent);
         if def.id != WATCHDOG && !has_watchdog_agent {
             return Ok(Some(def));
@@ -99,10 +99,10 @@ impl Engine {
         }
         let listed = def.params.get("pcmk_host_list").map_or("", String::as_str);
         self.watchdog.set_host_list(parse_host_list(listed));
-        if !self.watchdog.covers(&self.settings.own) {
+        if !self.watchdog.covers(&self.settings.node_name) {
             return Ok(None);
         }
-        def.params.insert("pcmk_host_list".into(), self.settings.own.clone());
+        def.params.insert("pcmk_host_list".into(), self.settings.node_name.clone());
         Ok(Some(def))
     }
 
@@ -130,19 +130,19 @@ impl Engine {
     /// Converts the outcome of adding or removing a level to a result, and logs an error.
     pub(super) fn level_change_result(
         &mut self,
-        level: &Level,
+        level: &TopologyLevel,
         outcome: Result<(), LevelError>,
-    ) -> Verdict {
-        let Err(error) = outcome else { return Verdict::ok() };
+    ) -> ActionResult {
+        let Err(error) = outcome else { return ActionResult::ok() };
         self.log(LogLevel::Warning, format!("Ignoring topology level {}: {error}", level.label()));
-        Verdict::invalid(ExitCode::INVALID_PARAM, error.to_string())
+        ActionResult::invalid(ExitCode::INVALID_PARAM, error.to_string())
     }
 }
 
 /// Replaces a configured `action` parameter by `pcmk_off_action` and `pcmk_reboot_action`, and
 /// returns warnings for the log. The fencer sets `action` itself, but administrators that know an
 /// agent from its command line sometimes configure it.
-fn remap_action_parameter(def: &mut Definition) -> Vec<String> {
+fn remap_action_parameter(def: &mut DeviceDefinition) -> Vec<String> {
     let Some(value) = def.params.remove("action") else { return Vec::new() };
     let id = &def.id;
     let mut warnings = vec![format!(

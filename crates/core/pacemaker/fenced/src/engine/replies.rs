@@ -4,17 +4,16 @@ use std::collections::VecDeque;
 
 use agents::fence::{AgentCapabilities, effective_action};
 use ha_xml::NodeRef;
-use pcmk_proto::fencer::{Message, SERVICE, Verdict, integer, options};
+use pcmk_proto::fencer::{ActionResult, Message, SERVICE, options, parse_int};
 
 use super::command::Command;
 use super::device::{Device, is_fencing};
 use super::search::Search;
-use super::{Deed, Engine};
+use super::{Engine, EngineOutput};
 
 /// The kinds of notification to which a client can subscribe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Notice=NotificationKind"]
-pub enum Notice {
+pub enum NotificationKind {
     /// A fencing operation has succeeded or failed.
     Fence,
     /// The fencing history has changed.
@@ -36,7 +35,7 @@ pub enum Notice {
 /// Writes a notification's payload into the given element of the message.
 type PayloadWriter<'a> = dyn Fn(&mut Message, ha_xml::NodeId) + 'a;
 
-impl Notice {
+impl NotificationKind {
     const NAMES: [(&'static str, Self); 8] = [
         ("st_notify_fence", Self::Fence),
         ("st_notify_history", Self::History),
@@ -84,7 +83,7 @@ impl Requester {
         Self {
             op: attr("st_op"),
             call_id: attr("st_callid"),
-            options: node.attr("st_callopt").and_then(integer).unwrap_or(0),
+            options: node.attr("st_callopt").and_then(parse_int).unwrap_or(0),
             client_id: attr("st_clientid").unwrap_or_default(),
             client_name: attr("st_clientname"),
             client_node: attr("st_clientnode"),
@@ -99,15 +98,15 @@ impl Requester {
     }
 
     /// Builds a reply to the request that holds only the result.
-    pub(super) fn reply(&self, result: &Verdict) -> Message {
+    pub(super) fn reply(&self, result: &ActionResult) -> Message {
         let mut reply = Message::new("st-reply");
         reply.set("st_origin", "fencer").set("t", SERVICE);
         let root = reply.root();
         result.write(&mut reply, root);
-        reply.set_some("st_op", self.op.as_deref()).set_some("st_callid", self.call_id.as_deref());
+        reply.set_opt("st_op", self.op.as_deref()).set_opt("st_callid", self.call_id.as_deref());
         reply.set("st_clientid", &self.client_id);
-        reply.set_some("st_clientname", self.client_name.as_deref());
-        reply.set_some("st_remote_op", self.operation_id.as_deref());
+        reply.set_opt("st_clientname", self.client_name.as_deref());
+        reply.set_opt("st_remote_op", self.operation_id.as_deref());
         reply.set_number("st_callopt", self.options);
         reply
     }
@@ -116,10 +115,10 @@ impl Requester {
 impl Engine {
     /// Sends a reply to the peer that sent the request, or else to the local client.
     pub(super) fn send_reply(&mut self, requester: &Requester, reply: &Message) {
-        let text = reply.text();
+        let text = reply.to_xml();
         self.out.push(match &requester.peer {
-            Some(peer) => Deed::Send { to: Some(peer.clone()), text },
-            None => Deed::Answer {
+            Some(peer) => EngineOutput::Send { to: Some(peer.clone()), text },
+            None => EngineOutput::Reply {
                 client: requester.client_id.clone(),
                 sync: requester.options & options::SYNC != 0,
                 text,
@@ -130,8 +129,8 @@ impl Engine {
     /// Notifies the local clients that have subscribed to `kind`.
     pub(super) fn notify(
         &mut self,
-        kind: Notice,
-        result: &Verdict,
+        kind: NotificationKind,
+        result: &ActionResult,
         data: Option<&PayloadWriter<'_>>,
     ) {
         let mut message = Message::new("notify");
@@ -139,21 +138,26 @@ impl Engine {
         let root = message.root();
         result.write(&mut message, root);
         if let Some(write_payload) = data {
-            let wrapper = message.add(root, "st_calldata");
-            let data = message.add(wrapper, kind.name());
+            let wrapper = message.add_element(root, "st_calldata");
+            let data = message.add_element(wrapper, kind.name());
             write_payload(&mut message, data);
         }
-        self.out.push(Deed::Notify { notice: kind, text: message.text() });
+        self.out.push(EngineOutput::Notify { notice: kind, text: message.to_xml() });
     }
 
     pub(super) fn notify_history(&mut self) {
-        self.notify(Notice::History, &Verdict::ok(), None);
+        self.notify(NotificationKind::History, &ActionResult::ok(), None);
     }
 
     /// Notifies clients of an attempt to add or remove the device or level named `subject`.
-    pub(super) fn notify_change(&mut self, kind: Notice, result: &Verdict, subject: &str) {
+    pub(super) fn notify_change(
+        &mut self,
+        kind: NotificationKind,
+        result: &ActionResult,
+        subject: &str,
+    ) {
         let write_payload =
-            |message: &mut Message, node| message.set_of(node, "st_device_id", subject);
+            |message: &mut Message, node| message.set_on(node, "st_device_id", subject);
         self.notify(kind, result, Some(&write_payload));
     }
 
@@ -165,21 +169,21 @@ impl Engine {
         &mut self,
         requester: &Requester,
         command: &Command,
-        result: &Verdict,
+        result: &ActionResult,
         merged: bool,
     ) {
         let mut reply = Message::new("st-reply");
         reply.set("st_origin", "fencer").set("t", SERVICE);
-        reply.set_some("st_op", requester.op.as_deref());
-        reply.set_some("st_device_id", command.device.as_deref());
-        reply.set_some("st_remote_op", requester.operation_id.as_deref());
+        reply.set_opt("st_op", requester.op.as_deref());
+        reply.set_opt("st_device_id", command.device.as_deref());
+        reply.set_opt("st_remote_op", requester.operation_id.as_deref());
         reply.set("st_clientid", &requester.client_id);
-        reply.set_some("st_clientname", requester.client_name.as_deref());
-        reply.set_some("st_target", command.target.as_deref());
-        reply.set_some("st_device_action", requester.op.as_deref());
-        reply.set_some("st_origin", requester.peer.as_deref());
+        reply.set_opt("st_clientname", requester.client_name.as_deref());
+        reply.set_opt("st_target", command.target.as_deref());
+        reply.set_opt("st_device_action", requester.op.as_deref());
+        reply.set_opt("st_origin", requester.peer.as_deref());
         reply
-            .set_some("st_callid", requester.call_id.as_deref())
+            .set_opt("st_callid", requester.call_id.as_deref())
             .set_number("st_callopt", requester.options);
         let root = reply.root();
         result.write(&mut reply, root);
@@ -190,10 +194,10 @@ impl Engine {
         let is_from_target = is_from_target.is_some_and(|(a, b)| a.eq_ignore_ascii_case(b));
         if is_fencing(&command.action) && is_from_target && !self.is_part_of_level(command) {
             reply.set("subt", "broadcast").set("st_op", "st_notify");
-            return self.out.push(Deed::Send { to: None, text: reply.text() });
+            return self.out.push(EngineOutput::Send { to: None, text: reply.to_xml() });
         }
         self.send_reply(requester, &reply);
-        if self.settings.alone && command.target.is_some() {
+        if self.settings.stand_alone && command.target.is_some() {
             self.notify_stand_alone(requester, command, result);
         }
     }
@@ -210,7 +214,12 @@ impl Engine {
 
     /// Notifies clients of a command's result in stand-alone mode, where there is no operation
     /// whose final result would cause the notification.
-    fn notify_stand_alone(&mut self, requester: &Requester, command: &Command, result: &Verdict) {
+    fn notify_stand_alone(
+        &mut self,
+        requester: &Requester,
+        command: &Command,
+        result: &ActionResult,
+    ) {
         let write_payload = |message: &mut Message, node| {
             result.write(message, node);
             let some = |value: &Option<String>| value.clone().unwrap_or_default();
@@ -223,10 +232,10 @@ impl Engine {
                 ("st_remote_op", some(&requester.operation_id)),
                 ("st_origin", requester.client_id.clone()),
             ] {
-                message.set_of(node, name, &value);
+                message.set_on(node, name, &value);
             }
         };
-        self.notify(Notice::Fence, result, Some(&write_payload));
+        self.notify(NotificationKind::Fence, result, Some(&write_payload));
         self.notify_history();
     }
 
@@ -239,18 +248,18 @@ impl Engine {
         capable: &VecDeque<String>,
         allows_self_fencing: bool,
     ) {
-        let mut reply = requester.reply(&Verdict::ok());
-        let wrapper = reply.add(reply.root(), "st_calldata");
-        let list = reply.add(wrapper, "devices");
+        let mut reply = requester.reply(&ActionResult::ok());
+        let wrapper = reply.add_element(reply.root(), "st_calldata");
+        let list = reply.add_element(wrapper, "devices");
         if let Some(target) = &search.target {
-            reply.set_of(list, "st_target", target);
+            reply.set_on(list, "st_target", target);
         }
         let mut count = 0;
         for id in capable {
             let Some(device) = self.devices.get(id) else { continue };
             let Some(capabilities) = self.metadata.capabilities(&device.def) else { continue };
             count += 1;
-            let node = reply.add(list, "st_device_id");
+            let node = reply.add_element(list, "st_device_id");
             let mut writer =
                 DeviceWriter { message: &mut reply, node, device, capabilities: &capabilities };
             writer.write_identity();
@@ -271,8 +280,8 @@ impl Engine {
                     allows_self_fencing,
                 ));
                 for (action, allows_self_fencing) in [("off", allows_self_fencing), ("on", false)] {
-                    let node = writer.message.add(node, "st_device_action");
-                    writer.message.set_of(node, "id", action);
+                    let node = writer.message.add_element(node, "st_device_action");
+                    writer.message.set_on(node, "id", action);
                     let mut writer = DeviceWriter {
                         message: writer.message,
                         node,
@@ -284,7 +293,7 @@ impl Engine {
                 }
             }
         }
-        reply.set_of(list, "st-available-devices", &count.to_string());
+        reply.set_on(list, "st-available-devices", &count.to_string());
         self.send_reply(requester, &reply);
     }
 }
@@ -299,7 +308,7 @@ struct DeviceWriter<'a> {
 
 impl DeviceWriter<'_> {
     fn set(&mut self, name: &str, value: &str) {
-        self.message.set_of(self.node, name, value);
+        self.message.set_on(self.node, name, value);
     }
 
     fn write_identity(&mut self) {
@@ -337,9 +346,9 @@ impl DeviceWriter<'_> {
 
     /// Lists the device's parameters, which only a query without a target receives.
     fn write_parameters(&mut self) {
-        let list = self.message.add(self.node, "attributes");
+        let list = self.message.add_element(self.node, "attributes");
         for (name, value) in &self.device.def.params {
-            self.message.set_of(list, name, value);
+            self.message.set_on(list, name, value);
         }
     }
 }

@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use agents::fence::{DeviceSupport, targets};
-use pcmk_proto::fencer::{Verdict, options};
+use agents::fence::{DeviceSupport, parse_targets};
+use pcmk_proto::fencer::{ActionResult, options};
 use pcmk_types::ExecStatus;
 use sansio::Now;
 use sansio::edge::Level;
@@ -232,7 +232,7 @@ impl Engine {
         now: Now,
         id: SearchId,
         device_id: &str,
-        result: &Verdict,
+        result: &ActionResult,
     ) {
         let target = self.searches.get(&id).and_then(|search| search.target.clone());
         let (target, mut is_capable, mut log) = (target.unwrap_or_default(), false, None);
@@ -244,11 +244,11 @@ impl Engine {
                 _ => format!(
                     "list could not be executed: {}{}",
                     result.status_text(),
-                    result.because()
+                    result.reason_suffix()
                 ),
             };
             if result.is_ok() {
-                let targets = targets(result.output.as_deref().unwrap_or_default());
+                let targets = parse_targets(result.output.as_deref().unwrap_or_default());
                 device.cache_targets(targets, epoch_s(now));
             } else if device.has_cached_targets() {
                 let text = format!("Reusing most recent target list for {device_id} because {why}");
@@ -272,7 +272,7 @@ impl Engine {
         now: Now,
         id: SearchId,
         device: &str,
-        result: &Verdict,
+        result: &ActionResult,
     ) {
         let done = result.status == Some(ExecStatus::Done);
         let is_capable = done && STATUS_ON_OR_OFF.contains(&result.exit);
@@ -337,7 +337,7 @@ impl Engine {
             Some(first) => self.queue_command(now, id, &first),
             None => {
                 let reason = format!("No device configured for target '{target}'");
-                let result = Verdict::failed(ExecStatus::NoFenceDevice, reason);
+                let result = ActionResult::failed(ExecStatus::NoFenceDevice, reason);
                 self.on_command_result(now, id, &result);
             }
         }

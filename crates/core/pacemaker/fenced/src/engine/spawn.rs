@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use agents::fence::program;
+use agents::fence::agent_path;
 use agents::standard::output_of;
 use sansio::Now;
-use sansio::edge::{Care, Child, ChildEvent, Level, Secret, Spawn};
+use sansio::edge::{Child, ChildEvent, Level, Secret, Spawn, SpawnOptions};
 
 use super::command::CommandId;
-use super::{Deed, Engine};
+use super::{Engine, EngineOutput};
 
 /// How much of an agent's stdout, and of its stderr, is captured.
 const MAX_OUTPUT_BYTES: u32 = 4 << 20;
@@ -32,8 +32,7 @@ pub(super) struct Children {
 
 impl Engine {
     /// Handles the exit of an agent, or the failure to start it.
-    #[deprecated = "later:child=handle_child_event"]
-    pub fn child(&mut self, now: Now, child: Child, event: &ChildEvent) {
+    pub fn handle_child_event(&mut self, now: Now, child: Child, event: &ChildEvent) {
         match self.children.running.remove(&child) {
             Some(ChildPurpose::Command(id)) => self.on_agent_exit(now, id, event),
             Some(ChildPurpose::Metadata(agent)) => self.on_metadata_result(now, &agent, event),
@@ -53,19 +52,19 @@ impl Engine {
     ) {
         let child = Child(self.next_id());
         self.children.running.insert(child, purpose);
-        self.out.push(Deed::Spawn(Spawn {
+        self.out.push(EngineOutput::Spawn(Spawn {
             child,
-            program: program(agent),
+            program: agent_path(agent),
             args: Vec::new(),
             env: self.settings.environment.clone(),
             stdin,
             timeout_ms,
             stdout_max: MAX_OUTPUT_BYTES,
-            care: Care {
+            options: SpawnOptions {
                 stderr_max: MAX_OUTPUT_BYTES,
                 secrets,
-                secrets_in_input: true,
-                ..Care::default()
+                secrets_on_stdin: true,
+                ..SpawnOptions::default()
             },
         }));
     }

@@ -3,10 +3,10 @@
 
 use std::time::Duration;
 
-use pcmk_proto::fencer::{SERVICE, Verdict, options};
+use pcmk_proto::fencer::{ActionResult, SERVICE, options};
 use pcmk_types::ExecStatus;
 use sansio::Wall;
-use sansio::edge::{ChildEvent, Said};
+use sansio::edge::{ChildEvent, ChildOutput};
 
 use super::*;
 
@@ -26,7 +26,7 @@ struct Bench {
     runs: Vec<String>,
     /// The timeout of the agent that ran last.
     timeout_ms: u64,
-    reply: Option<Verdict>,
+    reply: Option<ActionResult>,
     /// A message from n2 that arrives while the agent with this number runs.
     interruption: Option<(usize, String)>,
 }
@@ -34,12 +34,12 @@ struct Bench {
 impl Bench {
     fn new() -> Self {
         let engine = Engine::new(Settings {
-            own: "n1".into(),
+            node_name: "n1".into(),
             pid: 1,
-            alone: false,
+            stand_alone: false,
             environment: Vec::new(),
             seed: 1,
-            matches: |_, _| None,
+            pattern_matcher: |_, _| None,
             sbd_timeout_ms: None,
         });
         let now = Now { mono: Mono(0), wall: Wall(0), utc_offset_s: 0 };
@@ -57,16 +57,20 @@ impl Bench {
     }
 
     /// Sends a request and advances the clock until the reply arrives.
-    fn request(&mut self, op: &str, attributes: &str, data: &str) -> Verdict {
+    fn request(&mut self, op: &str, attributes: &str, data: &str) -> ActionResult {
         let text = format!(
             "<stonith_command st_op='{op}' st_callid='1' st_callopt='{}' {attributes}>\
              <st_calldata>{data}</st_calldata></stonith_command>",
             options::SELF_FENCING
         );
         let client = Client { id: "id".into(), name: "admin".into(), privileged: true };
-        self.engine.client(self.now, &client, &Message::parse(text.as_bytes()).expect("XML"));
+        self.engine.handle_client_message(
+            self.now,
+            &client,
+            &Message::parse(text.as_bytes()).expect("XML"),
+        );
         loop {
-            while let Some(output) = self.engine.poll() {
+            while let Some(output) = self.engine.poll_output() {
                 self.perform(output);
             }
             if let Some(reply) = self.reply.take() {
@@ -77,33 +81,45 @@ impl Bench {
         }
     }
 
-    fn perform(&mut self, output: Deed) {
+    fn perform(&mut self, output: EngineOutput) {
         match output {
-            Deed::Send { text, .. } => {
-                self.engine.peer(self.now, "n1", Message::parse(text.as_bytes()).expect("XML"));
+            EngineOutput::Send { text, .. } => {
+                self.engine.handle_peer_message(
+                    self.now,
+                    "n1",
+                    Message::parse(text.as_bytes()).expect("XML"),
+                );
             }
-            Deed::Answer { text, .. } => {
+            EngineOutput::Reply { text, .. } => {
                 let reply = Message::parse(text.as_bytes()).expect("XML");
                 if reply.attr("t") == Some(SERVICE) && reply.attr("st_clientid") == Some("id") {
-                    self.reply = Some(Verdict::read(reply.node(reply.root())));
+                    self.reply = Some(ActionResult::read(reply.node(reply.root())));
                 }
             }
-            Deed::Spawn(spawn) => {
+            EngineOutput::Spawn(spawn) => {
                 let input = String::from_utf8_lossy(&spawn.stdin).replace('\n', " ");
                 let is_metadata = input.contains("action=metadata");
                 let stdout = if is_metadata { self.metadata } else { self.stdout };
-                let said = Said { pid: 7, stdout: stdout.into(), stderr: Vec::new() };
+                let said = ChildOutput { pid: 7, stdout: stdout.into(), stderr: Vec::new() };
                 let code = i32::from(input.contains("mode=fail"));
                 self.runs.push(format!("{} {}", spawn.program, input.trim_end()));
                 if let Some((_, text)) = self.interruption.take_if(|it| it.0 == self.runs.len()) {
-                    self.engine.peer(self.now, "n2", Message::parse(text.as_bytes()).expect("XML"));
+                    self.engine.handle_peer_message(
+                        self.now,
+                        "n2",
+                        Message::parse(text.as_bytes()).expect("XML"),
+                    );
                 }
                 self.timeout_ms = spawn.timeout_ms;
                 self.now.mono = self.now.mono + Duration::from_millis(100);
-                self.engine.child(self.now, spawn.child, &ChildEvent::Exited { code, said });
+                self.engine.handle_child_event(
+                    self.now,
+                    spawn.child,
+                    &ChildEvent::Exited { code, output: said },
+                );
             }
-            Deed::Log { text, .. } => self.log.push(text),
-            Deed::Notify { .. } | Deed::Panic => {}
+            EngineOutput::Log { text, .. } => self.log.push(text),
+            EngineOutput::Notify { .. } | EngineOutput::Panic => {}
         }
     }
 
@@ -115,7 +131,7 @@ impl Bench {
         assert!(self.request("st_device_register", "", &device).is_ok());
     }
 
-    fn fence(&mut self, target: &str, action: &str, attributes: &str) -> Verdict {
+    fn fence(&mut self, target: &str, action: &str, attributes: &str) -> ActionResult {
         let data = format!("<fence st_target='{target}' st_device_action='{action}'/>");
         self.request("st_fence", attributes, &data)
     }
@@ -285,7 +301,7 @@ fn a_registered_level_survives_an_unrelated_configuration_change() {
     bench.register("b", "fence_x", "");
     let level = "<fencing-level id='1' index='1' target='n3' devices='a,b'/>";
     assert!(bench.request("st_level_add", "", level).is_ok());
-    bench.engine.configured(bench.now, Some(Configured::default()));
+    bench.engine.apply_config(bench.now, Some(FencingConfig::default()));
     assert!(bench.fence("n3", "off", "").is_ok());
     assert_eq!(bench.runs.iter().filter(|run| run.contains("action=off")).count(), 2);
 }
@@ -309,7 +325,7 @@ fn the_requested_delay_applies_to_the_first_level_that_is_executed() {
 fn a_peers_operation_does_not_end_with_another() {
     let mut bench = Bench::new();
     bench.register("power", "fence_dummy", "");
-    bench.engine.members(bench.now, ["n1", "n2"].map(String::from).into());
+    bench.engine.set_peers(bench.now, ["n1", "n2"].map(String::from).into());
     // Each operation is pending on its owner, which did not know of the other one.
     for (id, client) in [("first", "admin"), ("second", "controller")] {
         let query = format!(
@@ -317,18 +333,25 @@ fn a_peers_operation_does_not_end_with_another() {
              st_device_action='off' st_origin='n2' st_clientid='{id}' st_clientname='{client}' \
              st_timeout='60'/>"
         );
-        bench.engine.peer(bench.now, "n2", Message::parse(query.as_bytes()).expect("XML"));
+        bench.engine.handle_peer_message(
+            bench.now,
+            "n2",
+            Message::parse(query.as_bytes()).expect("XML"),
+        );
     }
     let merges = |engine: &mut Engine| {
-        let is_merge =
-            |output: &Deed| matches!(output, Deed::Log { text, .. } if text.starts_with("Merging"));
-        std::iter::from_fn(|| engine.poll()).filter(is_merge).count()
+        let is_merge = |output: &EngineOutput| matches!(output, EngineOutput::Log { text, .. } if text.starts_with("Merging"));
+        std::iter::from_fn(|| engine.poll_output()).filter(is_merge).count()
     };
     assert_eq!(merges(&mut bench.engine), 0);
     let request = "<stonith_command st_op='st_fence' st_callid='2'><st_calldata><fence \
                    st_target='n3' st_device_action='off'/></st_calldata></stonith_command>";
     let client = Client { id: "third".into(), name: "local".into(), privileged: true };
-    bench.engine.client(bench.now, &client, &Message::parse(request.as_bytes()).expect("XML"));
+    bench.engine.handle_client_message(
+        bench.now,
+        &client,
+        &Message::parse(request.as_bytes()).expect("XML"),
+    );
     assert_eq!(merges(&mut bench.engine), 1);
 }
 
@@ -339,10 +362,14 @@ fn offs_beside_an_unfencing(ends_after: usize) -> usize {
     ["a", "b"].iter().for_each(|id| bench.register(id, "fence_x", &format!("feed='{id}'")));
     let level = "<fencing-level id='1' index='1' target='n3' devices='a,b'/>";
     assert!(bench.request("st_level_add", "", level).is_ok());
-    bench.engine.members(bench.now, ["n1", "n2"].map(String::from).into());
+    bench.engine.set_peers(bench.now, ["n1", "n2"].map(String::from).into());
     let operation = "st_remote_op='other' st_target='n3' st_device_action='on' st_origin='n2'";
     let query = format!("<stonith_command t='{SERVICE}' st_op='st_query' {operation}/>");
-    bench.engine.peer(bench.now, "n2", Message::parse(query.as_bytes()).expect("XML"));
+    bench.engine.handle_peer_message(
+        bench.now,
+        "n2",
+        Message::parse(query.as_bytes()).expect("XML"),
+    );
     let result = format!(
         "<st-reply t='st_notify' subt='broadcast' st_op='st_notify'><st_calldata><st_notify_fence \
          {operation} rc-code='0' op-status='0'/></st_calldata></st-reply>"
@@ -389,9 +416,13 @@ fn pending_operations_are_limited() {
             "<stonith_command st_op='st_fence' st_callid='{number}' st_callopt='0'><st_calldata>\
              <fence st_target='x{number}' st_device_action='off'/></st_calldata></stonith_command>"
         );
-        bench.engine.client(bench.now, &client, &Message::parse(text.as_bytes()).expect("XML"));
+        bench.engine.handle_client_message(
+            bench.now,
+            &client,
+            &Message::parse(text.as_bytes()).expect("XML"),
+        );
         // No query is answered.
-        while bench.engine.poll().is_some() {}
+        while bench.engine.poll_output().is_some() {}
     }
     let result = bench.fence("n3", "off", "");
     assert!(format!("{result:?}").contains("Too many operations"), "{result:?}");

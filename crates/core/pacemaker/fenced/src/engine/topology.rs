@@ -6,19 +6,17 @@
 use std::collections::BTreeMap;
 
 use ha_xml::NodeRef;
-use pcmk_proto::fencer::integer;
+use pcmk_proto::fencer::parse_int;
 
 const MAX_LEVEL: i32 = 9;
 
 /// Tests whether a POSIX extended regular expression (the first argument) matches a node name.
 /// Returns `None` if the expression is invalid.
-#[deprecated = "later:Matches=PatternMatcher"]
-pub type Matches = fn(&str, &str) -> Option<bool>;
+pub type PatternMatcher = fn(&str, &str) -> Option<bool>;
 
 /// The nodes to which a topology level applies.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Whom=LevelTarget"]
-pub enum Whom {
+pub enum LevelTarget {
     /// `target`: the node with this name.
     Name(String),
     /// `target-pattern`: the nodes whose names match this regular expression.
@@ -27,7 +25,7 @@ pub enum Whom {
     Attribute(String, String),
 }
 
-impl Whom {
+impl LevelTarget {
     /// The text that identifies the target in the topology, in logs and in notifications.
     pub(crate) fn key(&self) -> String {
         match self {
@@ -40,11 +38,9 @@ impl Whom {
 /// A `<fencing-level>` from the CIB or from a client. It is validated when it is added to the
 /// topology.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Level=TopologyLevel"]
-pub struct Level {
+pub struct TopologyLevel {
     /// `None` if the element specifies no complete target.
-    #[deprecated = "later:whom=target"]
-    pub whom: Option<Whom>,
+    pub target: Option<LevelTarget>,
     /// The level's position in the target's topology, from 1 to 9.
     pub index: i32,
     pub id: Option<String>,
@@ -52,24 +48,24 @@ pub struct Level {
     pub devices: Vec<String>,
 }
 
-impl Level {
+impl TopologyLevel {
     /// Reads `<fencing-level>`.
     pub fn read(node: NodeRef<'_>) -> Self {
         let attr = |name: &str| node.attr(name).map(str::to_owned);
         let by_attribute = || attr("target-attribute").zip(attr("target-value"));
         let target = attr("target")
-            .map(Whom::Name)
-            .or_else(|| attr("target-pattern").map(Whom::Pattern))
-            .or_else(|| by_attribute().map(|(name, value)| Whom::Attribute(name, value)));
+            .map(LevelTarget::Name)
+            .or_else(|| attr("target-pattern").map(LevelTarget::Pattern))
+            .or_else(|| by_attribute().map(|(name, value)| LevelTarget::Attribute(name, value)));
         let devices = node.attr("devices").unwrap_or_default().split(',');
         let devices = devices.filter(|id| !id.is_empty()).map(str::to_owned).collect();
-        let index = node.attr("index").and_then(integer).unwrap_or(0);
-        Self { whom: target, index, id: attr("id").filter(|id| !id.is_empty()), devices }
+        let index = node.attr("index").and_then(parse_int).unwrap_or(0);
+        Self { target, index, id: attr("id").filter(|id| !id.is_empty()), devices }
     }
 
     /// `TARGET[INDEX]`, for logs and notifications.
     pub fn label(&self) -> String {
-        let target = self.whom.as_ref().map(Whom::key);
+        let target = self.target.as_ref().map(LevelTarget::key);
         let id = || format!("unknown-{}", self.id.as_deref().unwrap_or("(null)"));
         format!("{}[{}]", target.unwrap_or_else(id), self.index)
     }
@@ -91,7 +87,7 @@ pub(crate) enum LevelError {
 /// The levels that were registered for one target specification.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct TargetLevels {
-    target: Whom,
+    target: LevelTarget,
     levels: BTreeMap<i32, Vec<String>>,
 }
 
@@ -104,9 +100,9 @@ pub(crate) struct Topology {
 impl Topology {
     /// Adds a level. If the target already has a level with that index, the devices are appended to
     /// it.
-    pub(crate) fn add(&mut self, level: &Level) -> Result<(), LevelError> {
+    pub(crate) fn add(&mut self, level: &TopologyLevel) -> Result<(), LevelError> {
         let Some(id) = &level.id else { return Err(LevelError::MissingId) };
-        let Some(target) = &level.whom else {
+        let Some(target) = &level.target else {
             return Err(LevelError::InvalidTarget { id: id.clone() });
         };
         if !(1..=MAX_LEVEL).contains(&level.index) {
@@ -123,12 +119,12 @@ impl Topology {
     }
 
     /// Removes a level, or all levels of its target if its index is 0.
-    pub(crate) fn remove(&mut self, level: &Level) -> Result<(), LevelError> {
+    pub(crate) fn remove(&mut self, level: &TopologyLevel) -> Result<(), LevelError> {
         if !(0..=MAX_LEVEL).contains(&level.index) {
             let id = level.id.clone().unwrap_or_default();
             return Err(LevelError::InvalidIndexToRemove { index: level.index, id });
         }
-        let Some(key) = level.whom.as_ref().map(Whom::key) else { return Ok(()) };
+        let Some(key) = level.target.as_ref().map(LevelTarget::key) else { return Ok(()) };
         if level.index == 0 {
             self.entries.remove(&key);
         } else if let Some(entry) = self.entries.get_mut(&key) {
@@ -142,21 +138,21 @@ impl Topology {
     pub(crate) fn levels_for(
         &self,
         target: &str,
-        matches: Matches,
+        matches: PatternMatcher,
         attributes: &BTreeMap<String, Vec<(String, String)>>,
     ) -> Option<&BTreeMap<i32, Vec<String>>> {
         let applies = |entry: &&TargetLevels| match &entry.target {
-            Whom::Name(name) => name.eq_ignore_ascii_case(target),
-            Whom::Pattern(pattern) => matches(pattern, target).unwrap_or(false),
-            Whom::Attribute(name, value) => {
+            LevelTarget::Name(name) => name.eq_ignore_ascii_case(target),
+            LevelTarget::Pattern(pattern) => matches(pattern, target).unwrap_or(false),
+            LevelTarget::Attribute(name, value) => {
                 let of_target =
                     attributes.iter().filter(|(node, _)| node.eq_ignore_ascii_case(target));
                 of_target.flat_map(|(_, pairs)| pairs).any(|(n, v)| n == name && v == value)
             }
         };
         let rank = |entry: &&TargetLevels| match &entry.target {
-            Whom::Name(name) => u8::from(name != target),
-            Whom::Pattern(_) | Whom::Attribute(..) => 2,
+            LevelTarget::Name(name) => u8::from(name != target),
+            LevelTarget::Pattern(_) | LevelTarget::Attribute(..) => 2,
         };
         let entries = self.entries.values().filter(|entry| !entry.levels.is_empty());
         entries.filter(applies).min_by_key(rank).map(|entry| &entry.levels)
@@ -168,9 +164,9 @@ mod tests {
     use super::*;
     use pcmk_proto::fencer::Message;
 
-    fn level(text: &str) -> Level {
+    fn level(text: &str) -> TopologyLevel {
         let message = Message::parse(format!("<fencing-level {text}/>").as_bytes()).expect("XML");
-        Level::read(message.node(message.root()))
+        TopologyLevel::read(message.node(message.root()))
     }
 
     #[test]
@@ -186,7 +182,7 @@ mod tests {
         }
         let attributes =
             BTreeMap::from([("n9".to_owned(), vec![("rack".to_owned(), "7".to_owned())])]);
-        let matches: Matches = |pattern, name| Some(name.starts_with(&pattern[1..]));
+        let matches: PatternMatcher = |pattern, name| Some(name.starts_with(&pattern[1..]));
         let first = |target| {
             topology.levels_for(target, matches, &attributes).map(|levels| levels[&1].clone())
         };

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use pcmk_proto::fencer::{Message, SERVICE, Verdict, WatchdogReport};
+use pcmk_proto::fencer::{ActionResult, Message, SERVICE, WatchdogReport};
 use sansio::{Now, mutant};
 
 use super::watchdog::Watchdog;
-use super::{Deed, Engine, Notice};
+use super::{Engine, EngineOutput, NotificationKind};
 
 /// Bounds the number of nodes that peers can add. No cluster has this many.
 const MAX_NODES: usize = 4096;
@@ -105,23 +105,23 @@ impl Engine {
         }
         let armed = self.evidence.has_watchdog.iter().filter(|(_, is_armed)| **is_armed);
         message.set(KNOWN_ATTR, &Vec::from_iter(armed.map(|(node, _)| node.as_str())).join(" "));
-        self.out.push(Deed::Send { to: None, text: message.text() });
+        self.out.push(EngineOutput::Send { to: None, text: message.to_xml() });
     }
 
     /// [FENCE-34] If the target is a connected remote node, asks its host to disconnect. The node
     /// would otherwise keep feeding its watchdog.
     pub(super) fn request_disconnect(&mut self, node: &str) {
         if self.evidence.is_connected_remote(node) {
-            let text = poke().set(DISCONNECT_ATTR, node).text();
-            self.out.push(Deed::Send { to: None, text });
+            let text = poke().set(DISCONNECT_ATTR, node).to_xml();
+            self.out.push(EngineOutput::Send { to: None, text });
         }
     }
 
     /// Handles the disconnection request or the watchdog report that a poke may carry.
     pub(super) fn on_poke(&mut self, now: Now, from: &str, poke: &Message) {
         if let Some(node) = poke.attr(DISCONNECT_ATTR) {
-            let payload = |message: &mut Message, data| message.set_of(data, "st_target", node);
-            self.notify(Notice::Disconnect, &Verdict::ok(), Some(&payload));
+            let payload = |message: &mut Message, data| message.set_on(data, "st_target", node);
+            self.notify(NotificationKind::Disconnect, &ActionResult::ok(), Some(&payload));
         }
         let Some(report) = WatchdogReport::read(poke.node(poke.root())) else { return };
         let presumed = report.presumed.clone();

@@ -6,7 +6,7 @@ use ha_xml::Document;
 use pcmk_types::Task;
 use planner::simulation::{with_failed_monitor, with_lost_node};
 use sched_model::node::{Node, NodeKind};
-use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx, TooNew};
+use sched_model::{Cluster, FeatureSetTooNew, NodeIdx, Role, RscFlags, RscIdx};
 use scheduler::Plan;
 
 use crate::audit::report::list;
@@ -19,7 +19,7 @@ pub(crate) fn check(
     plan: &Plan,
     unfenceable: &BTreeSet<NodeIdx>,
     report: &mut Report,
-) -> Result<(), TooNew> {
+) -> Result<(), FeatureSetTooNew> {
     let before = services(plan, None);
     // A bundle's replica is a resource to the administrator, not a node.
     let can_fail = |node: &&NodeIdx| plan[**node].online && !plan.is_bundle_node(**node);
@@ -36,7 +36,7 @@ pub(crate) fn check(
             continue;
         };
         let mut cluster =
-            Cluster::unpack_at(&planner::predicted(&cib, evidence.view), evidence.view)?;
+            Cluster::unpack_with_options(&planner::predicted(&cib, evidence.view), evidence.view)?;
         // The scheduler would plan to reconnect a failed remote node and use it again.
         cluster[node].standby |= plan.is_remote_node(node);
         let is_blocked = unfenceable.contains(&node);
@@ -72,7 +72,7 @@ fn compare(
     let restarts =
         changes.filter(|it| it.kind == scheduler::ChangeKind::Restart && it.from != Some(node));
     let mut restarts: BTreeSet<String> =
-        restarts.map(|it| recovery[it.rsc].shown_id().to_owned()).collect();
+        restarts.map(|it| recovery[it.rsc].display_id().to_owned()).collect();
     let is_lost = |place: &NodeIdx| *place == node || host_of(plan, *place) == Some(node);
     for (service, places) in before {
         // A resource that is about to move is still exposed to the node that it is on.
@@ -139,12 +139,12 @@ fn services(plan: &Plan, failed: Option<NodeIdx>) -> Services {
         // A fence device works without being started, and a guest's connection is implicit.
         let is_service = resource.children.is_empty()
             && !resource.is(RscFlags::FENCE_DEVICE)
-            && !(resource.is_remote_node && resource.container.is_some());
+            && !(resource.is_remote_connection && resource.container.is_some());
         let Some(node) = plan.final_node(rsc).filter(|node| is_service && Some(*node) != failed)
         else {
             continue;
         };
-        let name = bundle.map_or(resource.shown_id(), |bundle| &plan[bundle].id);
+        let name = bundle.map_or(resource.display_id(), |bundle| &plan[bundle].id);
         found.entry(name.to_owned()).or_default().insert(node);
         if resource.next_role == Role::Promoted {
             found.entry(format!("{name} (promoted)")).or_default().insert(node);

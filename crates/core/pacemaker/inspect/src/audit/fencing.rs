@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use fenced::engine::{Reach, WATCHDOG};
-use fenced::{Configured, Reading};
+use fenced::engine::{CandidateDevice, WATCHDOG};
+use fenced::{FencingConfig, ReadConfigJob};
 use ha_xml::NodeRef;
 use pcmk_types::score::parse_score;
 use sansio::{Cancel, Job};
 use sched_model::node::NodeKind;
-use sched_model::role::NoQuorum;
+use sched_model::role::NoQuorumPolicy;
 use sched_model::{NodeIdx, RscFlags, RscIdx};
 use scheduler::Plan;
 
@@ -22,13 +22,13 @@ const HEURISTICS: &str = "fence_heuristics_";
 /// The configuration as the fencer of each cluster node reads it.
 struct Fencers<'a> {
     evidence: &'a Evidence,
-    by_node: BTreeMap<&'a str, Configured>,
+    by_node: BTreeMap<&'a str, FencingConfig>,
 }
 
 /// Returns the nodes that cannot be fenced.
 pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) -> BTreeSet<NodeIdx> {
     let mut unfenceable = BTreeSet::new();
-    if !plan.options.fencing {
+    if !plan.options.fencing_enabled {
         let message =
             "Fencing is disabled, so a resource can run twice when a node is lost.".into();
         report.error(
@@ -49,7 +49,7 @@ pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) -> BT
         report
             .not_checked
             .push("the targets of fence devices: there are fewer than two nodes".into());
-        if !plan.options.have_fencing {
+        if !plan.options.has_fence_device {
             report.error("unfenceable-node", "There is no fence device.".into(), "Configure one.");
         }
     }
@@ -128,7 +128,7 @@ fn check_races(fencers: &Fencers<'_>, plan: &Plan, report: &mut Report) {
     let names: Vec<&str> = fencers.by_node.keys().copied().collect();
     let is_two_node =
         fencers.evidence.corosync().map_or(names.len() == 2, CorosyncFacts::is_two_node);
-    if !is_two_node && plan.options.no_quorum != NoQuorum::Ignore {
+    if !is_two_node && plan.options.no_quorum != NoQuorumPolicy::Ignore {
         return;
     }
     let priority = |name: &str| plan.node_named(name).map(|node| plan[node].priority);
@@ -178,10 +178,10 @@ impl<'a> Fencers<'a> {
     fn read(evidence: &'a Evidence, plan: &'a Plan) -> Self {
         let members = plan.nodes.iter().filter(|node| node.kind == NodeKind::Cluster);
         let by_node = members.filter_map(|node| {
-            let reading = Reading {
+            let reading = ReadConfigJob {
                 cib: plan.document.snapshot(),
                 patterns: plan.patterns,
-                own: node.name.to_string(),
+                node_name: node.name.to_string(),
                 now: plan.now,
                 utc_offset_s: plan.utc_offset_s,
                 // Any value makes a negative stonith-watchdog-timeout count as enabled.
@@ -196,7 +196,7 @@ impl<'a> Fencers<'a> {
     fn obstacle(&self, target: &str, report: &mut Report) -> Option<&'static str> {
         let peers = || self.by_node.iter().filter(|(node, _)| **node != target);
         let (_, configured) = peers().next()?;
-        let devices: Vec<Reach<'_>> =
+        let devices: Vec<CandidateDevice<'_>> =
             peers().flat_map(|(peer, _)| self.devices(peer, target)).collect();
         let lacks_sbd = self.evidence.is_live
             && self.evidence.nodes.get(target).is_some_and(|facts| facts.sbd.is_none());
@@ -239,7 +239,7 @@ impl<'a> Fencers<'a> {
     }
 
     /// Where a live fencer has asked the agents, its answer settles the open cases.
-    fn devices(&self, node: &str, target: &str) -> Vec<Reach<'_>> {
+    fn devices(&self, node: &str, target: &str) -> Vec<CandidateDevice<'_>> {
         let mut devices = self.by_node[node].devices_for(target);
         // fence_kdump only waits for a crashed node, and takes no node's power.
         devices.retain(|reach| reach.device.agent != "fence_kdump");
@@ -257,7 +257,7 @@ impl<'a> Fencers<'a> {
     fn delay_s(&self, node: &str, target: &str) -> Option<RangeInclusive<i64>> {
         let devices = self.devices(node, target);
         let levels = self.by_node[node].levels_for(target, self.evidence.matches);
-        let delay = |reach: &Reach<'_>| {
+        let delay = |reach: &CandidateDevice<'_>| {
             let own =
                 reach.device.param("delay").and_then(pcmk_types::number::integer).unwrap_or(0);
             (reach.delay_s.start().saturating_add(own), reach.delay_s.end().saturating_add(own))

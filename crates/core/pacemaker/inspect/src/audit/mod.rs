@@ -16,8 +16,8 @@ use std::collections::BTreeMap;
 
 use agents::Metadata;
 use ha_xml::Document;
-use sched_model::{Cluster, TooNew, View};
-use scheduler::{Plan, Telling};
+use sched_model::{Cluster, FeatureSetTooNew, UnpackOptions};
+use scheduler::{Plan, ScoreLogOptions};
 
 pub use facts::{CorosyncFacts, DiskFacts, NodeFacts, SbdDisk, SbdFacts};
 pub use offline::as_started;
@@ -29,9 +29,9 @@ pub struct Evidence {
     /// The CIB. Without one, only the facts are checked.
     pub cib: Option<Document>,
     /// How the scheduler reads it.
-    pub view: View,
+    pub view: UnpackOptions,
     /// Matches the patterns of fencing levels.
-    pub matches: fenced::engine::Matches,
+    pub matches: fenced::engine::PatternMatcher,
     /// The facts by node name, or by file name.
     pub nodes: BTreeMap<String, NodeFacts>,
     /// Whether the facts come from running nodes.
@@ -47,13 +47,14 @@ impl Evidence {
     ///
     /// # Errors
     /// The CIB's feature set is not supported.
-    pub fn check(&self) -> Result<Report, TooNew> {
+    pub fn check(&self) -> Result<Report, FeatureSetTooNew> {
         let mut report = Report::default();
         nodes::check(self, &mut report);
         let cib = self.cib.as_ref().map(|cib| {
             if self.is_live { cib.snapshot() } else { offline::completed(cib, self.corosync()) }
         });
-        let read = |cib| Cluster::unpack_at(&planner::predicted(cib, self.view), self.view);
+        let read =
+            |cib| Cluster::unpack_with_options(&planner::predicted(cib, self.view), self.view);
         let mut plan = cib.as_ref().map(|cib| read(cib).map(schedule)).transpose()?;
         timeouts::check(self, plan.as_ref(), &mut report);
         if let Some((cib, plan)) = cib.zip(plan.as_mut()) {
@@ -64,7 +65,7 @@ impl Evidence {
                     "the effect of {}: only a running cluster has the tickets or node attributes",
                     report::list(&ids)
                 ));
-                *plan = schedule(Cluster::unpack_at(&rest, self.view)?);
+                *plan = schedule(Cluster::unpack_with_options(&rest, self.view)?);
             }
             state::check(self, plan, &mut report);
             let unfenceable = fencing::check(self, plan, &mut report);
@@ -83,5 +84,5 @@ impl Evidence {
 }
 
 fn schedule(cluster: Cluster) -> Plan {
-    Plan::make(cluster, Telling::default())
+    Plan::make(cluster, ScoreLogOptions::default())
 }

@@ -7,9 +7,9 @@ use agents::Metadata;
 use ha_xml::{Document, NodeRef};
 use pcmk_types::Task;
 use pcmk_types::interval::{interval_ms, readable_interval};
-use sched_model::attributes::value;
+use sched_model::attributes::get_attr;
 use sched_model::definition::OpConfig;
-use sched_model::report::Kind;
+use sched_model::report::ReportKind;
 use sched_model::{Cluster, Role, RscFlags, RscIdx};
 use scheduler::Plan;
 
@@ -86,17 +86,22 @@ fn check_validity(cib: &Document, plan: &Plan, report: &mut Report) {
     let version = cib
         .root()
         .attr("validate-with")
-        .and_then(schema::Version::named)
+        .and_then(schema::Version::from_name)
         .filter(|it| schema::VERSIONS.contains(it));
     let violations =
         version.and_then(|version| schema::Validator::new(version).validate(cib).err());
     // A violation can quote a value, so the details are left to crm_verify.
     let invalid = violations.map(|_| "The CIB does not conform to its schema".to_owned());
-    let errors =
-        plan.reports.list().into_iter().filter(|it| it.kind == Kind::ConfigError && !it.tolerated);
+    let errors = plan
+        .reports
+        .list()
+        .into_iter()
+        .filter(|it| it.kind == ReportKind::ConfigError && !it.tolerated);
     // The lack of a fence device has a finding of its own.
     let errors = errors.filter(|it| {
-        it.place != "unpack_resources" || plan.options.have_fencing || !plan.options.fencing
+        it.function != "unpack_resources"
+            || plan.options.has_fence_device
+            || !plan.options.fencing_enabled
     });
     for text in invalid.into_iter().chain(errors.map(|error| error.text)) {
         report.error(
@@ -109,8 +114,10 @@ fn check_validity(cib: &Document, plan: &Plan, report: &mut Report) {
 
 fn check_installed(evidence: &Evidence, cib: &Document, report: &mut Report) {
     // Placement bans a resource from the nodes that it was not given, so only locations may count.
-    let view = sched_model::View { without_status: true, ..evidence.view };
-    let Ok(plan) = Cluster::unpack_at(cib, view).map(Plan::by_location) else { return };
+    let view = sched_model::UnpackOptions { without_status: true, ..evidence.view };
+    let Ok(plan) = Cluster::unpack_with_options(cib, view).map(Plan::with_location_scores) else {
+        return;
+    };
     for (rsc, agent) in primitives(&plan).into_iter().filter(|(rsc, _)| !plan.is_bundled(*rsc)) {
         let may_run_on = |name: &str| {
             let score = |rsc: RscIdx| Some(plan[rsc].allowed.get(plan.node_named(name)?)?.score);
@@ -135,12 +142,12 @@ fn check_installed(evidence: &Evidence, cib: &Document, report: &mut Report) {
 
 /// One instance of each configured primitive, with the name of its agent.
 fn primitives(plan: &Plan) -> Vec<(RscIdx, String)> {
-    let configured = plan.first_made.values().filter(|rsc| !plan[**rsc].is(RscFlags::REMOVED));
+    let configured = plan.first_instances.values().filter(|rsc| !plan[**rsc].is(RscFlags::REMOVED));
     // Bundles and guest nodes generate resources, whose operations the administrator cannot set.
     let explicit = configured.filter(|rsc| {
         let is_in_bundle =
             plan[**rsc].parent.is_some_and(|parent| plan[parent].as_bundle().is_some());
-        let is_guest = plan[**rsc].is_remote_node && plan[**rsc].container.is_some();
+        let is_guest = plan[**rsc].is_remote_connection && plan[**rsc].container.is_some();
         !is_in_bundle && !is_guest
     });
     explicit.filter_map(|rsc| Some((*rsc, agent_name(plan[*rsc].def.agent()?)))).collect()
@@ -164,7 +171,7 @@ fn short_timeouts(plan: &mut Plan, rsc: RscIdx, metadata: &Metadata) -> Vec<Stri
     let compare = |(task, op): (&Task, Option<&OpConfig>)| {
         let advice_ms = advice_ms(metadata, task, op.and_then(|op| op.role.as_deref()))?;
         let meta = plan.op_meta(rsc, None, task, op.map_or(0, |op| op.interval_ms), op);
-        let timeout_ms: u32 = value(&meta, "timeout")?.parse().ok()?;
+        let timeout_ms: u32 = get_attr(&meta, "timeout")?.parse().ok()?;
         (timeout_ms < advice_ms).then(|| {
             format!(
                 "{task} has {} instead of {}",

@@ -2,7 +2,7 @@
 
 use pcmk_types::interval::{interval_ms_or_zero, readable_interval as shown, stonith_watchdog_ms};
 use pcmk_types::options::cluster::{STONITH_TIMEOUT, STONITH_WATCHDOG_TIMEOUT};
-use sched_model::role::NoQuorum;
+use sched_model::role::NoQuorumPolicy;
 use scheduler::Plan;
 
 use crate::audit::{CorosyncFacts, Evidence, Report, SbdFacts};
@@ -119,7 +119,7 @@ fn reset_obstacle(
     let obstacles = [
         (sbd.lacks_watchdog, "SBD_WATCHDOG_DEV is /dev/null"),
         (sbd.ignores_cluster, "SBD_PACEMAKER is off"),
-        (plan.options.no_quorum == NoQuorum::Ignore, "no-quorum-policy is ignore"),
+        (plan.options.no_quorum == NoQuorumPolicy::Ignore, "no-quorum-policy is ignore"),
         (conf.is_some_and(CorosyncFacts::is_two_node), "it keeps quorum with two_node"),
     ];
     obstacles.into_iter().find(|(applies, _)| *applies && sbd.disks.is_empty()).map(|(_, why)| why)
@@ -166,8 +166,8 @@ fn fencing_timeout_ms(plan: &Plan) -> u32 {
         .resources
         .iter()
         .filter(|it| it.def.attr("type").is_some_and(|agent| agent.ends_with("sbd")));
-    devices.for_each(|device| device.def.params.fill(&mut params, &plan.facts()));
-    let own = sched_model::attributes::value(
+    devices.for_each(|device| device.def.params.fill(&mut params, &plan.rule_context()));
+    let own = sched_model::attributes::get_attr(
         &params,
         &format!("pcmk_{}_timeout", plan.options.fence_action),
     );

@@ -6,7 +6,7 @@ use crate::diagnosis::Diagnosis;
 use pcmk_types::boolean::is_true;
 use pcmk_types::key::clone_strip;
 use pcmk_types::score::{add_scores, parse_score};
-use sched_model::attributes::value;
+use sched_model::attributes::get_attr;
 use sched_model::node::Node;
 use sched_model::{Cluster, Role, RscFlags, RscIdx};
 use serde::Serialize;
@@ -78,7 +78,7 @@ impl Overview {
     /// Takes the rows from the scheduler's view of the CIB.
     pub fn of(diagnosis: &Diagnosis) -> Self {
         let cluster = diagnosis.plan().cluster();
-        let option = |name| value(&cluster.options.all, name);
+        let option = |name| get_attr(&cluster.options.all, name);
         let mut resources: Vec<ResourceRow> =
             diagnosis.primitives().map(|rsc| ResourceRow::of(cluster, rsc)).collect();
         // A clone has an instance for every node, including those that are not meant to run one.
@@ -98,7 +98,7 @@ impl Overview {
                 .attr("epoch")
                 .and_then(|it| it.parse().ok())
                 .unwrap_or(0),
-            fencing_enabled: cluster.options.fencing,
+            fencing_enabled: cluster.options.fencing_enabled,
             maintenance: cluster.options.maintenance,
             restricted: is_true(option("enable-acl")) || option("dc-version").is_none(),
             nodes: cluster.node_order.iter().map(|node| NodeRow::of(&cluster[*node])).collect(),

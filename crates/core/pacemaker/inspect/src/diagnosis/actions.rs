@@ -7,7 +7,7 @@ use sched_model::reasons::Cause;
 use sched_model::{ActionIdx, RscIdx};
 use scheduler::Plan;
 use serde::Serialize;
-use transition::{Header, Input, Kind};
+use transition::{ActionHeader, ActionKind, SynapseInput};
 
 use crate::diagnosis::{Diagnosis, PlannedAction, Subject};
 
@@ -42,12 +42,13 @@ pub(crate) fn by_subject(plan: &Plan) -> BTreeMap<Subject, Vec<ActionIdx>> {
     let headers =
         plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions).map(|it| &it.header);
     // The fencing of a guest node is a pseudo-action, because stopping its container does the work.
-    let is_real =
-        |header: &&Header| header.kind != Kind::Pseudo || header.operation == Task::Stonith;
+    let is_real = |header: &&ActionHeader| {
+        header.kind != ActionKind::Pseudo || header.operation == Task::Stonith
+    };
     let numbers: BTreeSet<u32> = headers.filter(is_real).map(|header| header.id).collect();
     let mut found: BTreeMap<Subject, Vec<ActionIdx>> = BTreeMap::new();
     for at in
-        (0..plan.actions.len()).map(ActionIdx::new).filter(|at| numbers.contains(&at.number()))
+        (0..plan.actions.len()).map(ActionIdx::new).filter(|at| numbers.contains(&at.graph_id()))
     {
         let action = &plan.actions[at];
         if let Some(subject) = action.rsc.map(Subject::Resource).or(action.node.map(Subject::Node))
@@ -75,9 +76,9 @@ impl Diagnosis {
     /// The actions that change a state. A dependency through other actions becomes a direct one.
     pub fn graph(&self, limit: usize) -> Vec<GraphAction> {
         let shown: BTreeMap<u32, (Subject, ActionIdx)> =
-            self.changes().take(limit).map(|it| (it.1.number(), it)).collect();
+            self.changes().take(limit).map(|it| (it.1.graph_id(), it)).collect();
         let synapses = self.plan.graph().synapses.iter();
-        let inputs: BTreeMap<u32, &[Input]> = synapses
+        let inputs: BTreeMap<u32, &[SynapseInput]> = synapses
             .filter_map(|it| Some((it.actions.first()?.header.id, &it.inputs[..])))
             .collect();
         let vertex = |(&id, &(subject, at)): (&u32, &(Subject, ActionIdx))| {
@@ -85,8 +86,8 @@ impl Diagnosis {
             while let Some(next) = open.pop() {
                 for input in inputs.get(&next).copied().unwrap_or_default() {
                     let before = match input {
-                        Input::Action(id) => *id,
-                        Input::Other(header) => header.id,
+                        SynapseInput::Action(id) => *id,
+                        SynapseInput::Inline(header) => header.id,
                     };
                     if after.insert(before) && !shown.contains_key(&before) {
                         open.push(before);
@@ -127,7 +128,7 @@ impl Diagnosis {
                 Subject::Node(_) => None,
             };
             let cause = cause.map(|cause| self.cite(subject, &cause));
-            PlannedAction { id: at.number(), name: self.action_name(*at), cause }
+            PlannedAction { id: at.graph_id(), name: self.action_name(*at), cause }
         };
         self.actions_of(subject).iter().map(planned).collect()
     }
@@ -156,7 +157,10 @@ impl Diagnosis {
             .op
             .filter(|_| kind == "operation")
             .and_then(|op| plan[rsc].def.ops.get(op)?.id.as_deref());
-        Some(operation.into_iter().fold(Cause::new(kind, text).of(plan, rsc), Cause::from))
+        Some(operation.into_iter().fold(
+            Cause::new(kind, text).with_resource_origin(plan, rsc),
+            Cause::with_config_origin,
+        ))
     }
 
     fn changes(&self) -> impl Iterator<Item = (Subject, ActionIdx)> {

@@ -13,8 +13,8 @@ mod subjects;
 use std::collections::BTreeMap;
 
 use ha_xml::Document;
-use sched_model::{ActionIdx, Cluster, TooNew, View};
-use scheduler::{Plan, Telling};
+use sched_model::{ActionIdx, Cluster, FeatureSetTooNew, UnpackOptions};
+use scheduler::{Plan, ScoreLogOptions};
 
 pub use actions::GraphAction;
 pub use answer::{Answer, Cause, PlannedAction, Source, SourceKind};
@@ -35,10 +35,10 @@ impl Diagnosis {
     ///
     /// # Errors
     /// The CIB's feature set is not supported.
-    pub fn new(cib: &Document, view: View) -> Result<Self, TooNew> {
+    pub fn new(cib: &Document, view: UnpackOptions) -> Result<Self, FeatureSetTooNew> {
         let input = planner::predicted(&redact::exit_reasons(cib), view);
         let cluster = Cluster::unpack_with_reasons(&input, view)?;
-        let plan = Plan::make(cluster, Telling::default());
+        let plan = Plan::make(cluster, ScoreLogOptions::default());
         Ok(Self { actions: actions::by_subject(&plan), plan, cites_lines: false })
     }
 

@@ -93,7 +93,7 @@ impl Diagnosis {
                     .collect(),
                 Some(node) if node.is("node") => {
                     let state =
-                        self.plan.node_with(id, None).and_then(|node| self.node_state(node));
+                        self.plan.find_node(id, None).and_then(|node| self.node_state(node));
                     vec![state.unwrap_or(node)]
                 }
                 other => other.into_iter().collect(),
@@ -201,7 +201,7 @@ impl Diagnosis {
         cause: &'a reasons::Cause,
     ) -> impl Iterator<Item = NodeIdx> {
         cause.origins.iter().filter_map(|origin| match origin {
-            Origin::Configuration(id) => self.plan.node_with(id, None),
+            Origin::Configuration(id) => self.plan.find_node(id, None),
             Origin::History(..) => None,
         })
     }

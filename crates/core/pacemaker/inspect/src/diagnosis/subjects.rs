@@ -213,10 +213,11 @@ impl Diagnosis {
         let unhealthy = (plan.health(node) < 0).then(|| {
             let text = format!("{name} is online{role}, but its health is red");
             Cause::new("health", text)
-                .at(plan, node)
+                .with_node_origin(plan, node)
                 .with_remedy("Repair what the #health attribute reports.")
         });
-        let online = || Cause::new("node", format!("{name} is online{role}")).at(plan, node);
+        let online =
+            || Cause::new("node", format!("{name} is online{role}")).with_node_origin(plan, node);
         let cause = plan.unavailability(node).or(unhealthy).unwrap_or_else(online);
         let active: Vec<&str> = plan[node].running.iter().map(|rsc| &*plan[*rsc].id).collect();
         let runs = match active.len() {

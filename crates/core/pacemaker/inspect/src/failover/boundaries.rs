@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::event::{ClusterEvent, Said};
+use super::event::{ClusterEvent, LogEntry};
 
 /// Events within this time after the cluster became idle are still part of the failover.
 const SETTLE_MS: u64 = 3000;
@@ -14,13 +14,13 @@ const MAX_PENDING_GAP_MS: u64 = 3_600_000;
 
 /// The log entries from the first cause of a failover to its end.
 pub(super) struct FailoverEntries<'a> {
-    pub(super) entries: &'a [Said],
+    pub(super) entries: &'a [LogEntry],
     /// Whether an action or fencing is still pending at the end of the logs.
     pub(super) is_unfinished: bool,
 }
 
 /// Finds the last failover in `entries`, which must be sorted.
-pub(super) fn find_last_failover(entries: &[Said]) -> Option<FailoverEntries<'_>> {
+pub(super) fn find_last_failover(entries: &[LogEntry]) -> Option<FailoverEntries<'_>> {
     debug_assert!(entries.is_sorted());
     let (mut range, mut open) = (None, None::<OpenFailover<'_>>);
     for (index, entry) in entries.iter().enumerate() {
@@ -81,7 +81,7 @@ impl<'a> OpenFailover<'a> {
         }
     }
 
-    fn apply(&mut self, entry: &'a Said) {
+    fn apply(&mut self, entry: &'a LogEntry) {
         match &entry.event {
             ClusterEvent::ActionInitiated { .. } => _ = self.busy_dcs.insert(&entry.logged_by),
             ClusterEvent::FencingRequested { target } => {

@@ -86,8 +86,7 @@ pub enum ClusterEvent {
 
 /// An event, with the time at which a node logged it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[deprecated = "later:Said=LogEntry"]
-pub struct Said {
+pub struct LogEntry {
     /// The time on the clock of `logged_by`.
     pub time: LogTime,
     /// The name of the node whose log has the event.

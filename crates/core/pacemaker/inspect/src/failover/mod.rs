@@ -19,7 +19,7 @@ mod tests;
 mod timeline;
 mod wire;
 
-pub use event::{ClusterEvent, Said};
+pub use event::{ClusterEvent, LogEntry};
 pub use log_time::LogTime;
-pub use parse::read;
-pub use timeline::{EventTimeline, TimelineStep, full_timeline, last};
+pub use parse::parse_log;
+pub use timeline::{EventTimeline, TimelineStep, full_timeline, last_failover};

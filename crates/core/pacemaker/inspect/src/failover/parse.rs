@@ -2,24 +2,23 @@
 
 use pcmk_types::Task;
 
-use super::event::{ClusterEvent, Said};
+use super::event::{ClusterEvent, LogEntry};
 use super::log_time::LogTime;
 
 /// Extracts the events from a log of Corosync or of Pacemaker's daemons. Lines that are malformed
 /// or have no [`ClusterEvent`] are skipped.
-#[deprecated = "later:read=parse_log"]
-pub fn read(log: &str) -> Vec<Said> {
+pub fn parse_log(log: &str) -> Vec<LogEntry> {
     log.lines().filter_map(parse_line).collect()
 }
 
-fn parse_line(line: &str) -> Option<Said> {
+fn parse_line(line: &str) -> Option<LogEntry> {
     let (time, rest) = LogTime::parse_prefix(line)?;
     // After the time, Corosync logs its process ID in brackets, and Pacemaker the node's name.
     let (node, event) = match rest.strip_prefix('[') {
         Some(rest) => parse_corosync_line(rest)?,
         None => parse_pacemaker_line(rest)?,
     };
-    Some(Said { time, logged_by: node.to_owned(), event })
+    Some(LogEntry { time, logged_by: node.to_owned(), event })
 }
 
 /// Returns the node and the event of the rest of a line such as

@@ -23,7 +23,8 @@ this is no line of a log
 
 #[test]
 fn a_lost_node_is_told_from_its_silence_to_the_last_start() {
-    let timeline = last([read(N3_LOG), read(N1_LOG)].concat()).expect("a node was lost");
+    let timeline =
+        last_failover([parse_log(N3_LOG), parse_log(N1_LOG)].concat()).expect("a node was lost");
     assert_eq!(
         timeline.to_string(),
         "\
@@ -56,7 +57,7 @@ fn a_failed_resource_begins_a_story_of_its_own() {
         log("3:01", "Result of monitor operation for web on n1: not running"),
         log("3:02", "Result of stop operation for web on n1: ok"),
     ];
-    let timeline = last(read(&text.concat())).expect("a resource failed");
+    let timeline = last_failover(parse_log(&text.concat())).expect("a resource failed");
     let events: Vec<String> = timeline.steps.iter().map(|step| step.event.to_string()).collect();
     assert_eq!(
         events,
@@ -67,8 +68,11 @@ fn a_failed_resource_begins_a_story_of_its_own() {
 
 #[test]
 fn quiet_logs_tell_nothing() {
-    assert_eq!(last(read("")), None);
-    assert_eq!(last(read("Feb 30 99:00:00 x\nDec 18\nDec 18 1:2 a b\nFoo 1 00:00:00 a b\n")), None);
+    assert_eq!(last_failover(parse_log("")), None);
+    assert_eq!(
+        last_failover(parse_log("Feb 30 99:00:00 x\nDec 18\nDec 18 1:2 a b\nFoo 1 00:00:00 a b\n")),
+        None
+    );
 }
 
 /// A log can contain any text, including text that users control. No truncated or altered line may
@@ -77,9 +81,9 @@ fn quiet_logs_tell_nothing() {
 fn damaged_lines_are_read_or_left_out() {
     let all = format!("{N1_LOG}{N3_LOG}");
     for at in (0..all.len()).filter(|at| all.is_char_boundary(*at)) {
-        let _ = last(read(&all[at..]));
-        let _ = last(read(&all[..at]));
-        let _ = last(read(&format!("{}\t{}", &all[..at], &all[at..])));
+        let _ = last_failover(parse_log(&all[at..]));
+        let _ = last_failover(parse_log(&all[..at]));
+        let _ = last_failover(parse_log(&format!("{}\t{}", &all[..at], &all[at..])));
     }
 }
 
@@ -94,14 +98,14 @@ fn a_cancelled_monitor_is_not_a_failure() {
         controller_line(2, "Result of stop operation for web on n1: ok"),
     ]
     .concat();
-    assert_eq!(read(&log).len(), 1);
-    assert_eq!(last(read(&log)), None);
+    assert_eq!(parse_log(&log).len(), 1);
+    assert_eq!(last_failover(parse_log(&log)), None);
 }
 
 #[test]
 fn a_clean_shutdown_is_a_cause() {
     let log = controller_line(1, "Initiating controller shutdown sequence | limit=1200000ms");
-    let timeline = last(read(&log)).expect("a node left");
+    let timeline = last_failover(parse_log(&log)).expect("a node left");
     assert_eq!(timeline.steps[0].event, ClusterEvent::ShuttingDown { node: "n1".to_owned() });
 }
 
@@ -110,7 +114,7 @@ fn a_fencing_request_is_read_in_both_wordings() {
     for word in ["of", "targeting"] {
         let text = format!("Requesting fencing (reboot) {word} node n2 | action=1 timeout=60");
         assert_eq!(
-            read(&controller_line(1, &text))[0].event,
+            parse_log(&controller_line(1, &text))[0].event,
             ClusterEvent::FencingRequested { target: "n2".to_owned() }
         );
     }
@@ -131,8 +135,8 @@ fn a_failover_ends_when_its_dc_is_idle() {
         ),
         controller_line(41, "Result of start operation for db on n1: ok"),
     ];
-    let events = read(&log.concat());
-    assert_eq!(last(events.clone()).unwrap().steps.last().unwrap().elapsed_ms, 19_000);
+    let events = parse_log(&log.concat());
+    assert_eq!(last_failover(events.clone()).unwrap().steps.last().unwrap().elapsed_ms, 19_000);
     assert_eq!(
         full_timeline(events).unwrap().steps[3].event.to_string(),
         "Configuration change: db-p"
@@ -159,7 +163,7 @@ fn a_failed_stop_is_the_cause_and_failed_fencing_leaves_the_failover_open() {
         controller_line(40, "Node n2 state is now lost"),
     ];
     for (lines, is_unfinished) in [(4, true), (7, false)] {
-        let timeline = last(read(&log[..lines].concat())).unwrap();
+        let timeline = last_failover(parse_log(&log[..lines].concat())).unwrap();
         assert_eq!(timeline.steps[0].event.to_string(), "Result of stop of web on n2: error");
         assert_eq!(timeline.is_unfinished, is_unfinished);
     }

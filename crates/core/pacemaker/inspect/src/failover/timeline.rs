@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use super::boundaries::{FailoverEntries, find_last_failover};
-use super::event::{ClusterEvent, Said};
+use super::event::{ClusterEvent, LogEntry};
 use super::log_time::LogTime;
 
 /// Equal events that different nodes log within this time are one event.
@@ -37,20 +37,19 @@ pub struct TimelineStep {
 
 /// The last failover in the log entries of all nodes, which may be in any order. Returns `None` if
 /// no event [is a cause](ClusterEvent::is_cause) of a failover.
-#[deprecated = "later:last=last_failover"]
-pub fn last(entries: Vec<Said>) -> Option<EventTimeline> {
+pub fn last_failover(entries: Vec<LogEntry>) -> Option<EventTimeline> {
     let entries = sort_and_deduplicate(entries);
     let FailoverEntries { entries, is_unfinished } = find_last_failover(&entries)?;
     Some(EventTimeline { is_unfinished, ..build_timeline(entries)? })
 }
 
 /// All events as one timeline, or `None` if there are none.
-pub fn full_timeline(entries: Vec<Said>) -> Option<EventTimeline> {
+pub fn full_timeline(entries: Vec<LogEntry>) -> Option<EventTimeline> {
     build_timeline(&sort_and_deduplicate(entries))
 }
 
 /// Sorts the entries, and drops those whose event was logged shortly before.
-fn sort_and_deduplicate(mut entries: Vec<Said>) -> Vec<Said> {
+fn sort_and_deduplicate(mut entries: Vec<LogEntry>) -> Vec<LogEntry> {
     entries.sort();
     let mut last_kept: BTreeMap<ClusterEvent, (LogTime, String)> = BTreeMap::new();
     entries.retain(|entry| {
@@ -79,7 +78,7 @@ enum Operation<'a> {
     Fencing { target: &'a str },
 }
 
-fn build_timeline(entries: &[Said]) -> Option<EventTimeline> {
+fn build_timeline(entries: &[LogEntry]) -> Option<EventTimeline> {
     let shown = || entries.iter().filter(|entry| entry.event != ClusterEvent::Idle);
     let began = shown().next()?.time;
     let mut pending: BTreeMap<Operation<'_>, LogTime> = BTreeMap::new();

@@ -3,10 +3,9 @@
 /// The type of a message's sender or recipient, as encoded in the header. It is one of Pacemaker's
 /// daemons, or the process ID of a client that is not a daemon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[deprecated = "later:Kind=DaemonType"]
-pub struct Kind(pub u32);
+pub struct DaemonType(pub u32);
 
-impl Kind {
+impl DaemonType {
     /// No particular daemon.
     pub const NONE: Self = Self(0);
     /// The obsolete OpenAIS membership layer, which is not a valid recipient.
@@ -57,8 +56,7 @@ impl Kind {
     /// Parses a daemon's current or legacy name. Legacy names are not case-sensitive, and `dc`
     /// means the controller. A number above the range of the daemons is a client's process ID.
     /// Anything else gives [`DaemonType::NONE`].
-    #[deprecated = "later:named=from_name"]
-    pub fn named(name: &str) -> Self {
+    pub fn from_name(name: &str) -> Self {
         let name = Self::message_name(name);
         if name.eq_ignore_ascii_case("dc") {
             return Self::CRMD;
@@ -82,19 +80,19 @@ mod tests {
     #[test]
     fn old_and_new_names_are_the_same_daemon() {
         for (new, old, kind) in [
-            ("pacemaker-based", "cib", Kind::CIB),
-            ("pacemaker-controld", "CRMD", Kind::CRMD),
-            ("pacemaker-fenced", "stonith-ng", Kind::STONITH_NG),
-            ("pacemaker-execd", "lrmd", Kind::LRMD),
-            ("pacemaker-attrd", "attrd", Kind::ATTRD),
-            ("pacemaker-schedulerd", "pengine", Kind::PENGINE),
+            ("pacemaker-based", "cib", DaemonType::CIB),
+            ("pacemaker-controld", "CRMD", DaemonType::CRMD),
+            ("pacemaker-fenced", "stonith-ng", DaemonType::STONITH_NG),
+            ("pacemaker-execd", "lrmd", DaemonType::LRMD),
+            ("pacemaker-attrd", "attrd", DaemonType::ATTRD),
+            ("pacemaker-schedulerd", "pengine", DaemonType::PENGINE),
         ] {
-            assert_eq!((Kind::named(new), Kind::named(old)), (kind, kind));
+            assert_eq!((DaemonType::from_name(new), DaemonType::from_name(old)), (kind, kind));
         }
-        assert_eq!(Kind::named("dc"), Kind::CRMD);
-        assert_eq!(Kind::named("4711"), Kind(4711));
-        assert_eq!(Kind::named("9"), Kind::NONE);
-        assert_eq!(Kind::named("cibadmin"), Kind::NONE);
-        assert_eq!((Kind::CIB.name(), Kind(4711).name()), ("cib", "unknown"));
+        assert_eq!(DaemonType::from_name("dc"), DaemonType::CRMD);
+        assert_eq!(DaemonType::from_name("4711"), DaemonType(4711));
+        assert_eq!(DaemonType::from_name("9"), DaemonType::NONE);
+        assert_eq!(DaemonType::from_name("cibadmin"), DaemonType::NONE);
+        assert_eq!((DaemonType::CIB.name(), DaemonType(4711).name()), ("cib", "unknown"));
     }
 }

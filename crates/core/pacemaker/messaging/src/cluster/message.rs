@@ -14,11 +14,10 @@ use sansio::mutant;
 use sansio::wire::{Malformed, Reader, Writer};
 
 use crate::cluster::compress::{COMPRESS_FROM, CompressError, TEXT_MAX, compress, decompress};
-use crate::cluster::kind::Kind;
+use crate::cluster::kind::DaemonType;
 
 /// The size of the header in bytes.
-#[deprecated = "later:HEAD_LEN=HEADER_LEN"]
-pub const HEAD_LEN: usize = 592;
+pub const HEADER_LEN: usize = 592;
 /// The longest node name that fits the header, in bytes.
 pub const NAME_MAX: usize = NAME_FIELD - 1;
 
@@ -31,7 +30,7 @@ const OK: i32 = 1;
 /// The sending process, as it describes itself in the header.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sender {
-    pub kind: Kind,
+    pub kind: DaemonType,
     pub pid: u32,
     /// The name of its node, at most [`NAME_MAX`] bytes. It is empty if the sender does not know
     /// it.
@@ -61,23 +60,21 @@ pub struct Message {
     pub from: Sender,
     pub to: Destination,
     /// The daemon that the message is addressed to.
-    pub kind: Kind,
+    pub kind: DaemonType,
     /// The payload, without a terminating NUL.
     pub text: Vec<u8>,
 }
 
 /// The local node's ID and name, which decide whether a message is addressed to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Local=LocalAddress"]
-pub struct Local<'a> {
+pub struct LocalAddress<'a> {
     pub node: Node,
     pub name: &'a str,
 }
 
 /// An incoming cluster message that is addressed to the local node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Received=ReceivedMessage"]
-pub struct Received {
+pub struct ReceivedMessage {
     /// The sending node, as reported by Corosync.
     pub node: Node,
     /// The sending process, as reported by Corosync.
@@ -85,11 +82,11 @@ pub struct Received {
     /// The sender's sequence number.
     pub number: u32,
     /// The daemon type of the sender.
-    pub from_kind: Kind,
+    pub from_kind: DaemonType,
     /// The node name in the header, if there is one. Only the sender vouches for it.
     pub name: Option<String>,
     /// The daemon that the message is addressed to.
-    pub kind: Kind,
+    pub kind: DaemonType,
     /// Whether the message was addressed to this node, as opposed to broadcast.
     pub addressed: bool,
     /// The payload, without its terminating NUL.
@@ -142,7 +139,7 @@ impl Message {
         let compressed_len = compressed.as_ref().map_or(0, Vec::len);
         let payload = compressed.as_deref().unwrap_or(&text);
         let size =
-            u32::try_from(HEAD_LEN + payload.len()).map_err(|_| MessageError::InvalidPayload)?;
+            u32::try_from(HEADER_LEN + payload.len()).map_err(|_| MessageError::InvalidPayload)?;
         let mut out = Writer::new();
         out.i32(CLASS_CLUSTER).u32(0).u32(size).u32(0).i32(OK).u32(0);
         out.u32(self.number).i32(i32::from(compressed.is_some()));
@@ -166,8 +163,8 @@ impl Message {
         bytes: &[u8],
         node: Node,
         pid: u32,
-        local: Local<'_>,
-    ) -> Result<Option<Received>, MessageError> {
+        local: LocalAddress<'_>,
+    ) -> Result<Option<ReceivedMessage>, MessageError> {
         let mut r = Reader::new(bytes);
         let header = Header::read(&mut r)?;
         if !header.sender.matches_sender(node) {
@@ -178,13 +175,13 @@ impl Message {
         }
         let text = header.text(bytes)?;
         let name = header.sender.name()?.filter(|_| header.sender.name_len > 0);
-        Ok(Some(Received {
+        Ok(Some(ReceivedMessage {
             node,
             pid,
             number: header.number,
-            from_kind: Kind(header.sender.kind),
+            from_kind: DaemonType(header.sender.kind),
             name: name.map(str::to_string),
-            kind: Kind(header.recipient.kind),
+            kind: DaemonType(header.recipient.kind),
             addressed: header.recipient.node != 0 || header.recipient.name_len > 0,
             text,
         }))
@@ -234,7 +231,7 @@ impl<'a> Header<'a> {
 
     /// [MSG-2] Whether the message is addressed to the local node. The recipient's node ID and name
     /// must each match if they are set.
-    fn is_for(&self, local: Local<'_>) -> Result<bool, MessageError> {
+    fn is_for(&self, local: LocalAddress<'_>) -> Result<bool, MessageError> {
         if mutant::active("MSG-2/remove") {
             return Ok(true);
         }
@@ -274,13 +271,13 @@ impl<'a> Header<'a> {
         let mismatch =
             MessageError::Length { claimed: self.size.into(), found: bytes.len() as u64 };
         let size = usize::try_from(self.size).map_err(|_| mismatch.clone())?;
-        let payload = bytes.get(HEAD_LEN..size).filter(|payload| !payload.is_empty());
+        let payload = bytes.get(HEADER_LEN..size).filter(|payload| !payload.is_empty());
         let payload = payload.ok_or(mismatch)?;
         let text = if self.compressed { self.compressed_len } else { self.text_len };
         if u32::try_from(payload.len()) == Ok(text) {
             return Ok(payload);
         }
-        let found = HEAD_LEN as u64 + u64::from(text);
+        let found = HEADER_LEN as u64 + u64::from(text);
         Err(MessageError::Length { claimed: self.size.into(), found })
     }
 }
@@ -318,7 +315,7 @@ fn write_address(
     out: &mut Writer,
     node: u32,
     pid: u32,
-    kind: Kind,
+    kind: DaemonType,
     name: &str,
 ) -> Result<(), MessageError> {
     if name.len() > NAME_MAX || name.contains('\0') {

@@ -24,13 +24,13 @@ mod message;
 mod peers;
 
 pub use compress::{COMPRESS_FROM, CompressError, TEXT_MAX, compress, decompress};
-pub use kind::Kind;
+pub use kind::DaemonType;
 pub use message::{
-    Destination, HEAD_LEN, Local, Message, MessageError, NAME_MAX, Received, Sender,
+    Destination, HEADER_LEN, LocalAddress, Message, MessageError, NAME_MAX, ReceivedMessage, Sender,
 };
 pub use peers::{
-    ConfiguredNode, Known, Leaving, Member, MembershipState, NodelistError, Peer, PeerEvent,
-    PeerKey, Peers, Processes, Reason, RemoteNode, name_from_nodelist,
+    ChangeReason, ConfiguredNode, GroupMember, KnownNode, MemberChange, MembershipState,
+    NodelistError, Peer, PeerCache, PeerEvent, PeerKey, Processes, RemoteNode, name_from_nodelist,
 };
 
 /// The mutants of this module's safety requirements.

@@ -2,7 +2,7 @@
 
 use corosync_proto::cpg::{self, Delivery, GroupName, JoinFlags, Ordering, Request};
 
-use crate::cluster::{Leaving, Member, Reason};
+use crate::cluster::{ChangeReason, GroupMember, MemberChange};
 
 /// Pacemaker's daemons count the terminating NUL as part of a group's name.
 pub(super) fn join_request(group: &str, pid: u32) -> Request<'static> {
@@ -17,20 +17,21 @@ pub(super) fn mcast_request(payload: &[u8]) -> Request<'_> {
     Request::Mcast { ordering: Ordering::AGREED, payload }
 }
 
-pub(super) fn sender(delivery: &Delivery<'_>) -> Member {
-    Member { node: delivery.node, pid: delivery.pid }
+pub(super) fn sender(delivery: &Delivery<'_>) -> GroupMember {
+    GroupMember { node: delivery.node, pid: delivery.pid }
 }
 
-pub(super) fn members(list: &[cpg::Member]) -> Vec<Member> {
+pub(super) fn members(list: &[cpg::Member]) -> Vec<GroupMember> {
     list.iter().map(member).collect()
 }
 
 /// Converts a list of processes that have joined or left, with their reasons.
-pub(super) fn changes(list: &[cpg::Member]) -> Vec<Leaving> {
-    let convert = |it| Leaving { member: member(it), reason: Reason::from_number(it.reason) };
+pub(super) fn changes(list: &[cpg::Member]) -> Vec<MemberChange> {
+    let convert =
+        |it| MemberChange { member: member(it), reason: ChangeReason::from_number(it.reason) };
     list.iter().map(convert).collect()
 }
 
-fn member(entry: &cpg::Member) -> Member {
-    Member { node: entry.node, pid: entry.pid }
+fn member(entry: &cpg::Member) -> GroupMember {
+    GroupMember { node: entry.node, pid: entry.pid }
 }

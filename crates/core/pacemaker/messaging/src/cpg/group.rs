@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use crate::cluster::{Destination, Kind, Local, Member, Message, Peers, Processes, Sender};
+use crate::cluster::{
+    DaemonType, Destination, GroupMember, LocalAddress, Message, PeerCache, Processes, Sender,
+};
 use corosync_proto::cpg::{
     Ack, ConfigChange, Delivery, Fragment, LocalNodeReply, MAX_FRAGMENT_LEN, Ordering, Request,
     RingChange,
@@ -55,7 +57,7 @@ enum State {
 /// The daemon's membership of its process group, and its outgoing messages.
 #[derive(Clone, Debug)]
 pub(super) struct Group {
-    kind: Option<Kind>,
+    kind: Option<DaemonType>,
     pid: u32,
     conn: Option<Conn>,
     state: State,
@@ -86,7 +88,7 @@ impl FragmentedMessage {
 }
 
 impl Group {
-    pub(super) fn new(kind: Option<Kind>, pid: u32) -> Self {
+    pub(super) fn new(kind: Option<DaemonType>, pid: u32) -> Self {
         Self {
             kind,
             pid,
@@ -128,11 +130,11 @@ impl Group {
     }
 
     fn group(&self) -> &'static str {
-        self.kind.map_or("", Kind::name)
+        self.kind.map_or("", DaemonType::name)
     }
 
-    fn local_member(&self) -> Member {
-        Member { node: self.node, pid: self.pid }
+    fn local_member(&self) -> GroupMember {
+        GroupMember { node: self.node, pid: self.pid }
     }
 
     pub(super) fn connect_once(&mut self, shared: &mut Shared) {
@@ -201,7 +203,7 @@ impl Group {
         &mut self,
         now: Now,
         frame: &Frame,
-        peers: &mut Peers,
+        peers: &mut PeerCache,
         host_name: &str,
         shared: &mut Shared,
     ) -> Result<(), Malformed> {
@@ -225,7 +227,7 @@ impl Group {
         &mut self,
         now: Now,
         frame: &Frame,
-        peers: &mut Peers,
+        peers: &mut PeerCache,
         host_name: &str,
         shared: &mut Shared,
     ) -> Result<(), Malformed> {
@@ -247,7 +249,7 @@ impl Group {
         Ok(())
     }
 
-    fn choose_name(&mut self, peers: &Peers, host_name: &str, shared: &mut Shared) {
+    fn choose_name(&mut self, peers: &PeerCache, host_name: &str, shared: &mut Shared) {
         self.name = match peers.listed_name(self.node) {
             Some(name) => name.to_string(),
             None => {
@@ -258,7 +260,7 @@ impl Group {
         };
     }
 
-    fn on_join_reply(&mut self, now: Now, error: i32, peers: &mut Peers, shared: &mut Shared) {
+    fn on_join_reply(&mut self, now: Now, error: i32, peers: &mut PeerCache, shared: &mut Shared) {
         let group = self.group();
         let is_temporary = [Status::TryAgain.code(), Status::Busy.code()].contains(&error);
         if is_temporary && self.attempts < MAX_JOIN_RETRIES {
@@ -269,7 +271,7 @@ impl Group {
             shared.fail_start(format!("could not join process group '{group}': error {error}"));
         } else {
             self.state = State::Admitted;
-            let key = peers.get(self.node.0, Some(&self.name));
+            let key = peers.get_or_insert(self.node.0, Some(&self.name));
             peers.set_processes(now, key, Processes::CPG, true);
             shared.forward_peer_events(peers);
             self.pump(now, shared);
@@ -280,7 +282,7 @@ impl Group {
         &mut self,
         now: Now,
         frame: &Frame,
-        peers: &mut Peers,
+        peers: &mut PeerCache,
         shared: &mut Shared,
     ) -> Result<(), Malformed> {
         let change = ConfigChange::decode(&frame.body)?;
@@ -299,7 +301,7 @@ impl Group {
             self.state = State::InGroup;
             shared.event(Event::Joined { node: self.node, name: self.name.clone() });
         }
-        shared.event(Event::Group { members, left, joined });
+        shared.event(Event::GroupChanged { members, left, joined });
         Ok(())
     }
 
@@ -307,7 +309,7 @@ impl Group {
         &mut self,
         now: Now,
         frame: &Frame,
-        peers: &mut Peers,
+        peers: &mut PeerCache,
         shared: &mut Shared,
     ) -> Result<(), Malformed> {
         let delivery = Delivery::decode_fragment(&frame.body)?;
@@ -317,7 +319,7 @@ impl Group {
             Ok(Some(bytes)) => self.on_message(now, from, &bytes, peers, shared),
             Ok(None) => {}
             Err(why) => {
-                let Member { node, pid } = from;
+                let GroupMember { node, pid } = from;
                 let text = format!("Dropping message from node {} (process {pid}): {why}", node.0);
                 shared.log(Level::Error, text);
             }
@@ -328,9 +330,9 @@ impl Group {
     fn on_message(
         &mut self,
         now: Now,
-        from: Member,
+        from: GroupMember,
         bytes: &[u8],
-        peers: &mut Peers,
+        peers: &mut PeerCache,
         shared: &mut Shared,
     ) {
         if from == self.local_member() {
@@ -338,7 +340,7 @@ impl Group {
             shared.timers.disarm(Timer::Stuck);
             self.pump(now, shared);
         }
-        let local = Local { node: self.node, name: &self.name };
+        let local = LocalAddress { node: self.node, name: &self.name };
         match Message::decode(bytes, from.node, from.pid, local) {
             Ok(None) => {}
             Ok(Some(mut received)) => {
@@ -361,13 +363,13 @@ impl Group {
         &mut self,
         now: Now,
         to: Destination,
-        kind: Kind,
+        kind: DaemonType,
         text: &[u8],
         shared: &mut Shared,
     ) -> Result<u32, SendError> {
         let leaving = matches!(self.state, State::Draining | State::Leaving | State::Left);
         let Some(from_kind) = self.kind.filter(|_| !leaving && self.node.0 > 0) else {
-            return Err(SendError::Over);
+            return Err(SendError::Disconnected);
         };
         let from = Sender { kind: from_kind, pid: self.pid, name: self.name.clone() };
         let number = self.number.wrapping_add(1);

@@ -39,7 +39,8 @@ mod timer;
 use std::collections::VecDeque;
 
 use crate::cluster::{
-    Destination, Kind, Leaving, Member, MessageError, PeerEvent, Peers, Received,
+    DaemonType, Destination, GroupMember, MemberChange, MessageError, PeerCache, PeerEvent,
+    ReceivedMessage,
 };
 use corosync_proto::Service;
 use sansio::cluster::Node;
@@ -54,26 +55,23 @@ pub use side_group::{SideEvent, SideGroup};
 use timer::Timer;
 
 /// The size of the range of connection numbers that one [`Cluster`] uses.
-#[deprecated = "later:CONNS=CONN_RANGE"]
-pub const CONNS: u64 = 1 << 30;
+pub const CONN_RANGE: u64 = 1 << 30;
 
 /// Which of Corosync's services a daemon uses, and how.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
     /// The daemon whose process group is joined. pacemakerd joins none.
-    pub kind: Option<Kind>,
+    pub kind: Option<DaemonType>,
     pub pid: u32,
     /// The local node's name if the node list has none for it.
     pub host_name: String,
     /// Whether to track the quorum service.
-    #[deprecated = "later:quorum=track_quorum"]
-    pub quorum: bool,
+    pub track_quorum: bool,
     /// Whether to veto requests to shut Corosync down.
-    #[deprecated = "later:watch=veto_shutdown"]
-    pub watch: bool,
+    pub veto_shutdown: bool,
     /// A user group that is to be authorized to connect to Corosync.
     pub admit_gid: Option<u32>,
-    /// Whether lost peers are removed from the peer cache ([`Peers::new`]).
+    /// Whether lost peers are removed from the peer cache ([`PeerCache::new`]).
     pub reaping: bool,
     /// The start of the range of connection numbers.
     pub first_conn: u64,
@@ -93,18 +91,17 @@ pub enum Event {
     /// local node.
     Joined { node: Node, name: String },
     /// A message that is addressed to this daemon.
-    Message(Received),
-    /// The group's membership has changed. [`Peers`] has already been updated.
-    #[deprecated = "later:Group=GroupChanged"]
-    Group {
+    Message(ReceivedMessage),
+    /// The group's membership has changed. [`PeerCache`] has already been updated.
+    GroupChanged {
         /// All members after the change.
-        members: Vec<Member>,
-        left: Vec<Leaving>,
-        joined: Vec<Leaving>,
+        members: Vec<GroupMember>,
+        left: Vec<MemberChange>,
+        joined: Vec<MemberChange>,
     },
     /// A peer has changed.
     Peer(PeerEvent),
-    /// A notification from the quorum service. [`Peers`] has already been updated.
+    /// A notification from the quorum service. [`PeerCache`] has already been updated.
     Quorum {
         quorate: bool,
         ring_seq: u64,
@@ -116,8 +113,7 @@ pub enum Event {
     /// congestion.
     Congested(bool),
     /// Corosync is unavailable or unsuitable. The daemon must exit with status 100.
-    #[deprecated = "later:Refused=StartFailed"]
-    Refused { why: String },
+    StartFailed { why: String },
     /// The connection was lost, or the daemon was evicted from its group. It must exit with status
     /// 102.
     Lost { why: String },
@@ -171,15 +167,14 @@ pub enum SendError {
     Message(MessageError),
     /// The daemon is not in a group, or is leaving it.
     #[error("there is no connection to the cluster")]
-    #[deprecated = "later:Over=Disconnected"]
-    Over,
+    Disconnected,
 }
 
 impl SendError {
     /// The level at which to log it. A daemon that has left may still get messages to answer, and
     /// a lost connection is logged when it happens.
     pub fn level(&self) -> Level {
-        if *self == Self::Over { Level::Info } else { Level::Error }
+        if *self == Self::Disconnected { Level::Info } else { Level::Error }
     }
 }
 
@@ -187,7 +182,7 @@ impl SendError {
 #[derive(Clone, Debug)]
 pub struct Cluster {
     config: Config,
-    peers: Peers,
+    peers: PeerCache,
     cmap: CmapClient,
     group: Group,
     quorum: QuorumClient,
@@ -211,7 +206,7 @@ impl Cluster {
     /// Does not connect until [`Cluster::start`].
     pub fn new(config: Config) -> Self {
         Self {
-            peers: Peers::new(config.reaping),
+            peers: PeerCache::new(config.reaping),
             cmap: CmapClient::default(),
             group: Group::new(config.kind, config.pid),
             quorum: QuorumClient::default(),
@@ -231,19 +226,18 @@ impl Cluster {
     /// Starts connecting.
     pub fn start(&mut self) {
         self.cmap.connect(&mut self.shared);
-        if self.config.watch {
+        if self.config.veto_shutdown {
             self.cfg.connect(&mut self.shared);
         }
     }
 
     /// Whether a connection number is in this instance's range.
     pub fn owns(&self, conn: Conn) -> bool {
-        (self.config.first_conn..self.config.first_conn + CONNS).contains(&conn.0)
+        (self.config.first_conn..self.config.first_conn + CONN_RANGE).contains(&conn.0)
     }
 
     /// Handles an input for one of the connections to Corosync. Any other input is returned.
-    #[deprecated = "later:take=handle_input"]
-    pub fn take<R>(&mut self, now: Now, input: edge::Input<R>) -> Option<edge::Input<R>> {
+    pub fn handle_input<R>(&mut self, now: Now, input: edge::Input<R>) -> Option<edge::Input<R>> {
         match input {
             edge::Input::Connected { conn, peer } if self.owns(conn) => {
                 self.connected(conn, peer);
@@ -300,11 +294,11 @@ impl Cluster {
         &mut self,
         now: Now,
         to: Destination,
-        kind: Kind,
+        kind: DaemonType,
         text: &[u8],
     ) -> Result<u32, SendError> {
         if self.shared.is_closed {
-            return Err(SendError::Over);
+            return Err(SendError::Disconnected);
         }
         self.group.send(now, to, kind, text, &mut self.shared)
     }
@@ -322,12 +316,12 @@ impl Cluster {
         self.shared.timers.arm(Timer::Leave, now.mono + std::time::Duration::from_secs(1));
     }
 
-    pub fn peers(&self) -> &Peers {
+    pub fn peers(&self) -> &PeerCache {
         &self.peers
     }
 
     /// Modifies the peer cache, and queues the resulting events.
-    pub fn with_peers<T>(&mut self, change: impl FnOnce(&mut Peers) -> T) -> T {
+    pub fn with_peers<T>(&mut self, change: impl FnOnce(&mut PeerCache) -> T) -> T {
         let result = change(&mut self.peers);
         self.shared.forward_peer_events(&mut self.peers);
         result
@@ -345,8 +339,7 @@ impl Cluster {
 
     /// Whether cmap is connected and the initial requests have completed, including the
     /// authorization of [`Config::admit_gid`].
-    #[deprecated = "later:knows_map=is_cmap_ready"]
-    pub fn knows_map(&self) -> bool {
+    pub fn is_cmap_ready(&self) -> bool {
         self.cmap.is_ready()
     }
 
@@ -374,8 +367,7 @@ impl Cluster {
 
     /// Makes Corosync shut down at once, for example after a fatal error. It does nothing without a
     /// connection to cfg.
-    #[deprecated = "later:shut_membership_down=shut_down_corosync"]
-    pub fn shut_membership_down(&mut self) {
+    pub fn shut_down_corosync(&mut self) {
         self.cfg.shut_down(&mut self.shared);
     }
 
@@ -428,7 +420,7 @@ impl Cluster {
                 format!("Dropping invalid message of type {} from Corosync: {why}", frame.id);
             self.shared.log(Level::Error, text);
         }
-        if self.group.is_joined() && self.config.quorum {
+        if self.group.is_joined() && self.config.track_quorum {
             self.quorum.connect_once(&mut self.shared);
         }
         self.finish_leaving();
@@ -512,7 +504,7 @@ impl Shared {
     fn fail_start(&mut self, why: String) {
         if !std::mem::replace(&mut self.is_closed, true) {
             self.timers.clear();
-            self.event(Event::Refused { why });
+            self.event(Event::StartFailed { why });
         }
     }
 
@@ -523,7 +515,7 @@ impl Shared {
         }
     }
 
-    fn forward_peer_events(&mut self, peers: &mut Peers) {
+    fn forward_peer_events(&mut self, peers: &mut PeerCache) {
         while let Some(event) = peers.poll_event() {
             match event {
                 PeerEvent::Log { level, text } => self.log(level, text),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::cluster::Peers;
+use crate::cluster::PeerCache;
 use corosync_proto::quorum::{Notification, QuorateReply, QuorumType, Request, TrackFlags};
 use corosync_proto::{Service, Status};
 use sansio::Now;
@@ -90,7 +90,7 @@ impl QuorumClient {
         &mut self,
         now: Now,
         frame: &Frame,
-        peers: &mut Peers,
+        peers: &mut PeerCache,
         shared: &mut Shared,
     ) -> Result<(), Malformed> {
         if frame.channel == Channel::Event {
@@ -129,7 +129,7 @@ impl QuorumClient {
         &mut self,
         now: Now,
         frame: &Frame,
-        peers: &mut Peers,
+        peers: &mut PeerCache,
         shared: &mut Shared,
     ) -> Result<(), Malformed> {
         let Notification { quorate, ring_seq, members, idle } =
@@ -150,7 +150,7 @@ impl QuorumClient {
             return Ok(());
         }
         self.state = State::Running;
-        peers.view(now, &members, ring_seq);
+        peers.apply_quorum_view(now, &members, ring_seq);
         shared.forward_peer_events(peers);
         shared.event(Event::Quorum { quorate, ring_seq, members, idle });
         Ok(())

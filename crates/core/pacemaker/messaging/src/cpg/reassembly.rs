@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use corosync_proto::cpg::{Fragment, FragmentKind};
 
-use crate::cluster::{HEAD_LEN, Leaving, Member, TEXT_MAX};
+use crate::cluster::{GroupMember, HEADER_LEN, MemberChange, TEXT_MAX};
 
 /// The longest message, in bytes.
-const MAX_MESSAGE_LEN: usize = TEXT_MAX + HEAD_LEN;
+const MAX_MESSAGE_LEN: usize = TEXT_MAX + HEADER_LEN;
 /// The limit for all incomplete messages together, in bytes.
 const MAX_PENDING_LEN: usize = 2 * MAX_MESSAGE_LEN;
 
@@ -40,7 +40,7 @@ impl Reassembly {
     /// sender's incomplete message, because the sender was interrupted and has started again.
     pub(super) fn add(
         &mut self,
-        from: Member,
+        from: GroupMember,
         fragment: Fragment,
         bytes: &[u8],
     ) -> Result<Option<Vec<u8>>, ReassemblyError> {
@@ -73,7 +73,7 @@ impl Reassembly {
     }
 
     /// Discards the incomplete messages of processes that have left the group.
-    pub(super) fn discard_from(&mut self, left: &[Leaving]) {
+    pub(super) fn discard_from(&mut self, left: &[MemberChange]) {
         for change in left {
             self.partial.remove(&(change.member.node.0, change.member.pid));
         }
@@ -83,7 +83,7 @@ impl Reassembly {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::Reason;
+    use crate::cluster::ChangeReason;
 
     use sansio::cluster::Node;
 
@@ -93,7 +93,7 @@ mod tests {
 
     #[test]
     fn parts_of_several_senders_become_wholes() {
-        let (a, b) = (Member { node: Node(1), pid: 1 }, Member { node: Node(2), pid: 1 });
+        let (a, b) = (GroupMember { node: Node(1), pid: 1 }, GroupMember { node: Node(2), pid: 1 });
         let mut reassembly = Reassembly::default();
         assert_eq!(reassembly.add(a, fragment(FragmentKind::CONTINUED), b"zz"), Ok(None));
         assert_eq!(reassembly.add(a, fragment(FragmentKind::FIRST), b"xx"), Ok(None));
@@ -112,14 +112,14 @@ mod tests {
 
     #[test]
     fn wholes_have_their_length_and_end_with_their_sender() {
-        let a = Member { node: Node(1), pid: 1 };
+        let a = GroupMember { node: Node(1), pid: 1 };
         let mut reassembly = Reassembly::default();
         assert_eq!(reassembly.add(a, fragment(FragmentKind::FIRST), b"abc"), Ok(None));
         assert!(reassembly.add(a, fragment(FragmentKind::LAST), b"de").is_err());
         assert_eq!(reassembly.add(a, fragment(FragmentKind::FIRST), b"abc"), Ok(None));
         assert!(reassembly.add(a, fragment(FragmentKind::CONTINUED), b"defg").is_err());
         assert_eq!(reassembly.add(a, fragment(FragmentKind::FIRST), b"abc"), Ok(None));
-        reassembly.discard_from(&[Leaving { member: a, reason: Reason::NodeDown }]);
+        reassembly.discard_from(&[MemberChange { member: a, reason: ChangeReason::NodeDown }]);
         assert_eq!(reassembly.add(a, fragment(FragmentKind::LAST), b"def"), Ok(None));
         let huge = Fragment { total_len: u32::MAX, kind: FragmentKind::FIRST };
         assert!(reassembly.add(a, huge, b"abc").is_err());

@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use crate::cluster::Member;
+use crate::cluster::GroupMember;
 use corosync_proto::Status;
 use corosync_proto::cpg::{ConfigChange, Delivery, LocalNodeReply, Request};
 use sansio::cluster::Node;
@@ -21,9 +21,9 @@ const RECONNECT_DELAY: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SideEvent {
     /// The processes that are in the group now, including this one.
-    Members(Vec<Member>),
+    Members(Vec<GroupMember>),
     /// A message and its sender.
-    Message(Member, Vec<u8>),
+    Message(GroupMember, Vec<u8>),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,9 +52,9 @@ impl SideGroup {
     }
 
     /// This process, while it is a member.
-    pub fn local(&self) -> Option<Member> {
+    pub fn local(&self) -> Option<GroupMember> {
         let LinkState::Joined(node) = self.state else { return None };
-        Some(Member { node, pid: self.pid })
+        Some(GroupMember { node, pid: self.pid })
     }
 
     /// Whether the input concerns this group's connection.
@@ -122,7 +122,7 @@ impl SideGroup {
         match frame.id {
             ConfigChange::ID => {
                 let members = convert::members(&ConfigChange::decode(&frame.body).ok()?.members);
-                members.contains(&Member { node, pid: self.pid }).then(|| {
+                members.contains(&GroupMember { node, pid: self.pid }).then(|| {
                     self.state = LinkState::Joined(node);
                     SideEvent::Members(members)
                 })

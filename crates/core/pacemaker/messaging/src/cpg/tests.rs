@@ -3,7 +3,7 @@
 //! The mock builds and reads the IPC structures by offset, which checks `corosync-proto`
 //! independently.
 
-use crate::cluster::{MembershipState, Reason};
+use crate::cluster::{ChangeReason, MembershipState};
 use sansio::{Rng, Wall};
 
 use super::*;
@@ -45,11 +45,11 @@ fn at(ms: u64) -> Now {
 
 fn config() -> Config {
     Config {
-        kind: Some(Kind::CIB),
+        kind: Some(DaemonType::CIB),
         pid: 77,
         host_name: "host".into(),
-        quorum: false,
-        watch: false,
+        track_quorum: false,
+        veto_shutdown: false,
         admit_gid: None,
         reaping: true,
         first_conn: 1,
@@ -97,7 +97,7 @@ impl Mock {
     }
 
     fn input(&mut self, input: edge::Input<()>) {
-        assert_eq!(self.cluster.take(at(self.now), input), None);
+        assert_eq!(self.cluster.handle_input(at(self.now), input), None);
         self.run();
     }
 
@@ -196,7 +196,7 @@ impl Mock {
     }
 
     fn send(&mut self, text: &[u8]) -> Result<u32, SendError> {
-        let number = self.cluster.send(at(self.now), Destination::All, Kind::CIB, text);
+        let number = self.cluster.send(at(self.now), Destination::All, DaemonType::CIB, text);
         self.run();
         number
     }
@@ -235,7 +235,7 @@ fn describe(event: &Event) -> String {
             let name = received.name.as_deref().unwrap_or("?");
             format!("message {name} {}", String::from_utf8_lossy(&received.text))
         }
-        Event::Group { members, left, joined } => {
+        Event::GroupChanged { members, left, joined } => {
             format!("group {} -{} +{}", members.len(), left.len(), joined.len())
         }
         Event::Peer(PeerEvent::State { peer, .. }) => {
@@ -245,7 +245,7 @@ fn describe(event: &Event) -> String {
         Event::Peer(_) => "peer".into(),
         Event::Quorum { quorate, members, .. } => format!("quorum {quorate} {}", members.len()),
         Event::Congested(many) => format!("congested {many}"),
-        Event::Refused { why } => format!("refused: {why}"),
+        Event::StartFailed { why } => format!("refused: {why}"),
         Event::Lost { why } => format!("lost: {why}"),
         Event::Left => "left".into(),
     }
@@ -256,10 +256,10 @@ fn without_peers(log: Vec<String>) -> Vec<String> {
 }
 
 fn from_node_2(number: u32, text: &[u8]) -> Vec<u8> {
-    let from = crate::cluster::Sender { kind: Kind::CIB, pid: 20, name: "n2".into() };
+    let from = crate::cluster::Sender { kind: DaemonType::CIB, pid: 20, name: "n2".into() };
     let to = Destination::All;
     let message =
-        crate::cluster::Message { number, from, to, kind: Kind::CIB, text: text.to_vec() };
+        crate::cluster::Message { number, from, to, kind: DaemonType::CIB, text: text.to_vec() };
     message.encode().expect("well formed")
 }
 
@@ -347,7 +347,7 @@ fn an_evicted_daemon_is_told_so_and_nothing_more() {
     assert_eq!(last, "lost: the local node was evicted from process group cib");
     mock.deliver(2, 20, &from_node_2(1, b"<a/>"));
     assert_eq!(mock.logged(), [""; 0]);
-    assert_eq!(mock.send(b"<b/>"), Err(SendError::Over));
+    assert_eq!(mock.send(b"<b/>"), Err(SendError::Disconnected));
 }
 
 #[test]
@@ -445,7 +445,7 @@ fn long_messages_go_in_parts_and_come_back_whole() {
     assert_eq!(mock.logged(), [""; 0]);
     mock.deliver(1, 77, &whole);
     assert_eq!(mock.logged()[0], "mcast");
-    let local = crate::cluster::Local { node: Node(1), name: "n1" };
+    let local = crate::cluster::LocalAddress { node: Node(1), name: "n1" };
     let read = crate::cluster::Message::decode(&whole, Node(1), 77, local).expect("well formed");
     assert!(read.expect("for us").text == text);
 }
@@ -457,7 +457,7 @@ fn leaving_waits_for_what_is_queued() {
     mock.hold = vec![(2, CPG_LEAVE)];
     mock.cluster.leave(at(0));
     mock.run();
-    assert_eq!(mock.send(b"<b/>"), Err(SendError::Over));
+    assert_eq!(mock.send(b"<b/>"), Err(SendError::Disconnected));
     assert!(mock.held.is_empty());
     mock.deliver(1, 77, &from_node_2(1, b"<a/>"));
     let (conn, _) = mock.held.pop().expect("a leave");
@@ -482,7 +482,7 @@ fn leaving_does_not_wait_for_ever() {
 
 #[test]
 fn quorum_is_asked_for_once_the_group_is_joined() {
-    let mut mock = Mock::joined(Config { quorum: true, reaping: false, ..config() });
+    let mut mock = Mock::joined(Config { track_quorum: true, reaping: false, ..config() });
     let view = |members: &[u32], quorate| {
         let list: Vec<u8> = members.iter().flat_map(|node| node.to_le_bytes()).collect();
         let mut body =
@@ -505,7 +505,7 @@ fn quorum_is_asked_for_once_the_group_is_joined() {
 
 #[test]
 fn pacemakerd_lets_the_group_in_and_objects_to_shutdowns() {
-    let config = Config { kind: None, watch: true, admit_gid: Some(115), ..config() };
+    let config = Config { kind: None, veto_shutdown: true, admit_gid: Some(115), ..config() };
     let mut mock = Mock::new(config);
     mock.hold = vec![(1, CMAP_SET), (2, CFG_REPLY_TO_SHUTDOWN)];
     mock.cluster.start();
@@ -532,7 +532,7 @@ fn mutated_frames_never_panic() {
         (1, CMAP_CHANGED, vec![0; 300]),
     ];
     for round in 0..3000 {
-        let mut mock = Mock::joined(Config { quorum: true, ..config() });
+        let mut mock = Mock::joined(Config { track_quorum: true, ..config() });
         for _ in 0..4 {
             let (conn, id, mut body) = bodies[round % bodies.len()].clone();
             let at = usize::try_from(rng.below(body.len() as u64)).expect("small");
@@ -543,8 +543,9 @@ fn mutated_frames_never_panic() {
             }
             let channel = if rng.chance(100) { Channel::Response } else { Channel::Event };
             let frame = Frame { channel, id, error: OK, body };
-            let _ =
-                mock.cluster.take::<()>(at_zero(), edge::Input::Frame { conn: Conn(conn), frame });
+            let _ = mock
+                .cluster
+                .handle_input::<()>(at_zero(), edge::Input::Frame { conn: Conn(conn), frame });
             while mock.cluster.poll_output().is_some() {}
         }
     }
@@ -556,8 +557,8 @@ fn at_zero() -> Now {
 
 #[test]
 fn reasons_have_their_numbers() {
-    assert_eq!(Reason::from_number(3), Reason::NodeDown);
-    assert_eq!(Reason::from_number(9), Reason::Other(9));
+    assert_eq!(ChangeReason::from_number(3), ChangeReason::NodeDown);
+    assert_eq!(ChangeReason::from_number(9), ChangeReason::Other(9));
 }
 
 /// Each mutant makes one of the rules' tests fail.

@@ -45,7 +45,7 @@ use pcmk_types::FeatureSet;
 use sansio::edge::Level;
 use sansio::{Mono, Now};
 
-use crate::cluster::Peers;
+use crate::cluster::PeerCache;
 use ballot::{Ballot, BallotKind};
 
 /// For this long after a loss, the local node concedes even to weaker candidates [ELECT-4].
@@ -59,8 +59,7 @@ const MAX_ROUND: u32 = i32::MAX.cast_unsigned();
 
 /// Reads the CPU time by which candidates are ranked. The driver provides it, because a core
 /// cannot make system calls.
-#[deprecated = "later:ProcessorTime=CpuTime"]
-pub trait ProcessorTime: Send + Sync {
+pub trait CpuTime: Send + Sync {
     /// The CPU time that this process has spent in user mode since it started.
     fn user_time(&self) -> Duration;
 }
@@ -69,18 +68,14 @@ pub trait ProcessorTime: Send + Sync {
 #[derive(Clone)]
 pub struct Config {
     /// Names the election in log messages: `DC` or `attrd`.
-    #[deprecated = "later:office=election_name"]
-    pub office: &'static str,
-    #[deprecated = "later:name=node_name"]
-    pub name: String,
+    pub election_name: &'static str,
+    pub node_name: String,
     /// The local node's ID in the CIB, which is its Corosync node ID in decimal.
-    #[deprecated = "later:uuid=node_id"]
-    pub uuid: String,
+    pub node_id: String,
     /// How long a candidate waits for replies: 2 min for the attribute writer, and
     /// `election-timeout` (2 min by default) for the DC.
     pub timeout: Duration,
-    #[deprecated = "later:age=cpu_time"]
-    pub age: Arc<dyn ProcessorTime>,
+    pub cpu_time: Arc<dyn CpuTime>,
 }
 
 /// The local node's state in the election. Attribute managers send the numeric value to each other
@@ -100,18 +95,15 @@ pub enum ElectionState {
 
 /// The effect of a received `vote` or `no-vote`, and what the owner must do next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Verdict=VoteOutcome"]
-pub enum Verdict {
+pub enum VoteOutcome {
     /// The local node outranks the sender. The owner must call [`Election::vote`].
-    #[deprecated = "later:Better=LocalIsBetter"]
-    Better,
+    LocalIsBetter,
     /// The local node has conceded, and a `no-vote` to the sender is queued.
     Lost,
     /// A reply to the local node's vote was recorded. The owner must call [`Election::check`].
     Counted,
     /// The message is invalid, belongs to another round, or comes from an inactive node.
-    #[deprecated = "later:Nothing=Ignored"]
-    Nothing,
+    Ignored,
 }
 
 /// An action for the owner to perform.
@@ -198,8 +190,8 @@ impl Election {
 
     /// Starts a new round by broadcasting a vote for the local node, whose feature set is
     /// `feature_set`. Does nothing unless the local node is an active peer.
-    pub fn vote(&mut self, now: Now, peers: &Peers, feature_set: FeatureSet) {
-        if !is_active(peers, &self.config.name) {
+    pub fn vote(&mut self, now: Now, peers: &PeerCache, feature_set: FeatureSet) {
+        if !is_active(peers, &self.config.node_name) {
             let text = format!("Cannot vote in {} yet: not connected to the cluster", self.label());
             return self.log(Level::Debug, text);
         }
@@ -208,7 +200,7 @@ impl Election {
         self.round = self.round.wrapping_add(1) & MAX_ROUND;
         let ballot = Ballot {
             kind: BallotKind::Vote { cpu_time: self.cpu_time(now) },
-            owner: self.config.uuid.clone(),
+            owner: self.config.node_id.clone(),
             round: self.round,
             feature_set,
         };
@@ -219,16 +211,15 @@ impl Election {
 
     /// Handles a `vote` or `no-vote` from the node `from`. `is_eligible` is false while the local
     /// daemon is starting or shutting down, and the local node then concedes to every sender.
-    #[deprecated = "later:count=count_vote"]
-    pub fn count(
+    pub fn count_vote(
         &mut self,
         now: Now,
-        peers: &Peers,
+        peers: &PeerCache,
         feature_set: FeatureSet,
         from: &str,
         message: NodeRef<'_>,
         is_eligible: bool,
-    ) -> Verdict {
+    ) -> VoteOutcome {
         self.assert_invariants();
         let ballot = match Ballot::parse(message) {
             Ok(ballot) => ballot,
@@ -236,25 +227,25 @@ impl Election {
                 let label = self.label();
                 let text = format!("Ignoring invalid {label} message from {from}: {error}");
                 self.log(Level::Warning, text);
-                return Verdict::Nothing;
+                return VoteOutcome::Ignored;
             }
         };
         let comparison = if !is_eligible {
             Comparison { local_is_better: false, reason: "Not eligible" }
-        } else if !is_active(peers, &self.config.name) {
+        } else if !is_active(peers, &self.config.node_name) {
             Comparison { local_is_better: false, reason: "We are not part of the cluster" }
-        } else if ballot.owner == self.config.uuid && ballot.round != self.round {
+        } else if ballot.owner == self.config.node_id && ballot.round != self.round {
             // [ELECT-3] A peer that conceded in an earlier round may have become a candidate since.
-            return Verdict::Nothing;
+            return VoteOutcome::Ignored;
         } else if !is_active(peers, from) {
             let text = format!(
                 "Ignoring {} vote from {from}: the node is not an active cluster member",
                 self.label()
             );
             self.log(Level::Warning, text);
-            return Verdict::Nothing;
+            return VoteOutcome::Ignored;
         } else if let BallotKind::Vote { cpu_time } = ballot.kind
-            && !from.eq_ignore_ascii_case(&self.config.name)
+            && !from.eq_ignore_ascii_case(&self.config.node_name)
         {
             self.compare(now, feature_set, from, ballot.feature_set, cpu_time)
         } else {
@@ -265,8 +256,8 @@ impl Election {
 
     /// Records a reply to the local node's vote. CPG also delivers that vote to its sender, where
     /// it counts as the local node's reply.
-    fn record_reply(&mut self, from: &str, ballot: &Ballot) -> Verdict {
-        if ballot.owner != self.config.uuid {
+    fn record_reply(&mut self, from: &str, ballot: &Ballot) -> VoteOutcome {
+        if ballot.owner != self.config.node_id {
             let text = format!(
                 "Cannot count {} round {} answer from {from}: it is for node {}",
                 self.label(),
@@ -274,15 +265,15 @@ impl Election {
                 ballot.owner
             );
             self.log(Level::Warning, text);
-            return Verdict::Nothing;
+            return VoteOutcome::Ignored;
         }
         if self.state != ElectionState::InProgress {
             // The round is over, usually because the local node has lost in the meantime.
-            return Verdict::Nothing;
+            return VoteOutcome::Ignored;
         }
         debug_assert_eq!(ballot.round, self.round, "the caller drops replies to other rounds");
         self.replied.insert(from.to_ascii_lowercase());
-        Verdict::Counted
+        VoteOutcome::Counted
     }
 
     /// [ELECT-1] Ranks the local node against a peer. Both nodes must reach opposite results.
@@ -304,7 +295,7 @@ impl Election {
             let local_is_better = local_cpu_time > peer_cpu_time;
             return Comparison { local_is_better, reason: "Uptime" };
         }
-        let local_name = self.config.name.to_ascii_lowercase();
+        let local_name = self.config.node_name.to_ascii_lowercase();
         let local_is_better = local_name <= peer_name.to_ascii_lowercase();
         Comparison { local_is_better, reason: "Host name" }
     }
@@ -313,12 +304,12 @@ impl Election {
     fn contest_or_concede(
         &mut self,
         now: Now,
-        peers: &Peers,
+        peers: &PeerCache,
         feature_set: FeatureSet,
         from: &str,
         ballot: &Ballot,
         Comparison { local_is_better, reason }: Comparison,
-    ) -> Verdict {
+    ) -> VoteOutcome {
         let describe = |outcome: &str| {
             format!(
                 "{} round {} (owner node ID {}) {outcome}: vote from {from} ({reason})",
@@ -336,7 +327,7 @@ impl Election {
             self.last_loss = None;
             self.deadline = None;
             self.state = ElectionState::Idle;
-            return Verdict::Better;
+            return VoteOutcome::LocalIsBetter;
         }
         let outcome = if local_is_better { "lost (dampened after a recent loss)" } else { "lost" };
         self.log(Level::Info, describe(outcome));
@@ -350,19 +341,19 @@ impl Election {
             feature_set,
         };
         self.send(now, Some(from), &concession);
-        Verdict::Lost
+        VoteOutcome::Lost
     }
 
     /// [ELECT-3] Declares the local node the winner if all active nodes have replied to its vote.
     /// Without this call, a candidate wins only when the election times out.
-    pub fn check(&mut self, peers: &Peers) {
+    pub fn check(&mut self, peers: &PeerCache) {
         self.assert_invariants();
         if self.state != ElectionState::InProgress || self.replied.is_empty() {
             return;
         }
         // Counting is enough, because only active nodes are recorded and the owner removes those
         // that leave.
-        let (replied, active) = (self.replied.len(), peers.active());
+        let (replied, active) = (self.replied.len(), peers.active_count());
         if replied < active {
             let missing = active - replied;
             let text = format!("{} still waiting on {missing} of {active} votes", self.label());
@@ -401,8 +392,7 @@ impl Election {
 
     /// Discards the reply of a peer that is no longer active. The owner should then call
     /// [`Election::check`], because this peer's reply may have been the last one missing.
-    #[deprecated = "later:remove=remove_voter"]
-    pub fn remove(&mut self, name: &str) {
+    pub fn remove_voter(&mut self, name: &str) {
         self.replied.remove(&name.to_ascii_lowercase());
     }
 
@@ -451,7 +441,7 @@ impl Election {
     /// comparisons, two nodes with similar values could outrank each other indefinitely.
     fn cpu_time(&mut self, now: Now) -> Duration {
         let cached = self.cached_cpu_time.filter(|cached| cached.expires >= now.mono);
-        let value = cached.map_or_else(|| self.config.age.user_time(), |cached| cached.value);
+        let value = cached.map_or_else(|| self.config.cpu_time.user_time(), |cached| cached.value);
         // Votes carry whole microseconds, and both nodes must compare the same values.
         let value = Duration::new(value.as_secs(), value.subsec_micros() * 1000);
         let expires = now.mono + CPU_TIME_CACHE_TTL;
@@ -462,7 +452,7 @@ impl Election {
     /// Logs a warning if the local node outranks candidates unusually often. There are
     /// n * (n - 1) rounds if every node has to outvote every other. More than that suggests that
     /// the nodes disagree about the membership.
-    fn detect_storm(&mut self, now: Now, peers: &Peers) {
+    fn detect_storm(&mut self, now: Now, peers: &PeerCache) {
         let new_window = StormWindow { wins: 0, ends: now.mono + STORM_WINDOW };
         if self.storm.ends < now.mono {
             self.storm = new_window;
@@ -483,7 +473,7 @@ impl Election {
     }
 
     fn label(&self) -> String {
-        format!("election-{}", self.config.office)
+        format!("election-{}", self.config.election_name)
     }
 
     fn log(&mut self, level: Level, text: String) {
@@ -492,7 +482,7 @@ impl Election {
 }
 
 /// Whether the named node is a cluster member whose daemon is in the process group.
-fn is_active(peers: &Peers, name: &str) -> bool {
+fn is_active(peers: &PeerCache, name: &str) -> bool {
     let matches = |other: &str| other.eq_ignore_ascii_case(name);
     peers.iter().any(|(_, peer)| peer.is_active() && peer.name.as_deref().is_some_and(matches))
 }

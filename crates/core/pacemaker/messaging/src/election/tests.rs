@@ -10,7 +10,7 @@ use super::*;
 
 struct FixedCpuTime(AtomicU64);
 
-impl ProcessorTime for FixedCpuTime {
+impl CpuTime for FixedCpuTime {
     fn user_time(&self) -> Duration {
         Duration::from_micros(self.0.load(Ordering::Relaxed))
     }
@@ -26,10 +26,10 @@ fn at(ms: u64) -> Now {
     }
 }
 
-fn peers(active: &[u32]) -> Peers {
-    let mut peers = Peers::new(false);
+fn peers(active: &[u32]) -> PeerCache {
+    let mut peers = PeerCache::new(false);
     for node in active {
-        let key = peers.get(*node, Some(&format!("n{node}")));
+        let key = peers.get_or_insert(*node, Some(&format!("n{node}")));
         peers.set_state(at(0), key, MembershipState::Member, 1);
         peers.set_processes(at(0), key, Processes::CPG, true);
     }
@@ -38,11 +38,11 @@ fn peers(active: &[u32]) -> Peers {
 
 fn election(node: u32, age_us: u64) -> Election {
     Election::new(Config {
-        office: "DC",
-        name: format!("n{node}"),
-        uuid: node.to_string(),
+        election_name: "DC",
+        node_name: format!("n{node}"),
+        node_id: node.to_string(),
         timeout: Duration::from_secs(60),
-        age: Arc::new(FixedCpuTime(AtomicU64::new(age_us))),
+        cpu_time: Arc::new(FixedCpuTime(AtomicU64::new(age_us))),
     })
 }
 
@@ -82,13 +82,13 @@ fn run_to_completion(nodes: &mut [(u32, Election)], now: Now) -> Vec<u32> {
                     continue;
                 }
                 let from = format!("n{from}");
-                match election.count(now, &peers, LEVEL, &from, doc.root(), true) {
-                    Verdict::Better => election.vote(now, &peers, LEVEL),
-                    Verdict::Counted => election.check(&peers),
-                    Verdict::Lost => {
+                match election.count_vote(now, &peers, LEVEL, &from, doc.root(), true) {
+                    VoteOutcome::LocalIsBetter => election.vote(now, &peers, LEVEL),
+                    VoteOutcome::Counted => election.check(&peers),
+                    VoteOutcome::Lost => {
                         won.remove(node);
                     }
-                    Verdict::Nothing => {}
+                    VoteOutcome::Ignored => {}
                 }
             }
         }
@@ -142,25 +142,27 @@ fn who_speaks_the_older_feature_set_wins() {
             r#"<x crm_task="vote" version="{version}" election-owner="2" election-id="1" election-age-sec="9" election-age-nano-sec="0"/>"#
         ))
     };
-    for (peer_version, verdict) in
-        [("3.16.1", Verdict::Better), ("3.1.0", Verdict::Lost), ("3.19.6", Verdict::Better)]
-    {
+    for (peer_version, verdict) in [
+        ("3.16.1", VoteOutcome::LocalIsBetter),
+        ("3.1.0", VoteOutcome::Lost),
+        ("3.19.6", VoteOutcome::LocalIsBetter),
+    ] {
         let mut election = election(1, 10_000_000);
         let vote = vote(peer_version);
         assert_eq!(
-            election.count(at(0), &peers, LEVEL, "n2", vote.root(), true),
+            election.count_vote(at(0), &peers, LEVEL, "n2", vote.root(), true),
             verdict,
             "{peer_version}"
         );
     }
     let mut election = election(1, 1);
     assert_eq!(
-        election.count(at(0), &peers, LEVEL, "n2", vote("3.19.6").root(), true),
-        Verdict::Better
+        election.count_vote(at(0), &peers, LEVEL, "n2", vote("3.19.6").root(), true),
+        VoteOutcome::LocalIsBetter
     );
     assert_eq!(
-        election.count(at(0), &peers, LEVEL, "n2", vote("3.16.1").root(), true),
-        Verdict::Lost
+        election.count_vote(at(0), &peers, LEVEL, "n2", vote("3.16.1").root(), true),
+        VoteOutcome::Lost
     );
     let (to, text) = sent(&mut election).pop().expect("consent");
     assert_eq!(to.as_deref(), Some("n2"));
@@ -179,17 +181,18 @@ fn a_loser_rests_unless_the_winner_is_gone() {
         ))
     };
     let mut election = election(1, 5_000_000);
-    let mut count = |ms, age| election.count(at(ms), &peers, LEVEL, "n2", vote(age).root(), true);
+    let mut count =
+        |ms, age| election.count_vote(at(ms), &peers, LEVEL, "n2", vote(age).root(), true);
     assert_eq!(
         (count(0, 9), count(100, 1), count(2050, 1)),
-        (Verdict::Lost, Verdict::Lost, Verdict::Lost)
+        (VoteOutcome::Lost, VoteOutcome::Lost, VoteOutcome::Lost)
     );
-    assert_eq!(count(4100, 1), Verdict::Better);
-    assert_eq!(count(4200, 9), Verdict::Lost);
+    assert_eq!(count(4100, 1), VoteOutcome::LocalIsBetter);
+    assert_eq!(count(4200, 9), VoteOutcome::Lost);
     election.clear_dampening();
     assert_eq!(
-        election.count(at(4300), &peers, LEVEL, "n3", vote(1).root(), true),
-        Verdict::Better
+        election.count_vote(at(4300), &peers, LEVEL, "n3", vote(1).root(), true),
+        VoteOutcome::LocalIsBetter
     );
 }
 
@@ -200,7 +203,10 @@ fn who_may_not_win_agrees_with_everybody() {
         r#"<x crm_task="vote" version="3.16.1" election-owner="2" election-id="1" election-age-sec="0" election-age-nano-sec="0"/>"#,
     );
     let mut election = election(1, 5_000_000);
-    assert_eq!(election.count(at(0), &peers, LEVEL, "n2", vote.root(), false), Verdict::Lost);
+    assert_eq!(
+        election.count_vote(at(0), &peers, LEVEL, "n2", vote.root(), false),
+        VoteOutcome::Lost
+    );
     assert_eq!(sent(&mut election).len(), 1);
 }
 
@@ -216,13 +222,13 @@ fn answers_count_once_for_this_round_and_from_members() {
     election.vote(at(0), &members, LEVEL);
     election.vote(at(0), &members, LEVEL);
     let mut count =
-        |from, doc: Document| election.count(at(0), &members, LEVEL, from, doc.root(), true);
-    assert_eq!(count("n2", answer(1, 1)), Verdict::Nothing);
-    assert_eq!(count("n9", answer(1, 2)), Verdict::Nothing);
-    assert_eq!(count("n2", answer(2, 2)), Verdict::Nothing);
-    assert_eq!(count("n2", answer(1, 2)), Verdict::Counted);
-    assert_eq!(count("N2", answer(1, 2)), Verdict::Counted);
-    assert_eq!(count("n3", answer(1, 2)), Verdict::Counted);
+        |from, doc: Document| election.count_vote(at(0), &members, LEVEL, from, doc.root(), true);
+    assert_eq!(count("n2", answer(1, 1)), VoteOutcome::Ignored);
+    assert_eq!(count("n9", answer(1, 2)), VoteOutcome::Ignored);
+    assert_eq!(count("n2", answer(2, 2)), VoteOutcome::Ignored);
+    assert_eq!(count("n2", answer(1, 2)), VoteOutcome::Counted);
+    assert_eq!(count("N2", answer(1, 2)), VoteOutcome::Counted);
+    assert_eq!(count("n3", answer(1, 2)), VoteOutcome::Counted);
     election.check(&members);
     assert_eq!(election.state(), ElectionState::InProgress);
     // The node whose reply was missing has left.
@@ -259,8 +265,8 @@ fn nonsense_changes_nothing() {
     ] {
         let doc = message(text);
         assert_eq!(
-            election.count(at(0), &members, LEVEL, "n2", doc.root(), true),
-            Verdict::Nothing,
+            election.count_vote(at(0), &members, LEVEL, "n2", doc.root(), true),
+            VoteOutcome::Ignored,
             "{text}"
         );
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use sansio::edge::{Channel, Conn, Credentials, Frame};
 use sansio::{Rng, mutant};
 
-use crate::ipc::codec::{Codec, Flags, IpcError, Text, uncompressed};
+use crate::ipc::codec::{Codec, Flags, IpcError, IpcMessage, uncompressed};
 
 /// The system's user database. The driver provides it, because a core cannot make system calls.
 pub trait Users {
@@ -123,11 +123,11 @@ impl Clients {
     ///
     /// # Errors
     /// The same as [`Codec::read`].
-    pub fn request(&mut self, conn: Conn, frame: &Frame) -> Result<Text, IpcError> {
+    pub fn request(&mut self, conn: Conn, frame: &Frame) -> Result<IpcMessage, IpcError> {
         let text = self.codec.read(frame)?;
         if let Some(client) = self.clients.get_mut(&conn) {
             client.proxied |= text.flags.contains(Flags::PROXIED);
-            if crate::ipc::parts::is_marked(frame) {
+            if crate::ipc::parts::sender_accepts_parts(frame) {
                 self.multipart.insert(conn);
             }
         }

@@ -53,8 +53,7 @@ impl Flags {
 
 /// A decoded request, response or event.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Text=IpcMessage"]
-pub struct Text {
+pub struct IpcMessage {
     /// The request's number. A response has the number of its request.
     pub id: i32,
     pub flags: Flags,
@@ -147,23 +146,23 @@ impl Codec {
     ///
     /// # Errors
     /// The frame is invalid [IPC-2].
-    pub fn read(&self, frame: &Frame) -> Result<Text, IpcError> {
+    pub fn read(&self, frame: &Frame) -> Result<IpcMessage, IpcError> {
         let (flags, text) = Self::decode_borrowed(frame)?;
-        Ok(Text { id: frame.id, flags, text: text.into_owned() })
+        Ok(IpcMessage { id: frame.id, flags, text: text.into_owned() })
     }
 
     /// Like [`Codec::read`], but reuses the frame's memory, which can hold a whole CIB.
     ///
     /// # Errors
     /// The frame is invalid [IPC-2].
-    pub fn take(mut frame: Frame) -> Result<Text, IpcError> {
+    pub fn take(mut frame: Frame) -> Result<IpcMessage, IpcError> {
         let (flags, len) = match Self::decode_borrowed(&frame)? {
-            (flags, Cow::Owned(text)) => return Ok(Text { id: frame.id, flags, text }),
+            (flags, Cow::Owned(text)) => return Ok(IpcMessage { id: frame.id, flags, text }),
             (flags, Cow::Borrowed(text)) => (flags, text.len()),
         };
         frame.body.drain(..header_offset(frame.channel) + PCMK_HEADER);
         frame.body.truncate(len);
-        Ok(Text { id: frame.id, flags, text: frame.body })
+        Ok(IpcMessage { id: frame.id, flags, text: frame.body })
     }
 
     /// Returns the flags and the payload, which is borrowed unless it was compressed.
@@ -265,12 +264,12 @@ mod tests {
         bytes.extend([5, 0, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 1, 0, 0, 0]);
         bytes.extend(b"<a/>\0");
         assert_eq!((request.id, &request.body), (3, &bytes));
-        assert_eq!(codec().read(&request), Ok(Text { id: 3, flags, text: b"<a/>".to_vec() }));
+        assert_eq!(codec().read(&request), Ok(IpcMessage { id: 3, flags, text: b"<a/>".to_vec() }));
         let response = codec().response(3, flags, b"<b/>").expect("short");
         assert_eq!(response.body.len(), 16 + 5);
         assert_eq!(codec().read(&response).map(|read| read.text), Ok(b"<b/>".to_vec()));
         let event = codec().event(9, Flags::NONE, b"").expect("short");
-        let read = Text { id: 9, flags: Flags::SERVER_EVENT, text: Vec::new() };
+        let read = IpcMessage { id: 9, flags: Flags::SERVER_EVENT, text: Vec::new() };
         assert_eq!(codec().read(&event), Ok(read));
     }
 

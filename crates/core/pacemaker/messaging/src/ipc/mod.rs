@@ -27,8 +27,8 @@ mod parts;
 
 pub use ack::acknowledgement;
 pub use clients::{Client, Clients, Users};
-pub use codec::{BUFFER_DEFAULT, BUFFER_MIN, Codec, Flags, IpcError, Text, uncompressed};
-pub use parts::{Header, Parts, is_marked};
+pub use codec::{BUFFER_DEFAULT, BUFFER_MIN, Codec, Flags, IpcError, IpcMessage, uncompressed};
+pub use parts::{HeaderFormat, MultipartCodec, sender_accepts_parts};
 
 /// The mutants of this module's safety requirements.
 pub const MUTANTS: &[&str] = &["IPC-1/remove", "IPC-1/weaken"];

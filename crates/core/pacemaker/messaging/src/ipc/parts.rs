@@ -32,8 +32,7 @@ const MARK: u8 = b'M';
 
 /// The format of the header that precedes each payload.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Header=HeaderFormat"]
-pub enum Header {
+pub enum HeaderFormat {
     /// Pacemaker up to 3.0.0.
     #[default]
     Classic,
@@ -43,10 +42,9 @@ pub enum Header {
 
 /// One end of a connection: splits outgoing messages and joins incoming parts.
 #[derive(Clone, Debug, Default)]
-#[deprecated = "later:Parts=MultipartCodec"]
-pub struct Parts {
+pub struct MultipartCodec {
     /// The header that the peer used last, or is expected to use.
-    header: Header,
+    header: HeaderFormat,
     /// `None` until the peer has sent a message.
     peer_accepts_parts: Option<bool>,
     incoming: BTreeMap<Channel, IncompleteMessage>,
@@ -60,14 +58,13 @@ struct IncompleteMessage {
 }
 
 /// Whether the sender of this message accepts parts.
-#[deprecated = "later:is_marked=sender_accepts_parts"]
-pub fn is_marked(frame: &Frame) -> bool {
+pub fn sender_accepts_parts(frame: &Frame) -> bool {
     frame.body.get(header_offset(frame.channel) + MARK_AT) == Some(&MARK)
 }
 
-impl Parts {
+impl MultipartCodec {
     /// Uses this header format until the peer has sent a message.
-    pub fn expecting(header: Header) -> Self {
+    pub fn expecting(header: HeaderFormat) -> Self {
         Self { header, ..Self::default() }
     }
 
@@ -80,11 +77,13 @@ impl Parts {
         let suggested = len.max(buffer).saturating_mul(2);
         let too_long = IpcError::TooLong { len, buffer, suggested };
         let buffer = match self.header {
-            Header::Classic if fits(len, buffer) => return Ok(vec![marked(frame)]),
-            Header::Classic if self.peer_accepts_parts == Some(false) => return Err(too_long),
-            Header::Classic => buffer,
+            HeaderFormat::Classic if fits(len, buffer) => return Ok(vec![marked(frame)]),
+            HeaderFormat::Classic if self.peer_accepts_parts == Some(false) => {
+                return Err(too_long);
+            }
+            HeaderFormat::Classic => buffer,
             // Upstream receives into a buffer of this size, whatever the connection allows.
-            Header::Multipart => buffer.min(BUFFER_DEFAULT),
+            HeaderFormat::Multipart => buffer.min(BUFFER_DEFAULT),
         };
         let (flags, text) = Codec::decode_borrowed(&frame)?;
         let flags = flags - Flags::COMPRESSED;
@@ -110,10 +109,11 @@ impl Parts {
     /// A part is malformed or out of order, or the message exceeds the size limit.
     pub fn join(&mut self, frame: Frame) -> Result<Option<Frame>, IpcError> {
         let Some((len, flags, number)) = part_header(&frame) else {
-            (self.header, self.peer_accepts_parts) = (Header::Classic, Some(is_marked(&frame)));
+            (self.header, self.peer_accepts_parts) =
+                (HeaderFormat::Classic, Some(sender_accepts_parts(&frame)));
             return Ok(Some(frame));
         };
-        (self.header, self.peer_accepts_parts) = (Header::Multipart, Some(true));
+        (self.header, self.peer_accepts_parts) = (HeaderFormat::Multipart, Some(true));
         let mut message = self.incoming.remove(&frame.channel).unwrap_or(IncompleteMessage {
             id: frame.id,
             parts: 0,
@@ -190,21 +190,22 @@ mod tests {
         for channel in [Channel::Request, Channel::Response, Channel::Event] {
             for (len, count) in [(5, 1), (full - 1, 1), (full, 2), (full + 1, 2), (3 * full, 3)] {
                 let sent = message(channel, len);
-                let frames = Parts::default().split(sent.clone(), BUFFER_DEFAULT).unwrap();
+                let frames = MultipartCodec::default().split(sent.clone(), BUFFER_DEFAULT).unwrap();
                 assert_eq!(frames.len(), count);
-                let mut receiver = Parts::default();
+                let mut receiver = MultipartCodec::default();
                 let received: Vec<Frame> =
                     frames.into_iter().filter_map(|frame| receiver.join(frame).unwrap()).collect();
                 let [received] = &received[..] else { panic!("{} messages", received.len()) };
                 assert!(Codec::default().read(received) == Codec::default().read(&sent));
-                assert!(is_marked(received) && receiver.pending_bytes() == 0);
+                assert!(sender_accepts_parts(received) && receiver.pending_bytes() == 0);
             }
         }
     }
 
     #[test]
     fn parts_have_the_header_of_pacemaker_3() {
-        let frames = Parts::default().split(message(Channel::Event, 131_033), BUFFER_DEFAULT);
+        let frames =
+            MultipartCodec::default().split(message(Channel::Event, 131_033), BUFFER_DEFAULT);
         let frames = frames.unwrap();
         assert_eq!(LIBQB_HEADER + frames[0].body.len(), BUFFER_DEFAULT);
         let last = [3, 0, 0, 0, 0, 2, 0x18, 0, 1, 0, 1, 0, 0, 0, 0, 0, b'r', b's', 0];
@@ -214,13 +215,15 @@ mod tests {
     #[test]
     fn a_server_answers_in_the_header_of_its_client() {
         let request = message(Channel::Request, 2);
-        let sent = Parts::expecting(Header::Multipart).split(request.clone(), BUFFER_DEFAULT);
+        let sent = MultipartCodec::expecting(HeaderFormat::Multipart)
+            .split(request.clone(), BUFFER_DEFAULT);
         let sent = sent.unwrap().remove(0);
         assert_eq!(sent.body[8..], [3, 0, 0, 0, 0, 2, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, b'a', b'b', 0]);
 
-        let mut server = Parts::default();
+        let mut server = MultipartCodec::default();
         assert_eq!(server.join(sent), Ok(Some(marked(request.clone()))));
-        let answer = |server: &Parts| server.split(message(Channel::Response, 2), BUFFER_DEFAULT);
+        let answer =
+            |server: &MultipartCodec| server.split(message(Channel::Response, 2), BUFFER_DEFAULT);
         assert!(part_header(&answer(&server).unwrap()[0]).is_some());
         server.join(request).unwrap();
         assert!(part_header(&answer(&server).unwrap()[0]).is_none());
@@ -231,7 +234,8 @@ mod tests {
         let text = vec![b'x'; 200_000];
         for buffer in [BUFFER_DEFAULT, 1 << 20] {
             let request = Codec { buffer }.request(1, Flags::NONE, &text).unwrap();
-            let frames = Parts::expecting(Header::Multipart).split(request, buffer).unwrap();
+            let frames =
+                MultipartCodec::expecting(HeaderFormat::Multipart).split(request, buffer).unwrap();
             let lengths: Vec<_> =
                 frames.iter().map(|frame| part_header(frame).unwrap().0).collect();
             assert_eq!(lengths, [131_032, 68_970]);
@@ -240,7 +244,7 @@ mod tests {
 
     #[test]
     fn a_peer_without_the_mark_gets_no_parts() {
-        let mut end = Parts::default();
+        let mut end = MultipartCodec::default();
         end.join(message(Channel::Request, 5)).unwrap();
         let refused = end.split(message(Channel::Response, 200_000), BUFFER_DEFAULT);
         assert!(matches!(refused, Err(IpcError::TooLong { .. })));
@@ -248,10 +252,11 @@ mod tests {
 
     #[test]
     fn missing_and_damaged_parts_are_refused() {
-        let frames = Parts::default().split(message(Channel::Event, 300_000), BUFFER_DEFAULT);
+        let frames =
+            MultipartCodec::default().split(message(Channel::Event, 300_000), BUFFER_DEFAULT);
         let frames = frames.unwrap();
         let after_the_first = |frame: Frame| {
-            let mut end = Parts::default();
+            let mut end = MultipartCodec::default();
             assert_eq!(end.join(frames[0].clone()), Ok(None));
             end.join(frame)
         };

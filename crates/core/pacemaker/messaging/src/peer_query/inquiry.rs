@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::cluster::Member;
+use crate::cluster::GroupMember;
 use crate::cpg::{SideEvent, SideGroup};
 use sansio::cluster::Node;
 use sansio::edge::{Conn, Input, Output};
@@ -51,8 +51,7 @@ impl ClockOffset {
 
 /// Why a node that was in the group has not given an answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[deprecated = "later:NoAnswer=QueryFailure"]
-pub enum NoAnswer {
+pub enum QueryFailure {
     #[error("the query timed out")]
     TimedOut,
     #[error("the node left the cluster during the query")]
@@ -64,8 +63,7 @@ pub enum NoAnswer {
 
 /// One question to all nodes. It is complete when `poll_timeout` returns `None`.
 #[derive(Debug)]
-#[deprecated = "later:Inquiry=PeerQuery"]
-pub struct Inquiry {
+pub struct PeerQuery {
     group: SideGroup,
     id: u64,
     question: Vec<u8>,
@@ -73,10 +71,10 @@ pub struct Inquiry {
     /// `None` until the group has been joined.
     resend_at: Option<Mono>,
     pending: BTreeSet<Node>,
-    results: BTreeMap<Node, Result<Answer, NoAnswer>>,
+    results: BTreeMap<Node, Result<Answer, QueryFailure>>,
 }
 
-impl Inquiry {
+impl PeerQuery {
     /// `id` must be random, because it is all that relates a reply to this question.
     pub fn new(now: Now, pid: u32, id: u64, question: Vec<u8>, timeout: Duration) -> Self {
         Self {
@@ -91,20 +89,21 @@ impl Inquiry {
     }
 
     /// The result of each node that was in the group, or `None` if the group could not be joined.
-    pub fn into_results(self) -> Option<BTreeMap<Node, Result<Answer, NoAnswer>>> {
+    pub fn into_results(self) -> Option<BTreeMap<Node, Result<Answer, QueryFailure>>> {
         self.resend_at.map(|_| self.results)
     }
 
-    fn on_members(&mut self, now: Now, members: &[Member]) {
+    fn on_members(&mut self, now: Now, members: &[GroupMember]) {
         let others = members.iter().filter(|member| Some(**member) != self.group.local());
         let present: BTreeSet<Node> = others.map(|member| member.node).collect();
         if self.resend_at.is_none() {
-            self.results = present.iter().map(|node| (*node, Err(NoAnswer::TimedOut))).collect();
+            self.results =
+                present.iter().map(|node| (*node, Err(QueryFailure::TimedOut))).collect();
             self.pending = present;
             return self.send(now);
         }
         self.results
-            .extend(self.pending.difference(&present).map(|node| (*node, Err(NoAnswer::Left))));
+            .extend(self.pending.difference(&present).map(|node| (*node, Err(QueryFailure::Left))));
         self.pending.retain(|node| present.contains(node));
     }
 
@@ -114,7 +113,7 @@ impl Inquiry {
             && self.pending.remove(&from)
         {
             let clock = ClockOffset::measure(times_ms, wall_ms(now));
-            let result = result.map(|bytes| Answer { bytes, clock }).map_err(NoAnswer::Failed);
+            let result = result.map(|bytes| Answer { bytes, clock }).map_err(QueryFailure::Failed);
             self.results.insert(from, result);
         }
     }
@@ -127,7 +126,7 @@ impl Inquiry {
     }
 }
 
-impl Core for Inquiry {
+impl Core for PeerQuery {
     type Input = Input<NoJob>;
     type Output = Output<NoJob>;
 

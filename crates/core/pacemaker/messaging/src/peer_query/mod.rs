@@ -7,7 +7,7 @@ mod inquiry;
 mod message;
 mod responder;
 
-pub use inquiry::{Answer, ClockOffset, Inquiry, NoAnswer};
+pub use inquiry::{Answer, ClockOffset, PeerQuery, QueryFailure};
 pub use responder::Responder;
 
 /// The longest answer in bytes. With its headers, it fits the smallest IPC buffer.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::cpg::{SideEvent, SideGroup};
-use sansio::edge::{Care, Child, ChildEvent, Conn, Input, Output, Spawn};
+use sansio::edge::{Child, ChildEvent, Conn, Input, Output, Spawn, SpawnOptions};
 use sansio::{Core, Mono, NoJob, Now};
 
 use crate::peer_query::message::QueryMessage;
@@ -73,7 +73,7 @@ impl Responder {
             stdin: question,
             timeout_ms: CHILD_TIMEOUT_MS,
             stdout_max: u32::try_from(ANSWER_MAX + 1).unwrap_or(u32::MAX),
-            care: Care { stderr_max: ERROR_MAX, ..Care::default() },
+            options: SpawnOptions { stderr_max: ERROR_MAX, ..SpawnOptions::default() },
         });
     }
 
@@ -83,11 +83,11 @@ impl Responder {
         };
         let program = &self.program;
         let result = match event {
-            ChildEvent::Exited { said, .. } if said.stdout.len() > ANSWER_MAX => {
+            ChildEvent::Exited { output: said, .. } if said.stdout.len() > ANSWER_MAX => {
                 Err(format!("the answer exceeds the limit of {ANSWER_MAX} bytes"))
             }
-            ChildEvent::Exited { code: 0, said } => Ok(said.stdout),
-            ChildEvent::Exited { said, .. } => {
+            ChildEvent::Exited { code: 0, output: said } => Ok(said.stdout),
+            ChildEvent::Exited { output: said, .. } => {
                 Err(String::from_utf8_lossy(&said.stderr).trim().to_owned())
             }
             ChildEvent::SpawnFailed { found: false, .. } => {

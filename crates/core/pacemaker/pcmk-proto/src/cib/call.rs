@@ -91,7 +91,7 @@ impl<'a, D: CallData> Call<'a, D> {
     /// Adds options.
     #[must_use]
     pub fn with(self, options: CallOptions) -> Self {
-        Self { options: self.options.with(options), ..self }
+        Self { options: self.options.union(options), ..self }
     }
 
     /// The XML that a daemon sends. Characters that XML cannot hold are dropped.
@@ -158,7 +158,7 @@ impl<'a> Call<'a> {
 pub fn transaction(calls: &[Call<'_>]) -> Document {
     let mut all = XmlBuilder::new("cib_transaction");
     for call in calls {
-        let options = call.options.with(CallOptions::TRANSACTION).bits().to_string();
+        let options = call.options.union(CallOptions::TRANSACTION).bits().to_string();
         let command = all.add_element(all.root(), COMMAND);
         let header = [
             ("cib_op", Some(call.operation)),
@@ -218,7 +218,7 @@ mod tests {
         let mut call = Call::new("cib_modify");
         call.section = Some("nodes");
         call.data = Some(input.root());
-        call.options = CallOptions::SYNC_CALL.with(CallOptions::CAN_CREATE);
+        call.options = CallOptions::SYNC_CALL.union(CallOptions::CAN_CREATE);
         let text = call.to_tool_xml("tok", 7).expect("short");
         let expected = "<cib_command __name__=\"cib_command\" t=\"cib\" cib_async_id=\"tok\" \
             cib_op=\"cib_modify\" cib_section=\"nodes\" cib_callid=\"7\" cib_callopt=\"4104\">\

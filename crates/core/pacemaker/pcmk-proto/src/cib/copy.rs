@@ -22,7 +22,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use cib::Operation;
-use ha_xml::patchset::{self, Check, PatchError};
+use ha_xml::patchset::{self, ApplyChecks, PatchError};
 use ha_xml::{Document, EditError, NodeRef};
 use messaging::ipc::Codec;
 use sansio::edge::{self, Conn, Level};
@@ -107,9 +107,8 @@ impl CibCopy {
     }
 
     /// Handles an input that concerns the connection to the CIB manager, and returns any other.
-    #[deprecated = "later:take=try_handle"]
-    pub fn take<R>(&mut self, now: Now, input: edge::Input<R>) -> Option<edge::Input<R>> {
-        self.session.take(now, input)
+    pub fn try_handle<R>(&mut self, now: Now, input: edge::Input<R>) -> Option<edge::Input<R>> {
+        self.session.try_handle(now, input)
     }
 
     /// When [`CibCopy::handle_timeout`] must be called next.
@@ -146,12 +145,14 @@ impl CibCopy {
     fn on_session_event(&mut self, now: Now, event: session::Event) {
         match event {
             session::Event::Ready => self.fetch(now),
-            session::Event::Notice(notification) => self.on_notification(now, notification.root()),
-            session::Event::Answer { call, rc, message } if self.pending_query == Some(call) => {
+            session::Event::Notification(notification) => {
+                self.on_notification(now, notification.root())
+            }
+            session::Event::Reply { call, rc, message } if self.pending_query == Some(call) => {
                 self.pending_query = None;
                 self.on_query_reply(now, rc, message.as_ref().map(Document::root));
             }
-            session::Event::Answer { .. } => {}
+            session::Event::Reply { .. } => {}
             session::Event::Lost { why } => {
                 (self.pending_query, self.retry_at) = (None, None);
                 let text = format!("Lost connection to the CIB manager ({why}), reconnecting");
@@ -223,7 +224,7 @@ impl CibCopy {
         if let Some(count) = source.and_then(|source| source.attr("num_updates")) {
             let _ = document.set_attr(document.root().id(), "num_updates", count);
         }
-        let check = Check { version: true, digest: None };
+        let check = ApplyChecks { version: true, digest: None };
         match patchset::apply(document, patch, check) {
             Ok(()) => self.report_change(touches_configuration(patch)),
             Err(PatchError::TooOld { .. }) => {}

@@ -93,14 +93,12 @@ pub struct Reply {
 
 impl Reply {
     /// A reply without output.
-    #[deprecated = "later:of=from_code"]
-    pub fn of(code: LegacyCode) -> Self {
+    pub fn from_code(code: LegacyCode) -> Self {
         Self { code, message: None, output: None }
     }
 
     /// A reply whose output is a whole document.
-    #[deprecated = "later:with=new"]
-    pub fn with(code: LegacyCode, output: Option<Document>) -> Self {
+    pub fn new(code: LegacyCode, output: Option<Document>) -> Self {
         let root = output.as_ref().map(|document| document.root().id());
         Self { code, message: output, output: root }
     }
@@ -120,8 +118,7 @@ impl Reply {
     }
 
     /// Reads a message of the CIB manager. Returns `None` if it has no return code.
-    #[deprecated = "later:read=from_message"]
-    pub fn read(message: Document) -> Option<Self> {
+    pub fn from_message(message: Document) -> Option<Self> {
         let incoming = Incoming(message.root());
         let (code, output) = (incoming.result()?, incoming.output().map(NodeRef::id));
         Some(Self { code, message: Some(message), output })
@@ -136,7 +133,9 @@ mod tests {
 
     #[test]
     fn a_reply_is_a_code_and_perhaps_a_document() {
-        let read = |text: &str| Reply::read(Document::parse(text.as_bytes()).expect("well-formed"));
+        let read = |text: &str| {
+            Reply::from_message(Document::parse(text.as_bytes()).expect("well-formed"))
+        };
         let reply = read("<r cib_rc='-6'><cib_calldata><cib a='1'/></cib_calldata></r>");
         let reply = reply.expect("has a code");
         assert_eq!(reply.code, LegacyCode(-6));

@@ -30,8 +30,7 @@ use sansio::{Mono, Now};
 use super::{Incoming, SERVICE_READ_WRITE, registration, subscription_without_history};
 
 /// How many connection IDs a session reserves. Each connection attempt uses the next one.
-#[deprecated = "later:CONNS=CONN_ID_COUNT"]
-pub const CONNS: u64 = 1 << 30;
+pub const CONN_ID_COUNT: u64 = 1 << 30;
 
 /// The longest delay between connection attempts.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -54,8 +53,7 @@ pub enum Event {
     /// The session has connected or reconnected, and accepts calls.
     Ready,
     /// A call has completed or failed.
-    #[deprecated = "later:Answer=Reply"]
-    Answer {
+    Reply {
         /// The ID that [`Session::call`] returned.
         call: i32,
         /// `cib_rc`: 0, or a negative legacy return code.
@@ -64,8 +62,7 @@ pub enum Event {
         message: Option<Document>,
     },
     /// A notification that the session has subscribed to. The root's `subt` names its kind.
-    #[deprecated = "later:Notice=Notification"]
-    Notice(Document),
+    Notification(Document),
     /// The connection of a ready session has closed. The session reconnects by itself.
     Lost { why: String },
     /// A connection attempt has failed. The session retries by itself.
@@ -191,12 +188,11 @@ impl Session {
 
     /// Whether the connection ID is in the reserved range.
     pub fn owns(&self, conn: Conn) -> bool {
-        (self.first_conn..self.first_conn + CONNS).contains(&conn.0)
+        (self.first_conn..self.first_conn + CONN_ID_COUNT).contains(&conn.0)
     }
 
     /// Handles an input that concerns one of the session's connections, and returns any other.
-    #[deprecated = "later:take=try_handle"]
-    pub fn take<R>(&mut self, now: Now, input: edge::Input<R>) -> Option<edge::Input<R>> {
+    pub fn try_handle<R>(&mut self, now: Now, input: edge::Input<R>) -> Option<edge::Input<R>> {
         let conn = match &input {
             edge::Input::Connected { conn, .. }
             | edge::Input::Frame { conn, .. }
@@ -242,7 +238,7 @@ impl Session {
             self.pending_calls.first_entry().filter(|first| *first.get() <= now.mono)
         {
             let call = first.remove_entry().0;
-            self.event(Event::Answer { call, rc: ETIME, message: None });
+            self.event(Event::Reply { call, rc: ETIME, message: None });
         }
     }
 
@@ -264,7 +260,7 @@ impl Session {
                     Level::Error,
                     format!("Could not send a request to the CIB manager: {why}"),
                 );
-                self.event(Event::Answer { call: call_id, rc: EMSGSIZE, message: None });
+                self.event(Event::Reply { call: call_id, rc: EMSGSIZE, message: None });
             }
         }
         Some(call_id)
@@ -336,7 +332,7 @@ impl Session {
             }
             (State::Subscribing(index), Channel::Response) => self.subscribe(now, index + 1),
             (State::Ready, Channel::Event) if Incoming(message.root()).is_notification() => {
-                self.event(Event::Notice(message));
+                self.event(Event::Notification(message));
             }
             (State::Ready, Channel::Event) => self.on_reply(message),
             _ => {}
@@ -359,7 +355,7 @@ impl Session {
         if let Some(call) = reply.call_id()
             && self.pending_calls.remove(&call).is_some()
         {
-            self.event(Event::Answer { call, rc, message: Some(message) });
+            self.event(Event::Reply { call, rc, message: Some(message) });
         }
     }
 
@@ -370,7 +366,7 @@ impl Session {
         let delay = FIRST_RETRY_DELAY * 2_u32.pow(self.attempts.min(8));
         self.retry_at = Some(now.mono + delay.min(MAX_RETRY_DELAY));
         for call in std::mem::take(&mut self.pending_calls).into_keys() {
-            self.event(Event::Answer { call, rc: ENOTCONN, message: None });
+            self.event(Event::Reply { call, rc: ENOTCONN, message: None });
         }
         if was_ready {
             return self.event(Event::Lost { why });

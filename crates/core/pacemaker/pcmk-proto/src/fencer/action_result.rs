@@ -1,13 +1,13 @@
 //! The result of a fence agent's action or of a fencer request, and its encoding in messages.
 
-use agents::standard::{Action, Standard, ended, output_of};
+use agents::standard::{ActionContext, Standard, interpret_exit, output_of};
 use ha_xml::NodeRef;
 use pcmk_types::ExecStatus;
 use pcmk_types::codes::ExitCode;
-use sansio::edge::{ChildEvent, Said};
+use sansio::edge::{ChildEvent, ChildOutput};
 use sansio::mutant;
 
-use super::message::{Message, integer};
+use super::message::{Message, parse_int};
 use super::result::{EXIT, LEGACY, NO_RESULT, REASON, STATUS, legacy_status};
 
 /// The kind of error that a fence agent printed on stderr. It selects the legacy return code.
@@ -23,8 +23,7 @@ enum StderrHint {
 
 /// The full result of an action or request, like upstream's `pcmk__action_result_t`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Verdict=ActionResult"]
-pub struct Verdict {
+pub struct ActionResult {
     /// The agent's exit status, or a `crm_exit_t` if the fencer produced the result itself.
     pub exit: i32,
     /// The execution status. `None` if it is unknown, as in the history of an older peer.
@@ -36,7 +35,7 @@ pub struct Verdict {
     stderr_hint: StderrHint,
 }
 
-impl Verdict {
+impl ActionResult {
     pub fn ok() -> Self {
         Self::new(ExitCode::OK.0, ExecStatus::Done, None)
     }
@@ -68,8 +67,7 @@ impl Verdict {
 
     /// [FENCE-1] The result of running a fence agent. Only a normal exit with status 0 is a
     /// success.
-    #[deprecated = "later:of_agent=from_child_event"]
-    pub fn of_agent(program: &str, timeout_s: i64, event: &ChildEvent) -> Self {
+    pub fn from_child_event(program: &str, timeout_s: i64, event: &ChildEvent) -> Self {
         let output = output_of(event);
         let mut result = match event {
             ChildEvent::Exited { code, .. } => {
@@ -85,7 +83,10 @@ impl Verdict {
             other => {
                 let timeout_ms = timeout_s.saturating_mul(1000);
                 let (standard, name, kind) = (Standard::Stonith, "", "Fence agent");
-                let outcome = ended(Action { standard, name, program, timeout_ms, kind }, other);
+                let outcome = interpret_exit(
+                    ActionContext { standard, name, program, timeout_ms, kind },
+                    other,
+                );
                 Self::new(outcome.exit.max(ExitCode::ERROR.0), outcome.status, outcome.reason)
             }
         };
@@ -114,8 +115,7 @@ impl Verdict {
     }
 
     /// `: REASON` to append to a log line, or an empty string if there is no exit reason.
-    #[deprecated = "later:because=reason_suffix"]
-    pub fn because(&self) -> String {
+    pub fn reason_suffix(&self) -> String {
         self.reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default()
     }
 
@@ -149,7 +149,7 @@ impl Verdict {
 
     /// Reads the result from the attributes of an element. A missing result is a failure.
     pub fn read(node: NodeRef<'_>) -> Self {
-        let number = |name: &str| node.attr(name).and_then(integer);
+        let number = |name: &str| node.attr(name).and_then(parse_int);
         let text_attr = |name: &str| node.attr(name).map(|text| truncate(text).to_owned());
         let output = text_attr("st_output");
         let mut result = match (number(EXIT), number(STATUS), number(LEGACY)) {
@@ -174,8 +174,7 @@ impl Verdict {
 
     /// Reads the result of an entry in a peer's history. Older peers send none, which makes it
     /// unknown.
-    #[deprecated = "later:read_of_history=read_history_entry"]
-    pub fn read_of_history(node: NodeRef<'_>) -> Self {
+    pub fn read_history_entry(node: NodeRef<'_>) -> Self {
         if node.attr(EXIT).is_some() && node.attr(STATUS).is_some() {
             return Self::read(node);
         }
@@ -186,15 +185,15 @@ impl Verdict {
     /// Writes the result as attributes of `node`.
     pub fn write(&self, message: &mut Message, node: ha_xml::NodeId) {
         let status = self.status.map_or(STATUS_UNKNOWN, ExecStatus::number);
-        message.set_of(node, STATUS, &status.to_string());
-        message.set_of(node, EXIT, &self.exit.to_string());
+        message.set_on(node, STATUS, &status.to_string());
+        message.set_on(node, EXIT, &self.exit.to_string());
         if let Some(reason) = &self.reason {
-            message.set_of(node, REASON, reason);
+            message.set_on(node, REASON, reason);
         }
         if let Some(output) = &self.output {
-            message.set_of(node, "st_output", output);
+            message.set_on(node, "st_output", output);
         }
-        message.set_of(node, LEGACY, &self.legacy_code().to_string());
+        message.set_on(node, LEGACY, &self.legacy_code().to_string());
     }
 }
 
@@ -215,7 +214,7 @@ fn decode_output(bytes: &[u8]) -> Option<String> {
     (!bytes.is_empty()).then(|| String::from_utf8_lossy(bytes).into_owned())
 }
 
-fn stderr_hint(output: &Said) -> StderrHint {
+fn stderr_hint(output: &ChildOutput) -> StderrHint {
     let Some(text) = decode_output(&output.stderr) else { return StderrHint::None };
     let text = text.to_ascii_lowercase();
     let has = |words: &[&str]| words.iter().any(|word| text.contains(word));
@@ -232,18 +231,18 @@ fn stderr_hint(output: &Said) -> StderrHint {
 mod tests {
     use super::*;
 
-    fn printed(stdout: &str, stderr: &str) -> Said {
-        Said { pid: 7, stdout: stdout.into(), stderr: stderr.into() }
+    fn printed(stdout: &str, stderr: &str) -> ChildOutput {
+        ChildOutput { pid: 7, stdout: stdout.into(), stderr: stderr.into() }
     }
 
     fn assert_only_exit_0_succeeds() {
-        let of = |event| Verdict::of_agent("/usr/sbin/fence_x", 20, &event);
-        assert!(of(ChildEvent::Exited { code: 0, said: printed("", "noise") }).is_ok());
+        let of = |event| ActionResult::from_child_event("/usr/sbin/fence_x", 20, &event);
+        assert!(of(ChildEvent::Exited { code: 0, output: printed("", "noise") }).is_ok());
         for event in [
-            ChildEvent::Exited { code: 1, said: printed("", "") },
-            ChildEvent::Exited { code: 255, said: printed("Success: Rebooted", "") },
-            ChildEvent::Signalled { signal: 9, said: printed("", "") },
-            ChildEvent::TimedOut { said: printed("", "") },
+            ChildEvent::Exited { code: 1, output: printed("", "") },
+            ChildEvent::Exited { code: 255, output: printed("Success: Rebooted", "") },
+            ChildEvent::Signalled { signal: 9, output: printed("", "") },
+            ChildEvent::TimedOut { output: printed("", "") },
             ChildEvent::SpawnFailed { errno: 2, found: false },
             ChildEvent::SpawnFailed { errno: 13, found: true },
             ChildEvent::NoSecret { why: "x".into() },
@@ -271,35 +270,36 @@ mod tests {
 
     #[test]
     fn codes_of_old_are_those_of_the_reference() {
-        let of = |event| Verdict::of_agent("/usr/sbin/fence_x", 20, &event).legacy_code();
-        let exited = |stderr| ChildEvent::Exited { code: 1, said: printed("", stderr) };
+        let of =
+            |event| ActionResult::from_child_event("/usr/sbin/fence_x", 20, &event).legacy_code();
+        let exited = |stderr| ChildEvent::Exited { code: 1, output: printed("", stderr) };
         assert_eq!(of(exited("")), -61);
         assert_eq!(of(exited("Connection timed out")), -62);
         assert_eq!(of(exited("ERROR: Unrecognised action 'x'")), -95);
         assert_eq!(of(exited("no")), -201);
-        assert_eq!(of(ChildEvent::TimedOut { said: printed("", "") }), -62);
-        assert_eq!(Verdict::incomplete().legacy_code(), -71);
-        assert_eq!(Verdict::no_device().legacy_code(), -19);
+        assert_eq!(of(ChildEvent::TimedOut { output: printed("", "") }), -62);
+        assert_eq!(ActionResult::incomplete().legacy_code(), -71);
+        assert_eq!(ActionResult::no_device().legacy_code(), -19);
     }
 
     #[test]
     fn what_is_written_is_read() {
-        let mut result = Verdict::failed(ExecStatus::Timeout, "too slow");
+        let mut result = ActionResult::failed(ExecStatus::Timeout, "too slow");
         result.output = Some("n1\nn2".into());
         let mut message = Message::new("st-reply");
         let root = message.root();
         result.write(&mut message, root);
         let text = "<st-reply op-status=\"2\" rc-code=\"1\" exit-reason=\"too slow\" \
                     st_output=\"n1&#x0A;n2\" st_rc=\"-62\"/>";
-        assert_eq!(message.text(), text);
-        assert_eq!(Verdict::read(message.node(root)), result);
+        assert_eq!(message.to_xml(), text);
+        assert_eq!(ActionResult::read(message.node(root)), result);
     }
 
     #[test]
     fn silence_is_no_success() {
         let read = |text: &str| {
             let message = Message::parse(text.as_bytes()).expect("XML");
-            Verdict::read(message.node(message.root()))
+            ActionResult::read(message.node(message.root()))
         };
         assert!(!read("<a/>").is_ok());
         assert!(!read("<a rc-code='0'/>").is_ok());

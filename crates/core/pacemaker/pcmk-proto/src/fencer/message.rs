@@ -46,7 +46,7 @@ impl Message {
 
     /// An attribute of the root element as an integer, or 0 if it is missing or invalid.
     pub fn number(&self, name: &str) -> i32 {
-        self.attr(name).and_then(integer).unwrap_or(0)
+        self.attr(name).and_then(parse_int).unwrap_or(0)
     }
 
     fn all_elements(&self) -> impl Iterator<Item = NodeRef<'_>> {
@@ -55,34 +55,30 @@ impl Message {
 
     /// Whether no attribute is longer than `MAX_VALUE_BYTES`. A fence agent's output and exit
     /// reason are exempt.
-    #[deprecated = "later:is_sensible=has_bounded_values"]
-    pub fn is_sensible(&self) -> bool {
+    pub fn has_bounded_values(&self) -> bool {
         let is_agent_text = |name: &str| matches!(name, "exit-reason" | "st_output");
         let mut attrs = self.all_elements().flat_map(NodeRef::attrs);
         attrs.all(|attr| attr.value.len() <= MAX_VALUE_BYTES || is_agent_text(attr.name))
     }
 
     /// The first element, in document order, that has this attribute.
-    #[deprecated = "later:with=find_with_attr"]
-    pub fn with(&self, attribute: &str) -> Option<NodeRef<'_>> {
+    pub fn find_with_attr(&self, attribute: &str) -> Option<NodeRef<'_>> {
         self.all_elements().find(|node| node.attr(attribute).is_some())
     }
 
     /// The first element, in document order, that has this name.
-    #[deprecated = "later:element=find_element"]
-    pub fn element(&self, name: &str) -> Option<NodeRef<'_>> {
+    pub fn find_element(&self, name: &str) -> Option<NodeRef<'_>> {
         self.all_elements().find(|node| node.is(name))
     }
 
     /// Sets an attribute of the root element.
     pub fn set(&mut self, name: &str, value: &str) -> &mut Self {
-        self.set_of(self.root(), name, value);
+        self.set_on(self.root(), name, value);
         self
     }
 
     /// Sets an attribute of the root element, unless `value` is `None`.
-    #[deprecated = "later:set_some=set_opt"]
-    pub fn set_some(&mut self, name: &str, value: Option<&str>) -> &mut Self {
+    pub fn set_opt(&mut self, name: &str, value: Option<&str>) -> &mut Self {
         if let Some(value) = value {
             self.set(name, value);
         }
@@ -95,33 +91,28 @@ impl Message {
     }
 
     /// Sets an attribute of `node`. Characters that XML cannot hold are dropped from the value.
-    #[deprecated = "later:set_of=set_on"]
-    pub fn set_of(&mut self, node: NodeId, name: &str, value: &str) {
+    pub fn set_on(&mut self, node: NodeId, name: &str, value: &str) {
         set_lossy(&mut self.doc, node, name, value);
     }
 
     /// Appends an element. If that fails, it returns `parent`.
-    #[deprecated = "later:add=add_element"]
-    pub fn add(&mut self, parent: NodeId, name: &str) -> NodeId {
+    pub fn add_element(&mut self, parent: NodeId, name: &str) -> NodeId {
         self.doc.add_element(parent, name).unwrap_or(parent)
     }
 
     /// Appends a copy of an element, unless the copy would be nested too deeply.
-    #[deprecated = "later:copy=append_copy"]
-    pub fn copy(&mut self, parent: NodeId, node: NodeRef<'_>) {
+    pub fn append_copy(&mut self, parent: NodeId, node: NodeRef<'_>) {
         let _ = self.doc.insert_copy(parent, None, node);
     }
 
     /// The unformatted XML.
-    #[deprecated = "later:text=to_xml"]
-    pub fn text(&self) -> String {
+    pub fn to_xml(&self) -> String {
         self.doc.to_text(Form::UNFORMATTED)
     }
 }
 
 /// Parses an integer as upstream does, ignoring any text after the digits.
-#[deprecated = "later:integer=parse_int"]
-pub fn integer(text: &str) -> Option<i32> {
+pub fn parse_int(text: &str) -> Option<i32> {
     pcmk_types::number::integer(text).and_then(|number| i32::try_from(number).ok())
 }
 
@@ -135,8 +126,14 @@ mod tests {
                     <x st_target='n1'/></st_calldata></stonith_command>";
         let message = Message::parse(text.as_bytes()).expect("XML");
         assert_eq!((message.attr("st_op"), message.number("st_timeout")), (Some("st_fence"), 20));
-        assert_eq!(message.with("st_target").and_then(|node| node.attr("st_target")), Some("n1"));
-        assert!(message.element("st_calldata").is_some() && message.with("st_delay").is_none());
+        assert_eq!(
+            message.find_with_attr("st_target").and_then(|node| node.attr("st_target")),
+            Some("n1")
+        );
+        assert!(
+            message.find_element("st_calldata").is_some()
+                && message.find_with_attr("st_delay").is_none()
+        );
         assert!(Message::parse(b"<a").is_err());
         let deep = "<a>".repeat(100) + &"</a>".repeat(100);
         assert!(Message::parse(deep.as_bytes()).is_err());
@@ -145,7 +142,7 @@ mod tests {
     #[test]
     fn what_xml_cannot_hold_is_left_out() {
         let mut message = Message::new("a");
-        message.set("b", "x\u{1}y").set_number("c", -3).set_some("d", None);
-        assert_eq!(message.text(), "<a b=\"xy\" c=\"-3\"/>");
+        message.set("b", "x\u{1}y").set_number("c", -3).set_opt("d", None);
+        assert_eq!(message.to_xml(), "<a b=\"xy\" c=\"-3\"/>");
     }
 }

@@ -7,7 +7,9 @@ use pcmk_types::Task;
 use pcmk_types::key::op_key;
 use sched_model::Cluster;
 use scheduler::Plan;
-use transition::{Action, ActionIx, Executor, Graph, Initiated, Kind, Pass, Walk};
+use transition::{
+    Action, ActionIndex, ActionKind, Executor, Graph, GraphExecution, InitiateOutcome, PassStatus,
+};
 
 use super::cib::SimulatedCib;
 use super::error::{OperationError, SimulationError};
@@ -19,7 +21,7 @@ impl SimulatedCib {
     /// Executes the graph of `plan`, and records the results with the time `now_s`. The actions in
     /// `failures`, given as `RESOURCE_ACTION_INTERVAL@NODE=RC`, fail and abort the transition.
     ///
-    /// Returns the state of the last pass, which is [`Pass::Complete`] if the graph is valid.
+    /// Returns the state of the last pass, which is [`PassStatus::Complete`] if the graph is valid.
     ///
     /// # Errors
     /// A node is unknown or has several states, or the document has reached a size limit.
@@ -29,11 +31,11 @@ impl SimulatedCib {
         failures: &[&str],
         now_s: i64,
         observer: Observer<'_>,
-    ) -> Result<Pass, SimulationError> {
+    ) -> Result<PassStatus, SimulationError> {
         let cluster = plan.cluster();
         let mut executor =
             SimulatedExecutor { cib: self, cluster, failures, now_s, observer, error: None };
-        let last_pass = walk_to_end(&mut Walk::new(plan.graph().clone()), &mut executor);
+        let last_pass = walk_to_end(&mut GraphExecution::new(plan.graph().clone()), &mut executor);
         executor.error.map_or(Ok(last_pass), Err)
     }
 }
@@ -41,18 +43,18 @@ impl SimulatedCib {
 /// If actions of the graph wait for each other in a loop, returns the IDs of the resources whose
 /// actions can never be executed.
 pub fn deadlocked_resources(graph: &Graph) -> Option<BTreeSet<String>> {
-    let mut walk = Walk::new(graph.clone());
-    (walk_to_end(&mut walk, &mut AlwaysSucceeds) == Pass::Terminated).then(|| {
+    let mut walk = GraphExecution::new(graph.clone());
+    (walk_to_end(&mut walk, &mut AlwaysSucceeds) == PassStatus::Terminated).then(|| {
         let stuck = walk.actions().filter(|(at, _)| !walk.is_confirmed(*at));
         stuck.filter_map(|(_, action)| Some(action.resource.as_ref()?.id.to_string())).collect()
     })
 }
 
 /// Makes passes over the graph until one initiates no action, and returns its state.
-fn walk_to_end(walk: &mut Walk, executor: &mut impl Executor) -> Pass {
+fn walk_to_end(walk: &mut GraphExecution, executor: &mut impl Executor) -> PassStatus {
     loop {
-        let (pass, _) = walk.pass(executor);
-        if pass != Pass::Active {
+        let (pass, _) = walk.run_pass(executor);
+        if pass != PassStatus::Active {
             return pass;
         }
     }
@@ -62,12 +64,12 @@ fn walk_to_end(walk: &mut Walk, executor: &mut impl Executor) -> Pass {
 struct AlwaysSucceeds;
 
 impl Executor for AlwaysSucceeds {
-    fn allows(&mut self, _: &Walk, _: &Action) -> bool {
+    fn allows(&mut self, _: &GraphExecution, _: &Action) -> bool {
         true
     }
 
-    fn initiate(&mut self, _: &Graph, _: ActionIx, _: &Action) -> Initiated {
-        Initiated::Done
+    fn initiate(&mut self, _: &Graph, _: ActionIndex, _: &Action) -> InitiateOutcome {
+        InitiateOutcome::Done
     }
 }
 
@@ -83,32 +85,32 @@ struct SimulatedExecutor<'a> {
 }
 
 impl Executor for SimulatedExecutor<'_> {
-    fn allows(&mut self, _: &Walk, _: &Action) -> bool {
+    fn allows(&mut self, _: &GraphExecution, _: &Action) -> bool {
         true
     }
 
-    fn initiate(&mut self, _: &Graph, _: ActionIx, action: &Action) -> Initiated {
+    fn initiate(&mut self, _: &Graph, _: ActionIndex, action: &Action) -> InitiateOutcome {
         if self.error.is_some() {
-            return Initiated::Refused;
+            return InitiateOutcome::Refused;
         }
         self.execute_action(action).unwrap_or_else(|error| {
             self.error = Some(error);
-            Initiated::Refused
+            InitiateOutcome::Refused
         })
     }
 }
 
 impl SimulatedExecutor<'_> {
-    fn execute_action(&mut self, action: &Action) -> Result<Initiated, SimulationError> {
+    fn execute_action(&mut self, action: &Action) -> Result<InitiateOutcome, SimulationError> {
         let header = &action.header;
         let resource = self.resource_name(action);
-        let has_result = header.kind == Kind::Resource
+        let has_result = header.kind == ActionKind::Resource
             && ![Task::Delete, Task::MetaData, Task::ProbeAgain].contains(&header.operation);
         if let Some(name) = resource.filter(|_| has_result) {
             return self.execute_operation(action, name);
         }
         (self.observer)(Event::ActionExecuted { action, resource });
-        let is_fencing = header.kind == Kind::Cluster && header.operation == Task::Stonith;
+        let is_fencing = header.kind == ActionKind::Cluster && header.operation == Task::Stonith;
         // Unfencing leaves the node's state as it is.
         if is_fencing
             && action.meta("stonith_action") != Some("on")
@@ -116,7 +118,7 @@ impl SimulatedExecutor<'_> {
         {
             self.cib.fence_node(&node.name)?;
         }
-        Ok(Initiated::Done)
+        Ok(InitiateOutcome::Done)
     }
 
     /// The scheduler's name for the resource of an action. For an instance of an anonymous clone,
@@ -137,9 +139,9 @@ impl SimulatedExecutor<'_> {
         &mut self,
         action: &Action,
         name: &str,
-    ) -> Result<Initiated, SimulationError> {
+    ) -> Result<InitiateOutcome, SimulationError> {
         let (Some(resource), Some(node)) = (&action.resource, &action.header.node) else {
-            return Ok(Initiated::Refused);
+            return Ok(InitiateOutcome::Refused);
         };
         // An action with a router runs on a remote node, whose ID is its name.
         let node_id = if action.header.router.is_some() { &node.name } else { &node.uuid };
@@ -149,7 +151,7 @@ impl SimulatedExecutor<'_> {
             Ok(history) => history,
             Err(error) => {
                 (self.observer)(Event::Rejected(error));
-                return Ok(Initiated::Refused);
+                return Ok(InitiateOutcome::Refused);
             }
         };
         (self.observer)(Event::ActionExecuted { action, resource: Some(name) });
@@ -171,7 +173,7 @@ impl SimulatedExecutor<'_> {
             self.cib.update_fail_count(self.cluster, state, &failed, self.now_s, self.observer)?;
         }
         self.cib.record_result(history, &result, self.now_s)?;
-        Ok(if failure.is_some() { Initiated::Failed } else { Initiated::Done })
+        Ok(if failure.is_some() { InitiateOutcome::Failed } else { InitiateOutcome::Done })
     }
 
     /// Finds the first valid specification that makes an action fail. It may use either of

@@ -8,7 +8,7 @@ use pcmk_types::key::{
 use pcmk_types::score::{INFINITY, readable_score};
 use pcmk_types::{ExecStatus, Task, ocf};
 use sched_model::Cluster;
-use transition::{Action, Resource};
+use transition::{Action, ActionResource};
 
 use super::cib::{ORIGIN, SimulatedCib};
 use super::error::OperationError;
@@ -117,7 +117,7 @@ impl SimulatedCib {
         let node = History(element).node().map(|state| state.name().to_owned()).unwrap_or_default();
         let digest = result.action.map(|action| {
             let all = action.attributes.iter().chain(&action.parameters);
-            sched_model::digest::of_parameters(all.map(|(name, value)| (&**name, &**value)))
+            sched_model::digest::operation_digest(all.map(|(name, value)| (&**name, &**value)))
         });
         let migration = result.action.filter(|_| result.task.is_migration());
         for id in &entries.ids {
@@ -194,8 +194,8 @@ impl<'a> AgentSpec<'a> {
     }
 }
 
-impl<'a> From<&'a Resource> for AgentSpec<'a> {
-    fn from(resource: &'a Resource) -> Self {
+impl<'a> From<&'a ActionResource> for AgentSpec<'a> {
+    fn from(resource: &'a ActionResource) -> Self {
         Self {
             class: resource.class.as_deref(),
             provider: resource.provider.as_deref(),

@@ -2,18 +2,18 @@ use std::collections::BTreeMap;
 
 use ha_xml::Document;
 use pcmk_types::codes::ReturnCode;
-use pcmk_types::time::{Here, Style, Time};
+use pcmk_types::time::{LocalClock, Time, TimeFormat};
 
 use super::*;
-use crate::{Match, Severity};
+use crate::{PatternMatch, Severity};
 
 const NOW: &str = "2024-02-28 12:30:15 +01:00";
 
 fn now() -> Time {
-    Time::parse(NOW, Here::default()).expect("a time")
+    Time::parse(NOW, LocalClock::default()).expect("a time")
 }
 
-fn evaluated(inner: &str, input: &Facts<'_>) -> (bool, Findings) {
+fn evaluated(inner: &str, input: &RuleInput<'_>) -> (bool, Findings) {
     let text = format!(r#"<rule id="r" boolean-op="and">{inner}</rule>"#);
     let rule = Document::parse(text.as_bytes()).expect(inner);
     let mut findings = Findings::default();
@@ -21,14 +21,14 @@ fn evaluated(inner: &str, input: &Facts<'_>) -> (bool, Findings) {
 }
 
 fn passes(inner: &str) -> bool {
-    evaluated(inner, &Facts::at(now())).0
+    evaluated(inner, &RuleInput::at(now())).0
 }
 
 fn date(attributes: &str, inner: &str) -> (ReturnCode, Findings) {
     let text = format!(r#"<date_expression id="d" {attributes}>{inner}</date_expression>"#);
     let element = Document::parse(text.as_bytes()).expect(attributes);
     let mut findings = Findings::default();
-    (date_expression(element.root(), &Facts::at(now()), &mut findings), findings)
+    (date_expression(element.root(), &RuleInput::at(now()), &mut findings), findings)
 }
 
 #[test]
@@ -71,9 +71,9 @@ fn dates() {
     ] {
         let (result, findings) = date(attributes, inner);
         assert_eq!(result, expected, "{attributes}");
-        let found = findings.next_change.map(|time| time.show(Style::UTC));
+        let found = findings.next_change.map(|time| time.format(TimeFormat::UTC));
         assert_eq!(found.as_deref(), change, "{attributes}");
-        assert_eq!(result == R::UNDETERMINED, !findings.complaints.is_empty(), "{attributes}");
+        assert_eq!(result == R::UNDETERMINED, !findings.issues.is_empty(), "{attributes}");
     }
 }
 
@@ -99,7 +99,7 @@ fn parts_of_dates_are_those_of_the_local_time() {
         assert_eq!(spec(parts).0, expected, "{parts}");
     }
     let (_, findings) = spec(r#"hours="x" moon="5""#);
-    let severities: Vec<_> = findings.complaints.iter().map(|found| found.severity).collect();
+    let severities: Vec<_> = findings.issues.iter().map(|found| found.severity).collect();
     assert_eq!(severities, [Severity::Warning, Severity::Error]);
 }
 
@@ -110,11 +110,11 @@ fn attributes() {
             .into();
     let meta: BTreeMap<&str, &str> = [("wanted", "10")].into();
     let groups = [Some(0..2)];
-    let input = Facts {
+    let input = RuleInput {
         node: Some(&node),
         meta: Some(&meta),
-        matched: Some(Match { text: "db", groups: &groups }),
-        ..Facts::at(now())
+        matched: Some(PatternMatch { text: "db", groups: &groups }),
+        ..RuleInput::at(now())
     };
     let expression =
         |attributes: &str| evaluated(&format!(r#"<expression id="e" {attributes}/>"#), &input).0;
@@ -149,13 +149,13 @@ fn attributes() {
 
 #[test]
 fn agents_and_operations() {
-    let input = Facts {
+    let input = RuleInput {
         standard: Some("ocf"),
         provider: Some("heartbeat"),
         agent: Some("IPaddr2"),
         operation: Some("monitor"),
         interval_ms: 10_000,
-        ..Facts::at(now())
+        ..RuleInput::at(now())
     };
     for (condition, expected) in [
         (r#"<rsc_expression id="e" class="ocf" provider="heartbeat" type="IPaddr2"/>"#, true),
@@ -190,8 +190,8 @@ fn rules_combine() {
     assert!(passes(&nested("and", "")));
     assert!(!passes(&nested("or", "")));
     assert!(!passes("<unknown/>"));
-    let (_, findings) = evaluated(&format!("{no}{yes}"), &Facts::at(now()));
-    let change = findings.next_change.map(|time| time.show(Style::UTC));
+    let (_, findings) = evaluated(&format!("{no}{yes}"), &RuleInput::at(now()));
+    let change = findings.next_change.map(|time| time.format(TimeFormat::UTC));
     assert_eq!(change.as_deref(), Some("2025-01-01 00:00:01Z"), "what decided may change");
 }
 
@@ -199,8 +199,8 @@ fn rules_combine() {
 fn rules_that_contain_themselves_end() {
     let itself = Document::parse(br#"<rule id="a"><rule id-ref="a"/></rule>"#).expect("xml");
     let mut findings = Findings::default();
-    assert!(!evaluate(itself.root(), &Facts::at(now()), &mut findings));
-    assert_eq!(findings.complaints.len(), 1, "{findings:?}");
+    assert!(!evaluate(itself.root(), &RuleInput::at(now()), &mut findings));
+    assert_eq!(findings.issues.len(), 1, "{findings:?}");
 
     let mut wide = String::from("<rules>");
     for level in 0..40 {
@@ -211,7 +211,7 @@ fn rules_that_contain_themselves_end() {
     wide.push_str(r#"<rule id="r40"/></rules>"#);
     let wide = Document::parse(wide.as_bytes()).expect("xml");
     let first = wide.root().child("rule").expect("the first");
-    assert!(!evaluate(first, &Facts::at(now()), &mut findings));
+    assert!(!evaluate(first, &RuleInput::at(now()), &mut findings));
 }
 
 #[test]
@@ -220,8 +220,8 @@ fn several_rules_beside_each_other() {
         let text = format!("<lifetime>{inner}</lifetime>");
         let element = Document::parse(text.as_bytes()).expect(inner);
         let mut findings = Findings::default();
-        let passes = evaluate_all(element.root(), &Facts::at(now()), &mut findings);
-        (passes, findings.complaints.len())
+        let passes = evaluate_all(element.root(), &RuleInput::at(now()), &mut findings);
+        (passes, findings.issues.len())
     };
     let no = r#"<rule id="n"><rsc_expression id="e" class="x"/></rule>"#;
     let yes = r#"<rule id="y"><rsc_expression id="f"/></rule>"#;

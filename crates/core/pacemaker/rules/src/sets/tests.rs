@@ -1,14 +1,18 @@
 use ha_xml::Document;
-use pcmk_types::time::{Here, Time};
+use pcmk_types::time::{LocalClock, Time};
 
 use super::*;
 
-fn unpacked(sets: Sets<'_>, inner: &str, before: &[(&str, &str)]) -> Vec<(String, String)> {
+fn unpacked(
+    sets: AttributeSets<'_>,
+    inner: &str,
+    before: &[(&str, &str)],
+) -> Vec<(String, String)> {
     let cib = Document::parse(format!("<top>{inner}</top>").as_bytes()).expect(inner);
     let mut table: BTreeMap<String, String> =
         before.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
-    let now = Time::parse("2024-02-28", Here::default()).expect("a time");
-    sets.unpack(cib.root(), &Facts::at(now), &mut Findings::default(), &mut table);
+    let now = Time::parse("2024-02-28", LocalClock::default()).expect("a time");
+    sets.unpack(cib.root(), &RuleInput::at(now), &mut Findings::default(), &mut table);
     table.into_iter().collect()
 }
 
@@ -16,7 +20,7 @@ fn pairs(expected: &[(&str, &str)]) -> Vec<(String, String)> {
     expected.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect()
 }
 
-const PLAIN: Sets<'_> = Sets { name: "m", first: None, overwrite: false };
+const PLAIN: AttributeSets<'_> = AttributeSets { name: "m", first: None, overwrite: false };
 
 #[test]
 fn higher_scores_count() {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ha_xml::Document;
 
-use crate::definition::{self, Definition, Kind};
+use crate::definition::{self, ResourceDefinition, ResourceKind};
 use crate::report::Reports;
 
 pub(super) struct DefinitionBuilder {
@@ -67,12 +67,12 @@ impl DefinitionBuilder {
         }
     }
 
-    pub(super) fn finish(self) -> Option<Definition> {
+    pub(super) fn finish(self) -> Option<ResourceDefinition> {
         let document = Arc::new(self.document);
         definition::read(&document, document.root(), &Reports::default())
     }
 
-    pub(super) fn finish_as(self, kind: Kind) -> Option<Definition> {
+    pub(super) fn finish_as(self, kind: ResourceKind) -> Option<ResourceDefinition> {
         let definition = self.finish()?;
         (definition.kind == kind).then_some(definition)
     }

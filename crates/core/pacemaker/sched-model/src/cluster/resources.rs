@@ -4,18 +4,18 @@ use std::sync::Arc;
 
 use pcmk_types::score::add_scores;
 
-use super::{Cluster, Whence};
+use super::{Cluster, LocationKind};
 use crate::attributes::Attrs;
-use crate::definition::Kind;
+use crate::definition::ResourceKind;
 use crate::flags::RscFlags;
 use crate::ids::{NodeIdx, RscIdx};
-use crate::node_table::Entry;
+use crate::node_table::AllowedNode;
 use crate::role::Role;
 
 impl Cluster {
     /// Finds a resource by ID or by history ID.
     pub fn find(&self, name: &str) -> Option<RscIdx> {
-        self.names.of(name).first().copied()
+        self.names.get(name).first().copied()
     }
 
     /// Sets the ID under which a resource appears in the history, and updates the index.
@@ -34,7 +34,7 @@ impl Cluster {
     pub fn uber_parent(&self, rsc: RscIdx) -> RscIdx {
         let mut at = rsc;
         while let Some(parent) = self[at].parent {
-            if self[parent].kind() == Kind::Bundle {
+            if self[parent].kind() == ResourceKind::Bundle {
                 break;
             }
             at = parent;
@@ -53,7 +53,7 @@ impl Cluster {
 
     /// Whether a resource is a bundle or part of one.
     pub fn is_bundled(&self, rsc: RscIdx) -> bool {
-        self[self.outermost(rsc)].kind() == Kind::Bundle
+        self[self.outermost(rsc)].kind() == ResourceKind::Bundle
     }
 
     /// Whether `rsc` is a descendant of `outer`.
@@ -70,12 +70,12 @@ impl Cluster {
 
     /// Whether a resource is a clone with `globally-unique=false`.
     pub fn is_anonymous_clone(&self, rsc: RscIdx) -> bool {
-        self[rsc].kind() == Kind::Clone && !self[rsc].is(RscFlags::UNIQUE)
+        self[rsc].kind() == ResourceKind::Clone && !self[rsc].is(RscFlags::UNIQUE)
     }
 
     /// Whether a resource is a clone with `globally-unique=true`.
     pub fn is_unique_clone(&self, rsc: RscIdx) -> bool {
-        self[rsc].kind() == Kind::Clone && self[rsc].is(RscFlags::UNIQUE)
+        self[rsc].kind() == ResourceKind::Clone && self[rsc].is(RscFlags::UNIQUE)
     }
 
     /// Whether a resource is a promotable clone or part of one.
@@ -89,8 +89,7 @@ impl Cluster {
     }
 
     /// The instance of the bundled primitive that runs in a replica's container.
-    #[deprecated = "later:in_container=primitive_in_container"]
-    pub fn in_container(&self, container: RscIdx) -> Option<RscIdx> {
+    pub fn primitive_in_container(&self, container: RscIdx) -> Option<RscIdx> {
         let bundle = self[self.outermost(container)].as_bundle()?;
         bundle.replicas.iter().find(|replica| replica.container == container)?.child
     }
@@ -107,7 +106,7 @@ impl Cluster {
 
     /// Sets flags on a resource and all of its descendants.
     pub fn set_all(&mut self, rsc: RscIdx, flags: RscFlags) {
-        self[rsc].flags.set(flags);
+        self[rsc].flags.insert(flags);
         for child in self[rsc].children.clone() {
             self.set_all(child, flags);
         }
@@ -174,21 +173,21 @@ impl Cluster {
     }
 
     /// The nodes of a primitive, or of all primitives in a collective resource.
-    pub fn locations(&self, rsc: RscIdx, kind: Whence) -> Vec<NodeIdx> {
+    pub fn locations(&self, rsc: RscIdx, kind: LocationKind) -> Vec<NodeIdx> {
         let mut nodes = Vec::new();
         self.add_locations(rsc, kind, &mut nodes);
         nodes
     }
 
     /// As [`Cluster::locations`], but `None` unless there is exactly one node.
-    pub fn location(&self, rsc: RscIdx, kind: Whence) -> Option<NodeIdx> {
+    pub fn location(&self, rsc: RscIdx, kind: LocationKind) -> Option<NodeIdx> {
         match self.locations(rsc, kind)[..] {
             [one] => Some(one),
             _ => None,
         }
     }
 
-    fn add_locations(&self, rsc: RscIdx, kind: Whence, nodes: &mut Vec<NodeIdx>) {
+    fn add_locations(&self, rsc: RscIdx, kind: LocationKind, nodes: &mut Vec<NodeIdx>) {
         let resource = &self[rsc];
         let mut add = |node: NodeIdx| {
             if !nodes.contains(&node) {
@@ -202,9 +201,9 @@ impl Cluster {
             return;
         }
         match kind {
-            Whence::Assigned => resource.assigned_node().into_iter().for_each(add),
-            Whence::Current => resource.running_on.iter().copied().for_each(add),
-            Whence::CurrentOrPending => {
+            LocationKind::Assigned => resource.assigned_node().into_iter().for_each(add),
+            LocationKind::Current => resource.running_on.iter().copied().for_each(add),
+            LocationKind::CurrentOrPending => {
                 resource.running_on.iter().copied().for_each(&mut add);
                 resource.pending_node.into_iter().for_each(add);
             }
@@ -221,9 +220,9 @@ impl Cluster {
             roles.max().unwrap_or(Role::Unknown)
         };
         match resource.kind() {
-            Kind::Primitive => own,
-            Kind::Group | Kind::Clone => highest(),
-            Kind::Bundle => Role::Unknown,
+            ResourceKind::Primitive => own,
+            ResourceKind::Group | ResourceKind::Clone => highest(),
+            ResourceKind::Bundle => Role::Unknown,
         }
     }
 
@@ -232,12 +231,14 @@ impl Cluster {
     pub fn is_active(&self, rsc: RscIdx, all: bool) -> bool {
         let resource = &self[rsc];
         match resource.kind() {
-            Kind::Primitive => resource.running_on.iter().any(|node| {
+            ResourceKind::Primitive => resource.running_on.iter().any(|node| {
                 let node = &self[*node];
                 node.unclean || node.online || !resource.is(RscFlags::MANAGED)
             }),
-            Kind::Group | Kind::Clone => self.children_active(&resource.children, all),
-            Kind::Bundle => {
+            ResourceKind::Group | ResourceKind::Clone => {
+                self.children_active(&resource.children, all)
+            }
+            ResourceKind::Bundle => {
                 let Some(bundle) = resource.as_bundle() else { return all };
                 let parts: Vec<RscIdx> = bundle
                     .replicas
@@ -264,16 +265,16 @@ impl Cluster {
         for child in self[rsc].children.clone() {
             self.add_score(child, node, score);
         }
-        let base = Entry::scored(self[node].score, self[node].discovery);
+        let base = AllowedNode::new(self[node].score, self[node].discovery);
         let allowed = &mut self[rsc].allowed;
         match allowed.get_mut(node) {
             Some(entry) => entry.score = add_scores(entry.score, score),
             None => {
                 let score = add_scores(base.score, score);
-                allowed.insert(node, Entry { score, ..base });
+                allowed.insert(node, AllowedNode { score, ..base });
             }
         }
-        self.entered(rsc, node, score);
+        self.record_score_added(rsc, node, score);
     }
 
     /// As [`Cluster::add_score`] for every node. A ban also cancels the resource's assignment.
@@ -302,20 +303,19 @@ impl Cluster {
         for child in self[rsc].children.clone() {
             self.allow_node_by_default(child, node);
         }
-        let base = Entry::scored(self[node].score, self[node].discovery);
-        if !self[rsc].allowed.has(node) {
+        let base = AllowedNode::new(self[node].score, self[node].discovery);
+        if !self[rsc].allowed.contains(node) {
             let score = add_scores(base.score, 0);
-            self[rsc].allowed.insert(node, Entry { score, ..base });
+            self[rsc].allowed.insert(node, AllowedNode { score, ..base });
         }
     }
 
     /// The connection resource of the guest node that runs in `container`.
-    #[deprecated = "later:guest_in=guest_connection"]
-    pub fn guest_in(&self, container: RscIdx) -> Option<RscIdx> {
+    pub fn guest_connection(&self, container: RscIdx) -> Option<RscIdx> {
         if !self.have_remote_nodes {
             return None;
         }
-        self[container].fillers.iter().copied().find(|filler| self[*filler].is_remote_node)
+        self[container].fillers.iter().copied().find(|filler| self[*filler].is_remote_connection)
     }
 
     pub fn attrs_of(&self, node: Option<NodeIdx>) -> Option<&Attrs> {

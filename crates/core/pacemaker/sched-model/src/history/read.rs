@@ -7,8 +7,8 @@ use ha_xml::{Document, Name, NodeRef};
 use pcmk_types::key::parse_transition_key;
 use pcmk_types::{ExecStatus, FeatureSet, Task};
 
-use super::{AGENT_ATTRS, AgentAttrs, Entry, Histories, NodeState, RscHistory};
-use crate::attributes::{AttrSets, Element};
+use super::{AGENT_ATTRS, AgentAttrs, Histories, HistoryEntry, NodeState, RscHistory};
+use crate::attributes::{AttrSets, SharedElement};
 
 /// Reads the status section.
 pub fn read(document: &Arc<Document>, feature_set: FeatureSet) -> Histories {
@@ -55,7 +55,7 @@ struct HistoryReader<'a> {
     document: &'a Arc<Document>,
     entry_attrs: [Option<Name>; ENTRY_ATTRS.len()],
     agent_attrs: [Option<Name>; AGENT_ATTRS.len()],
-    entries: Vec<Entry>,
+    entries: Vec<HistoryEntry>,
     agents: Vec<AgentAttrs>,
 }
 
@@ -81,7 +81,7 @@ impl<'a> HistoryReader<'a> {
                 owes_notifications |= child.is(cib_status::OwedNotification::ELEMENT);
             }
         }
-        let element = Element::of(self.document, rsc);
+        let element = SharedElement::new(self.document, rsc);
         RscHistory { id, agent, element, entries: first..self.next_entry(), owes_notifications }
     }
 
@@ -100,12 +100,12 @@ impl<'a> HistoryReader<'a> {
         agent
     }
 
-    fn entry(&self, op: NodeRef<'_>) -> Entry {
+    fn entry(&self, op: NodeRef<'_>) -> HistoryEntry {
         let [id, operation, interval, call_id, status, rc, last_change, transition_key] =
             self.entry_attrs.map(|name| op.attr_by(name?));
         let integer = |text: Option<&str>| text.and_then(pcmk_types::number::integer);
         let parse_i32 = |text| integer(text).and_then(|n| i32::try_from(n).ok());
-        Entry {
+        HistoryEntry {
             task: operation.map(Task::from),
             interval_ms: integer(interval).and_then(|n| u32::try_from(n).ok()).unwrap_or(0),
             call_id: parse_i32(call_id).unwrap_or(-1),
@@ -116,7 +116,7 @@ impl<'a> HistoryReader<'a> {
             has_id: id.is_some(),
             is_last_failure: id.is_some_and(|id| id.ends_with("_last_failure_0")),
             target_rc: transition_key.and_then(parse_transition_key).map_or(-1, |(_, _, rc, _)| rc),
-            element: Element::of(self.document, op),
+            element: SharedElement::new(self.document, op),
         }
     }
 }

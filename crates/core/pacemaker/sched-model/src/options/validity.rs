@@ -7,8 +7,8 @@ use pcmk_types::number::integer;
 use pcmk_types::options::{Daemon, OptionSpec, Usage, cluster};
 
 use super::{choice, configured};
-use crate::attributes::{Attrs, put, value};
-use crate::report::{Once, Reports};
+use crate::attributes::{Attrs, get_attr, set_attr};
+use crate::report::{Reports, WarnOnce};
 
 /// Other daemons decide what an invalid value of these options means, so it is kept.
 const KEPT_IF_INVALID: [OptionSpec; 2] =
@@ -30,13 +30,13 @@ pub(super) fn remove_invalid(all: &mut Attrs, feature_set: FeatureSet, reports: 
         if current.name() != name && all.contains_key(name) && !all.contains_key(current.name()) {
             reports.tolerated_warning(FUNCTION, legacy_name_warning(name, current.name()));
         }
-        if let (None, Some(former)) = (value(all, name), option.former_name())
-            && let Some(setting) = value(all, former).map(str::to_owned)
+        if let (None, Some(former)) = (get_attr(all, name), option.former_name())
+            && let Some(setting) = get_attr(all, former).map(str::to_owned)
         {
             reports.tolerated_warning(FUNCTION, legacy_name_warning(former, name));
-            put(all, name, &setting);
+            set_attr(all, name, &setting);
         }
-        let Some(setting) = value(all, name).filter(|setting| !current.allows(setting)) else {
+        let Some(setting) = get_attr(all, name).filter(|setting| !current.allows(setting)) else {
             continue;
         };
         let shown = if all.contains_key(current.name()) { current.name() } else { name };
@@ -52,7 +52,7 @@ pub(super) fn remove_invalid(all: &mut Attrs, feature_set: FeatureSet, reports: 
     }
     for option in &KEPT_IF_INVALID {
         let name = option.name();
-        if let Some(setting) = value(all, name).filter(|setting| !option.allows(setting)) {
+        if let Some(setting) = get_attr(all, name).filter(|setting| !option.allows(setting)) {
             reports.invalid_value(
                 FUNCTION,
                 format!("Invalid value '{setting}' for cluster option '{name}'"),
@@ -94,7 +94,7 @@ pub(super) fn report_risky_settings(document: &Document, all: &Attrs, reports: &
     let is_enabled = |option: &OptionSpec| option.boolean(configured(all, option));
     let fencing = is_enabled(&cluster::STONITH_ENABLED);
     if configured(all, &cluster::STONITH_ACTION) == Some("poweroff") {
-        reports.once(Once::Poweroff, FUNCTION, || {
+        reports.warn_once(WarnOnce::Poweroff, FUNCTION, || {
             "Support for stonith-action of 'poweroff' is deprecated and will be removed in a \
              future release (use 'off' instead)"
                 .into()
@@ -127,14 +127,16 @@ pub(super) fn report_risky_settings(document: &Document, all: &Attrs, reports: &
         });
     }
     if is_enabled(&cluster::REMOVE_AFTER_STOP) {
-        reports.once(Once::RemoveAfterStop, FUNCTION, || {
+        reports.warn_once(WarnOnce::RemoveAfterStop, FUNCTION, || {
             "Support for the remove-after-stop cluster property is deprecated and will be removed \
              in a future release"
                 .into()
         });
     }
     if !fencing || !is_enabled(&cluster::STARTUP_FENCING) {
-        reports.once(Once::Blind, FUNCTION, || "Blind faith: not fencing unseen nodes".into());
+        reports.warn_once(WarnOnce::UnseenNodesNotFenced, FUNCTION, || {
+            "Blind faith: not fencing unseen nodes".into()
+        });
     }
 }
 
@@ -154,7 +156,7 @@ mod tests {
             ("crmd-transition-delay", "2s"),
             ("whatever", "x"),
         ] {
-            put(&mut all, name, setting);
+            set_attr(&mut all, name, setting);
         }
         let reports = Reports::default();
         remove_invalid(&mut all, FeatureSet::DEFAULT, &reports);
@@ -168,7 +170,10 @@ mod tests {
                 "Using default value for cluster option 'batch-limit' because 'many' is invalid",
             ]
         );
-        assert_eq!(value(&all, "transition-delay"), Some("2s"));
-        assert_eq!((value(&all, "stonith-enabled"), value(&all, "whatever")), (None, Some("x")));
+        assert_eq!(get_attr(&all, "transition-delay"), Some("2s"));
+        assert_eq!(
+            (get_attr(&all, "stonith-enabled"), get_attr(&all, "whatever")),
+            (None, Some("x"))
+        );
     }
 }

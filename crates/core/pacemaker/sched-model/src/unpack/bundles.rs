@@ -5,15 +5,15 @@ use std::sync::Arc;
 use pcmk_types::score::INFINITY;
 
 use super::resources::InvalidResource;
-use crate::attributes::put;
-use crate::bundle::{Configured, Connection};
+use crate::attributes::set_attr;
+use crate::bundle::{BundleConfig, ConnectionConfig};
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
 use crate::ids::{NodeIdx, RscIdx};
 use crate::node::NodeKind;
-use crate::node_table::{Entry, NodeTable};
+use crate::node_table::{AllowedNode, NodeTable};
 use crate::reasons::Cause;
-use crate::resource::{Bundle, Replica, Variant};
+use crate::resource::{BundleData, Replica, VariantData};
 use crate::role::Discovery;
 
 /// The score of a bundled primitive on its replica's node.
@@ -23,11 +23,11 @@ impl Cluster {
     pub(super) fn unpack_bundle(&mut self, rsc: RscIdx) -> Result<(), InvalidResource> {
         let configured = self[rsc].def.bundle.clone().ok_or(InvalidResource)?;
         if configured.one_per_host {
-            self[rsc].flags.clear(RscFlags::UNIQUE);
+            self[rsc].flags.remove(RscFlags::UNIQUE);
         }
-        self[rsc].variant = Variant::Bundle(Bundle {
+        self[rsc].variant = VariantData::Bundle(BundleData {
             per_host: configured.replicas_per_host,
-            configured: Arc::clone(&configured),
+            config: Arc::clone(&configured),
             child: None,
             replicas: Vec::new(),
         });
@@ -49,7 +49,7 @@ impl Cluster {
         for (offset, (inner, address)) in all {
             let spec = ReplicaSpec { configured: &configured, prefix: &prefix, offset, address };
             let replica = self.create_replica(rsc, &spec, inner, &entries)?;
-            if let Variant::Bundle(bundle) = &mut self[rsc].variant {
+            if let VariantData::Bundle(bundle) = &mut self[rsc].variant {
                 bundle.replicas.push(replica);
             }
         }
@@ -62,20 +62,20 @@ impl Cluster {
     /// Links the implicit clone to its bundle. `notify` and `container-attribute-target` are
     /// propagated upwards from the instances.
     fn set_bundle_child(&mut self, rsc: RscIdx, child: RscIdx) {
-        if let Variant::Bundle(bundle) = &mut self[rsc].variant {
+        if let VariantData::Bundle(bundle) = &mut self[rsc].variant {
             bundle.child = Some(child);
         }
         let mut target = None;
         for instance in self[child].children.clone() {
             self[instance].exclusive_discovery = true;
             if self[instance].is(RscFlags::NOTIFY) {
-                self[child].flags.set(RscFlags::NOTIFY);
+                self[child].flags.insert(RscFlags::NOTIFY);
             }
             target = self[instance].meta("container-attribute-target").map(str::to_owned);
         }
         if let Some(target) = target {
-            put(&mut self[rsc].meta, "container-attribute-target", &target);
-            put(&mut self[child].meta, "container-attribute-target", &target);
+            set_attr(&mut self[rsc].meta, "container-attribute-target", &target);
+            set_attr(&mut self[child].meta, "container-attribute-target", &target);
         }
     }
 
@@ -88,15 +88,16 @@ impl Cluster {
     ) -> Result<Replica, InvalidResource> {
         let ReplicaSpec { configured, prefix, offset, address } = spec;
         let address = address.as_deref();
-        let container = configured.container(prefix, *offset, address, host_entries);
+        let container = configured.container_definition(prefix, *offset, address, host_entries);
         let container = Arc::new(container.ok_or(InvalidResource)?);
         let container = self.unpack_resource(&container, None, Some(rsc))?;
-        self[container].flags.set(RscFlags::REPLICA_CONTAINER);
+        self[container].flags.insert(RscFlags::REPLICA_CONTAINER);
         self[rsc].children.push(container);
         let ip = match address {
             Some(address) if configured.ip_range_start.is_some() => {
-                let def =
-                    Arc::new(configured.address(prefix, *offset, address).ok_or(InvalidResource)?);
+                let def = Arc::new(
+                    configured.ip_definition(prefix, *offset, address).ok_or(InvalidResource)?,
+                );
                 let ip = self.unpack_resource(&def, None, Some(rsc))?;
                 self[rsc].children.push(ip);
                 Some(ip)
@@ -118,14 +119,14 @@ impl Cluster {
                 (replica.node, replica.remote) = (Some(node), Some(remote));
             }
             if let Some(address) = address {
-                put(&mut self[inner].meta, "external-ip", address);
+                set_attr(&mut self[inner].meta, "external-ip", address);
             }
             // The container consumes the host's capacity on behalf of the primitive.
             let taken = std::mem::take(&mut self[inner].utilization);
             self[inner].utilization = std::mem::replace(&mut self[container].utilization, taken);
         }
         if let Some(remote) = replica.remote {
-            self[remote].flags.set(RscFlags::REMOTE_NESTING_ALLOWED);
+            self[remote].flags.insert(RscFlags::REMOTE_NESTING_ALLOWED);
         }
         Ok(replica)
     }
@@ -144,12 +145,12 @@ impl Cluster {
             name = format!("pcmk-internal-{}-remote-{offset}", self[inner].id);
         }
         let container_id = Arc::clone(&self[container].id);
-        let connection = Connection {
+        let connection = ConnectionConfig {
             name: &name,
             container: Some(&container_id),
             server: Some(address.as_deref().unwrap_or("#uname")),
             port: Some(configured.port()),
-            ..Connection::default()
+            ..ConnectionConfig::default()
         };
         let definition = Arc::new(connection.definition().ok_or(InvalidResource)?);
         let node = match self.node_named(&name) {
@@ -160,21 +161,21 @@ impl Cluster {
             None => self.create_node(&name, &name, NodeKind::Remote, -INFINITY),
         };
         self[node].discovery = Discovery::Never;
-        self.because(|cluster| {
+        self.set_cause(|cluster| {
             let text = format!("{name} is reserved for bundle {}", cluster[rsc].id);
-            Cause::new("bundle", text).of(cluster, rsc)
+            Cause::new("bundle", text).with_resource_origin(cluster, rsc)
         });
-        for other in self.top.clone() {
+        for other in self.top_level.clone() {
             self.ban_without_probe(other, node);
         }
-        let entry = |score| Entry::scored(score, Discovery::Exclusive);
+        let entry = |score| AllowedNode::new(score, Discovery::Exclusive);
         let mut allowed = NodeTable::default();
         allowed.insert(node, entry(OWN_REPLICA_SCORE));
         self[inner].allowed = allowed;
-        self.settle(inner);
+        self.record_score_changes(inner);
         if let Some(clone) = self[inner].parent {
             self[clone].allowed.insert(node, entry(-INFINITY));
-            self.settle(clone);
+            self.record_score_changes(clone);
         }
         let remote = self.unpack_resource(&definition, None, Some(rsc))?;
         for node in self[remote].allowed.nodes() {
@@ -184,14 +185,14 @@ impl Cluster {
                 entry.score = -INFINITY;
             }
         }
-        self.because(|cluster| {
+        self.set_cause(|cluster| {
             let text = "a bundle's connection cannot run on Pacemaker Remote nodes";
-            Cause::new("remote", text).of(cluster, rsc)
+            Cause::new("remote", text).with_resource_origin(cluster, rsc)
         });
-        self.settle(remote);
+        self.record_score_changes(remote);
         self[node].connection = Some(remote);
         self[remote].container = Some(container);
-        put(&mut self[node].attrs, "#kind", "container");
+        set_attr(&mut self[node].attrs, "#kind", "container");
         self[rsc].children.push(remote);
         Ok((node, remote))
     }
@@ -202,7 +203,7 @@ impl Cluster {
             entry.score = -INFINITY;
             entry.discovery = Discovery::Never;
         }
-        self.settle(rsc);
+        self.record_score_changes(rsc);
         for child in self[rsc].children.clone() {
             self.ban_without_probe(child, node);
         }
@@ -211,7 +212,7 @@ impl Cluster {
 
 /// The inputs for creating one replica.
 struct ReplicaSpec<'a> {
-    configured: &'a Configured,
+    configured: &'a BundleConfig,
     prefix: &'a str,
     offset: usize,
     address: Option<String>,

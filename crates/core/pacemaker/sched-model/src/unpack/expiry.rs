@@ -6,9 +6,9 @@ use pcmk_types::{ExecStatus, Task, ocf};
 
 use super::history_entry::RecordedOp;
 use crate::cluster::{Cluster, ParamCheck};
-use crate::digest::Verdict;
-use crate::failcount::Counting;
-use crate::flags::{Relation, RscFlags};
+use crate::digest::DigestComparison;
+use crate::failcount::FailCountOptions;
+use crate::flags::{OrderingFlags, RscFlags};
 use crate::history::RscHistory;
 use crate::role::{OnFail, Role};
 
@@ -22,7 +22,7 @@ impl Cluster {
         }
         let is_last_failure = self.histories[entry].is_last_failure;
         let (mut expired, mut unexpired) = (false, 0);
-        let effective = Counting { effective: true, fillers: false };
+        let effective = FailCountOptions { effective: true, fillers: false };
         if self[rsc].failure_timeout > 0
             && let Some(last_run) = self.histories[entry].last_change
         {
@@ -30,7 +30,7 @@ impl Cluster {
             expired = self.now >= last_run.saturating_add(timeout)
                 && !self.ignores_failure_timeout(op)
                 && !self.awaits_recovery(op);
-            let failures = self.failures(node, rsc, effective, Some(entry));
+            let failures = self.fail_count(node, rsc, effective, Some(entry));
             unexpired = failures.count;
             let until = failures.last + self[rsc].failure_timeout + 1;
             if unexpired != 0 && self.now < until {
@@ -39,7 +39,7 @@ impl Cluster {
         }
         let mut clear_reason = None;
         if expired {
-            if self.failures(node, rsc, Counting::default(), Some(entry)).count != 0 {
+            if self.fail_count(node, rsc, FailCountOptions::default(), Some(entry)).count != 0 {
                 clear_reason = (unexpired == 0).then_some("it expired");
                 expired = clear_reason.is_some();
             } else if is_last_failure && self[rsc].remote_reconnect_ms != 0 {
@@ -51,12 +51,12 @@ impl Cluster {
         }
         if let Some(why) = clear_reason {
             let action = self.clear_failcount(rsc, node, why);
-            if self.options.fencing
+            if self.options.fencing_enabled
                 && self[rsc].remote_reconnect_ms != 0
                 && let Some(remote_node) = self.node_named(&self[rsc].id)
             {
                 let fence = self.fence_op(remote_node, None, true, None, false);
-                self.actions.order(fence, action, Relation::FIRST_IMPLIES_THEN);
+                self.actions.order(fence, action, OrderingFlags::FIRST_IMPLIES_THEN);
             }
         }
         let is_conclusive = matches!(
@@ -76,7 +76,7 @@ impl Cluster {
             return false;
         }
         let name = resource.history_name.as_deref().unwrap_or(&resource.id);
-        let failure = (self.histories.of(&self[node].name, name))
+        let failure = (self.histories.for_resource(&self[node].name, name))
             .flat_map(RscHistory::entries)
             .find(|entry| self.histories[*entry].is_still_failing());
         let failure = failure.and_then(|entry| self.read_recorded_op(rsc, node, entry));
@@ -88,7 +88,7 @@ impl Cluster {
     fn ignores_failure_timeout(&self, op: &RecordedOp) -> bool {
         let resource = &self[op.rsc];
         resource.remote_reconnect_ms != 0
-            && self.options.fencing
+            && self.options.fencing_enabled
             && op.interval_ms != 0
             && op.task.eq_ignore_case(&Task::Monitor)
             && self.node_named(&resource.id).is_some_and(|node| !self[node].remote_was_fenced)
@@ -104,8 +104,8 @@ impl Cluster {
             self.param_checks.push(ParamCheck { rsc, node, entry, last_failure: true });
             return false;
         }
-        let verdict = self.compare_digest(rsc, entry, node).verdict;
-        !matches!(verdict, Verdict::Unknown | Verdict::Match)
+        let verdict = self.compare_digest(rsc, entry, node).comparison;
+        !matches!(verdict, DigestComparison::Unknown | DigestComparison::Match)
     }
 
     /// Whether an expired entry is skipped. An expired failure of a recurring operation also causes
@@ -126,7 +126,7 @@ impl Cluster {
             return true;
         }
         if self[node].online && !self[node].unclean {
-            self.reports.log_notice("process_expired_result", || {
+            self.reports.daemon_notice("process_expired_result", || {
                 let interval = pcmk_types::interval::readable_interval(op.interval_ms);
                 let (task, id, node) = (&op.task, &self[rsc].id, &self[node].name);
                 format!(
@@ -264,8 +264,8 @@ impl Cluster {
                 self.histories[op.entry].id().unwrap_or_default()
             );
             self.reports.error("block_if_unrecoverable", text);
-            self[op.rsc].flags.clear(RscFlags::MANAGED);
-            self[op.rsc].flags.set(RscFlags::BLOCKED);
+            self[op.rsc].flags.remove(RscFlags::MANAGED);
+            self[op.rsc].flags.insert(RscFlags::BLOCKED);
         }
     }
 
@@ -275,7 +275,7 @@ impl Cluster {
         let def = Arc::clone(&self[rsc].def);
         let config = def.op(&op.task, interval_ms, true);
         let meta = self.op_meta(rsc, Some(node), &op.task, interval_ms, config);
-        let configured = crate::attributes::value(&meta, "on-fail");
+        let configured = crate::attributes::get_attr(&meta, "on-fail");
         let on_fail = self.parse_on_fail(rsc, &op.task, interval_ms, configured);
         (on_fail, self.role_after_failure(rsc, &op.task, on_fail, &meta))
     }

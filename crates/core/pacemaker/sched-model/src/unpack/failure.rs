@@ -21,13 +21,13 @@ impl Cluster {
     ) {
         let rsc = op.rsc;
         *last_failure = Some(op.entry);
-        self.failed_because(rsc, op.node);
+        self.record_failure_cause(rsc, op.node);
         let not_installed = op.rc == ocf::NOT_INSTALLED;
         if self.options.symmetric || !not_installed {
             self.log_unexpected_result(op);
             self.record_failed(op);
         }
-        if on_fail.gravity() < strategy.gravity() {
+        if on_fail.severity() < strategy.severity() {
             *on_fail = strategy;
         }
         match op.task {
@@ -53,7 +53,7 @@ impl Cluster {
         }
         if fail_role == Role::Stopped {
             if strategy == OnFail::Stop {
-                self.because(|cluster| {
+                self.set_cause(|cluster| {
                     let failure = cluster.cause_of_entry(op.entry, rsc, op.node);
                     let text = format!("{}, and on-fail for that operation is stop", failure.text);
                     Cause { text, ..failure }
@@ -94,6 +94,6 @@ impl Cluster {
         let banned = self.banned_everywhere();
         let target = if self.is_anonymous_clone(parent) { parent } else { rsc };
         self[target].allowed = banned;
-        self.settle(target);
+        self.record_score_changes(target);
     }
 }

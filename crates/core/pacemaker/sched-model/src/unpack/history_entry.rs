@@ -61,11 +61,11 @@ impl Cluster {
         }
         // Nearly all entries of a large cluster are probes that found nothing, which need no cause.
         if op.status != ExecStatus::Done || recorded_rc != ocf::NOT_RUNNING {
-            self.because(|cluster| cluster.cause_of_entry(entry, rsc, node));
+            self.set_cause(|cluster| cluster.cause_of_entry(entry, rsc, node));
         }
         let bundled = self.is_bundled(rsc);
         if !bundled && self.histories[entry].is_masked_probe() {
-            self.reports.log_notice("mask_probe_failure", || {
+            self.reports.daemon_notice("mask_probe_failure", || {
                 let result = agent_status_text(recorded_rc);
                 let (id, node) = (&self[rsc].id, &self[node].name);
                 format!("Treating probe result '{result}' for {id} on {node} as 'not running'")
@@ -90,7 +90,7 @@ impl Cluster {
                         op.rc,
                         self.histories[entry].id().unwrap_or_default()
                     );
-                    self.reports.remark("unpack_rsc_op", text);
+                    self.reports.log_only_warning("unpack_rsc_op", text);
                     *on_fail = OnFail::Ban;
                 }
                 self.add_score(parent, node, -INFINITY);
@@ -164,7 +164,7 @@ impl Cluster {
             && let Some(connection) = self[node].connection
             && self[connection].is(RscFlags::MANAGED)
         {
-            self[connection].flags.set(RscFlags::FAILED | RscFlags::STOP_IF_FAILED);
+            self[connection].flags.insert(RscFlags::FAILED | RscFlags::STOP_IF_FAILED);
         }
         let (strategy, role) = self.failure_handling(op);
         let restarts_container = strategy == OnFail::RestartContainer && op.task == Task::Stop;
@@ -178,11 +178,11 @@ impl Cluster {
                 self.describe_time(op),
                 self.histories[op.entry].id().unwrap_or_default()
             );
-            self.reports.remark("unpack_rsc_op", text);
+            self.reports.log_only_warning("unpack_rsc_op", text);
             self.update_role(op, op.expected, *last_failure, on_fail);
-            self[rsc].flags.set(RscFlags::IGNORE_FAILURE);
+            self[rsc].flags.insert(RscFlags::IGNORE_FAILURE);
             self.record_failed(op);
-            if restarts_container && on_fail.gravity() <= OnFail::Restart.gravity() {
+            if restarts_container && on_fail.severity() <= OnFail::Restart.severity() {
                 *on_fail = strategy;
             }
             return;
@@ -202,7 +202,7 @@ impl Cluster {
             if op.rc == ocf::NOT_INSTALLED {
                 self.reports.notice("unpack_rsc_op", text);
             } else {
-                self.reports.complaint("unpack_rsc_op", text);
+                self.reports.log_only_error("unpack_rsc_op", text);
             }
             self.add_score(parent, node, -INFINITY);
         } else if op.status == ExecStatus::ErrorFatal {
@@ -225,8 +225,8 @@ impl Cluster {
         let Some(epoch_s) = self.histories[op.entry].recorded_change() else {
             return "unknown time".into();
         };
-        let here = pcmk_types::time::Here { epoch_s, utc_offset_s: self.utc_offset_s };
-        let text = pcmk_types::time::Time::at(here).show_like_ctime();
+        let here = pcmk_types::time::LocalClock { epoch_s, utc_offset_s: self.utc_offset_s };
+        let text = pcmk_types::time::Time::at(here).format_ctime();
         text.split_once(' ').map_or(text.clone(), |(_, date)| date.to_owned())
     }
 
@@ -237,13 +237,13 @@ impl Cluster {
         }
         let name = Arc::clone(&self[op.node].name);
         let key = self.histories[op.entry].history_key();
-        let is_listed = self.failed.iter().any(|failed| {
+        let is_listed = self.failed_ops.iter().any(|failed| {
             failed.entry.history_key() == key && failed.node.eq_ignore_ascii_case(&name)
         });
         if !is_listed {
             let entry = self.histories[op.entry].clone();
             let rsc = Arc::clone(&self[op.rsc].id);
-            self.failed.push(FailedOp { entry, node: name, rsc });
+            self.failed_ops.push(FailedOp { entry, node: name, rsc });
         }
     }
 
@@ -353,7 +353,7 @@ impl Cluster {
         let rsc = op.rsc;
         match op.task {
             Task::Start => {
-                self[rsc].flags.set(RscFlags::START_PENDING);
+                self[rsc].flags.insert(RscFlags::START_PENDING);
                 self.set_active(rsc);
             }
             Task::Promote => self[rsc].role = Role::Promoted,

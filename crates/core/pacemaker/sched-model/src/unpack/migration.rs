@@ -105,13 +105,13 @@ impl Cluster {
 
     /// Whether a resource's history on a node has no result that shows its state.
     fn is_unknown_on(&self, rsc: &str, node: &str) -> bool {
-        let mut entries = self.histories.of(node, rsc).flat_map(RscHistory::entries);
+        let mut entries = self.histories.for_resource(node, rsc).flat_map(RscHistory::entries);
         !entries.any(|entry| self.histories[entry].rc.is_some_and(|rc| rc != ocf::UNKNOWN))
     }
 
     /// Whether a node's history has a start, stop or migration that is newer than `entry`.
     fn non_monitor_after(&self, rsc: &str, node: &str, entry: EntryId, same_node: bool) -> bool {
-        let mut histories = self.histories.of(node, rsc);
+        let mut histories = self.histories.for_resource(node, rsc);
         let (Some(history), None) = (histories.next(), histories.next()) else { return false };
         history.entries().any(|other| {
             let task = self.histories[other].task.as_ref();
@@ -129,7 +129,7 @@ impl Cluster {
     /// target. Clock skew can hide that entry, and upstream then tries to complete an obsolete
     /// migration.
     fn source_restarted_after(&self, rsc: &str, source: &str, migrate_to: EntryId) -> bool {
-        let mut entries = self.histories.of(source, rsc).flat_map(RscHistory::entries);
+        let mut entries = self.histories.for_resource(source, rsc).flat_map(RscHistory::entries);
         entries.any(|entry| {
             self.histories[entry].task == Some(Task::Start)
                 && self.histories.compare(entry, migrate_to, true).is_gt()
@@ -195,7 +195,7 @@ impl Cluster {
         if from_rc == ocf::OK && from_status == ExecStatus::Done {
             // Both halves succeeded, but the source has not stopped: the migration is dangling.
             self[rsc].role = Role::Stopped;
-            self[rsc].dangling.insert(0, node);
+            self[rsc].dangling_migrations.insert(0, node);
             return;
         }
         self[rsc].role = Role::Started;
@@ -228,8 +228,8 @@ impl Cluster {
 
     fn fail_migration(&mut self, op: &RecordedOp) {
         let resource = &mut self[op.rsc];
-        resource.flags.set(RscFlags::FAILED | RscFlags::STOP_IF_FAILED);
-        resource.flags.clear(RscFlags::MIGRATABLE);
+        resource.flags.insert(RscFlags::FAILED | RscFlags::STOP_IF_FAILED);
+        resource.flags.remove(RscFlags::MIGRATABLE);
     }
 
     pub(super) fn unpack_migrate_to_failure(&mut self, op: &RecordedOp) {
@@ -246,7 +246,7 @@ impl Cluster {
                 self.add_running(rsc, target, false);
             }
         } else if !self.non_monitor_after(&id, &migration_ends.source, entry, true) {
-            self[rsc].dangling.insert(0, node);
+            self[rsc].dangling_migrations.insert(0, node);
         }
     }
 

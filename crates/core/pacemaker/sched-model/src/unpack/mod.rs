@@ -24,12 +24,12 @@ use pcmk_types::number::integer;
 use crate::action::Actions;
 use crate::attributes::AttrSets;
 use crate::cluster::Cluster;
-use crate::digest::KnownDigests;
-use crate::names::Names;
-use crate::reasons::Ledger;
+use crate::digest::DigestCache;
+use crate::names::ResourceIndex;
+use crate::reasons::ReasonLedger;
 use crate::report::Reports;
-use crate::rules::Facts;
-use crate::{Patterns, history, options};
+use crate::rules::RuleContext;
+use crate::{RegexMatcher, history, options};
 
 /// The CIB's feature set is newer than Systole supports.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -37,15 +37,13 @@ use crate::{Patterns, history, options};
     "the CIB has feature set {feature_set}, but Systole supports at most {}",
     FeatureSet::HIGHEST
 )]
-#[deprecated = "later:TooNew=FeatureSetTooNew"]
-pub struct TooNew {
+pub struct FeatureSetTooNew {
     pub feature_set: String,
 }
 
 /// The settings with which a CIB is unpacked.
 #[derive(Debug, Clone, Copy, Default)]
-#[deprecated = "later:View=UnpackOptions"]
-pub struct View {
+pub struct UnpackOptions {
     /// The time of the calculation, in seconds since the epoch.
     pub now: i64,
     /// The offset of local time east of UTC, in seconds.
@@ -54,13 +52,12 @@ pub struct View {
     /// without them.
     pub sanitized: bool,
     /// The one-time warnings that this process has already issued ([`Reports::warned_once`]).
-    #[deprecated = "later:said=warned_once"]
-    pub said: u32,
+    pub warned_once: u32,
     /// Whether the status section is skipped.
     pub without_status: bool,
     /// The matcher for `rsc-pattern`. A caller that reads constraints must set it: without
     /// it, each constraint with a pattern is reported as an error.
-    pub patterns: Option<&'static dyn Patterns>,
+    pub patterns: Option<&'static dyn RegexMatcher>,
     /// Whether info-level reports are collected. Only the scheduler daemon logs them.
     pub with_info: bool,
     /// The feature set to plan with, instead of the CIB's. By default it is the CIB's, but at least
@@ -72,10 +69,12 @@ pub struct View {
 ///
 /// # Errors
 /// The CIB's feature set is too new.
-pub fn feature_set_of(cib: &Document) -> Result<FeatureSet, TooNew> {
+pub fn feature_set_of(cib: &Document) -> Result<FeatureSet, FeatureSetTooNew> {
     let text = cib.root().attr("crm_feature_set").unwrap_or_default();
     match FeatureSet::parse(text) {
-        stated if stated > FeatureSet::HIGHEST => Err(TooNew { feature_set: text.to_owned() }),
+        stated if stated > FeatureSet::HIGHEST => {
+            Err(FeatureSetTooNew { feature_set: text.to_owned() })
+        }
         stated => Ok(stated.max(FeatureSet::DEFAULT)),
     }
 }
@@ -109,15 +108,25 @@ impl Cluster {
     ///
     /// # Errors
     /// The CIB's feature set is too new.
-    pub fn unpack(document: &Document, now: i64, sanitized: bool) -> Result<Self, TooNew> {
-        Self::unpack_at(document, View { now, sanitized, ..View::default() })
+    pub fn unpack(
+        document: &Document,
+        now: i64,
+        sanitized: bool,
+    ) -> Result<Self, FeatureSetTooNew> {
+        Self::unpack_with_options(
+            document,
+            UnpackOptions { now, sanitized, ..UnpackOptions::default() },
+        )
     }
 
     /// As [`Cluster::unpack_with_options`], and records causes for explanations.
     ///
     /// # Errors
     /// The CIB's feature set is too new.
-    pub fn unpack_with_reasons(document: &Document, view: View) -> Result<Self, TooNew> {
+    pub fn unpack_with_reasons(
+        document: &Document,
+        view: UnpackOptions,
+    ) -> Result<Self, FeatureSetTooNew> {
         Self::unpack_inner(document, view, Some(Box::default()))
     }
 
@@ -125,27 +134,34 @@ impl Cluster {
     ///
     /// # Errors
     /// The CIB's feature set is too new.
-    #[deprecated = "later:unpack_at=unpack_with_options"]
-    pub fn unpack_at(document: &Document, view: View) -> Result<Self, TooNew> {
+    pub fn unpack_with_options(
+        document: &Document,
+        view: UnpackOptions,
+    ) -> Result<Self, FeatureSetTooNew> {
         Self::unpack_inner(document, view, None)
     }
 
     fn unpack_inner(
         document: &Document,
-        view: View,
-        reasons: Option<Box<Ledger>>,
-    ) -> Result<Self, TooNew> {
-        let View { now, utc_offset_s, sanitized, without_status, patterns, .. } = view;
+        view: UnpackOptions,
+        reasons: Option<Box<ReasonLedger>>,
+    ) -> Result<Self, FeatureSetTooNew> {
+        let UnpackOptions { now, utc_offset_s, sanitized, without_status, patterns, .. } = view;
         let feature_set = view.feature_set.map_or_else(|| feature_set_of(document), Ok)?;
-        let reports = Reports::after(view.said).with_info(view.with_info);
+        let reports = Reports::with_warned_once(view.warned_once).with_info(view.with_info);
         let document = Arc::new(in_current_syntax(document, feature_set, &reports));
         let root = document.root();
         let section = |name: &str| first_element(&document, name);
         let defaults = |section: Option<NodeRef<'_>>, name: &str| {
             section.map(|s| AttrSets::read(&document, s, name)).unwrap_or_default()
         };
-        let facts =
-            Facts { now, utc_offset_s, reports: Some(&reports), feature_set, ..Facts::default() };
+        let facts = RuleContext {
+            now,
+            utc_offset_s,
+            reports: Some(&reports),
+            feature_set,
+            ..RuleContext::default()
+        };
         let mut cluster = Self {
             now,
             utc_offset_s,
@@ -159,9 +175,9 @@ impl Cluster {
             node_order: Vec::new(),
             have_remote_nodes: false,
             resources: Vec::new(),
-            top: Vec::new(),
-            names: Names::default(),
-            first_made: BTreeMap::new(),
+            top_level: Vec::new(),
+            names: ResourceIndex::default(),
+            first_instances: BTreeMap::new(),
             templates: BTreeMap::new(),
             tags: BTreeMap::new(),
             tickets: BTreeMap::new(),
@@ -171,18 +187,18 @@ impl Cluster {
             unread_claims: Vec::new(),
             owed_notifications: Vec::new(),
             verdict: cib_status::Verdict::read(root),
-            failed: Vec::new(),
+            failed_ops: Vec::new(),
             op_defaults: defaults(section("op_defaults"), "meta_attributes"),
             rsc_defaults: defaults(section("rsc_defaults"), "meta_attributes"),
             rsc_default_params: defaults(
                 section("rsc_defaults").filter(|_| !feature_set.has_schema_4_0()),
                 "instance_attributes",
             ),
-            stop_needed: Vec::new(),
+            containers_to_stop: Vec::new(),
             param_checks: Vec::new(),
-            known_digests: KnownDigests::default(),
+            digest_cache: DigestCache::default(),
             recheck_by: None,
-            due: crate::rules::Due::default(),
+            next_rule_change: crate::rules::NextRuleChange::default(),
             messages: Vec::new(),
             reasons,
             document: Arc::clone(&document),
@@ -198,7 +214,7 @@ impl Cluster {
     fn unpack_configuration(&mut self, document: &Document) {
         let section = |name: &str| first_element(document, name);
         self.warn_of_operation_rules();
-        if !self.quorate && self.options.no_quorum != crate::role::NoQuorum::Ignore {
+        if !self.quorate && self.options.no_quorum != crate::role::NoQuorumPolicy::Ignore {
             let text = "Fencing and resource management disabled due to lack of quorum";
             self.reports.warning("cluster_status", text);
         }

@@ -6,13 +6,13 @@ use ha_xml::NodeRef;
 use pcmk_types::number::{int_at_least, integer};
 use pcmk_types::score::parse_score_with;
 
-use crate::attributes::{AttrSets, Attrs, put};
-use crate::bundle::Connection;
+use crate::attributes::{AttrSets, Attrs, set_attr};
+use crate::bundle::ConnectionConfig;
 use crate::cluster::Cluster;
-use crate::definition::Definition;
+use crate::definition::ResourceDefinition;
 use crate::ids::NodeIdx;
 use crate::node::{Node, NodeKind};
-use crate::report::Once;
+use crate::report::WarnOnce;
 use crate::sort::insert_sorted;
 use crate::text;
 
@@ -26,7 +26,7 @@ impl Cluster {
                 self.reports.config_error("unpack_nodes", text);
                 continue;
             };
-            let colours = self.options.colours;
+            let colours = self.options.health_scores;
             let score = xml.attr("score").map(|value| (value, parse_score_with(value, &colours)));
             if let Some((value, None)) = score {
                 let name = xml.attr("uname").unwrap_or("without name");
@@ -71,7 +71,7 @@ impl Cluster {
             let text = format!("Node {name} has unrecognized type '{kind}', assuming 'ping'");
             self.reports.config_warning(FUNCTION, text);
         }
-        self.reports.once(Once::PingNode, FUNCTION, || {
+        self.reports.warn_once(WarnOnce::PingNode, FUNCTION, || {
             let name = name.unwrap_or("unnamed node");
             format!(
                 "Support for nodes of type 'ping' (such as {name}) is deprecated and will be \
@@ -94,7 +94,7 @@ impl Cluster {
         let index = NodeIdx::new(self.nodes.len());
         let mut node = Node::new(id, name, kind, score);
         let value = if kind == NodeKind::Remote { "remote" } else { "cluster" };
-        put(&mut node.attrs, "#kind", value);
+        set_attr(&mut node.attrs, "#kind", value);
         self.have_remote_nodes |= kind == NodeKind::Remote;
         self.nodes.push(node);
         let mut order = std::mem::take(&mut self.node_order);
@@ -126,10 +126,10 @@ impl Cluster {
         utilization: &AttrSets,
         overwrite: bool,
     ) {
-        let due = self.due.clone();
+        let due = self.next_rule_change.clone();
         let reports = std::mem::take(&mut self.reports);
-        let facts = crate::rules::Facts {
-            due: Some(&due),
+        let facts = crate::rules::RuleContext {
+            next_change: Some(&due),
             now: self.now,
             utc_offset_s: self.utc_offset_s,
             reports: Some(&reports),
@@ -137,17 +137,17 @@ impl Cluster {
             ..Default::default()
         };
         let dc = self.document.root().attr("dc-uuid").map(str::to_owned);
-        let cluster_name = crate::attributes::value(&self.options.all, "cluster-name");
+        let cluster_name = crate::attributes::get_attr(&self.options.all, "cluster-name");
         let cluster_name = cluster_name.map(str::to_owned);
         let node = &mut self[index];
         let (id, name) = (Arc::clone(&node.id), Arc::clone(&node.name));
-        put(&mut node.attrs, "#uname", &name);
-        put(&mut node.attrs, "#id", &id);
+        set_attr(&mut node.attrs, "#uname", &name);
+        set_attr(&mut node.attrs, "#id", &id);
         let is_dc = dc.is_some_and(|dc| dc.eq_ignore_ascii_case(&id));
         node.is_dc |= is_dc;
-        put(&mut node.attrs, "#is_dc", if is_dc { "true" } else { "false" });
+        set_attr(&mut node.attrs, "#is_dc", if is_dc { "true" } else { "false" });
         if let Some(name) = &cluster_name {
-            put(&mut node.attrs, "#cluster-name", name);
+            set_attr(&mut node.attrs, "#cluster-name", name);
         }
         if overwrite && facts.feature_set.has_uniform_meta_attributes() {
             let mut transient = Attrs::new();
@@ -170,9 +170,9 @@ impl Cluster {
         }
         let site = node.attrs.get("site-name").map(ToString::to_string).or(cluster_name);
         if let Some(site) = site.filter(|_| !node.attrs.contains_key("#site-name")) {
-            put(&mut node.attrs, "#site-name", &site);
+            set_attr(&mut node.attrs, "#site-name", &site);
         }
-        self.due = due;
+        self.next_rule_change = due;
         self.reports = reports;
     }
 
@@ -181,7 +181,7 @@ impl Cluster {
     pub(super) fn unpack_remote_nodes(
         &mut self,
         section: Option<NodeRef<'_>>,
-    ) -> Vec<Arc<Definition>> {
+    ) -> Vec<Arc<ResourceDefinition>> {
         let mut connections = Vec::new();
         for xml in section.into_iter().flat_map(NodeRef::elements) {
             let is = |name, value| xml.attr(name).is_some_and(|v| v.eq_ignore_ascii_case(value));
@@ -208,11 +208,11 @@ impl Cluster {
 
     /// If a resource has the meta-attribute `remote-node`, creates that guest node and returns the
     /// definition of its connection.
-    fn unpack_guest_node(&mut self, xml: NodeRef<'_>) -> Option<Arc<Definition>> {
-        let mut connection = Connection {
+    fn unpack_guest_node(&mut self, xml: NodeRef<'_>) -> Option<Arc<ResourceDefinition>> {
+        let mut connection = ConnectionConfig {
             container: xml.attr("id"),
             connect_timeout: Some("60s"),
-            ..Connection::default()
+            ..ConnectionConfig::default()
         };
         let mut node_name = None;
         let pairs = xml

@@ -20,7 +20,7 @@ impl Cluster {
         let online = if self[node].kind == NodeKind::Ping {
             self[node].unclean = false;
             false
-        } else if self.options.fencing {
+        } else if self.options.fencing_enabled {
             self.online_with_fencing(node, state)
         } else {
             self.online_without_fencing(node, state)

@@ -7,13 +7,13 @@ use pcmk_types::number::integer;
 use pcmk_types::score::INFINITY;
 use pcmk_types::{ExecStatus, Task};
 
-use crate::cluster::{Cluster, Whence};
-use crate::definition::{Definition, Kind};
+use crate::cluster::{Cluster, LocationKind};
+use crate::definition::{ResourceDefinition, ResourceKind};
 use crate::flags::{ActionFlags, RscFlags};
 use crate::history::{EntryId, RscHistory};
 use crate::ids::{NodeIdx, RscIdx};
 use crate::node::NodeKind;
-use crate::node_table::{Entry, NodeTable};
+use crate::node_table::{AllowedNode, NodeTable};
 use crate::reasons::Cause;
 use crate::role::{MultiplyActive, OnFail, Role};
 
@@ -83,7 +83,7 @@ impl Cluster {
     pub(super) fn find_for_history(&mut self, node: NodeIdx, name: &str) -> Option<RscIdx> {
         let mut rsc = self.find(name).or_else(|| self.add_surplus_instance(name));
         let parent = match rsc {
-            Some(found) if self[found].kind() > Kind::Primitive => return None,
+            Some(found) if self[found].kind() > ResourceKind::Primitive => return None,
             Some(found) => Some(self.uber_parent(found)),
             None => {
                 let zero = self.find(&clone_zero(name));
@@ -130,14 +130,13 @@ impl Cluster {
     }
 
     /// Finds the resource with this name in a clone instance, which may be a group.
-    #[deprecated = "later:in_instance=find_in_instance"]
-    pub fn in_instance(&self, instance: RscIdx, name: &str) -> Option<RscIdx> {
+    pub fn find_in_instance(&self, instance: RscIdx, name: &str) -> Option<RscIdx> {
         let resource = &self[instance];
-        let in_clone = self[self.uber_parent(instance)].kind() == Kind::Clone;
+        let in_clone = self[self.uber_parent(instance)].kind() == ResourceKind::Clone;
         if in_clone && (&*resource.id == name || &*resource.def.id == name) {
             return Some(instance);
         }
-        resource.children.iter().find_map(|child| self.in_instance(*child, name))
+        resource.children.iter().find_map(|child| self.find_in_instance(*child, name))
     }
 
     /// Chooses the instance of an anonymous clone for a node's history: the one that is already
@@ -148,17 +147,17 @@ impl Cluster {
             if found.is_some() {
                 break;
             }
-            let locations = self.locations(child, Whence::CurrentOrPending);
+            let locations = self.locations(child, LocationKind::CurrentOrPending);
             if let Some(first) = locations.first() {
                 if *first == node {
-                    found = self.in_instance(child, name);
+                    found = self.find_in_instance(child, name);
                     if found.is_some_and(|rsc| !self[rsc].running_on.is_empty()) {
                         (found, skip_inactive) = (None, true);
                     }
                 }
             } else if !skip_inactive && inactive.is_none() && !self[child].is(RscFlags::BLOCKED) {
                 inactive = self
-                    .in_instance(child, name)
+                    .find_in_instance(child, name)
                     .filter(|rsc| self[*rsc].pending_node.is_none_or(|pending| pending == node));
             }
         }
@@ -179,13 +178,13 @@ impl Cluster {
         });
         found.or_else(|| {
             let orphan = self.add_instance(clone).ok()?;
-            self.in_instance(orphan, name)
+            self.find_in_instance(orphan, name)
         })
     }
 
     /// Creates an orphan: a resource that has history but is not configured.
     pub(super) fn add_orphan(&mut self, name: &str, history: &RscHistory) -> Option<RscIdx> {
-        let definition = Arc::new(Definition::of_history(name, history));
+        let definition = Arc::new(ResourceDefinition::from_history(name, history));
         let rsc = self.unpack_resource(&definition, None, None).ok()?;
         if definition.is_remote_connection() {
             let node = self
@@ -195,29 +194,29 @@ impl Cluster {
             self[node].shutdown = true;
         }
         if history.attr("container").is_some() {
-            self[rsc].flags.set(RscFlags::REMOVED_FILLER);
+            self[rsc].flags.insert(RscFlags::REMOVED_FILLER);
         }
-        self[rsc].flags.set(RscFlags::REMOVED);
-        self.top.push(rsc);
-        self.because(|cluster| {
+        self[rsc].flags.insert(RscFlags::REMOVED);
+        self.top_level.push(rsc);
+        self.set_cause(|cluster| {
             let cause = Cause::new("removed", "it is not in the configuration");
             let state = cluster.histories.states.iter().find(|state| {
                 state.resources.iter().any(|known| known.id.as_deref() == Some(name))
             });
-            let node = state.and_then(|state| cluster.node_with(state.id.as_deref()?, None));
+            let node = state.and_then(|state| cluster.find_node(state.id.as_deref()?, None));
             let entry = node.and_then(|node| {
                 let node = &cluster[node].name;
                 cluster.last_entry(node, name).map(|entry| (Arc::clone(node), entry))
             });
             match entry {
-                Some((node, entry)) => cause.done(&node, &entry),
+                Some((node, entry)) => cause.with_history_origin(&node, &entry),
                 None => cause,
             }
         });
         if self.options.stop_removed {
             self.add_score_everywhere(rsc, -INFINITY);
         } else {
-            self[rsc].flags.clear(RscFlags::MANAGED);
+            self[rsc].flags.remove(RscFlags::MANAGED);
         }
         Some(rsc)
     }
@@ -254,7 +253,7 @@ impl Cluster {
         let on_fail = if self[node].unclean { OnFail::Ignore } else { on_fail };
         self.apply_on_fail(rsc, node, on_fail);
         if self[rsc].is(RscFlags::FAILED)
-            && self[rsc].is_remote_node
+            && self[rsc].is_remote_connection
             && let Some(remote_node) = self.node_named(&self[rsc].id)
             && self[remote_node].unclean
         {
@@ -265,14 +264,14 @@ impl Cluster {
             self.add_running(rsc, node, recorded_on_fail != OnFail::Ignore);
             match on_fail {
                 OnFail::Ignore => {}
-                OnFail::Demote | OnFail::Block => self[rsc].flags.set(RscFlags::FAILED),
-                _ => self[rsc].flags.set(RscFlags::FAILED | RscFlags::STOP_IF_FAILED),
+                OnFail::Demote | OnFail::Block => self[rsc].flags.insert(RscFlags::FAILED),
+                _ => self[rsc].flags.insert(RscFlags::FAILED | RscFlags::STOP_IF_FAILED),
             }
         } else if self[rsc].history_name.as_deref().is_some_and(|name| name.contains(':')) {
             self.set_history_name(rsc, None);
         } else {
             for stop in self.actions_for(rsc, &Task::Stop, Some(node)) {
-                self.actions[stop].flags.set(ActionFlags::OPTIONAL);
+                self.actions[stop].flags.insert(ActionFlags::OPTIONAL);
             }
         }
         let resource = &mut self[rsc];
@@ -306,7 +305,7 @@ impl Cluster {
     fn was_left_for_maintenance(&self, rsc: RscIdx, node: NodeIdx) -> bool {
         let has_history = |other: &NodeIdx| {
             self[*other].maintenance
-                && self.histories.of(&self[*other].name, &self[rsc].id).next().is_some()
+                && self.histories.for_resource(&self[*other].name, &self[rsc].id).next().is_some()
         };
         self.verdict.is_planned
             && self[rsc].is(RscFlags::REMOVED)
@@ -330,8 +329,8 @@ impl Cluster {
         let id = Arc::clone(&resource.id);
         let mut reason = format!("{id} is thought to be active there");
         if self.is_guest(node) {
-            self[rsc].flags.set(RscFlags::FAILED | RscFlags::STOP_IF_FAILED);
-        } else if self.options.fencing {
+            self[rsc].flags.insert(RscFlags::FAILED | RscFlags::STOP_IF_FAILED);
+        } else if self.options.fencing_enabled {
             let connection = self[node].connection;
             if self[node].is_remote()
                 && connection.is_some_and(|rsc| !self[rsc].is(RscFlags::FAILED))
@@ -350,12 +349,12 @@ impl Cluster {
 
     /// Applies the `on-fail` response to a failure.
     fn apply_on_fail(&mut self, rsc: RscIdx, node: NodeIdx, on_fail: OnFail) {
-        const FAILED: RscFlags = RscFlags::FAILED.with(RscFlags::STOP_IF_FAILED);
+        const FAILED: RscFlags = RscFlags::FAILED.union(RscFlags::STOP_IF_FAILED);
         let active = !matches!(self[rsc].role, Role::Stopped | Role::Unknown);
         match on_fail {
             OnFail::Ignore => {}
             OnFail::Demote => {
-                self[rsc].flags.set(RscFlags::FAILED);
+                self[rsc].flags.insert(RscFlags::FAILED);
                 self.task_action(rsc, Task::Demote, Some(node), false);
             }
             OnFail::Fence => {
@@ -367,28 +366,32 @@ impl Cluster {
                 self[node].standby_onfail = true;
             }
             OnFail::Block => {
-                self[rsc].flags.clear(RscFlags::MANAGED);
-                self[rsc].flags.set(RscFlags::BLOCKED);
+                self[rsc].flags.remove(RscFlags::MANAGED);
+                self[rsc].flags.insert(RscFlags::BLOCKED);
             }
             OnFail::Ban => {
-                self.because(|cluster| {
+                self.set_cause(|cluster| {
                     let failure = cluster.reasons.as_ref().and_then(|l| l.failure(rsc, node));
                     let text = format!("it failed on {} (on-fail=migrate)", cluster[node].name);
-                    Cause::new("failure", text).of(cluster, rsc).after(failure)
+                    Cause::new("failure", text)
+                        .with_resource_origin(cluster, rsc)
+                        .with_origins_of(failure)
                 });
                 self.add_score(rsc, node, -INFINITY);
             }
             OnFail::Stop => self[rsc].next_role = Role::Stopped,
             OnFail::Restart => {
                 if active {
-                    self[rsc].flags.set(FAILED);
+                    self[rsc].flags.insert(FAILED);
                     self.task_action(rsc, Task::Stop, Some(node), false);
                 }
             }
             OnFail::RestartContainer => {
-                self[rsc].flags.set(FAILED);
+                self[rsc].flags.insert(FAILED);
                 match self[rsc].container {
-                    Some(container) if self.is_bundled(rsc) => self.stop_needed.push(container),
+                    Some(container) if self.is_bundled(rsc) => {
+                        self.containers_to_stop.push(container)
+                    }
                     Some(container) => {
                         self.task_action(container, Task::Stop, Some(node), false);
                     }
@@ -399,15 +402,15 @@ impl Cluster {
                 }
             }
             OnFail::ResetRemote => {
-                self[rsc].flags.set(FAILED);
+                self[rsc].flags.insert(FAILED);
                 self.reset_remote(rsc, node);
             }
         }
     }
 
     fn reset_remote(&mut self, rsc: RscIdx, node: NodeIdx) {
-        if self.options.fencing
-            && self[rsc].is_remote_node
+        if self.options.fencing_enabled
+            && self[rsc].is_remote_connection
             && let Some(remote_node) = self.node_named(&self[rsc].id)
             && self.is_remote_node(remote_node)
             && !self[remote_node].remote_was_fenced
@@ -427,7 +430,7 @@ impl Cluster {
         if !self[rsc].is(RscFlags::REMOVED) {
             return;
         }
-        self.reports.log_notice("process_rsc_state", || {
+        self.reports.daemon_notice("process_rsc_state", || {
             let (id, node) = (&self[rsc].id, &self[node].name);
             if self[rsc].is(RscFlags::MANAGED) {
                 format!(
@@ -448,18 +451,18 @@ impl Cluster {
             return;
         }
         self[rsc].running_on.push(node);
-        if self[rsc].kind() == Kind::Primitive {
+        if self[rsc].kind() == ResourceKind::Primitive {
             self[node].running.push(rsc);
             self.add_priority(rsc, node, failed);
             if self[node].maintenance {
-                self[rsc].flags.clear(RscFlags::MANAGED);
-                self[rsc].flags.set(RscFlags::MAINTENANCE);
+                self[rsc].flags.remove(RscFlags::MANAGED);
+                self[rsc].flags.insert(RscFlags::MAINTENANCE);
             }
         }
         if !self[rsc].is(RscFlags::MANAGED) {
-            self.because(|cluster| {
+            self.set_cause(|cluster| {
                 let text = "it is active there and unmanaged";
-                Cause::new("unmanaged", text).of(cluster, rsc)
+                Cause::new("unmanaged", text).with_resource_origin(cluster, rsc)
             });
             self.add_score(rsc, node, INFINITY);
             let mut at = self[rsc].parent;
@@ -470,7 +473,7 @@ impl Cluster {
             }
             return;
         }
-        if self[rsc].kind() == Kind::Primitive
+        if self[rsc].kind() == ResourceKind::Primitive
             && self.active_count(rsc) > 1
             && !self.is_only_migrating(rsc)
         {
@@ -499,24 +502,27 @@ impl Cluster {
 
     fn apply_multiple_active(&mut self, rsc: RscIdx) {
         let block = |resource: &mut crate::resource::Resource| {
-            resource.flags.clear(RscFlags::MANAGED);
-            resource.flags.set(RscFlags::BLOCKED);
+            resource.flags.remove(RscFlags::MANAGED);
+            resource.flags.insert(RscFlags::BLOCKED);
         };
         match self[rsc].multiply_active {
             MultiplyActive::Stop => {
                 let banned = self.banned_everywhere();
                 self[rsc].allowed = banned;
-                self.because(|cluster| {
+                self.set_cause(|cluster| {
                     let text = "it is active on more than one node (multiple-active=stop_only)";
                     let remedy = "Make sure that nothing starts it outside the cluster.";
-                    Cause::new("multiple-active", text).of(cluster, rsc).with_remedy(remedy)
+                    Cause::new("multiple-active", text)
+                        .with_resource_origin(cluster, rsc)
+                        .with_remedy(remedy)
                 });
-                self.settle(rsc);
+                self.record_score_changes(rsc);
             }
             MultiplyActive::Block => {
                 block(&mut self[rsc]);
                 let Some(parent) = self[rsc].parent else { return };
-                let is_group_or_bundle = matches!(self[parent].kind(), Kind::Group | Kind::Bundle);
+                let is_group_or_bundle =
+                    matches!(self[parent].kind(), ResourceKind::Group | ResourceKind::Bundle);
                 if is_group_or_bundle && self[parent].multiply_active == MultiplyActive::Block {
                     for child in self[parent].children.clone() {
                         block(&mut self[child]);
@@ -531,7 +537,7 @@ impl Cluster {
     pub(super) fn banned_everywhere(&self) -> NodeTable {
         let mut table = NodeTable::default();
         for node in &self.node_order {
-            table.insert(*node, Entry::scored(-INFINITY, self[*node].discovery));
+            table.insert(*node, AllowedNode::new(-INFINITY, self[*node].discovery));
         }
         table
     }

@@ -9,15 +9,15 @@ use pcmk_types::interval::interval_ms_or_zero;
 use pcmk_types::number::{int_at_least, integer};
 use pcmk_types::score::{HealthScores, parse_score_with};
 
-use crate::attributes::{Attrs, put};
+use crate::attributes::{Attrs, set_attr};
 use crate::cluster::Cluster;
-use crate::definition::{self, Definition, Kind};
+use crate::definition::{self, ResourceDefinition, ResourceKind};
 use crate::flags::RscFlags;
 use crate::ids::RscIdx;
 use crate::reasons::Cause;
-use crate::report::Once;
-use crate::resource::{CloneOf, Group, Resource, Variant};
-use crate::role::{MultiplyActive, NoQuorum, can_be_unique};
+use crate::report::WarnOnce;
+use crate::resource::{CloneData, GroupData, Resource, VariantData};
+use crate::role::{MultiplyActive, NoQuorumPolicy, can_be_unique};
 use crate::sort::merge_sort;
 
 const FUNCTION: &str = "unpack_resources";
@@ -64,7 +64,7 @@ impl Cluster {
     pub(super) fn unpack_resources(
         &mut self,
         section: Option<NodeRef<'_>>,
-        connections: Vec<Arc<Definition>>,
+        connections: Vec<Arc<ResourceDefinition>>,
     ) {
         let document = Arc::clone(&self.document);
         let mut definitions = Vec::new();
@@ -86,17 +86,17 @@ impl Cluster {
         definitions.extend(connections);
         for definition in definitions {
             match self.unpack_resource(&definition, None, None) {
-                Ok(rsc) => self.top.push(rsc),
+                Ok(rsc) => self.top_level.push(rsc),
                 Err(InvalidResource) => self.ignore_resource(&definition.element, &definition.id),
             }
         }
-        for rsc in self.top.clone() {
+        for rsc in self.top_level.clone() {
             self.link_container(rsc);
             self.link_remote_node(rsc);
         }
         let by_priority = |a: RscIdx, b: RscIdx| self[b].priority.cmp(&self[a].priority);
-        self.top = merge_sort(&self.top, &mut |a, b| by_priority(a, b));
-        if self.options.fencing && !self.options.have_fencing {
+        self.top_level = merge_sort(&self.top_level, &mut |a, b| by_priority(a, b));
+        if self.options.fencing_enabled && !self.options.has_fence_device {
             for text in NO_FENCE_DEVICE_ERRORS {
                 self.reports.config_error(FUNCTION, text);
             }
@@ -112,7 +112,7 @@ impl Cluster {
     /// far are removed again.
     pub(crate) fn unpack_resource(
         &mut self,
-        def: &Arc<Definition>,
+        def: &Arc<ResourceDefinition>,
         instance: Option<&str>,
         parent: Option<RscIdx>,
     ) -> Result<RscIdx, InvalidResource> {
@@ -121,10 +121,10 @@ impl Cluster {
         let result = self.try_unpack(def, instance, parent);
         if result.is_err() {
             self.resources.truncate(first);
-            self.first_made.retain(|_, rsc| rsc.at() < first);
+            self.first_instances.retain(|_, rsc| rsc.index() < first);
             self.names.truncate(first);
             for node in &mut self.nodes[..nodes] {
-                node.connection = node.connection.filter(|rsc| rsc.at() < first);
+                node.connection = node.connection.filter(|rsc| rsc.index() < first);
             }
         }
         result
@@ -132,7 +132,7 @@ impl Cluster {
 
     fn try_unpack(
         &mut self,
-        def: &Arc<Definition>,
+        def: &Arc<ResourceDefinition>,
         instance: Option<&str>,
         parent: Option<RscIdx>,
     ) -> Result<RscIdx, InvalidResource> {
@@ -141,10 +141,10 @@ impl Cluster {
             None => def.id.to_string(),
         };
         let rsc = RscIdx::new(self.resources.len());
-        let first = *self.first_made.entry(Arc::clone(&def.id)).or_insert(rsc);
+        let first = *self.first_instances.entry(Arc::clone(&def.id)).or_insert(rsc);
         // An invalid configuration can use an ID twice.
         let is_same_definition =
-            self.resources.get(first.at()).is_some_and(|of| Arc::ptr_eq(&of.def, def));
+            self.resources.get(first.index()).is_some_and(|of| Arc::ptr_eq(&of.def, def));
         let first_instance = if is_same_definition { first } else { rsc };
         let mut resource = Resource::new(&id, Arc::clone(def), first_instance, parent);
         resource.meta = self.resource_meta(def, instance, parent);
@@ -156,20 +156,20 @@ impl Cluster {
         }
         self.read_meta(rsc);
         match def.kind {
-            Kind::Primitive => self.unpack_primitive(rsc)?,
-            Kind::Group => self.unpack_group(rsc, instance)?,
-            Kind::Clone => self.unpack_clone(rsc)?,
-            Kind::Bundle => self.unpack_bundle(rsc)?,
+            ResourceKind::Primitive => self.unpack_primitive(rsc)?,
+            ResourceKind::Group => self.unpack_group(rsc, instance)?,
+            ResourceKind::Clone => self.unpack_clone(rsc)?,
+            ResourceKind::Bundle => self.unpack_bundle(rsc)?,
         }
-        self.because(|_| Cause::new("default", "the default score"));
+        self.set_cause(|_| Cause::new("default", "the default score"));
         if self.options.symmetric {
             self.allow_by_default(rsc);
-            self.settle_tree(rsc);
-        } else if self[rsc].is_remote_node && self[rsc].meta("container").is_some() {
+            self.record_score_changes_recursive(rsc);
+        } else if self[rsc].is_remote_connection && self[rsc].meta("container").is_some() {
             self.add_score_everywhere(rsc, 0);
         }
         let mut utilization = crate::attributes::Attrs::new();
-        def.utilization.fill(&mut utilization, &self.facts());
+        def.utilization.fill(&mut utilization, &self.rule_context());
         for (name, value) in &utilization {
             if integer(value).is_none() {
                 let text = super::nodes::invalid_utilization_warning(value);
@@ -190,21 +190,21 @@ impl Cluster {
     /// Sets a resource's flags and policies from its meta-attributes.
     fn read_meta(&mut self, rsc: RscIdx) {
         self.validate_meta(rsc);
-        let colours = self.options.colours;
-        let in_clone = self[self.uber_parent(rsc)].kind() == Kind::Clone;
+        let colours = self.options.health_scores;
+        let in_clone = self[self.uber_parent(rsc)].kind() == ResourceKind::Clone;
         let in_maintenance = self.options.maintenance;
         let feature_set = self.feature_set;
         let resource = &mut self[rsc];
-        let meta = |name: &str| crate::attributes::value(&resource.meta, name);
+        let meta = |name: &str| crate::attributes::get_attr(&resource.meta, name);
         let score =
             |name: &str| meta(name).and_then(|s| parse_score_with(s, &colours)).unwrap_or(0);
         let is_set = |name: &str| is_true(meta(name));
         let mut flags = RscFlags::UNASSIGNED;
         let mut set_flag = |flag: RscFlags, set: bool| {
             if set {
-                flags.set(flag);
+                flags.insert(flag);
             } else {
-                flags.clear(flag);
+                flags.remove(flag);
             }
         };
         let is_connection = resource.def.is_remote_connection();
@@ -233,14 +233,14 @@ impl Cluster {
         let multiply_active = multiply_active(meta("multiple-active"));
         let restarts = meta("restart-type").is_some_and(|w| w.eq_ignore_ascii_case("restart"));
         if promotable && !is_set("promotable") {
-            put(&mut resource.meta, "promotable", "true");
+            set_attr(&mut resource.meta, "promotable", "true");
         }
         resource.flags = flags;
         resource.priority = priority;
         resource.stickiness = stickiness;
         resource.multiply_active = multiply_active;
         resource.restarts_with_optional = restarts && !feature_set.has_schema_4_0();
-        resource.is_remote_node = is_connection;
+        resource.is_remote_connection = is_connection;
         resource.failure_timeout = match i64::from(timeout) {
             ms @ 1.. if feature_set.rounds_failure_timeout() => ((ms + 500) / 1000).max(1),
             ms => ms / 1000,
@@ -248,7 +248,7 @@ impl Cluster {
         if let Some(threshold) = threshold {
             resource.migration_threshold = threshold;
         }
-        self.options.have_fencing |= is_device;
+        self.options.has_fence_device |= is_device;
         self.read_requires(rsc);
         if remote {
             self.read_reconnect(rsc);
@@ -260,7 +260,7 @@ impl Cluster {
 
     fn read_reconnect(&mut self, rsc: RscIdx) {
         let params = self.params(rsc, None);
-        if let Some(interval) = crate::attributes::value(&params, "reconnect_interval") {
+        if let Some(interval) = crate::attributes::get_attr(&params, "reconnect_interval") {
             let interval = interval_ms_or_zero(Some(interval));
             self[rsc].remote_reconnect_ms = interval;
             self[rsc].failure_timeout = i64::from(interval / 1000);
@@ -285,26 +285,26 @@ impl Cluster {
         self.validate_requires(rsc, requirement);
         let is_device = resource.is(RscFlags::FENCE_DEVICE);
         let flags = match requirement {
-            Requirement::Nothing => RscFlags::NONE,
+            Requirement::Nothing => RscFlags::empty(),
             Requirement::Fencing => RscFlags::NEEDS_FENCING,
-            Requirement::Unfencing if !is_device && self.options.fencing => {
+            Requirement::Unfencing if !is_device && self.options.fencing_enabled => {
                 RscFlags::NEEDS_FENCING | RscFlags::NEEDS_UNFENCING
             }
             Requirement::Quorum | Requirement::Unfencing => RscFlags::NEEDS_QUORUM,
         };
-        self[rsc].flags.set(flags);
+        self[rsc].flags.insert(flags);
     }
 
     fn default_requirement(&self, resource: &Resource) -> Requirement {
         let is_connection =
-            resource.kind() == Kind::Primitive && resource.def.is_remote_connection();
+            resource.kind() == ResourceKind::Primitive && resource.def.is_remote_connection();
         if resource.is(RscFlags::FENCE_DEVICE) || is_connection {
             Requirement::Quorum
-        } else if self.options.unfencing {
+        } else if self.options.unfencing_enabled {
             Requirement::Unfencing
-        } else if self.options.fencing {
+        } else if self.options.fencing_enabled {
             Requirement::Fencing
-        } else if self.options.no_quorum == NoQuorum::Ignore {
+        } else if self.options.no_quorum == NoQuorumPolicy::Ignore {
             Requirement::Nothing
         } else {
             Requirement::Quorum
@@ -316,7 +316,7 @@ impl Cluster {
         let class = self[rsc].def.class().unwrap_or_default().to_owned();
         if !can_be_unique(&class) && self.is_unique_instance(rsc, parent) {
             let nodes = i32::try_from(self.nodes.len()).unwrap_or(i32::MAX);
-            if let Variant::Clone(clone) = &mut self[parent].variant {
+            if let VariantData::Clone(clone) = &mut self[parent].variant {
                 clone.node_max = 1;
                 clone.max = clone.max.min(nodes);
             }
@@ -343,21 +343,23 @@ impl Cluster {
     }
 
     fn is_unique_instance(&self, rsc: RscIdx, parent: RscIdx) -> bool {
-        self[rsc].is(RscFlags::UNIQUE) && self[parent].kind() == Kind::Clone
+        self[rsc].is(RscFlags::UNIQUE) && self[parent].kind() == ResourceKind::Clone
     }
 
     fn make_anonymous(&mut self, rsc: RscIdx) {
-        self[rsc].flags.clear(RscFlags::UNIQUE);
-        put(&mut self[rsc].meta, "globally-unique", "false");
+        self[rsc].flags.remove(RscFlags::UNIQUE);
+        set_attr(&mut self[rsc].meta, "globally-unique", "false");
         for child in self[rsc].children.clone() {
             self.make_anonymous(child);
         }
     }
 
     fn unpack_group(&mut self, rsc: RscIdx, instance: Option<&str>) -> Result<(), InvalidResource> {
-        for (name, once) in [("ordered", Once::GroupOrder), ("collocated", Once::GroupColocation)] {
+        for (name, once) in
+            [("ordered", WarnOnce::GroupOrder), ("collocated", WarnOnce::GroupColocation)]
+        {
             if self[rsc].meta(name).and_then(parse_boolean) == Some(false) {
-                self.reports.once(once, "set_group_flag", || {
+                self.reports.warn_once(once, "set_group_flag", || {
                     format!(
                         "Support for the '{name}' group meta-attribute is deprecated and will be \
                          removed in a future release (use a resource set instead)"
@@ -366,8 +368,8 @@ impl Cluster {
             }
         }
         let on = |name: &str| self[rsc].meta(name).and_then(parse_boolean).unwrap_or(true);
-        let group = Group { ordered: on("ordered"), colocated: on("collocated") };
-        self[rsc].variant = Variant::Group(group);
+        let group = GroupData { ordered: on("ordered"), colocated: on("collocated") };
+        self[rsc].variant = VariantData::Group(group);
         let def = Arc::clone(&self[rsc].def);
         for member in &def.children {
             if let Ok(member) = self.unpack_resource(member, instance, Some(rsc)) {
@@ -396,11 +398,11 @@ impl Cluster {
         };
         let promotable = resource.is(RscFlags::PROMOTABLE);
         let unique = resource.is(RscFlags::UNIQUE);
-        let mut clone = CloneOf {
+        let mut clone = CloneData {
             max: number("clone-max", "", nodes),
             node_max: number("clone-node-max", "", 1),
             ordered: is_true(resource.meta("ordered")),
-            ..CloneOf::default()
+            ..CloneData::default()
         };
         if promotable {
             clone.promoted_max = number("promoted-max", "master-max", 1);
@@ -432,11 +434,11 @@ impl Cluster {
             return Err(InvalidResource);
         }
         let resource = &mut self[rsc];
-        resource.variant = Variant::Clone(clone);
+        resource.variant = VariantData::Clone(clone);
         if resource.meta("resource-stickiness").is_none() {
-            put(&mut resource.meta, "resource-stickiness", "1");
+            set_attr(&mut resource.meta, "resource-stickiness", "1");
         }
-        put(&mut resource.meta, "globally-unique", if unique { "true" } else { "false" });
+        set_attr(&mut resource.meta, "globally-unique", if unique { "true" } else { "false" });
         let mut count = 0;
         // Unpacking an instance can lower `clone-max`, if its class cannot be unique.
         while count == 0 || self[rsc].as_clone().is_some_and(|clone| count < clone.max) {
@@ -451,14 +453,14 @@ impl Cluster {
         let Some(data) = self[clone].as_clone().copied() else { return Err(InvalidResource) };
         let def = self[clone].def.children.first().map(Arc::clone).ok_or(InvalidResource)?;
         let instance = self.unpack_resource(&def, Some(&data.total.to_string()), Some(clone))?;
-        if let Variant::Clone(data) = &mut self[clone].variant {
+        if let VariantData::Clone(data) = &mut self[clone].variant {
             data.total += 1;
         }
         self[clone].children.push(instance);
         if data.total >= data.max {
             self.set_all(instance, RscFlags::REMOVED);
         }
-        put(&mut self[instance].meta, "clone-max", &data.max.to_string());
+        set_attr(&mut self[instance].meta, "clone-max", &data.max.to_string());
         Ok(instance)
     }
 
@@ -483,14 +485,14 @@ impl Cluster {
         }
         if let Some(container) = found {
             self[rsc].container = Some(container);
-            self[container].flags.set(RscFlags::HAS_FILLER);
+            self[container].flags.insert(RscFlags::HAS_FILLER);
             self[container].fillers.push(rsc);
         }
     }
 
     /// Links a remote connection to its node.
     pub(super) fn link_remote_node(&mut self, rsc: RscIdx) {
-        if !self[rsc].is_remote_node {
+        if !self[rsc].is_remote_connection {
             return;
         }
         let Some(node) = self.node_named(&self[rsc].id) else { return };
@@ -498,13 +500,13 @@ impl Cluster {
         if self[rsc].container.is_none() {
             self.mark_unseen(node);
         } else {
-            put(&mut self[node].attrs, "#kind", "container");
+            set_attr(&mut self[node].attrs, "#kind", "container");
         }
     }
 }
 
 fn is_unique(meta: &Attrs, feature_set: FeatureSet) -> bool {
-    let meta = |name| crate::attributes::value(meta, name);
+    let meta = |name| crate::attributes::get_attr(meta, name);
     match meta("globally-unique") {
         Some(value) => is_true(value),
         None if !feature_set.has_pacemaker_3_defaults() => false,

@@ -11,8 +11,8 @@ use crate::cluster::Cluster;
 use crate::flags::RscFlags;
 use crate::history::NodeState;
 use crate::ids::NodeIdx;
-use crate::report::Once;
-use crate::role::{NoQuorum, Role};
+use crate::report::WarnOnce;
+use crate::role::{NoQuorumPolicy, Role};
 
 impl Cluster {
     pub(super) fn unpack_status(&mut self) {
@@ -23,10 +23,10 @@ impl Cluster {
         // A remote node's history can be unpacked only after that of its connection, so repeat
         // until nothing changes. With fencing enabled, the remaining nodes are unpacked afterwards.
         while self.unpack_histories(false) || self.unpack_claims() {}
-        self.unpack_histories(self.options.fencing);
+        self.unpack_histories(self.options.fencing_enabled);
         self.unpack_claims();
         debug_assert!(self.unread_claims.is_empty(), "every claim is unpacked");
-        for container in std::mem::take(&mut self.stop_needed).into_iter().rev() {
+        for container in std::mem::take(&mut self.containers_to_stop).into_iter().rev() {
             if let Some(node) = self.current_node(container) {
                 self.task_action(container, Task::Stop, Some(node), false);
             }
@@ -76,7 +76,7 @@ impl Cluster {
             self.reports.tolerated_error("unpack_node_state", text);
             return;
         };
-        let Some(node) = self.node_with(&id, state.name.as_deref()) else {
+        let Some(node) = self.find_node(&id, state.name.as_deref()) else {
             let name = state.name.as_deref().unwrap_or("unknown");
             let text =
                 format!("Ignoring recorded state for removed node with name {name} and id {id}");
@@ -109,7 +109,7 @@ impl Cluster {
         } else if self[node].online {
             self.log_online(node);
         }
-        if !self.quorate && self[node].online && self.options.no_quorum == NoQuorum::Fence {
+        if !self.quorate && self[node].online && self.options.no_quorum == NoQuorumPolicy::Fence {
             self.fence_node(node, "cluster does not have quorum", false);
         }
     }
@@ -149,7 +149,7 @@ impl Cluster {
         for at in 0..self.histories.states.len() {
             let state = &self.histories.states[at];
             let (Some(id), Some(name)) = (&state.id, &state.name) else { continue };
-            let Some(node) = self.node_with(id, Some(name)) else { continue };
+            let Some(node) = self.find_node(id, Some(name)) else { continue };
             if self[node].unpacked || !(force || self.is_ready_to_unpack(node)) {
                 continue;
             }
@@ -170,7 +170,7 @@ impl Cluster {
     fn has_read_all_hosts(&self) -> bool {
         let states = self.histories.states.iter();
         let nodes =
-            states.filter_map(|it| self.node_with(it.id.as_deref()?, Some(it.name.as_deref()?)));
+            states.filter_map(|it| self.find_node(it.id.as_deref()?, Some(it.name.as_deref()?)));
         let mut hosts = nodes.filter(|node| !self[*node].is_remote());
         if mutant::active("SCHED-32/weaken") {
             return hosts.any(|node| self[node].unpacked);
@@ -191,7 +191,7 @@ impl Cluster {
                 started(self[rsc].role) || options.shutdown_lock && self.has_read_all_hosts()
             })
         } else {
-            options.fencing || options.shutdown_lock || self[node].online
+            options.fencing_enabled || options.shutdown_lock || self[node].online
         }
     }
 
@@ -216,19 +216,19 @@ impl Cluster {
         if disabled {
             self.warn_of_discovery_attr(node);
         }
-        if disabled && (!self.is_remote_node(node) || self.options.fencing) {
+        if disabled && (!self.is_remote_node(node) || self.options.fencing_enabled) {
             self[node].discovery_enabled = false;
         }
     }
 
     fn warn_of_discovery_attr(&self, node: NodeIdx) {
         const FUNCTION: &str = "unpack_handle_remote_attrs";
-        self.reports.once(Once::DiscoveryEnabled, FUNCTION, || {
+        self.reports.warn_once(WarnOnce::DiscoveryEnabled, FUNCTION, || {
             "Support for the resource-discovery-enabled node attribute is deprecated and will be \
              removed (and behave as 'true') in a future release."
                 .into()
         });
-        if self.is_remote_node(node) && !self.options.fencing {
+        if self.is_remote_node(node) && !self.options.fencing_enabled {
             let text = format!(
                 "Ignoring resource-discovery-enabled attribute on Pacemaker Remote node {} because \
                  fencing is disabled",

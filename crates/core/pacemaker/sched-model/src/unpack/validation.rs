@@ -10,7 +10,7 @@ use crate::cluster::Cluster;
 use crate::digest::is_parameter_name;
 use crate::flags::RscFlags;
 use crate::ids::RscIdx;
-use crate::report::{Once, explicit_default_warning};
+use crate::report::{WarnOnce, explicit_default_warning};
 
 const FUNCTION: &str = "pe__unpack_resource";
 
@@ -21,7 +21,7 @@ impl Cluster {
         let all = configuration.into_iter().flat_map(NodeRef::descendants);
         let operations = all.filter(|element| element.is("op") || element.is("op_defaults"));
         if operations.flat_map(NodeRef::descendants).any(|element| element.is("expression")) {
-            self.reports.once(Once::OperationRules, "check_for_deprecated_rules", || {
+            self.reports.warn_once(WarnOnce::OperationRules, "check_for_deprecated_rules", || {
                 "Support for rules with node attribute expressions in op or op_defaults is \
                  deprecated and will be dropped in a future release"
                     .into()
@@ -35,15 +35,16 @@ impl Cluster {
         let reports = &self.reports;
         let class = resource.def.class();
         if class == Some("upstart") {
-            reports.once(Once::Upstart, FUNCTION, || {
+            reports.warn_once(WarnOnce::Upstart, FUNCTION, || {
                 deprecated_class_warning("Upstart", &resource.id)
             });
         } else if class == Some("nagios") {
-            reports
-                .once(Once::Nagios, FUNCTION, || deprecated_class_warning("Nagios", &resource.id));
+            reports.warn_once(WarnOnce::Nagios, FUNCTION, || {
+                deprecated_class_warning("Nagios", &resource.id)
+            });
         }
         if &*resource.def.element == "master" {
-            reports.once(Once::MasterElement, FUNCTION, || {
+            reports.warn_once(WarnOnce::MasterElement, FUNCTION, || {
                 format!(
                     "Support for <master> (such as in {}) is deprecated and will be removed in a \
                      future release. Use <clone> with a promotable meta-attribute instead.",
@@ -56,7 +57,7 @@ impl Cluster {
         self.warn_if_explicit_default(rsc, "is-managed");
         if resource.meta("restart-type").is_some_and(|value| value.eq_ignore_ascii_case("restart"))
         {
-            reports.once(Once::RestartType, FUNCTION, || {
+            reports.warn_once(WarnOnce::RestartType, FUNCTION, || {
                 "Support for restart-type is deprecated and will be removed in a future release"
                     .into()
             });
@@ -76,9 +77,9 @@ impl Cluster {
         }
         if !self.warn_if_explicit_default(rsc, "migration-threshold")
             && let Some(value) = resource.meta("migration-threshold")
-            && parse_score_with(value, &self.options.colours).is_some_and(|score| score < 0)
+            && parse_score_with(value, &self.options.health_scores).is_some_and(|score| score < 0)
         {
-            reports.once(Once::NegativeThreshold, FUNCTION, || {
+            reports.warn_once(WarnOnce::NegativeThreshold, FUNCTION, || {
                 let used = if self.feature_set.ignores_invalid_input() { "INFINITY" } else { "1" };
                 format!("migration-threshold must be non-negative, using {used} instead")
             });
@@ -91,7 +92,7 @@ impl Cluster {
         let resource = &self[rsc];
         let id = &resource.def.id;
         // The instances of a clone share one definition.
-        if self.first_made.get(id) != Some(&rsc) {
+        if self.first_instances.get(id) != Some(&rsc) {
             return;
         }
         let check = |owner: &str, name: &str, value: &str| {
@@ -146,9 +147,10 @@ impl Cluster {
             | "master-max" | "master-node-max" | "remote-port" => {
                 (integer(value).is_some(), "an integer")
             }
-            "migration-threshold" => {
-                (parse_score_with(value, &self.options.colours).is_some(), "an integer or INFINITY")
-            }
+            "migration-threshold" => (
+                parse_score_with(value, &self.options.health_scores).is_some(),
+                "an integer or INFINITY",
+            ),
             "failure-timeout"
             | "remote-connect-timeout"
             | "interval"
@@ -162,7 +164,7 @@ impl Cluster {
     fn validate_score(&self, rsc: RscIdx, name: &str) {
         let resource = &self[rsc];
         let Some(value) = resource.meta(name) else { return };
-        if parse_score_with(value, &self.options.colours).is_none() {
+        if parse_score_with(value, &self.options.health_scores).is_none() {
             let text = format!(
                 "Using default (0) for resource {} {name} because '{value}' is not a valid value: \
                  Invalid argument",
@@ -188,14 +190,14 @@ impl Cluster {
         let id = &resource.id;
         let device = resource.is(RscFlags::FENCE_DEVICE);
         let text = match requirement {
-            Requirement::Fencing if !self.options.fencing => {
+            Requirement::Fencing if !self.options.fencing_enabled => {
                 format!("{id} requires fencing but fencing is disabled")
             }
             Requirement::Unfencing if device => format!(
                 "Resetting \"requires\" for {id} to \"quorum\" because fencing devices cannot \
                  require unfencing"
             ),
-            Requirement::Unfencing if !self.options.fencing => {
+            Requirement::Unfencing if !self.options.fencing_enabled => {
                 format!("Resetting \"requires\" for {id} to \"quorum\" because fencing is disabled")
             }
             _ => return,
@@ -207,12 +209,12 @@ impl Cluster {
     pub(super) fn warn_of_legacy_limits(&self, rsc: RscIdx) {
         let resource = &self[rsc];
         let names = [
-            ("promoted-max", "master-max", Once::MasterMax),
-            ("promoted-node-max", "master-node-max", Once::MasterNodeMax),
+            ("promoted-max", "master-max", WarnOnce::MasterMax),
+            ("promoted-node-max", "master-node-max", WarnOnce::MasterNodeMax),
         ];
         for (current, legacy, once) in names {
             if resource.meta(current).is_none() && resource.meta(legacy).is_some() {
-                self.reports.once(once, "unpack_meta_int", || {
+                self.reports.warn_once(once, "unpack_meta_int", || {
                     format!(
                         "Support for the {legacy} meta-attribute (such as in {}) is deprecated and \
                          will be removed in a future release. Use the {current} meta-attribute \

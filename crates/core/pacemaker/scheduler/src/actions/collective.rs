@@ -4,7 +4,7 @@
 use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use pcmk_types::score::INFINITY;
-use sched_model::{ActionFlags, ActionIdx, Kind, RscFlags, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, ResourceKind, RscFlags, RscIdx};
 
 use super::ActionScheduler;
 use crate::common::resources::{instances_of, replicas};
@@ -80,15 +80,15 @@ impl ActionScheduler<'_> {
         let started = self.cluster.pseudo_action(rsc, Task::Running, !activity.starting, false);
         self.cluster.actions[started].priority = INFINITY;
         if activity.active || activity.starting {
-            self.cluster.actions[started].flags.set(ActionFlags::RUNNABLE);
+            self.cluster.actions[started].flags.insert(ActionFlags::RUNNABLE);
         }
         let stop = self.cluster.pseudo_action(rsc, Task::Stop, !activity.stopping, true);
         let stopped = self.cluster.pseudo_action(rsc, Task::Stopped, !activity.stopping, true);
         self.cluster.actions[stopped].priority = INFINITY;
         if !activity.restarting {
-            self.cluster.actions[stop].flags.set(ActionFlags::MIGRATABLE);
+            self.cluster.actions[stop].flags.insert(ActionFlags::MIGRATABLE);
         }
-        if self.cluster[rsc].kind() == Kind::Clone {
+        if self.cluster[rsc].kind() == ResourceKind::Clone {
             self.notifications.add_start_and_stop(
                 self.cluster,
                 rsc,
@@ -103,7 +103,7 @@ impl ActionScheduler<'_> {
             return;
         }
         let resource = &self.cluster[instance];
-        if resource.kind() > Kind::Primitive {
+        if resource.kind() > ResourceKind::Primitive {
             for child in &resource.children {
                 self.add_instance_activity(*child, activity);
             }
@@ -119,7 +119,7 @@ impl ActionScheduler<'_> {
             let can_complete = ActionFlags::PSEUDO | ActionFlags::RUNNABLE;
             match action.task {
                 Task::Start => starting |= needed && action.is(ActionFlags::RUNNABLE),
-                Task::Stop => stopping |= needed && action.flags.any(can_complete),
+                Task::Stop => stopping |= needed && action.flags.intersects(can_complete),
                 _ => {}
             }
         }

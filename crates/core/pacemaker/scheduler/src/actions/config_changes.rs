@@ -8,10 +8,10 @@ use pcmk_types::interval::readable_interval;
 use pcmk_types::key::op_key;
 use sansio::mutant;
 use sched_model::cluster::ParamCheck;
-use sched_model::digest::{Digest, Verdict};
-use sched_model::failcount::Counting;
+use sched_model::digest::{DigestComparison, OpDigests};
+use sched_model::failcount::FailCountOptions;
 use sched_model::history::EntryId;
-use sched_model::{ActionFlags, Cluster, Kind, NodeIdx, Relation, RscFlags, RscIdx};
+use sched_model::{ActionFlags, Cluster, NodeIdx, OrderingFlags, ResourceKind, RscFlags, RscIdx};
 
 use super::primitive::schedule_cleanup;
 use super::recurring::cancel_action;
@@ -37,7 +37,7 @@ pub(crate) fn run_deferred_checks(cluster: &mut Cluster, orderings: &mut Orderin
 pub(crate) fn clear_removed_failures(cluster: &mut Cluster, orderings: &mut Orderings) {
     if cluster.options.stop_removed {
         let mut checker = ConfigChecker { cluster, orderings };
-        for rsc in checker.cluster.top.clone() {
+        for rsc in checker.cluster.top_level.clone() {
             checker.clear_failures_of_removed(rsc);
         }
     }
@@ -49,7 +49,7 @@ struct ConfigChecker<'a> {
 }
 
 impl AddOrderings for ConfigChecker<'_> {
-    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: Relation) {
+    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: OrderingFlags) {
         self.orderings.add(self.cluster, first, then, relation);
     }
 }
@@ -72,9 +72,9 @@ impl ConfigChecker<'_> {
                     continue;
                 };
                 // Several instances may share a history name. Upstream checks the last one first.
-                let named = self.cluster.names.of(&id).to_vec();
+                let named = self.cluster.names.get(&id).to_vec();
                 for rsc in named.into_iter().rev() {
-                    if self.cluster[rsc].kind() == Kind::Primitive {
+                    if self.cluster[rsc].kind() == ResourceKind::Primitive {
                         self.compare_history(rsc, node, (idx, entry));
                     }
                 }
@@ -134,7 +134,7 @@ impl ConfigChecker<'_> {
             let new = def.attr(name);
             changes += usize::from(old != new);
             if old != new && active {
-                self.cluster.reports.log_notice("pcmk__rsc_agent_changed", || {
+                self.cluster.reports.daemon_notice("pcmk__rsc_agent_changed", || {
                     let (old, new) = (old.unwrap_or_default(), new.unwrap_or_default());
                     let (id, node) = (&self.cluster[rsc].id, &self.cluster[node].name);
                     format!(
@@ -154,7 +154,7 @@ impl ConfigChecker<'_> {
         }
         if changes > 0 && active {
             self.cluster.task_action(rsc, Task::Stop, Some(node), false);
-            self.cluster[rsc].flags.set(RscFlags::START_PENDING);
+            self.cluster[rsc].flags.insert(RscFlags::START_PENDING);
         }
         changes > 0
     }
@@ -206,7 +206,7 @@ impl ConfigChecker<'_> {
         if let Some(call_id) = call_id {
             self.cluster.actions[cancel].set_meta("call-id", &call_id);
         }
-        self.order_before(rsc, Task::Stop, cancel, Relation::ORDERED);
+        self.order_before(rsc, Task::Stop, cancel, OrderingFlags::ORDERED);
     }
 
     /// Schedules a restart, reload, new monitor or cancellation if an operation was executed with a
@@ -236,7 +236,7 @@ impl ConfigChecker<'_> {
             self.cluster.messages.push(message);
             return false;
         }
-        if matches!(digest.verdict, Verdict::Restart | Verdict::Mismatch) {
+        if matches!(digest.comparison, DigestComparison::Restart | DigestComparison::Mismatch) {
             self.cluster.reports.info("rsc_action_digest_cmp", || {
                 let (id, node) = (&self.cluster[rsc].id, &self.cluster[node].name);
                 format!(
@@ -245,10 +245,10 @@ impl ConfigChecker<'_> {
                 )
             });
         }
-        match digest.verdict {
-            Verdict::Match => return false,
-            Verdict::Restart => self.force_restart(rsc, task, interval_ms, node),
-            Verdict::Unknown | Verdict::Mismatch => {
+        match digest.comparison {
+            DigestComparison::Match => return false,
+            DigestComparison::Restart => self.force_restart(rsc, task, interval_ms, node),
+            DigestComparison::Unknown | DigestComparison::Mismatch => {
                 if interval_ms > 0 {
                     self.reschedule(rsc, task, interval_ms, node);
                 } else if self.cluster.histories[id].restart_digest().is_some() {
@@ -264,10 +264,10 @@ impl ConfigChecker<'_> {
     }
 
     /// A sanitized input has masked secrets, so a difference in them alone is not a change.
-    fn only_private_changed(&self, id: EntryId, digest: &Digest) -> bool {
+    fn only_private_changed(&self, id: EntryId, digest: &OpDigests) -> bool {
         let recorded = self.cluster.histories[id].secure_digest();
         self.cluster.sanitized
-            && digest.verdict != Verdict::Match
+            && digest.comparison != DigestComparison::Match
             && recorded.is_some()
             && digest.secure.as_deref() == recorded
     }
@@ -275,7 +275,7 @@ impl ConfigChecker<'_> {
     fn force_restart(&mut self, rsc: RscIdx, task: &Task, interval_ms: u32, node: NodeIdx) {
         let key = op_key(&self.cluster[rsc].id, task, interval_ms);
         let action = self.cluster.rsc_action(rsc, &key, task.clone(), None, false);
-        self.cluster.actions[action].because(Some("resource definition change"), true);
+        self.cluster.actions[action].set_reason(Some("resource definition change"), true);
         self.cluster.trigger_unfencing(Some(rsc), Some(node), "Device parameters changed", None);
     }
 
@@ -284,7 +284,7 @@ impl ConfigChecker<'_> {
         self.cluster.trigger_unfencing(Some(rsc), Some(node), reason, None);
         let key = op_key(&self.cluster[rsc].id, task, interval_ms);
         let action = self.cluster.rsc_action(rsc, &key, task.clone(), Some(node), true);
-        self.cluster.actions[action].flags.set(ActionFlags::RESCHEDULE);
+        self.cluster.actions[action].flags.insert(ActionFlags::RESCHEDULE);
     }
 
     fn schedule_reload(&mut self, rsc: RscIdx, node: NodeIdx) {
@@ -296,10 +296,10 @@ impl ConfigChecker<'_> {
             self.cluster.task_action(rsc, Task::Stop, Some(node), false);
             return;
         }
-        self.cluster[rsc].flags.set(RscFlags::RELOAD);
+        self.cluster[rsc].flags.insert(RscFlags::RELOAD);
         let reload = self.cluster.task_action(rsc, Task::ReloadAgent, Some(node), false);
-        self.cluster.actions[reload].because(Some("resource definition change"), false);
-        let relation = Relation::ORDERED | Relation::THEN_CANCELS_FIRST;
+        self.cluster.actions[reload].set_reason(Some("resource definition change"), false);
+        let relation = OrderingFlags::ORDERED | OrderingFlags::THEN_CANCELS_FIRST;
         for task in [Task::Stop, Task::Demote] {
             let then = Endpoint::of_task(rsc, task);
             self.add_order(Endpoint::of_action(reload), then, relation);
@@ -311,8 +311,8 @@ impl ConfigChecker<'_> {
         if !last_failure {
             self.clear_failures_if_changed(rsc, node, entry);
         } else if !matches!(
-            self.cluster.compare_digest(rsc, entry, node).verdict,
-            Verdict::Unknown | Verdict::Match
+            self.cluster.compare_digest(rsc, entry, node).comparison,
+            DigestComparison::Unknown | DigestComparison::Match
         ) {
             self.cluster.clear_failcount(rsc, node, "resource parameters have changed");
         }
@@ -321,7 +321,7 @@ impl ConfigChecker<'_> {
     /// Checks an entry's parameters. Failures under the old definition no longer count.
     fn clear_failures_if_changed(&mut self, rsc: RscIdx, node: NodeIdx, entry: EntryId) {
         if self.check_parameters_of_entry(rsc, node, entry)
-            && self.cluster.failures(node, rsc, OWN_FAILURES, None).count != 0
+            && self.cluster.fail_count(node, rsc, OWN_FAILURES, None).count != 0
         {
             self.cluster.clear_failcount(rsc, node, "action definition changed");
         }
@@ -333,15 +333,15 @@ impl ConfigChecker<'_> {
         }
         for node in self.cluster.node_order.clone() {
             if self.cluster[node].online
-                && self.cluster.failures(node, rsc, OWN_FAILURES, None).count != 0
+                && self.cluster.fail_count(node, rsc, OWN_FAILURES, None).count != 0
             {
                 let clear = self.cluster.clear_failcount(rsc, node, "it is orphaned");
                 let stop = Endpoint::of_task(rsc, Task::Stop);
-                self.add_order(Endpoint::of_action(clear), stop, Relation::ORDERED);
+                self.add_order(Endpoint::of_action(clear), stop, OrderingFlags::ORDERED);
             }
         }
     }
 }
 
 /// Counts the unexpired failures of a resource, without those of the resources that it contains.
-const OWN_FAILURES: Counting = Counting { effective: true, fillers: false };
+const OWN_FAILURES: FailCountOptions = FailCountOptions { effective: true, fillers: false };

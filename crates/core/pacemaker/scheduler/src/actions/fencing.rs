@@ -2,7 +2,9 @@
 
 use pcmk_types::Task;
 use sched_model::role::Requires;
-use sched_model::{ActionFlags, ActionIdx, Cluster, Kind, NodeIdx, Relation, RscFlags, RscIdx};
+use sched_model::{
+    ActionFlags, ActionIdx, Cluster, NodeIdx, OrderingFlags, ResourceKind, RscFlags, RscIdx,
+};
 
 use crate::common::nodes::fencing_hold;
 use crate::common::remote::is_out_of_reach;
@@ -23,7 +25,7 @@ struct FencingScheduler<'a> {
 }
 
 impl AddOrderings for FencingScheduler<'_> {
-    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: Relation) {
+    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: OrderingFlags) {
         self.orderings.add(self.cluster, first, then, relation);
     }
 }
@@ -31,7 +33,7 @@ impl AddOrderings for FencingScheduler<'_> {
 impl FencingScheduler<'_> {
     fn schedule_all(&mut self) {
         let have_managed =
-            self.cluster.top.iter().any(|rsc| self.cluster.any_has(*rsc, RscFlags::MANAGED));
+            self.cluster.top_level.iter().any(|rsc| self.cluster.any_has(*rsc, RscFlags::MANAGED));
         let mut dc_down: Option<ActionIdx> = None;
         let (mut fencings, mut shutdowns) = (Vec::new(), Vec::new());
         if !have_managed {
@@ -64,7 +66,7 @@ impl FencingScheduler<'_> {
                 } else {
                     let last = fencings.last().copied();
                     if let Some(last) = last.filter(|_| !self.cluster.options.concurrent_fencing) {
-                        self.cluster.actions.order(last, fencing, Relation::ORDERED);
+                        self.cluster.actions.order(last, fencing, OrderingFlags::ORDERED);
                     }
                     fencings.push(fencing);
                 }
@@ -109,12 +111,12 @@ impl FencingScheduler<'_> {
         if self.cluster.options.concurrent_fencing {
             self.order_after_each(dc_down, fencings);
         } else if let Some(last) = fencings.last() {
-            self.cluster.actions.order(*last, dc_down, Relation::ORDERED);
+            self.cluster.actions.order(*last, dc_down, OrderingFlags::ORDERED);
         }
     }
 
     fn report_unfenceable_nodes(&self) {
-        if !self.cluster.options.fencing {
+        if !self.cluster.options.fencing_enabled {
             let text = "Resource functionality and data integrity cannot be guaranteed (configure, \
                         enable, and test fencing to correct this)";
             self.cluster.reports.config_warning(LOG_FUNCTION, text);
@@ -127,7 +129,7 @@ impl FencingScheduler<'_> {
 
     fn order_after_each(&mut self, after: ActionIdx, list: &[ActionIdx]) {
         for before in list.iter().rev() {
-            self.cluster.actions.order(*before, after, Relation::ORDERED);
+            self.cluster.actions.order(*before, after, OrderingFlags::ORDERED);
         }
     }
 
@@ -142,12 +144,12 @@ impl FencingScheduler<'_> {
                 || action.task != Task::Stop
                 || self.cluster[rsc].is(RscFlags::MAINTENANCE)
                 || self.cluster[node].maintenance
-                || !self.cluster[rsc].flags.any(RscFlags::MANAGED | RscFlags::BLOCKED)
+                || !self.cluster[rsc].flags.intersects(RscFlags::MANAGED | RscFlags::BLOCKED)
             {
                 continue;
             }
-            self.cluster.actions[idx].flags.clear(ActionFlags::OPTIONAL);
-            let relation = Relation::ORDERED | Relation::UNRUNNABLE_FIRST_BLOCKS;
+            self.cluster.actions[idx].flags.remove(ActionFlags::OPTIONAL);
+            let relation = OrderingFlags::ORDERED | OrderingFlags::UNRUNNABLE_FIRST_BLOCKS;
             self.add_order(Endpoint::of_action(idx), Endpoint::of_action(down), relation);
         }
         self.cluster.actions[down].set_meta("op_no_wait", "true");
@@ -162,8 +164,8 @@ impl FencingScheduler<'_> {
             .is_some_and(|rsc| self.cluster.latest_action(rsc, &Task::Start, None).is_some());
         let op = if restarts { "reboot" } else { "off" };
         let fencing = self.cluster.fence_op(node, Some(op), false, Some("guest is unclean"), false);
-        self.cluster.actions[fencing].flags.set(ActionFlags::PSEUDO | ActionFlags::RUNNABLE);
-        let implies = Relation::UNRUNNABLE_FIRST_BLOCKS | Relation::FIRST_IMPLIES_THEN;
+        self.cluster.actions[fencing].flags.insert(ActionFlags::PSEUDO | ActionFlags::RUNNABLE);
+        let implies = OrderingFlags::UNRUNNABLE_FIRST_BLOCKS | OrderingFlags::FIRST_IMPLIES_THEN;
         if let Some(stop) = stop {
             // If the container's stop is implied by the fencing of its host, wait for that instead.
             let host = self.cluster.actions[stop]
@@ -177,14 +179,14 @@ impl FencingScheduler<'_> {
         } else if let Some(connection) = self.cluster[node].connection
             && let Some(stop) = self.cluster.latest_action(connection, &Task::Stop, None)
         {
-            self.cluster.actions.order(stop, fencing, Relation::ORDERED);
+            self.cluster.actions.order(stop, fencing, OrderingFlags::ORDERED);
         }
         self.order_around_fencing(fencing, node);
     }
 
     /// Orders the actions of all resources with the fencing of `target`.
     fn order_around_fencing(&mut self, fencing: ActionIdx, target: NodeIdx) {
-        for rsc in self.cluster.top.clone() {
+        for rsc in self.cluster.top_level.clone() {
             self.order_resource_around_fencing(rsc, fencing, target);
         }
     }
@@ -210,7 +212,8 @@ impl FencingScheduler<'_> {
                     && self.cluster[parent].known_on.contains(node)
             })
         };
-        resource.known_on.contains(node) || (resource.kind() == Kind::Primitive && by_clone())
+        resource.known_on.contains(node)
+            || (resource.kind() == ResourceKind::Primitive && by_clone())
     }
 
     /// Orders the actions that require fencing after it. With `requires=quorum`, a start waits only
@@ -222,15 +225,15 @@ impl FencingScheduler<'_> {
         for idx in self.cluster[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
             let relation = match self.cluster.actions[idx].needs {
                 Requires::Nothing => continue,
-                Requires::Fencing => Relation::ORDERED,
+                Requires::Fencing => OrderingFlags::ORDERED,
                 Requires::Quorum => {
                     let waits = self.cluster.actions[idx].task == Task::Start
-                        && self.cluster[rsc].allowed.has(target)
+                        && self.cluster[rsc].allowed.contains(target)
                         && !self.is_known_on(rsc, target);
                     if !waits {
                         continue;
                     }
-                    Relation::ORDERED | Relation::UNRUNNABLE_FIRST_BLOCKS
+                    OrderingFlags::ORDERED | OrderingFlags::UNRUNNABLE_FIRST_BLOCKS
                 }
             };
             self.cluster.actions.order(fencing, idx, relation);
@@ -251,14 +254,14 @@ impl FencingScheduler<'_> {
         };
         let by_fencing = ActionFlags::PSEUDO | ActionFlags::RUNNABLE;
         for stop in stops {
-            self.cluster.actions[stop].flags.set(by_fencing);
+            self.cluster.actions[stop].flags.insert(by_fencing);
             log_implicit_stop(self.cluster, rsc, target, implied);
             if implied {
                 if !self.cluster.is_bundled(rsc) {
-                    self.cluster.actions.order(fencing, stop, Relation::GUEST_ALLOWED);
+                    self.cluster.actions.order(fencing, stop, OrderingFlags::GUEST_ALLOWED);
                 }
                 if let Some(of_parent) = of_parent {
-                    self.cluster.actions.order(fencing, of_parent, Relation::GUEST_ALLOWED);
+                    self.cluster.actions.order(fencing, of_parent, OrderingFlags::GUEST_ALLOWED);
                 }
             }
             if self.cluster[rsc].is(RscFlags::NOTIFY) {
@@ -272,9 +275,9 @@ impl FencingScheduler<'_> {
             if !gone && !self.cluster[rsc].is(RscFlags::FAILED) {
                 continue;
             }
-            self.cluster.actions[demote].flags.set(by_fencing);
+            self.cluster.actions[demote].flags.insert(by_fencing);
             if !self.cluster.is_bundled(rsc) && implied {
-                let relation = Relation::GUEST_ALLOWED | Relation::ORDERED;
+                let relation = OrderingFlags::GUEST_ALLOWED | OrderingFlags::ORDERED;
                 self.cluster.actions.order(fencing, demote, relation);
             }
         }

@@ -2,7 +2,7 @@
 
 use pcmk_types::Task;
 use sansio::mutant;
-use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, RscFlags, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, NodeIdx, OrderingFlags, RscFlags, RscIdx};
 
 use super::ActionScheduler;
 use super::primitive::schedule_cleanup;
@@ -14,7 +14,7 @@ impl ActionScheduler<'_> {
         let resource = &self.cluster[rsc];
         let clean = |node: Option<NodeIdx>| node.is_some_and(|node| !self.cluster[node].unclean);
         resource.is(RscFlags::MIGRATABLE | RscFlags::MANAGED)
-            && !resource.flags.any(RscFlags::FAILED | RscFlags::START_PENDING)
+            && !resource.flags.intersects(RscFlags::FAILED | RscFlags::START_PENDING)
             && clean(current)
             && clean(resource.assigned_node())
             && !self.has_sibling_on_target(rsc)
@@ -26,10 +26,12 @@ impl ActionScheduler<'_> {
     fn has_sibling_on_target(&self, rsc: RscIdx) -> bool {
         let (clone, target) = (self.cluster.uber_parent(rsc), self.cluster[rsc].assigned_node());
         let is_there = |instance: &RscIdx| {
-            self.cluster.in_instance(*instance, &self.cluster[rsc].def.id).is_some_and(|other| {
-                other != rsc
-                    && target.is_some_and(|node| self.cluster[other].running_on.contains(&node))
-            })
+            self.cluster.find_in_instance(*instance, &self.cluster[rsc].def.id).is_some_and(
+                |other| {
+                    other != rsc
+                        && target.is_some_and(|node| self.cluster[other].running_on.contains(&node))
+                },
+            )
         };
         self.cluster.is_anonymous_clone(clone)
             && self.cluster[clone].children.iter().any(is_there)
@@ -47,7 +49,7 @@ impl ActionScheduler<'_> {
     /// Stops the resource on the source of a migration that has completed except for that stop.
     pub(super) fn stop_dangling_migration(&mut self, rsc: RscIdx, source: NodeIdx) {
         let stop = self.cluster.task_action(rsc, Task::Stop, Some(source), false);
-        self.cluster.actions[stop].flags.set(ActionFlags::MIGRATION_ABORT);
+        self.cluster.actions[stop].flags.insert(ActionFlags::MIGRATION_ABORT);
         if self.removes_after_stop(rsc) {
             schedule_cleanup(self.cluster, self.orderings, rsc, source, false);
         }
@@ -64,31 +66,36 @@ impl ActionScheduler<'_> {
         let to = (!is_partial)
             .then(|| self.cluster.task_action(rsc, Task::MigrateTo, Some(current), true));
         let from = self.cluster.task_action(rsc, Task::MigrateFrom, Some(target), true);
-        self.cluster.actions[start].flags.set(ActionFlags::MIGRATABLE | ActionFlags::PSEUDO);
-        self.cluster.actions[stop].flags.set(ActionFlags::MIGRATABLE);
-        self.cluster.actions[from].flags.set(ActionFlags::MIGRATABLE);
+        self.cluster.actions[start].flags.insert(ActionFlags::MIGRATABLE | ActionFlags::PSEUDO);
+        self.cluster.actions[stop].flags.insert(ActionFlags::MIGRATABLE);
+        self.cluster.actions[from].flags.insert(ActionFlags::MIGRATABLE);
         let needs = self.cluster.actions[start].needs;
-        let blocks = Relation::ORDERED | Relation::UNMIGRATABLE_THEN_BLOCKS;
+        let blocks = OrderingFlags::ORDERED | OrderingFlags::UNMIGRATABLE_THEN_BLOCKS;
         match to {
             Some(to) => {
-                self.cluster.actions[to].flags.set(ActionFlags::MIGRATABLE);
+                self.cluster.actions[to].flags.insert(ActionFlags::MIGRATABLE);
                 self.cluster.actions[to].needs = needs;
-                self.order_own(rsc, Task::Monitor, Task::MigrateTo, Relation::ORDERED);
+                self.order_own(rsc, Task::Monitor, Task::MigrateTo, OrderingFlags::ORDERED);
                 // A stop of the target's connection can make only `migrate_to` unrunnable, and
                 // `migrate_from` alone would activate the resource on a second node.
-                let both = blocks | Relation::UNRUNNABLE_FIRST_BLOCKS;
+                let both = blocks | OrderingFlags::UNRUNNABLE_FIRST_BLOCKS;
                 self.order_own(rsc, Task::MigrateTo, Task::MigrateFrom, both);
             }
             None => {
                 self.cluster.actions[from].needs = needs;
-                self.order_own(rsc, Task::Monitor, Task::MigrateFrom, Relation::ORDERED);
+                self.order_own(rsc, Task::Monitor, Task::MigrateFrom, OrderingFlags::ORDERED);
             }
         }
         self.order_own(rsc, Task::MigrateFrom, Task::Stop, blocks);
-        self.order_own(rsc, Task::MigrateFrom, Task::Start, blocks | Relation::FIRST_ELSE_THEN);
+        self.order_own(
+            rsc,
+            Task::MigrateFrom,
+            Task::Start,
+            blocks | OrderingFlags::FIRST_ELSE_THEN,
+        );
         if let Some(to) = to {
             self.set_migration_nodes(to, current, target);
-            if !self.cluster[rsc].is_remote_node {
+            if !self.cluster[rsc].is_remote_connection {
                 self.cluster.actions[to].set_meta("record-pending", "true");
             }
         }

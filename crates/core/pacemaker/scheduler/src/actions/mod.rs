@@ -12,7 +12,7 @@ pub(crate) mod probes;
 pub(crate) mod recurring;
 pub(crate) mod remote;
 
-use sched_model::{ActionIdx, Cluster, Kind, NodeIdx, Relation, RscFlags, RscIdx};
+use sched_model::{ActionIdx, Cluster, NodeIdx, OrderingFlags, ResourceKind, RscFlags, RscIdx};
 
 use self::recurring::UnpromotedOp;
 use crate::constraints::{AddOrderings, Endpoint, Orderings};
@@ -36,7 +36,7 @@ pub(crate) fn schedule_resource_actions(
         notifications: Notifications::default(),
         unpromoted_ops: Vec::new(),
     };
-    for rsc in scheduler.cluster.top.clone() {
+    for rsc in scheduler.cluster.top_level.clone() {
         scheduler.create_actions(rsc);
     }
     let ActionScheduler { notifications, unpromoted_ops, .. } = scheduler;
@@ -51,7 +51,7 @@ struct ActionScheduler<'a> {
 }
 
 impl AddOrderings for ActionScheduler<'_> {
-    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: Relation) {
+    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: OrderingFlags) {
         self.orderings.add(self.cluster, first, then, relation);
     }
 }
@@ -60,10 +60,10 @@ impl ActionScheduler<'_> {
     /// Creates the actions that take a resource to its next role and assigned node.
     fn create_actions(&mut self, rsc: RscIdx) {
         match self.cluster[rsc].kind() {
-            Kind::Primitive => self.create_primitive_actions(rsc),
-            Kind::Group => self.create_group_actions(rsc),
-            Kind::Clone => self.create_clone_actions(rsc),
-            Kind::Bundle => self.create_bundle_actions(rsc),
+            ResourceKind::Primitive => self.create_primitive_actions(rsc),
+            ResourceKind::Group => self.create_group_actions(rsc),
+            ResourceKind::Clone => self.create_clone_actions(rsc),
+            ResourceKind::Bundle => self.create_bundle_actions(rsc),
         }
     }
 }
@@ -75,9 +75,9 @@ fn order_after_unfencing(
     rsc: RscIdx,
     node: NodeIdx,
     action: ActionIdx,
-    relation: Relation,
+    relation: OrderingFlags,
 ) {
-    let device = cluster[rsc].is(RscFlags::FENCE_DEVICE) && cluster.options.unfencing;
+    let device = cluster[rsc].is(RscFlags::FENCE_DEVICE) && cluster.options.unfencing_enabled;
     if !device && !cluster[rsc].is(RscFlags::NEEDS_UNFENCING) {
         return;
     }

@@ -6,7 +6,7 @@
 use pcmk_types::Task;
 use sansio::mutant;
 use sched_model::role::MultiplyActive;
-use sched_model::{ActionFlags, Cluster, NodeIdx, Relation, Role, RscFlags, RscIdx};
+use sched_model::{ActionFlags, Cluster, NodeIdx, OrderingFlags, Role, RscFlags, RscIdx};
 
 use super::{ActionScheduler, order_after_unfencing};
 use crate::constraints::{Endpoint, Orderings};
@@ -73,7 +73,7 @@ impl ActionScheduler<'_> {
         if self.cluster[rsc].is(RscFlags::START_PENDING) {
             let node = self.cluster[rsc].assigned_node();
             let start = self.cluster.task_action(rsc, Task::Start, node, true);
-            self.cluster.actions[start].flags.set(ActionFlags::ALWAYS_IN_GRAPH);
+            self.cluster.actions[start].flags.insert(ActionFlags::ALWAYS_IN_GRAPH);
         }
         if decision.moving {
             // A move already requires the stop.
@@ -106,7 +106,7 @@ impl ActionScheduler<'_> {
     /// several nodes or its migration was interrupted.
     fn decide_move(&mut self, rsc: RscIdx) -> MoveDecision {
         let (current, all, clean) = self.cluster.active_node(rsc);
-        for node in self.cluster[rsc].dangling.clone() {
+        for node in self.cluster[rsc].dangling_migrations.clone() {
             self.stop_dangling_migration(rsc, node);
         }
         let assigned = self.cluster[rsc].assigned_node();
@@ -147,12 +147,12 @@ impl ActionScheduler<'_> {
                 MultiplyActive::Restart => decision.needs_stop = true,
                 MultiplyActive::Unexpected => {
                     decision.needs_stop = true;
-                    self.cluster[rsc].flags.set(RscFlags::STOP_UNEXPECTED);
+                    self.cluster[rsc].flags.insert(RscFlags::STOP_UNEXPECTED);
                 }
                 _ => {}
             }
         } else {
-            self.cluster[rsc].flags.clear(RscFlags::STOP_UNEXPECTED);
+            self.cluster[rsc].flags.remove(RscFlags::STOP_UNEXPECTED);
         }
         decision
     }
@@ -179,7 +179,7 @@ impl ActionScheduler<'_> {
     /// Creates the actions that stop the resource on its current node and restore its role on the
     /// assigned node. They are optional unless `decision` requires them.
     fn schedule_restart(&mut self, rsc: RscIdx, decision: &MoveDecision) {
-        self.cluster[rsc].flags.set(RscFlags::RESTARTING);
+        self.cluster[rsc].flags.insert(RscFlags::RESTARTING);
         let mut role = self.cluster[rsc].role;
         while role != Role::Stopped {
             let next = next_role_towards(role, Role::Stopped);
@@ -199,7 +199,7 @@ impl ActionScheduler<'_> {
             self.schedule_step(step, rsc, node, !required);
             role = next;
         }
-        self.cluster[rsc].flags.clear(RscFlags::RESTARTING);
+        self.cluster[rsc].flags.remove(RscFlags::RESTARTING);
     }
 
     /// Creates the required actions that lead from the current role to the next.
@@ -260,19 +260,19 @@ impl ActionScheduler<'_> {
             }
             let stop = self.cluster.task_action(rsc, Task::Stop, Some(node), optional);
             if self.cluster[rsc].assigned.is_none() {
-                self.cluster.actions[stop].because(Some("node availability"), true);
+                self.cluster.actions[stop].set_reason(Some("node availability"), true);
             } else if self.cluster[rsc].is(RscFlags::RESTARTING | RscFlags::STOP_UNEXPECTED) {
-                self.cluster.actions[stop].because(Some("being multiply active"), true);
+                self.cluster.actions[stop].set_reason(Some("being multiply active"), true);
             }
             if !self.cluster[rsc].is(RscFlags::MANAGED) {
-                self.cluster.actions[stop].flags.clear(ActionFlags::RUNNABLE);
+                self.cluster.actions[stop].flags.remove(ActionFlags::RUNNABLE);
             }
             if self.removes_after_stop(rsc) {
                 schedule_cleanup(self.cluster, self.orderings, rsc, node, optional);
             }
             if self.cluster[rsc].is(RscFlags::NEEDS_UNFENCING) {
                 let unfence = self.cluster.fence_op(node, Some("on"), true, None, false);
-                self.cluster.actions.order(stop, unfence, Relation::THEN_IMPLIES_FIRST);
+                self.cluster.actions.order(stop, unfence, OrderingFlags::THEN_IMPLIES_FIRST);
                 if !optional {
                     log_if_not_unfenced(self.cluster, rsc, node);
                 }
@@ -283,13 +283,19 @@ impl ActionScheduler<'_> {
     fn schedule_start(&mut self, rsc: RscIdx, node: Option<NodeIdx>, optional: bool) {
         let start = self.cluster.task_action(rsc, Task::Start, node, true);
         if let Some(node) = node {
-            order_after_unfencing(self.cluster, rsc, node, start, Relation::FIRST_IMPLIES_THEN);
+            order_after_unfencing(
+                self.cluster,
+                rsc,
+                node,
+                start,
+                OrderingFlags::FIRST_IMPLIES_THEN,
+            );
         }
         if self.cluster.actions[start].is(ActionFlags::RUNNABLE) && !optional {
-            self.cluster.actions[start].flags.clear(ActionFlags::OPTIONAL);
+            self.cluster.actions[start].flags.remove(ActionFlags::OPTIONAL);
         }
         if self.is_expected_on(rsc, node) {
-            self.cluster.actions[start].flags.set(ActionFlags::PSEUDO);
+            self.cluster.actions[start].flags.insert(ActionFlags::PSEUDO);
         }
     }
 
@@ -302,11 +308,11 @@ impl ActionScheduler<'_> {
         if starts.iter().all(|start| self.cluster.actions[*start].is(ActionFlags::RUNNABLE)) {
             let promote = self.cluster.task_action(rsc, Task::Promote, node, optional);
             if self.is_expected_on(rsc, node) {
-                self.cluster.actions[promote].flags.set(ActionFlags::PSEUDO);
+                self.cluster.actions[promote].flags.insert(ActionFlags::PSEUDO);
             }
         } else {
             for promote in of(self, &Task::Promote) {
-                self.cluster.actions[promote].flags.clear(ActionFlags::RUNNABLE);
+                self.cluster.actions[promote].flags.remove(ActionFlags::RUNNABLE);
             }
         }
     }
@@ -334,10 +340,11 @@ pub(super) fn schedule_cleanup(
     if cluster[rsc].is(RscFlags::FAILED) || cluster[node].unclean || !cluster[node].online {
         return;
     }
-    cluster.reports.log_notice("pcmk__schedule_cleanup", || {
+    cluster.reports.daemon_notice("pcmk__schedule_cleanup", || {
         format!("Scheduling clean-up of {} on {}", cluster[rsc].id, cluster[node].name)
     });
-    let response = if optional { Relation::FIRST_IMPLIES_THEN } else { Relation::ORDERED };
+    let response =
+        if optional { OrderingFlags::FIRST_IMPLIES_THEN } else { OrderingFlags::ORDERED };
     cluster.task_action(rsc, Task::Delete, Some(node), optional);
     let end = |task| Endpoint::of_task(rsc, task);
     orderings.add(cluster, end(Task::Stop), end(Task::Delete), response);

@@ -2,11 +2,12 @@
 
 use pcmk_types::Task;
 use pcmk_types::key::op_key;
-use sched_model::node_table::Entry;
+use sched_model::node_table::AllowedNode;
 use sched_model::resource::Replica;
 use sched_model::role::Discovery;
 use sched_model::{
-    ActionFlags, ActionIdx, Cluster, Kind, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence,
+    ActionFlags, ActionIdx, Cluster, LocationKind, NodeIdx, OrderingFlags, ResourceKind, Role,
+    RscFlags, RscIdx,
 };
 
 use super::order_after_unfencing;
@@ -17,7 +18,7 @@ use crate::constraints::{AddOrderings, Endpoint, Orderings};
 
 /// Creates the probes, and returns those among them that verify claims.
 pub(crate) fn schedule_probes(cluster: &mut Cluster, orderings: &mut Orderings) -> Vec<ActionIdx> {
-    if !cluster.options.probe && !cluster.has_claims() {
+    if !cluster.options.startup_probes && !cluster.has_claims() {
         return Vec::new();
     }
     let mut scheduler = ProbeScheduler { cluster, orderings, claim_probes: Vec::new() };
@@ -32,7 +33,7 @@ struct ProbeScheduler<'a> {
 }
 
 impl AddOrderings for ProbeScheduler<'_> {
-    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: Relation) {
+    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: OrderingFlags) {
         self.orderings.add(self.cluster, first, then, relation);
     }
 }
@@ -41,7 +42,7 @@ impl ProbeScheduler<'_> {
     fn probe_nodes(&mut self) {
         for node in self.cluster.node_order.clone() {
             if !self.cluster[node].online {
-                if self.cluster.options.probe && is_failed_remote(self.cluster, node) {
+                if self.cluster.options.startup_probes && is_failed_remote(self.cluster, node) {
                     self.cluster.fence_node(node, "the connection is unrecoverable", false);
                 }
                 continue;
@@ -52,7 +53,7 @@ impl ProbeScheduler<'_> {
                 continue;
             }
             self.probe_claims(node);
-            if !self.cluster.options.probe || !self.cluster[node].discovery_enabled {
+            if !self.cluster.options.startup_probes || !self.cluster[node].discovery_enabled {
                 continue;
             }
             let probed = self.cluster.own_attr(node, "probe_complete");
@@ -64,7 +65,7 @@ impl ProbeScheduler<'_> {
                 self.cluster.actions[reprobe].set_meta("op_no_wait", "true");
                 continue;
             }
-            for rsc in self.cluster.top.clone() {
+            for rsc in self.cluster.top_level.clone() {
                 if !is_out_of_reach(self.cluster, rsc, node) {
                     self.create_probe(rsc, node);
                 }
@@ -79,7 +80,7 @@ impl ProbeScheduler<'_> {
         {
             return;
         }
-        let mut open = self.cluster.top.clone();
+        let mut open = self.cluster.top_level.clone();
         while let Some(rsc) = open.pop() {
             let children = &self.cluster[rsc].children;
             if self.cluster.is_anonymous_clone(rsc) {
@@ -102,9 +103,11 @@ impl ProbeScheduler<'_> {
     /// Probes a resource on a node if that is needed. Returns whether a probe was created.
     fn create_probe(&mut self, rsc: RscIdx, node: NodeIdx) -> bool {
         match self.cluster[rsc].kind() {
-            Kind::Primitive | Kind::Group => self.probe_primitive_or_group(rsc, node),
-            Kind::Clone => self.probe_clone(rsc, node),
-            Kind::Bundle => self.probe_bundle(rsc, node),
+            ResourceKind::Primitive | ResourceKind::Group => {
+                self.probe_primitive_or_group(rsc, node)
+            }
+            ResourceKind::Clone => self.probe_clone(rsc, node),
+            ResourceKind::Bundle => self.probe_bundle(rsc, node),
         }
     }
 
@@ -121,12 +124,12 @@ impl ProbeScheduler<'_> {
     fn cannot_run_on_remote(&self, rsc: RscIdx, node: NodeIdx) -> bool {
         self.cluster[node].is_remote()
             && (self.cluster[rsc].is(RscFlags::FENCE_DEVICE)
-                || (self.cluster.is_guest(node) && self.cluster.guest_in(rsc).is_some())
-                || self.cluster[rsc].is_remote_node)
+                || (self.cluster.is_guest(node) && self.cluster.guest_connection(rsc).is_some())
+                || self.cluster[rsc].is_remote_connection)
     }
 
     fn probe_primitive_or_group(&mut self, rsc: RscIdx, node: NodeIdx) -> bool {
-        if !self.cluster.options.probe || self.cannot_run_on_remote(rsc, node) {
+        if !self.cluster.options.startup_probes || self.cannot_run_on_remote(rsc, node) {
             return false;
         }
         if !self.cluster[rsc].children.is_empty() {
@@ -134,7 +137,7 @@ impl ProbeScheduler<'_> {
             return self.probe_all(&children, node);
         }
         let resource = &self.cluster[rsc];
-        let inside = resource.container.is_some() && !resource.is_remote_node;
+        let inside = resource.container.is_some() && !resource.is_remote_connection;
         if inside || resource.is(RscFlags::REMOVED) || resource.known_on.contains(node) {
             return false;
         }
@@ -148,7 +151,7 @@ impl ProbeScheduler<'_> {
         let allowed = self.cluster[rsc].allowed.get(node).copied();
         let exclusive =
             self.cluster[rsc].exclusive_discovery || self.cluster[top].exclusive_discovery;
-        let here = |entry: Entry| entry.discovery == Discovery::Exclusive;
+        let here = |entry: AllowedNode| entry.discovery == Discovery::Exclusive;
         if exclusive && !allowed.is_some_and(here) {
             return false;
         }
@@ -157,7 +160,7 @@ impl ProbeScheduler<'_> {
             return false;
         }
         let probe = self.probe_action(rsc, node);
-        order_after_unfencing(self.cluster, rsc, node, probe, Relation::ORDERED);
+        order_after_unfencing(self.cluster, rsc, node, probe, OrderingFlags::ORDERED);
         self.order_probe(rsc, probe);
         true
     }
@@ -165,17 +168,17 @@ impl ProbeScheduler<'_> {
     /// Orders a probe before the start and reload of its resource, or of the resource's clone.
     fn order_probe(&mut self, rsc: RscIdx, probe: ActionIdx) {
         let top = Some(self.cluster.uber_parent(rsc))
-            .filter(|top| self.cluster[*top].kind() == sched_model::Kind::Clone)
+            .filter(|top| self.cluster[*top].kind() == sched_model::ResourceKind::Clone)
             .unwrap_or(rsc);
-        let mut relation = Relation::ORDERED;
+        let mut relation = OrderingFlags::ORDERED;
         if !self.cluster.actions[probe].is(ActionFlags::RUNNABLE)
             && self.cluster[top].running_on.is_empty()
         {
-            relation.set(Relation::UNRUNNABLE_FIRST_BLOCKS);
+            relation.insert(OrderingFlags::UNRUNNABLE_FIRST_BLOCKS);
         }
         self.order_action(probe, top, Task::Start, relation);
         let reload = Endpoint { rsc: Some(top), ..Endpoint::of_task(rsc, Task::ReloadAgent) };
-        self.add_order(Endpoint::of_action(probe), reload, Relation::ORDERED);
+        self.add_order(Endpoint::of_action(probe), reload, OrderingFlags::ORDERED);
     }
 
     /// Whether `rsc` holds a failed guest and `node` is a remote node that is not connected. The
@@ -191,7 +194,7 @@ impl ProbeScheduler<'_> {
         may_stop
             && self.cluster[node].connection.is_some_and(is_down)
             && self.cluster[rsc].is(RscFlags::FAILED)
-            && self.cluster.guest_in(rsc).is_some()
+            && self.cluster.guest_connection(rsc).is_some()
     }
 
     /// Returns whether the node is a guest that is stopped or about to stop, where nothing can be
@@ -203,13 +206,13 @@ impl ProbeScheduler<'_> {
                 .assigned_node()
                 .is_some_and(|node| !self.cluster[guest].known_on.contains(node))
             {
-                self.order_tasks(guest, Task::Monitor, top, Task::Start, Relation::ORDERED);
+                self.order_tasks(guest, Task::Monitor, top, Task::Start, OrderingFlags::ORDERED);
             }
             return true;
         }
         let stops = self.is_going_down(guest, node);
         if stops {
-            self.order_tasks(guest, Task::Stop, top, Task::Start, Relation::ORDERED);
+            self.order_tasks(guest, Task::Stop, top, Task::Start, OrderingFlags::ORDERED);
         }
         stops
     }
@@ -230,7 +233,7 @@ impl ProbeScheduler<'_> {
     /// "promoted".
     fn probe_action(&mut self, rsc: RscIdx, node: NodeIdx) -> ActionIdx {
         let probe = self.cluster.task_action(rsc, Task::Monitor, Some(node), false);
-        self.cluster.actions[probe].flags.clear(ActionFlags::OPTIONAL);
+        self.cluster.actions[probe].flags.remove(ActionFlags::OPTIONAL);
         if !self.cluster[rsc].running_on.contains(&node) {
             self.cluster.actions[probe].expected_rc = Some("7");
         } else if self.cluster[rsc].role == Role::Promoted {
@@ -253,8 +256,9 @@ impl ProbeScheduler<'_> {
         if self.cluster[rsc].is(RscFlags::UNIQUE) {
             return self.probe_all(&instances, node);
         }
-        let on =
-            |instance: &RscIdx| self.cluster.location(*instance, Whence::Assigned) == Some(node);
+        let on = |instance: &RscIdx| {
+            self.cluster.location(*instance, LocationKind::Assigned) == Some(node)
+        };
         let chosen = instances
             .iter()
             .copied()
@@ -298,7 +302,7 @@ impl ProbeScheduler<'_> {
         if self.create_probe(container, node) {
             any = true;
             if max_per_node(self.cluster, bundle) == 1 {
-                let relation = Relation::ORDERED | Relation::IF_ON_SAME_NODE;
+                let relation = OrderingFlags::ORDERED | OrderingFlags::IF_ON_SAME_NODE;
                 for other in all.iter().filter(|other| other.container != container) {
                     self.order_tasks(
                         container,
@@ -315,10 +319,11 @@ impl ProbeScheduler<'_> {
         {
             let key = op_key(&self.cluster[remote].id, &Task::Monitor, 0);
             let actions = &self.cluster[remote].actions;
-            if let Some(probe) = self.cluster.actions.latest(actions, Some(&key), None, Some(node))
+            if let Some(probe) =
+                self.cluster.actions.find_latest(actions, Some(&key), None, Some(node))
             {
                 any = true;
-                let relation = Relation::NESTED_REMOTE_PROBE;
+                let relation = OrderingFlags::NESTED_REMOTE_PROBE;
                 self.order_before(container, Task::Start, probe, relation);
             }
         }

@@ -4,7 +4,9 @@ use pcmk_types::Task;
 use pcmk_types::key::op_key;
 use sansio::mutant;
 use sched_model::definition::OpConfig;
-use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, Relation, Role, RscFlags, RscIdx};
+use sched_model::{
+    ActionFlags, ActionIdx, Cluster, NodeIdx, OrderingFlags, Role, RscFlags, RscIdx,
+};
 
 use super::ActionScheduler;
 use crate::common::graph_filter::belongs_in_graph;
@@ -29,10 +31,10 @@ pub(crate) struct UnpromotedOp {
     is_active: bool,
 }
 
-const STARTED_FIRST: Relation =
-    Relation::FIRST_IMPLIES_THEN.with(Relation::UNRUNNABLE_FIRST_BLOCKS);
+const STARTED_FIRST: OrderingFlags =
+    OrderingFlags::FIRST_IMPLIES_THEN.union(OrderingFlags::UNRUNNABLE_FIRST_BLOCKS);
 
-const AFTER: Relation = Relation::ORDERED.with(Relation::UNRUNNABLE_FIRST_BLOCKS);
+const AFTER: OrderingFlags = OrderingFlags::ORDERED.union(OrderingFlags::UNRUNNABLE_FIRST_BLOCKS);
 
 const NON_RECURRING_TASKS: [Task; 7] = [
     Task::Stop,
@@ -46,7 +48,7 @@ const NON_RECURRING_TASKS: [Task; 7] = [
 
 impl ActionScheduler<'_> {
     pub(super) fn create_recurring(&mut self, rsc: RscIdx) {
-        if self.cluster[rsc].flags.any(RscFlags::BLOCKED | RscFlags::MAINTENANCE) {
+        if self.cluster[rsc].flags.intersects(RscFlags::BLOCKED | RscFlags::MAINTENANCE) {
             return;
         }
         let node = self.cluster[rsc].assigned_node();
@@ -116,7 +118,7 @@ impl ActionScheduler<'_> {
         }
         let role = match op.role.as_deref() {
             None => Role::Unknown,
-            Some(word) => match self.cluster.role_named(Some(word)) {
+            Some(word) => match self.cluster.parse_role(Some(word)) {
                 Role::Unknown => {
                     let text = format!("Ignoring {id} role because {word} is not a valid role");
                     self.cluster.reports.config_error(LOG_FUNCTION, text);
@@ -134,7 +136,11 @@ impl ActionScheduler<'_> {
     fn actions_with_key(&self, rsc: RscIdx, key: &str, node: Option<NodeIdx>) -> Vec<ActionIdx> {
         let actions = &self.cluster[rsc].actions;
         node.map(|node| {
-            self.cluster.actions.exactly(actions, |known| known.eq_ignore_ascii_case(key), node)
+            self.cluster.actions.find_on_node(
+                actions,
+                |known| known.eq_ignore_ascii_case(key),
+                node,
+            )
         })
         .unwrap_or_default()
     }
@@ -181,7 +187,7 @@ impl ActionScheduler<'_> {
         let monitor = self.cluster.rsc_action(rsc, &op.key, op.name.clone(), node, optional);
         let up = node.is_some_and(|node| self.cluster[node].online && !self.cluster[node].unclean);
         if !up || !self.cluster.actions[start].is(ActionFlags::RUNNABLE) {
-            self.cluster.actions[monitor].flags.clear(ActionFlags::RUNNABLE);
+            self.cluster.actions[monitor].flags.remove(ActionFlags::RUNNABLE);
         } else if let (Some(node), false) = (node, optional) {
             self.cluster.reports.info("recurring_op_for_active", || {
                 let interval = pcmk_types::interval::readable_interval(op.interval_ms);
@@ -212,7 +218,7 @@ impl ActionScheduler<'_> {
             (Role::Promoted, _) => Task::Demote,
             _ => return,
         };
-        self.order_action(cancel, rsc, after, Relation::UNRUNNABLE_FIRST_BLOCKS);
+        self.order_action(cancel, rsc, after, OrderingFlags::UNRUNNABLE_FIRST_BLOCKS);
     }
 
     /// Runs an operation for the `Stopped` role on every node except the assigned one.
@@ -222,7 +228,7 @@ impl ActionScheduler<'_> {
                 if !self.actions_with_key(rsc, &op.key, node).is_empty() {
                     let cancel = cancel_action(self.cluster, rsc, &op.name, op.interval_ms, node);
                     if matches!(self.cluster[rsc].next_role, Role::Started | Role::Unpromoted) {
-                        let relation = Relation::UNRUNNABLE_FIRST_BLOCKS;
+                        let relation = OrderingFlags::UNRUNNABLE_FIRST_BLOCKS;
                         self.order_action(cancel, rsc, Task::Start, relation);
                     }
                 }
@@ -234,7 +240,11 @@ impl ActionScheduler<'_> {
             self.cluster.actions[monitor].expected_rc = Some("7");
             if self.cluster[rsc].is(RscFlags::MANAGED) {
                 for probe in self.cluster.actions_for(rsc, &Task::Monitor, Some(other)) {
-                    self.cluster.actions.order(probe, monitor, Relation::UNRUNNABLE_FIRST_BLOCKS);
+                    self.cluster.actions.order(
+                        probe,
+                        monitor,
+                        OrderingFlags::UNRUNNABLE_FIRST_BLOCKS,
+                    );
                 }
             }
             self.order_monitor_after_stops(rsc, other, monitor);
@@ -244,7 +254,7 @@ impl ActionScheduler<'_> {
                 || self.cluster[other].unclean
                 || self.cluster[other].shutdown
             {
-                self.cluster.actions[monitor].flags.clear(ActionFlags::RUNNABLE);
+                self.cluster.actions[monitor].flags.remove(ActionFlags::RUNNABLE);
             }
         }
     }
@@ -256,10 +266,10 @@ impl ActionScheduler<'_> {
                 && !self.cluster.actions[monitor].is(ActionFlags::OPTIONAL)
                 && !managed
             {
-                self.cluster.actions[monitor].flags.set(ActionFlags::OPTIONAL);
+                self.cluster.actions[monitor].flags.insert(ActionFlags::OPTIONAL);
             }
             if !self.cluster.actions[stop].is(ActionFlags::RUNNABLE) {
-                self.cluster.actions[monitor].flags.clear(ActionFlags::RUNNABLE);
+                self.cluster.actions[monitor].flags.remove(ActionFlags::RUNNABLE);
             }
             if managed {
                 self.add_order(

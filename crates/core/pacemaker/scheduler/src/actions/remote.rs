@@ -1,7 +1,7 @@
 //! Orders the actions on remote and guest nodes with the connections that they go through.
 
 use pcmk_types::Task;
-use sched_model::{ActionIdx, Cluster, NodeIdx, Relation, Role, RscFlags, RscIdx};
+use sched_model::{ActionIdx, Cluster, NodeIdx, OrderingFlags, Role, RscFlags, RscIdx};
 
 use crate::common::resources::member_task;
 use crate::constraints::{AddOrderings, Endpoint, Orderings};
@@ -33,7 +33,7 @@ struct RemoteOrderer<'a> {
 }
 
 impl AddOrderings for RemoteOrderer<'_> {
-    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: Relation) {
+    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: OrderingFlags) {
         self.orderings.add(self.cluster, first, then, relation);
     }
 }
@@ -46,8 +46,8 @@ impl RemoteOrderer<'_> {
         for idx in self.cluster.actions.latest_first() {
             let action = &self.cluster.actions[idx];
             let Some(rsc) = action.rsc else { continue };
-            if self.cluster[rsc].is_remote_node && action.task == Task::ClearFailcount {
-                self.order_action(idx, rsc, Task::Start, Relation::ORDERED);
+            if self.cluster[rsc].is_remote_connection && action.task == Task::ClearFailcount {
+                self.order_action(idx, rsc, Task::Start, OrderingFlags::ORDERED);
                 continue;
             }
             if action.task == Task::MigrateTo {
@@ -65,7 +65,7 @@ impl RemoteOrderer<'_> {
                 for other in self.cluster[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
                     let elsewhere = &self.cluster.actions[other];
                     if elsewhere.node != Some(node) && elsewhere.task == Task::Stop {
-                        self.order_before(remote, Task::Start, other, Relation::ORDERED);
+                        self.order_before(remote, Task::Start, other, OrderingFlags::ORDERED);
                     }
                 }
             }
@@ -81,18 +81,19 @@ impl RemoteOrderer<'_> {
         let connection =
             self.cluster[rsc].assigned_node().and_then(|target| self.cluster[target].connection);
         if let Some(connection) = connection.filter(|it| self.cluster[*it].running_on.is_empty()) {
-            self.order_after_start(connection, migration, Relation::NONE);
+            self.order_after_start(connection, migration, OrderingFlags::empty());
         }
     }
 
-    fn order_after_start(&mut self, first: RscIdx, then: ActionIdx, extra: Relation) {
-        let relation = Relation::GUEST_ALLOWED | Relation::UNRUNNABLE_FIRST_BLOCKS | extra;
+    fn order_after_start(&mut self, first: RscIdx, then: ActionIdx, extra: OrderingFlags) {
+        let relation =
+            OrderingFlags::GUEST_ALLOWED | OrderingFlags::UNRUNNABLE_FIRST_BLOCKS | extra;
         self.order_before(first, Task::Start, then, relation);
     }
 
-    fn order_before_stop(&mut self, first: ActionIdx, then: RscIdx, extra: Relation) {
+    fn order_before_stop(&mut self, first: ActionIdx, then: RscIdx, extra: OrderingFlags) {
         let then = Endpoint::of_task(then, Task::Stop);
-        self.add_order(Endpoint::of_action(first), then, Relation::GUEST_ALLOWED | extra);
+        self.add_order(Endpoint::of_action(first), then, OrderingFlags::GUEST_ALLOWED | extra);
     }
 
     /// The task by which an action is ordered. A migration is ordered like a stop.
@@ -108,30 +109,31 @@ impl RemoteOrderer<'_> {
         match self.ordered_task(action) {
             Task::Start | Task::Promote => {
                 let failed = state == ConnectionState::Failed;
-                let extra = if failed { Relation::FIRST_IMPLIES_THEN } else { Relation::NONE };
+                let extra =
+                    if failed { OrderingFlags::FIRST_IMPLIES_THEN } else { OrderingFlags::empty() };
                 self.order_after_start(remote, action, extra);
             }
             Task::Stop => {
                 if state == ConnectionState::Alive {
-                    self.order_before_stop(action, remote, Relation::THEN_IMPLIES_FIRST);
+                    self.order_before_stop(action, remote, OrderingFlags::THEN_IMPLIES_FIRST);
                 } else if state == ConnectionState::Failed {
                     let reason = "resources are active but connection is unrecoverable";
                     self.cluster.fence_node(node, reason, false);
                 } else if stopping {
-                    self.order_before_stop(action, remote, Relation::THEN_IMPLIES_FIRST);
+                    self.order_before_stop(action, remote, OrderingFlags::THEN_IMPLIES_FIRST);
                 } else {
-                    self.order_after_start(remote, action, Relation::NONE);
+                    self.order_after_start(remote, action, OrderingFlags::empty());
                 }
             }
             Task::Demote => {
                 if matches!(state, ConnectionState::Resting | ConnectionState::Unknown) {
-                    self.order_after_start(remote, action, Relation::NONE);
+                    self.order_after_start(remote, action, OrderingFlags::empty());
                 }
             }
             task => {
                 let probes = task == Task::Monitor;
                 if self.cluster.actions[action].is_recurring() {
-                    self.order_after_start(remote, action, Relation::FIRST_IMPLIES_THEN);
+                    self.order_after_start(remote, action, OrderingFlags::FIRST_IMPLIES_THEN);
                     return;
                 }
                 let host = self.cluster.current_node(remote);
@@ -140,9 +142,9 @@ impl RemoteOrderer<'_> {
                     self.cluster.fence_node(node, reason, false);
                 }
                 if host.is_some() && state == ConnectionState::Stopped {
-                    self.order_before_stop(action, remote, Relation::UNRUNNABLE_FIRST_BLOCKS);
+                    self.order_before_stop(action, remote, OrderingFlags::UNRUNNABLE_FIRST_BLOCKS);
                 } else {
-                    self.order_after_start(remote, action, Relation::NONE);
+                    self.order_after_start(remote, action, OrderingFlags::empty());
                 }
             }
         }
@@ -163,20 +165,20 @@ impl RemoteOrderer<'_> {
         let recurs = self.cluster.actions[action].is_recurring();
         match self.ordered_task(action) {
             Task::Start | Task::Promote => {
-                self.order_after_start(container, action, Relation::FIRST_IMPLIES_THEN);
-                self.order_after_start(remote, action, Relation::NONE);
+                self.order_after_start(container, action, OrderingFlags::FIRST_IMPLIES_THEN);
+                self.order_after_start(remote, action, OrderingFlags::empty());
             }
             Task::Stop | Task::Demote => {
                 if !failed {
-                    self.order_before_stop(action, remote, Relation::NONE);
+                    self.order_before_stop(action, remote, OrderingFlags::empty());
                 }
             }
             task if recurs => {
                 if member_task(&task, false) != Task::NoAction {
-                    self.order_after_start(remote, action, Relation::FIRST_IMPLIES_THEN);
+                    self.order_after_start(remote, action, OrderingFlags::FIRST_IMPLIES_THEN);
                 }
             }
-            _ => self.order_after_start(remote, action, Relation::NONE),
+            _ => self.order_after_start(remote, action, OrderingFlags::empty()),
         }
     }
 }

@@ -4,7 +4,7 @@
 use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::resource::Replica;
 use sched_model::sort::merge_sort;
-use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx, Whence};
+use sched_model::{LocationKind, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 
 use super::Assigner;
 use super::primitive::force_stop;
@@ -21,7 +21,7 @@ impl Assigner<'_> {
         prefer: Option<NodeIdx>,
         stop_if_fail: bool,
     ) -> Option<NodeIdx> {
-        self.cluster[rsc].flags.set(RscFlags::ASSIGNING);
+        self.cluster[rsc].flags.insert(RscFlags::ASSIGNING);
         self.score_log.record_scores(self.cluster, rsc, "pcmk__bundle_assign");
         let containers = instances_of(self.cluster, rsc);
         let containers = merge_sort(&containers, &mut |a, b| self.compare_instances(a, b));
@@ -37,11 +37,11 @@ impl Assigner<'_> {
                 let own = replicas.iter().any(|replica| replica.node == Some(node));
                 entry.score = if own { 0 } else { -INFINITY };
             }
-            self.cluster.because(|cluster| causes::bundle(cluster, rsc));
-            self.cluster.settle(inner);
+            self.cluster.set_cause(|cluster| causes::bundle(cluster, rsc));
+            self.cluster.record_score_changes(inner);
             self.assign(inner, prefer, stop_if_fail);
         }
-        self.cluster[rsc].flags.clear(RscFlags::ASSIGNING | RscFlags::UNASSIGNED);
+        self.cluster[rsc].flags.remove(RscFlags::ASSIGNING | RscFlags::UNASSIGNED);
         None
     }
 
@@ -73,18 +73,18 @@ impl Assigner<'_> {
                 entry.score = score;
             }
         }
-        self.cluster.because(|cluster| causes::bundle(cluster, cluster.uber_parent(child)));
-        self.cluster.settle(child);
+        self.cluster.set_cause(|cluster| causes::bundle(cluster, cluster.uber_parent(child)));
+        self.cluster.record_score_changes(child);
         let Some(clone) = self.cluster[child].parent else { return };
-        self.cluster[clone].flags.set(RscFlags::ASSIGNING);
+        self.cluster[clone].flags.insert(RscFlags::ASSIGNING);
         self.assign(child, replica.node, stop_if_fail);
-        self.cluster[clone].flags.clear(RscFlags::ASSIGNING);
+        self.cluster[clone].flags.remove(RscFlags::ASSIGNING);
     }
 
     /// The host of a bundle node, or the node itself if it is not a bundle node.
     fn host_of(&self, node: NodeIdx) -> Option<NodeIdx> {
         match self.cluster.guest_container(node).filter(|_| self.cluster.is_bundle_node(node)) {
-            Some(container) => self.cluster.location(container, Whence::Assigned),
+            Some(container) => self.cluster.location(container, LocationKind::Assigned),
             None => Some(node),
         }
     }
@@ -97,7 +97,7 @@ impl Assigner<'_> {
             let mut containers = containers.iter().copied();
             containers.find(|c| instance_matches(self.cluster, *c, node, Role::Unknown, false))
         };
-        let own = self.cluster.location(dependent, Whence::Assigned);
+        let own = self.cluster.location(dependent, LocationKind::Assigned);
         if let Some(node) = own.and_then(|node| self.host_of(node)) {
             return on(node);
         }
@@ -118,13 +118,13 @@ impl Assigner<'_> {
         }
         let colocation = self.colocations[index].clone();
         let mandatory = colocation.score >= INFINITY;
-        if self.cluster[colocation.dependent].kind() > Kind::Group {
+        if self.cluster[colocation.dependent].kind() > ResourceKind::Group {
             if let Some(container) = self.compatible_container(dependent, bundle) {
                 return self.apply_colocation(dependent, container, index);
             }
             if mandatory {
                 self.because_of_colocation(index);
-                self.cluster.refuse(dependent);
+                self.cluster.record_blocker(dependent);
                 force_stop(self.cluster, dependent);
             }
             return 0;
@@ -143,12 +143,12 @@ impl Assigner<'_> {
                 !needs_promoted
                     || replica.child.is_some_and(|c| self.cluster[c].next_role >= Role::Promoted)
             })
-            .filter_map(|replica| self.cluster.location(replica.container, Whence::Assigned))
+            .filter_map(|replica| self.cluster.location(replica.container, LocationKind::Assigned))
             .map(|node| (node, 0))
             .collect();
         self.intersect_nodes(dependent, &hosts, false);
         self.because_of_colocation(index);
-        self.cluster.settle(dependent);
+        self.cluster.record_score_changes(dependent);
         0
     }
 }

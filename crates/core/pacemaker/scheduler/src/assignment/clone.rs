@@ -3,9 +3,9 @@
 use pcmk_types::boolean::is_true;
 use pcmk_types::score::{INFINITY, add_scores};
 use sansio::mutant;
-use sched_model::resource::Variant;
+use sched_model::resource::VariantData;
 use sched_model::sort::merge_sort;
-use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx, Whence};
+use sched_model::{LocationKind, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 
 use super::Assigner;
 use super::colocation::same_attr_value;
@@ -26,7 +26,7 @@ impl Assigner<'_> {
         {
             return None;
         }
-        self.cluster[rsc].flags.set(RscFlags::ASSIGNING);
+        self.cluster[rsc].flags.insert(RscFlags::ASSIGNING);
         if self.cluster[rsc].is(RscFlags::PROMOTABLE) {
             self.add_promotion_scores(rsc);
         }
@@ -41,14 +41,14 @@ impl Assigner<'_> {
         let children = merge_sort(&children, &mut |a, b| self.compare_instances(a, b));
         self.cluster[rsc].children.clone_from(&children);
         let (max, node_max) = match &self.cluster[rsc].variant {
-            Variant::Clone(clone) => (clone.max, clone.node_max),
+            VariantData::Clone(clone) => (clone.max, clone.node_max),
             _ => (0, 0),
         };
         self.assign_instances(rsc, &children, max, node_max);
         if self.cluster[rsc].is(RscFlags::PROMOTABLE) {
             self.set_instance_roles(rsc);
         }
-        self.cluster[rsc].flags.clear(RscFlags::UNASSIGNED | RscFlags::ASSIGNING);
+        self.cluster[rsc].flags.remove(RscFlags::UNASSIGNED | RscFlags::ASSIGNING);
         None
     }
 
@@ -59,7 +59,7 @@ impl Assigner<'_> {
         let dependent = &self.cluster[colocation.dependent];
         let is_paired_anyway = mutant::active("SCHED-25/remove")
             || dependent.is(RscFlags::PROMOTABLE) && mutant::active("SCHED-25/weaken");
-        dependent.kind() > Kind::Group
+        dependent.kind() > ResourceKind::Group
             && (colocation.score > -INFINITY || is_paired_anyway)
             && is_true(dependent.meta("interleave"))
             && max_per_node(self.cluster, colocation.dependent)
@@ -74,7 +74,7 @@ impl Assigner<'_> {
         primaries: &[(NodeIdx, i32)],
         colocation: &Colocation,
     ) -> i32 {
-        let node = self.cluster.location(dependent, Whence::Assigned);
+        let node = self.cluster.location(dependent, LocationKind::Assigned);
         let value = |node| self.colocation_attr(node, &colocation.attribute, dependent);
         let is_apart = node.is_some_and(|own| {
             !primaries.iter().any(|(other, _)| same_attr_value(value(own), value(*other)))
@@ -116,14 +116,14 @@ impl Assigner<'_> {
                 return self.apply_colocation(dependent, instance, index);
             }
             if mandatory {
-                self.cluster.reports.log_notice("pcmk__clone_apply_coloc_score", || {
+                self.cluster.reports.daemon_notice("pcmk__clone_apply_coloc_score", || {
                     let (id, clone) = (&self.cluster[dependent].id, &self.cluster[clone].id);
                     format!(
                         "{id} cannot run because it cannot interleave with any instance of {clone}"
                     )
                 });
                 self.because_of_colocation(index);
-                self.cluster.refuse(dependent);
+                self.cluster.record_blocker(dependent);
                 force_stop(self.cluster, dependent);
             }
             return 0;
@@ -133,12 +133,12 @@ impl Assigner<'_> {
                 .children
                 .iter()
                 .filter(|instance| !self.cluster.any_has(**instance, RscFlags::BLOCKED))
-                .filter_map(|instance| self.cluster.location(*instance, Whence::Assigned))
+                .filter_map(|instance| self.cluster.location(*instance, LocationKind::Assigned))
                 .map(|node| (node, 0))
                 .collect();
             self.intersect_nodes(dependent, &nodes, false);
             self.because_of_colocation(index);
-            self.cluster.settle(dependent);
+            self.cluster.record_score_changes(dependent);
             return self.forbid_promotion_without(dependent, &nodes, &colocation);
         }
         let instances = self.cluster[clone].children.clone();

@@ -6,7 +6,7 @@
 
 use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::node_table::NodeTable;
-use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx};
+use sched_model::{NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 
 use super::Assigner;
 use crate::causes::colocation_cause;
@@ -115,7 +115,7 @@ impl Assigner<'_> {
     /// The resource whose role counts. For a replica's container, that is the instance inside.
     fn role_holder(&self, rsc: RscIdx) -> RscIdx {
         if self.cluster[rsc].is(RscFlags::REPLICA_CONTAINER) {
-            self.cluster.in_container(rsc).unwrap_or(rsc)
+            self.cluster.primitive_in_container(rsc).unwrap_or(rsc)
         } else {
             rsc
         }
@@ -211,7 +211,7 @@ impl Assigner<'_> {
         if score.abs() >= INFINITY || any_usable(self.cluster, &work) {
             self.cluster[dependent].allowed = work;
             self.because_of_colocation(index);
-            self.cluster.settle(dependent);
+            self.cluster.record_score_changes(dependent);
         } else {
             log_rollback(self.cluster, dependent, primary);
         }
@@ -254,7 +254,7 @@ impl Assigner<'_> {
         rsc: RscIdx,
         matching: &NodeMatch<'_>,
     ) -> i32 {
-        let mark = self.cluster.mark(rsc);
+        let mark = self.cluster.score_checkpoint(rsc);
         let original = self.apply_group_locations(index, rsc);
         let mut best = -INFINITY;
         match matching {
@@ -278,7 +278,7 @@ impl Assigner<'_> {
         }
         if let Some(original) = original {
             self.cluster[rsc].allowed = original;
-            self.cluster.take_back(rsc, mark);
+            self.cluster.rollback_score_history(rsc, mark);
         }
         best
     }
@@ -297,7 +297,7 @@ impl Assigner<'_> {
         }
         let group = self.cluster[rsc]
             .parent
-            .filter(|parent| self.cluster[*parent].kind() == Kind::Group)?;
+            .filter(|parent| self.cluster[*parent].kind() == ResourceKind::Group)?;
         if self.cluster[group].children.first() == Some(&rsc) {
             return None;
         }
@@ -362,8 +362,10 @@ impl Assigner<'_> {
     /// Visits one resource in a walk.
     pub(super) fn add_colocated_scores(&mut self, rsc: RscIdx, walk: &mut ScoreWalk) {
         match self.cluster[rsc].kind() {
-            Kind::Primitive | Kind::Clone | Kind::Bundle => self.add_resource_scores(rsc, walk),
-            Kind::Group => self.add_group_scores(rsc, walk),
+            ResourceKind::Primitive | ResourceKind::Clone | ResourceKind::Bundle => {
+                self.add_resource_scores(rsc, walk)
+            }
+            ResourceKind::Group => self.add_group_scores(rsc, walk),
         }
     }
 
@@ -375,7 +377,7 @@ impl Assigner<'_> {
         {
             return;
         }
-        self.cluster[source].flags.set(RscFlags::UPDATING_NODES);
+        self.cluster[source].flags.insert(RscFlags::UPDATING_NODES);
         let target = match walk.nodes {
             None => source,
             Some(_) => walk.target.unwrap_or(source),
@@ -395,7 +397,7 @@ impl Assigner<'_> {
             walk.nodes = Some(work);
             restore_vetoed_nodes(walk);
         }
-        self.cluster[source].flags.clear(RscFlags::UPDATING_NODES);
+        self.cluster[source].flags.remove(RscFlags::UPDATING_NODES);
     }
 
     /// Follows the colocations of `source`, starting from the scores in `work`.
@@ -439,7 +441,7 @@ impl Assigner<'_> {
             target: Some(target),
             colocation: Some(index),
             factor: factor_of(score),
-            nonnegative: self.cluster[target].kind() == Kind::Clone,
+            nonnegative: self.cluster[target].kind() == ResourceKind::Clone,
             follows_primaries: false,
             needs_usable_node: true,
             next_contributor: None,
@@ -449,7 +451,7 @@ impl Assigner<'_> {
         if let Some(nodes) = walk.nodes {
             self.cluster[target].allowed = nodes;
             self.because_of_colocation(index);
-            self.cluster.settle(target);
+            self.cluster.record_score_changes(target);
         }
     }
 
@@ -499,7 +501,7 @@ impl Assigner<'_> {
     pub(super) fn because_of_colocation(&mut self, index: ColocationIdx) {
         if self.cluster.reasons.is_some() {
             let cause = colocation_cause(self.cluster, self.colocations, index);
-            self.cluster.because(|_| cause);
+            self.cluster.set_cause(|_| cause);
         }
     }
 }

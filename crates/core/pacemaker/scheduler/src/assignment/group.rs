@@ -23,10 +23,10 @@ impl Assigner<'_> {
             return None;
         }
         let Some(first) = self.cluster[rsc].children.first().copied() else {
-            self.cluster[rsc].flags.clear(RscFlags::UNASSIGNED);
+            self.cluster[rsc].flags.remove(RscFlags::UNASSIGNED);
             return None;
         };
-        self.cluster[rsc].flags.set(RscFlags::ASSIGNING);
+        self.cluster[rsc].flags.insert(RscFlags::ASSIGNING);
         self.cluster[rsc].role = self.cluster[first].role;
         self.score_log.record_scores(self.cluster, rsc, "pcmk__group_assign");
         let mut assigned = None;
@@ -39,7 +39,7 @@ impl Assigner<'_> {
         }
         self.group_tail = None;
         self.cluster[rsc].next_role = self.cluster[first].next_role;
-        self.cluster[rsc].flags.clear(RscFlags::ASSIGNING | RscFlags::UNASSIGNED);
+        self.cluster[rsc].flags.remove(RscFlags::ASSIGNING | RscFlags::UNASSIGNED);
         assigned.filter(|_| is_colocated_group(self.cluster, rsc))
     }
 
@@ -100,11 +100,11 @@ impl Assigner<'_> {
         if self.cluster[group].is(RscFlags::UPDATING_NODES) {
             return;
         }
-        self.cluster[group].flags.set(RscFlags::UPDATING_NODES);
+        self.cluster[group].flags.insert(RscFlags::UPDATING_NODES);
         let children = &self.cluster[group].children;
         let member = if walk.nodes.is_none() { children.last() } else { children.first() };
         let Some(member) = member.copied() else { return };
         self.add_colocated_scores(member, walk);
-        self.cluster[group].flags.clear(RscFlags::UPDATING_NODES);
+        self.cluster[group].flags.remove(RscFlags::UPDATING_NODES);
     }
 }

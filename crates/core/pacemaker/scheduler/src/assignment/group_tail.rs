@@ -57,9 +57,9 @@ impl Assigner<'_> {
         let tail = self.group_tail.as_ref()?;
         let (sums, mut nodes) = (tail.sums.get(&member)?, walk.nodes.clone()?);
         // A walk stops at the member that would leave no usable node.
-        nodes.iter().find(|(node, entry)| entry.score >= 0 && sums[node.at()].is_some())?;
+        nodes.iter().find(|(node, entry)| entry.score >= 0 && sums[node.index()].is_some())?;
         for (node, entry) in nodes.iter_mut() {
-            let sum = sums[node.at()].filter(|_| entry.score > -INFINITY);
+            let sum = sums[node.index()].filter(|_| entry.score > -INFINITY);
             let total = sum.map(|sum| i32::try_from(sum + i64::from(entry.score)));
             entry.score = total.map_or(-INFINITY, |total| total.unwrap_or(INFINITY).min(INFINITY));
         }
@@ -100,7 +100,7 @@ impl Assigner<'_> {
                 INFINITY.. => 2 * INFINITY,
                 score => score,
             };
-            sums[node.at()] = later[node.at()].map(|sum| sum + i64::from(score));
+            sums[node.index()] = later[node.index()].map(|sum| sum + i64::from(score));
         }
         Some(sums)
     }

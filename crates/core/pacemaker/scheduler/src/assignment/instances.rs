@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
-use sched_model::node_table::{Entry, NodeTable};
+use sched_model::node_table::{AllowedNode, NodeTable};
 use sched_model::{NodeIdx, RscFlags, RscIdx};
 
 use super::Assigner;
@@ -35,8 +35,8 @@ impl Assigner<'_> {
                     entry.score = -INFINITY;
                     let cause = self.cluster.reasons.is_some();
                     let cause = cause.then(|| no_instance_cause(self.cluster, instance, node));
-                    self.cluster.because(|_| cause.unwrap_or_default());
-                    self.cluster.entered(rsc, node, -INFINITY);
+                    self.cluster.set_cause(|_| cause.unwrap_or_default());
+                    self.cluster.record_score_added(rsc, node, -INFINITY);
                 }
             }
         }
@@ -102,7 +102,7 @@ impl Assigner<'_> {
             let mut table = NodeTable::default();
             table.insert(
                 node,
-                Entry::scored(self.cluster[node].score, self.cluster[node].discovery),
+                AllowedNode::new(self.cluster[node].score, self.cluster[node].discovery),
             );
             let table = self.add_instance_colocations(rsc, table);
             table.get(node).map_or(0, |entry| entry.score)
@@ -154,7 +154,7 @@ impl Assigner<'_> {
 
     /// Saves the allowed nodes and the ledger position of a resource and its children.
     fn save_scores(&self, rsc: RscIdx, into: &mut Vec<(RscIdx, NodeTable, usize)>) {
-        into.push((rsc, self.cluster[rsc].allowed.clone(), self.cluster.mark(rsc)));
+        into.push((rsc, self.cluster[rsc].allowed.clone(), self.cluster.score_checkpoint(rsc)));
         for child in &self.cluster[rsc].children {
             self.save_scores(*child, into);
         }
@@ -173,7 +173,7 @@ impl Assigner<'_> {
     ) -> bool {
         let entry = self.cluster[instance].allowed.get(current);
         // [SCHED-43] Colocations may outweigh a negative score, as they would for a new instance.
-        let may_recover = |entry: &Entry| {
+        let may_recover = |entry: &AllowedNode| {
             self.cluster.verdict.is_planned
                 && entry.score > -INFINITY
                 && !mutant::active("SCHED-43/remove")
@@ -185,8 +185,9 @@ impl Assigner<'_> {
         let mut saved = Vec::new();
         self.save_scores(instance, &mut saved);
         let parent = self.cluster[instance].parent;
-        let saved_parent =
-            parent.map(|parent| (self.cluster[parent].allowed.clone(), self.cluster.mark(parent)));
+        let saved_parent = parent.map(|parent| {
+            (self.cluster[parent].allowed.clone(), self.cluster.score_checkpoint(parent))
+        });
         let mut chosen = None;
         let mut reserved = 0;
         while reserved < available {
@@ -196,10 +197,10 @@ impl Assigner<'_> {
             }
             for (rsc, table, mark) in &saved {
                 self.cluster[*rsc].allowed.clone_from(table);
-                self.cluster.take_back(*rsc, *mark);
+                self.cluster.rollback_score_history(*rsc, *mark);
             }
             if chosen.is_none() {
-                self.cluster[instance].flags.set(RscFlags::UNASSIGNED);
+                self.cluster[instance].flags.insert(RscFlags::UNASSIGNED);
                 break;
             }
             // A better node exists. Leave it counted as reserved for another instance, and retry.
@@ -209,7 +210,7 @@ impl Assigner<'_> {
         }
         if let (Some(parent), Some((saved, mark))) = (parent, saved_parent) {
             self.cluster[parent].allowed = saved;
-            self.cluster.take_back(parent, mark);
+            self.cluster.rollback_score_history(parent, mark);
         }
         if chosen.is_none() {
             return false;
@@ -272,7 +273,7 @@ impl Assigner<'_> {
                 continue;
             }
             if assigned >= max {
-                self.cluster.because(|cluster| causes::instance_limit(cluster, collective));
+                self.cluster.set_cause(|cluster| causes::instance_limit(cluster, collective));
                 self.cluster.add_score_everywhere(instance, -INFINITY);
             } else if self.assign_instance(instance, None, per_node).is_some() {
                 assigned += 1;

@@ -4,7 +4,9 @@ use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
-use sched_model::{Cluster, Kind, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence};
+use sched_model::{
+    Cluster, LocationKind, NodeIdx, OrderingFlags, ResourceKind, Role, RscFlags, RscIdx,
+};
 
 use super::Assigner;
 use crate::common::nodes::preferred_nodes;
@@ -22,7 +24,7 @@ impl Assigner<'_> {
         let prerequisites = self.interleaved_prerequisites(clone);
         instances.sort_by_cached_key(|instance| {
             is_fully_managed(self.cluster, *instance)
-                && self.cluster.location(*instance, Whence::Assigned).is_some_and(|node| {
+                && self.cluster.location(*instance, LocationKind::Assigned).is_some_and(|node| {
                     prerequisites.iter().any(|first| self.will_be_absent(*first, node))
                         || missing_partner(
                             self.cluster,
@@ -58,8 +60,8 @@ impl Assigner<'_> {
             }
             for order in self.orderings.iter().filter(|order| order.then.rsc == Some(then)) {
                 if let Some(first) = order.first.rsc
-                    && self.cluster[first].kind() == Kind::Clone
-                    && order.relation.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
+                    && self.cluster[first].kind() == ResourceKind::Clone
+                    && order.relation.contains(OrderingFlags::UNRUNNABLE_FIRST_BLOCKS)
                     && matches!(order.then.task.as_ref(), Some(Task::Start | Task::Promote))
                     && !found.contains(&first)
                 {
@@ -74,7 +76,7 @@ impl Assigner<'_> {
     /// bans are known.
     fn will_be_absent(&self, clone: RscIdx, node: NodeIdx) -> bool {
         if !self.cluster[clone].is(RscFlags::UNASSIGNED) {
-            return !self.cluster.locations(clone, Whence::Assigned).contains(&node);
+            return !self.cluster.locations(clone, LocationKind::Assigned).contains(&node);
         }
         self.cluster[clone].allowed.get(node).is_none_or(|entry| entry.score <= -INFINITY)
             && is_fully_managed(self.cluster, clone)
@@ -90,7 +92,7 @@ impl Assigner<'_> {
             !colocations.iter().any(|index| self.excludes(&self.colocations[*index], node))
         };
         if !self.cluster[dependent].is(RscFlags::UNASSIGNED)
-            || self.cluster.location(best, Whence::Assigned).is_some_and(is_permitted)
+            || self.cluster.location(best, LocationKind::Assigned).is_some_and(is_permitted)
             || mutant::active("SCHED-23/remove")
         {
             return Some(best);
@@ -122,9 +124,9 @@ impl Assigner<'_> {
         let matches =
             |rsc: &RscIdx| instance_matches(self.cluster, *rsc, node, primary_role, false);
         let is_there = match self.cluster[primary].kind() {
-            Kind::Primitive | Kind::Group => matches(&primary),
-            Kind::Clone => self.cluster[primary].children.iter().any(matches),
-            Kind::Bundle => return false,
+            ResourceKind::Primitive | ResourceKind::Group => matches(&primary),
+            ResourceKind::Clone => self.cluster[primary].children.iter().any(matches),
+            ResourceKind::Bundle => return false,
         };
         is_there != (score > 0)
     }
@@ -143,8 +145,10 @@ fn partners(
     let is_interleaved = is_true(cluster[clone].meta("interleave"));
     let orders = if is_interleaved { orderings.as_slice() } else { &[] };
     orders.iter().filter_map(move |order| {
-        let first =
-            order.first.rsc.filter(|it| *it != clone && cluster[*it].kind() == Kind::Clone)?;
+        let first = order
+            .first
+            .rsc
+            .filter(|it| *it != clone && cluster[*it].kind() == ResourceKind::Clone)?;
         let role = match order.first.task.as_ref()? {
             Task::Start | Task::Running => Role::Started,
             Task::Promote | Task::Promoted => Role::Promoted,
@@ -152,8 +156,8 @@ fn partners(
         };
         let binds = order.then.rsc == Some(clone)
             && order.then.task.as_ref() == Some(task)
-            && (order.relation.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
-                || order.relation.has(Relation::ASYMMETRIC) && counts_one_way);
+            && (order.relation.contains(OrderingFlags::UNRUNNABLE_FIRST_BLOCKS)
+                || order.relation.contains(OrderingFlags::ASYMMETRIC) && counts_one_way);
         binds.then_some((first, role))
     })
 }
@@ -172,7 +176,7 @@ pub(crate) fn missing_partner(
     });
     partners(cluster, orderings, clone, task, is_promoted).find(|&(first, role)| {
         let serves = |instance: &RscIdx| {
-            cluster.location(*instance, Whence::Assigned) == Some(node)
+            cluster.location(*instance, LocationKind::Assigned) == Some(node)
                 && (role != Role::Promoted || cluster.state(*instance, false) == role)
         };
         !cluster[first].is(RscFlags::UNASSIGNED) && !cluster[first].children.iter().any(serves)

@@ -22,9 +22,9 @@ use std::collections::BTreeSet;
 
 use pcmk_types::score::INFINITY;
 use sched_model::node_table::NodeTable;
-use sched_model::options::Placement;
+use sched_model::options::PlacementStrategy;
 use sched_model::sort::merge_sort;
-use sched_model::{Cluster, Kind, NodeIdx, RscFlags, RscIdx};
+use sched_model::{Cluster, NodeIdx, ResourceKind, RscFlags, RscIdx};
 
 use self::colocation::ScoreWalk;
 use self::group_tail::GroupTail;
@@ -83,22 +83,22 @@ struct Assigner<'a> {
 impl Assigner<'_> {
     /// Assigns remote connections first, because they decide which remote nodes are available.
     fn assign_all(&mut self) {
-        if self.cluster.options.placement != Placement::Default {
+        if self.cluster.options.placement != PlacementStrategy::Default {
             self.sort_resources();
         }
         self.score_log.record_capacities(self.cluster, "Original");
         if self.cluster.have_remote_nodes {
-            for rsc in self.cluster.top.clone() {
-                if self.cluster[rsc].is_remote_node {
+            for rsc in self.cluster.top_level.clone() {
+                if self.cluster[rsc].is_remote_connection {
                     let target = self.cluster[rsc].partial_target;
                     self.assign(rsc, target, true);
                 }
             }
         }
-        let mut in_order = self.cluster.top.clone();
+        let mut in_order = self.cluster.top_level.clone();
         in_order.sort_by_key(|rsc| self.deferred.contains(rsc));
         for rsc in in_order {
-            if !self.cluster[rsc].is_remote_node {
+            if !self.cluster[rsc].is_remote_connection {
                 self.assign(rsc, None, true);
             }
         }
@@ -111,8 +111,8 @@ impl Assigner<'_> {
         let nodes = merge_sort(&order, &mut |a, b| {
             compare_nodes(self.cluster, a, b, &|node| self.cluster[node].score, None)
         });
-        let top = self.cluster.top.clone();
-        self.cluster.top = merge_sort(&top, &mut |a, b| self.compare_resources(a, b, &nodes));
+        let top = self.cluster.top_level.clone();
+        self.cluster.top_level = merge_sort(&top, &mut |a, b| self.compare_resources(a, b, &nodes));
     }
 
     /// Orders by priority, then by the score on the current node, then by the scores on `nodes`.
@@ -151,10 +151,10 @@ impl Assigner<'_> {
         stop_if_fail: bool,
     ) -> Option<NodeIdx> {
         match self.cluster[rsc].kind() {
-            Kind::Primitive => self.assign_primitive(rsc, prefer, stop_if_fail),
-            Kind::Group => self.assign_group(rsc, prefer, stop_if_fail),
-            Kind::Clone => self.assign_clone(rsc, prefer, stop_if_fail),
-            Kind::Bundle => self.assign_bundle(rsc, prefer, stop_if_fail),
+            ResourceKind::Primitive => self.assign_primitive(rsc, prefer, stop_if_fail),
+            ResourceKind::Group => self.assign_group(rsc, prefer, stop_if_fail),
+            ResourceKind::Clone => self.assign_clone(rsc, prefer, stop_if_fail),
+            ResourceKind::Bundle => self.assign_bundle(rsc, prefer, stop_if_fail),
         }
     }
 
@@ -167,7 +167,7 @@ impl Assigner<'_> {
         colocation: ColocationIdx,
     ) -> i32 {
         match self.cluster[dependent].kind() {
-            Kind::Group => self.colocate_group_with(dependent, primary, colocation),
+            ResourceKind::Group => self.colocate_group_with(dependent, primary, colocation),
             _ => self.colocate_with_primary(dependent, primary, colocation),
         }
     }
@@ -180,10 +180,10 @@ impl Assigner<'_> {
         colocation: ColocationIdx,
     ) -> i32 {
         match self.cluster[primary].kind() {
-            Kind::Primitive => self.colocate_primitives(dependent, primary, colocation),
-            Kind::Group => self.colocate_with_group(dependent, primary, colocation),
-            Kind::Clone => self.colocate_with_clone(dependent, primary, colocation),
-            Kind::Bundle => self.colocate_with_bundle(dependent, primary, colocation),
+            ResourceKind::Primitive => self.colocate_primitives(dependent, primary, colocation),
+            ResourceKind::Group => self.colocate_with_group(dependent, primary, colocation),
+            ResourceKind::Clone => self.colocate_with_clone(dependent, primary, colocation),
+            ResourceKind::Bundle => self.colocate_with_bundle(dependent, primary, colocation),
         }
     }
 

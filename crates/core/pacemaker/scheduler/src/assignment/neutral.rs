@@ -4,7 +4,7 @@
 //! chain would walk the rest of it. Testing for that case first is much cheaper than the walk.
 
 use sched_model::node_table::NodeTable;
-use sched_model::{Kind, NodeIdx, RscIdx};
+use sched_model::{NodeIdx, ResourceKind, RscIdx};
 
 use super::Assigner;
 use super::colocation::ScoreWalk;
@@ -39,7 +39,7 @@ impl Assigner<'_> {
         let mut waiting = vec![source];
         let mut seen = vec![0_u64; self.cluster.resources.len().div_ceil(64)];
         while let Some(rsc) = waiting.pop() {
-            let (word, bit) = (&mut seen[rsc.at() / 64], 1 << (rsc.at() % 64));
+            let (word, bit) = (&mut seen[rsc.index() / 64], 1 << (rsc.index() % 64));
             if *word & bit != 0 {
                 continue;
             }
@@ -61,7 +61,7 @@ impl Assigner<'_> {
     /// Whether a resource is a top-level primitive with a score of 0 on all these nodes.
     fn is_indifferent(&self, rsc: RscIdx, nodes: &[NodeIdx]) -> bool {
         let resource = &self.cluster[rsc];
-        resource.kind() == Kind::Primitive
+        resource.kind() == ResourceKind::Primitive
             && resource.parent.is_none()
             && nodes.iter().all(|node| resource.allowed.get(*node).is_some_and(|e| e.score == 0))
     }

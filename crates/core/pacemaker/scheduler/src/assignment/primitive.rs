@@ -4,9 +4,9 @@ use cib_status::Held;
 use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
-use sched_model::failcount::Counting;
+use sched_model::failcount::FailCountOptions;
 use sched_model::reasons::Cause;
-use sched_model::role::NoQuorum;
+use sched_model::role::NoQuorumPolicy;
 use sched_model::{ActionFlags, Cluster, NodeIdx, Role, RscFlags, RscIdx};
 
 use super::Assigner;
@@ -35,36 +35,36 @@ impl Assigner<'_> {
         if self.cluster[rsc].is(RscFlags::ASSIGNING) {
             return None;
         }
-        self.cluster[rsc].flags.set(RscFlags::ASSIGNING);
+        self.cluster[rsc].flags.insert(RscFlags::ASSIGNING);
         self.apply_lasting_colocations(rsc);
         self.limit_role(rsc);
         self.score_log.record_scores(self.cluster, rsc, "pcmk__primitive_assign");
-        if self.cluster.options.fencing && !self.cluster.options.have_fencing {
-            self.cluster[rsc].flags.clear(RscFlags::MANAGED);
+        if self.cluster.options.fencing_enabled && !self.cluster.options.has_fence_device {
+            self.cluster[rsc].flags.remove(RscFlags::MANAGED);
         }
         if !self.cluster[rsc].is(RscFlags::MANAGED) {
             self.cluster[rsc].next_role = self.cluster[rsc].role;
             let node = self.cluster.current_node(rsc);
             let score = node.map_or(0, |node| self.cluster[node].score);
             if node.is_none() {
-                self.cluster.because(|cluster| causes::unmanaged(cluster, rsc));
-                self.cluster.refuse(rsc);
+                self.cluster.set_cause(|cluster| causes::unmanaged(cluster, rsc));
+                self.cluster.record_blocker(rsc);
             }
             self.assign_to(rsc, node.map(|node| (node, score)), true, stop_if_fail);
         } else if self.cluster.options.stop_all {
-            self.cluster.because(causes::stop_all);
-            self.cluster.refuse(rsc);
+            self.cluster.set_cause(causes::stop_all);
+            self.cluster.record_blocker(rsc);
             self.assign_to(rsc, None, true, stop_if_fail);
         } else if let Some(cause) = self.connection_hold(rsc) {
-            self.cluster.because(|_| cause);
-            self.cluster.refuse(rsc);
+            self.cluster.set_cause(|_| cause);
+            self.cluster.record_blocker(rsc);
             self.assign_to(rsc, None, true, stop_if_fail);
         } else {
             self.assign_best(rsc, prefer, stop_if_fail);
         }
         log_assignment(self.cluster, rsc, stop_if_fail);
-        self.cluster[rsc].flags.clear(RscFlags::ASSIGNING);
-        if self.cluster[rsc].is_remote_node {
+        self.cluster[rsc].flags.remove(RscFlags::ASSIGNING);
+        if self.cluster[rsc].is_remote_connection {
             self.update_remote_node(rsc);
         }
         self.cluster[rsc].assigned_node()
@@ -108,15 +108,15 @@ impl Assigner<'_> {
         if score.abs() < INFINITY && self.ban_full_nodes(rsc) {
             saved_scores = optional.then(|| self.cluster[rsc].allowed.clone());
         }
-        let mark = self.cluster.mark(rsc);
+        let mark = self.cluster.score_checkpoint(rsc);
         self.apply_colocation(rsc, primary, index);
         self.because_of_colocation(index);
-        self.cluster.settle(rsc);
+        self.cluster.record_score_changes(rsc);
         if let Some(saved_scores) = saved_scores
             && !any_usable(self.cluster, &self.cluster[rsc].allowed)
         {
             self.cluster[rsc].allowed = saved_scores;
-            self.cluster.take_back(rsc, mark);
+            self.cluster.rollback_score_history(rsc, mark);
             self.cluster.reports.info("apply_this_with", || {
                 let (rsc, primary) = (&self.cluster[rsc].id, &self.cluster[primary].id);
                 format!(
@@ -132,13 +132,13 @@ impl Assigner<'_> {
     fn limit_role(&mut self, rsc: RscIdx) {
         let (role, next_role) = (self.cluster[rsc].role, self.cluster[rsc].next_role);
         if next_role == Role::Stopped {
-            self.cluster.because(|cluster| causes::stopped(cluster, rsc));
+            self.cluster.set_cause(|cluster| causes::stopped(cluster, rsc));
             self.cluster.add_score_everywhere(rsc, -INFINITY);
         } else if next_role > role
             && !self.cluster.quorate
-            && self.cluster.options.no_quorum == NoQuorum::Freeze
+            && self.cluster.options.no_quorum == NoQuorumPolicy::Freeze
         {
-            self.cluster.reports.log_notice("pcmk__primitive_assign", || {
+            self.cluster.reports.daemon_notice("pcmk__primitive_assign", || {
                 let (id, from, to) = (&self.cluster[rsc].id, role.text(), next_role.text());
                 format!(
                     "Resource {id} cannot be elevated from {from} to {to} due to \
@@ -227,11 +227,11 @@ impl Assigner<'_> {
         }
         let changed = self.cluster[rsc].assigned_node() != node.map(|(node, _)| node);
         unassign(self.cluster, rsc);
-        self.cluster[rsc].flags.clear(RscFlags::UNASSIGNED);
+        self.cluster[rsc].flags.remove(RscFlags::UNASSIGNED);
         match node {
             Some((node, score)) => {
                 self.cluster[rsc].assigned = Some((node, score));
-                self.cluster[node].placed += 1;
+                self.cluster[node].assigned_count += 1;
                 consume_capacity(self.cluster, node, rsc);
                 self.score_log.record_utilization(self.cluster, rsc, node);
             }
@@ -252,7 +252,7 @@ impl Assigner<'_> {
         let is_expected = will_run && !self.may_fail_to_connect(rsc, node);
         // [SCHED-54] A connection that keeps failing must not displace other resources.
         if let Some(host) = self.cluster[rsc].assigned_node().filter(|_| will_run && !is_expected) {
-            self.cluster[host].placed = self.cluster[host].placed.saturating_sub(1);
+            self.cluster[host].assigned_count = self.cluster[host].assigned_count.saturating_sub(1);
         }
         let node = &mut self.cluster[node];
         if will_run {
@@ -275,7 +275,8 @@ impl Assigner<'_> {
         let mut hosts = self.cluster.node_order.clone().into_iter();
         self.cluster[node].remote_was_fenced
             || hosts.any(|host| {
-                self.cluster.failures(host, connection, Counting::default(), None).count > 0
+                self.cluster.fail_count(host, connection, FailCountOptions::default(), None).count
+                    > 0
             })
     }
 
@@ -295,14 +296,14 @@ fn adjust_actions_of_stopped(cluster: &mut Cluster, rsc: RscIdx) {
     for action in cluster[rsc].actions.clone() {
         let action = &mut cluster.actions[action];
         match action.task {
-            Task::Stop => action.flags.clear(ActionFlags::OPTIONAL),
-            Task::Start => action.flags.clear(ActionFlags::RUNNABLE),
+            Task::Stop => action.flags.remove(ActionFlags::OPTIONAL),
+            Task::Start => action.flags.remove(ActionFlags::RUNNABLE),
             // [SCHED-22] A demotion waits for the cancellation of the promoted role's monitor.
             Task::Cancel if !action.after.is_empty() && !mutant::active("SCHED-22/remove") => {}
             _ => {
                 let recurs = action.meta("interval").is_some_and(|interval| interval != "0");
                 if recurs && action.expected_rc != Some("7") {
-                    action.flags.clear(ActionFlags::RUNNABLE);
+                    action.flags.remove(ActionFlags::RUNNABLE);
                 }
             }
         }
@@ -311,13 +312,13 @@ fn adjust_actions_of_stopped(cluster: &mut Cluster, rsc: RscIdx) {
 
 /// Undoes the assignment of a resource and its children, and releases their capacity.
 pub(super) fn unassign(cluster: &mut Cluster, rsc: RscIdx) {
-    cluster[rsc].flags.set(RscFlags::UNASSIGNED);
+    cluster[rsc].flags.insert(RscFlags::UNASSIGNED);
     if !cluster[rsc].children.is_empty() {
         for child in cluster[rsc].children.clone() {
             unassign(cluster, child);
         }
     } else if let Some((node, _)) = cluster[rsc].assigned.take() {
-        cluster[node].placed = cluster[node].placed.saturating_sub(1);
+        cluster[node].assigned_count = cluster[node].assigned_count.saturating_sub(1);
         release_capacity(cluster, node, rsc);
     }
 }
@@ -334,7 +335,7 @@ pub(crate) fn force_stop(cluster: &mut Cluster, rsc: RscIdx) -> bool {
     }
     let changed = cluster[rsc].assigned.is_some();
     unassign(cluster, rsc);
-    cluster[rsc].flags.clear(RscFlags::UNASSIGNED);
+    cluster[rsc].flags.remove(RscFlags::UNASSIGNED);
     cluster[rsc].next_role = Role::Stopped;
     adjust_actions_of_stopped(cluster, rsc);
     changed

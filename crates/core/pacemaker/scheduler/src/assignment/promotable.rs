@@ -7,10 +7,10 @@ use std::cmp::Ordering;
 
 use pcmk_types::key::clone_strip;
 use pcmk_types::score::{INFINITY, add_scores};
-use sched_model::resource::Variant;
-use sched_model::role::NoQuorum;
+use sched_model::resource::VariantData;
+use sched_model::role::NoQuorumPolicy;
 use sched_model::sort::merge_sort;
-use sched_model::{NodeIdx, Role, RscFlags, RscIdx, Whence};
+use sched_model::{LocationKind, NodeIdx, Role, RscFlags, RscIdx};
 
 use super::Assigner;
 use super::colocation::same_attr_value;
@@ -44,7 +44,7 @@ impl Assigner<'_> {
 
     fn anonymous_known_on(&self, clone: RscIdx, name: &str, node: NodeIdx) -> bool {
         self.cluster[clone].children.iter().any(|child| {
-            let inside = self.cluster.in_instance(*child, name);
+            let inside = self.cluster.find_in_instance(*child, name);
             inside.is_some_and(|rsc| self.cluster[rsc].known_on.contains(node))
         })
     }
@@ -109,7 +109,7 @@ impl Assigner<'_> {
     /// Adds positive promotion scores to the instances' node scores, once per clone.
     pub(super) fn add_promotion_scores(&mut self, clone: RscIdx) {
         match &mut self.cluster[clone].variant {
-            Variant::Clone(data) if !data.promotion_added => data.promotion_added = true,
+            VariantData::Clone(data) if !data.promotion_added => data.promotion_added = true,
             _ => return,
         }
         for child in self.cluster[clone].children.clone() {
@@ -123,8 +123,8 @@ impl Assigner<'_> {
                     && let Some(entry) = resource.allowed.get_mut(node)
                 {
                     entry.score = add_scores(entry.score, score);
-                    self.cluster.because(|cluster| causes::promotion(cluster, child));
-                    self.cluster.entered(child, node, score);
+                    self.cluster.set_cause(|cluster| causes::promotion(cluster, child));
+                    self.cluster.record_score_added(child, node, score);
                 }
                 let resource = &mut self.cluster[child];
                 resource.priority = resource.priority.max(score);
@@ -157,7 +157,7 @@ impl Assigner<'_> {
         if self.cluster.state(instance, true) == Role::Started {
             self.mark_unpromoted(instance);
         }
-        let Some(chosen) = self.cluster.location(instance, Whence::Assigned) else { return };
+        let Some(chosen) = self.cluster.location(instance, LocationKind::Assigned) else { return };
         let next_role = self.cluster.state(instance, false);
         match next_role {
             Role::Started | Role::Unknown => {
@@ -175,7 +175,7 @@ impl Assigner<'_> {
             let primary = self.colocations[index].primary;
             self.apply_colocation(instance, primary, index);
             self.because_of_colocation(index);
-            self.cluster.settle_tree(instance);
+            self.cluster.record_score_changes_recursive(instance);
         }
         let resource = &mut self.cluster[instance];
         resource.sort_index = resource.priority;
@@ -214,22 +214,22 @@ impl Assigner<'_> {
     /// the dependents of the promoted role. It does so once per clone.
     fn sort_promotable(&mut self, clone: RscIdx) {
         match &mut self.cluster[clone].variant {
-            Variant::Clone(data) if !data.promotion_constrained => {
+            VariantData::Clone(data) if !data.promotion_constrained => {
                 data.promotion_constrained = true;
             }
             _ => return,
         }
-        self.cluster[clone].flags.set(RscFlags::UPDATING_NODES);
+        self.cluster[clone].flags.insert(RscFlags::UPDATING_NODES);
         for child in self.cluster[clone].children.clone() {
             let index = self.cluster[child].sort_index;
-            let chosen = self.cluster.location(child, Whence::Assigned);
+            let chosen = self.cluster.location(child, LocationKind::Assigned);
             if index >= 0
                 && let Some(chosen) = chosen
                 && let Some(entry) = self.cluster[clone].allowed.get_mut(chosen)
             {
                 entry.score = add_scores(index, entry.score);
-                self.cluster.because(|cluster| causes::promotion(cluster, child));
-                self.cluster.entered(clone, chosen, index);
+                self.cluster.set_cause(|cluster| causes::promotion(cluster, child));
+                self.cluster.record_score_added(clone, chosen, index);
             }
         }
         for index in self.with_this(clone) {
@@ -239,7 +239,7 @@ impl Assigner<'_> {
                 let table = self.add_scores_to_table(table, clone, dependent, index, true, true);
                 self.cluster[clone].allowed = table;
                 self.because_of_colocation(index);
-                self.cluster.settle(clone);
+                self.cluster.record_score_changes(clone);
             }
         }
         self.require_promotion_tickets(clone);
@@ -249,11 +249,11 @@ impl Assigner<'_> {
         let children = self.cluster[clone].children.clone();
         let sorted = merge_sort(&children, &mut |a, b| self.compare_promotable(a, b));
         self.cluster[clone].children = sorted;
-        self.cluster[clone].flags.clear(RscFlags::UPDATING_NODES);
+        self.cluster[clone].flags.remove(RscFlags::UPDATING_NODES);
     }
 
     fn set_sort_index(&mut self, child: RscIdx, clone: RscIdx) {
-        let chosen = self.cluster.location(child, Whence::Assigned);
+        let chosen = self.cluster.location(child, LocationKind::Assigned);
         let resource = &self.cluster[child];
         let index = if !resource.is(RscFlags::MANAGED) && resource.next_role == Role::Promoted {
             INFINITY
@@ -290,9 +290,9 @@ impl Assigner<'_> {
         };
         let frozen = self.cluster[instance].role < Role::Promoted
             && !self.cluster.quorate
-            && self.cluster.options.no_quorum == NoQuorum::Freeze;
+            && self.cluster.options.no_quorum == NoQuorumPolicy::Freeze;
         if frozen && chosen.is_some() {
-            self.cluster.reports.log_notice("set_instance_role", || {
+            self.cluster.reports.daemon_notice("set_instance_role", || {
                 format!(
                     "Clone instance {} cannot be promoted without quorum",
                     self.cluster[instance].id
@@ -322,11 +322,11 @@ impl Assigner<'_> {
         if resource.children.iter().any(|child| self.promotion_node(*child).is_none()) {
             return None;
         }
-        let node = self.cluster.location(rsc, Whence::Assigned)?;
+        let node = self.cluster.location(rsc, LocationKind::Assigned)?;
         let managed = resource.is(RscFlags::MANAGED);
         if managed {
             let host_assigned = self.cluster.guest_container(node).is_none_or(|container| {
-                self.cluster.location(container, Whence::Assigned).is_some()
+                self.cluster.location(container, LocationKind::Assigned).is_some()
             });
             if resource.priority < 0 || !self.cluster.is_available(node) || !host_assigned {
                 return None;
@@ -341,7 +341,7 @@ impl Assigner<'_> {
     }
 
     fn set_next_unpromoted(&mut self, rsc: RscIdx) {
-        let stopped = self.cluster.locations(rsc, Whence::Assigned).is_empty();
+        let stopped = self.cluster.locations(rsc, LocationKind::Assigned).is_empty();
         self.cluster[rsc].next_role = if stopped { Role::Stopped } else { Role::Unpromoted };
         for child in self.cluster[rsc].children.clone() {
             self.set_next_unpromoted(child);
@@ -368,7 +368,9 @@ impl Assigner<'_> {
             self.colocations[index].clone();
         let mut affected = Vec::new();
         for instance in self.cluster[clone].children.clone() {
-            let Some(node) = self.cluster.location(instance, Whence::Assigned) else { continue };
+            let Some(node) = self.cluster.location(instance, LocationKind::Assigned) else {
+                continue;
+            };
             if self.cluster.state(instance, false) != primary_role {
                 continue;
             }
@@ -388,7 +390,7 @@ impl Assigner<'_> {
                 }
                 self.cluster[dependent].allowed = allowed;
                 self.because_of_colocation(index);
-                self.cluster.settle(dependent);
+                self.cluster.record_score_changes(dependent);
             }
             let node_score = self.assigned_score(instance);
             affected.insert(0, (node, node_score));
@@ -397,7 +399,7 @@ impl Assigner<'_> {
         {
             self.intersect_nodes(dependent, &affected, true);
             self.because_of_colocation(index);
-            self.cluster.settle(dependent);
+            self.cluster.record_score_changes(dependent);
         }
     }
 
@@ -443,7 +445,7 @@ impl Assigner<'_> {
         if colocation.is_by_node() {
             return compatible_instance(self.cluster, dependent, clone, role, false).is_some();
         }
-        let candidates = match self.cluster.location(dependent, Whence::Assigned) {
+        let candidates = match self.cluster.location(dependent, LocationKind::Assigned) {
             Some(node) => vec![node],
             None => self.cluster[dependent].allowed.nodes(),
         };
@@ -461,7 +463,7 @@ impl Assigner<'_> {
         for need in needs.iter().filter(|need| need.role == Role::Promoted) {
             let ticket = self.cluster.tickets.get(&need.ticket);
             if ticket.is_none_or(|ticket| !ticket.granted || ticket.standby) {
-                self.cluster.because(|cluster| ticket_cause(cluster, need));
+                self.cluster.set_cause(|cluster| ticket_cause(cluster, need));
                 self.cluster.add_score_everywhere(clone, -INFINITY);
             }
         }

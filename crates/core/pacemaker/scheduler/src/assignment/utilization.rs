@@ -5,8 +5,8 @@ use std::sync::Arc;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
 use sched_model::node::Capacity;
-use sched_model::options::Placement;
-use sched_model::{Cluster, Kind, NodeIdx, RscFlags, RscIdx};
+use sched_model::options::PlacementStrategy;
+use sched_model::{Cluster, NodeIdx, ResourceKind, RscFlags, RscIdx};
 
 use super::Assigner;
 use crate::causes;
@@ -36,8 +36,8 @@ impl Assigner<'_> {
     /// then not rule out all the others. Returns whether there were such nodes.
     pub(super) fn ban_full_nodes(&mut self, rsc: RscIdx) -> bool {
         let is_skipped = mutant::active("SCHED-43/remove") || mutant::active("SCHED-43/weaken");
-        let applies =
-            self.cluster.options.placement != Placement::Default && self.cluster.verdict.is_planned;
+        let applies = self.cluster.options.placement != PlacementStrategy::Default
+            && self.cluster.verdict.is_planned;
         if !applies || !self.cluster[rsc].is(RscFlags::MANAGED) || is_skipped {
             return false;
         }
@@ -46,7 +46,7 @@ impl Assigner<'_> {
         let full = usable.map(|(node, _)| node).filter(|node| !self.has_capacity(*node, &needed));
         let full: Vec<_> = full.collect();
         for &node in &full {
-            self.cluster.because(|cluster| causes::capacity(cluster, rsc, node, &needed));
+            self.cluster.set_cause(|cluster| causes::capacity(cluster, rsc, node, &needed));
             self.cluster.add_score(rsc, node, -INFINITY);
         }
         !full.is_empty()
@@ -56,7 +56,7 @@ impl Assigner<'_> {
     /// no node can, only the resource's own needs count, and the node with the most free capacity
     /// is returned as the preferred one.
     pub(super) fn ban_insufficient_capacity(&mut self, rsc: RscIdx) -> Option<NodeIdx> {
-        if self.cluster.options.placement == Placement::Default {
+        if self.cluster.options.placement == PlacementStrategy::Default {
             return None;
         }
         let mut colocated = Vec::new();
@@ -89,7 +89,7 @@ impl Assigner<'_> {
         let needed = if any_capable { needed } else { self.cluster[rsc].utilization.clone() };
         for node in usable {
             if !self.has_capacity(node, &needed) {
-                self.cluster.because(|cluster| causes::capacity(cluster, rsc, node, &needed));
+                self.cluster.set_cause(|cluster| causes::capacity(cluster, rsc, node, &needed));
                 self.cluster.add_score(rsc, node, -INFINITY);
             }
         }
@@ -104,11 +104,11 @@ impl Assigner<'_> {
         }
         let children = &self.cluster[rsc].children;
         match self.cluster[rsc].kind() {
-            Kind::Primitive => add_capacity(sum, &self.cluster[rsc].utilization),
-            Kind::Group => {
+            ResourceKind::Primitive => add_capacity(sum, &self.cluster[rsc].utilization),
+            ResourceKind::Group => {
                 let in_clone = self.cluster[rsc]
                     .parent
-                    .is_some_and(|parent| self.cluster[parent].kind() == Kind::Clone);
+                    .is_some_and(|parent| self.cluster[parent].kind() == ResourceKind::Clone);
                 let whole = is_colocated_group(self.cluster, rsc) || in_clone;
                 let counted = if whole { children.len() } else { 1 };
                 for member in children.iter().take(counted) {
@@ -117,7 +117,7 @@ impl Assigner<'_> {
                     }
                 }
             }
-            Kind::Clone => {
+            ResourceKind::Clone => {
                 let mut existing = false;
                 for child in children {
                     if all.contains(child) {
@@ -135,7 +135,7 @@ impl Assigner<'_> {
                     self.add_utilization(*first, all, sum);
                 }
             }
-            Kind::Bundle => {
+            ResourceKind::Bundle => {
                 let first =
                     self.cluster[rsc].as_bundle().and_then(|bundle| bundle.replicas.first());
                 if let Some(first) = first {
@@ -147,10 +147,10 @@ impl Assigner<'_> {
 
     /// Collects `rsc` and all resources that mandatory colocations tie to its node.
     fn colocated_resources(&self, rsc: RscIdx, origin: RscIdx, found: &mut Vec<RscIdx>) {
-        if self.cluster[rsc].kind() == Kind::Group {
+        if self.cluster[rsc].kind() == ResourceKind::Group {
             let in_clone = self.cluster[rsc]
                 .parent
-                .is_some_and(|parent| self.cluster[parent].kind() == Kind::Clone);
+                .is_some_and(|parent| self.cluster[parent].kind() == ResourceKind::Clone);
             if is_colocated_group(self.cluster, rsc) || in_clone {
                 found.push(rsc);
                 for member in &self.cluster[rsc].children {
@@ -179,7 +179,7 @@ impl Assigner<'_> {
         for index in self.with_this(rsc) {
             let colocation = &self.colocations[index];
             let dependent = colocation.dependent;
-            let is_clone = |rsc: RscIdx| self.cluster[rsc].kind() == Kind::Clone;
+            let is_clone = |rsc: RscIdx| self.cluster[rsc].kind() == ResourceKind::Clone;
             if dependent != origin
                 && (!is_clone(rsc) || is_clone(dependent))
                 && colocation.score == INFINITY

@@ -56,7 +56,7 @@ impl WalkBudget {
             ..=-1.0 => Strengths::MANDATORY_NEGATIVE,
             _ => Strengths::OPTIONAL,
         };
-        let (walk, strengths) = &mut self.visits[rsc.at()];
+        let (walk, strengths) = &mut self.visits[rsc.index()];
         if *walk != self.current {
             (*walk, *strengths) = (self.current, Strengths::empty());
         }

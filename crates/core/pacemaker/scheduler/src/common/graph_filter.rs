@@ -4,16 +4,16 @@
 
 use pcmk_types::Task;
 use sansio::mutant;
-use sched_model::{ActionFlags, ActionIdx, Cluster, Kind, Relation, RscFlags};
+use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, ResourceKind, RscFlags};
 
 /// Relations that only order actions or show them in the graph, and never block one.
-const ORDER_ONLY: Relation = Relation::ORDERED
-    .with(Relation::THEN_IMPLIES_FIRST_GRAPHED)
-    .with(Relation::FIRST_IMPLIES_THEN_GRAPHED);
+const ORDER_ONLY: OrderingFlags = OrderingFlags::ORDERED
+    .union(OrderingFlags::THEN_IMPLIES_FIRST_GRAPHED)
+    .union(OrderingFlags::FIRST_IMPLIES_THEN_GRAPHED);
 
 /// [SCHED-29] A `Serialize` order keeps two actions from overlapping. It requires neither.
-fn is_only_serialized(relation: Relation, first_task: &Task) -> bool {
-    relation.without(ORDER_ONLY) == Relation::SERIALIZE
+fn is_only_serialized(relation: OrderingFlags, first_task: &Task) -> bool {
+    relation.difference(ORDER_ONLY) == OrderingFlags::SERIALIZE
         && !mutant::active("SCHED-29/remove")
         && !(mutant::active("SCHED-29/weaken") && *first_task == Task::Start)
 }
@@ -50,18 +50,20 @@ pub(crate) fn input_belongs_in_graph(cluster: &mut Cluster, idx: ActionIdx, inpu
         return true;
     }
     let other = &cluster.actions[related.action];
-    let relation = related.how;
+    let relation = related.relation;
     let runnable = other.is(ActionFlags::RUNNABLE);
     let migratable = other.is(ActionFlags::MIGRATABLE);
     let stops = other.key.ends_with("_stop_0");
     let blocks =
-        !relation.without(ORDER_ONLY).is_none() && !is_only_serialized(relation, &other.task);
+        !relation.difference(ORDER_ONLY).is_empty() && !is_only_serialized(relation, &other.task);
     let is_ignorable = !runnable
-        && (!blocks || relation.any(Relation::MIN_RUNNABLE | Relation::UNMIGRATABLE_THEN_BLOCKS));
+        && (!blocks
+            || relation
+                .intersects(OrderingFlags::MIN_RUNNABLE | OrderingFlags::UNMIGRATABLE_THEN_BLOCKS));
     let is_replaced_by_migration = migratable
-        && (relation.has(Relation::IF_FIRST_UNMIGRATABLE)
-            || (relation == Relation::ORDERED && stops));
-    if relation.is_none()
+        && (relation.contains(OrderingFlags::IF_FIRST_UNMIGRATABLE)
+            || (relation == OrderingFlags::ORDERED && stops));
+    if relation.is_empty()
         || is_ignorable
         || is_replaced_by_migration
         || is_abandoned_migration(cluster, idx, related.action)
@@ -70,7 +72,7 @@ pub(crate) fn input_belongs_in_graph(cluster: &mut Cluster, idx: ActionIdx, inpu
     }
     let same = |one: Option<_>, two: Option<_>| one.is_some() && one == two;
     let optional = other.is(ActionFlags::OPTIONAL);
-    if relation == Relation::IF_ON_SAME_NODE_OR_TARGET {
+    if relation == OrderingFlags::IF_ON_SAME_NODE_OR_TARGET {
         let migrates = action.task == Task::MigrateTo;
         let keep = match action.rsc {
             Some(rsc) if migrates => same(other.node, cluster[rsc].assigned_node()),
@@ -78,7 +80,7 @@ pub(crate) fn input_belongs_in_graph(cluster: &mut Cluster, idx: ActionIdx, inpu
         };
         return keep_input(cluster, idx, input, keep);
     }
-    if relation == Relation::IF_REQUIRED_ON_SAME_NODE {
+    if relation == OrderingFlags::IF_REQUIRED_ON_SAME_NODE {
         let apart = other.node.is_some() && action.node.is_some() && other.node != action.node;
         return keep_input(cluster, idx, input, !apart && !optional);
     }
@@ -87,18 +89,18 @@ pub(crate) fn input_belongs_in_graph(cluster: &mut Cluster, idx: ActionIdx, inpu
             && cluster[*rsc].is(RscFlags::FAILED)
             && !cluster[*rsc].is(RscFlags::MANAGED)
     });
-    let of_clone = action.rsc.is_some_and(|rsc| cluster[rsc].kind() == Kind::Clone);
+    let of_clone = action.rsc.is_some_and(|rsc| cluster[rsc].kind() == ResourceKind::Clone);
     if failed.is_some() && stops && of_clone {
         return false;
     }
     let shown = ActionFlags::ALWAYS_IN_GRAPH | ActionFlags::ADDED_TO_GRAPH;
-    !optional || other.flags.any(shown) || belongs_in_graph(cluster, related.action)
+    !optional || other.flags.intersects(shown) || belongs_in_graph(cluster, related.action)
 }
 
 /// Disables an edge unless `keep` is set, and returns `keep`.
 fn keep_input(cluster: &mut Cluster, idx: ActionIdx, input: usize, keep: bool) -> bool {
     if !keep {
-        cluster.actions[idx].before[input].how = Relation::NONE;
+        cluster.actions[idx].before[input].relation = OrderingFlags::empty();
     }
     keep
 }
@@ -147,9 +149,9 @@ fn leads_back(
     if !searched.insert(other) {
         return false;
     }
-    cluster.actions[other].flags.set(ActionFlags::DETECT_LOOP);
+    cluster.actions[other].flags.insert(ActionFlags::DETECT_LOOP);
     let inputs = cluster.actions[other].before.len();
     let found = (0..inputs).rev().any(|input| leads_back(cluster, begin, other, input, searched));
-    cluster.actions[other].flags.clear(ActionFlags::DETECT_LOOP);
+    cluster.actions[other].flags.remove(ActionFlags::DETECT_LOOP);
     found
 }

@@ -6,7 +6,7 @@ use cib_status::{Held, Hold};
 use pcmk_types::score::{INFINITY, parse_score_with};
 use sched_model::node::Capacity;
 use sched_model::node_table::NodeTable;
-use sched_model::options::Placement;
+use sched_model::options::PlacementStrategy;
 use sched_model::sort::merge_sort;
 use sched_model::{Cluster, NodeIdx, RscIdx};
 
@@ -26,7 +26,7 @@ pub(crate) fn best_node(
     table: &NodeTable,
     active: Option<NodeIdx>,
 ) -> Option<NodeIdx> {
-    if cluster.options.placement == Placement::Balanced {
+    if cluster.options.placement == PlacementStrategy::Balanced {
         // The comparison of capacities is not transitive, so only the same sort finds the same
         // node.
         return preferred_nodes(cluster, table, active).first().copied();
@@ -48,15 +48,15 @@ pub(crate) fn compare_nodes(
         |node: NodeIdx| if cluster.is_available(node) { score(node) } else { -INFINITY };
     let by_name = || cluster[one].name.cmp(&cluster[two].name);
     let by_score = effective(two).cmp(&effective(one));
-    if by_score != Ordering::Equal || cluster.options.placement == Placement::Minimal {
+    if by_score != Ordering::Equal || cluster.options.placement == PlacementStrategy::Minimal {
         return by_score.then_with(by_name);
     }
     let by_capacity = match cluster.options.placement {
-        Placement::Balanced => compare_capacities(cluster, one, two),
+        PlacementStrategy::Balanced => compare_capacities(cluster, one, two),
         _ => Ordering::Equal,
     };
     by_capacity
-        .then_with(|| cluster[one].placed.cmp(&cluster[two].placed))
+        .then_with(|| cluster[one].assigned_count.cmp(&cluster[two].assigned_count))
         .then_with(|| (active == Some(two)).cmp(&(active == Some(one))))
         .then_with(by_name)
 }
@@ -76,7 +76,7 @@ pub(crate) fn compare_capacities(cluster: &Cluster, one: NodeIdx, two: NodeIdx) 
 
 /// The allowed nodes of a resource, sorted by name.
 pub(crate) fn allowed_by_name(cluster: &Cluster, rsc: RscIdx) -> Vec<NodeIdx> {
-    let allowed = |node: &NodeIdx| cluster[rsc].allowed.has(*node);
+    let allowed = |node: &NodeIdx| cluster[rsc].allowed.contains(*node);
     cluster.node_order.iter().copied().filter(allowed).collect()
 }
 
@@ -93,7 +93,7 @@ pub(crate) fn fencing_hold(cluster: &Cluster, node: NodeIdx) -> Option<&Hold> {
 
 /// Parses a score, which may be `red`, `yellow` or `green`. An invalid one counts as 0.
 pub(crate) fn parse_score_or_zero(cluster: &Cluster, word: &str) -> i32 {
-    parse_score_with(word, &cluster.options.colours).unwrap_or(0)
+    parse_score_with(word, &cluster.options.health_scores).unwrap_or(0)
 }
 
 pub(crate) fn capacity_of(capacity: &Capacity, name: &str) -> i32 {

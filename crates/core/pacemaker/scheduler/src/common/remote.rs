@@ -34,7 +34,7 @@ pub(crate) fn is_out_of_reach(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> 
     let Some(banned) = cluster.verdict.banned.get(&*cluster[node].name) else { return false };
     let resource = &cluster[rsc];
     if resource.children.is_empty() {
-        let is_here = resource.running_on.contains(&node) || resource.is_remote_node;
+        let is_here = resource.running_on.contains(&node) || resource.is_remote_connection;
         return banned.contains(&*resource.def.id) && !is_here;
     }
     resource.children.iter().all(|child| is_out_of_reach(cluster, *child, node))

@@ -1,9 +1,9 @@
 //! Queries on groups, clones and bundles, and on their members and instances.
 
 use pcmk_types::Task;
-use sched_model::node_table::Entry;
-use sched_model::resource::{Replica, Variant};
-use sched_model::{Cluster, Kind, NodeIdx, Role, RscFlags, RscIdx, Whence};
+use sched_model::node_table::AllowedNode;
+use sched_model::resource::{Replica, VariantData};
+use sched_model::{Cluster, LocationKind, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 
 use super::nodes::preferred_nodes;
 
@@ -45,7 +45,7 @@ pub(crate) fn lineage(cluster: &Cluster, rsc: RscIdx) -> impl Iterator<Item = Rs
 
 /// All resources that have no children.
 pub(crate) fn primitives(cluster: &Cluster) -> Vec<RscIdx> {
-    let (mut open, mut found) = (cluster.top.clone(), Vec::new());
+    let (mut open, mut found) = (cluster.top_level.clone(), Vec::new());
     while let Some(rsc) = open.pop() {
         open.extend(&cluster[rsc].children);
         found.extend(cluster[rsc].children.is_empty().then_some(rsc));
@@ -68,15 +68,15 @@ pub(crate) fn instances_of(cluster: &Cluster, rsc: RscIdx) -> Vec<RscIdx> {
 
 /// Whether a resource is a clone or a bundle.
 pub(crate) fn has_instances(cluster: &Cluster, rsc: RscIdx) -> bool {
-    cluster[rsc].kind() >= Kind::Clone
+    cluster[rsc].kind() >= ResourceKind::Clone
 }
 
 /// The maximum number of a resource's instances on one node.
 pub(crate) fn max_per_node(cluster: &Cluster, rsc: RscIdx) -> i32 {
     match &cluster[rsc].variant {
-        Variant::Primitive | Variant::Group(_) => 1,
-        Variant::Clone(clone) => clone.node_max,
-        Variant::Bundle(bundle) => bundle.per_host,
+        VariantData::Primitive | VariantData::Group(_) => 1,
+        VariantData::Clone(clone) => clone.node_max,
+        VariantData::Bundle(bundle) => bundle.per_host,
     }
 }
 
@@ -99,7 +99,11 @@ pub(crate) fn sort_instances_by_number(cluster: &mut Cluster, clone: RscIdx) {
 }
 
 /// A node's entry in the allowed nodes of an instance's clone or bundle.
-pub(crate) fn parent_entry(cluster: &Cluster, instance: RscIdx, node: NodeIdx) -> Option<&Entry> {
+pub(crate) fn parent_entry(
+    cluster: &Cluster,
+    instance: RscIdx,
+    node: NodeIdx,
+) -> Option<&AllowedNode> {
     let top = cluster[instance].parent.unwrap_or(instance);
     cluster[top].allowed.get(node)
 }
@@ -119,7 +123,7 @@ pub(crate) fn compatible_instance(
         let mut instances = instances.iter().copied();
         instances.find(|instance| instance_matches(cluster, *instance, node, role, current))
     };
-    let whence = if current { Whence::Current } else { Whence::Assigned };
+    let whence = if current { LocationKind::Current } else { LocationKind::Assigned };
     if let Some(node) = cluster.location(match_rsc, whence) {
         return on(node);
     }
@@ -148,5 +152,5 @@ pub(crate) fn node_in_role(
     if !has_role || cluster.any_has(instance, RscFlags::BLOCKED) {
         return None;
     }
-    cluster.location(instance, if current { Whence::Current } else { Whence::Assigned })
+    cluster.location(instance, if current { LocationKind::Current } else { LocationKind::Assigned })
 }

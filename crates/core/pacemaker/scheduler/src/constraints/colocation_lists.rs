@@ -4,7 +4,7 @@
 //! colocations have it as their primary.
 
 use pcmk_types::score::INFINITY;
-use sched_model::{Cluster, Kind, RscFlags, RscIdx};
+use sched_model::{Cluster, ResourceKind, RscFlags, RscIdx};
 
 use super::colocations::{ColocationIdx, Colocations};
 use crate::common::resources::is_colocated_group;
@@ -48,19 +48,19 @@ impl ColocationLists<'_> {
     fn add_this_with(&self, rsc: RscIdx, origin: RscIdx, list: &mut Vec<ColocationIdx>) {
         let own = self.colocations.with_dependent(rsc);
         match self.cluster[rsc].kind() {
-            Kind::Primitive if rsc != origin => {
+            ResourceKind::Primitive if rsc != origin => {
                 for index in own.iter().filter(|index| self.colocations[**index].explicit) {
                     self.colocations.insert_this_with(self.cluster, list, *index);
                 }
             }
-            Kind::Primitive | Kind::Clone => {
+            ResourceKind::Primitive | ResourceKind::Clone => {
                 self.join_this_with(list, own);
                 if let Some(parent) = self.cluster[rsc].parent {
                     self.add_this_with(parent, origin, list);
                 }
             }
-            Kind::Group => self.add_group_with(rsc, origin, list),
-            Kind::Bundle => {
+            ResourceKind::Group => self.add_group_with(rsc, origin, list),
+            ResourceKind::Bundle => {
                 if self.counts_for_bundle(rsc, origin) {
                     self.join_this_with(list, own);
                 }
@@ -72,19 +72,19 @@ impl ColocationLists<'_> {
     fn add_with_this(&self, rsc: RscIdx, origin: RscIdx, list: &mut Vec<ColocationIdx>) {
         let own = self.colocations.with_primary(rsc);
         match self.cluster[rsc].kind() {
-            Kind::Primitive if rsc != origin => {
+            ResourceKind::Primitive if rsc != origin => {
                 for index in own.iter().filter(|index| self.colocations[**index].explicit) {
                     self.colocations.insert_with_this(self.cluster, list, *index);
                 }
             }
-            Kind::Primitive | Kind::Clone => {
+            ResourceKind::Primitive | ResourceKind::Clone => {
                 self.join_with_this(list, own);
                 if let Some(parent) = self.cluster[rsc].parent {
                     self.add_with_this(parent, origin, list);
                 }
             }
-            Kind::Group => self.add_with_group(rsc, origin, list),
-            Kind::Bundle => {
+            ResourceKind::Group => self.add_with_group(rsc, origin, list),
+            ResourceKind::Bundle => {
                 if self.counts_for_bundle(rsc, origin) {
                     self.join_with_this(list, own);
                 }

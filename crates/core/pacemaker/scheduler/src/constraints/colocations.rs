@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use ha_xml::NodeId;
 use sched_model::sort::insert_sorted;
-use sched_model::{Cluster, Kind, Resource, Role, RscFlags, RscIdx};
+use sched_model::{Cluster, Resource, ResourceKind, Role, RscFlags, RscIdx};
 
 /// A preference for running `dependent` on the same node as `primary`, or on another one.
 #[derive(Debug, Clone)]
@@ -60,7 +60,7 @@ impl Colocations {
     pub(super) fn add(&mut self, cluster: &Cluster, colocation: Colocation) {
         debug_assert_ne!(colocation.score, 0, "a colocation without effect is not stored");
         let index = self.all.len();
-        let (dependent, primary) = (colocation.dependent.at(), colocation.primary.at());
+        let (dependent, primary) = (colocation.dependent.index(), colocation.primary.index());
         self.all.push(colocation);
         let mut list = std::mem::take(&mut self.by_dependent[dependent]);
         self.insert_this_with(cluster, &mut list, index);
@@ -97,12 +97,12 @@ impl Colocations {
 
     /// The colocations that name `rsc` itself as the dependent, most important primary first.
     pub(crate) fn with_dependent(&self, rsc: RscIdx) -> &[ColocationIdx] {
-        &self.by_dependent[rsc.at()]
+        &self.by_dependent[rsc.index()]
     }
 
     /// The colocations that name `rsc` itself as the primary, most important dependent first.
     pub(crate) fn with_primary(&self, rsc: RscIdx) -> &[ColocationIdx] {
-        &self.by_primary[rsc.at()]
+        &self.by_primary[rsc.index()]
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -151,7 +151,7 @@ impl Index<ColocationIdx> for Colocations {
 fn compare_importance(cluster: &Cluster, one: RscIdx, two: RscIdx) -> Ordering {
     let (one, two) = (&cluster[one], &cluster[two]);
     let promotable =
-        |clone: &Resource| clone.kind() == Kind::Clone && clone.is(RscFlags::PROMOTABLE);
+        |clone: &Resource| clone.kind() == ResourceKind::Clone && clone.is(RscFlags::PROMOTABLE);
     two.priority
         .cmp(&one.priority)
         .then_with(|| two.kind().cmp(&one.kind()))

@@ -3,11 +3,11 @@
 
 use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
-use sched_model::options::Placement;
+use sched_model::options::PlacementStrategy;
 use sched_model::reasons::Cause;
 use sched_model::resource::Replica;
 use sched_model::{
-    ActionFlags, ActionIdx, Cluster, Kind, NodeIdx, Relation, Role, RscFlags, RscIdx,
+    ActionFlags, ActionIdx, Cluster, NodeIdx, OrderingFlags, ResourceKind, Role, RscFlags, RscIdx,
 };
 
 use super::colocations::Colocations;
@@ -15,15 +15,15 @@ use super::orderings::{AddOrderings, Endpoint, Orderings};
 use crate::common::nodes::allowed_by_name;
 use crate::common::resources::{replicas, sort_instances_by_number};
 
-const GRAPHED_FIRST: Relation = Relation::THEN_IMPLIES_FIRST_GRAPHED;
+const GRAPHED_FIRST: OrderingFlags = OrderingFlags::THEN_IMPLIES_FIRST_GRAPHED;
 
-const GRAPHED_THEN: Relation = Relation::FIRST_IMPLIES_THEN_GRAPHED;
+const GRAPHED_THEN: OrderingFlags = OrderingFlags::FIRST_IMPLIES_THEN_GRAPHED;
 
-const BLOCKS: Relation = Relation::UNRUNNABLE_FIRST_BLOCKS;
+const BLOCKS: OrderingFlags = OrderingFlags::UNRUNNABLE_FIRST_BLOCKS;
 
-const IMPLIES: Relation = Relation::FIRST_IMPLIES_THEN;
+const IMPLIES: OrderingFlags = OrderingFlags::FIRST_IMPLIES_THEN;
 
-const ORDERED: Relation = Relation::ORDERED;
+const ORDERED: OrderingFlags = OrderingFlags::ORDERED;
 
 /// A group's settings, and the members that the iteration over it has passed.
 struct GroupProgress {
@@ -41,7 +41,7 @@ pub(crate) fn add_implicit_constraints(
     orderings: &mut Orderings,
 ) {
     let mut implicit = ImplicitConstraints { cluster, colocations, orderings };
-    for rsc in implicit.cluster.top.clone() {
+    for rsc in implicit.cluster.top_level.clone() {
         implicit.add_for_resource(rsc);
     }
 }
@@ -53,7 +53,7 @@ struct ImplicitConstraints<'a> {
 }
 
 impl AddOrderings for ImplicitConstraints<'_> {
-    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: Relation) {
+    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: OrderingFlags) {
         self.orderings.add(self.cluster, first, then, relation);
     }
 }
@@ -61,10 +61,10 @@ impl AddOrderings for ImplicitConstraints<'_> {
 impl ImplicitConstraints<'_> {
     fn add_for_resource(&mut self, rsc: RscIdx) {
         match self.cluster[rsc].kind() {
-            Kind::Primitive => self.add_for_primitive(rsc),
-            Kind::Group => self.add_for_group(rsc),
-            Kind::Clone => self.add_for_clone(rsc),
-            Kind::Bundle => self.add_for_bundle(rsc),
+            ResourceKind::Primitive => self.add_for_primitive(rsc),
+            ResourceKind::Group => self.add_for_group(rsc),
+            ResourceKind::Clone => self.add_for_clone(rsc),
+            ResourceKind::Bundle => self.add_for_bundle(rsc),
         }
     }
 }
@@ -76,21 +76,26 @@ impl ImplicitConstraints<'_> {
             return;
         }
         let check_unfencing = !self.cluster[rsc].is(RscFlags::FENCE_DEVICE)
-            && self.cluster.options.unfencing
+            && self.cluster.options.unfencing_enabled
             && self.cluster[rsc].is(RscFlags::NEEDS_UNFENCING);
         let check_utilization = !self.cluster[rsc].utilization.is_empty()
-            && self.cluster.options.placement != Placement::Default;
+            && self.cluster.options.placement != PlacementStrategy::Default;
         self.order_own(
             rsc,
             Task::Stop,
             Task::Start,
-            ORDERED | IMPLIES | Relation::INTERMEDIATE_STOP,
+            ORDERED | IMPLIES | OrderingFlags::INTERMEDIATE_STOP,
         );
         if self.cluster.top_is_promotable(rsc) || self.cluster[rsc].role > Role::Unpromoted {
-            self.order_own(rsc, Task::Demote, Task::Stop, Relation::PROMOTED_THEN_IMPLIES_FIRST);
+            self.order_own(
+                rsc,
+                Task::Demote,
+                Task::Stop,
+                OrderingFlags::PROMOTED_THEN_IMPLIES_FIRST,
+            );
             self.order_own(rsc, Task::Start, Task::Promote, BLOCKS);
         }
-        let cancels = Relation::IF_ON_SAME_NODE | Relation::THEN_CANCELS_FIRST;
+        let cancels = OrderingFlags::IF_ON_SAME_NODE | OrderingFlags::THEN_CANCELS_FIRST;
         self.order_own(rsc, Task::LrmDelete, Task::Monitor, cancels);
         let allowed = allowed_by_name(self.cluster, rsc);
         if check_unfencing {
@@ -104,7 +109,7 @@ impl ImplicitConstraints<'_> {
         if let Some(container) = self.cluster[rsc].container {
             self.relate_to_container(rsc, container, &allowed);
         }
-        if self.cluster[rsc].is_remote_node || self.cluster[rsc].is(RscFlags::FENCE_DEVICE) {
+        if self.cluster[rsc].is_remote_connection || self.cluster[rsc].is(RscFlags::FENCE_DEVICE) {
             self.avoid_remote_nodes(rsc);
         }
     }
@@ -117,26 +122,26 @@ impl ImplicitConstraints<'_> {
                 entry.score = -INFINITY;
             }
         }
-        self.cluster.because(|cluster| {
+        self.cluster.set_cause(|cluster| {
             let text = "it cannot run on Pacemaker Remote nodes";
-            Cause::new("remote", text).of(cluster, rsc)
+            Cause::new("remote", text).with_resource_origin(cluster, rsc)
         });
-        self.cluster.settle(rsc);
+        self.cluster.record_score_changes(rsc);
     }
 
     /// Ties a resource to its `container`. If that is or holds a guest node, the resource may run
     /// only on that node. Otherwise it is ordered after the container and colocated with it.
     fn relate_to_container(&mut self, rsc: RscIdx, container: RscIdx, allowed: &[NodeIdx]) {
-        let remote = if self.cluster[rsc].is_remote_node {
+        let remote = if self.cluster[rsc].is_remote_connection {
             if !self.cluster[rsc].is(RscFlags::REMOTE_NESTING_ALLOWED) {
                 self.avoid_remote_nodes(container);
             }
             self.order_tasks(container, Task::Monitor, rsc, Task::Stop, ORDERED);
             None
-        } else if self.cluster[container].is_remote_node {
+        } else if self.cluster[container].is_remote_connection {
             Some(container)
         } else {
-            self.cluster.guest_in(container)
+            self.cluster.guest_connection(container)
         };
         if let Some(remote) = remote {
             for node in allowed.iter().copied() {
@@ -146,15 +151,15 @@ impl ImplicitConstraints<'_> {
                     entry.score = -INFINITY;
                 }
             }
-            self.cluster.because(|cluster| {
+            self.cluster.set_cause(|cluster| {
                 let text = format!("it can run only in container {}", cluster[container].id);
-                Cause::new("container", text).of(cluster, container)
+                Cause::new("container", text).with_resource_origin(cluster, container)
             });
-            self.cluster.settle(rsc);
+            self.cluster.record_score_changes(rsc);
             return;
         }
         self.order_tasks(container, Task::Start, rsc, Task::Start, IMPLIES | BLOCKS);
-        self.order_tasks(rsc, Task::Stop, container, Task::Stop, Relation::THEN_IMPLIES_FIRST);
+        self.order_tasks(rsc, Task::Stop, container, Task::Stop, OrderingFlags::THEN_IMPLIES_FIRST);
         let nested = self.cluster[rsc].is(RscFlags::REMOTE_NESTING_ALLOWED);
         let score = if nested { 10_000 } else { INFINITY };
         self.colocations.add_implicit(self.cluster, rsc, container, score, true);
@@ -162,7 +167,7 @@ impl ImplicitConstraints<'_> {
 
     /// With utilization, the starts on a node wait for the stops that free its capacity.
     fn order_loads(&mut self, rsc: RscIdx, allowed: &[NodeIdx]) {
-        let relation = Relation::IF_ON_SAME_NODE_OR_TARGET;
+        let relation = OrderingFlags::IF_ON_SAME_NODE_OR_TARGET;
         for node in self.cluster[rsc].running_on.clone() {
             let stopped = self.load_stopped(node);
             self.order_before(rsc, Task::Stop, stopped, relation);
@@ -180,7 +185,7 @@ impl ImplicitConstraints<'_> {
         let action = self.cluster.cluster_pseudo(&task);
         if self.cluster.actions[action].node.is_none() {
             self.cluster.actions[action].node = Some(node);
-            self.cluster.actions[action].flags.clear(ActionFlags::OPTIONAL);
+            self.cluster.actions[action].flags.remove(ActionFlags::OPTIONAL);
         }
         action
     }
@@ -215,7 +220,7 @@ impl ImplicitConstraints<'_> {
         let (mut down, mut post_down) = (GRAPHED_FIRST, GRAPHED_THEN);
         match progress.previous {
             None if progress.ordered => {
-                down.set(ORDERED);
+                down.insert(ORDERED);
                 post_down = IMPLIES;
             }
             Some(previous) if progress.colocated => {
@@ -244,9 +249,15 @@ impl ImplicitConstraints<'_> {
                 }
             }
             None => {
-                self.order_tasks(group, Task::Start, member, Task::Start, Relation::NONE);
+                self.order_tasks(group, Task::Start, member, Task::Start, OrderingFlags::empty());
                 if progress.promotable {
-                    self.order_tasks(group, Task::Promote, member, Task::Promote, Relation::NONE);
+                    self.order_tasks(
+                        group,
+                        Task::Promote,
+                        member,
+                        Task::Promote,
+                        OrderingFlags::empty(),
+                    );
                 }
             }
             Some(previous) => self.order_after_previous(member, previous, progress.promotable),
@@ -255,12 +266,12 @@ impl ImplicitConstraints<'_> {
 
     fn order_after_previous(&mut self, member: RscIdx, previous: RscIdx, promotable: bool) {
         self.order_tasks(previous, Task::Start, member, Task::Start, IMPLIES | BLOCKS);
-        let down = ORDERED | Relation::INTERMEDIATE_STOP;
+        let down = ORDERED | OrderingFlags::INTERMEDIATE_STOP;
         self.order_tasks(member, Task::Stop, previous, Task::Stop, down);
         if !self.cluster[member].running_on.is_empty()
             && self.cluster[previous].running_on.is_empty()
         {
-            let relation = Relation::THEN_IMPLIES_FIRST | BLOCKS;
+            let relation = OrderingFlags::THEN_IMPLIES_FIRST | BLOCKS;
             self.order_tasks(member, Task::Stop, previous, Task::Start, relation);
         }
         if promotable {
@@ -387,9 +398,9 @@ impl ImplicitConstraints<'_> {
         self.order_tasks(container, Task::Stop, bundle, Task::Stopped, GRAPHED_THEN);
         if let Some(ip) = replica.ip {
             self.add_for_resource(ip);
-            let guests = Relation::GUEST_ALLOWED;
+            let guests = OrderingFlags::GUEST_ALLOWED;
             self.order_tasks(ip, Task::Start, container, Task::Start, BLOCKS | guests);
-            let down = Relation::THEN_IMPLIES_FIRST | guests;
+            let down = OrderingFlags::THEN_IMPLIES_FIRST | guests;
             self.order_tasks(container, Task::Stop, ip, Task::Stop, down);
             self.colocations.add_implicit(self.cluster, ip, container, INFINITY, true);
         }
@@ -405,9 +416,9 @@ impl ImplicitConstraints<'_> {
     /// unfencing restarts the resource there.
     fn order_restart_and_unfencing(&mut self, rsc: RscIdx, node: NodeIdx) {
         let unfence = self.cluster.fence_op(node, Some("on"), true, None, false);
-        let same_node = Relation::IF_ON_SAME_NODE;
+        let same_node = OrderingFlags::IF_ON_SAME_NODE;
         self.order_before(rsc, Task::Stop, unfence, ORDERED | same_node);
-        let relation = Relation::FIRST_IMPLIES_SAME_NODE_THEN | same_node;
+        let relation = OrderingFlags::FIRST_IMPLIES_SAME_NODE_THEN | same_node;
         self.order_action(unfence, rsc, Task::Start, relation);
     }
 }

@@ -44,12 +44,12 @@ impl Locations {
 
     /// Lists a location among those of `rsc`, which need not be the resource that it names.
     pub(crate) fn extend_to(&mut self, rsc: RscIdx, index: LocationIdx) {
-        self.by_resource[rsc.at()].push(index);
+        self.by_resource[rsc.index()].push(index);
     }
 
     /// The locations of a resource, oldest first, without those of its parents.
     pub(crate) fn of(&self, rsc: RscIdx) -> &[LocationIdx] {
-        &self.by_resource[rsc.at()]
+        &self.by_resource[rsc.index()]
     }
 
     pub(crate) fn len(&self) -> usize {

@@ -3,12 +3,12 @@
 //! Most orderings are added before their actions exist. The ordering phase resolves them.
 
 use pcmk_types::Task;
-use sched_model::{ActionIdx, Cluster, Relation, RscFlags, RscIdx};
+use sched_model::{ActionIdx, Cluster, OrderingFlags, RscFlags, RscIdx};
 
 /// An ordering between two actions, which need not exist yet.
 #[derive(Debug, Clone)]
 pub(crate) struct ActionOrdering {
-    pub(crate) relation: Relation,
+    pub(crate) relation: OrderingFlags,
     pub(crate) first: Endpoint,
     pub(crate) then: Endpoint,
     /// Whether this is the inverse of a mandatory order constraint. The resource of `first` then
@@ -48,7 +48,7 @@ impl Orderings {
         cluster: &Cluster,
         first: Endpoint,
         then: Endpoint,
-        relation: Relation,
+        relation: OrderingFlags,
     ) {
         let complete = |mut end: Endpoint| {
             if let Some(action) = end.action {
@@ -74,11 +74,11 @@ impl Orderings {
         cluster: &Cluster,
         first: Endpoint,
         then: Endpoint,
-        relation: Relation,
+        relation: OrderingFlags,
     ) {
         let index = self.all.len();
         self.add(cluster, first, then, relation);
-        self.all[index].is_dependency = relation.has(Relation::THEN_IMPLIES_FIRST);
+        self.all[index].is_dependency = relation.contains(OrderingFlags::THEN_IMPLIES_FIRST);
     }
 
     pub(crate) fn as_slice(&self) -> &[ActionOrdering] {
@@ -104,9 +104,9 @@ impl Orderings {
             return;
         };
         let first_migrates = cluster[first].is(RscFlags::MIGRATABLE);
-        let ordered = Relation::ORDERED;
+        let ordered = OrderingFlags::ORDERED;
         let unless_migrating =
-            if first_migrates { ordered | Relation::IF_FIRST_UNMIGRATABLE } else { ordered };
+            if first_migrates { ordered | OrderingFlags::IF_FIRST_UNMIGRATABLE } else { ordered };
         // An interrupted migration continues with `migrate_from`.
         let is_partial = cluster[then].partial_target.is_some();
         let mut add = |first_task, then_task, relation| {
@@ -145,7 +145,7 @@ impl Orderings {
 /// Shorthands for the context of a phase that adds orderings.
 pub(crate) trait AddOrderings {
     /// Calls [`Orderings::add`] on the table that the context has borrowed.
-    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: Relation);
+    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: OrderingFlags);
 
     /// Orders a task of one resource before a task of another.
     fn order_tasks(
@@ -154,7 +154,7 @@ pub(crate) trait AddOrderings {
         first_task: Task,
         then: RscIdx,
         then_task: Task,
-        relation: Relation,
+        relation: OrderingFlags,
     ) {
         self.add_order(
             Endpoint::of_task(first, first_task),
@@ -164,17 +164,29 @@ pub(crate) trait AddOrderings {
     }
 
     /// Orders two tasks of the same resource.
-    fn order_own(&mut self, rsc: RscIdx, first: Task, then: Task, relation: Relation) {
+    fn order_own(&mut self, rsc: RscIdx, first: Task, then: Task, relation: OrderingFlags) {
         self.order_tasks(rsc, first, rsc, then, relation);
     }
 
     /// Orders an existing action before a task of a resource.
-    fn order_action(&mut self, first: ActionIdx, then: RscIdx, task: Task, relation: Relation) {
+    fn order_action(
+        &mut self,
+        first: ActionIdx,
+        then: RscIdx,
+        task: Task,
+        relation: OrderingFlags,
+    ) {
         self.add_order(Endpoint::of_action(first), Endpoint::of_task(then, task), relation);
     }
 
     /// Orders a task of a resource before an existing action.
-    fn order_before(&mut self, first: RscIdx, task: Task, then: ActionIdx, relation: Relation) {
+    fn order_before(
+        &mut self,
+        first: RscIdx,
+        task: Task,
+        then: ActionIdx,
+        relation: OrderingFlags,
+    ) {
         self.add_order(Endpoint::of_task(first, task), Endpoint::of_action(then), relation);
     }
 }

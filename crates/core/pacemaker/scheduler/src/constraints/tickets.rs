@@ -34,7 +34,7 @@ pub(crate) fn ticket_cause(cluster: &Cluster, need: &TicketConstraint) -> Cause 
         ("not granted", format!("Grant ticket {ticket} to this site if no other site holds it."))
     };
     let text = format!("it needs ticket {ticket}, which is {state}");
-    Cause::new("ticket", text).from(id).with_remedy(remedy)
+    Cause::new("ticket", text).with_config_origin(id).with_remedy(remedy)
 }
 
 /// The `loss-policy`: what happens to an active resource when its ticket is revoked.

@@ -2,7 +2,7 @@
 
 use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::role::Discovery;
-use sched_model::{Cluster, Kind, NodeIdx, Role, RscIdx};
+use sched_model::{Cluster, NodeIdx, ResourceKind, Role, RscIdx};
 
 use super::NodeCriteria;
 use crate::causes::location_cause;
@@ -13,10 +13,12 @@ impl NodeCriteria<'_> {
     /// Applies a location to a resource and its children.
     pub(super) fn apply_location(&mut self, rsc: RscIdx, location: LocationIdx) {
         match self.cluster[rsc].kind() {
-            Kind::Primitive => apply_own_location(self.cluster, rsc, &self.locations[location]),
-            Kind::Group => self.apply_group_location(rsc, location),
-            Kind::Clone => self.apply_clone_location(rsc, location),
-            Kind::Bundle => self.apply_bundle_location(rsc, location),
+            ResourceKind::Primitive => {
+                apply_own_location(self.cluster, rsc, &self.locations[location])
+            }
+            ResourceKind::Group => self.apply_group_location(rsc, location),
+            ResourceKind::Clone => self.apply_clone_location(rsc, location),
+            ResourceKind::Bundle => self.apply_bundle_location(rsc, location),
         }
     }
 
@@ -87,19 +89,19 @@ fn apply_location_nodes(
         }
         cause
     });
-    cluster.because(|_| cause.unwrap_or_default());
+    cluster.set_cause(|_| cause.unwrap_or_default());
     for (node, score) in nodes.iter().copied() {
         let of_node = cluster[node].discovery;
         let resource = &mut cluster[rsc];
         match resource.allowed.get_mut(node) {
             Some(entry) => {
                 entry.score = add_scores(entry.score, score);
-                cluster.entered(rsc, node, score);
+                cluster.record_score_added(rsc, node, score);
             }
             None => {
-                let entry = sched_model::node_table::Entry::scored(score, of_node);
+                let entry = sched_model::node_table::AllowedNode::new(score, of_node);
                 resource.allowed.insert(node, entry);
-                cluster.settle(rsc);
+                cluster.record_score_changes(rsc);
             }
         }
         let resource = &mut cluster[rsc];

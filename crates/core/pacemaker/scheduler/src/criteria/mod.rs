@@ -6,7 +6,7 @@ mod shutdown_lock;
 
 use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
-use sched_model::failcount::Counting;
+use sched_model::failcount::FailCountOptions;
 use sched_model::role::Discovery;
 use sched_model::{Cluster, NodeIdx, RscFlags, RscIdx};
 
@@ -31,19 +31,19 @@ struct NodeCriteria<'a> {
 impl NodeCriteria<'_> {
     fn apply_all(&mut self) {
         if self.cluster.options.shutdown_lock {
-            for rsc in self.cluster.top.clone() {
+            for rsc in self.cluster.top_level.clone() {
                 lock_for_shutdown(self.cluster, rsc);
             }
         }
         for location in (0..self.locations.len()).rev() {
             self.apply_location(self.locations[location].rsc, location);
         }
-        for rsc in self.cluster.top.clone() {
+        for rsc in self.cluster.top_level.clone() {
             self.apply_stickiness(rsc);
         }
         for node in self.cluster.node_order.clone() {
             let has_failures = self.cluster.has_failures(node);
-            for rsc in self.cluster.top.clone() {
+            for rsc in self.cluster.top_level.clone() {
                 if has_failures {
                     self.ban_after_failures(rsc, node);
                 }
@@ -66,11 +66,11 @@ impl NodeCriteria<'_> {
         let [node] = resource.running_on[..] else { return };
         if !resource.is(RscFlags::MANAGED)
             || stickiness < 1
-            || (!self.cluster.options.symmetric && !resource.allowed.has(node))
+            || (!self.cluster.options.symmetric && !resource.allowed.contains(node))
         {
             return;
         }
-        self.cluster.because(|cluster| causes::stickiness(cluster, rsc, stickiness));
+        self.cluster.set_cause(|cluster| causes::stickiness(cluster, rsc, stickiness));
         self.cluster.add_score(rsc, node, stickiness);
     }
 
@@ -86,7 +86,7 @@ impl NodeCriteria<'_> {
         if self.cluster.actions_on(rsc, &Task::ClearFailcount, node).is_empty()
             && let Some(banned) = threshold_reached(self.cluster, rsc, node)
         {
-            self.cluster.because(|cluster| causes::failures(cluster, rsc, node));
+            self.cluster.set_cause(|cluster| causes::failures(cluster, rsc, node));
             self.cluster.add_score(banned, node, -INFINITY);
         }
     }
@@ -107,8 +107,8 @@ impl NodeCriteria<'_> {
         }
         if self.cluster.reasons.is_some() {
             let cause = exclusive_cause(self.cluster, self.locations, rsc);
-            self.cluster.because(|_| cause);
-            self.cluster.settle(rsc);
+            self.cluster.set_cause(|_| cause);
+            self.cluster.record_score_changes(rsc);
         }
     }
 }
@@ -124,8 +124,8 @@ pub(crate) fn threshold_reached(
     if threshold == 0 || cluster[rsc].is(RscFlags::IGNORE_FAILURE) {
         return None;
     }
-    let counting = Counting { effective: true, fillers: true };
-    let failures = cluster.failures(node, rsc, counting, None).count;
+    let counting = FailCountOptions { effective: true, fillers: true };
+    let failures = cluster.fail_count(node, rsc, counting, None).count;
     if failures > 0 {
         log_fail_count(cluster, rsc, node, failures);
     }

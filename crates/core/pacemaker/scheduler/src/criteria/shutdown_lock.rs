@@ -2,7 +2,7 @@
 
 use pcmk_types::number::integer;
 use pcmk_types::score::INFINITY;
-use sched_model::{Cluster, Kind, RscFlags, RscIdx};
+use sched_model::{Cluster, ResourceKind, RscFlags, RscIdx};
 
 use crate::causes;
 use crate::detail_log::log_shutdown_lock;
@@ -10,9 +10,9 @@ use crate::detail_log::log_shutdown_lock;
 /// Applies shutdown locks to a primitive or group. Clones and bundles are never locked.
 pub(super) fn lock_for_shutdown(cluster: &mut Cluster, rsc: RscIdx) {
     match cluster[rsc].kind() {
-        Kind::Primitive => lock_primitive(cluster, rsc),
-        Kind::Group => lock_group(cluster, rsc),
-        Kind::Clone | Kind::Bundle => {}
+        ResourceKind::Primitive => lock_primitive(cluster, rsc),
+        ResourceKind::Group => lock_group(cluster, rsc),
+        ResourceKind::Clone | ResourceKind::Bundle => {}
     }
 }
 
@@ -25,7 +25,7 @@ fn lock_group(cluster: &mut Cluster, rsc: RscIdx) {
 /// Creates, keeps or releases a primitive's lock. A locked primitive is banned from all other
 /// nodes.
 fn lock_primitive(cluster: &mut Cluster, rsc: RscIdx) {
-    if cluster[rsc].is(RscFlags::FENCE_DEVICE) || cluster[rsc].is_remote_node {
+    if cluster[rsc].is(RscFlags::FENCE_DEVICE) || cluster[rsc].is_remote_connection {
         return;
     }
     if let Some(lock) = cluster[rsc].lock_node {
@@ -52,7 +52,7 @@ fn lock_primitive(cluster: &mut Cluster, rsc: RscIdx) {
     }
     for node in cluster.node_order.clone() {
         if node != lock {
-            cluster.because(|cluster| causes::shutdown_lock(cluster, rsc, lock));
+            cluster.set_cause(|cluster| causes::shutdown_lock(cluster, rsc, lock));
             cluster.add_score(rsc, node, -INFINITY);
         }
     }

@@ -13,8 +13,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use pcmk_types::Task;
-use sched_model::reasons::{Cause, Ledger, Step};
-use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx};
+use sched_model::reasons::{Cause, ReasonLedger, ScoreStep};
+use sched_model::{ActionFlags, ActionIdx, NodeIdx, OrderingFlags, Role, RscFlags, RscIdx};
 
 use crate::causes;
 use crate::plan::Plan;
@@ -63,9 +63,9 @@ pub struct NodeReport {
     /// The score as it was last reported.
     pub score: i32,
     /// The contributions that add up to `score`.
-    pub steps: Vec<Step>,
+    pub steps: Vec<ScoreStep>,
     /// The changes after that report.
-    pub later: Vec<Step>,
+    pub later: Vec<ScoreStep>,
     /// The causes that rule the node out. Empty if the resource could run there.
     pub ruled_out: Vec<Arc<Cause>>,
     /// The resource is assigned to this node.
@@ -99,7 +99,7 @@ impl Plan {
     pub fn explanation(&self) -> Option<Explanation> {
         let ledger = self.cluster().reasons.as_deref()?;
         let mut resources = Vec::new();
-        for rsc in self.top.clone() {
+        for rsc in self.top_level.clone() {
             self.explain_tree(ledger, rsc, &mut resources);
         }
         Some(Explanation { resources, fencing: self.explain_fencing(ledger) })
@@ -126,16 +126,16 @@ impl Plan {
         self[rsc].assigned_node().filter(|_| runs)
     }
 
-    fn explain_tree(&self, ledger: &Ledger, rsc: RscIdx, into: &mut Vec<ResourceReport>) {
+    fn explain_tree(&self, ledger: &ReasonLedger, rsc: RscIdx, into: &mut Vec<ResourceReport>) {
         into.push(self.explain_resource(ledger, rsc));
         for child in &self[rsc].children {
             self.explain_tree(ledger, *child, into);
         }
     }
 
-    fn explain_resource(&self, ledger: &Ledger, rsc: RscIdx) -> ResourceReport {
+    fn explain_resource(&self, ledger: &ReasonLedger, rsc: RscIdx) -> ResourceReport {
         let resource = &self[rsc];
-        let statement = ledger.statements.iter().rev().find(|statement| statement.rsc == rsc);
+        let statement = ledger.snapshots.iter().rev().find(|statement| statement.rsc == rsc);
         let name = |node: NodeIdx| Arc::clone(&self[node].name);
         let to = resource.assigned_node();
         let nodes = self.node_order.iter().copied();
@@ -146,7 +146,7 @@ impl Plan {
         // A refusal of an instance also applies to its members.
         let mut idx = Some(rsc);
         while let Some(rsc) = idx {
-            refusals.extend(ledger.refusals.get(&rsc).into_iter().flatten().cloned());
+            refusals.extend(ledger.blockers.get(&rsc).into_iter().flatten().cloned());
             idx = self[rsc].parent;
         }
         if nodes.is_empty() && is_primitive {
@@ -173,17 +173,22 @@ impl Plan {
         let option = causes::option(self, "symmetric-cluster");
         let text = format!("no location constraint allows a node, and {}", option.text);
         Cause::new("option", text)
-            .of(self, rsc)
-            .after(Some(&option))
+            .with_resource_origin(self, rsc)
+            .with_origins_of(Some(&option))
             .with_remedy("Add a location constraint for each node that may run it.")
     }
 
-    fn explain_node(&self, ledger: &Ledger, rsc: RscIdx, node: NodeIdx) -> Option<NodeReport> {
+    fn explain_node(
+        &self,
+        ledger: &ReasonLedger,
+        rsc: RscIdx,
+        node: NodeIdx,
+    ) -> Option<NodeReport> {
         let entry = self[rsc].allowed.get(node)?;
-        let all = ledger.account(rsc).map_or(&[][..], |account| &account.steps);
-        let statement = ledger.statements.iter().rev().find(|statement| statement.rsc == rsc);
+        let all = ledger.score_history(rsc).map_or(&[][..], |account| &account.steps);
+        let statement = ledger.snapshots.iter().rev().find(|statement| statement.rsc == rsc);
         let reported = statement.map_or(all, |statement| &statement.steps);
-        let of_node = |steps: &[Step]| -> Vec<Step> {
+        let of_node = |steps: &[ScoreStep]| -> Vec<ScoreStep> {
             steps.iter().filter(|step| step.node == node).cloned().collect()
         };
         let (steps, later) =
@@ -283,10 +288,10 @@ impl Plan {
             let action = &self.actions[idx];
             let needs = action.before.iter().filter(|related| {
                 let first = &self.actions[related.action];
-                let makes_impossible = Relation::UNRUNNABLE_FIRST_BLOCKS
-                    | Relation::FIRST_IMPLIES_THEN
-                    | Relation::MIN_RUNNABLE;
-                related.how.any(makes_impossible)
+                let makes_impossible = OrderingFlags::UNRUNNABLE_FIRST_BLOCKS
+                    | OrderingFlags::FIRST_IMPLIES_THEN
+                    | OrderingFlags::MIN_RUNNABLE;
+                related.relation.intersects(makes_impossible)
                     && !first.is(ActionFlags::RUNNABLE)
                     && !first.is(ActionFlags::OPTIONAL)
             });
@@ -303,7 +308,7 @@ impl Plan {
     fn root_cause(&self, idx: ActionIdx) -> Cause {
         let action = &self.actions[idx];
         if let Some((cause, rsc)) = self.hold_cause(idx).zip(action.rsc) {
-            return cause.of(self, rsc);
+            return cause.with_resource_origin(self, rsc);
         }
         let name = self.action_name(idx);
         let why = action.reason.as_deref();
@@ -318,23 +323,23 @@ impl Plan {
         let mut cause = Cause::new("action", text);
         if why == Some("no quorum") {
             let policy = causes::option(self, "no-quorum-policy");
-            cause = cause.after(Some(&policy));
+            cause = cause.with_origins_of(Some(&policy));
         }
         if let Some(rsc) = action.rsc {
-            cause = cause.of(self, rsc);
+            cause = cause.with_resource_origin(self, rsc);
             let ledger = self.cluster().reasons.as_deref();
             for node in &self[rsc].running_on {
                 let failure = ledger.and_then(|ledger| ledger.failure(rsc, *node));
-                cause = cause.after(failure);
+                cause = cause.with_origins_of(failure);
             }
         }
         match action.node {
-            Some(node) => cause.at(self, node),
+            Some(node) => cause.with_node_origin(self, node),
             None => cause,
         }
     }
 
-    fn explain_fencing(&self, ledger: &Ledger) -> Vec<FenceReport> {
+    fn explain_fencing(&self, ledger: &ReasonLedger) -> Vec<FenceReport> {
         let mut fencing = Vec::new();
         for idx in self.actions.latest_first() {
             let action = &self.actions[idx];
@@ -365,7 +370,7 @@ impl Plan {
             Some(why) => why.to_owned(),
             None => causes::unavailable(self, node).text,
         };
-        Cause::new("fencing", text).at(self, node)
+        Cause::new("fencing", text).with_node_origin(self, node)
     }
 
     /// Whether a resource is one that was removed from the configuration.

@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
 use sched_model::reasons::Cause;
-use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence};
+use sched_model::{
+    ActionFlags, ActionIdx, LocationKind, NodeIdx, OrderingFlags, Role, RscFlags, RscIdx,
+};
 
 use super::NodeReport;
 use crate::causes;
@@ -171,7 +173,7 @@ impl Plan {
     /// mandatory colocation.
     fn locations_after(&self, rsc: RscIdx) -> Vec<NodeIdx> {
         let last = self[rsc].children.last().filter(|_| self[rsc].as_group().is_some());
-        self.cluster().locations(last.copied().unwrap_or(rsc), Whence::Assigned)
+        self.cluster().locations(last.copied().unwrap_or(rsc), LocationKind::Assigned)
     }
 
     /// Why an action of a resource cannot run.
@@ -202,10 +204,10 @@ impl Plan {
                 let first = &self.actions[related.action];
                 let is_stuck = first.task == Task::Stop
                     && first.rsc.is_some_and(|other| self[other].is(RscFlags::BLOCKED));
-                let is_implied = related.how.any(Relation::FIRST_IMPLIES_THEN)
+                let is_implied = related.relation.intersects(OrderingFlags::FIRST_IMPLIES_THEN)
                     && !first.is(ActionFlags::OPTIONAL);
-                let blocks = Relation::UNRUNNABLE_FIRST_BLOCKS | Relation::MIN_RUNNABLE;
-                let is_needed = related.how.any(blocks) || is_implied || is_stuck;
+                let blocks = OrderingFlags::UNRUNNABLE_FIRST_BLOCKS | OrderingFlags::MIN_RUNNABLE;
+                let is_needed = related.relation.intersects(blocks) || is_implied || is_stuck;
                 if !is_needed || first.is(ActionFlags::RUNNABLE) || !seen.insert(related.action) {
                     continue;
                 }

@@ -1,7 +1,7 @@
 //! Finds out why a healthy resource is restarted on the same node.
 
 use pcmk_types::Task;
-use sched_model::digest::Verdict;
+use sched_model::digest::DigestComparison;
 use sched_model::reasons::Cause;
 use sched_model::{ActionIdx, NodeIdx, RscFlags, RscIdx};
 
@@ -28,9 +28,10 @@ impl Plan {
     /// migration has not completed.
     pub(super) fn unfinished_change(&self, rsc: RscIdx, on: NodeIdx) -> Option<(String, Cause)> {
         let cited = |node: NodeIdx, text: &str| {
-            let (name, cause) = (&self[node].name, Cause::new("pending", text).of(self, rsc));
+            let (name, cause) =
+                (&self[node].name, Cause::new("pending", text).with_resource_origin(self, rsc));
             let entry = self.last_entry(name, &self[rsc].id);
-            entry.iter().fold(cause, |cause, entry| cause.done(name, entry))
+            entry.iter().fold(cause, |cause, entry| cause.with_history_origin(name, entry))
         };
         if self.is_starting(rsc) {
             let cause = cited(on, "its start is pending")
@@ -40,7 +41,7 @@ impl Plan {
         if self.required(rsc, &Task::Start).is_some() {
             return Some(("will be started there again".to_owned(), self.latest_failure(rsc)?));
         }
-        let source = *self[rsc].dangling.first()?;
+        let source = *self[rsc].dangling_migrations.first()?;
         let cause =
             cited(source, "it has migrated, and a migration ends with a stop on the source");
         Some((format!("will be stopped on {}", self[source].name), cause))
@@ -76,7 +77,9 @@ impl Plan {
         };
         let cause = Cause::new("changed", text);
         let entry = self.last_entry(&self[on].name, &self[rsc].id);
-        let cause = entry.iter().fold(cause, |cause, entry| cause.done(&self[on].name, entry));
+        let cause = entry
+            .iter()
+            .fold(cause, |cause, entry| cause.with_history_origin(&self[on].name, entry));
         self[rsc].is(RscFlags::START_PENDING).then_some(cause)
     }
 
@@ -104,14 +107,14 @@ impl Plan {
     /// Ordering can erase the reason that a change of parameters has given to the start.
     fn has_new_parameters(&self, rsc: RscIdx, on: NodeIdx) -> bool {
         self[on].digests.iter().any(|((of, _, interval_ms), digest)| {
-            (*of, *interval_ms) == (rsc, 0) && digest.verdict != Verdict::Match
+            (*of, *interval_ms) == (rsc, 0) && digest.comparison != DigestComparison::Match
         })
     }
 
     fn restarted_host(&self, rsc: RscIdx, on: NodeIdx) -> Option<Cause> {
         let host = self[rsc].container.or(self.guest_container(on)).or(self[on].connection)?;
         let text = format!("it depends on {}, which is being recovered", self[host].id);
-        Some(Cause::new("order", text).of(self, host).depending_on(Some(host)))
+        Some(Cause::new("order", text).with_resource_origin(self, host).depending_on(Some(host)))
     }
 }
 

@@ -3,8 +3,8 @@
 use pcmk_types::Task;
 use pcmk_types::score::readable_score;
 use sched_model::reasons::{Cause, Origin};
-use sched_model::role::NoQuorum;
-use sched_model::{ActionFlags, ActionIdx, Kind, NodeIdx, Role, RscFlags, RscIdx};
+use sched_model::role::NoQuorumPolicy;
+use sched_model::{ActionFlags, ActionIdx, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 
 use super::obstacles::{ExclusionCauses, FOLLOWS, is_instance_limit, join_with_and, task_noun};
 use super::restart::changed;
@@ -230,10 +230,10 @@ impl Plan {
             let text = if is_instance { "a surplus instance" } else { "not in the configuration" };
             return Verdict::new(
                 stops,
-                Cause::new("removed", format!("it is {text}")).of(self, rsc),
+                Cause::new("removed", format!("it is {text}")).with_resource_origin(self, rsc),
             );
         }
-        if resource.kind() != Kind::Primitive {
+        if resource.kind() != ResourceKind::Primitive {
             return Verdict::new(stops, Cause::new("instances", "it has no members or instances"));
         }
         let mut why = self.exclusion_causes(rsc, nodes);
@@ -383,7 +383,8 @@ impl Plan {
             let outcome = if is_promoted { "will stay promoted" } else { "will be promoted" };
             return Some((outcome, cause(format!("its promotion score ({shown}) is {rank}"))));
         }
-        let needs_quorum = matches!(self.options.no_quorum, NoQuorum::Freeze | NoQuorum::Demote);
+        let needs_quorum =
+            matches!(self.options.no_quorum, NoQuorumPolicy::Freeze | NoQuorumPolicy::Demote);
         let has_promoted = self.state(clone, false) == Role::Promoted;
         let why = if let Some(limit) = causes::target_role(self, rsc, Role::Unpromoted) {
             limit
@@ -448,7 +449,7 @@ impl Plan {
     fn waiting_lines(&self, rsc: RscIdx) -> Vec<String> {
         let mut lines = Vec::new();
         for action in self[rsc].actions.iter().map(|idx| &self.actions[*idx]) {
-            let is_skipped = action.flags.any(ActionFlags::OPTIONAL | ActionFlags::PSEUDO);
+            let is_skipped = action.flags.intersects(ActionFlags::OPTIONAL | ActionFlags::PSEUDO);
             let (Some(noun), Some(node)) = (task_noun(&action.task), action.node) else { continue };
             if is_skipped || !action.is(ActionFlags::RUNNABLE) {
                 continue;
@@ -472,7 +473,7 @@ impl Plan {
         let mut inputs = inputs.filter(|it| it.in_graph).map(|it| &self.actions[it.action]);
         let node = inputs.find(|it| it.meta("stonith_action") == Some("on"))?.node?;
         let text = format!("{} must be unfenced first", self[node].name);
-        Some(Cause::new("unfencing", text).at(self, node))
+        Some(Cause::new("unfencing", text).with_node_origin(self, node))
     }
 
     fn final_score(&self, rsc: RscIdx, node: NodeIdx) -> i32 {
@@ -491,7 +492,7 @@ impl Plan {
     fn unrunnable(&self, rsc: RscIdx, task: &Task) -> Option<ActionIdx> {
         self.required(rsc, task).filter(|idx| {
             let action = &self.actions[*idx];
-            !action.flags.any(ActionFlags::RUNNABLE | ActionFlags::PSEUDO)
+            !action.flags.intersects(ActionFlags::RUNNABLE | ActionFlags::PSEUDO)
                 && action.node.is_some_and(|node| self[node].online)
         })
     }

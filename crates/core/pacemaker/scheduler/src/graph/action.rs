@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use pcmk_types::Task;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx};
-use transition::{Action, Header, Place};
+use transition::{Action, ActionHeader, TargetNode};
 
 use super::{GraphBuilder, Route};
 use crate::common::remote::is_known_to_be_down;
@@ -16,7 +16,7 @@ impl GraphBuilder<'_> {
         let action = &self.cluster.actions[idx];
         let pseudo = action.is(ActionFlags::PSEUDO);
         let is_maintenance_update =
-            header.kind == transition::Kind::Pseudo && action.task == Task::MaintenanceNodes;
+            header.kind == transition::ActionKind::Pseudo && action.task == Task::MaintenanceNodes;
         Action {
             shutdown_lock: action
                 .rsc
@@ -31,20 +31,20 @@ impl GraphBuilder<'_> {
         }
     }
 
-    pub(super) fn header(&self, idx: ActionIdx, route: Route) -> Header {
+    pub(super) fn header(&self, idx: ActionIdx, route: Route) -> ActionHeader {
         let action = &self.cluster.actions[idx];
         let (mut key, mut internal_key) = (Arc::clone(&action.key), None);
         if let Some(name) = action.rsc.and_then(|rsc| self.cluster[rsc].history_name.as_deref()) {
             internal_key = Some(std::mem::replace(&mut key, self.history_key(idx, name).into()));
         }
-        Header {
+        ActionHeader {
             kind: route.kind,
             mode: (action.task == Task::LrmDelete).then(|| "cib".into()),
-            id: idx.number(),
+            id: idx.graph_id(),
             operation: action.task.clone(),
             key,
             internal_key,
-            node: route.node.map(|node| Place {
+            node: route.node.map(|node| TargetNode {
                 name: Arc::clone(&self.cluster[node].name),
                 uuid: Arc::clone(&self.cluster[node].id),
             }),
@@ -73,23 +73,23 @@ impl GraphBuilder<'_> {
         Route { kind: self.graph_kind(idx), node, router }
     }
 
-    fn graph_kind(&self, idx: ActionIdx) -> transition::Kind {
+    fn graph_kind(&self, idx: ActionIdx) -> transition::ActionKind {
         let action = &self.cluster.actions[idx];
         let pseudo = action.is(ActionFlags::PSEUDO);
         match action.task {
-            Task::Stonith if pseudo => transition::Kind::Pseudo,
+            Task::Stonith if pseudo => transition::ActionKind::Pseudo,
             Task::Stonith | Task::DoShutdown | Task::ClearFailcount | Task::LrmDelete => {
-                transition::Kind::Cluster
+                transition::ActionKind::Cluster
             }
-            _ if pseudo => transition::Kind::Pseudo,
-            _ => transition::Kind::Resource,
+            _ if pseudo => transition::ActionKind::Pseudo,
+            _ => transition::ActionKind::Resource,
         }
     }
 
     /// The node that the graph names. A pseudo-action has none, unless it is a guest's fencing.
     pub(super) fn graph_node(&self, idx: ActionIdx) -> Option<NodeIdx> {
         let action = &self.cluster.actions[idx];
-        let pseudo = self.graph_kind(idx) == transition::Kind::Pseudo;
+        let pseudo = self.graph_kind(idx) == transition::ActionKind::Pseudo;
         action.node.filter(|_| !pseudo || action.task == Task::Stonith)
     }
 

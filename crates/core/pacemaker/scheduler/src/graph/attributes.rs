@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use pcmk_types::Task;
 use sched_model::digest::{is_parameter_name, meta_name};
-use sched_model::{ActionIdx, Kind, RscFlags, RscIdx};
-use transition::{Resource, Text};
+use sched_model::{ActionIdx, ResourceKind, RscFlags, RscIdx};
+use transition::{ActionResource, SharedStr};
 
 use super::GraphBuilder;
 
 /// Names and values.
-type Pairs = Vec<(Text, Text)>;
+type Pairs = Vec<(SharedStr, SharedStr)>;
 
 /// A fencing action stops taking node attributes at this size, because an XML element has a
 /// limited number of attributes. Neither the controller nor the fencer reads them.
@@ -22,27 +22,27 @@ const MAX_FENCING_ATTRIBUTES: usize = 512;
 #[derive(Debug, Default)]
 pub(crate) struct StringPool {
     /// Maps a meta-attribute's name to its `CRM_meta_` form, or to `None` if the graph omits it.
-    meta: BTreeMap<Text, Option<Text>>,
-    other: BTreeSet<Text>,
-    feature_set: Option<Text>,
+    meta: BTreeMap<SharedStr, Option<SharedStr>>,
+    other: BTreeSet<SharedStr>,
+    feature_set: Option<SharedStr>,
 }
 
 impl StringPool {
-    fn meta_name(&mut self, name: &str) -> Option<Text> {
+    fn meta_name(&mut self, name: &str) -> Option<SharedStr> {
         if let Some(known) = self.meta.get(name) {
             return known.clone();
         }
-        let new = (!name.contains(['#', ':'])).then(|| Text::from(meta_name(name)));
+        let new = (!name.contains(['#', ':'])).then(|| SharedStr::from(meta_name(name)));
         let new = new.filter(|new| is_parameter_name(new));
         self.meta.insert(name.into(), new.clone());
         new
     }
 
-    pub(crate) fn intern(&mut self, text: &str) -> Text {
+    pub(crate) fn intern(&mut self, text: &str) -> SharedStr {
         if let Some(known) = self.other.get(text) {
             return Arc::clone(known);
         }
-        let new = Text::from(text);
+        let new = SharedStr::from(text);
         self.other.insert(Arc::clone(&new));
         new
     }
@@ -51,19 +51,19 @@ impl StringPool {
 /// Collects the attributes of one action. The first value for a name wins.
 struct Attributes<'a> {
     strings: &'a mut StringPool,
-    named: BTreeMap<Text, Text>,
+    named: BTreeMap<SharedStr, SharedStr>,
     /// The parameters whose names begin with a digit, and so cannot be XML attributes.
     numbered: Pairs,
 }
 
 impl Attributes<'_> {
-    fn add(&mut self, name: &Text, value: &Text) {
+    fn add(&mut self, name: &SharedStr, value: &SharedStr) {
         if !self.named.contains_key(name) {
             self.named.insert(Arc::clone(name), Arc::clone(value));
         }
     }
 
-    fn add_parameter(&mut self, name: &Text, value: &Text) {
+    fn add_parameter(&mut self, name: &SharedStr, value: &SharedStr) {
         if name.starts_with(|c: char| c.is_ascii_digit()) {
             if !self.numbered.iter().any(|(known, _)| known == name) {
                 self.numbered.push((Arc::clone(name), Arc::clone(value)));
@@ -73,7 +73,7 @@ impl Attributes<'_> {
         }
     }
 
-    fn add_meta(&mut self, name: &str, value: &Text) {
+    fn add_meta(&mut self, name: &str, value: &SharedStr) {
         if let Some(name) = self.strings.meta_name(name) {
             self.add(&name, value);
         }
@@ -92,8 +92,8 @@ impl GraphBuilder<'_> {
     /// digit.
     pub(super) fn graph_attributes(&mut self, idx: ActionIdx) -> (Pairs, Pairs) {
         let (rsc, node) = (self.cluster.actions[idx].rsc, self.cluster.actions[idx].node);
-        let of_rsc =
-            rsc.filter(|rsc| node.is_some() || self.cluster[*rsc].kind() == Kind::Primitive);
+        let of_rsc = rsc
+            .filter(|rsc| node.is_some() || self.cluster[*rsc].kind() == ResourceKind::Primitive);
         let params = of_rsc.map(|rsc| self.cluster.params(rsc, node));
         let mut strings = std::mem::take(&mut self.strings);
         let feature_set = strings.intern("crm_feature_set");
@@ -113,9 +113,9 @@ impl GraphBuilder<'_> {
             let mut outer = Some(rsc);
             while let Some(rsc) = outer {
                 match self.cluster[rsc].kind() {
-                    Kind::Primitive => self.add_primitive_meta(rsc, &mut attributes),
-                    Kind::Clone => self.add_clone_meta(rsc, &mut attributes),
-                    Kind::Group | Kind::Bundle => {}
+                    ResourceKind::Primitive => self.add_primitive_meta(rsc, &mut attributes),
+                    ResourceKind::Clone => self.add_clone_meta(rsc, &mut attributes),
+                    ResourceKind::Group | ResourceKind::Bundle => {}
                 }
                 outer = self.cluster[rsc].parent;
             }
@@ -216,7 +216,7 @@ impl GraphBuilder<'_> {
 
     /// An anonymous instance is written under the ID of its definition, with its own as the long
     /// ID.
-    pub(super) fn graph_resource(&self, rsc: RscIdx) -> Resource {
+    pub(super) fn graph_resource(&self, rsc: RscIdx) -> ActionResource {
         let resource = &self.cluster[rsc];
         let name = resource.history_name.as_ref();
         let (id, long_id) = match name {
@@ -231,7 +231,7 @@ impl GraphBuilder<'_> {
             }
         };
         let meta = |name: &str| resource.meta.get(name).cloned();
-        Resource {
+        ActionResource {
             element: Arc::clone(&resource.def.element),
             id,
             long_id,
@@ -242,7 +242,7 @@ impl GraphBuilder<'_> {
     }
 
     /// The IDs of the nodes that are expected to leave because of an action.
-    pub(super) fn downed(&self, idx: ActionIdx) -> Vec<Text> {
+    pub(super) fn downed(&self, idx: ActionIdx) -> Vec<SharedStr> {
         let action = &self.cluster.actions[idx];
         let Some(node) = self.graph_node(idx) else { return Vec::new() };
         let own = Arc::clone(&self.cluster[node].id);
@@ -257,7 +257,8 @@ impl GraphBuilder<'_> {
                 if self.cluster.have_remote_nodes {
                     // Fencing a host also takes down its guests.
                     for rsc in self.cluster[node].running.iter().copied() {
-                        if self.cluster[rsc].is_remote_node && self.cluster[rsc].container.is_some()
+                        if self.cluster[rsc].is_remote_connection
+                            && self.cluster[rsc].container.is_some()
                         {
                             let guest = self.cluster.node_named(&self.cluster[rsc].id);
                             down.extend(guest.map(|guest| Arc::clone(&self.cluster[guest].id)));
@@ -267,7 +268,8 @@ impl GraphBuilder<'_> {
                 down
             }
             Task::Stop => {
-                let Some(rsc) = action.rsc.filter(|rsc| self.cluster[*rsc].is_remote_node) else {
+                let Some(rsc) = action.rsc.filter(|rsc| self.cluster[*rsc].is_remote_connection)
+                else {
                     return Vec::new();
                 };
                 let migrates = action.before.iter().any(|input| {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::Task;
 use sansio::mutant;
-use sched_model::{ActionIdx, Relation};
+use sched_model::{ActionIdx, OrderingFlags};
 
 use super::GraphBuilder;
 
@@ -51,28 +51,29 @@ impl GraphBuilder<'_> {
         let mut open_inputs = vec![0; self.cluster.actions.len()];
         let mut dependents = vec![Vec::new(); self.cluster.actions.len()];
         for draft in &self.drafts {
-            open_inputs[draft.action.at()] = draft.inputs.len();
-            draft.inputs.iter().for_each(|(input, _)| dependents[input.at()].push(draft.action));
+            open_inputs[draft.action.index()] = draft.inputs.len();
+            draft.inputs.iter().for_each(|(input, _)| dependents[input.index()].push(draft.action));
         }
         let mut ready = Vec::from_iter((0..open_inputs.len()).filter(|idx| open_inputs[*idx] == 0));
         while let Some(idx) = ready.pop() {
             for then in &dependents[idx] {
-                open_inputs[then.at()] -= 1;
-                ready.extend((open_inputs[then.at()] == 0).then_some(then.at()));
+                open_inputs[then.index()] -= 1;
+                ready.extend((open_inputs[then.index()] == 0).then_some(then.index()));
             }
         }
-        let stuck = self.drafts.iter().filter(|draft| open_inputs[draft.action.at()] > 0);
+        let stuck = self.drafts.iter().filter(|draft| open_inputs[draft.action.index()] > 0);
         stuck.map(|draft| (draft.action, draft.inputs.iter().map(|it| it.0).collect())).collect()
     }
 
     /// Classifies an edge. `None` if it must not be removed.
     fn precaution(&self, first: ActionIdx, then: ActionIdx) -> Option<Precaution> {
         let (one, two) = (&self.cluster.actions[first], &self.cluster.actions[then]);
-        let [is_first_connection, is_then_connection] =
-            [one, two].map(|action| action.rsc.is_some_and(|rsc| self.cluster[rsc].is_remote_node));
+        let [is_first_connection, is_then_connection] = [one, two]
+            .map(|action| action.rsc.is_some_and(|rsc| self.cluster[rsc].is_remote_connection));
         let is_stop = matches!(two.task, Task::Stop | Task::Stopped | Task::Demote | Task::Demoted);
-        let only_orders =
-            || two.before.iter().all(|it| it.action != first || it.how == Relation::ORDERED);
+        let only_orders = || {
+            two.before.iter().all(|it| it.action != first || it.relation == OrderingFlags::ORDERED)
+        };
         let is_probe = one.task == Task::Monitor && !one.is_recurring();
         // The probe of a claim decides whether its own resource needs the stop.
         let verifies_claim = || one.rsc == two.rsc && self.claim_probes.contains(&first);
@@ -91,7 +92,7 @@ impl GraphBuilder<'_> {
 
     fn remove_input(&mut self, first: ActionIdx, then: ActionIdx) {
         for input in self.cluster.actions[then].before.iter_mut().filter(|it| it.action == first) {
-            (input.how, input.in_graph) = (Relation::NONE, false);
+            (input.relation, input.in_graph) = (OrderingFlags::empty(), false);
         }
         for draft in self.drafts.iter_mut().filter(|draft| draft.action == then) {
             draft.inputs.retain(|(input, _)| *input != first);

@@ -10,8 +10,8 @@ use std::sync::Arc;
 
 use pcmk_types::Task;
 use pcmk_types::options::{OptionSpec, cluster};
-use sched_model::{ActionFlags, ActionIdx, Cluster, Kind, NodeIdx, RscIdx};
-use transition::{Graph, Input, Settings, Synapse};
+use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, ResourceKind, RscIdx};
+use transition::{Graph, GraphSettings, Synapse, SynapseInput};
 
 use self::attributes::StringPool;
 use crate::common::graph_filter::{belongs_in_graph, input_belongs_in_graph};
@@ -23,7 +23,7 @@ use crate::ordering::members::MemberTallies;
 /// How an action is executed. It can change while the graph is built, so each use takes a snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Route {
-    kind: transition::Kind,
+    kind: transition::ActionKind,
     node: Option<NodeIdx>,
     router: Option<NodeIdx>,
 }
@@ -76,13 +76,13 @@ impl GraphBuilder<'_> {
     fn build(&mut self) {
         self.notifications.require_stop_notifications(self.cluster);
         self.notifications.send_owed_notifications(self.cluster, self.claim_probes);
-        for rsc in self.cluster.top.clone() {
+        for rsc in self.cluster.top_level.clone() {
             self.add_resource(rsc);
         }
         let maintenance = self.maintenance_changes();
         if !maintenance.is_empty() {
             let update = self.cluster.cluster_pseudo(&Task::MaintenanceNodes);
-            self.cluster.actions[update].flags.set(ActionFlags::ALWAYS_IN_GRAPH);
+            self.cluster.actions[update].flags.insert(ActionFlags::ALWAYS_IN_GRAPH);
         }
         for action in self.cluster.actions.latest_first() {
             self.add_action(action);
@@ -115,12 +115,12 @@ impl GraphBuilder<'_> {
         let drafts = std::mem::take(&mut self.drafts);
         let mut written = vec![None; self.cluster.actions.len()];
         for draft in &drafts {
-            written[draft.action.at()] = Some(draft.route);
+            written[draft.action.index()] = Some(draft.route);
         }
         for (idx, draft) in drafts.iter().enumerate() {
-            let named = |(other, route): &(ActionIdx, Route)| match written[other.at()] {
-                Some(known) if known == *route => Input::Action(other.number()),
-                _ => Input::Other(Box::new(self.header(*other, *route))),
+            let named = |(other, route): &(ActionIdx, Route)| match written[other.index()] {
+                Some(known) if known == *route => SynapseInput::Action(other.graph_id()),
+                _ => SynapseInput::Inline(Box::new(self.header(*other, *route))),
             };
             let inputs = draft.inputs.iter().map(named).collect();
             self.graph.synapses[idx].inputs = inputs;
@@ -130,9 +130,9 @@ impl GraphBuilder<'_> {
     /// Adds the actions of a resource and its children.
     fn add_resource(&mut self, rsc: RscIdx) {
         match self.cluster[rsc].kind() {
-            Kind::Primitive | Kind::Group => self.add_actions_then_children(rsc),
-            Kind::Clone => self.add_clone(rsc),
-            Kind::Bundle => self.add_bundle(rsc),
+            ResourceKind::Primitive | ResourceKind::Group => self.add_actions_then_children(rsc),
+            ResourceKind::Clone => self.add_clone(rsc),
+            ResourceKind::Bundle => self.add_bundle(rsc),
         }
     }
 
@@ -178,14 +178,14 @@ impl GraphBuilder<'_> {
     fn add_action(&mut self, idx: ActionIdx) {
         if !self.cluster.actions[idx].is(ActionFlags::INPUTS_DEDUPLICATED) {
             self.merge_inputs(idx);
-            self.cluster.actions[idx].flags.set(ActionFlags::INPUTS_DEDUPLICATED);
+            self.cluster.actions[idx].flags.insert(ActionFlags::INPUTS_DEDUPLICATED);
         }
         if self.cluster.actions[idx].is(ActionFlags::ADDED_TO_GRAPH)
             || !belongs_in_graph(self.cluster, idx)
         {
             return;
         }
-        self.cluster.actions[idx].flags.set(ActionFlags::ADDED_TO_GRAPH);
+        self.cluster.actions[idx].flags.insert(ActionFlags::ADDED_TO_GRAPH);
         let route = self.current_route(idx);
         let action = self.graph_action(idx, route);
         let of_rsc = self.cluster.actions[idx].rsc.map_or(0, |rsc| self.cluster[rsc].priority);
@@ -217,7 +217,7 @@ impl GraphBuilder<'_> {
         before.dedup_by(|later, kept| {
             let same = later.action == kept.action;
             if same {
-                kept.how.set(later.how);
+                kept.relation.insert(later.relation);
             }
             same
         });
@@ -225,14 +225,14 @@ impl GraphBuilder<'_> {
     }
 }
 
-fn settings(cluster: &Cluster) -> Settings {
+fn settings(cluster: &Cluster) -> GraphSettings {
     let option = |option: &OptionSpec| -> Arc<str> { cluster.options.raw(option).into() };
     let duration =
         |option: &OptionSpec| -> Arc<str> { cluster.options.raw_if_valid(option).into() };
     let migration_limit = option(&cluster::MIGRATION_LIMIT);
     let limits = pcmk_types::number::integer(&migration_limit).is_some_and(|limit| limit > 0);
     let start_offset = if cluster.options.start_failure_fatal { "INFINITY" } else { "1" };
-    Settings {
+    GraphSettings {
         id: 1,
         cluster_delay: duration(&cluster::CLUSTER_DELAY),
         stonith_timeout: Some(duration(&cluster::STONITH_TIMEOUT)),
@@ -241,6 +241,6 @@ fn settings(cluster: &Cluster) -> Settings {
         failed_start_offset: Some(start_offset.into()),
         batch_limit: Some(option(&cluster::BATCH_LIMIT)),
         migration_limit: limits.then_some(migration_limit),
-        recheck_by: cluster.recheck_by.into_iter().chain(cluster.due.get()).min(),
+        recheck_by: cluster.recheck_by.into_iter().chain(cluster.next_rule_change.get()).min(),
     }
 }

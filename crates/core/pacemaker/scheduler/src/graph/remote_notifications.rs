@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use pcmk_types::Task;
 use sansio::mutant;
-use sched_model::{ActionIdx, Relation};
+use sched_model::{ActionIdx, OrderingFlags};
 
 use super::{GraphBuilder, Route};
 use crate::common::remote::{is_known_to_be_down, scheduled_action};
@@ -47,7 +47,7 @@ impl GraphBuilder<'_> {
             else {
                 continue;
             };
-            if self.cluster.actions.order(first, then, Relation::ORDERED) {
+            if self.cluster.actions.order(first, then, OrderingFlags::ORDERED) {
                 self.cluster.actions[then]
                     .before
                     .last_mut()

@@ -25,8 +25,8 @@ impl GraphBuilder<'_> {
             let reason = format!("blocked {}", self.cluster.actions[input].key);
             self.cluster.actions[idx]
                 .flags
-                .clear(ActionFlags::RUNNABLE | ActionFlags::ADDED_TO_GRAPH);
-            self.cluster.actions[idx].because(Some(&reason), false);
+                .remove(ActionFlags::RUNNABLE | ActionFlags::ADDED_TO_GRAPH);
+            self.cluster.actions[idx].set_reason(Some(&reason), false);
             self.dropped.push(idx);
             let next = dependents.remove(&idx).filter(|_| !mutant::active("SCHED-40/weaken"));
             open.extend(next.into_iter().flatten().map(|then| (idx, then)));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use pcmk_types::Task;
 use pcmk_types::key::notify_key;
 use pcmk_types::score::INFINITY;
-use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, Relation, Role, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, OrderingFlags, Role, RscIdx};
 
 use super::environment::NotifyEnvironment;
 use super::{ActionPair, TaskNotifications};
@@ -135,8 +135,8 @@ fn notify_instance(
     for (name, value) in &env.meta {
         created.set_meta(name, value);
     }
-    cluster.actions.order(begin, notification, Relation::ORDERED);
-    cluster.actions.order(notification, confirmed, Relation::ORDERED);
+    cluster.actions.order(begin, notification, OrderingFlags::ORDERED);
+    cluster.actions.order(notification, confirmed, OrderingFlags::ORDERED);
     Some(notification)
 }
 
@@ -156,7 +156,7 @@ pub(super) fn post_notify_instance(
         let action = &cluster.actions[idx];
         let recurs = action.meta("interval").is_some_and(|interval| interval != "0");
         if recurs && action.task != Task::Cancel {
-            cluster.actions.order(confirmed, idx, Relation::ORDERED);
+            cluster.actions.order(confirmed, idx, OrderingFlags::ORDERED);
         }
     }
 }

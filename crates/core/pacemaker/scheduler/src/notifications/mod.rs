@@ -14,7 +14,7 @@ use pcmk_types::Task;
 use pcmk_types::key::notify_key;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
-use sched_model::{ActionFlags, ActionIdx, Cluster, Relation, RscFlags, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, RscFlags, RscIdx};
 
 use self::delivery::{notify_instances, post_notify_instance};
 use self::environment::{InstanceList, NotifyEnvironment, collect_instances, finish_environment};
@@ -167,7 +167,7 @@ impl Notifications {
                     &mut env,
                 );
                 for event in [begin, confirmed] {
-                    cluster.actions[event].flags.set(ActionFlags::RUNNABLE);
+                    cluster.actions[event].flags.insert(ActionFlags::RUNNABLE);
                 }
                 for (rsc, node) in owed.receivers {
                     post_notify_instance(cluster, rsc, node, events, &env);
@@ -180,7 +180,7 @@ impl Notifications {
                 });
                 for then in cluster.actions[begin].after.clone() {
                     for first in &firsts {
-                        cluster.actions.order(*first, then.action, Relation::ORDERED);
+                        cluster.actions.order(*first, then.action, OrderingFlags::ORDERED);
                     }
                 }
             }
@@ -211,7 +211,7 @@ fn order_notifications(
     let first = first.and_then(|events| events.post);
     let then = then.and_then(|events| events.pre);
     if let (Some((_, done)), Some((before, _))) = (first, then) {
-        cluster.actions.order(done, before, Relation::ORDERED);
+        cluster.actions.order(done, before, OrderingFlags::ORDERED);
     }
 }
 
@@ -233,12 +233,12 @@ fn create_task_notifications(
         let confirmed = create_pseudo_action(cluster, rsc, action, Task::Notified, "confirmed-pre");
         for notification in [begin, confirmed] {
             let notification = &mut cluster.actions[notification];
-            notification.flags.set(ActionFlags::RUNNABLE);
+            notification.flags.insert(ActionFlags::RUNNABLE);
             notification.set_meta("notify_type", "pre");
             notification.set_meta("notify_operation", task.as_str());
         }
-        cluster.actions.order(begin, confirmed, Relation::ORDERED);
-        cluster.actions.order(confirmed, action, Relation::ORDERED);
+        cluster.actions.order(begin, confirmed, OrderingFlags::ORDERED);
+        cluster.actions.order(confirmed, action, OrderingFlags::ORDERED);
         events.pre = Some((begin, confirmed));
     }
     if let Some(complete) = complete {
@@ -250,19 +250,19 @@ fn create_task_notifications(
             let notification = &mut cluster.actions[notification];
             notification.priority = INFINITY;
             if runnable {
-                notification.flags.set(ActionFlags::RUNNABLE);
+                notification.flags.insert(ActionFlags::RUNNABLE);
             } else {
-                notification.flags.clear(ActionFlags::RUNNABLE);
+                notification.flags.remove(ActionFlags::RUNNABLE);
             }
             notification.set_meta("notify_type", "post");
             notification.set_meta("notify_operation", task.as_str());
         }
-        cluster.actions.order(complete, begin, Relation::FIRST_IMPLIES_THEN);
-        cluster.actions.order(begin, confirmed, Relation::FIRST_IMPLIES_THEN);
+        cluster.actions.order(complete, begin, OrderingFlags::FIRST_IMPLIES_THEN);
+        cluster.actions.order(begin, confirmed, OrderingFlags::FIRST_IMPLIES_THEN);
         events.post = Some((begin, confirmed));
     }
     if let (Some((_, confirmed)), Some((begin, _))) = (events.pre, events.post) {
-        cluster.actions.order(confirmed, begin, Relation::ORDERED);
+        cluster.actions.order(confirmed, begin, OrderingFlags::ORDERED);
     }
     Some(events)
 }
@@ -279,7 +279,7 @@ fn create_pseudo_action(
     let key = notify_key(&cluster[rsc].id, kind, &operation);
     let notification = cluster.rsc_action(rsc, &key, task, None, optional);
     let created = &mut cluster.actions[notification];
-    created.flags.set(ActionFlags::PSEUDO);
+    created.flags.insert(ActionFlags::PSEUDO);
     created.set_meta("notify_key_type", kind);
     created.set_meta("notify_key_operation", operation.as_str());
     notification
@@ -300,15 +300,15 @@ fn post_after_member_starts(
         return;
     }
     for start in starts {
-        cluster.actions.order(start, begin, Relation::ORDERED);
+        cluster.actions.order(start, begin, OrderingFlags::ORDERED);
     }
     for idx in 0..cluster.actions[begin].before.len() {
         if !cluster.actions[cluster.actions[begin].before[idx].action].is(ActionFlags::RUNNABLE) {
-            cluster.actions[begin].before[idx].how = Relation::NONE;
+            cluster.actions[begin].before[idx].relation = OrderingFlags::empty();
         }
     }
     for event in [begin, confirmed] {
-        cluster.actions[event].flags.set(ActionFlags::RUNNABLE);
+        cluster.actions[event].flags.insert(ActionFlags::RUNNABLE);
     }
 }
 
@@ -341,8 +341,8 @@ fn require_if_executed(
 ) {
     if !env.subjects(&events.task).is_empty() {
         for (begin, confirmed) in [events.pre, events.post].into_iter().flatten() {
-            cluster.actions[begin].flags.clear(ActionFlags::OPTIONAL);
-            cluster.actions[confirmed].flags.clear(ActionFlags::OPTIONAL);
+            cluster.actions[begin].flags.remove(ActionFlags::OPTIONAL);
+            cluster.actions[confirmed].flags.remove(ActionFlags::OPTIONAL);
         }
     }
 }

@@ -3,7 +3,7 @@
 use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
-use sched_model::{ActionFlags, ActionIdx, Relation, Role, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, OrderingFlags, Role, RscIdx};
 
 use super::Orderer;
 use crate::common::graph_filter::belongs_in_graph;
@@ -61,11 +61,13 @@ impl Orderer<'_> {
     /// [SCHED-34] Blocks what follows a start or promotion that was found to be unrunnable only
     /// after its successors had been evaluated.
     pub(super) fn block_ordered_after(&mut self) {
-        let blocks = Relation::UNRUNNABLE_FIRST_BLOCKS | Relation::ASYMMETRIC;
+        let blocks = OrderingFlags::UNRUNNABLE_FIRST_BLOCKS | OrderingFlags::ASYMMETRIC;
         let mut open: Vec<ActionIdx> = self.cluster.actions.latest_first().collect();
         while let Some(first) = open.pop() {
             let action = &self.cluster.actions[first];
-            if action.flags.any(ActionFlags::RUNNABLE | ActionFlags::OPTIONAL | ActionFlags::PSEUDO)
+            if action
+                .flags
+                .intersects(ActionFlags::RUNNABLE | ActionFlags::OPTIONAL | ActionFlags::PSEUDO)
                 || !matches!(action.task, Task::Start | Task::Promote)
                 || mutant::active("SCHED-34/remove")
             {
@@ -74,7 +76,9 @@ impl Orderer<'_> {
             for then in action.after.clone() {
                 let is_missed = mutant::active("SCHED-34/weaken")
                     && self.cluster.actions[then.action].is_recurring();
-                if then.how.any(blocks) && belongs_in_graph(self.cluster, then.action) && !is_missed
+                if then.relation.intersects(blocks)
+                    && belongs_in_graph(self.cluster, then.action)
+                    && !is_missed
                 {
                     self.update_for_orderings(then.action);
                     open.extend(
@@ -93,8 +97,8 @@ impl Orderer<'_> {
             if action.is(ActionFlags::RUNNABLE) && action.task == *task {
                 let text = format!("colocation with {}", self.cluster[reason].id);
                 let action = &mut self.cluster.actions[idx];
-                action.flags.clear(ActionFlags::RUNNABLE);
-                action.because(Some(&text), false);
+                action.flags.remove(ActionFlags::RUNNABLE);
+                action.set_reason(Some(&text), false);
                 self.block_colocation_dependents(idx);
                 self.update_for_orderings(idx);
             }

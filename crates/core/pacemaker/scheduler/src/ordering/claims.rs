@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use pcmk_types::Task;
-use sched_model::{ActionFlags, ActionIdx, Cluster, Relation, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, RscIdx};
 
 use super::inputs_through;
 use crate::common::graph_filter::belongs_in_graph;
@@ -36,7 +36,7 @@ pub(super) fn order_after_claim_probes(cluster: &mut Cluster, claim_probes: &[Ac
         }
         for probe in relied_on.iter().filter_map(|rsc| probes.get(rsc)).flatten().copied() {
             if !inputs_through(cluster, probe, |it| belongs_in_graph(cluster, it)).contains(&then) {
-                cluster.actions.order(probe, then, Relation::ORDERED);
+                cluster.actions.order(probe, then, OrderingFlags::ORDERED);
             }
         }
     }

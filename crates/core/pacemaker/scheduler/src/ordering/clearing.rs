@@ -2,7 +2,7 @@
 
 use pcmk_types::Task;
 use sansio::mutant;
-use sched_model::{Cluster, Relation, RscFlags};
+use sched_model::{Cluster, OrderingFlags, RscFlags};
 
 /// An abort between the two actions would otherwise leave a failed resource that seems healthy.
 /// A removed resource stops anyway, and a connection's start waits for the clearing.
@@ -15,13 +15,13 @@ pub(super) fn order_clearing_after_stops(cluster: &mut Cluster) {
         let rsc = action.rsc.filter(|rsc| {
             let resource = &cluster[*rsc];
             let is_exempt = resource.is(RscFlags::REMOVED)
-                || resource.is_remote_node
+                || resource.is_remote_connection
                 || resource.parent.is_some() && mutant::active("SCHED-46/weaken");
             action.task == Task::ClearFailcount && !is_exempt
         });
         let Some((rsc, node)) = rsc.zip(action.node) else { continue };
         for stop in cluster.actions_on(rsc, &Task::Stop, node) {
-            cluster.actions.order(stop, clear, Relation::ORDERED);
+            cluster.actions.order(stop, clear, OrderingFlags::ORDERED);
         }
     }
 }

@@ -4,7 +4,8 @@ use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use sched_model::reasons::Cause;
 use sched_model::{
-    ActionFlags, ActionIdx, Kind, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence,
+    ActionFlags, ActionIdx, LocationKind, NodeIdx, OrderingFlags, ResourceKind, Role, RscFlags,
+    RscIdx,
 };
 
 use super::flags::{action_flags, task_of_instance};
@@ -26,12 +27,16 @@ impl Orderer<'_> {
         node: Option<NodeIdx>,
         flags: ActionFlags,
         filter: ActionFlags,
-        relation: Relation,
+        relation: OrderingFlags,
     ) -> ChangedEnds {
         match self.cluster[rsc].kind() {
-            Kind::Primitive => self.update_own_ordered(first, then, flags, filter, relation),
-            Kind::Group => self.update_group_ordered(first, then, node, flags, filter, relation),
-            Kind::Clone | Kind::Bundle => {
+            ResourceKind::Primitive => {
+                self.update_own_ordered(first, then, flags, filter, relation)
+            }
+            ResourceKind::Group => {
+                self.update_group_ordered(first, then, node, flags, filter, relation)
+            }
+            ResourceKind::Clone | ResourceKind::Bundle => {
                 self.update_instances_ordered(first, then, node, flags, filter, relation)
             }
         }
@@ -45,13 +50,13 @@ impl Orderer<'_> {
         node: Option<NodeIdx>,
         flags: ActionFlags,
         filter: ActionFlags,
-        relation: Relation,
+        relation: OrderingFlags,
     ) -> ChangedEnds {
         let mut changed = self.update_own_ordered(first, then, flags, filter, relation);
         let Some(rsc) = self.cluster.actions[then].rsc else { return changed };
         // A mere ordering changes no flag.
-        let is_done = relation == Relation::ORDERED
-            || (self.cluster[rsc].kind() == Kind::Group
+        let is_done = relation == OrderingFlags::ORDERED
+            || (self.cluster[rsc].kind() == ResourceKind::Group
                 && !self.tallies.tally(self.cluster, rsc, then, None).shares_task);
         if is_done {
             return changed;
@@ -75,7 +80,7 @@ impl Orderer<'_> {
         node: Option<NodeIdx>,
         flags: ActionFlags,
         filter: ActionFlags,
-        relation: Relation,
+        relation: OrderingFlags,
     ) -> ChangedEnds {
         let Some(rsc) = self.cluster.actions[then].rsc else { return ChangedEnds::default() };
         if let Some(first_rsc) = self.interleaves(first, then, rsc) {
@@ -87,7 +92,7 @@ impl Orderer<'_> {
         for instance in instances {
             let Some(found) = self.cluster.latest_action(instance, &task, node) else { continue };
             if !action_flags(self.cluster, self.tallies, instance, found, node)
-                .has(ActionFlags::RUNNABLE)
+                .contains(ActionFlags::RUNNABLE)
             {
                 continue;
             }
@@ -125,7 +130,7 @@ impl Orderer<'_> {
         (first_rsc, then_rsc): (RscIdx, RscIdx),
         node: Option<NodeIdx>,
         filter: ActionFlags,
-        relation: Relation,
+        relation: OrderingFlags,
     ) -> ChangedEnds {
         let mut changed = ChangedEnds::default();
         let first_task = task_of_instance(self.cluster, first);
@@ -137,8 +142,9 @@ impl Orderer<'_> {
             let paired =
                 compatible_instance(self.cluster, then_instance, first_rsc, Role::Unknown, current);
             let Some(first_instance) = paired else {
-                let binds = Relation::UNRUNNABLE_FIRST_BLOCKS | Relation::FIRST_IMPLIES_THEN;
-                if !current && relation.any(binds) {
+                let binds =
+                    OrderingFlags::UNRUNNABLE_FIRST_BLOCKS | OrderingFlags::FIRST_IMPLIES_THEN;
+                if !current && relation.intersects(binds) {
                     changed.then |= self.stop_unpaired(then_instance, first_rsc, then_rsc);
                 }
                 continue;
@@ -179,17 +185,19 @@ impl Orderer<'_> {
         first_rsc: RscIdx,
         then_rsc: RscIdx,
     ) -> bool {
-        let assigned = self.cluster.location(then_instance, Whence::Assigned);
+        let assigned = self.cluster.location(then_instance, LocationKind::Assigned);
         if !force_stop(self.cluster, then_instance) {
             return false;
         }
         self.unpaired
             .extend(assigned.map(|node| (then_instance, node, (first_rsc, Role::Started))));
-        self.cluster.because(|cluster| {
+        self.cluster.set_cause(|cluster| {
             let (first, then) = (&cluster[first_rsc].id, &cluster[then_rsc].id);
             let text =
                 format!("{then} is interleaved after {first}, which has no instance on its node");
-            Cause::new("order", text).of(cluster, first_rsc).of(cluster, then_rsc)
+            Cause::new("order", text)
+                .with_resource_origin(cluster, first_rsc)
+                .with_resource_origin(cluster, then_rsc)
         });
         self.cluster.reports.info("unassign_if_mandatory", || {
             format!(
@@ -198,7 +206,7 @@ impl Orderer<'_> {
                 self.cluster[then_instance].id, self.cluster[first_rsc].id
             )
         });
-        self.cluster.refuse(then_instance);
+        self.cluster.record_blocker(then_instance);
         // The cached evaluations assume that no assignment changes.
         (self.tracked_inputs, self.last_blocking) = Default::default();
         true
@@ -214,7 +222,7 @@ impl Orderer<'_> {
         in_container: bool,
     ) -> Option<ActionIdx> {
         let inside = if in_container && self.cluster[instance].is(RscFlags::REPLICA_CONTAINER) {
-            self.cluster.in_container(instance)
+            self.cluster.primitive_in_container(instance)
         } else {
             None
         };

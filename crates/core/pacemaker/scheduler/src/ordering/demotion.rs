@@ -2,7 +2,7 @@
 
 use pcmk_types::Task;
 use sansio::mutant;
-use sched_model::{ActionFlags, ActionIdx, Cluster, Kind, Role, RscFlags, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, ResourceKind, Role, RscFlags, RscIdx};
 
 use super::dependents::is_promotion_needed;
 use super::flags::task_of_instance;
@@ -50,7 +50,7 @@ fn omitted_promotion(cluster: &Cluster, demote: ActionIdx) -> Option<ActionIdx> 
     let rsc = action.rsc.filter(|_| runs && action.task == Task::Demote)?;
     let is_missed = mutant::active("SCHED-16/remove")
         || (mutant::active("SCHED-16/weaken") && cluster[rsc].is(RscFlags::NOTIFY));
-    if cluster[rsc].kind() != Kind::Primitive
+    if cluster[rsc].kind() != ResourceKind::Primitive
         || cluster[rsc].next_role != Role::Promoted
         || is_missed
     {
@@ -63,7 +63,7 @@ fn omitted_promotion(cluster: &Cluster, demote: ActionIdx) -> Option<ActionIdx> 
 
 /// Whether any primitive in `rsc` is active and has no required stop.
 pub(super) fn stays_active(cluster: &Cluster, rsc: RscIdx) -> bool {
-    if cluster[rsc].kind() != Kind::Primitive {
+    if cluster[rsc].kind() != ResourceKind::Primitive {
         return cluster[rsc].children.iter().any(|child| stays_active(cluster, *child));
     }
     let stop = cluster.latest_action(rsc, &Task::Stop, None);

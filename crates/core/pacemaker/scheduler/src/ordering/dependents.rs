@@ -6,7 +6,7 @@ use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use sansio::mutant;
 use sched_model::{
-    ActionFlags, ActionIdx, Cluster, Kind, NodeIdx, Relation, Role, RscFlags, RscIdx,
+    ActionFlags, ActionIdx, Cluster, NodeIdx, OrderingFlags, ResourceKind, Role, RscFlags, RscIdx,
 };
 
 use super::demotion::{require_role_events, stays_active};
@@ -48,8 +48,8 @@ pub(super) fn interrupt_dependents(cluster: &mut Cluster, orderings: &Orderings)
         .collect();
     let mut has_changed = false;
     for ((dependent, role), (prerequisite, needed)) in reversed {
-        let interleaves = cluster[dependent].kind() == Kind::Clone
-            && cluster[prerequisite].kind() == Kind::Clone
+        let interleaves = cluster[dependent].kind() == ResourceKind::Clone
+            && cluster[prerequisite].kind() == ResourceKind::Clone
             && is_true(cluster[dependent].meta("interleave"));
         if !interleaves && !loses_role(cluster, prerequisite, needed, None) {
             continue;
@@ -93,7 +93,7 @@ pub(super) fn is_promotion_needed(cluster: &Cluster, orderings: &Orderings, rsc:
 }
 
 fn gains_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> bool {
-    if cluster[rsc].kind() != Kind::Primitive {
+    if cluster[rsc].kind() != ResourceKind::Primitive {
         return cluster[rsc].children.iter().any(|child| gains_role(cluster, *child, role));
     }
     let task = if role == Role::Promoted { Task::Promote } else { Task::Start };
@@ -105,7 +105,7 @@ fn gains_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> bool {
 /// The active primitives of a resource that currently have at least this role.
 fn primitives_in_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> Vec<RscIdx> {
     let resource = &cluster[rsc];
-    if resource.kind() == Kind::Primitive {
+    if resource.kind() == ResourceKind::Primitive {
         let has_role = resource.role >= role && !resource.running_on.is_empty();
         return Vec::from_iter(has_role.then_some(rsc));
     }
@@ -119,16 +119,16 @@ fn loses_role(cluster: &Cluster, rsc: RscIdx, role: Role, node: Option<NodeIdx>)
     let goes_down = |member: &RscIdx| {
         cluster.latest_action(*member, &task, None).is_some_and(|idx| {
             let flags = cluster.actions[idx].flags;
-            flags.has(RUNNABLE) && !flags.any(OPTIONAL | ActionFlags::MIGRATABLE)
+            flags.contains(RUNNABLE) && !flags.intersects(OPTIONAL | ActionFlags::MIGRATABLE)
         })
     };
     let instances = match cluster[rsc].kind() {
-        Kind::Primitive | Kind::Group => vec![rsc],
-        Kind::Bundle if role == Role::Promoted => cluster
+        ResourceKind::Primitive | ResourceKind::Group => vec![rsc],
+        ResourceKind::Bundle if role == Role::Promoted => cluster
             .bundled_resource(rsc)
             .map(|inner| instances_of(cluster, inner))
             .unwrap_or_default(),
-        Kind::Clone | Kind::Bundle => instances_of(cluster, rsc),
+        ResourceKind::Clone | ResourceKind::Bundle => instances_of(cluster, rsc),
     };
     let counts = |member: &RscIdx| node.is_none_or(|on| cluster[*member].running_on.contains(&on));
     let mut holders = (instances.into_iter())
@@ -159,7 +159,7 @@ fn require(cluster: &mut Cluster, rsc: RscIdx, task: &Task) -> bool {
     let found = cluster.latest_action(rsc, task, None);
     let Some(idx) = found.filter(|idx| cluster.actions[*idx].is(OPTIONAL)) else { return false };
     cluster.actions.set_flag(idx, OPTIONAL, false);
-    cluster.actions[idx].because(Some("a mandatory order"), false);
+    cluster.actions[idx].set_reason(Some("a mandatory order"), false);
     true
 }
 
@@ -177,9 +177,10 @@ pub(super) fn skip_unreachable_dependents(cluster: &mut Cluster) {
         }
         for idx in 0..cluster.actions[then].before.len() {
             let input = cluster.actions[then].before[idx];
-            if input.how.has(Relation::THEN_IMPLIES_FIRST) && is_unreachable(cluster, input.action)
+            if input.relation.contains(OrderingFlags::THEN_IMPLIES_FIRST)
+                && is_unreachable(cluster, input.action)
             {
-                cluster.actions[then].before[idx].how = Relation::NONE;
+                cluster.actions[then].before[idx].relation = OrderingFlags::empty();
                 inherit_inputs(cluster, input.action, then);
             }
         }
@@ -208,18 +209,18 @@ fn inherit_inputs(cluster: &mut Cluster, skipped: ActionIdx, then: ActionIdx) {
     let (mut open, mut seen) = (vec![skipped], BTreeSet::from([skipped, then]));
     while let Some(idx) = open.pop() {
         for input in cluster.actions[idx].before.clone() {
-            if input.how.is_none() || !seen.insert(input.action) {
+            if input.relation.is_empty() || !seen.insert(input.action) {
                 continue;
             }
             let flags = cluster.actions[input.action].flags;
             // A guest's container stops after the guest's resources.
-            if flags.has(RUNNABLE) && waits_for(cluster, input.action, then) {
+            if flags.contains(RUNNABLE) && waits_for(cluster, input.action, then) {
                 continue;
             }
-            let is_ordered =
-                flags.has(RUNNABLE) && cluster.actions.order(input.action, then, Relation::ORDERED);
+            let is_ordered = flags.contains(RUNNABLE)
+                && cluster.actions.order(input.action, then, OrderingFlags::ORDERED);
             // An existing order may be disabled, and the graph drops one after a migratable stop.
-            if !is_ordered || flags.has(ActionFlags::MIGRATABLE) {
+            if !is_ordered || flags.contains(ActionFlags::MIGRATABLE) {
                 open.push(input.action);
             }
         }

@@ -3,14 +3,14 @@
 
 use pcmk_types::Task;
 use pcmk_types::key::split_op_key;
-use sched_model::{ActionFlags, ActionIdx, Cluster, Kind, NodeIdx, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, ResourceKind, RscIdx};
 
 use super::members::MemberTallies;
 use crate::common::resources::{instances_of, member_task};
 
 /// The flags of a pseudo-action until a member's action clears one of them.
 const INITIAL_FLAGS: ActionFlags =
-    ActionFlags::OPTIONAL.with(ActionFlags::RUNNABLE).with(ActionFlags::PSEUDO);
+    ActionFlags::OPTIONAL.union(ActionFlags::RUNNABLE).union(ActionFlags::PSEUDO);
 
 /// The effective flags of an action. For a group, clone or bundle they are derived from the
 /// members, optionally only from those on `node`, and the action's own flags are updated too.
@@ -22,13 +22,13 @@ pub(crate) fn action_flags(
     node: Option<NodeIdx>,
 ) -> ActionFlags {
     match cluster[rsc].kind() {
-        Kind::Primitive => cluster.actions[action].flags,
-        Kind::Group => group_action_flags(cluster, tallies, rsc, action, node),
-        Kind::Clone => {
+        ResourceKind::Primitive => cluster.actions[action].flags,
+        ResourceKind::Group => group_action_flags(cluster, tallies, rsc, action, node),
+        ResourceKind::Clone => {
             let instances = cluster[rsc].children.clone();
             collective_action_flags(cluster, tallies, action, &instances, node)
         }
-        Kind::Bundle => bundle_action_flags(cluster, tallies, rsc, action, node),
+        ResourceKind::Bundle => bundle_action_flags(cluster, tallies, rsc, action, node),
     }
 }
 
@@ -43,15 +43,15 @@ fn group_action_flags(
     let (mut flags, members) = (INITIAL_FLAGS, tallies.tally(cluster, rsc, action, node));
     let task = member_task(&cluster.actions[action].task, true);
     if members.required > 0 {
-        flags.clear(ActionFlags::OPTIONAL);
+        flags.remove(ActionFlags::OPTIONAL);
         cluster.actions.set_flag(action, ActionFlags::OPTIONAL, false);
     }
     if members.unrunnable > 0 && task != cluster.actions[action].task {
-        flags.clear(ActionFlags::RUNNABLE);
+        flags.remove(ActionFlags::RUNNABLE);
         cluster.actions.set_flag(action, ActionFlags::RUNNABLE, false);
     }
     if members.is_incomplete {
-        flags.clear(ActionFlags::RUNNABLE);
+        flags.remove(ActionFlags::RUNNABLE);
     }
     flags
 }
@@ -96,18 +96,18 @@ fn collective_action_flags(
     let task = task_of_instance(cluster, action);
     let mut flags = INITIAL_FLAGS;
     for instance in instances.iter().copied() {
-        let primitive = cluster[instance].kind() == Kind::Primitive;
+        let primitive = cluster[instance].kind() == ResourceKind::Primitive;
         let on = node.filter(|_| primitive);
         let Some(found) = cluster.latest_action(instance, &task, on) else { continue };
         let of_instance = action_flags(cluster, tallies, instance, found, node);
-        if flags.has(ActionFlags::OPTIONAL) && !of_instance.has(ActionFlags::OPTIONAL) {
-            flags.clear(ActionFlags::OPTIONAL);
+        if flags.contains(ActionFlags::OPTIONAL) && !of_instance.contains(ActionFlags::OPTIONAL) {
+            flags.remove(ActionFlags::OPTIONAL);
             cluster.actions.set_flag(action, ActionFlags::OPTIONAL, false);
         }
-        any_runnable |= of_instance.has(ActionFlags::RUNNABLE);
+        any_runnable |= of_instance.contains(ActionFlags::RUNNABLE);
     }
     if !any_runnable {
-        flags.clear(ActionFlags::RUNNABLE);
+        flags.remove(ActionFlags::RUNNABLE);
         if node.is_none() {
             cluster.actions.set_flag(action, ActionFlags::RUNNABLE, false);
         }
@@ -120,7 +120,7 @@ pub(super) fn task_of_instance(cluster: &Cluster, action: ActionIdx) -> Task {
     let action = &cluster.actions[action];
     let Some(rsc) = action.rsc else { return Task::NoAction };
     let first = cluster[rsc].children.first();
-    let primitive = first.is_some_and(|first| cluster[*first].kind() == Kind::Primitive);
+    let primitive = first.is_some_and(|first| cluster[*first].kind() == ResourceKind::Primitive);
     let notifies =
         [Task::Notify, Task::Notified].iter().any(|name| action.task.eq_ignore_case(name));
     if !notifies {

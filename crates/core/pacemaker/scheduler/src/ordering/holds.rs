@@ -18,7 +18,7 @@ pub(super) fn apply_holds(cluster: &mut Cluster, held_actions: &mut HeldActions)
         for idx in cluster.actions.latest_first().filter(|idx| !needed.contains(idx)) {
             let action = &cluster.actions[idx];
             let is_due = action.is(ActionFlags::RUNNABLE)
-                && !action.flags.any(ActionFlags::OPTIONAL | ActionFlags::PSEUDO);
+                && !action.flags.intersects(ActionFlags::OPTIONAL | ActionFlags::PSEUDO);
             let rsc = action.rsc.filter(|rsc| is_due && cluster[*rsc].is(RscFlags::MANAGED));
             let Some(rsc) = rsc.filter(|rsc| hold.covers(&action.task, &cluster[*rsc].id)) else {
                 continue;
@@ -28,9 +28,9 @@ pub(super) fn apply_holds(cluster: &mut Cluster, held_actions: &mut HeldActions)
                 "Holding {} of {} because {reason}. {remedy}",
                 action.task, cluster[rsc].id
             );
-            cluster.reports.remark("apply_holds", text);
-            cluster.actions[idx].flags.clear(ActionFlags::RUNNABLE);
-            cluster.actions[idx].because(Some(&format!("unknown state of {}", hold.node)), true);
+            cluster.reports.log_only_warning("apply_holds", text);
+            cluster.actions[idx].flags.remove(ActionFlags::RUNNABLE);
+            cluster.actions[idx].set_reason(Some(&format!("unknown state of {}", hold.node)), true);
             held_actions.insert(idx, index);
         }
     }
@@ -39,7 +39,7 @@ pub(super) fn apply_holds(cluster: &mut Cluster, held_actions: &mut HeldActions)
 /// [PLAN-1] Lists the starts that wait for a probe on a member without a controller as held.
 pub(super) fn name_missing_probes(cluster: &mut Cluster, held_actions: &mut HeldActions) {
     let is_blocked = |cluster: &Cluster, idx: ActionIdx| {
-        !cluster.actions[idx].flags.any(ActionFlags::RUNNABLE | ActionFlags::OPTIONAL)
+        !cluster.actions[idx].flags.intersects(ActionFlags::RUNNABLE | ActionFlags::OPTIONAL)
     };
     for node in cluster.node_order.clone() {
         let is_missing = |idx: &ActionIdx| {

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use sched_model::action::Actions;
-use sched_model::{ActionIdx, Kind};
+use sched_model::{ActionIdx, ResourceKind};
 
 use super::Orderer;
 use super::members::MemberTally;
@@ -72,7 +72,7 @@ impl Orderer<'_> {
         let group = action.rsc.filter(|rsc| {
             action.before.len() >= MANY_INPUTS
                 && self.cluster.actions.tracks_changes()
-                && self.cluster[*rsc].kind() == Kind::Group
+                && self.cluster[*rsc].kind() == ResourceKind::Group
                 && self.cluster[*rsc].children.len() >= MANY_INPUTS
         })?;
         Some(self.tallies.tally(self.cluster, group, then, None)).filter(|tally| !tally.shares_task)
@@ -84,7 +84,7 @@ impl Orderer<'_> {
         for (position, input) in self.cluster.actions[then].before.iter().enumerate() {
             if self.cluster.actions[input.action]
                 .rsc
-                .is_some_and(|rsc| self.cluster[rsc].kind() != Kind::Primitive)
+                .is_some_and(|rsc| self.cluster[rsc].kind() != ResourceKind::Primitive)
             {
                 inputs.collective.insert(position);
             } else {

@@ -1,7 +1,7 @@
 //! Disables the edges that could never be satisfied.
 
 use pcmk_types::Task;
-use sched_model::{ActionIdx, Cluster, NodeIdx, Relation, RscIdx};
+use sched_model::{ActionIdx, Cluster, NodeIdx, OrderingFlags, RscIdx};
 
 use crate::common::graph_filter::has_loop;
 
@@ -9,7 +9,7 @@ pub(super) fn disable_invalid_orderings(cluster: &mut Cluster) {
     for action in cluster.actions.latest_first() {
         for idx in (0..cluster.actions[action].before.len()).rev() {
             if is_invalid(cluster, action, idx) {
-                cluster.actions[action].before[idx].how = Relation::NONE;
+                cluster.actions[action].before[idx].relation = OrderingFlags::empty();
             }
         }
     }
@@ -27,7 +27,9 @@ fn is_invalid(cluster: &mut Cluster, action: ActionIdx, idx: usize) -> bool {
     let own_guest = |rsc: RscIdx| {
         !cluster[rsc].fillers.is_empty() && other.node.and_then(container) == Some(rsc)
     };
-    if !input.how.has(Relation::GUEST_ALLOWED) && other.rsc.is_some() && rsc.is_some_and(own_guest)
+    if !input.relation.contains(OrderingFlags::GUEST_ALLOWED)
+        && other.rsc.is_some()
+        && rsc.is_some_and(own_guest)
     {
         if let (Some(first), Some(then)) = between {
             let text = format!(
@@ -38,7 +40,7 @@ fn is_invalid(cluster: &mut Cluster, action: ActionIdx, idx: usize) -> bool {
         }
         return true;
     }
-    input.how == Relation::IF_ON_SAME_NODE_OR_TARGET
+    input.relation == OrderingFlags::IF_ON_SAME_NODE_OR_TARGET
         && rsc.is_some()
         && cluster.actions[action].task == Task::MigrateTo
         && has_loop(cluster, action, action, idx)

@@ -30,8 +30,8 @@ struct CountedAction {
 
 impl MemberTally {
     fn count(&mut self, CountedAction { flags, can_block }: CountedAction, step: i32) {
-        self.required += step * i32::from(!flags.has(ActionFlags::OPTIONAL));
-        self.unrunnable += step * i32::from(can_block && !flags.has(ActionFlags::RUNNABLE));
+        self.required += step * i32::from(!flags.contains(ActionFlags::OPTIONAL));
+        self.unrunnable += step * i32::from(can_block && !flags.contains(ActionFlags::RUNNABLE));
     }
 }
 

@@ -5,7 +5,7 @@
 
 use pcmk_types::Task;
 use sansio::mutant;
-use sched_model::{ActionFlags, ActionIdx, Cluster, Relation, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, RscIdx};
 
 use crate::common::graph_filter::belongs_in_graph;
 
@@ -23,7 +23,7 @@ pub(super) fn order_after_pending_starts(cluster: &mut Cluster) {
             && belongs_in_graph(cluster, start)
         {
             for dependent in dependents_of_parents(cluster, rsc, start) {
-                cluster.actions.order(start, dependent, Relation::ORDERED);
+                cluster.actions.order(start, dependent, OrderingFlags::ORDERED);
             }
         }
     }

@@ -2,14 +2,14 @@
 
 use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
-use sched_model::{ActionFlags, ActionIdx, Cluster, Kind, Relation, Role, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, ResourceKind, Role, RscIdx};
 
 use crate::common::resources::{compatible_instance, has_instances};
 use crate::constraints::{ActionOrdering, Endpoint, Orderings};
 
 pub(super) fn order_probes(cluster: &mut Cluster, orderings: &Orderings) {
     let restarts = actions_that_lead_to_restarts(cluster);
-    for rsc in cluster.top.clone() {
+    for rsc in cluster.top_level.clone() {
         order_probes_before_starts(cluster, rsc, &restarts);
     }
     for order in orderings.iter() {
@@ -24,7 +24,7 @@ fn actions_that_lead_to_restarts(cluster: &mut Cluster) -> Vec<bool> {
     let all = cluster.actions.latest_first();
     let mut open: Vec<_> = all.filter(|idx| !inverse_actions(cluster, *idx).is_empty()).collect();
     while let Some(action) = open.pop() {
-        if !std::mem::replace(&mut leads[action.at()], true) {
+        if !std::mem::replace(&mut leads[action.index()], true) {
             open.extend(cluster.actions[action].before.iter().map(|edge| edge.action));
         }
     }
@@ -33,7 +33,8 @@ fn actions_that_lead_to_restarts(cluster: &mut Cluster) -> Vec<bool> {
 
 /// The stops that precede a primitive's start, or the demotions that precede its promotion.
 fn inverse_actions(cluster: &mut Cluster, action: ActionIdx) -> Vec<ActionIdx> {
-    let rsc = cluster.actions[action].rsc.filter(|rsc| cluster[*rsc].kind() == Kind::Primitive);
+    let rsc =
+        cluster.actions[action].rsc.filter(|rsc| cluster[*rsc].kind() == ResourceKind::Primitive);
     let mut found = match (rsc, &cluster.actions[action].task) {
         (Some(rsc), Task::Start) => cluster.actions_for(rsc, &Task::Stop, None),
         (Some(rsc), Task::Promote) => cluster.actions_for(rsc, &Task::Demote, None),
@@ -44,7 +45,7 @@ fn inverse_actions(cluster: &mut Cluster, action: ActionIdx) -> Vec<ActionIdx> {
 }
 
 fn order_probes_before_starts(cluster: &mut Cluster, rsc: RscIdx, restarts: &[bool]) {
-    if cluster[rsc].kind() != Kind::Primitive {
+    if cluster[rsc].kind() != ResourceKind::Primitive {
         for child in cluster[rsc].children.clone() {
             order_probes_before_starts(cluster, child, restarts);
         }
@@ -54,14 +55,14 @@ fn order_probes_before_starts(cluster: &mut Cluster, rsc: RscIdx, restarts: &[bo
         let precedes_stops = !awaits_unfencing(cluster, probe);
         for idx in (0..cluster.actions[probe].after.len()).rev() {
             let after = cluster.actions[probe].after[idx];
-            order_before_instances(cluster, probe, after.action, after.how);
-            if !precedes_stops || !restarts[after.action.at()] {
+            order_before_instances(cluster, probe, after.action, after.relation);
+            if !precedes_stops || !restarts[after.action.index()] {
                 continue;
             }
             let mut passed = Vec::new();
             order_before_restart(cluster, probe, after.action, &mut passed);
             for action in passed {
-                cluster.actions[action].flags.clear(ActionFlags::DETECT_LOOP);
+                cluster.actions[action].flags.remove(ActionFlags::DETECT_LOOP);
             }
         }
     }
@@ -72,14 +73,14 @@ fn order_before_instances(
     cluster: &mut Cluster,
     probe: ActionIdx,
     after: ActionIdx,
-    relation: Relation,
+    relation: OrderingFlags,
 ) {
     let (Some(clone), Some(own)) = (cluster.actions[after].rsc, cluster.actions[probe].rsc) else {
         return;
     };
-    if cluster[clone].kind() <= Kind::Group
+    if cluster[clone].kind() <= ResourceKind::Group
         || cluster.actions[probe].is(ActionFlags::RUNNABLE)
-        || relation.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
+        || relation.contains(OrderingFlags::UNRUNNABLE_FIRST_BLOCKS)
         || cluster.uber_parent(own) != clone
         || cluster.actions[after].task != Task::Start
     {
@@ -92,7 +93,7 @@ fn order_before_instances(
             && cluster.uber_parent(rsc) == clone
             && cluster.actions[then].task == Task::Start
         {
-            let relation = Relation::ORDERED | Relation::UNRUNNABLE_FIRST_BLOCKS;
+            let relation = OrderingFlags::ORDERED | OrderingFlags::UNRUNNABLE_FIRST_BLOCKS;
             cluster.actions.order(probe, then, relation);
         }
     }
@@ -108,18 +109,18 @@ fn order_before_restart(
     passed: &mut Vec<ActionIdx>,
 ) {
     let Some(probed) = cluster.actions[probe].rsc else { return };
-    if cluster[probed].kind() != Kind::Primitive
+    if cluster[probed].kind() != ResourceKind::Primitive
         || cluster.actions[probe].task != Task::Monitor
         || cluster.actions[after].is(ActionFlags::DETECT_LOOP)
     {
         return;
     }
-    cluster.actions[after].flags.set(ActionFlags::DETECT_LOOP);
+    cluster.actions[after].flags.insert(ActionFlags::DETECT_LOOP);
     passed.push(after);
     let rsc = cluster.actions[after].rsc;
     if rsc != Some(probed) {
         for then in inverse_actions(cluster, after) {
-            cluster.actions.order(probe, then, Relation::ORDERED);
+            cluster.actions.order(probe, then, OrderingFlags::ORDERED);
         }
     }
     let mut interleaved = None;
@@ -131,7 +132,7 @@ fn order_before_restart(
     }
     for idx in (0..cluster.actions[after].after.len()).rev() {
         let next = cluster.actions[after].after[idx];
-        let implies = next.how.has(Relation::FIRST_IMPLIES_THEN);
+        let implies = next.relation.contains(OrderingFlags::FIRST_IMPLIES_THEN);
         if implies || is_followed_member(cluster, probed, rsc, next.action, interleaved) {
             order_before_restart(cluster, probe, next.action, passed);
         }
@@ -150,9 +151,9 @@ fn is_followed_member(
     let (Some(collective), Some(member)) = (collective, cluster.actions[member].rsc) else {
         return false;
     };
-    if cluster[collective].kind() < Kind::Group
+    if cluster[collective].kind() < ResourceKind::Group
         || cluster[probed].parent == Some(collective)
-        || cluster[member].kind() > Kind::Group
+        || cluster[member].kind() > ResourceKind::Group
         || cluster[member].parent != Some(collective)
     {
         return false;
@@ -167,7 +168,7 @@ fn is_followed_member(
 /// may show that a stop is needed.
 fn order_probes_before_stops(cluster: &mut Cluster, order: &ActionOrdering) {
     let (Some(first_rsc), then_rsc) = (order.first.rsc, order.then.rsc) else { return };
-    if order.relation.is_none() || Some(first_rsc) == then_rsc {
+    if order.relation.is_empty() || Some(first_rsc) == then_rsc {
         return;
     }
     let stops = |end: &Endpoint| end.task == Some(Task::Stop);
@@ -178,14 +179,14 @@ fn order_probes_before_stops(cluster: &mut Cluster, order: &ActionOrdering) {
     if in_it && stops(&order.then) {
         return;
     }
-    let mut relation = Relation::ORDERED;
-    for kept in [Relation::IF_FIRST_UNMIGRATABLE, Relation::IF_ON_SAME_NODE] {
-        if order.relation.has(kept) {
-            relation.set(kept);
+    let mut relation = OrderingFlags::ORDERED;
+    for kept in [OrderingFlags::IF_FIRST_UNMIGRATABLE, OrderingFlags::IF_ON_SAME_NODE] {
+        if order.relation.contains(kept) {
+            relation.insert(kept);
         }
     }
-    if order.relation == Relation::IF_REQUIRED_ON_SAME_NODE
-        || order.relation == Relation::IF_ON_SAME_NODE_OR_TARGET
+    if order.relation == OrderingFlags::IF_REQUIRED_ON_SAME_NODE
+        || order.relation == OrderingFlags::IF_ON_SAME_NODE_OR_TARGET
     {
         relation = order.relation;
     }

@@ -1,7 +1,7 @@
 //! Turns orderings, which may name the tasks of resources, into edges between actions.
 
 use pcmk_types::Task;
-use sched_model::{ActionFlags, ActionIdx, Cluster, Relation, Role, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, Role, RscIdx};
 
 use crate::constraints::{ActionOrdering, Endpoint};
 
@@ -74,16 +74,16 @@ fn order_to(cluster: &mut Cluster, first: Option<ActionIdx>, rsc: RscIdx, order:
     let thens = actions_of_endpoint(cluster, rsc, &order.then);
     let mut relation = order.relation;
     let Some(first) = first else {
-        if relation.has(Relation::FIRST_IMPLIES_THEN) {
+        if relation.contains(OrderingFlags::FIRST_IMPLIES_THEN) {
             for then in thens {
-                cluster.actions[then].flags.clear(ActionFlags::RUNNABLE);
+                cluster.actions[then].flags.remove(ActionFlags::RUNNABLE);
             }
         }
         return;
     };
     let action = &cluster.actions[first];
     if action.rsc == Some(rsc) && action.is(ActionFlags::MIGRATION_ABORT) {
-        relation.clear(Relation::FIRST_IMPLIES_THEN);
+        relation.remove(OrderingFlags::FIRST_IMPLIES_THEN);
     }
     for then in thens {
         cluster.actions.order(first, then, relation);

@@ -3,7 +3,8 @@
 use pcmk_types::Task;
 use pcmk_types::key::{notify_key, op_key, parse_op_key};
 use sched_model::{
-    ActionFlags, ActionIdx, Kind, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence,
+    ActionFlags, ActionIdx, LocationKind, NodeIdx, OrderingFlags, ResourceKind, Role, RscFlags,
+    RscIdx,
 };
 
 use super::demotion::is_already_satisfied;
@@ -37,7 +38,7 @@ impl Orderer<'_> {
             let action = &mut self.cluster.actions[then];
             action.runnable_before = 0;
             action.required_runnable_before = action.required_runnable_before.max(1);
-            action.flags.clear(RUNNABLE);
+            action.flags.remove(RUNNABLE);
         }
         let mut changed = ChangedEnds::default();
         let mut end = self.cluster.actions[then].before.len();
@@ -49,7 +50,7 @@ impl Orderer<'_> {
             changed.then = last != self.cluster.actions[then].flags;
         }
         if changed.then {
-            if last.has(RUNNABLE) && !self.cluster.actions[then].is(RUNNABLE) {
+            if last.contains(RUNNABLE) && !self.cluster.actions[then].is(RUNNABLE) {
                 self.block_colocation_dependents(then);
             }
             self.update_for_orderings(then);
@@ -73,29 +74,30 @@ impl Orderer<'_> {
         let is_clone = |action: ActionIdx| {
             self.cluster.actions[action]
                 .rsc
-                .is_some_and(|rsc| self.cluster[rsc].kind() == Kind::Clone)
+                .is_some_and(|rsc| self.cluster[rsc].kind() == ResourceKind::Clone)
         };
-        let needs_nodes =
-            related.how.has(Relation::IF_ON_SAME_NODE) || is_clone(original) || is_clone(then);
+        let needs_nodes = related.relation.contains(OrderingFlags::IF_ON_SAME_NODE)
+            || is_clone(original)
+            || is_clone(then);
         let [first_node, then_node] = [original, then]
             .map(|action| if needs_nodes { self.node_for_order(action) } else { None });
-        if related.how.has(Relation::IF_ON_SAME_NODE)
+        if related.relation.contains(OrderingFlags::IF_ON_SAME_NODE)
             && first_node.is_some()
             && then_node.is_some()
             && first_node != then_node
         {
-            self.cluster.actions[then].before[position].how = Relation::NONE;
+            self.cluster.actions[then].before[position].relation = OrderingFlags::empty();
             return;
         }
         changed.first = false;
         let first_rsc = self.cluster.actions[original].rsc;
         if let Some(rsc) = first_rsc
-            && related.how.has(Relation::THEN_CANCELS_FIRST)
+            && related.relation.contains(OrderingFlags::THEN_CANCELS_FIRST)
             && !self.cluster.actions[then].is(OPTIONAL)
         {
-            self.cluster.actions[original].flags.set(OPTIONAL);
+            self.cluster.actions[original].flags.insert(OPTIONAL);
             if self.cluster.actions[original].task == Task::ReloadAgent {
-                self.cluster[rsc].flags.clear(RscFlags::RELOAD);
+                self.cluster[rsc].flags.remove(RscFlags::RELOAD);
             }
         }
         let mut first = original;
@@ -111,9 +113,9 @@ impl Orderer<'_> {
             let edge = Edge { first, then, first_flags, then_flags, position };
             let more = self.evaluate_edge(edge);
             changed.add(more);
-        } else if self.cluster.actions.order(first, then, related.how) {
+        } else if self.cluster.actions.order(first, then, related.relation) {
             changed.then = true;
-            self.cluster.actions[then].before[position].how = Relation::NONE;
+            self.cluster.actions[then].before[position].relation = OrderingFlags::empty();
         }
         if changed.first {
             self.update_all_after(first);
@@ -125,8 +127,11 @@ impl Orderer<'_> {
     fn node_for_order(&self, action: ActionIdx) -> Option<NodeIdx> {
         let action = &self.cluster.actions[action];
         match action.rsc {
-            Some(rsc) if self.cluster[rsc].kind() == Kind::Group && action.task == Task::Start => {
-                self.cluster.location(rsc, Whence::Assigned)
+            Some(rsc)
+                if self.cluster[rsc].kind() == ResourceKind::Group
+                    && action.task == Task::Start =>
+            {
+                self.cluster.location(rsc, LocationKind::Assigned)
             }
             _ => action.node,
         }
@@ -135,15 +140,15 @@ impl Orderer<'_> {
     /// The action that others must wait for in place of this one. For the start of a group, clone
     /// or bundle, that is `running`, or the confirmation of its post-notifications.
     fn completion_action(&self, action: ActionIdx, rsc: RscIdx) -> ActionIdx {
-        if self.cluster[rsc].kind() == Kind::Primitive {
+        if self.cluster[rsc].kind() == ResourceKind::Primitive {
             return action;
         }
         let key = &self.cluster.actions[action].key;
         let found = self.completion_key(key, rsc).and_then(|key| {
-            self.cluster.actions.latest(&self.cluster[rsc].actions, Some(&key), None, None)
+            self.cluster.actions.find_latest(&self.cluster[rsc].actions, Some(&key), None, None)
         });
         let same =
-            || self.cluster.actions.latest(&self.cluster[rsc].actions, Some(key), None, None);
+            || self.cluster.actions.find_latest(&self.cluster[rsc].actions, Some(key), None, None);
         match self.completion_key(key, rsc) {
             Some(_) => found.unwrap_or(action),
             None => same().unwrap_or(action),
@@ -167,7 +172,7 @@ impl Orderer<'_> {
             _ => return None,
         };
         let notifies = self.cluster[rsc].is(RscFlags::NOTIFY)
-            && (self.cluster[rsc].kind() == Kind::Clone || self.cluster.is_bundled(rsc));
+            && (self.cluster[rsc].kind() == ResourceKind::Clone || self.cluster.is_bundled(rsc));
         Some(if notifies { notify_key(id, "confirmed-post", &done) } else { op_key(id, &done, 0) })
     }
 
@@ -178,11 +183,11 @@ impl Orderer<'_> {
             return self.cluster.actions[action].flags;
         };
         let flags = action_flags(self.cluster, self.tallies, rsc, action, None);
-        if node.is_none() || self.cluster[rsc].kind() != Kind::Clone {
+        if node.is_none() || self.cluster[rsc].kind() != ResourceKind::Clone {
             return flags;
         }
         let here = action_flags(self.cluster, self.tallies, rsc, action, node);
-        if flags.has(RUNNABLE) { here | RUNNABLE } else { here }
+        if flags.contains(RUNNABLE) { here | RUNNABLE } else { here }
     }
 
     /// Applies each relation of an edge.
@@ -190,34 +195,36 @@ impl Orderer<'_> {
         let Edge { first, then, first_flags, then_flags, position } = edge;
         let mut node = self.cluster.actions[then].node;
         if self.cluster.actions[then].before[position]
-            .how
-            .has(Relation::FIRST_IMPLIES_SAME_NODE_THEN)
+            .relation
+            .contains(OrderingFlags::FIRST_IMPLIES_SAME_NODE_THEN)
         {
-            let relation = &mut self.cluster.actions[then].before[position].how;
-            relation.clear(Relation::FIRST_IMPLIES_SAME_NODE_THEN);
-            relation.set(Relation::FIRST_IMPLIES_THEN);
+            let relation = &mut self.cluster.actions[then].before[position].relation;
+            relation.remove(OrderingFlags::FIRST_IMPLIES_SAME_NODE_THEN);
+            relation.insert(OrderingFlags::FIRST_IMPLIES_THEN);
             node = self.cluster.actions[first].node;
         }
         let mut changed = self.propagate_required(edge, node);
         changed.add(self.propagate_runnable(edge, node));
-        let relation = self.cluster.actions[then].before[position].how;
+        let relation = self.cluster.actions[then].before[position].relation;
         if self.cluster.actions[first].is(RUNNABLE)
-            && relation.has(Relation::FIRST_IMPLIES_THEN_GRAPHED)
-            && !first_flags.has(OPTIONAL)
+            && relation.contains(OrderingFlags::FIRST_IMPLIES_THEN_GRAPHED)
+            && !first_flags.contains(OPTIONAL)
         {
             self.cluster.actions.set_flag(then, ActionFlags::ALWAYS_IN_GRAPH, true);
         }
-        if relation.has(Relation::THEN_IMPLIES_FIRST_GRAPHED) && !then_flags.has(OPTIONAL) {
+        if relation.contains(OrderingFlags::THEN_IMPLIES_FIRST_GRAPHED)
+            && !then_flags.contains(OPTIONAL)
+        {
             self.cluster.actions.set_flag(first, ActionFlags::ALWAYS_IN_GRAPH, true);
         }
-        let binds = Relation::FIRST_IMPLIES_THEN
-            | Relation::THEN_IMPLIES_FIRST
-            | Relation::INTERMEDIATE_STOP;
-        if relation.any(binds)
+        let binds = OrderingFlags::FIRST_IMPLIES_THEN
+            | OrderingFlags::THEN_IMPLIES_FIRST
+            | OrderingFlags::INTERMEDIATE_STOP;
+        if relation.intersects(binds)
             && self.stop_is_blocked(first)
             && self.cluster.actions[then].is(RUNNABLE)
         {
-            self.cluster.actions[then].flags.clear(RUNNABLE);
+            self.cluster.actions[then].flags.remove(RUNNABLE);
             changed.then = true;
         }
         changed
@@ -234,42 +241,42 @@ impl Orderer<'_> {
     /// Applies the relations by which a required action makes the other one required.
     fn propagate_required(&mut self, edge: Edge, node: Option<NodeIdx>) -> ChangedEnds {
         let Edge { first, then, first_flags, position, .. } = edge;
-        let relation = self.cluster.actions[then].before[position].how;
+        let relation = self.cluster.actions[then].before[position].relation;
         let then_rsc = self.cluster.actions[then].rsc;
         let mut changed = ChangedEnds::default();
-        let optional = first_flags.masked(OPTIONAL);
-        if relation.has(Relation::FIRST_IMPLIES_THEN) {
+        let optional = first_flags.intersection(OPTIONAL);
+        if relation.contains(OrderingFlags::FIRST_IMPLIES_THEN) {
             if let Some(rsc) = then_rsc {
-                let relation = Relation::FIRST_IMPLIES_THEN;
+                let relation = OrderingFlags::FIRST_IMPLIES_THEN;
                 changed
                     .add(self.update_ordered(rsc, first, then, node, optional, OPTIONAL, relation));
-            } else if !first_flags.has(OPTIONAL) && self.cluster.actions[then].is(OPTIONAL) {
-                self.cluster.actions[then].flags.clear(OPTIONAL);
+            } else if !first_flags.contains(OPTIONAL) && self.cluster.actions[then].is(OPTIONAL) {
+                self.cluster.actions[then].flags.remove(OPTIONAL);
                 changed.then = true;
             }
         }
-        if relation.has(Relation::INTERMEDIATE_STOP)
+        if relation.contains(OrderingFlags::INTERMEDIATE_STOP)
             && let Some(rsc) = then_rsc
         {
             let filter = OPTIONAL | RUNNABLE;
-            let relation = Relation::INTERMEDIATE_STOP;
+            let relation = OrderingFlags::INTERMEDIATE_STOP;
             changed.add(self.update_ordered(rsc, first, then, node, first_flags, filter, relation));
         }
-        if relation.has(Relation::THEN_IMPLIES_FIRST) {
+        if relation.contains(OrderingFlags::THEN_IMPLIES_FIRST) {
             if let Some(rsc) = self.cluster.actions[first].rsc {
-                let relation = Relation::THEN_IMPLIES_FIRST;
+                let relation = OrderingFlags::THEN_IMPLIES_FIRST;
                 let more =
                     self.update_ordered(rsc, first, then, node, first_flags, OPTIONAL, relation);
                 changed.add(more);
-            } else if !first_flags.has(OPTIONAL) && self.cluster.actions[first].is(RUNNABLE) {
-                self.cluster.actions[first].flags.clear(RUNNABLE);
+            } else if !first_flags.contains(OPTIONAL) && self.cluster.actions[first].is(RUNNABLE) {
+                self.cluster.actions[first].flags.remove(RUNNABLE);
                 changed.first = true;
             }
         }
-        if relation.has(Relation::PROMOTED_THEN_IMPLIES_FIRST)
+        if relation.contains(OrderingFlags::PROMOTED_THEN_IMPLIES_FIRST)
             && let Some(rsc) = then_rsc
         {
-            let relation = Relation::PROMOTED_THEN_IMPLIES_FIRST;
+            let relation = OrderingFlags::PROMOTED_THEN_IMPLIES_FIRST;
             changed.add(self.update_ordered(rsc, first, then, node, optional, OPTIONAL, relation));
         }
         changed
@@ -280,44 +287,49 @@ impl Orderer<'_> {
         let Edge { first, then, first_flags, position, .. } = edge;
         let then_rsc = self.cluster.actions[then].rsc;
         let mut changed = ChangedEnds::default();
-        if self.cluster.actions[then].before[position].how.has(Relation::MIN_RUNNABLE) {
+        if self.cluster.actions[then].before[position]
+            .relation
+            .contains(OrderingFlags::MIN_RUNNABLE)
+        {
             changed.add(self.count_runnable(edge, node));
         }
-        if self.cluster.actions[then].before[position].how.has(Relation::NESTED_REMOTE_PROBE)
+        if self.cluster.actions[then].before[position]
+            .relation
+            .contains(OrderingFlags::NESTED_REMOTE_PROBE)
             && let Some(rsc) = then_rsc
         {
             let runs = self.cluster.actions[first]
                 .rsc
                 .is_some_and(|rsc| !self.cluster[rsc].running_on.is_empty());
-            if !first_flags.has(RUNNABLE) && runs {
-                self.cluster.actions[then].before[position].how = Relation::NONE;
+            if !first_flags.contains(RUNNABLE) && runs {
+                self.cluster.actions[then].before[position].relation = OrderingFlags::empty();
             } else {
-                let relation = Relation::UNRUNNABLE_FIRST_BLOCKS;
+                let relation = OrderingFlags::UNRUNNABLE_FIRST_BLOCKS;
                 let more =
                     self.update_ordered(rsc, first, then, node, first_flags, RUNNABLE, relation);
                 changed.add(more);
             }
         }
-        let relation = self.cluster.actions[then].before[position].how;
+        let relation = self.cluster.actions[then].before[position].relation;
         let Some(rsc) = then_rsc else {
-            if relation.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
-                && !first_flags.has(RUNNABLE)
+            if relation.contains(OrderingFlags::UNRUNNABLE_FIRST_BLOCKS)
+                && !first_flags.contains(RUNNABLE)
                 && self.cluster.actions[then].is(RUNNABLE)
             {
-                self.cluster.actions[then].flags.clear(RUNNABLE);
+                self.cluster.actions[then].flags.remove(RUNNABLE);
                 changed.then = true;
             }
             return changed;
         };
         let kinds = [
-            (Relation::UNRUNNABLE_FIRST_BLOCKS, RUNNABLE),
-            (Relation::UNMIGRATABLE_THEN_BLOCKS, OPTIONAL),
-            (Relation::FIRST_ELSE_THEN, OPTIONAL),
-            (Relation::ORDERED, RUNNABLE),
-            (Relation::ASYMMETRIC, RUNNABLE),
+            (OrderingFlags::UNRUNNABLE_FIRST_BLOCKS, RUNNABLE),
+            (OrderingFlags::UNMIGRATABLE_THEN_BLOCKS, OPTIONAL),
+            (OrderingFlags::FIRST_ELSE_THEN, OPTIONAL),
+            (OrderingFlags::ORDERED, RUNNABLE),
+            (OrderingFlags::ASYMMETRIC, RUNNABLE),
         ];
         for (kind, filter) in kinds {
-            if relation.has(kind) {
+            if relation.contains(kind) {
                 let more = self.update_ordered(rsc, first, then, node, first_flags, filter, kind);
                 changed.add(more);
             }
@@ -329,15 +341,15 @@ impl Orderer<'_> {
     fn count_runnable(&mut self, edge: Edge, node: Option<NodeIdx>) -> ChangedEnds {
         let Edge { first, then, first_flags, .. } = edge;
         if let Some(rsc) = self.cluster.actions[then].rsc {
-            let relation = Relation::MIN_RUNNABLE;
+            let relation = OrderingFlags::MIN_RUNNABLE;
             return self.update_ordered(rsc, first, then, node, first_flags, RUNNABLE, relation);
         }
         let mut changed = ChangedEnds::default();
-        if first_flags.has(RUNNABLE) {
+        if first_flags.contains(RUNNABLE) {
             let action = &mut self.cluster.actions[then];
             action.runnable_before += 1;
             if action.runnable_before >= action.required_runnable_before && !action.is(RUNNABLE) {
-                action.flags.set(RUNNABLE);
+                action.flags.insert(RUNNABLE);
                 changed.then = true;
             }
         }
@@ -350,7 +362,7 @@ impl Orderer<'_> {
         if !self.cluster.actions[action].is(flag) {
             return;
         }
-        self.cluster.actions[action].flags.clear(flag);
+        self.cluster.actions[action].flags.remove(flag);
         let why = &self.cluster.actions[reason];
         if self.cluster.actions[action].rsc == why.rsc {
             return;
@@ -364,7 +376,7 @@ impl Orderer<'_> {
             Some(rsc) => format!("{change} {} {}", self.cluster[rsc].id, why.task),
             None => format!("{change} {}", why.task),
         };
-        self.cluster.actions[action].because(Some(&text), false);
+        self.cluster.actions[action].set_reason(Some(&text), false);
     }
 
     /// Applies one relation to the two actions themselves, without regard to members or instances.
@@ -374,37 +386,40 @@ impl Orderer<'_> {
         then: ActionIdx,
         flags: ActionFlags,
         filter: ActionFlags,
-        relation: Relation,
+        relation: OrderingFlags,
     ) -> ChangedEnds {
         let (first_was, then_was) =
             (self.cluster.actions[first].flags, self.cluster.actions[then].flags);
-        if relation.has(Relation::ASYMMETRIC) {
+        if relation.contains(OrderingFlags::ASYMMETRIC) {
             self.update_asymmetric(first, then);
         }
-        let may_require = filter.has(OPTIONAL);
+        let may_require = filter.contains(OPTIONAL);
         let is = |this: &Self, action: ActionIdx, flags| this.cluster.actions[action].is(flags);
         self.update_first(first, then, (flags, may_require), relation);
-        if relation.has(Relation::FIRST_ELSE_THEN) && may_require && !is(self, first, RUNNABLE) {
+        if relation.contains(OrderingFlags::FIRST_ELSE_THEN)
+            && may_require
+            && !is(self, first, RUNNABLE)
+        {
             self.clear_because(then, MIGRATABLE, first);
-            self.cluster.actions[then].flags.clear(ActionFlags::PSEUDO);
+            self.cluster.actions[then].flags.remove(ActionFlags::PSEUDO);
         }
-        if relation.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
-            && filter.has(RUNNABLE)
+        if relation.contains(OrderingFlags::UNRUNNABLE_FIRST_BLOCKS)
+            && filter.contains(RUNNABLE)
             && is(self, then, RUNNABLE)
-            && !flags.has(RUNNABLE)
+            && !flags.contains(RUNNABLE)
         {
             self.clear_because(then, RUNNABLE, first);
             self.clear_because(then, MIGRATABLE, first);
         }
-        if relation.has(Relation::FIRST_IMPLIES_THEN)
+        if relation.contains(OrderingFlags::FIRST_IMPLIES_THEN)
             && may_require
             && is(self, then, OPTIONAL)
-            && !flags.has(OPTIONAL)
+            && !flags.contains(OPTIONAL)
             && !is(self, first, MIGRATABLE)
         {
             self.clear_because(then, OPTIONAL, first);
         }
-        if relation.has(Relation::INTERMEDIATE_STOP) {
+        if relation.contains(OrderingFlags::INTERMEDIATE_STOP) {
             self.update_restart(first, then, filter);
         }
         let changed = ChangedEnds {
@@ -429,21 +444,21 @@ impl Orderer<'_> {
         first: ActionIdx,
         then: ActionIdx,
         (flags, may_require): (ActionFlags, bool),
-        relation: Relation,
+        relation: OrderingFlags,
     ) {
         let is = |this: &Self, action: ActionIdx, flags| this.cluster.actions[action].is(flags);
-        if relation.has(Relation::THEN_IMPLIES_FIRST) && !is(self, then, OPTIONAL) {
-            if may_require && !flags.has(OPTIONAL) && is(self, first, OPTIONAL) {
+        if relation.contains(OrderingFlags::THEN_IMPLIES_FIRST) && !is(self, then, OPTIONAL) {
+            if may_require && !flags.contains(OPTIONAL) && is(self, first, OPTIONAL) {
                 self.clear_because(first, OPTIONAL, then);
             }
-            if flags.has(MIGRATABLE) && !is(self, then, MIGRATABLE) {
+            if flags.contains(MIGRATABLE) && !is(self, then, MIGRATABLE) {
                 self.clear_because(first, MIGRATABLE, then);
             }
         }
         let promoted = self.cluster.actions[then]
             .rsc
             .is_some_and(|rsc| self.cluster[rsc].role == Role::Promoted);
-        if relation.has(Relation::PROMOTED_THEN_IMPLIES_FIRST)
+        if relation.contains(OrderingFlags::PROMOTED_THEN_IMPLIES_FIRST)
             && promoted
             && may_require
             && !is(self, then, OPTIONAL)
@@ -453,7 +468,7 @@ impl Orderer<'_> {
                 self.clear_because(first, MIGRATABLE, then);
             }
         }
-        if relation.has(Relation::UNMIGRATABLE_THEN_BLOCKS) && may_require {
+        if relation.contains(OrderingFlags::UNMIGRATABLE_THEN_BLOCKS) && may_require {
             if !is(self, then, MIGRATABLE | RUNNABLE) {
                 self.clear_because(first, RUNNABLE, then);
             }
@@ -495,9 +510,9 @@ impl Orderer<'_> {
     /// `first` is the stop of a restart. It is required if `then` is required, or if a managed
     /// resource cannot start again.
     fn update_restart(&mut self, first: ActionIdx, then: ActionIdx, filter: ActionFlags) {
-        let restarts = filter.has(OPTIONAL) && !self.cluster.actions[then].is(OPTIONAL);
+        let restarts = filter.contains(OPTIONAL) && !self.cluster.actions[then].is(OPTIONAL);
         let rsc = self.cluster.actions[then].rsc;
-        let stops = filter.has(RUNNABLE)
+        let stops = filter.contains(RUNNABLE)
             && !self.cluster.actions[then].is(RUNNABLE)
             && rsc.is_some_and(|rsc| self.cluster[rsc].is(RscFlags::MANAGED))
             && self.cluster.actions[first].rsc == rsc;
@@ -513,7 +528,7 @@ impl Orderer<'_> {
         if !self.cluster.actions[then].is(MIGRATABLE) {
             self.clear_because(first, MIGRATABLE, then);
         }
-        if !self.cluster.actions[first].flags.any(OPTIONAL | RUNNABLE) {
+        if !self.cluster.actions[first].flags.intersects(OPTIONAL | RUNNABLE) {
             self.clear_because(then, RUNNABLE, first);
         }
     }

@@ -67,8 +67,7 @@ impl Plan {
     }
 
     /// The configured colocations in which a resource is the dependent, most important first.
-    #[deprecated = "later:placed_with=primaries_of"]
-    pub fn placed_with(&self, rsc: RscIdx) -> impl Iterator<Item = ConfiguredColocation<'_>> {
+    pub fn primaries_of(&self, rsc: RscIdx) -> impl Iterator<Item = ConfiguredColocation<'_>> {
         self.constraints
             .colocations
             .with_dependent(rsc)

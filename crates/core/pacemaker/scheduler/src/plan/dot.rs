@@ -2,15 +2,14 @@
 
 use pcmk_types::Task;
 use pcmk_types::key::{notify_key, op_key};
-use sched_model::{ActionFlags, ActionIdx, Relation, RscFlags};
+use sched_model::{ActionFlags, ActionIdx, OrderingFlags, RscFlags};
 
 use super::Plan;
 
 impl Plan {
     /// The graph as a dot file. `all` includes the optional actions and those of unmanaged
     /// resources, and `numbers` adds each action's ID to its name.
-    #[deprecated = "later:drawing=to_dot"]
-    pub fn drawing(&self, all: bool, numbers: bool) -> String {
+    pub fn to_dot(&self, all: bool, numbers: bool) -> String {
         let mut text = String::from(" digraph \"g\" {\n");
         let mut drawn = vec![false; self.actions.len()];
         for idx in self.actions.latest_first() {
@@ -33,7 +32,7 @@ impl Plan {
             if left_out && !all {
                 continue;
             }
-            drawn[idx.at()] = true;
+            drawn[idx.index()] = true;
             let name = self.dot_name(idx, numbers);
             text.push_str(&format!(
                 "\"{name}\" [ style={style} color=\"{colour}\" fontcolor=\"{font}\"]\n"
@@ -41,14 +40,14 @@ impl Plan {
         }
         for idx in self.actions.latest_first() {
             for before in self.actions[idx].before.iter().rev() {
-                let both = drawn[before.action.at()] && drawn[idx.at()];
-                let relation = before.how;
+                let both = drawn[before.action.index()] && drawn[idx.index()];
+                let relation = before.relation;
                 let (style, optional) = if before.in_graph {
                     ("bold", false)
-                } else if relation.is_none() {
+                } else if relation.is_empty() {
                     continue;
                 } else {
-                    ("dashed", !both || relation == Relation::IF_ON_SAME_NODE_OR_TARGET)
+                    ("dashed", !both || relation == OrderingFlags::IF_ON_SAME_NODE_OR_TARGET)
                 };
                 if all || !optional {
                     let first = self.dot_name(before.action, numbers);
@@ -98,6 +97,6 @@ impl Plan {
         };
         // A node's name can have any character.
         let name = name.replace('\\', "\\\\").replace('"', "\\\"").replace(char::is_control, " ");
-        if numbers { format!("{name} ({})", idx.number()) } else { name }
+        if numbers { format!("{name} ({})", idx.graph_id()) } else { name }
     }
 }

@@ -12,12 +12,12 @@ use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, RscIdx};
 use transition::Graph;
 
 use crate::causes::from_hold;
-use crate::changes::{Change, NodeChange, node_changes, resource_changes};
+use crate::changes::{NodeChange, ResourceChange, node_changes, resource_changes};
 use crate::common::nodes::fencing_hold;
 use crate::constraints::Constraints;
 use crate::exclusions::BlockedAssignment;
 use crate::ordering::holds::HeldActions;
-use crate::score_log::Told;
+use crate::score_log::ScoreLogEntry;
 
 pub use self::constraints::{ConfiguredColocation, ConfiguredLocation};
 pub use self::reach::Reach;
@@ -29,7 +29,7 @@ pub struct Plan {
     pub(crate) cluster: Cluster,
     pub(crate) constraints: Constraints,
     pub(crate) graph: Graph,
-    pub(crate) score_log: Vec<Told>,
+    pub(crate) score_log: Vec<ScoreLogEntry>,
     pub(crate) diagnostics: Diagnostics,
 }
 
@@ -72,8 +72,7 @@ impl Plan {
     }
 
     /// The scores and capacities that [`ScoreLogOptions`](crate::ScoreLogOptions) requested.
-    #[deprecated = "later:told=score_log"]
-    pub fn told(&self) -> &[Told] {
+    pub fn score_log(&self) -> &[ScoreLogEntry] {
         &self.score_log
     }
 
@@ -98,7 +97,7 @@ impl Plan {
 
     /// The changes that are scheduled for resources. Like upstream, this gives a node to actions
     /// that have none [LOG-1].
-    pub fn changes(&mut self) -> Vec<Change> {
+    pub fn changes(&mut self) -> Vec<ResourceChange> {
         resource_changes(self)
     }
 

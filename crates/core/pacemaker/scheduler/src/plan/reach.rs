@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ha_xml::NodeRef;
 use pcmk_types::score::INFINITY;
 use sched_model::role::Discovery;
-use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx};
+use sched_model::{NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 
 use super::Plan;
 use crate::constraints::Location;
@@ -35,7 +35,9 @@ impl Plan {
     /// The reach of each primitive, by its configured ID. The plan comes from [`Plan::check`].
     pub fn reach_on(&self, node: NodeIdx) -> BTreeMap<String, Reach> {
         let mut found = BTreeMap::new();
-        for top in self.top.iter().copied().filter(|top| self[*top].kind() != Kind::Bundle) {
+        for top in
+            self.top_level.iter().copied().filter(|top| self[*top].kind() != ResourceKind::Bundle)
+        {
             let mut all = Vec::new();
             self.collect_locations(top, &mut all);
             let may_apply = |it: &&&Location| {
@@ -79,9 +81,10 @@ impl Plan {
         }
         let resource = &self[rsc];
         resource.children.iter().for_each(|child| self.collect_reach(*child, node, limits, into));
-        let needs_cluster_node = resource.is(RscFlags::FENCE_DEVICE) || resource.is_remote_node;
+        let needs_cluster_node =
+            resource.is(RscFlags::FENCE_DEVICE) || resource.is_remote_connection;
         let reach = match limits {
-            _ if resource.kind() != Kind::Primitive => return,
+            _ if resource.kind() != ResourceKind::Primitive => return,
             _ if needs_cluster_node && self[node].is_remote() => Reach::Nothing,
             Limits { is_banned: false, .. } => Reach::Start,
             Limits { is_unprobed: false, .. } => Reach::Probe,

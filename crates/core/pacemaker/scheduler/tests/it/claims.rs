@@ -113,7 +113,7 @@ fn an_action_that_would_wait_forever_is_left_out() {
         let small = small.ran(1, "a", "start", 0).ran(0, "b", "start", 0).ran(1, "c", "start", 0);
         let plan = small.status(planner).plan();
         let mut inputs = plan.graph().synapses.iter().flat_map(|synapse| &synapse.inputs);
-        inputs.any(|input| matches!(input, transition::Input::Other(_)))
+        inputs.any(|input| matches!(input, transition::SynapseInput::Inline(_)))
     };
     assert_eq!([has_dead_input(""), has_dead_input("<planner/>")], [true, false]);
 }

@@ -1,8 +1,8 @@
 //! A builder for small CIBs, and helpers that inspect their plans.
 
 use ha_xml::Document;
-use sched_model::{Cluster, View};
-use scheduler::{Plan, Telling};
+use sched_model::{Cluster, UnpackOptions};
+use scheduler::{Plan, ScoreLogOptions};
 
 /// Builds a CIB. Its nodes are called one, two and so on, and are online by default.
 #[derive(Default)]
@@ -127,8 +127,8 @@ impl TestCluster {
 
     pub(crate) fn plan(&self) -> Plan {
         let document = self.parsed();
-        let cluster = Cluster::unpack_at(&document, view(1_700_000_000, false)).unwrap();
-        Plan::make(cluster, Telling { scores: true, utilization: true })
+        let cluster = Cluster::unpack_with_options(&document, view(1_700_000_000, false)).unwrap();
+        Plan::make(cluster, ScoreLogOptions { scores: true, utilization: true })
     }
 
     /// The sorted actions of the graph, each as its key and node. Pseudo-actions have no node.
@@ -138,8 +138,13 @@ impl TestCluster {
 }
 
 /// The settings for unpacking a CIB at this time, with the real regular expression matcher.
-pub(crate) fn view(now: i64, sanitized: bool) -> View {
-    View { now, sanitized, patterns: Some(&sched_cases::Extended), ..View::default() }
+pub(crate) fn view(now: i64, sanitized: bool) -> UnpackOptions {
+    UnpackOptions {
+        now,
+        sanitized,
+        patterns: Some(&sched_cases::PosixMatcher),
+        ..UnpackOptions::default()
+    }
 }
 
 /// The actions of a plan's graph, as [`TestCluster::actions`] lists them.

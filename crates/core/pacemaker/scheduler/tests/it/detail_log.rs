@@ -1,14 +1,17 @@
 //! The lines that only the daemon logs [SCHED-12].
 
-use sched_model::{Cluster, View};
-use scheduler::{Plan, Telling};
+use sched_model::{Cluster, UnpackOptions};
+use scheduler::{Plan, ScoreLogOptions};
 
 use crate::cluster::{LOST, TestCluster, primitive, view};
 
 #[track_caller]
 fn assert_logs(small: &TestCluster, line: &str) {
-    let view = View { with_info: true, ..view(1_700_000_000, false) };
-    let plan = Plan::make(Cluster::unpack_at(&small.parsed(), view).unwrap(), Telling::default());
+    let view = UnpackOptions { with_info: true, ..view(1_700_000_000, false) };
+    let plan = Plan::make(
+        Cluster::unpack_with_options(&small.parsed(), view).unwrap(),
+        ScoreLogOptions::default(),
+    );
     let reports = plan.reports.list();
     assert!(reports.iter().any(|report| report.text == line), "{line}: {reports:#?}");
     assert!(small.plan().reports.list().iter().all(|report| report.text != line));

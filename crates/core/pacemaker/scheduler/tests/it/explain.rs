@@ -7,8 +7,8 @@
 
 use ha_xml::{Document, NodeRef};
 use sched_model::reasons::{Cause, Origin, UNKNOWN};
-use sched_model::{Cluster, View};
-use scheduler::{ChangeKind, Plan, Telling, Told};
+use sched_model::{Cluster, UnpackOptions};
+use scheduler::{ChangeKind, Plan, ScoreLogEntry, ScoreLogOptions};
 use std::collections::BTreeSet;
 
 use crate::cluster::{LOST, TestCluster};
@@ -47,20 +47,20 @@ impl KnownOrigins {
     }
 }
 
-fn view(now: i64) -> View {
+fn view(now: i64) -> UnpackOptions {
     crate::cluster::view(now, true)
 }
 
 /// Lists the defects in the explanation of a CIB's plan.
 fn explanation_errors(document: &Document, now: i64, compare: bool) -> Vec<String> {
-    let telling = Telling { scores: true, utilization: false };
+    let telling = ScoreLogOptions { scores: true, utilization: false };
     let cluster = Cluster::unpack_with_reasons(document, view(now)).expect("a known version");
     let mut plan = Plan::make(cluster, telling);
     let mut wrong = Vec::new();
     if compare {
-        let plain = Cluster::unpack_at(document, view(now)).expect("a known version");
+        let plain = Cluster::unpack_with_options(document, view(now)).expect("a known version");
         let plain = Plan::make(plain, telling);
-        if plain.graph() != plan.graph() || plain.told() != plan.told() {
+        if plain.graph() != plan.graph() || plain.score_log() != plan.score_log() {
             wrong.push("another plan with reasons than without".to_owned());
         }
     }
@@ -106,7 +106,7 @@ fn contribution_errors(plan: &Plan) -> Vec<String> {
     let ledger = plan.cluster().reasons.as_ref().expect("reasons were kept");
     let mut wrong = Vec::new();
     let mut stated = Vec::new();
-    for statement in &ledger.statements {
+    for statement in &ledger.snapshots {
         let id = &plan.cluster()[statement.rsc].id;
         for (node, score) in &statement.scores {
             let steps = statement.steps.iter().filter(|step| step.node == *node);
@@ -122,8 +122,10 @@ fn contribution_errors(plan: &Plan) -> Vec<String> {
             stated.push(format!("{phase} {id} {name} {score}"));
         }
     }
-    let told = plan.told().iter().filter_map(|told| match told {
-        Told::Score { phase, rsc, node, score } => Some(format!("{phase} {rsc} {node} {score}")),
+    let told = plan.score_log().iter().filter_map(|told| match told {
+        ScoreLogEntry::Score { phase, rsc, node, score } => {
+            Some(format!("{phase} {rsc} {node} {score}"))
+        }
         _ => None,
     });
     let mut told: Vec<String> = told.collect();
@@ -193,7 +195,7 @@ fn what_a_score_is_made_of() {
         .constraint(r#"<rsc_location id="wish" rsc="db" node="two" score="50"/>"#);
     let document = small.parsed();
     let cluster = Cluster::unpack_with_reasons(&document, view(1_700_000_000)).unwrap();
-    let plan = Plan::make(cluster, Telling::default());
+    let plan = Plan::make(cluster, ScoreLogOptions::default());
     let explanation = plan.explanation().unwrap();
     let two = &explanation.resources[0].nodes[1];
     let steps: Vec<(&str, i32)> =
@@ -206,7 +208,7 @@ fn what_a_score_is_made_of() {
 
 fn explanation_of(small: &TestCluster) -> scheduler::Explanation {
     let cluster = Cluster::unpack_with_reasons(&small.parsed(), view(1_700_000_000)).unwrap();
-    Plan::make(cluster, Telling::default()).explanation().unwrap()
+    Plan::make(cluster, ScoreLogOptions::default()).explanation().unwrap()
 }
 
 #[test]

@@ -151,7 +151,7 @@ fn it_goes_where_there_is_room() {
         "{:?}",
         graph_actions(&plan)
     );
-    assert!(plan.told().iter().any(|line| line.to_string().contains("two capacity:")));
+    assert!(plan.score_log().iter().any(|line| line.to_string().contains("two capacity:")));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use ha_xml::{Document, Form};
 use sched_model::Cluster;
-use scheduler::{Plan, Telling};
+use scheduler::{Plan, ScoreLogOptions};
 
 use crate::cluster::{LOST, TestCluster, graph_actions};
 
@@ -59,8 +59,8 @@ fn what_is_noticed_stands_before_the_scores() {
     let document = Document::parse(text.as_bytes()).unwrap();
     let told = |sanitized| {
         let cluster = Cluster::unpack(&document, 1_700_000_000, sanitized).unwrap();
-        let plan = Plan::make(cluster, Telling { scores: true, utilization: false });
-        plan.told()[0].to_string()
+        let plan = Plan::make(cluster, ScoreLogOptions { scores: true, utilization: false });
+        plan.score_log()[0].to_string()
     };
     let noticed = "Only 'private' parameters to 0s-interval start for a on one changed: 0:0;";
     assert!(told(true).starts_with(noticed), "{}", told(true));

@@ -77,7 +77,7 @@ fn no_action_waits_for_a_pending_start_that_is_not_repeated() {
         .history(0, pending)
         .plan();
     let mut all = plan.graph().synapses.iter().flat_map(|synapse| &synapse.inputs);
-    assert!(all.all(|input| matches!(input, transition::Input::Action(_))));
+    assert!(all.all(|input| matches!(input, transition::SynapseInput::Action(_))));
 }
 
 #[test]

@@ -20,7 +20,7 @@ fn failed_monitor(meta: &[(&str, &str)], later: &str) -> TestCluster {
 fn a_failed_monitor_expires_only_after_its_recovery() {
     let is_failed = |small: TestCluster| {
         let plan = small.plan();
-        plan.top.iter().any(|rsc| plan[*rsc].is(sched_model::RscFlags::FAILED))
+        plan.top_level.iter().any(|rsc| plan[*rsc].is(sched_model::RscFlags::FAILED))
     };
     let success = "<lrm_rsc_op id='db_monitor_9000' operation_key='db_monitor_9000' \
         operation='monitor' interval='9000' call-id='3' rc-code='0' op-status='0' \
@@ -34,7 +34,7 @@ fn a_failed_monitor_expires_only_after_its_recovery() {
     assert!(!stopped.iter().any(|it| it.contains("clear_failcount")), "{stopped:?}");
     assert!(stopped.contains(&"db_stop_0 one".to_owned()), "{stopped:?}");
     let kept = failed_monitor(&[("maintenance", "true")], "").status(PLANNED).plan();
-    assert!(kept.failed.is_empty());
+    assert!(kept.failed_ops.is_empty());
 }
 
 /// [SCHED-54]

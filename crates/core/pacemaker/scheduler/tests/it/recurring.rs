@@ -2,7 +2,7 @@
 
 use ha_xml::{Document, Form};
 use sched_model::Cluster;
-use scheduler::{Plan, Telling};
+use scheduler::{Plan, ScoreLogOptions};
 
 use crate::cluster::{entry, graph_actions, primitive, view};
 use crate::roles::{clone, cluster, does};
@@ -66,8 +66,8 @@ fn a_failure_on_a_remote_node_is_recovered_if_its_host_is_listed_after_it() {
         failed_monitor()
     );
     let cib = Document::parse(cib.replace(host, &remote).as_bytes()).unwrap();
-    let cluster = Cluster::unpack_at(&cib, view(1_700_000_000, false)).unwrap();
-    let actions = graph_actions(&Plan::make(cluster, Telling::default()));
+    let cluster = Cluster::unpack_with_options(&cib, view(1_700_000_000, false)).unwrap();
+    let actions = graph_actions(&Plan::make(cluster, ScoreLogOptions::default()));
     assert!(actions.contains(&"app_stop_0 far".into()), "{actions:?}");
 }
 

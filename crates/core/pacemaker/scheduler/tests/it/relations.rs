@@ -1,6 +1,6 @@
 //! Orderings, colocations, groups, tickets and patterns.
 
-use scheduler::Told;
+use scheduler::ScoreLogEntry;
 
 use crate::cluster::{TestCluster, primitive};
 
@@ -21,8 +21,8 @@ fn waits(small: &TestCluster, then: &str, first: &str) -> bool {
     graph.synapses.iter().any(|synapse| {
         synapse.actions.iter().any(|action| &*action.header.key == then)
             && synapse.inputs.iter().any(|input| match input {
-                transition::Input::Action(id) => Some(*id) == number,
-                transition::Input::Other(header) => &*header.key == first,
+                transition::SynapseInput::Action(id) => Some(*id) == number,
+                transition::SynapseInput::Inline(header) => &*header.key == first,
             })
     })
 }
@@ -81,8 +81,8 @@ fn in_a_set_a_member_of_a_clone_is_apart_from_all() {
                 r#"<rsc_colocation id="c" score="-70"><resource_set id="s">
                 <resource_ref id="{name}"/><resource_ref id="a"/></resource_set></rsc_colocation>"#
             ));
-        let found = small.plan().told().iter().any(|told| match told {
-            Told::Score { rsc, node, score: found, .. } => {
+        let found = small.plan().score_log().iter().any(|told| match told {
+            ScoreLogEntry::Score { rsc, node, score: found, .. } => {
                 &**rsc == "a" && &**node == "one" && *found == score
             }
             _ => false,

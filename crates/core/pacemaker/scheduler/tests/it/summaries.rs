@@ -2,7 +2,7 @@
 
 use ha_xml::Document;
 use sched_model::Cluster;
-use scheduler::{Plan, Summary, Telling};
+use scheduler::{Plan, ScoreLogOptions, Summary};
 
 use crate::cluster::{LOST, TestCluster, primitive, view};
 
@@ -12,7 +12,7 @@ const NO_ACTION: &str = "No action is needed.";
 
 fn plan_of(document: &Document) -> Plan {
     let cluster = Cluster::unpack_with_reasons(document, view(1_700_000_000, false)).unwrap();
-    Plan::make(cluster, Telling::default())
+    Plan::make(cluster, ScoreLogOptions::default())
 }
 
 fn lines(summary: Summary) -> Vec<String> {

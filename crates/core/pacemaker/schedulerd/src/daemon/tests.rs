@@ -22,7 +22,7 @@ impl Kit {
     fn new() -> Self {
         let user = Some(User { uid: 189, gid: 190 });
         let config = Config { buffer: 1 << 17, cluster_user: user, seed: 1 };
-        let core = Schedulerd::new(config, &sched_cases::Extended);
+        let core = Schedulerd::new(config, &sched_cases::PosixMatcher);
         let mut kit = Self { core, codec: Codec { buffer: 1 << 17 }, number: 0 };
         let outputs = kit.drain();
         assert!(matches!(&outputs[..], [Output::Files { id: READ_NUMBERS, .. }]));
@@ -31,7 +31,7 @@ impl Kit {
 
     fn started(numbers: [&str; 3]) -> Self {
         let mut kit = Self::new();
-        let found = numbers.map(|text| FileFound::Content(Some(text.as_bytes().to_vec())));
+        let found = numbers.map(|text| FileStepResult::Content(Some(text.as_bytes().to_vec())));
         let outputs = kit.input(Input::FilesDone { id: READ_NUMBERS, outcome: Ok(found.to_vec()) });
         assert!(outputs.contains(&Output::Ready));
         kit

@@ -36,7 +36,7 @@ pub struct UpgradeReport {
 /// If no upgrade is possible. The document is then unchanged.
 pub fn upgrade(document: &mut Document, limit: Version) -> Result<UpgradeReport, UpgradeError> {
     let named = document.root().attr("validate-with");
-    let from = named.and_then(Version::named).filter(|version| VERSIONS.contains(version));
+    let from = named.and_then(Version::from_name).filter(|version| VERSIONS.contains(version));
     let mut report = UpgradeReport { from, to: from, notes: Vec::new() };
     if from.is_some_and(|from| from >= limit) || named.is_some_and(crate::disables_validation) {
         return Ok(report);
@@ -90,7 +90,7 @@ pub fn without_legacy_syntax(
     document: &Document,
     notes: &mut Vec<String>,
 ) -> Result<Option<Document>, UpgradeError> {
-    match document.root().attr("validate-with").and_then(Version::named) {
+    match document.root().attr("validate-with").and_then(Version::from_name) {
         Some(Version { major: 3, .. }) => transform(document, Version::V3_10, notes),
         _ => Ok(None),
     }

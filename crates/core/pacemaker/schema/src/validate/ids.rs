@@ -13,8 +13,7 @@ use crate::grammar::{ElementId, Grammar};
 /// Only attributes of the types `xs:ID` and `xs:IDREF` count. Node IDs, for example, are arbitrary
 /// text, and the status section is not validated.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Names=IdCounts"]
-pub struct Names {
+pub struct IdCounts {
     counts: BTreeMap<Box<str>, Count<u32>>,
 }
 
@@ -26,14 +25,13 @@ struct Count<T> {
 
 /// The effect of a change on [`IdCounts`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:NamesChange=IdCountsChange"]
-pub struct NamesChange {
+pub struct IdCountsChange {
     counts: BTreeMap<Box<str>, Count<i32>>,
 }
 
-impl Names {
+impl IdCounts {
     /// Updates the counts for a committed change.
-    pub fn apply(&mut self, change: NamesChange) {
+    pub fn apply(&mut self, change: IdCountsChange) {
         for (id, delta) in change.counts {
             let count = self.count_with(&id, delta);
             if count == Count::default() {
@@ -56,7 +54,7 @@ impl Names {
     /// if there are any.
     pub(super) fn duplicates(
         &self,
-        change: &NamesChange,
+        change: &IdCountsChange,
         grammar: &Grammar,
         document: &Document,
     ) -> Vec<Violation> {
@@ -83,7 +81,7 @@ impl Names {
     /// The violations for references whose target is missing after the change.
     pub(super) fn dangling(
         &self,
-        change: &NamesChange,
+        change: &IdCountsChange,
         grammar: &Grammar,
         document: &Document,
     ) -> Vec<Violation> {
@@ -114,7 +112,7 @@ impl Names {
     }
 }
 
-impl NamesChange {
+impl IdCountsChange {
     /// The change that undoes this one.
     #[must_use]
     pub fn inverted(mut self) -> Self {

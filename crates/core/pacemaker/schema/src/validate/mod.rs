@@ -14,7 +14,7 @@ use crate::Version;
 use crate::grammar::{ElementId, Grammar};
 use check::ElementChecker;
 
-pub use ids::{Names, NamesChange};
+pub use ids::{IdCounts, IdCountsChange};
 
 /// Validation stops after this many violations.
 pub const MAX_VIOLATIONS: usize = 50;
@@ -107,7 +107,7 @@ impl Validator {
     /// # Errors
     /// The violations in document order, up to [`MAX_VIOLATIONS`]. As in libxml2, broken references
     /// are reported only if there is no other error.
-    pub fn validate(&mut self, document: &Document) -> Result<Names, Vec<Violation>> {
+    pub fn validate(&mut self, document: &Document) -> Result<IdCounts, Vec<Violation>> {
         let root = document.root();
         let element = self.grammar.root();
         if !root.is(self.grammar.name(element)) {
@@ -115,12 +115,12 @@ impl Validator {
             return Err(vec![Violation::new(root, ViolationKind::Grammar, None, message)]);
         }
         let mut checker = ElementChecker { grammar: &mut self.grammar, violations: Vec::new() };
-        let mut change = NamesChange::default();
+        let mut change = IdCountsChange::default();
         checker.check_subtree(root, element, |checker, node, element| {
             change.add(checker.grammar, node, element);
         });
         let violations = checker.violations;
-        let ids = Names::default();
+        let ids = IdCounts::default();
         self.check_ids(violations, &ids, change, document).map(|change| {
             let mut ids = ids;
             ids.apply(change);
@@ -138,13 +138,13 @@ impl Validator {
     /// As [`Self::validate`].
     pub fn validate_changes(
         &mut self,
-        ids: &Names,
+        ids: &IdCounts,
         after: &Document,
         changes: &Changes,
-    ) -> Result<NamesChange, Vec<Violation>> {
+    ) -> Result<IdCountsChange, Vec<Violation>> {
         let touched = Touched::of(changes, after);
         let mut checker = ElementChecker { grammar: &mut self.grammar, violations: Vec::new() };
-        let mut change = NamesChange::default();
+        let mut change = IdCountsChange::default();
         for node in &touched.created {
             if let Some(element) = definition(checker.grammar, *node) {
                 let add = |checker: &mut ElementChecker<'_>, node, element| {
@@ -172,10 +172,10 @@ impl Validator {
     fn check_ids(
         &self,
         mut violations: Vec<Violation>,
-        ids: &Names,
-        change: NamesChange,
+        ids: &IdCounts,
+        change: IdCountsChange,
         document: &Document,
-    ) -> Result<NamesChange, Vec<Violation>> {
+    ) -> Result<IdCountsChange, Vec<Violation>> {
         violations.extend(ids.duplicates(&change, &self.grammar, document));
         if violations.is_empty() {
             violations.extend(ids.dangling(&change, &self.grammar, document));

@@ -112,7 +112,7 @@ fn scheduler_cases_are_upgraded_as_by_cibadmin() {
     let (mut done, mut refused) = (0, 0);
     for (at, case) in cases.iter().enumerate() {
         let Ok(mut document) = Document::parse(&std::fs::read(case).unwrap()) else { continue };
-        let named = document.root().attr("validate-with").and_then(Version::named);
+        let named = document.root().attr("validate-with").and_then(Version::from_name);
         let is_old = named.is_none_or(|version| version.major < 3);
         if named > Some(NEWEST) || !(all || is_old || at % 25 == 0) {
             continue;
@@ -168,7 +168,7 @@ fn compare_steps(dir: &TempDir, mut documents: Vec<Document>) {
         let mut compared = 0;
         for document in &documents {
             let mut own = document.snapshot();
-            let named = own.root().attr("validate-with").and_then(Version::named);
+            let named = own.root().attr("validate-with").and_then(Version::from_name);
             let takes_step = named.is_some_and(|version| version.major == from.major)
                 && Validator::new(from).validate(&own).is_ok()
                 && Validator::new(to).validate(&own).is_err();
@@ -216,7 +216,7 @@ fn upgraded_parts(document: &Document) -> (String, String) {
 /// The document of a shared scheduler case, if its schema is older than 3.0.
 fn old(case: &PathBuf) -> Option<Document> {
     let document = Document::parse(&std::fs::read(case).ok()?).ok()?;
-    let named = document.root().attr("validate-with").and_then(Version::named);
+    let named = document.root().attr("validate-with").and_then(Version::from_name);
     named.is_some_and(|version| version.major < 3).then_some(document)
 }
 

@@ -55,7 +55,7 @@ fn verdicts_on_scheduler_cases_are_libxml2s() {
     for case in cases {
         let text = std::fs::read(&case).unwrap();
         let Ok(document) = Document::parse(&text) else { continue };
-        let named = document.root().attr("validate-with").and_then(Version::named);
+        let named = document.root().attr("validate-with").and_then(Version::from_name);
         if let Some(version) = named.filter(|v| *v <= NEWEST_IN_DEBIAN && VERSIONS.contains(v)) {
             by_version.entry(version).or_default().push(case);
         }

@@ -1,14 +1,14 @@
 use super::*;
 
-fn plan<'a>(change: &'static str, from: Option<&'a str>, to: Option<&'a str>) -> Planned<'a> {
+fn plan<'a>(change: &'static str, from: Option<&'a str>, to: Option<&'a str>) -> PlannedChange<'a> {
     let (role, next_role) = (Role::Started, Role::Started);
     let resource = "a";
-    Planned { change, resource, role, next_role, from, to, reason: None, blocked: false }
+    PlannedChange { change, resource, role, next_role, from, to, reason: None, blocked: false }
 }
 
-fn lines(plan: &[Planned<'_>]) -> String {
+fn lines(plan: &[PlannedChange<'_>]) -> String {
     let mut text = String::new();
-    for entry in planned(plan) {
+    for entry in planned_change_list(plan) {
         entry.write(0, &mut text);
     }
     text
@@ -16,10 +16,10 @@ fn lines(plan: &[Planned<'_>]) -> String {
 
 #[test]
 fn columns_grow_with_what_is_printed() {
-    let start = Planned { role: Role::Stopped, ..plan("Start", None, Some("node1")) };
-    let long = Planned { resource: "longer", ..plan("Move", Some("node1"), Some("node2")) };
-    let blocked = Planned { blocked: true, ..plan("Stop", Some("node1"), None) };
-    let because = Planned { reason: Some("no quorum"), ..blocked.clone() };
+    let start = PlannedChange { role: Role::Stopped, ..plan("Start", None, Some("node1")) };
+    let long = PlannedChange { resource: "longer", ..plan("Move", Some("node1"), Some("node2")) };
+    let blocked = PlannedChange { blocked: true, ..plan("Stop", Some("node1"), None) };
+    let because = PlannedChange { reason: Some("no quorum"), ..blocked.clone() };
     let expected = "\
 Start      a          (          node1 )
 Move       longer     ( node1 -> node2 )
@@ -31,10 +31,13 @@ Stop       a          (          node1 )  due to no quorum (blocked)
 
 #[test]
 fn roles_are_told_of_promotable_instances() {
-    let promoted =
-        |change, role, next_role, from, to| Planned { role, next_role, ..plan(change, from, to) };
+    let promoted = |change, role, next_role, from, to| PlannedChange {
+        role,
+        next_role,
+        ..plan(change, from, to)
+    };
     let (one, two) = (Some("n1"), Some("n2"));
-    let detail = |planned: &Planned<'_>| planned.details();
+    let detail = |planned: &PlannedChange<'_>| planned.details();
     use Role::{Promoted, Stopped, Unpromoted};
     assert_eq!(
         detail(&promoted("Promote", Stopped, Promoted, None, two)),
@@ -51,7 +54,7 @@ fn roles_are_told_of_promotable_instances() {
         detail(&promoted("Move", Promoted, Unpromoted, one, two)),
         "Promoted n1 -> Unpromoted n2"
     );
-    let xml = planned_xml(&promoted("Promote", Unpromoted, Promoted, one, one));
+    let xml = planned_change_xml(&promoted("Promote", Unpromoted, Promoted, one, one));
     let names: Vec<&str> = xml.attrs().map(|(name, _)| name).collect();
     assert_eq!(names, ["action", "resource", "role", "next-role", "source"]);
     assert_eq!(xml.attr("action"), Some("promote"));

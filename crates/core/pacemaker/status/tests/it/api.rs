@@ -3,7 +3,7 @@
 use ha_xml::Document;
 use ha_xml::Element;
 use sched_model::Cluster;
-use status::{Names, Only, Show, resource_list_xml};
+use status::{NameFilter, ShowOptions, StatusFilter, resource_list_xml};
 
 const CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="1"
     num_updates="0" admin_epoch="0"><configuration><crm_config/><nodes/><resources>
@@ -18,8 +18,11 @@ const CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9"
 fn group(newer_api: bool) -> Element {
     let cib = Document::parse(CIB.as_bytes()).expect("well-formed");
     let cluster = Cluster::unpack(&cib, 0, false).expect("a known version");
-    let only = Only { resources: Names::Only(vec!["web".to_owned()]), ..Only::default() };
-    let show = Show { newer_api, ..Show::SIMULATION };
+    let only = StatusFilter {
+        resources: NameFilter::Only(vec!["web".to_owned()]),
+        ..StatusFilter::default()
+    };
+    let show = ShowOptions { newer_api, ..ShowOptions::SIMULATION };
     resource_list_xml(&cluster, &only, show).expect("a list").children()[0].clone()
 }
 

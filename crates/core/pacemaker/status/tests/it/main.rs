@@ -26,7 +26,7 @@ fn cluster(file: &Path) -> Cluster {
 }
 
 mod golden {
-    use status::{Entry, Only, Show, cluster_status};
+    use status::{OutputItem, ShowOptions, StatusFilter, cluster_status};
 
     use super::{cluster, name};
 
@@ -46,10 +46,10 @@ mod golden {
             let name = name(&file);
             let summary = dir.join("summary").join(format!("{name}.summary"));
             let summary = std::fs::read_to_string(summary).expect("a summary");
-            let show = Show { pending: true, ..Show::SIMULATION };
-            let entries = cluster_status(&cluster(&file), &Only::default(), show);
+            let show = ShowOptions { pending: true, ..ShowOptions::SIMULATION };
+            let entries = cluster_status(&cluster(&file), &StatusFilter::default(), show);
             let mut text = String::new();
-            Entry::list("Current cluster status", entries).write(0, &mut text);
+            OutputItem::list("Current cluster status", entries).write(0, &mut text);
             let actual: Vec<&str> = text.lines().filter(|line| !line.is_empty()).collect();
             let upstream = expected(&summary);
             if actual != upstream {
@@ -69,8 +69,10 @@ mod golden {
 mod execution {
     use ha_xml::Document;
     use sched_model::Cluster;
-    use status::executed;
-    use transition::{Action, ActionIx, Executor, Graph, Initiated, Pass, Walk};
+    use status::executed_action_line;
+    use transition::{
+        Action, ActionIndex, Executor, Graph, GraphExecution, InitiateOutcome, PassStatus,
+    };
 
     use super::{cluster, name};
 
@@ -81,20 +83,20 @@ mod execution {
     }
 
     impl Executor for Simulation {
-        fn allows(&mut self, _: &Walk, _: &Action) -> bool {
+        fn allows(&mut self, _: &GraphExecution, _: &Action) -> bool {
             true
         }
 
-        fn initiate(&mut self, _: &Graph, _: ActionIx, action: &Action) -> Initiated {
+        fn initiate(&mut self, _: &Graph, _: ActionIndex, action: &Action) -> InitiateOutcome {
             let name = action.resource.as_ref().map(|resource| {
                 let known = self.cluster.find(&resource.id).is_some();
                 let long = resource.long_id.as_deref();
                 let long = long.filter(|long| !known && self.cluster.find(long).is_some());
                 long.unwrap_or(&resource.id).to_string()
             });
-            let line = executed(action, name.as_deref());
+            let line = executed_action_line(action, name.as_deref());
             self.lines.extend(line.map(|line| format!("  * {line}")));
-            Initiated::Done
+            InitiateOutcome::Done
         }
     }
 
@@ -118,9 +120,9 @@ mod execution {
             };
             let (graph, summary) = (read("exp", "exp"), read("summary", "summary"));
             let graph = Document::parse(graph.as_bytes()).expect("well-formed");
-            let mut walk = Walk::new(Graph::read(graph.root()).expect("a graph"));
+            let mut walk = GraphExecution::new(Graph::read(graph.root()).expect("a graph"));
             let mut simulation = Simulation { cluster: cluster(&file), lines: Vec::new() };
-            while walk.pass(&mut simulation).0 == Pass::Active {}
+            while walk.run_pass(&mut simulation).0 == PassStatus::Active {}
             let (actual, upstream) = (simulation.lines, expected(&summary));
             if actual != upstream {
                 let differs =

@@ -11,14 +11,15 @@ use ha_xml::Element;
 use ha_xml::{Document, Form};
 use sched_model::Cluster;
 use status::{
-    Names, Only, Show, cluster_status, cluster_status_for_html, cluster_status_xml, html,
+    NameFilter, ShowOptions, StatusFilter, cluster_status, cluster_status_for_html,
+    cluster_status_xml, html,
 };
 
 use super::{cluster, name};
 
 const STEP: usize = 17;
 
-type SetOption = fn(&mut Show);
+type SetOption = fn(&mut ShowOptions);
 
 const OPTIONS: [(&str, SetOption); 4] = [
     ("--inactive", |show| show.inactive = true),
@@ -43,8 +44,8 @@ const VERSION_DEPENDENT: [&str; 5] = [
 struct Case {
     name: String,
     cluster: Cluster,
-    show: Show,
-    only: Only,
+    show: ShowOptions,
+    only: StatusFilter,
     args: Vec<String>,
 }
 
@@ -68,8 +69,8 @@ fn each_case(mut check: impl FnMut(&Case, &Path)) {
         }
         let mut case = Case {
             name: name(&file),
-            show: Show { pending: true, ..Show::default() },
-            only: Only::default(),
+            show: ShowOptions { pending: true, ..ShowOptions::default() },
+            only: StatusFilter::default(),
             args: Vec::new(),
             cluster,
         };
@@ -91,13 +92,13 @@ fn add_filters(case: &mut Case, index: usize) {
         let node = cluster.node_order[index % cluster.node_order.len()];
         let name = cluster[node].name.to_string();
         case.args.push(format!("--node={name}"));
-        case.only.nodes = Names::Only(vec![name]);
+        case.only.nodes = NameFilter::Only(vec![name]);
     }
     if index.is_multiple_of(4) && !cluster.resources.is_empty() {
         let resource = &cluster.resources[index % cluster.resources.len()];
-        let name = resource.shown_id().to_string();
+        let name = resource.display_id().to_string();
         case.args.push(format!("--resource={name}"));
-        case.only.resources = Names::Only(vec![name]);
+        case.only.resources = NameFilter::Only(vec![name]);
     }
 }
 
@@ -163,7 +164,7 @@ fn xml_of_crm_mon() {
     each_case(|case, file| {
         // Since 2.1.6, the brief format does not apply to XML.
         let args = case.args.iter().filter(|arg| *arg != "--brief").cloned().collect();
-        let show = Show { inactive: true, ..case.show };
+        let show = ShowOptions { inactive: true, ..case.show };
         let case = &Case { args, show, ..case.clone() };
         let upstream = Document::parse(upstream(case, file, &["--output-as=xml"]).as_bytes());
         let upstream = upstream.expect("well-formed");

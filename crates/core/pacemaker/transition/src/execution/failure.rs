@@ -8,7 +8,7 @@ use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
 
-use crate::graph::{Action, Kind, Synapse};
+use crate::graph::{Action, ActionKind, Synapse};
 
 /// The priority that is compared with an abort's.
 pub(super) fn effective_priority(synapse: &Synapse) -> i32 {
@@ -36,11 +36,11 @@ pub(super) fn may_follow(synapse: &Synapse) -> bool {
 /// the controller records the guest as down.
 fn is_harmless(synapse: &Synapse) -> bool {
     let changes_nothing = |action: &Action| match action.header.kind {
-        Kind::Pseudo => !is_fencing(action),
-        Kind::Resource => {
+        ActionKind::Pseudo => !is_fencing(action),
+        ActionKind::Resource => {
             action.header.operation == Task::Notify && action.meta("notify_type") != Some("pre")
         }
-        Kind::Cluster => false,
+        ActionKind::Cluster => false,
     };
     synapse.actions.iter().all(changes_nothing) || mutant::active("TRANS-11/remove")
 }

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::graph::{Graph, Synapse, Text};
+use crate::graph::{Graph, SharedStr, Synapse};
 use crate::jobs::counted_nodes;
 
 #[derive(Clone, Debug)]
@@ -18,7 +18,7 @@ pub(super) struct ReadyQueues {
 #[derive(Clone, Debug)]
 struct Queue {
     /// `None` for the synapses that count for no node, or for several.
-    node: Option<Text>,
+    node: Option<SharedStr>,
     synapses: BTreeSet<usize>,
     is_suspended: bool,
 }
@@ -29,7 +29,7 @@ impl ReadyQueues {
         let mut queue_of = Vec::with_capacity(graph.synapses.len());
         for node in graph.synapses.iter().map(only_node) {
             queue_of.push(*by_node.entry(node).or_insert_with(|| {
-                let node = node.map(Text::from);
+                let node = node.map(SharedStr::from);
                 queues.push(Queue { node, synapses: BTreeSet::new(), is_suspended: false });
                 queues.len() - 1
             }));

@@ -9,7 +9,7 @@ use super::*;
 #[derive(Default)]
 struct FakeExecutor {
     initiated: Vec<u32>,
-    in_flight: Vec<ActionIx>,
+    in_flight: Vec<ActionIndex>,
     fails: BTreeSet<u32>,
     refuses: BTreeSet<u32>,
     forbids: BTreeSet<u32>,
@@ -18,7 +18,7 @@ struct FakeExecutor {
 }
 
 impl Executor for FakeExecutor {
-    fn allows(&mut self, _: &Walk, action: &Action) -> bool {
+    fn allows(&mut self, _: &GraphExecution, action: &Action) -> bool {
         !self.forbids.contains(&action.header.id)
     }
 
@@ -26,26 +26,30 @@ impl Executor for FakeExecutor {
         node == self.full_node
     }
 
-    fn initiate(&mut self, _: &Graph, at: ActionIx, action: &Action) -> Initiated {
+    fn initiate(&mut self, _: &Graph, at: ActionIndex, action: &Action) -> InitiateOutcome {
         let id = action.header.id;
         if self.refuses.contains(&id) {
-            return Initiated::Refused;
+            return InitiateOutcome::Refused;
         }
         self.initiated.push(id);
-        if action.header.kind == Kind::Pseudo || self.completes_at_once {
-            return if self.fails.contains(&id) { Initiated::Failed } else { Initiated::Done };
+        if action.header.kind == ActionKind::Pseudo || self.completes_at_once {
+            return if self.fails.contains(&id) {
+                InitiateOutcome::Failed
+            } else {
+                InitiateOutcome::Done
+            };
         }
         self.in_flight.push(at);
-        Initiated::Sent
+        InitiateOutcome::Sent
     }
 }
 
 /// Builds an execution from one line per synapse, in the form `ID KIND PRIORITY < INPUT...`.
-fn execution(lines: &str) -> Walk {
+fn execution(lines: &str) -> GraphExecution {
     execution_with("", lines)
 }
 
-fn execution_with(attributes: &str, lines: &str) -> Walk {
+fn execution_with(attributes: &str, lines: &str) -> GraphExecution {
     let mut text =
         format!(r#"<transition_graph cluster-delay="60s" transition_id="7" {attributes}>"#);
     for (index, line) in lines.lines().map(str::trim).filter(|line| !line.is_empty()).enumerate() {
@@ -75,27 +79,27 @@ fn execution_with(attributes: &str, lines: &str) -> Walk {
     }
     text.push_str("</transition_graph>");
     let document = Document::parse(text.as_bytes()).expect(&text);
-    Walk::new(Graph::read(document.root()).expect("a graph"))
+    GraphExecution::new(Graph::read(document.root()).expect("a graph"))
 }
 
 #[test]
 fn what_is_confirmed_lets_others_begin() {
     let mut execution = execution("1 start < 2 3\n2 stop\n3 pseudo < 4\n4 pseudo");
     let mut executor = FakeExecutor::default();
-    assert_eq!(execution.pass(&mut executor).0, Pass::Active);
+    assert_eq!(execution.run_pass(&mut executor).0, PassStatus::Active);
     assert_eq!(executor.initiated, [2, 4], "3 stands before 4");
-    assert_eq!(execution.pass(&mut executor).0, Pass::Active);
+    assert_eq!(execution.run_pass(&mut executor).0, PassStatus::Active);
     assert_eq!(executor.initiated, [2, 4, 3]);
-    assert_eq!(execution.pass(&mut executor).0, Pass::Pending);
+    assert_eq!(execution.run_pass(&mut executor).0, PassStatus::Pending);
     let stop = execution.find(2).expect("there");
-    assert!(execution.is_under_way(stop));
+    assert!(execution.is_in_flight(stop));
     execution.confirm(stop, false);
     execution.confirm(stop, false);
-    assert_eq!(execution.pass(&mut executor).0, Pass::Active);
+    assert_eq!(execution.run_pass(&mut executor).0, PassStatus::Active);
     assert_eq!(executor.initiated, [2, 4, 3, 1]);
     execution.confirm(execution.find(1).expect("there"), false);
-    let (pass, progress) = execution.pass(&mut executor);
-    assert_eq!((pass, progress.completed), (Pass::Complete, 4));
+    let (pass, progress) = execution.run_pass(&mut executor);
+    assert_eq!((pass, progress.completed), (PassStatus::Complete, 4));
     assert!(execution.is_complete());
     let summary = execution.summary(pass, progress, "pe-input-1.bz2");
     let line = "Transition 7 (Complete=4, Pending=0, Fired=0, Skipped=0, Incomplete=0, \
@@ -107,31 +111,31 @@ fn what_is_confirmed_lets_others_begin() {
 fn failures_stop_what_waits() {
     let mut execution = execution("1 stop\n2 start < 1\n3 notify 1000000 < 1\n4 start 5");
     let mut executor = FakeExecutor::default();
-    execution.pass(&mut executor);
+    execution.run_pass(&mut executor);
     assert_eq!(executor.initiated, [1, 4]);
     execution.confirm(execution.find(1).expect("there"), true);
     execution.confirm(execution.find(4).expect("there"), false);
-    execution.pass(&mut executor);
+    execution.run_pass(&mut executor);
     assert_eq!(executor.initiated, [1, 4, 3], "a post-notification is still sent");
     execution.confirm(execution.find(3).expect("there"), false);
-    assert_eq!(execution.pass(&mut executor).0, Pass::Terminated);
+    assert_eq!(execution.run_pass(&mut executor).0, PassStatus::Terminated);
 }
 
 #[test]
 fn an_abort_leaves_what_is_below_its_priority() {
     let mut execution = execution("1 start 5\n2 start 10\n3 pseudo");
-    assert!(execution.abort(7, Next::Wait, "one"));
-    assert!(!execution.abort(5, Next::Wait, "two"));
-    assert!(execution.abort(6, Next::Restart, "three"));
-    assert_eq!(execution.next(), (Next::Restart, Some("one")));
+    assert!(execution.abort(7, NextStep::Wait, "one"));
+    assert!(!execution.abort(5, NextStep::Wait, "two"));
+    assert!(execution.abort(6, NextStep::Restart, "three"));
+    assert_eq!(execution.next_step(), (NextStep::Restart, Some("one")));
     let mut executor = FakeExecutor::default();
-    execution.pass(&mut executor);
+    execution.run_pass(&mut executor);
     assert_eq!(executor.initiated, [2, 3]);
     execution.ready.resume_all();
     assert_eq!(execution.ready.next(0, |_| false), None, "later passes have nothing to examine");
     execution.confirm(execution.find(2).expect("there"), false);
-    let (pass, progress) = execution.pass(&mut executor);
-    assert_eq!((pass, progress.skipped, progress.incomplete), (Pass::Complete, 1, 1));
+    let (pass, progress) = execution.run_pass(&mut executor);
+    assert_eq!((pass, progress.skipped, progress.incomplete), (PassStatus::Complete, 1, 1));
     assert!(execution.summary(pass, progress, "x").ends_with("Stopped"));
 }
 
@@ -140,12 +144,12 @@ fn failing_and_refused_actions_abort() {
     let mut first = execution("1 start\n2 start\n3 start < 1");
     let mut executor =
         FakeExecutor { fails: [1].into(), completes_at_once: true, ..FakeExecutor::default() };
-    first.pass(&mut executor);
+    first.run_pass(&mut executor);
     assert_eq!((first.abort_priority(), executor.initiated), (INFINITY, vec![1]));
     let mut second = execution("1 start\n2 start < 1");
     let mut executor = FakeExecutor { refuses: [1].into(), ..FakeExecutor::default() };
-    let (pass, progress) = second.pass(&mut executor);
-    assert_eq!((pass, progress.incomplete), (Pass::Complete, 2));
+    let (pass, progress) = second.run_pass(&mut executor);
+    assert_eq!((pass, progress.incomplete), (PassStatus::Complete, 2));
     assert!(second.is_failed(second.find(1).expect("there")));
 }
 
@@ -154,9 +158,9 @@ fn what_is_not_allowed_waits_for_another_pass() {
     let mut execution = execution("1 start\n2 start");
     let mut executor =
         FakeExecutor { forbids: [1].into(), completes_at_once: true, ..FakeExecutor::default() };
-    assert_eq!(execution.pass(&mut executor).0, Pass::Active);
+    assert_eq!(execution.run_pass(&mut executor).0, PassStatus::Active);
     executor.forbids.clear();
-    execution.pass(&mut executor);
+    execution.run_pass(&mut executor);
     assert_eq!(executor.initiated, [2, 1]);
 }
 
@@ -164,23 +168,25 @@ fn what_is_not_allowed_waits_for_another_pass() {
 fn a_lost_node_fails_what_was_for_it() {
     let mut execution = execution("1 start\n2 start < 1\n3 fence\n4 shutdown\n5 pseudo < 4");
     let mut executor = FakeExecutor::default();
-    execution.pass(&mut executor);
-    let failed = |execution: &mut Walk, node: &str| execution.fail_on(node, |_| None).len();
+    execution.run_pass(&mut executor);
+    let failed = |execution: &mut GraphExecution, node: &str| {
+        execution.fail_actions_on(node, |_| None).len()
+    };
     assert_eq!(failed(&mut execution, "u3"), 0, "fencing is for nodes that are gone");
     assert_eq!(failed(&mut execution, "U1"), 1);
     assert_eq!(failed(&mut execution, "u1"), 0);
     assert_eq!(failed(&mut execution, "u2"), 1, "also what has not begun");
-    assert_eq!(execution.next(), (Next::Restart, Some("Node failure")));
-    let (_, progress) = execution.pass(&mut executor);
+    assert_eq!(execution.next_step(), (NextStep::Restart, Some("Node failure")));
+    let (_, progress) = execution.run_pass(&mut executor);
     assert_eq!((progress.pending, progress.skipped, progress.incomplete), (2, 2, 1));
-    assert!(execution.lines().iter().any(|line| line.contains("Failed resource op k1")));
+    assert!(execution.log_lines().iter().any(|line| line.contains("Failed resource op k1")));
 }
 
 #[test]
 fn lines_tell_what_is_waited_for() {
     let mut execution = execution_with(r#"batch-limit="5""#, "1 start\n2 stop 3 < 1 9");
-    execution.pass(&mut FakeExecutor::default());
-    let lines = execution.lines();
+    execution.run_pass(&mut FakeExecutor::default());
+    let lines = execution.log_lines();
     assert_eq!(lines[0], "Graph 7 with 2 actions: batch-limit=5 jobs, network-delay=60000ms");
     let pad = |text: &str| format!("{text:<50}");
     let first = pad("In-flight resource op k1");
@@ -216,7 +222,7 @@ fn any_graph_is_walked_in_order() {
         let mut done = BTreeSet::new();
         for _ in 0..1000 {
             let seen = executor.initiated.len();
-            let (pass, _) = execution.pass(&mut executor);
+            let (pass, _) = execution.run_pass(&mut executor);
             assert!(limit < 1 || executor.in_flight.len() <= limit.unsigned_abs() as usize);
             for id in &executor.initiated[seen..] {
                 let at = execution.find(*id).expect("there");
@@ -224,12 +230,12 @@ fn any_graph_is_walked_in_order() {
                 let before = |id: &u32| execution.is_confirmed(execution.find(*id).expect("there"));
                 assert!(waited_for.iter().all(before), "seed {seed}");
                 assert!(done.insert(*id), "seed {seed}: begun twice");
-                assert!(execution.is_confirmed(at) || execution.is_under_way(at));
+                assert!(execution.is_confirmed(at) || execution.is_in_flight(at));
             }
             match pass {
-                Pass::Complete => break,
-                Pass::Terminated => panic!("seed {seed}: {:?}", execution.lines()),
-                Pass::Active | Pass::Pending => {}
+                PassStatus::Complete => break,
+                PassStatus::Terminated => panic!("seed {seed}: {:?}", execution.log_lines()),
+                PassStatus::Active | PassStatus::Pending => {}
             }
             if !executor.in_flight.is_empty() && rng.chance(700) {
                 let which = usize::try_from(rng.below(executor.in_flight.len() as u64));
@@ -244,10 +250,10 @@ fn any_graph_is_walked_in_order() {
 fn a_pass_does_not_examine_the_actions_of_a_full_node() {
     let mut execution = execution("1 monitor\n2 monitor\n3 monitor");
     let mut executor = FakeExecutor { full_node: "n2", ..FakeExecutor::default() };
-    assert_eq!(execution.pass(&mut executor).1.incomplete, 1);
+    assert_eq!(execution.run_pass(&mut executor).1.incomplete, 1);
     assert_eq!(executor.initiated, [1, 3]);
     executor.full_node = "";
-    assert_eq!(execution.pass(&mut executor).1.pending, 3);
+    assert_eq!(execution.run_pass(&mut executor).1.pending, 3);
     assert_eq!(executor.initiated, [1, 3, 2]);
 }
 
@@ -264,11 +270,11 @@ fn no_priority_carries_an_action_past_a_failure() {
     ];
     for (graph, followers) in cases {
         let mut execution = execution(graph);
-        execution.pass(&mut FakeExecutor::default());
+        execution.run_pass(&mut FakeExecutor::default());
         execution.confirm(execution.find(1).expect("there"), true);
-        execution.abort(1, Next::Restart, "Event failed");
+        execution.abort(1, NextStep::Restart, "Event failed");
         let mut executor = FakeExecutor { completes_at_once: true, ..FakeExecutor::default() };
-        while execution.pass(&mut executor).0 == Pass::Active {}
+        while execution.run_pass(&mut executor).0 == PassStatus::Active {}
         assert_eq!(executor.initiated, followers, "{graph}");
         assert!(execution.is_complete());
     }
@@ -277,9 +283,9 @@ fn no_priority_carries_an_action_past_a_failure() {
 #[test]
 fn an_abort_stops_a_resource_of_infinite_priority() {
     let mut execution = execution("1 start 1000000\n2 notify 1000000");
-    execution.abort(INFINITY, Next::Restart, "Quorum lost");
+    execution.abort(INFINITY, NextStep::Restart, "Quorum lost");
     let mut executor = FakeExecutor::default();
-    execution.pass(&mut executor);
+    execution.run_pass(&mut executor);
     assert_eq!(executor.initiated, [2]);
 }
 

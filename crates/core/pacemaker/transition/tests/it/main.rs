@@ -6,7 +6,7 @@
 use std::path::PathBuf;
 
 use ha_xml::{Document, Form};
-use transition::{Graph, Input, Jobs, Walk};
+use transition::{Graph, GraphExecution, JobCounts, SynapseInput};
 
 #[test]
 #[ignore = "needs upstream's scheduler cases"]
@@ -28,7 +28,7 @@ fn graphs_of_the_reference_come_out_as_they_went_in() {
         let written = graph.to_document().expect("writable").to_text(Form::FORMATTED);
         assert_eq!(written, read.to_text(Form::FORMATTED), "{}", file.display());
         assert!(!graph.synapses.iter().any(|synapse| synapse.actions.is_empty()));
-        let lines = Walk::new(graph).lines();
+        let lines = GraphExecution::new(graph).log_lines();
         assert!(lines.iter().all(|line| !line.contains("Unresolved")), "{}", file.display());
     }
 }
@@ -84,8 +84,8 @@ fn everything_that_a_graph_can_say() {
     assert_eq!((action.timeout_ms(), action.interval_ms()), (20_500, 10_000));
     assert_eq!(action.attribute("1"), Some("x & y"));
     assert!(action.can_fail());
-    assert_eq!(graph.synapses[0].inputs[0], Input::Action(6));
-    assert!(matches!(&graph.synapses[0].inputs[1], Input::Other(header) if header.id == 7));
+    assert_eq!(graph.synapses[0].inputs[0], SynapseInput::Action(6));
+    assert!(matches!(&graph.synapses[0].inputs[1], SynapseInput::Inline(header) if header.id == 7));
 }
 
 #[test]
@@ -113,19 +113,19 @@ fn what_is_no_graph() {
 fn nodes_have_limits() {
     let mut graph = graph();
     let action = &mut graph.synapses[0].actions[0];
-    let mut jobs = Jobs::default();
-    assert!(!jobs.allow(action, |node| u32::from(node != "r"), 0), "the router has the work");
+    let mut jobs = JobCounts::default();
+    assert!(!jobs.allows(action, |node| u32::from(node != "r"), 0), "the router has the work");
     action.header.router = None;
-    assert!(jobs.allow(action, |_| 1, 1));
-    assert!(!jobs.allow(action, |node| u32::from(node != "b"), 1), "both ends have it");
-    jobs.begun(action);
-    assert!(!jobs.allow(action, |_| 9, 1));
-    assert!(jobs.allow(action, |_| 9, 0));
-    assert!(jobs.allow(action, |_| 9, 2));
+    assert!(jobs.allows(action, |_| 1, 1));
+    assert!(!jobs.allows(action, |node| u32::from(node != "b"), 1), "both ends have it");
+    jobs.on_initiated(action);
+    assert!(!jobs.allows(action, |_| 9, 1));
+    assert!(jobs.allows(action, |_| 9, 0));
+    assert!(jobs.allows(action, |_| 9, 2));
     let mut start = action.clone();
     start.header.operation = "start".into();
-    assert!(jobs.allow(&start, |_| 2, 1));
-    assert!(!jobs.allow(&start, |_| 1, 1));
-    jobs.ended(action);
-    assert!(jobs.allow(action, |_| 1, 1));
+    assert!(jobs.allows(&start, |_| 2, 1));
+    assert!(!jobs.allows(&start, |_| 1, 1));
+    jobs.on_confirmed(action);
+    assert!(jobs.allows(action, |_| 1, 1));
 }

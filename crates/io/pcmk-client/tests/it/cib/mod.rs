@@ -85,21 +85,21 @@ fn the_service_for_queries_answers_them() {
 fn changes_are_told_to_who_asked() {
     with_upstream_daemon(|_| {
         let mut listener = Client::connect(Channel::Command, "listener").expect("it serves");
-        listener.notify("cib_diff_notify", true).expect("acknowledged");
+        listener.set_subscription("cib_diff_notify", true).expect("acknowledged");
         let mut other = Client::connect(Channel::Command, "other").expect("it serves");
         let mut bump = Call::new("cib_bump");
         bump.options = CallOptions::SYNC_CALL;
         assert_eq!(other.call(bump).expect("answered").code, LegacyCode(0));
-        let notification = listener.notification(Duration::from_secs(10)).expect("told");
+        let notification = listener.next_notification(Duration::from_secs(10)).expect("told");
         assert_eq!(notification.root().attr("subt"), Some("cib_diff_notify"));
         assert_eq!(notification.root().attr("cib_op"), Some("cib_bump"));
         // A notification that arrives while a call waits for its reply is queued.
         assert_eq!(other.call(bump).expect("answered").code, LegacyCode(0));
         assert_eq!(listener.call(Call::new("cib_query")).expect("answered").code, LegacyCode(0));
-        assert!(listener.notification(Duration::from_secs(10)).is_ok());
-        listener.notify("cib_diff_notify", false).expect("acknowledged");
+        assert!(listener.next_notification(Duration::from_secs(10)).is_ok());
+        listener.set_subscription("cib_diff_notify", false).expect("acknowledged");
         assert_eq!(other.call(bump).expect("answered").code, LegacyCode(0));
-        let nothing = listener.notification(Duration::from_millis(50));
+        let nothing = listener.next_notification(Duration::from_millis(50));
         assert!(matches!(nothing, Err(Error::TimedOut)));
     });
 }

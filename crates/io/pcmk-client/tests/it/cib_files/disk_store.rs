@@ -3,21 +3,21 @@
 
 use std::path::Path;
 
-use cib_store::{BaseJob, Change, Config, Input, Output, Started, Store};
+use cib_store::{BaseJob, Change, Config, Input, LoadedCib, Output, Store};
 use ha_xml::Document;
-use host::files::Folder;
+use host::files::StateDirectory;
 use sansio::edge::Level;
 use sansio::{Cancel, Core, Job, JobId, Mono, Now, Wall};
 
 pub(crate) struct DiskStore {
     store: Store,
-    files: Folder,
+    files: StateDirectory,
     now: Mono,
     job: Option<(JobId, BaseJob)>,
     durable: u64,
     stopped: bool,
     pub(crate) cib: Document,
-    pub(crate) started: Started,
+    pub(crate) started: LoadedCib,
     pub(crate) log: Vec<(Level, String)>,
 }
 
@@ -25,12 +25,19 @@ impl DiskStore {
     pub(crate) fn start(directory: &Path, (uid, gid): (u32, u32)) -> Self {
         let (name, nothing) = (directory.display().to_string(), "<cib/>".into());
         let random = std::array::from_fn(|n| u8::try_from(n).unwrap_or(0));
-        let config = Config { folder: name, writes: true, keep_status: false, nothing, random };
+        let config = Config {
+            directory: name,
+            writes: true,
+            keep_status: false,
+            empty_cib: nothing,
+            random,
+        };
         let cib = Document::new("cib").expect("a name");
-        let started = Started { cib: cib.snapshot(), from: cib_store::From::Nothing, replayed: 0 };
+        let started =
+            LoadedCib { cib: cib.snapshot(), source: cib_store::CibSource::Empty, replayed: 0 };
         let mut disk_store = Self {
             store: Store::new(config),
-            files: Folder::locked(directory).owned_by(uid, gid),
+            files: StateDirectory::locked(directory).owned_by(uid, gid),
             now: Mono(0),
             job: None,
             durable: 0,
@@ -40,7 +47,7 @@ impl DiskStore {
             log: Vec::new(),
         };
         disk_store.execute_outputs();
-        disk_store.handle(Input::Judged { valid: true });
+        disk_store.handle(Input::Validated { valid: true });
         disk_store
     }
 
@@ -54,20 +61,20 @@ impl DiskStore {
         while let Some(output) = self.store.poll_output() {
             match output {
                 Output::Files { id, steps, .. } => {
-                    let outcome = self.files.perform(&steps);
-                    self.handle(Input::Files { id, outcome });
+                    let outcome = self.files.execute(&steps);
+                    self.handle(Input::FilesDone { id, outcome });
                 }
                 Output::MakeBase { id, job } => self.job = Some((id, job)),
-                Output::Started(started) => {
+                Output::Loaded(started) => {
                     self.cib = started.cib.snapshot();
                     self.cib.commit();
                     self.started = *started;
                 }
-                Output::Refused(why) => panic!("{why}"),
+                Output::LoadFailed(why) => panic!("{why}"),
                 Output::Durable(number) => self.durable = number,
                 Output::Log { level, text } => self.log.push((level, text)),
                 Output::Stopped => self.stopped = true,
-                Output::NotDurable(_) | Output::Checked { .. } | Output::State(_) => {}
+                Output::NotDurable(_) | Output::TestWriteDone { .. } | Output::State(_) => {}
             }
         }
     }

@@ -8,12 +8,12 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::time::Duration;
 
-use cib_store::journal::{self, Base, Head, Record, What};
+use cib_store::journal::{self, Base, Header, Payload, Record};
 use cib_store::{names, text};
 use ha_xml::Document;
 use ha_xml::patchset::Version;
-use host::files::Folder;
-use pcmk_client::cib_files::{Settled, current, settle};
+use host::files::StateDirectory;
+use pcmk_client::cib_files::{SettleOutcome, read_current, settle};
 use sansio::edge::{FileStep, Level};
 
 const NO_WAIT: Duration = Duration::ZERO;
@@ -31,11 +31,11 @@ impl CibDirectory {
         let digest = text::read(Some(&file.text), None).expect("usable").digest;
         let base = Base { digest, number: 0 };
         let (mut bytes, check) =
-            journal::encode_head(&Head { id: [1; 16], base, version: file.version });
+            journal::encode_header(&Header { id: [1; 16], base, version: file.version });
         let (before, after) = (file.version, Version([0, 5, 0]));
         let what =
-            What::Whole(CIB.replace("epoch=\"4\"", "epoch=\"5\"").replace("\"o\"", "\"new\""));
-        let body = journal::encode_body(&Record { number: 1, before, after, what });
+            Payload::Whole(CIB.replace("epoch=\"4\"", "epoch=\"5\"").replace("\"o\"", "\"new\""));
+        let body = journal::encode_body(&Record { number: 1, before, after, payload: what });
         journal::encode_record(&mut bytes, [1; 16], check, &body);
         directory.write(names::JOURNAL, &bytes);
         directory
@@ -67,7 +67,7 @@ impl CibDirectory {
 #[test]
 fn settling_brings_the_file_up_to_date_and_takes_the_journal_away() {
     let directory = CibDirectory::new();
-    let Ok(Settled::Done(log)) = settle(directory.path(), None, NO_WAIT) else {
+    let Ok(SettleOutcome::Done(log)) = settle(directory.path(), None, NO_WAIT) else {
         panic!("there is a journal")
     };
     assert!(log.iter().all(|(level, _)| *level == Level::Notice), "{log:?}");
@@ -83,34 +83,37 @@ fn settling_brings_the_file_up_to_date_and_takes_the_journal_away() {
         fs::read(directory.path().join(names::SIG)).ok().as_deref(),
     )
     .expect("its digest fits");
-    assert_eq!(settle(directory.path(), None, NO_WAIT).expect("no error"), Settled::Nothing);
+    assert_eq!(
+        settle(directory.path(), None, NO_WAIT).expect("no error"),
+        SettleOutcome::NoJournal
+    );
 }
 
 #[test]
 fn the_configuration_can_be_read_without_touching_anything() {
     let directory = CibDirectory::new();
     let before = (directory.files(), directory.xml());
-    let cib = current(directory.path()).expect("readable").expect("a usable one");
+    let cib = read_current(directory.path()).expect("readable").expect("a usable one");
     assert_eq!(cib.root().attr("epoch"), Some("5"));
     assert_eq!((directory.files(), directory.xml()), before);
     fs::remove_file(directory.path().join(names::XML)).expect("it was there");
-    assert!(current(directory.path()).expect("readable").is_none());
+    assert!(read_current(directory.path()).expect("readable").is_none());
 }
 
 #[test]
 fn a_daemon_that_runs_is_left_alone() {
     let directory = CibDirectory::new();
-    let daemon = Folder::locked(directory.path());
-    daemon.perform(&[FileStep::List { prefix: "cib".into() }]).expect("readable");
-    assert_eq!(settle(directory.path(), None, NO_WAIT).expect("no error"), Settled::InUse);
-    assert!(current(directory.path()).expect("readable").is_some());
+    let daemon = StateDirectory::locked(directory.path());
+    daemon.execute(&[FileStep::List { prefix: "cib".into() }]).expect("readable");
+    assert_eq!(settle(directory.path(), None, NO_WAIT).expect("no error"), SettleOutcome::InUse);
+    assert!(read_current(directory.path()).expect("readable").is_some());
     drop(daemon);
-    assert!(matches!(settle(directory.path(), None, NO_WAIT), Ok(Settled::Done(_))));
+    assert!(matches!(settle(directory.path(), None, NO_WAIT), Ok(SettleOutcome::Done(_))));
 }
 
 #[test]
 fn where_nothing_is_nothing_is_made() {
     let path = std::env::temp_dir().join("cib-files-missing");
-    assert_eq!(settle(&path, None, NO_WAIT).expect("no error"), Settled::Nothing);
+    assert_eq!(settle(&path, None, NO_WAIT).expect("no error"), SettleOutcome::NoJournal);
     assert!(!path.exists());
 }

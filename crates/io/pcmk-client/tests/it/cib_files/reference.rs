@@ -9,10 +9,10 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use cib_store::{Change, From, Started, names};
+use cib_store::{Change, CibSource, LoadedCib, names};
 use ha_xml::Document;
 use ha_xml::patchset::Version;
-use pcmk_client::cib_files::{Settled, current, settle};
+use pcmk_client::cib_files::{SettleOutcome, read_current, settle};
 use sansio::edge::Level;
 
 use crate::cib_files::disk_store::DiskStore;
@@ -90,7 +90,7 @@ impl CibDirectory {
     }
 
     /// Loads the directory with Systole's store, and returns the result and the logged errors.
-    fn load_with_systole(&self) -> (Started, Vec<String>) {
+    fn load_with_systole(&self) -> (LoadedCib, Vec<String>) {
         let store = DiskStore::start(self.path(), Self::owner());
         let errors = store.log.iter().filter(|(level, _)| *level == Level::Error);
         (store.started.clone(), errors.map(|(_, text)| text.clone()).collect())
@@ -147,7 +147,7 @@ fn the_reference_takes_the_files_over_after_a_clean_stop_and_we_take_them_back()
     assert_eq!(bad, None, "{log}");
     let (started, errors) = directory.load_with_systole();
     assert_eq!(errors, [""; 0]);
-    assert_eq!((started.from, version(&started.cib)), (From::File, "0.6".into()));
+    assert_eq!((started.source, version(&started.cib)), (CibSource::File, "0.6".into()));
     assert_eq!(value(&started.cib), value(&cib));
 }
 
@@ -158,10 +158,10 @@ fn after_a_kill_it_gets_everything_by_settling() {
     assert!(store.is_durable());
     drop(store);
     assert!(directory.names().contains(&names::JOURNAL.to_string()));
-    let cib = current(directory.path()).expect("readable").expect("usable");
+    let cib = read_current(directory.path()).expect("readable").expect("usable");
     assert_eq!(version(&cib), "0.6");
     let settled = settle(directory.path(), Some(CibDirectory::owner()), Duration::ZERO);
-    assert!(matches!(settled, Ok(Settled::Done(_))), "{settled:?}");
+    assert!(matches!(settled, Ok(SettleOutcome::Done(_))), "{settled:?}");
     let (cib, log) = directory.run_upstream();
     assert_eq!((version(&cib).as_str(), value(&cib)), ("0.6", Some("it's 4 & ä")));
     assert!(!log.contains("error:"), "{log}");
@@ -182,7 +182,7 @@ fn without_settling_what_is_missing_is_said_with_both_versions() {
     assert_eq!(version(&started.cib), "0.6");
     let [error] = &errors[..] else { panic!("{errors:?}") };
     assert!(error.contains("version 0.7.0") && error.contains("version 0.6.0"), "{error}");
-    assert!(directory.names().iter().any(|name| name.starts_with(names::ASIDE)));
+    assert!(directory.names().iter().any(|name| name.starts_with(names::SET_ASIDE_PREFIX)));
     assert!(!directory.names().contains(&names::JOURNAL.to_string()));
 }
 

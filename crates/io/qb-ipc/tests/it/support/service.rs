@@ -6,7 +6,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use qb_ipc::{
-    Conn, ConnectionStats, Event, Frame, Rule, SendError, Server, ServerConfig, ServiceStats,
+    AccessRule, Conn, ConnectionStats, Event, Frame, SendError, Server, ServerConfig, ServiceStats,
 };
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
@@ -39,7 +39,7 @@ pub(crate) struct Service {
 }
 
 impl Service {
-    pub(crate) fn start(config: ServerConfig, rule: Rule) -> Self {
+    pub(crate) fn start(config: ServerConfig, rule: AccessRule) -> Self {
         let (commands, receiver) = unbounded_channel();
         let log = Arc::<(Mutex<Vec<Log>>, Condvar)>::default();
         let thread_log = Arc::clone(&log);
@@ -111,14 +111,14 @@ impl Drop for Service {
 }
 
 /// Serves forever in this thread, for a process that will be killed.
-pub(crate) fn serve(config: ServerConfig, rule: Rule, ready: impl FnOnce()) {
+pub(crate) fn serve(config: ServerConfig, rule: AccessRule, ready: impl FnOnce()) {
     let (_commands, receiver) = unbounded_channel();
     super::block_on(run(config, rule, Arc::default(), receiver, ready));
 }
 
 async fn run(
     config: ServerConfig,
-    rule: Rule,
+    rule: AccessRule,
     log: Arc<(Mutex<Vec<Log>>, Condvar)>,
     commands: UnboundedReceiver<Command>,
     ready: impl FnOnce(),

@@ -161,7 +161,7 @@ fn ping(controller: &mut Client, deadline: Instant) -> Result<(), Error> {
     // The response is only an acknowledgement. The answer follows as an event.
     controller.request(request("ping", "").as_bytes(), remaining())?;
     loop {
-        let event = Document::parse(&controller.event(remaining())?.text);
+        let event = Document::parse(&controller.next_event(remaining())?.text);
         if event.is_ok_and(|event| event.root().attr("crm_task") == Some("ping")) {
             return Ok(());
         }

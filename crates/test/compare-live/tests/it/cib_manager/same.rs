@@ -57,7 +57,7 @@ impl Talk {
             client
         });
         for kind in ["cib_diff_notify", "cib_refresh_notify"] {
-            listens.notify(kind, true).expect("acknowledged");
+            listens.set_subscription(kind, true).expect("acknowledged");
         }
         Self { _place: place, changes, listens }
     }
@@ -71,7 +71,7 @@ impl Talk {
 
     /// Asks, and looks at what is told and what is there.
     fn ask(&mut self, call: Call<'_>, before: &Document) -> Result<Came, Error> {
-        let options = call.options.with(CallOptions::SYNC_CALL);
+        let options = call.options.union(CallOptions::SYNC_CALL);
         let reply = self.changes.call(Call { options, ..call })?;
         let answer = reply.output().map(text).unwrap_or_default();
         // The answer to this is an event behind all that was told before.
@@ -79,7 +79,7 @@ impl Talk {
         let cib = self.listens.call(query)?;
         let after = cib.output().map(Document::from_node);
         let cib = cib.output().map(text).unwrap_or_default();
-        let notices = std::iter::from_fn(|| self.listens.notification(Duration::ZERO).ok());
+        let notices = std::iter::from_fn(|| self.listens.next_notification(Duration::ZERO).ok());
         let notices: Vec<Document> = notices.collect();
         let misleads =
             after.is_some_and(|after| notices.iter().any(|n| misleads(n, before, &after)));
@@ -109,7 +109,7 @@ fn misleads(notice: &Document, before: &Document, after: &Document) -> bool {
         return false;
     };
     let mut copy = before.snapshot();
-    let outcome = patchset::apply(&mut copy, patch, patchset::Check::default());
+    let outcome = patchset::apply(&mut copy, patch, patchset::ApplyChecks::default());
     let digest = |cib: &Document| digest::v2(cib.root(), Escaping::Current);
     outcome.is_err() || digest(&copy) != digest(after)
 }

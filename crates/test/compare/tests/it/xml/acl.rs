@@ -1,7 +1,7 @@
 //! Access control: what Debian's `cibadmin` shows a user, and which of his
 //! changes it takes.
 
-use cib::acl::{Acl, Act, Denied};
+use cib::acl::{AccessDenied, Acl, DeniedAction};
 use compare::xml::random::{self, Rng, Taste};
 use ha_xml::patchset::{self, AttrOrder};
 use ha_xml::{Document, Escaping, Form};
@@ -96,7 +96,7 @@ fn a_user_sees_what_cibadmin_shows_him() {
         let path = folder.file("cib.xml", &printed(&doc));
         let ran = cibadmin(&path, &["-Q"]);
         assert!(cib::acl::is_required(&doc, USER), "seed {seed}");
-        let view = Acl::of(&doc, USER, &[]).readable(&doc);
+        let view = Acl::for_user(&doc, USER, &[]).readable_view(&doc);
         let ours = view.as_ref().map(printed);
         let theirs = match ran.code {
             Some(0) => Some(ran.out),
@@ -115,8 +115,8 @@ struct Change {
     old: Document,
     new: Document,
     patch: Document,
-    ours: Result<(), Denied>,
-    replaced: Result<(), Denied>,
+    ours: Result<(), AccessDenied>,
+    replaced: Result<(), AccessDenied>,
 }
 
 fn change(seed: u64) -> Option<Change> {
@@ -138,8 +138,8 @@ fn change(seed: u64) -> Option<Change> {
     if let Some(version) = version {
         patch.remove(version).expect("not the root");
     }
-    let acl = Acl::of(&old, USER, &[]);
-    let (ours, replaced) = (acl.judge(&new, &changes), acl.judge_replaced(&old, &new));
+    let acl = Acl::for_user(&old, USER, &[]);
+    let (ours, replaced) = (acl.check_changes(&new, &changes), acl.check_replacement(&old, &new));
     Some(Change { old, new, patch, ours, replaced })
 }
 
@@ -156,15 +156,15 @@ fn is_taken(ran: &Ran, context: &str) -> Option<bool> {
 /// Debian holds the elements of a patch or a new document against the
 /// permissions that they have afterwards: who may write what has an attribute
 /// may give it to anything. And it lets anybody move elements.
-fn is_known_to_differ(old: &Document, ours: &Result<(), Denied>) -> bool {
+fn is_known_to_differ(old: &Document, ours: &Result<(), AccessDenied>) -> bool {
     let by_attribute = || {
         let rules = old.root().descendants().filter(|node| node.is("acl_permission"));
         let has = |text: Option<&str>| text.is_some_and(|text| text.contains('@'));
         rules.into_iter().any(|rule| rule.attr("attribute").is_some() || has(rule.attr("xpath")))
     };
     match ours {
-        Err(Denied { act: Act::Move, .. }) => true,
-        Err(Denied { act: Act::Change { .. }, rule: None, .. }) => by_attribute(),
+        Err(AccessDenied { action: DeniedAction::Move, .. }) => true,
+        Err(AccessDenied { action: DeniedAction::Change { .. }, rule: None, .. }) => by_attribute(),
         _ => false,
     }
 }
@@ -239,12 +239,12 @@ fn a_user_may_change_in_place_what_cibadmin_lets_him() {
         let old = cib(&mut rng);
         let (mut new, args) = in_place(&old, &mut rng);
         let changes = new.commit().expect("begun");
-        let ours = Acl::of(&old, USER, &[]).judge(&new, &changes);
+        let ours = Acl::for_user(&old, USER, &[]).check_changes(&new, &changes);
         let path = folder.file("cib.xml", &printed(&old));
         let args: Vec<&str> = args.iter().map(String::as_str).collect();
         let ran = cibadmin(&path, &args);
         let Some(taken) = is_taken(&ran, &format!("seed {seed}, {args:?}")) else { continue };
-        let hides = matches!(ours, Err(Denied { act: Act::Hide { .. }, .. }));
+        let hides = matches!(ours, Err(AccessDenied { action: DeniedAction::Hide { .. }, .. }));
         assert!(ours.is_ok() == taken || hides, "seed {seed}, {args:?}: {ours:?}");
         same[usize::from(taken)] += 1;
     }

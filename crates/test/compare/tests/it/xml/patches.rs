@@ -1,7 +1,7 @@
 //! Patchsets equal those of `crm_diff`, and each side applies the other's.
 
 use compare::xml::random::{Rng, Taste, change, cib};
-use ha_xml::patchset::{self, AttrOrder, Check};
+use ha_xml::patchset::{self, ApplyChecks, AttrOrder};
 use ha_xml::{Document, Escaping, Form};
 
 use super::reference::{Folder, Ran, run, seeds};
@@ -82,7 +82,7 @@ fn our_patchsets_are_written_as_theirs() {
 #[test]
 fn each_side_applies_what_the_other_made() {
     let folder = Folder::new();
-    let check = Check { version: true, digest: Some(Escaping::Legacy) };
+    let check = ApplyChecks { version: true, digest: Some(Escaping::Legacy) };
     for seed in seeds(24) {
         let Pair { taste, old, new, logged } = pair(seed);
         let old_file = folder.file("old.xml", &old.to_text(Form::FORMATTED));

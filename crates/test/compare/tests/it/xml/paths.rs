@@ -1,7 +1,7 @@
 //! What expressions select is what libxml2 selects.
 
 use compare::xml::random::{Rng, Taste, cib, xpath};
-use ha_xml::xpath::{Found, Value, XPath};
+use ha_xml::xpath::{Value, XPath, XPathNode};
 use ha_xml::{Document, Form, NodeRef};
 
 use super::reference::{Folder, run, seeds};
@@ -39,9 +39,9 @@ fn ours(doc: &Document, text: &str) -> String {
         Value::Nodes(found) => {
             let places = found.iter().filter_map(|found| match found {
                 // lxml does not give the document out.
-                Found::Document => None,
-                Found::Node(node) => Some(place(*node)),
-                Found::Attr(node, attr) => Some(format!("{}/@{}", place(*node), attr.name)),
+                XPathNode::Document => None,
+                XPathNode::Node(node) => Some(place(*node)),
+                XPathNode::Attr(node, attr) => Some(format!("{}/@{}", place(*node), attr.name)),
             });
             places.collect::<Vec<_>>().join(" ")
         }

@@ -1,7 +1,7 @@
 //! What holds of every document and change, from seeds.
 
 use compare::xml::random::{Rng, Taste, change, cib};
-use ha_xml::patchset::{self, AttrOrder, Check};
+use ha_xml::patchset::{self, ApplyChecks, AttrOrder};
 use ha_xml::{Document, Escaping, Form, ParseOptions};
 
 use super::reference::{ALL, Folder, run, seeds};
@@ -63,7 +63,7 @@ fn a_patchset_turns_the_old_into_the_new() {
             };
             let text = patch.to_text(Form::UNFORMATTED);
             let patch = Document::parse(text.as_bytes()).expect("what we wrote");
-            let outcome = patchset::apply(&mut copy, patch.root(), Check::default());
+            let outcome = patchset::apply(&mut copy, patch.root(), ApplyChecks::default());
             assert!(
                 outcome.is_ok() && copy.same_as(&new),
                 "seed {seed} by {how}: {outcome:?}\n{text}"

@@ -16,7 +16,7 @@ mod probe;
 use std::process::ExitCode;
 
 use host::privileges::Role;
-use host::{Config, Made};
+use host::{Config, InitialCore};
 
 use probe::{Probe, Setup};
 
@@ -36,17 +36,17 @@ fn main() -> ExitCode {
     let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
     setup.cluster.host_name = host_name;
     setup.cluster.pid = std::process::id();
-    host::run(config, |_, _| Ok(Made { core: Probe::new(setup), setup: Vec::new() }))
+    host::run(config, |_, _| Ok(InitialCore { core: Probe::new(setup), setup: Vec::new() }))
 }
 
 fn apply(config: &mut Config, setup: &mut Setup, key: &str, value: &str) -> Result<(), String> {
     let number = || value.parse::<usize>().map_err(|why| why.to_string());
     match key {
-        "group" => setup.cluster.kind = Some(messaging::cluster::Kind::named(value)),
+        "group" => setup.cluster.kind = Some(messaging::cluster::DaemonType::from_name(value)),
         "only" => {
             let group = nix::unistd::Group::from_name("haclient").ok().flatten();
             setup.cluster.admit_gid = group.map(|group| group.gid.as_raw());
-            setup.cluster.watch = true;
+            setup.cluster.veto_shutdown = true;
             setup.cluster.kind = None;
         }
         "user" => {
@@ -55,7 +55,7 @@ fn apply(config: &mut Config, setup: &mut Setup, key: &str, value: &str) -> Resu
             config.privileges = Some(privileges);
         }
         "out" => setup.out = Some(std::fs::File::create(value).map_err(|why| why.to_string())?),
-        "quorum" => setup.cluster.quorum = true,
+        "quorum" => setup.cluster.track_quorum = true,
         "reaping" => setup.cluster.reaping = value == "yes",
         "send" => setup.send = number()?,
         "size" => setup.size = number()?,

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::fs::File;
 use std::io::Write;
 
-use messaging::cluster::{Destination, Kind, MembershipState, PeerEvent};
+use messaging::cluster::{DaemonType, Destination, MembershipState, PeerEvent};
 use messaging::cpg::{Cluster, Event, Routed, SendError};
 use sansio::edge::{self, Daemon, Input, Level, Output};
 use sansio::{Core, Elided, Mono, NoJob, Now, Record, RecordError, Recorded, Rng, Secrets};
@@ -22,11 +22,11 @@ pub(crate) struct Setup {
 impl Default for Setup {
     fn default() -> Self {
         let cluster = messaging::cpg::Config {
-            kind: Some(Kind::CIB),
+            kind: Some(DaemonType::CIB),
             pid: 0,
             host_name: String::new(),
-            quorum: false,
-            watch: false,
+            track_quorum: false,
+            veto_shutdown: false,
             admit_gid: None,
             reaping: true,
             first_conn: 1,
@@ -98,7 +98,7 @@ impl Probe {
                 self.tell(&format!("joined {} {name}", node.0));
             }
             Event::Message(message) => self.message(&message),
-            Event::Group { members, left, joined } => {
+            Event::GroupChanged { members, left, joined } => {
                 self.members = members.len();
                 let (left, joined) = (left.len(), joined.len());
                 self.tell(&format!("group {} left {left} joined {joined}", members.len()));
@@ -108,7 +108,7 @@ impl Probe {
                 self.tell(&format!("quorum {quorate} {}", members.len()));
             }
             Event::Congested(many) => self.tell(&format!("congested {many}")),
-            Event::Refused { why } => {
+            Event::StartFailed { why } => {
                 self.tell(&format!("refused {why}"));
                 self.exit(100);
             }
@@ -123,7 +123,7 @@ impl Probe {
         }
     }
 
-    fn message(&mut self, message: &messaging::cluster::Received) {
+    fn message(&mut self, message: &messaging::cluster::ReceivedMessage) {
         self.received += 1;
         for byte in &message.text {
             self.digest = (self.digest ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
@@ -168,7 +168,7 @@ impl Probe {
             let mut text = format!("<t n=\"{}\" from=\"{from}\"/>", self.sent).into_bytes();
             let missing = self.setup.size.saturating_sub(text.len());
             text.extend(self.padding(missing));
-            let kind = self.setup.cluster.kind.unwrap_or(Kind::NONE);
+            let kind = self.setup.cluster.kind.unwrap_or(DaemonType::NONE);
             match self.link.send(now, Destination::All, kind, &text) {
                 Ok(_) => self.sent += 1,
                 Err(SendError::Full) => break,
@@ -186,7 +186,7 @@ impl Core for Probe {
     type Output = Output<NoJob>;
 
     fn handle(&mut self, now: Now, input: Input<NoJob>) {
-        match self.link.take(now, input) {
+        match self.link.handle_input(now, input) {
             Some(Input::Stop) => self.link.leave(now),
             Some(Input::Reload) => {
                 let text = format!("{} messages received", self.received);
@@ -223,7 +223,7 @@ impl Recorded for Probe {
         body: &[u8],
         elided: Option<Elided>,
     ) -> Result<Input<NoJob>, RecordError> {
-        edge::restore_whole(kind, body, elided)
+        edge::restore_without_jobs(kind, body, elided)
     }
 }
 

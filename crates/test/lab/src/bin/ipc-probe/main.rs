@@ -13,7 +13,7 @@ mod served;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use host::{Config, Made};
+use host::{Config, InitialCore};
 
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
@@ -46,14 +46,14 @@ fn ask(service: &str, texts: &[&str]) -> Result<(), pcmk_client::ipc::Error> {
 
 fn serve(name: &str, answer: &str) -> ExitCode {
     let mut config = Config::new("ipc-probe");
-    let service = pcmk_client::ipc::service(name);
+    let service = pcmk_client::ipc::server_config(name);
     let answer = std::fs::read_to_string(answer).map_err(|why| format!("{answer}: {why}"));
     match (service, answer) {
         (Ok((service, rule)), Ok(answer)) => {
             config.services = vec![host::Service { config: service, rule, waits_for_ready: false }];
             host::run(config, |now, _| {
                 let seed = u64::try_from(now.wall.0).unwrap_or(0);
-                Ok(Made { core: served::Served::new(&answer, seed), setup: Vec::new() })
+                Ok(InitialCore { core: served::Served::new(&answer, seed), setup: Vec::new() })
             })
         }
         (service, answer) => {

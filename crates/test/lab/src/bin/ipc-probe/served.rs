@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use messaging::ipc::{Clients, Codec, Flags, Text};
+use messaging::ipc::{Clients, Codec, Flags, IpcMessage};
 use pcmk_client::ipc::{ClusterUser, SystemUsers};
 use sansio::edge::{self, Conn, Daemon, Input, Output};
 use sansio::{Core, Elided, Mono, NoJob, Now, Record, RecordError, Recorded, Secrets};
@@ -24,7 +24,7 @@ impl Served {
         Self { answer: answer.trim_end().to_string(), clients, users: SystemUsers::default(), out }
     }
 
-    fn request(&mut self, conn: Conn, request: &Text) {
+    fn request(&mut self, conn: Conn, request: &IpcMessage) {
         let text = String::from_utf8_lossy(&request.text).into_owned();
         let client = self.clients.get(conn).cloned();
         let user = client.as_ref().map_or("?", |client| client.user.as_str());
@@ -98,7 +98,7 @@ impl Recorded for Served {
         body: &[u8],
         elided: Option<Elided>,
     ) -> Result<Input<NoJob>, RecordError> {
-        edge::restore_whole(kind, body, elided)
+        edge::restore_without_jobs(kind, body, elided)
     }
 }
 

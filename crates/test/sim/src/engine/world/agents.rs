@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use sansio::edge::{Child, ChildEvent, Input, Said, Spawn};
+use sansio::edge::{Child, ChildEvent, ChildOutput, Input, Spawn};
 use sansio::observe::{Event, Node, PowerCause, Step};
 
 use super::{What, World};
@@ -85,7 +85,7 @@ impl World {
         let state = self.node(pid.node);
         state.lives += 1;
         let key = state.lives;
-        let recorded = spawn.care.recorded_as.is_some();
+        let recorded = spawn.options.registry_name.is_some();
         let agent = Agent { parent: pid, child, call: call.clone(), outcome: None, recorded };
         state.agents.insert(key, agent);
         let timeout = spawn.timeout_ms.saturating_mul(1_000_000);
@@ -171,7 +171,7 @@ impl World {
         }
         let Some(agent) = self.node(node).agents.remove(&key) else { return };
         let wanted = agent.outcome.unwrap_or(1);
-        let mut said = Said::default();
+        let mut said = ChildOutput::default();
         let code = match &agent.call {
             AgentCall::Says { text } => {
                 said.stdout = text.clone().into_bytes();
@@ -183,7 +183,7 @@ impl World {
                 wanted
             }
         };
-        let event = ChildEvent::Exited { code, said };
+        let event = ChildEvent::Exited { code, output: said };
         self.tell(agent.parent, Input::Child { child: agent.child, event });
     }
 
@@ -296,14 +296,14 @@ impl World {
             return; // whoever would have killed it is gone
         }
         self.counters.count("agent: timed out");
-        self.kill_agent(node, key, ChildEvent::TimedOut { said: Said::default() });
+        self.kill_agent(node, key, ChildEvent::TimedOut { output: ChildOutput::default() });
     }
 
     pub(super) fn kill_child(&mut self, pid: Pid, child: Child) {
         let agents = self.node(pid.node).agents.iter();
         let mut mine = agents.filter(|(_, agent)| agent.parent == pid && agent.child == child);
         if let Some(key) = mine.next().map(|(key, _)| *key) {
-            let event = ChildEvent::Signalled { signal: SIGKILL, said: Said::default() };
+            let event = ChildEvent::Signalled { signal: SIGKILL, output: ChildOutput::default() };
             self.kill_agent(pid.node, key, event);
         }
     }
@@ -314,7 +314,7 @@ impl World {
         let left = agents.filter(|(_, agent)| agent.recorded && agent.parent.slot == slot);
         for key in left.map(|(key, _)| *key).collect::<Vec<_>>() {
             self.counters.count("agent: left by a daemon that was killed");
-            let event = ChildEvent::Signalled { signal: SIGKILL, said: Said::default() };
+            let event = ChildEvent::Signalled { signal: SIGKILL, output: ChildOutput::default() };
             self.kill_agent(node, key, event);
         }
     }

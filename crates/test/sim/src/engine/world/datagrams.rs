@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use sansio::edge::{Input, KeyStep, Link, NetworkOrder};
+use sansio::edge::{Input, KeyStep, Link, NetworkCommand};
 use sansio::observe::Node;
 
 use super::node::Item;
@@ -26,11 +26,11 @@ pub(super) struct InFlight {
 
 impl World {
     /// Every link has a socket here, and no node has a tap device.
-    pub(super) fn change_network(&mut self, node: Node, order: &NetworkOrder) {
-        if let NetworkOrder::WatchRefusals(is_on) = order {
+    pub(super) fn change_network(&mut self, node: Node, order: &NetworkCommand) {
+        if let NetworkCommand::WatchRefusals(is_on) = order {
             self.node(node).watches_refusals = *is_on;
         }
-        let NetworkOrder::Key(step) = order else { return };
+        let NetworkCommand::Key(step) = order else { return };
         let state = self.node(node);
         match step {
             KeyStep::Load => state.keys.load(state.read_key),
@@ -135,7 +135,7 @@ impl World {
             self.socket_owner(sender).filter(|_| self.nodes[&sender].watches_refusals)
         {
             self.counters.count("datagram: port unreachable");
-            self.give(pid, Item::Input(Input::Refused(address(target, link))));
+            self.give(pid, Item::Input(Input::PortUnreachable(address(target, link))));
         }
     }
 

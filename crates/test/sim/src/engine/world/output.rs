@@ -1,6 +1,6 @@
 //! What daemons want done: local connections and the disk.
 
-use sansio::edge::{Conn, Credentials, Frame, Input, Lane, Level, Output, UnitAnswer, UnitRefusal};
+use sansio::edge::{Conn, Credentials, Frame, Input, Lane, Level, Output, UnitAnswer, UnitError};
 use sansio::observe::Node;
 
 use super::node::Item;
@@ -55,7 +55,7 @@ impl World {
             }
             Output::Unit { id, .. } => {
                 let why = "simulated nodes have no service manager".into();
-                let answer = UnitAnswer::Refused(UnitRefusal::Unreachable(why));
+                let answer = UnitAnswer::Refused(UnitError::Unreachable(why));
                 let delay = self.local_delay(pid.node);
                 self.after(delay, What::Tell { pid, input: Input::Unit { id, answer } });
             }
@@ -64,12 +64,12 @@ impl World {
             | Output::ReopenLogs
             | Output::SetLogs(_)
             | Output::DumpRecording
-            | Output::ReadMachine
+            | Output::ReadLoad
             | Output::Watchdog(_)
             | Output::Process(_)
             | Output::Reset(_)
-            | Output::Flush
-            | Output::LookAtLinks => {}
+            | Output::SyncDisks
+            | Output::CheckLinks => {}
             Output::Observe(event) => self.observe(pid.node, event),
             Output::Ready => {
                 if let Some(slot) = self.slot(pid) {

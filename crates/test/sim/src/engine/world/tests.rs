@@ -3,7 +3,9 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 use std::time::Duration;
 
-use sansio::edge::{Care, Channel, Child, ChildEvent, Frame, Output, PersistId, Said, Spawn};
+use sansio::edge::{
+    Channel, Child, ChildEvent, ChildOutput, Frame, Output, PersistId, Spawn, SpawnOptions,
+};
 use sansio::{Mono, Now};
 
 use super::*;
@@ -58,7 +60,7 @@ impl Doll {
             stdin: Vec::new(),
             timeout_ms,
             stdout_max: 0,
-            care: Care::default(),
+            options: SpawnOptions::default(),
         }));
     }
 }
@@ -487,7 +489,8 @@ fn an_agent_that_hangs_is_killed_at_its_time_and_an_unknown_program_is_not_found
     world.run_until(1299 * MS);
     assert_eq!(since(&log, "datagram 1").len(), 1);
     world.run_until(1301 * MS);
-    let timed_out = format!("server child 1: {:?}", ChildEvent::TimedOut { said: Said::default() });
+    let timed_out =
+        format!("server child 1: {:?}", ChildEvent::TimedOut { output: ChildOutput::default() });
     assert_eq!(since(&log, "datagram 1")[1..], [timed_out]);
     datagram(&mut world, 0, 2);
     world.run_until(1310 * MS);

@@ -17,7 +17,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use based::Based;
-use messaging::cluster::Kind;
+use messaging::cluster::DaemonType;
 use messaging::ipc::{Codec, Users};
 use sansio::edge::Spawn;
 use sansio::observe::Node;
@@ -68,11 +68,11 @@ impl CibManager {
 
     fn config(&self, boot: &Boot<'_>) -> based::Config {
         let cluster = messaging::cpg::Config {
-            kind: Some(Kind::CIB),
+            kind: Some(DaemonType::CIB),
             pid: pid(boot),
             host_name: format!("n{}", boot.node.0),
-            quorum: false,
-            watch: false,
+            track_quorum: false,
+            veto_shutdown: false,
             admit_gid: None,
             reaping: true,
             first_conn: 1,
@@ -87,7 +87,7 @@ impl CibManager {
             seed: u64::from(boot.node.0) << 32 | boot.epoch,
             feature_limit: self.shape.limit(boot.node),
             newest_schema: self.shape.newest_schema,
-            files: based::Files::written(Path::new("/cib"), random),
+            files: based::StorageConfig::new(Path::new("/cib"), random),
         }
     }
 

@@ -91,7 +91,7 @@ impl Stack for Corosync {
 impl Corosync {
     fn daemon(&self, boot: &Boot<'_>) -> Box<dyn Machine> {
         let setup = Setup {
-            reading: self.shape.reading(boot.node, boot.layout, boot.configuration),
+            source: self.shape.reading(boot.node, boot.layout, boot.configuration),
             stored_ring_id: (boot.read)(&membership::ring_id_file(boot.node)),
             stored_votes: (boot.read)(membership::VOTES_FILE),
             has_run_no_resource_manager: boot.is_runtime_empty,

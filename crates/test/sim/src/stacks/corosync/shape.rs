@@ -6,7 +6,7 @@ use std::fmt::Write;
 use std::ops::Range;
 
 use corosync_conf::{Files, Host, Interface};
-use membership::Reading;
+use membership::ConfigSource;
 use sansio::edge::Link;
 use sansio::observe::Node;
 
@@ -192,13 +192,13 @@ impl Shape {
     }
 
     /// The same as the daemon reads it.
-    pub(super) fn reading(&self, node: Node, layout: &Layout, number: u32) -> Reading {
+    pub(super) fn reading(&self, node: Node, layout: &Layout, number: u32) -> ConfigSource {
         let address = layout.addresses[&node][0].ip();
         let interface = Interface { address, prefix_len: 24, name: None };
         let host =
             Host { nodename: self.name(node), interfaces: vec![interface], ..Host::default() };
         let text = self.text(node, layout, number);
-        Reading {
+        ConfigSource {
             files: Files::main("/etc/corosync/corosync.conf", text),
             host,
             keys_differ: false,

@@ -215,7 +215,7 @@ impl<'a> Life<'a> {
     fn confirm(&mut self, by: &str, target: &str) {
         self.room.counters.count("order: somebody confirms");
         let data = format!("<f st_target='{target}' st_device_action='off'/>");
-        let confirmed = options::CONFIRMED;
+        let confirmed = options::MANUAL_ACK;
         let call = self.room.ask_as(by, "st_fence", confirmed, &data, "somebody", false);
         self.room.run(Duration::from_millis(20));
         let told = self.room.answer(&call);

@@ -18,9 +18,9 @@ pub mod shape;
 #[cfg(test)]
 mod talks;
 
-use agents::fence::Definition;
+use agents::fence::DeviceDefinition;
 use fenced::Engine;
-use fenced::engine::{Level, Whom};
+use fenced::engine::{LevelTarget, TopologyLevel};
 use sansio::edge::Spawn;
 use sansio::observe::Node;
 
@@ -64,7 +64,7 @@ fn name(node: Node) -> String {
 }
 
 /// A device of the room's switches.
-fn device(id: &str, pairs: &[(&str, &str)]) -> Definition {
+fn device(id: &str, pairs: &[(&str, &str)]) -> DeviceDefinition {
     let agent = match id {
         "watchdog" => "fence_watchdog",
         _ if id.starts_with("scsi") => "fence_scsi",
@@ -72,11 +72,11 @@ fn device(id: &str, pairs: &[(&str, &str)]) -> Definition {
     };
     let params = pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
     let params = params.collect();
-    Definition { id: id.into(), agent: agent.into(), params, ..Definition::default() }
+    DeviceDefinition { id: id.into(), agent: agent.into(), params, ..DeviceDefinition::default() }
 }
 
-fn level(target: &str, index: i32, devices: &[&str]) -> Level {
-    let whom = Some(Whom::Name(target.into()));
+fn level(target: &str, index: i32, devices: &[&str]) -> TopologyLevel {
+    let whom = Some(LevelTarget::Name(target.into()));
     let devices = devices.iter().map(|id| (*id).to_owned()).collect();
-    Level { whom, index, id: Some(format!("{target}-{index}")), devices }
+    TopologyLevel { target: whom, index, id: Some(format!("{target}-{index}")), devices }
 }

@@ -7,9 +7,9 @@ mod outputs;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use agents::fence::Definition;
-use fenced::engine::{Client, Nodes, Settings};
-use fenced::{Configured, Engine};
+use agents::fence::DeviceDefinition;
+use fenced::engine::{CibNodes, Client, Settings};
+use fenced::{Engine, FencingConfig};
 use pcmk_proto::fencer::Message;
 use sansio::edge::{Child, ChildEvent};
 use sansio::{Mono, Now, Wall};
@@ -176,7 +176,7 @@ pub(super) struct Node {
 pub(super) struct Room {
     pub(super) now: Mono,
     pub(super) nodes: BTreeMap<String, Node>,
-    pub(super) configured: BTreeMap<String, Configured>,
+    pub(super) configured: BTreeMap<String, FencingConfig>,
     pub(super) manners: BTreeMap<String, Manner>,
     /// How long an agent takes.
     pub(super) takes: Duration,
@@ -206,7 +206,7 @@ pub(super) struct Room {
 impl Room {
     /// So many nodes, all up, with these devices on all of them.
     #[cfg(test)]
-    pub(super) fn new(count: usize, seed: u64, devices: &[Definition]) -> Self {
+    pub(super) fn new(count: usize, seed: u64, devices: &[DeviceDefinition]) -> Self {
         Self::with(count, seed, devices, Duration::ZERO, Keep::Hash)
     }
 
@@ -215,18 +215,18 @@ impl Room {
     pub(super) fn with(
         count: usize,
         seed: u64,
-        devices: &[Definition],
+        devices: &[DeviceDefinition],
         reads: Duration,
         keep: Keep,
     ) -> Self {
         let names: Vec<String> = (1..=count).map(|number| format!("n{number}")).collect();
-        let configured = Configured {
+        let configured = FencingConfig {
             devices: devices.to_vec(),
-            nodes: Nodes {
+            nodes: CibNodes {
                 names: (1..).zip(names.iter().cloned()).collect(),
                 attributes: BTreeMap::new(),
             },
-            ..Configured::default()
+            ..FencingConfig::default()
         };
         let node = || Node {
             engine: None,
@@ -274,13 +274,13 @@ impl Room {
     }
 
     /// Changes the configuration of all nodes.
-    pub(super) fn configure(&mut self, change: impl Fn(&str, &mut Configured)) {
+    pub(super) fn configure(&mut self, change: impl Fn(&str, &mut FencingConfig)) {
         let now = self.time();
         for (name, configured) in &mut self.configured {
             change(name, configured);
             let engine = self.nodes.get_mut(name).and_then(|node| node.engine.as_mut());
             if let Some(engine) = engine {
-                engine.configured(now, Some(configured.clone()));
+                engine.apply_config(now, Some(configured.clone()));
             }
         }
         self.drain_all();
@@ -295,12 +295,12 @@ impl Room {
         let Some(node) = self.nodes.get_mut(name) else { return };
         self.last += 1;
         let settings = Settings {
-            own: name.into(),
+            node_name: name.into(),
             pid: 100 + node.life,
-            alone: false,
+            stand_alone: false,
             environment: Vec::new(),
             seed: self.seed.wrapping_mul(1_000_003).wrapping_add(self.last),
-            matches: |pattern, text| Some(text.contains(pattern)),
+            pattern_matcher: |pattern, text| Some(text.contains(pattern)),
             sbd_timeout_ms: None,
         };
         let mut engine = Engine::new(settings);
@@ -309,7 +309,7 @@ impl Room {
         node.up = true;
         let life = node.life;
         let now = self.time();
-        engine.begins(now);
+        engine.await_first_config(now);
         if let Some(node) = self.nodes.get_mut(name) {
             node.engine = Some(engine);
         }
@@ -324,7 +324,7 @@ impl Room {
         let configured = self.configured.get(name).cloned();
         let now = self.time();
         if let Some(engine) = self.nodes.get_mut(name).and_then(|node| node.engine.as_mut()) {
-            engine.configured(now, configured);
+            engine.apply_config(now, configured);
         }
         self.drain(name);
     }
@@ -405,7 +405,7 @@ impl Room {
             Client { id: format!("{who}-on-{node}"), name: format!("{who}.{node}"), privileged };
         let now = self.time();
         if let Some(engine) = self.nodes.get_mut(node).and_then(|node| node.engine.as_mut()) {
-            engine.client(now, &client, &message);
+            engine.handle_client_message(now, &client, &message);
         }
         self.drain(node);
         call
@@ -415,7 +415,7 @@ impl Room {
     pub(super) fn peer_says(&mut self, to: &str, from: &str, message: Message) {
         let now = self.time();
         if let Some(engine) = self.nodes.get_mut(to).and_then(|node| node.engine.as_mut()) {
-            engine.peer(now, from, message);
+            engine.handle_peer_message(now, from, message);
         }
         self.drain(to);
     }
@@ -513,13 +513,13 @@ impl Room {
             Event::Deliver { to, life, from, text } => {
                 let message = Message::parse(text.as_bytes()).expect("peers write XML");
                 if let Some(engine) = self.alive(&to, life) {
-                    engine.peer(now, &from, message);
+                    engine.handle_peer_message(now, &from, message);
                 }
                 self.drain(&to);
             }
             Event::Child { node, life, child, event } => {
                 if let Some(engine) = self.alive(&node, life) {
-                    engine.child(now, child, &event);
+                    engine.handle_child_event(now, child, &event);
                 }
                 self.drain(&node);
             }

@@ -1,6 +1,6 @@
 //! What a room of fencers is made of, drawn from a seed.
 
-use agents::fence::Definition;
+use agents::fence::DeviceDefinition;
 use sansio::Rng;
 
 use super::device;
@@ -37,7 +37,7 @@ pub struct Shape {
     /// What is at stake.
     pub profile: Profile,
     /// Fence devices, all of them on every node.
-    pub devices: Vec<Definition>,
+    pub devices: Vec<DeviceDefinition>,
     /// Which of them are tried in which order.
     pub topology: Topology,
     /// How long an agent takes.
@@ -145,11 +145,11 @@ impl Shape {
 }
 
 /// A device that does what it is told to the switch of its own name.
-fn switch(id: &str, more: &[(&str, &str)]) -> Definition {
+fn switch(id: &str, more: &[(&str, &str)]) -> DeviceDefinition {
     device(id, &[&[("switch", id)], more].concat())
 }
 
-fn switches(rng: &mut Rng) -> Vec<Definition> {
+fn switches(rng: &mut Rng) -> Vec<DeviceDefinition> {
     match rng.below(4) {
         0 => vec![switch("a", &[])],
         1 => vec![

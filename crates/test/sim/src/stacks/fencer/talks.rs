@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use agents::fence::Definition;
+use agents::fence::DeviceDefinition;
 use pcmk_proto::fencer::{Message, options};
 
 use super::room::{Manner, NOTICE, Room};
@@ -10,7 +10,7 @@ use super::{device, level};
 
 const MINUTE: Duration = Duration::from_secs(60);
 
-pub(super) fn power(id: &str, more: &[(&str, &str)]) -> Definition {
+pub(super) fn power(id: &str, more: &[(&str, &str)]) -> DeviceDefinition {
     device(id, &[&[("switch", id)], more].concat())
 }
 
@@ -196,9 +196,9 @@ fn only_the_privileged_change_devices() {
 pub(super) fn words_of_people() {
     let confirm = "<f st_target='n3' st_device_action='off'/>";
     let mut room = three();
-    let call = room.ask_as("n1", "st_fence", options::CONFIRMED, confirm, "somebody", false);
+    let call = room.ask_as("n1", "st_fence", options::MANUAL_ACK, confirm, "somebody", false);
     assert!(!ended(&mut room, &call));
-    let call = room.ask("n1", "st_fence", options::CONFIRMED, confirm);
+    let call = room.ask("n1", "st_fence", options::MANUAL_ACK, confirm);
     assert!(ended(&mut room, &call));
     assert!(room.deeds.is_empty());
 }

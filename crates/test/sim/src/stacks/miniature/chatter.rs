@@ -166,7 +166,7 @@ impl Recorded for Chatter {
         body: &[u8],
         elided: Option<Elided>,
     ) -> Result<Self::Input, RecordError> {
-        edge::restore_whole(kind, body, elided)
+        edge::restore_without_jobs(kind, body, elided)
     }
 }
 

@@ -63,7 +63,7 @@ impl Administrator {
         while let Some(output) = self.session.poll_output() {
             match output.route() {
                 Routed::Output(output) => self.out.push(output),
-                Routed::Event(Event::Answer { rc, .. }) if rc != 0 => {
+                Routed::Event(Event::Reply { rc, .. }) if rc != 0 => {
                     // It may not have been done.
                     self.undone_at = None;
                 }
@@ -141,7 +141,7 @@ impl Administrator {
         self.ticket(now, "true");
         let call = Call {
             section: Some("//rsc_location[starts-with(@id,'cli-ban-')]"),
-            options: CallOptions::XPATH.with(CallOptions::MULTIPLE),
+            options: CallOptions::XPATH.union(CallOptions::MULTIPLE),
             ..Call::new(Operation::Delete)
         };
         self.session.call(now, call);
@@ -189,7 +189,7 @@ impl Core for Administrator {
         if let Some(outputs) = self.tools.take(&input) {
             return outputs.into_iter().for_each(|output| self.out.push(output));
         }
-        match self.session.take(now, input) {
+        match self.session.try_handle(now, input) {
             Some(Input::ConfigRead(Ok(order))) => {
                 let order = String::from_utf8(order).expect("orders are texts");
                 self.ordered(now, &order);
@@ -224,7 +224,7 @@ impl Recorded for Administrator {
         body: &[u8],
         elided: Option<Elided>,
     ) -> Result<Self::Input, RecordError> {
-        edge::restore_whole(kind, body, elided)
+        edge::restore_without_jobs(kind, body, elided)
     }
 }
 

@@ -27,15 +27,15 @@ use std::path::Path;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use agents::standard::Places;
-use attrd::Attrs;
+use agents::standard::AgentSettings;
+use attrd::AttributeManager;
 use based::Based;
 use controld::Controller;
 use execd::Executor;
 use execd::remoted::Remoted;
 use fenced::Fencer;
 use fenced::engine::Settings;
-use messaging::cluster::Kind;
+use messaging::cluster::DaemonType;
 use messaging::ipc::{Codec, Users};
 use pcmk_types::FeatureSet;
 use sansio::edge::{Reset, Spawn};
@@ -176,7 +176,7 @@ impl Users for Root {
 /// Patterns are plain names here.
 struct Names;
 
-impl attrd::Patterns for Names {
+impl attrd::PatternMatcher for Names {
     fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, attrd::PatternError> {
         Ok(names.iter().map(|name| *name == pattern).collect())
     }
@@ -188,7 +188,7 @@ struct Idle {
     has_sbd: bool,
 }
 
-impl messaging::election::ProcessorTime for Idle {
+impl messaging::election::CpuTime for Idle {
     fn user_time(&self) -> Duration {
         Duration::from_millis(20)
     }
@@ -211,8 +211,8 @@ impl controld::Machine for Idle {
         self.has_sbd
     }
 
-    fn patterns(&self) -> Option<&'static dyn sched_model::Patterns> {
-        Some(&system_libs::regex::Extended)
+    fn patterns(&self) -> Option<&'static dyn sched_model::RegexMatcher> {
+        Some(&system_libs::regex::PosixMatcher)
     }
 }
 
@@ -222,15 +222,15 @@ impl Whole {
         self.shape.limits.get(index).copied().unwrap_or(FeatureSet::HIGHEST)
     }
 
-    fn cluster(boot: &Boot<'_>, kind: Kind) -> messaging::cpg::Config {
+    fn cluster(boot: &Boot<'_>, kind: DaemonType) -> messaging::cpg::Config {
         messaging::cpg::Config {
             kind: Some(kind),
             pid: pid(boot),
             host_name: format!("n{}", boot.node.0),
-            quorum: kind == Kind::CRMD || kind == Kind::STONITH_NG,
-            watch: false,
+            track_quorum: kind == DaemonType::CRMD || kind == DaemonType::STONITH_NG,
+            veto_shutdown: false,
             admit_gid: None,
-            reaping: kind != Kind::CRMD,
+            reaping: kind != DaemonType::CRMD,
             first_conn: 1,
         }
     }
@@ -240,22 +240,22 @@ impl Whole {
         random[..4].copy_from_slice(&boot.node.0.to_le_bytes());
         random[4..12].copy_from_slice(&boot.epoch.to_le_bytes());
         let config = based::Config {
-            cluster: Some(Self::cluster(boot, Kind::CIB)),
+            cluster: Some(Self::cluster(boot, DaemonType::CIB)),
             codec: codec(),
             cluster_uid: None,
             seed: seed(boot),
             feature_limit: self.limit(boot.node),
             newest_schema: Version::new(3, 9),
-            files: based::Files::written(Path::new("/cib"), random),
+            files: based::StorageConfig::new(Path::new("/cib"), random),
         };
         Based::new(boot.now, config, Arc::new(Root))
     }
 
     fn executor_config(boot: &Boot<'_>) -> execd::Config {
-        let places = Places {
+        let places = AgentSettings {
             ocf_path: "/usr/lib/ocf/resource.d".into(),
             ocf_root: "/usr/lib/ocf".into(),
-            ..Places::default()
+            ..AgentSettings::default()
         };
         execd::Config {
             places,
@@ -270,16 +270,16 @@ impl Whole {
 
     fn fencer(boot: &Boot<'_>, sbd_timeout_ms: Option<u64>) -> Fencer {
         let settings = Settings {
-            own: String::new(),
+            node_name: String::new(),
             pid: pid(boot),
-            alone: false,
+            stand_alone: false,
             environment: Vec::new(),
             seed: seed(boot),
-            matches: |pattern, text| Some(pattern == text),
+            pattern_matcher: |pattern, text| Some(pattern == text),
             sbd_timeout_ms,
         };
         let config = fenced::Config {
-            cluster: Some(Self::cluster(boot, Kind::STONITH_NG)),
+            cluster: Some(Self::cluster(boot, DaemonType::STONITH_NG)),
             with_cib: true,
             codec: codec(),
             cluster_uid: None,
@@ -287,18 +287,19 @@ impl Whole {
             reset: Reset::Reboot,
             flush: false,
         };
-        Fencer::new(boot.now, config, Arc::new(Root)).with_patterns(&system_libs::regex::Extended)
+        Fencer::new(boot.now, config, Arc::new(Root))
+            .with_patterns(&system_libs::regex::PosixMatcher)
     }
 
     fn attrd_config(&self, boot: &Boot<'_>) -> attrd::Config {
         attrd::Config {
-            cluster: Self::cluster(boot, Kind::ATTRD),
+            cluster: Self::cluster(boot, DaemonType::ATTRD),
             stand_alone: false,
             codec: codec(),
             cluster_uid: None,
             seed: seed(boot),
             feature_limit: self.limit(boot.node),
-            age: Arc::new(Idle { has_sbd: false }),
+            cpu_time: Arc::new(Idle { has_sbd: false }),
             patterns: Arc::new(Names),
             users: Arc::new(Root),
         }
@@ -306,7 +307,7 @@ impl Whole {
 
     fn controller(&self, boot: &Boot<'_>, sbd_timeout_ms: Option<u64>) -> Controller {
         let config = controld::Config {
-            cluster: Self::cluster(boot, Kind::CRMD),
+            cluster: Self::cluster(boot, DaemonType::CRMD),
             codec: codec(),
             cluster_uid: None,
             seed: seed(boot),
@@ -383,7 +384,7 @@ impl Stack for Whole {
                     cluster_user: None,
                     seed: seed(boot),
                 };
-                Inputs::wanted(Schedulerd::new(config, &system_libs::regex::Extended), boot)
+                Inputs::wanted(Schedulerd::new(config, &system_libs::regex::PosixMatcher), boot)
             }
             CONTROLLER => {
                 Box::new(Deciding::new(Box::new(Driven::new(self.controller(boot, None), None))))
@@ -391,7 +392,7 @@ impl Stack for Whole {
             CLIENT => Box::new(Driven::new(self.administrator(boot), None)),
             "pacemaker-fenced" => driven(Self::fencer(boot, None)),
             "pacemaker-attrd" => {
-                driven(Attrs::new(self.attrd_config(boot)).respawned(boot.is_respawn))
+                driven(AttributeManager::new(self.attrd_config(boot)).respawned(boot.is_respawn))
             }
             name => unreachable!("{name} is in the table and not here"),
         }

@@ -8,7 +8,7 @@ use sansio::edge::{Channel, Conn, Frame, Input, Output};
 use sansio::observe::Node;
 
 /// Connections of its own, apart from those to the CIB manager.
-const FIRST: u64 = 2 * pcmk_proto::cib::session::CONNS;
+const FIRST: u64 = 2 * pcmk_proto::cib::session::CONN_ID_COUNT;
 
 /// The running tools, each with the requests that it sends once it is connected.
 pub(crate) struct Tools {

@@ -1,7 +1,7 @@
 //! Files that were damaged, or modified by another program.
 
-use cib_store::journal::{self, Base, Head, Record, What};
-use cib_store::{From, Input, names, text};
+use cib_store::journal::{self, Base, Header, Payload, Record};
+use cib_store::{CibSource, Input, names, text};
 use ha_xml::Document;
 use ha_xml::patchset::Version;
 use sansio::edge::Level;
@@ -43,7 +43,7 @@ fn started() -> CaseResult<Bench> {
     let mut disk = Folder::new();
     file(CONFIGURED_CIB, &mut disk);
     let mut bench = Bench::start(disk, 1)?;
-    bench.feed(Input::Judged { valid: true });
+    bench.feed(Input::Validated { valid: true });
     Ok(bench)
 }
 
@@ -107,7 +107,7 @@ fn replaced() -> CaseResult {
     let log = error(&next).to_string();
     ensure(log.contains("version 1.4.0") && log.contains("version 1.5.0"), &log)?;
     next.run_until_idle()?;
-    let aside = next.disk.files().any(|(name, _)| name.starts_with(names::ASIDE));
+    let aside = next.disk.files().any(|(name, _)| name.starts_with(names::SET_ASIDE_PREFIX));
     ensure(aside && next.disk.content(names::JOURNAL).is_none(), "the journal was not kept")
 }
 
@@ -118,9 +118,10 @@ fn journal_of_another_cluster() -> CaseResult {
     let digest = text::read(Some(&empty.text), None).map_err(|why| format!("{why:?}"))?.digest;
     let base = Base { digest, number: 0 };
     let (mut bytes, check) =
-        journal::encode_head(&Head { id: [1; 16], base, version: Version([0, 0, 0]) });
-    let what = What::Whole(CONFIGURED_CIB.to_string());
-    let record = Record { number: 1, before: Version([0, 0, 0]), after: Version([1, 4, 0]), what };
+        journal::encode_header(&Header { id: [1; 16], base, version: Version([0, 0, 0]) });
+    let what = Payload::Whole(CONFIGURED_CIB.to_string());
+    let record =
+        Record { number: 1, before: Version([0, 0, 0]), after: Version([1, 4, 0]), payload: what };
     journal::encode_record(&mut bytes, [1; 16], check, &journal::encode_body(&record));
     disk.put(names::JOURNAL, &bytes);
     let next = restarted(disk, 2)?;
@@ -139,12 +140,15 @@ fn wrong_digest() -> CaseResult {
     disk.put("cib-5.raw", &good[..good.len() / 2]);
     disk.put(names::XML, CONFIGURED_CIB.replace("n1", "n7").as_bytes());
     let mut next = restarted(disk, 3)?;
-    ensure(next.started().from == From::Archive("cib-4.raw".into()), "not the newest usable")?;
+    ensure(
+        next.started().source == CibSource::Archive("cib-4.raw".into()),
+        "not the newest usable",
+    )?;
     ensure(error(&next).contains("was saved as cib.auto."), error(&next))?;
-    next.feed(Input::Judged { valid: true });
+    next.feed(Input::Validated { valid: true });
     next.run_until_idle()?;
     read_as_upstream(&next.disk, names::XML)?;
-    let aside = next.disk.files().filter(|(name, _)| name.starts_with(names::ASIDE));
+    let aside = next.disk.files().filter(|(name, _)| name.starts_with(names::SET_ASIDE_PREFIX));
     ensure(aside.count() == 2, "both files are kept")
 }
 
@@ -156,13 +160,13 @@ fn older_blocks() -> CaseResult {
     let mut disk = Folder::new();
     let xml = file(CONFIGURED_CIB, &mut disk);
     let digest = text::read(Some(&xml.text), None).map_err(|why| format!("{why:?}"))?.digest;
-    let head = |id| Head { id, base: Base { digest, number: 0 }, version: Version([1, 4, 0]) };
+    let head = |id| Header { id, base: Base { digest, number: 0 }, version: Version([1, 4, 0]) };
     let record = |number: u64, epoch: i32, cib: &str| {
         let (before, after) = (Version([1, epoch - 1, 0]), Version([1, epoch, 0]));
         let text = cib.replace("epoch=\"4\"", &format!("epoch=\"{epoch}\""));
-        journal::encode_body(&Record { number, before, after, what: What::Whole(text) })
+        journal::encode_body(&Record { number, before, after, payload: Payload::Whole(text) })
     };
-    let (mut older, check) = journal::encode_head(&head([1; 16]));
+    let (mut older, check) = journal::encode_header(&head([1; 16]));
     let check = journal::encode_record(
         &mut older,
         [1; 16],
@@ -175,7 +179,7 @@ fn older_blocks() -> CaseResult {
         check,
         &record(2, 6, &CONFIGURED_CIB.replace("n1", "x")),
     );
-    let (mut newer, check) = journal::encode_head(&head(NEWER));
+    let (mut newer, check) = journal::encode_header(&head(NEWER));
     journal::encode_record(
         &mut newer,
         NEWER,
@@ -198,14 +202,14 @@ fn damaged() -> CaseResult {
         bench.run_until_idle()?;
     }
     let mut bytes = bench.disk.content(names::JOURNAL).ok_or("no journal")?.to_vec();
-    bytes[journal::HEAD_LEN + 20] ^= 1;
+    bytes[journal::HEADER_BYTES + 20] ^= 1;
     let mut disk = bench.disk.clone();
     disk.put(names::JOURNAL, &bytes);
     let mut next = restarted(disk, 3)?;
     ensure(next.started().replayed == 0, "a damaged record was carried out")?;
     ensure(error(&next).contains("is corrupt"), "nobody was told")?;
-    next.feed(Input::Judged { valid: true });
+    next.feed(Input::Validated { valid: true });
     next.run_until_idle()?;
-    let kept = next.disk.files().find(|(name, _)| name.starts_with(names::ASIDE));
+    let kept = next.disk.files().find(|(name, _)| name.starts_with(names::SET_ASIDE_PREFIX));
     ensure(kept.is_some_and(|(_, kept)| kept == bytes), "the journal was not kept")
 }

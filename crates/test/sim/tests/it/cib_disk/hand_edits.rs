@@ -1,6 +1,6 @@
 //! [STO-15] An error in a hand-edited `cib.xml` never starts a node without resources.
 
-use cib_store::{From, names, text};
+use cib_store::{CibSource, names, text};
 use ha_xml::Document;
 use sim::cib_disk::{Bench, EMPTY_CIB};
 use testkit::disk::Folder;
@@ -47,7 +47,7 @@ fn unusable() -> Vec<(String, bool)> {
 fn an_unambiguous_mistake_is_repaired_and_logged() {
     let edited = configured().replace("<resources>", "<resources><!-- keep -- see ticket 7 -->");
     let bench = Bench::start(disk(&edited, false, None), 1).expect("it starts");
-    assert_eq!(bench.started().from, From::File);
+    assert_eq!(bench.started().source, CibSource::File);
     assert_eq!(bench.started().cib.by_id("web").count(), 1);
     assert!(bench.log.iter().any(|(_, text)| text.contains("repaired")), "{:?}", bench.log);
 }
@@ -69,7 +69,7 @@ fn an_archive_with_resources_is_the_fallback() {
     for (edited, stale_digest) in unusable() {
         let disk = disk(&edited, stale_digest, Some(&configured()));
         let bench = Bench::start(disk, 1).expect("it starts");
-        assert_eq!(bench.started().from, From::Archive("cib-0.raw".into()), "{edited}");
+        assert_eq!(bench.started().source, CibSource::Archive("cib-0.raw".into()), "{edited}");
         assert_eq!(bench.started().cib.by_id("web").count(), 1);
     }
 }

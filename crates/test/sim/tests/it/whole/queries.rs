@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::mpsc::{Sender, channel};
 use std::time::Duration;
 
-use messaging::peer_query::{Answer, Inquiry, NoAnswer, Responder};
+use messaging::peer_query::{Answer, PeerQuery, QueryFailure, Responder};
 use sansio::edge::{self, Conn, Daemon, Input, Output, Spawn};
 use sansio::observe::{Node, PowerCause};
 use sansio::{Core, Elided, Mono, NoJob, Now, Record, RecordError, Recorded, Rng, Secrets};
@@ -17,13 +17,13 @@ const TIMEOUT_S: u64 = 30;
 const NODES: u32 = 5;
 const HOUR_MS: i64 = 3_600_000;
 
-type Results = BTreeMap<Node, Result<Answer, NoAnswer>>;
+type Results = BTreeMap<Node, Result<Answer, QueryFailure>>;
 
 /// A responder, and a command that runs once it is ordered to.
 struct QueryNode {
     node: Node,
     responder: Responder,
-    inquiry: Option<Inquiry>,
+    inquiry: Option<PeerQuery>,
     report: Sender<(Node, Option<Results>)>,
 }
 
@@ -34,7 +34,7 @@ impl Core for QueryNode {
     fn handle(&mut self, now: Now, input: Self::Input) {
         if let Input::ConfigRead(Ok(question)) = input {
             let timeout = Duration::from_secs(TIMEOUT_S);
-            self.inquiry = Some(Inquiry::new(now, 2, self.node.0.into(), question, timeout));
+            self.inquiry = Some(PeerQuery::new(now, 2, self.node.0.into(), question, timeout));
         } else if self.responder.owns(&input) {
             self.responder.handle(now, input);
         } else if let Some(inquiry) = &mut self.inquiry {
@@ -69,7 +69,7 @@ impl Recorded for QueryNode {
     }
 
     fn restore(kind: &str, body: &[u8], cut: Option<Elided>) -> Result<Self::Input, RecordError> {
-        edge::restore_whole(kind, body, cut)
+        edge::restore_without_jobs(kind, body, cut)
     }
 }
 
@@ -157,5 +157,5 @@ fn every_healthy_node_answers_its_own_question() {
             }
         }
     }
-    assert!(failures.contains(&NoAnswer::Left) && failures.contains(&NoAnswer::TimedOut));
+    assert!(failures.contains(&QueryFailure::Left) && failures.contains(&QueryFailure::TimedOut));
 }

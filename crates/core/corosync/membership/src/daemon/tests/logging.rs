@@ -92,7 +92,7 @@ fn the_notification_of_a_new_connection_carries_the_process_name() {
     assert!(node.responses(tracker).iter().all(|(_, status)| *status == OK));
 
     node.input(Input::Accepted { conn, service: "cpg".into(), peer });
-    node.input(Input::Named { conn, process: "crm_mon".into() });
+    node.input(Input::ClientName { conn, process: "crm_mon".into() });
     let has = |body: &[u8], part: &[u8]| body.windows(part.len()).any(|window| window == part);
     let named = node.outputs.iter().filter_map(|output| match output {
         Output::Frame { frame, .. } if has(&frame.body, b".procname") => {
@@ -109,8 +109,8 @@ fn a_recording_hides_the_key_in_any_encoding() {
     let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
     for bytes in [text.clone().into_bytes(), text.replace('\n', "\r").into_bytes(), utf16] {
         let mut setup = setup(CONF);
-        setup.reading.files.main.bytes = bytes;
-        let recorded = Setup::decode(&setup.encode()).unwrap().reading.config().unwrap();
+        setup.source.files.main.bytes = bytes;
+        let recorded = Setup::decode(&setup.encode()).unwrap().source.config().unwrap();
         assert_eq!(recorded.keys.text("totem.key"), Some("012345"));
     }
 }

@@ -1,7 +1,7 @@
 //! Starting and stopping Pacemaker for a 1.x file that loads its plugin.
 
 use corosync_conf::host::ServiceManager;
-use sansio::edge::{Child, ChildEvent, Said, Spawn};
+use sansio::edge::{Child, ChildEvent, ChildOutput, Spawn};
 
 use super::*;
 
@@ -12,7 +12,7 @@ const LEGACY: &str = "totem {\n version: 2\n secauth: off\n interface {\n  ringn
 fn started(text: &str, manager: Option<&str>) -> TestNode {
     let mut setup = setup(text);
     let manager = manager.map(|program| ServiceManager { program: program.into() });
-    setup.reading.host.service_manager = manager;
+    setup.source.host.service_manager = manager;
     let mut node = TestNode::of(setup);
     (0..5).for_each(|_| node.run());
     node
@@ -81,7 +81,7 @@ fn what_fails_is_said() {
     let mut node = started(LEGACY, Some("/usr/bin/systemctl"));
     let event = ChildEvent::Exited {
         code: 5,
-        said: Said { stdout: b"no such unit\n".to_vec(), ..Said::default() },
+        output: ChildOutput { stdout: b"no such unit\n".to_vec(), ..ChildOutput::default() },
     };
     node.input(Input::Child { child: Child(1), event });
     assert!(
@@ -100,7 +100,7 @@ fn a_stop_stops_it_first() {
     node.run();
     assert_eq!(node.spawned()[1].args, ["pacemaker", "stop"]);
     assert!(!node.has_left(), "Pacemaker may still move its resources");
-    let event = ChildEvent::Exited { code: 0, said: Said::default() };
+    let event = ChildEvent::Exited { code: 0, output: ChildOutput::default() };
     node.input(Input::Child { child: Child(2), event });
     node.run();
     assert!(node.has_left());

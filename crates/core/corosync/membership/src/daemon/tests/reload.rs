@@ -118,7 +118,7 @@ fn datagrams_still_go_to_the_port_and_group_that_the_node_is_bound_to() {
         let mut node = TestNode::of(setup(&file(before)));
         node.run();
         let destinations = |node: &TestNode| {
-            [totem::To::All, totem::To::Node(Node(2))]
+            [totem::Destination::All, totem::Destination::Node(Node(2))]
                 .map(|to| node.core.transport.udp().unwrap().destinations(to))
         };
         let (bound, value) = (destinations(&node), node.value(key).cloned());
@@ -139,6 +139,7 @@ fn a_node_without_a_nodelist_still_knows_its_peers_after_a_reload() {
     node.input(join_for(0));
     node.reload(text);
     assert_eq!(node.value("config.reload_status"), Some(&Value::I32(1)));
-    let to_peer = node.core.transport.udp().unwrap().destinations(totem::To::Node(Node(2)));
+    let to_peer =
+        node.core.transport.udp().unwrap().destinations(totem::Destination::Node(Node(2)));
     assert_eq!(to_peer, [(sansio::edge::Link(0), ([10, 0, 0, 2], 5405).into())]);
 }

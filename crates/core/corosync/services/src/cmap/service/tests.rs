@@ -165,7 +165,7 @@ fn trackers_hear_before_the_answer_and_until_they_stop() {
     let (_, handle) = bench.reply(OTHER, id::TRACK_ADD, track("a.", 15, 77));
     let inner = bench.store.track(Some("a.key"), 7).unwrap();
     let outputs = bench.request(ME, id::SET, set("a.key", 2, 1, &[5]));
-    let [Output::Tell(notice), Output::Send { conn, frame }, Output::Send { conn: ME, .. }] =
+    let [Output::Notify(notice), Output::Send { conn, frame }, Output::Send { conn: ME, .. }] =
         outputs.as_slice()
     else {
         panic!("{outputs:?}")
@@ -194,7 +194,7 @@ fn a_client_that_goes_takes_its_trackers_along() {
     assert_eq!(bench.request(ME, id::SET, set("a.key", 2, 1, &[5])).len(), 2);
     bench.service.closed(OTHER, &mut bench.store);
     assert_eq!(bench.request(ME, id::DELETE, name("a.key")).len(), 1);
-    assert_eq!(bench.store.untrack(Tracker(0)), Err(Status::NotExist));
+    assert_eq!(bench.store.untrack(TrackerId(0)), Err(Status::NotExist));
 }
 
 #[test]
@@ -212,7 +212,7 @@ fn the_map_of_statistics_is_read_only_but_can_be_cleared() {
     assert_eq!(bench.status(ME, id::SET, set("stats.srp.mcast_tx", 8, 8, &[0; 8])), 11);
     assert_eq!(bench.status(ME, id::SET, set("stats.clear.none", 2, 1, &[1])), 19);
     let outputs = bench.request(ME, id::SET, set("stats.clear.all", 2, 1, &[1]));
-    assert_eq!(outputs[0], Output::Clear(Clear::All));
+    assert_eq!(outputs[0], Output::Clear(StatsGroup::All));
     assert_eq!(bench.status(ME, id::DELETE, name("stats.clear.all")), 19);
     assert_eq!(bench.status(ME, id::TRACK_ADD, track("stats.", 8 | 4, 1)), 19);
     assert_eq!(bench.status(ME, id::TRACK_ADD, track("stats.srp.mcast_tx", 2, 7)), 1);

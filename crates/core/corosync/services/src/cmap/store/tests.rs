@@ -96,11 +96,11 @@ fn counting_tells_no_old_value() {
     store.set("stat.tx", Value::U64(1)).unwrap();
     store.set("stat.name", Value::text("x")).unwrap();
     store.track(Some("stat."), 7 | PREFIX).unwrap();
-    store.count("stat.tx", 2).unwrap();
+    store.increment("stat.tx", 2).unwrap();
     let notified = notices(&mut store);
     assert_eq!(notified.len(), 1);
     assert_eq!((&notified[0].old, &notified[0].new), (&None, &Some(Value::U64(3))));
-    assert_eq!(store.count("stat.name", 1), Err(Status::InvalidParam));
+    assert_eq!(store.increment("stat.name", 1), Err(Status::InvalidParam));
     assert_eq!(store.adjust("stat.name", 1), Err(Status::InvalidParam));
     assert_eq!(store.adjust("stat.none", 1), Err(Status::NotExist));
     assert_eq!(store.delete("stat.none"), Err(Status::NotExist));

@@ -8,7 +8,7 @@ fn with_version(version: u64) -> Store {
 
 #[test]
 fn the_message_is_laid_out_as_the_reference_sends_it() {
-    let bytes = Message::of(&with_version(0x0102), Reason::Sync).encode();
+    let bytes = Message::from_store(&with_version(0x0102), Reason::Sync).encode();
     assert_eq!(bytes.len(), 48 + 280 + 8);
     assert_eq!(bytes[8..12], 336i32.to_le_bytes());
     assert_eq!((bytes[16], bytes[24]), (0, 1));
@@ -17,7 +17,7 @@ fn the_message_is_laid_out_as_the_reference_sends_it() {
     assert_eq!(bytes[312], 8, "the type of a u64");
     assert_eq!(bytes[320..328], 8u64.to_le_bytes());
     assert_eq!(bytes[328..336], 0x0102u64.to_le_bytes());
-    let none = Message::of(&Store::new(), Reason::NewVersion);
+    let none = Message::from_store(&Store::new(), Reason::NewVersion);
     let bytes = none.encode();
     assert_eq!((bytes.len(), bytes[16], bytes[312]), (48 + 280, 1, 0));
     assert_eq!(Message::decode(&bytes, false), Ok(none));
@@ -25,7 +25,7 @@ fn the_message_is_laid_out_as_the_reference_sends_it() {
 
 #[test]
 fn a_peer_of_the_other_byte_order_is_understood() {
-    let message = Message::of(&with_version(0x0102), Reason::Sync);
+    let message = Message::from_store(&with_version(0x0102), Reason::Sync);
     let mut bytes = message.encode();
     for range in [48..50, 320..328, 328..336] {
         bytes[range].reverse();
@@ -35,7 +35,7 @@ fn a_peer_of_the_other_byte_order_is_understood() {
 
 #[test]
 fn hostile_messages_are_refused() {
-    let good = Message::of(&with_version(7), Reason::Sync).encode();
+    let good = Message::from_store(&with_version(7), Reason::Sync).encode();
     for len in 0..good.len() {
         assert!(Message::decode(&good[..len], false).is_err(), "{len} bytes");
     }
@@ -63,7 +63,7 @@ fn an_old_file_ends_the_daemon_once_and_only_when_others_are_newer() {
         let mut check = VersionCheck::new();
         check.begin(&store, transitional_members);
         for (version, node) in others.iter().zip(2..) {
-            let message = Message::of(&with_version(*version), Reason::Sync);
+            let message = Message::from_store(&with_version(*version), Reason::Sync);
             check.received(&mut store, me, Node(node), &message);
         }
         (check.activate(), store)
@@ -75,7 +75,7 @@ fn an_old_file_ends_the_daemon_once_and_only_when_others_are_newer() {
     for (mine, others, transitional_members) in
         [(5, [3, 5], 1), (0, [3, 5], 1), (3, [5, 5], 0), (9, [3, 5], 1)]
     {
-        assert_eq!(sync(mine, &others, transitional_members).0, Verdict::Stay, "{mine}");
+        assert_eq!(sync(mine, &others, transitional_members).0, Verdict::Continue, "{mine}");
     }
 }
 
@@ -83,7 +83,7 @@ fn an_old_file_ends_the_daemon_once_and_only_when_others_are_newer() {
 fn only_the_first_synchronization_with_others_counts() {
     let mut store = with_version(3);
     let mut check = VersionCheck::new();
-    let newer = Message::of(&with_version(4), Reason::Sync);
+    let newer = Message::from_store(&with_version(4), Reason::Sync);
     for (transitional_members, fatal) in [(0, false), (1, true), (1, false)] {
         check.begin(&store, transitional_members);
         check.received(&mut store, Node(1), Node(2), &newer);
@@ -96,7 +96,12 @@ fn what_a_node_hears_of_itself_is_kept_but_not_compared() {
     let mut store = with_version(3);
     let mut check = VersionCheck::new();
     check.begin(&store, 1);
-    check.received(&mut store, Node(1), Node(1), &Message::of(&with_version(9), Reason::Sync));
-    assert_eq!(check.activate(), Verdict::Stay);
+    check.received(
+        &mut store,
+        Node(1),
+        Node(1),
+        &Message::from_store(&with_version(9), Reason::Sync),
+    );
+    assert_eq!(check.activate(), Verdict::Continue);
     assert_eq!(store.value("runtime.members.1.config_version"), Some(&Value::U64(9)));
 }

@@ -4,8 +4,8 @@
 
 use std::process::Command;
 
-use agents::alerts::{Moment, format_timestamp};
-use pcmk_types::time::{Here, Time};
+use agents::alerts::{Timestamp, format_timestamp};
+use pcmk_types::time::{LocalClock, Time};
 
 const LETTERS: &str = "aAbBcCdDeFgGhHIjklmMnpPrRsStTuUVwWxXyYzZ%";
 
@@ -31,8 +31,8 @@ fn every_letter_at_many_moments() {
         for (zone, name, utc_offset_s) in
             [("UTC0", "UTC", 0), ("ABC-5:30", "ABC", 19_800), ("DEF8", "DEF", -28_800)]
         {
-            let time = Time::at(Here { epoch_s, utc_offset_s });
-            let moment = Moment { time, microseconds: 0, zone: name };
+            let time = Time::at(LocalClock { epoch_s, utc_offset_s });
+            let moment = Timestamp { time, microseconds: 0, zone: name };
             let actual: Vec<String> = formats
                 .iter()
                 .map(|text| format_timestamp(text, &moment).unwrap_or_default())

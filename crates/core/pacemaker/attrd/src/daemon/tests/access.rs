@@ -1,6 +1,6 @@
 //! Requests of users to whom ACLs apply.
 
-use messaging::cluster::{Kind, Received};
+use messaging::cluster::{DaemonType, ReceivedMessage};
 use sansio::cluster::Node;
 
 use super::cluster::World;
@@ -111,13 +111,13 @@ fn an_unchecked_update_from_a_peer_neither_reaches_the_cib_nor_blocks_root() {
         let text = format!(
             r#"<x task="update" attr_name="{name}" attr_value="0" attr_host="n1" attr_user="user1000"/>"#
         );
-        let received = Received {
+        let received = ReceivedMessage {
             node: Node(2),
             pid: 2,
             number: 0,
-            from_kind: Kind::ATTRD,
+            from_kind: DaemonType::ATTRD,
             name: Some("n2".into()),
-            kind: Kind::ATTRD,
+            kind: DaemonType::ATTRD,
             addressed: false,
             text: text.into_bytes(),
         };

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use cib::{Call, CallOptions, Cib};
 use ha_xml::{Document, Form};
-use messaging::cluster::{Destination, Processes, Received};
-use messaging::election::ProcessorTime;
+use messaging::cluster::{Destination, Processes, ReceivedMessage};
+use messaging::election::CpuTime;
 use messaging::ipc::{Clients, Codec, Flags, Users};
 use pcmk_proto::attrd::SERVICE;
 use pcmk_types::FeatureSet;
@@ -16,11 +16,11 @@ use sansio::edge::{Channel, Conn, Credentials, Frame, Input, Output};
 use sansio::{Core, Mono, Now, Wall};
 
 use crate::peers::LocalNode;
-use crate::{Attrs, Config, PatternError, Patterns};
+use crate::{AttributeManager, Config, PatternError, PatternMatcher};
 
 struct FixedCpuTime(u64);
 
-impl ProcessorTime for FixedCpuTime {
+impl CpuTime for FixedCpuTime {
     fn user_time(&self) -> Duration {
         Duration::from_micros(self.0)
     }
@@ -29,7 +29,7 @@ impl ProcessorTime for FixedCpuTime {
 /// Treats a pattern as a prefix of the name.
 struct Prefixes;
 
-impl Patterns for Prefixes {
+impl PatternMatcher for Prefixes {
     fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, PatternError> {
         if pattern.contains('(') {
             return Err("Unmatched (".into());
@@ -52,9 +52,9 @@ pub(super) fn name(node: u32) -> String {
 
 /// A running node.
 pub(super) struct Member {
-    pub(super) attrs: Attrs,
+    pub(super) attrs: AttributeManager,
     /// The messages that the process group has yet to deliver to it.
-    inbox: VecDeque<Received>,
+    inbox: VecDeque<ReceivedMessage>,
     /// The replies to its clients, by connection.
     pub(super) replies: BTreeMap<u64, Vec<String>>,
     /// Its log lines.
@@ -163,13 +163,13 @@ impl World {
     /// Starts a daemon while messages are still in flight, which it does not receive.
     pub(super) fn launch_at_once(&mut self, node: u32, respawned: bool) {
         self.launches += 1;
-        let attrs = Attrs::new(Config {
+        let attrs = AttributeManager::new(Config {
             cluster: messaging::cpg::Config {
-                kind: Some(messaging::cluster::Kind::ATTRD),
+                kind: Some(messaging::cluster::DaemonType::ATTRD),
                 pid: node,
                 host_name: name(node),
-                quorum: false,
-                watch: false,
+                track_quorum: false,
+                veto_shutdown: false,
                 admit_gid: None,
                 reaping: true,
                 first_conn: 1,
@@ -179,7 +179,7 @@ impl World {
             cluster_uid: Some(189),
             seed: self.launches,
             feature_limit: FeatureSet::HIGHEST,
-            age: Arc::new(FixedCpuTime(1_000_000 - self.launches)),
+            cpu_time: Arc::new(FixedCpuTime(1_000_000 - self.launches)),
             patterns: Arc::new(Prefixes),
             users: Arc::new(TestUsers),
         })
@@ -216,10 +216,10 @@ impl World {
         let Some(member) = self.members.get_mut(&node) else { return };
         member.attrs.cluster.with_cache(|peers| {
             let name = name(other);
-            let key = peers.get(other, Some(&*name).filter(|_| !self.nameless));
+            let key = peers.get_or_insert(other, Some(&*name).filter(|_| !self.nameless));
             peers.set_processes(now, key, Processes::CPG, is_online);
             if is_online {
-                peers.get(other, Some(&name));
+                peers.get_or_insert(other, Some(&name));
             }
         });
         member.attrs.drain(now);
@@ -295,7 +295,7 @@ impl World {
             Channel::Response => codec.response(id, Flags::NONE, text.as_bytes()),
             _ => codec.event(1, Flags::NONE, text.as_bytes()),
         };
-        let conn = Conn(1 + messaging::cpg::CONNS);
+        let conn = Conn(1 + messaging::cpg::CONN_RANGE);
         self.input(node, Input::Frame { conn, frame: frame.expect("short") });
     }
 
@@ -319,13 +319,13 @@ impl World {
                 self.post(node, &to, kind, &text);
             }
             match output {
-                Some(Output::Connect { conn, .. }) if conn.0 > messaging::cpg::CONNS => {
+                Some(Output::Connect { conn, .. }) if conn.0 > messaging::cpg::CONN_RANGE => {
                     self.input(node, Input::Connected { conn, peer: Credentials::default() });
                 }
                 Some(Output::Frame { conn, frame }) if conn.0 >= 1 << 32 => {
                     self.record_reply(node, conn, &frame);
                 }
-                Some(Output::Frame { conn, frame }) if conn.0 > 2 * messaging::cpg::CONNS => {
+                Some(Output::Frame { conn, frame }) if conn.0 > 2 * messaging::cpg::CONN_RANGE => {
                     self.answer_executor_request(node, conn, &frame);
                 }
                 Some(Output::Frame { frame, .. }) => self.answer_cib_request(node, &frame),
@@ -337,7 +337,13 @@ impl World {
         }
     }
 
-    fn post(&mut self, from: u32, to: &Destination, kind: messaging::cluster::Kind, text: &str) {
+    fn post(
+        &mut self,
+        from: u32,
+        to: &Destination,
+        kind: messaging::cluster::DaemonType,
+        text: &str,
+    ) {
         for node in self.neighbours(from) {
             let addressed = match to {
                 Destination::All => false,
@@ -345,11 +351,11 @@ impl World {
                 Destination::Node { .. } => continue,
             };
             if let Some(member) = self.members.get_mut(&node) {
-                member.inbox.push_back(Received {
+                member.inbox.push_back(ReceivedMessage {
                     node: Node(from),
                     pid: from,
                     number: 0,
-                    from_kind: messaging::cluster::Kind::ATTRD,
+                    from_kind: messaging::cluster::DaemonType::ATTRD,
                     name: Some(name(from)),
                     kind,
                     addressed,
@@ -432,7 +438,7 @@ impl World {
 
     fn perform(&mut self, part: usize, root: ha_xml::NodeRef<'_>) -> String {
         let like = Call { user: root.attr("cib_user"), ..Call::new(cib::Operation::Query) };
-        let call = Call::of_request(root, &like).expect("an operation");
+        let call = Call::from_request(root, &like).expect("an operation");
         let (rc, data) = if self.refusing && call.operation.modifies() {
             (-13, None)
         } else {

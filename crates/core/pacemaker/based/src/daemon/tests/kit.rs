@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use cib::Cib;
 use cib_store::{BaseJob, BaseText, text};
-use messaging::cluster::{Kind, Received};
+use messaging::cluster::{DaemonType, ReceivedMessage};
 use messaging::ipc::{Codec, Flags, Users};
 use pcmk_types::FeatureSet;
 use sansio::cluster::Node;
@@ -15,7 +15,7 @@ use sansio::{Cancel, Core, Job, Mono, Now, Wall, step};
 use schema::Version;
 use testkit::disk::Folder;
 
-use crate::{Based, Config, Files};
+use crate::{Based, Config, StorageConfig};
 
 pub(super) const ROOT: u32 = 0;
 pub(super) const CLUSTER: u32 = 189;
@@ -72,7 +72,12 @@ fn config() -> Config {
         seed: 7,
         feature_limit: FeatureSet::HIGHEST,
         newest_schema: Version::new(3, 9),
-        files: Files { folder: "/cib".into(), writes: false, keep_status: false, random: [3; 16] },
+        files: StorageConfig {
+            directory: "/cib".into(),
+            writes: false,
+            keep_status: false,
+            random: [3; 16],
+        },
     }
 }
 
@@ -229,13 +234,13 @@ impl Kit {
 
     /// Delivers a message from a peer.
     pub(super) fn message(&mut self, name: &str, text: &str) {
-        let message = Received {
+        let message = ReceivedMessage {
             node: Node(2),
             pid: 9,
             number: 1,
-            from_kind: Kind::CIB,
+            from_kind: DaemonType::CIB,
             name: Some(name.into()),
-            kind: Kind::CIB,
+            kind: DaemonType::CIB,
             addressed: false,
             text: text.as_bytes().to_vec(),
         };

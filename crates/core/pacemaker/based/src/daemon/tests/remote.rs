@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ha_xml::Document;
 use sansio::edge::{
-    Child, ChildEvent, Conn, Frame, Input, ListenerId, Output, Said, Security, Spawn,
+    Child, ChildEvent, ChildOutput, Conn, Frame, Input, ListenerId, Output, Security, Spawn,
 };
 use sansio::{Recorded, Secrets};
 
@@ -28,7 +28,10 @@ fn login(user: &str) -> String {
 }
 
 fn exited(code: i32, stdout: &str) -> ChildEvent {
-    ChildEvent::Exited { code, said: Said { stdout: stdout.into(), ..Said::default() } }
+    ChildEvent::Exited {
+        code,
+        output: ChildOutput { stdout: stdout.into(), ..ChildOutput::default() },
+    }
 }
 
 fn change(options: u32) -> String {
@@ -123,13 +126,13 @@ fn the_ports_of_the_cib_on_disk_are_opened() {
 #[test]
 fn only_an_explicit_acceptance_logs_in() {
     let mut kit = Kit::new();
-    let accepted = Said { stdout: login_check::ACCEPTED.into(), ..Said::default() };
+    let accepted = ChildOutput { stdout: login_check::ACCEPTED.into(), ..ChildOutput::default() };
     let failures = [
         exited(1, "wrong password"),
         exited(0, ""),
         exited(1, login_check::ACCEPTED),
-        ChildEvent::Signalled { signal: 11, said: accepted.clone() },
-        ChildEvent::TimedOut { said: accepted },
+        ChildEvent::Signalled { signal: 11, output: accepted.clone() },
+        ChildEvent::TimedOut { output: accepted },
         ChildEvent::SpawnFailed { errno: 12, found: true },
     ];
     for (number, event) in failures.into_iter().enumerate() {

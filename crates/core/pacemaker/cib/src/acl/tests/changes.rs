@@ -248,10 +248,10 @@ pub(super) fn what_is_not_his_keeps_its_order() {
 fn another_root_is_everything_gone() {
     let doc = cib_for_alice("write //resources");
     let other = Document::parse(b"<cib id='1'/>").unwrap();
-    assert!(alice(&doc).judge_replaced(&doc, &other).is_err());
+    assert!(alice(&doc).check_replacement(&doc, &other).is_err());
     let doc = cib_for_alice("write /cib");
-    assert!(alice(&doc).judge_replaced(&doc, &Document::parse(b"<x a='1'/>").unwrap()).is_err());
-    assert_eq!(alice(&doc).judge_replaced(&doc, &doc.snapshot()), Ok(()));
+    assert!(alice(&doc).check_replacement(&doc, &Document::parse(b"<x a='1'/>").unwrap()).is_err());
+    assert_eq!(alice(&doc).check_replacement(&doc, &doc.snapshot()), Ok(()));
 }
 
 #[test]
@@ -271,5 +271,5 @@ fn judging_costs_what_was_touched() {
     marks.write_access(after.node(node.id())).unwrap();
     // Each permission costs a few steps at each ancestor, including its predicate.
     assert!(marks.steps_used(&acl) < 180 * 7 * 4, "{} steps", marks.steps_used(&acl));
-    assert_eq!(acl.judge(&after, &changes), Ok(()));
+    assert_eq!(acl.check_changes(&after, &changes), Ok(()));
 }

@@ -6,7 +6,7 @@ mod views;
 
 use ha_xml::{Changes, Document, Form, NodeId};
 
-use crate::acl::{Acl, Denied};
+use crate::acl::{AccessDenied, Acl};
 
 /// A CIB with ACLs enabled. `acls` is the content of that section.
 fn cib(acls: &str) -> Document {
@@ -42,11 +42,11 @@ fn cib_for_alice(permissions: &str) -> Document {
 }
 
 fn alice(doc: &Document) -> Acl {
-    Acl::of(doc, "alice", &[])
+    Acl::for_user(doc, "alice", &[])
 }
 
 fn view(doc: &Document) -> Option<String> {
-    alice(doc).readable(doc).map(|view| view.to_text(Form::UNFORMATTED))
+    alice(doc).readable_view(doc).map(|view| view.to_text(Form::UNFORMATTED))
 }
 
 fn by_id(doc: &Document, id: &str) -> NodeId {
@@ -69,10 +69,10 @@ fn changed(doc: &Document, change: impl FnOnce(&mut Document)) -> (Document, Cha
 }
 
 /// Checks a change by alice, both from its log and as a replacement. The results must agree.
-fn check_change(doc: &Document, change: impl FnOnce(&mut Document)) -> Result<(), Denied> {
+fn check_change(doc: &Document, change: impl FnOnce(&mut Document)) -> Result<(), AccessDenied> {
     let (after, changes) = changed(doc, change);
-    let verdict = alice(doc).judge(&after, &changes);
-    let replaced = alice(doc).judge_replaced(doc, &after);
+    let verdict = alice(doc).check_changes(&after, &changes);
+    let replaced = alice(doc).check_replacement(doc, &after);
     assert_eq!(verdict.is_ok(), replaced.is_ok(), "{verdict:?}, replaced: {replaced:?}");
     verdict
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ha_xml::xpath::{Found, XPath};
+use ha_xml::xpath::{XPath, XPathNode};
 use ha_xml::{Document, NodeId, NodeRef};
 use sansio::Rng;
 
@@ -105,7 +105,7 @@ fn readable_by_search(doc: &Document, node: NodeRef<'_>) -> bool {
     for (rule, permission) in acl.permissions.iter().zip(section) {
         let xpath = XPath::parse(permission.attr("xpath").expect("of the test")).expect("valid");
         for found in xpath.select(doc).expect("nodes") {
-            let Found::Node(found) = found else { panic!("not of the test") };
+            let XPathNode::Node(found) = found else { panic!("not of the test") };
             kinds_by_node.entry(found.id()).or_default().push(rule.kind);
         }
     }
@@ -126,7 +126,7 @@ fn readable_by_search(doc: &Document, node: NodeRef<'_>) -> bool {
 fn a_view_shows_what_is_readable_and_no_more() {
     for seed in 0..60 {
         let doc = document(&mut Rng::new(seed));
-        let view = super::alice(&doc).readable(&doc);
+        let view = super::alice(&doc).readable_view(&doc);
         let shown: BTreeMap<String, NodeRef<'_>> = view
             .iter()
             .flat_map(|view| std::iter::once(view.root()).chain(view.root().descendants()))
@@ -155,7 +155,8 @@ fn a_view_of_a_view_is_the_same_and_the_verdict_is_of_the_outcome() {
         let doc = document(&mut rng);
         let (after, changes) = changed(&doc, |doc| change(doc, &mut rng));
         let acl = super::alice(&doc);
-        let (logged, replaced) = (acl.judge(&after, &changes), acl.judge_replaced(&doc, &after));
+        let (logged, replaced) =
+            (acl.check_changes(&after, &changes), acl.check_replacement(&doc, &after));
         assert_eq!(logged.is_ok(), replaced.is_ok(), "seed {seed}: {logged:?} {replaced:?}");
         verdicts[usize::from(logged.is_ok())] += 1;
         // The result is the same if all resources are deleted and created again.
@@ -170,12 +171,12 @@ fn a_view_of_a_view_is_the_same_and_the_verdict_is_of_the_outcome() {
             }
         });
         assert!(again.same_as(&after));
-        let rebuilt = acl.judge(&again, &changes);
+        let rebuilt = acl.check_changes(&again, &changes);
         assert_eq!(logged.is_ok(), rebuilt.is_ok(), "seed {seed}: {logged:?} {rebuilt:?}");
         // A user without permissions may change nothing.
-        let no_permissions = Acl::of(&doc, "bob", &[]);
+        let no_permissions = Acl::for_user(&doc, "bob", &[]);
         assert_eq!(
-            no_permissions.judge(&again, &changes).is_ok(),
+            no_permissions.check_changes(&again, &changes).is_ok(),
             again.same_as(&doc),
             "seed {seed}"
         );
@@ -191,7 +192,7 @@ fn patches_lead_from_view_to_view() {
         let doc = document(&mut rng);
         let (after, _) = changed(&doc, |doc| change(doc, &mut rng));
         let acl = super::alice(&doc);
-        let (old, new) = (acl.readable(&doc), acl.readable(&after));
+        let (old, new) = (acl.readable_view(&doc), acl.readable_view(&after));
         match readable_patch((&doc, Some(&acl)), (&after, Some(&acl))) {
             ReadablePatch::Part(patch) => {
                 let mut view = old.expect("something is told");

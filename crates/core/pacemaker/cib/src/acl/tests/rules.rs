@@ -70,7 +70,7 @@ fn options_are_found_where_they_are_referred_to() {
 
 fn labels(doc: &Document, user: &str, groups: &[&str]) -> Vec<String> {
     let groups: Vec<String> = groups.iter().map(|&group| group.to_owned()).collect();
-    let acl = Acl::of(doc, user, &groups);
+    let acl = Acl::for_user(doc, user, &groups);
     acl.permissions.iter().map(|rule| rule.label.clone()).collect()
 }
 
@@ -115,7 +115,7 @@ fn what_cannot_be_used_is_told() {
          <acl_permission id='p3' kind='execute' xpath='/cib'/>\
          <acl_permission xpath='/cib'/>\
          <acl_permission id='p4' kind='read' reference=\"it's\"/></acl_role>");
-    let acl = Acl::of(&doc, "alice", &[]);
+    let acl = Acl::for_user(&doc, "alice", &[]);
     let complaints = crate::acl::configuration_errors(&doc).join("\n");
     for (number, part) in [
         "acl_permission \"p1\" of acl_role \"r\" is ignored: invalid XPath \"//a[\": ",
@@ -133,7 +133,7 @@ fn what_cannot_be_used_is_told() {
         );
     }
     assert!(acl.permissions.is_empty());
-    assert!(acl.readable(&doc).is_none());
+    assert!(acl.readable_view(&doc).is_none());
 }
 
 #[test]
@@ -141,11 +141,11 @@ fn hostile_permissions_permit_nothing() {
     let costly = format!("//*{}{}", "[//*".repeat(12), "]".repeat(12));
     let doc = cib_for_alice(&format!("read /cib\nwrite /cib\ndeny {costly}"));
     let acl = super::alice(&doc);
-    assert!(acl.readable(&doc).is_none());
+    assert!(acl.readable_view(&doc).is_none());
     let refused = super::refusal(&doc, |doc| super::set(doc, "b", "type", "x"));
     assert!(refused.contains("too many or too costly"), "{refused}");
     let many = cib_for_alice(&"write /cib\n".repeat(16_385));
-    assert!(super::alice(&many).readable(&many).is_none());
+    assert!(super::alice(&many).readable_view(&many).is_none());
     assert!(super::check_change(&many, |doc| super::set(doc, "b", "type", "x")).is_err());
 }
 

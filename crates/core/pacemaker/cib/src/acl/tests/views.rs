@@ -1,6 +1,6 @@
 //! What a user may read.
 
-use ha_xml::patchset::{Check, apply};
+use ha_xml::patchset::{ApplyChecks, apply};
 use ha_xml::{Document, Form};
 
 use super::{alice, changed, cib, cib_for_alice, set, view};
@@ -70,12 +70,12 @@ fn a_patch_leads_from_view_to_view() {
     let doc = cib_for_alice("read //primitive\ndeny //nvpair[@name='password']");
     let told = |change: &dyn Fn(&mut Document)| {
         let (after, _) = changed(&doc, change);
-        let acls = (alice(&doc), Acl::of(&after, "alice", &[]));
+        let acls = (alice(&doc), Acl::for_user(&after, "alice", &[]));
         match readable_patch((&doc, Some(&acls.0)), (&after, Some(&acls.1))) {
             ReadablePatch::Part(patch) => {
-                let mut view = acls.0.readable(&doc).unwrap();
-                apply(&mut view, patch.root(), Check::default()).unwrap();
-                assert!(view.same_as(&acls.1.readable(&after).unwrap()));
+                let mut view = acls.0.readable_view(&doc).unwrap();
+                apply(&mut view, patch.root(), ApplyChecks::default()).unwrap();
+                assert!(view.same_as(&acls.1.readable_view(&after).unwrap()));
                 Some(patch.to_text(Form::UNFORMATTED))
             }
             ReadablePatch::Nothing => None,
@@ -101,7 +101,7 @@ fn who_sees_everything_is_told_everything() {
     let told = readable_patch((&doc, Some(&acl)), (&after, Some(&acl)));
     assert!(matches!(told, ReadablePatch::Whole));
     assert!(matches!(readable_patch((&doc, None), (&after, None)), ReadablePatch::Whole));
-    let nobody = Acl::of(&doc, "bob", &[]);
+    let nobody = Acl::for_user(&doc, "bob", &[]);
     let told = readable_patch((&doc, Some(&nobody)), (&after, Some(&nobody)));
     assert!(matches!(told, ReadablePatch::Nothing));
 }

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use ha_xml::Document;
 use messaging::cluster::{
-    Destination, Kind, Leaving, Member, MembershipState, Processes, Reason, Received,
+    ChangeReason, DaemonType, Destination, GroupMember, MemberChange, MembershipState, Processes,
+    ReceivedMessage,
 };
 use messaging::ipc::{Codec, Flags, Users};
 use pcmk_types::FeatureSet;
@@ -32,7 +33,7 @@ impl Users for Root {
 #[derive(Debug)]
 struct Idle;
 
-impl messaging::election::ProcessorTime for Idle {
+impl messaging::election::CpuTime for Idle {
     fn user_time(&self) -> Duration {
         Duration::ZERO
     }
@@ -131,11 +132,11 @@ impl Kit {
     pub(super) fn starting() -> Self {
         let config = Config {
             cluster: messaging::cpg::Config {
-                kind: Some(Kind::CRMD),
+                kind: Some(DaemonType::CRMD),
                 pid: 100,
                 host_name: "n1".into(),
-                quorum: true,
-                watch: false,
+                track_quorum: true,
+                veto_shutdown: false,
                 admit_gid: None,
                 reaping: false,
                 first_conn: 1,
@@ -207,7 +208,7 @@ impl Kit {
     pub(super) fn add_node(&mut self, node: u32) {
         let now = self.now;
         self.core.nodes.with_cache(|peers| {
-            let key = peers.get(node, Some(&format!("n{node}")));
+            let key = peers.get_or_insert(node, Some(&format!("n{node}")));
             peers.set_state(now, key, MembershipState::Member, 1);
             peers.set_processes(now, key, Processes::CPG, true);
         });
@@ -218,7 +219,7 @@ impl Kit {
     pub(super) fn lose_node(&mut self, node: u32) {
         let now = self.now;
         self.core.nodes.with_cache(|peers| {
-            let key = peers.get(node, Some(&format!("n{node}")));
+            let key = peers.get_or_insert(node, Some(&format!("n{node}")));
             peers.set_processes(now, key, Processes::CPG, false);
             peers.set_state(now, key, MembershipState::Lost, 1);
         });
@@ -229,12 +230,12 @@ impl Kit {
     pub(super) fn exit_controller(&mut self, node: u32) {
         let now = self.now;
         self.core.nodes.with_cache(|peers| {
-            let key = peers.get(node, Some(&format!("n{node}")));
+            let key = peers.get_or_insert(node, Some(&format!("n{node}")));
             peers.set_processes(now, key, Processes::CPG, false);
         });
         self.run();
-        let member = Member { node: Node(node), pid: 9 };
-        self.core.on_left_group(&[Leaving { member, reason: Reason::ProcessDown }]);
+        let member = GroupMember { node: Node(node), pid: 9 };
+        self.core.on_left_group(&[MemberChange { member, reason: ChangeReason::ProcessDown }]);
         self.run();
     }
 
@@ -273,13 +274,13 @@ impl Kit {
     }
 
     fn deliver(&mut self, node: u32, text: &str) {
-        let message = Received {
+        let message = ReceivedMessage {
             node: Node(node),
             pid: 9,
             number: 1,
-            from_kind: Kind::CRMD,
+            from_kind: DaemonType::CRMD,
             name: Some(format!("n{node}")),
-            kind: Kind::CRMD,
+            kind: DaemonType::CRMD,
             addressed: false,
             text: text.as_bytes().to_vec(),
         };
@@ -375,7 +376,7 @@ impl Kit {
     /// Whether an action of the current transition is pending.
     pub(super) fn is_action_pending(&self, id: u32) -> bool {
         let walk = self.core.transition.walk().expect("there is a plan");
-        walk.is_under_way(walk.find(id).expect("it is in the plan"))
+        walk.is_in_flight(walk.find(id).expect("it is in the plan"))
     }
 
     /// Performs the controller's outputs until none is left.

@@ -1,6 +1,6 @@
 //! The safety requirements of `docs/spec/controller.md`, one test or more for each.
 
-use messaging::cluster::{Leaving, Member, Reason};
+use messaging::cluster::{ChangeReason, GroupMember, MemberChange};
 use sansio::edge::Input;
 
 use super::kit::{Kit, UUID, action, fence, join_confirm, join_request, message, plan, start};
@@ -397,12 +397,12 @@ fn who_decides_while_he_leaves_says_so_before_he_plans() {
 
 #[test]
 fn who_is_lost_while_it_leaves_may_run_something() {
-    for (reason, expected) in [(Reason::NodeDown, "member"), (Reason::Leave, "down")] {
+    for (reason, expected) in [(ChangeReason::NodeDown, "member"), (ChangeReason::Leave, "down")] {
         let mut kit = Kit::idle_dc();
         kit.receive(2, &message("req_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"crmd\"", ""));
         kit.lose_node(2);
-        let member = Member { node: sansio::cluster::Node(2), pid: 9 };
-        kit.core.on_left_group(&[Leaving { member, reason }]);
+        let member = GroupMember { node: sansio::cluster::Node(2), pid: 9 };
+        kit.core.on_left_group(&[MemberChange { member, reason }]);
         let state =
             node_state(&kit.core.nodes, &kit.core.fsm, 2, Fields::ALL).expect("it was there");
         assert_eq!(state.root().attr("expected"), Some(expected));
@@ -426,8 +426,8 @@ fn who_is_lost_with_the_last_dc_is_what_that_one_expected() {
     let wants = message("req_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"crmd\"", "");
     let goodbye = |kit: &mut Kit| {
         kit.receive(3, &wants);
-        let member = Member { node: sansio::cluster::Node(3), pid: 9 };
-        kit.core.on_left_group(&[Leaving { member, reason: Reason::Leave }]);
+        let member = GroupMember { node: sansio::cluster::Node(3), pid: 9 };
+        kit.core.on_left_group(&[MemberChange { member, reason: ChangeReason::Leave }]);
     };
     let expected = |mut kit: Kit| {
         kit.lose_node(3);
@@ -447,8 +447,8 @@ fn who_is_lost_with_the_last_dc_is_what_that_one_expected() {
     // The CIB's value may be older than the controller that was lost with its node.
     let mut kit = Kit::member();
     kit.states = "<node_state id=\"3\" uname=\"n3\" in_ccm=\"0\" expected=\"down\"/>".into();
-    let member = Member { node: sansio::cluster::Node(3), pid: 9 };
-    kit.core.on_left_group(&[Leaving { member, reason: Reason::NodeDown }]);
+    let member = GroupMember { node: sansio::cluster::Node(3), pid: 9 };
+    kit.core.on_left_group(&[MemberChange { member, reason: ChangeReason::NodeDown }]);
     assert_eq!(expected(kit).as_deref(), Some("member"));
 
     let mut kit = Kit::member();
@@ -464,15 +464,17 @@ fn who_is_lost_with_the_last_dc_is_what_that_one_expected() {
 
 #[test]
 fn who_comes_and_is_lost_before_it_joined_may_run_something() {
-    for (reason, expected) in [(Reason::NodeDown, Some("member")), (Reason::Leave, None)] {
+    for (reason, expected) in
+        [(ChangeReason::NodeDown, Some("member")), (ChangeReason::Leave, None)]
+    {
         let mut kit = Kit::idle_dc();
         kit.lose_node(3);
         kit.silent.insert(3);
         kit.add_node(3);
         let asked = kit.sent.len();
         kit.lose_node(3);
-        let member = Member { node: sansio::cluster::Node(3), pid: 9 };
-        kit.core.on_left_group(&[Leaving { member, reason }]);
+        let member = GroupMember { node: sansio::cluster::Node(3), pid: 9 };
+        kit.core.on_left_group(&[MemberChange { member, reason }]);
         kit.run();
         let state =
             node_state(&kit.core.nodes, &kit.core.fsm, 3, Fields::ALL).expect("it was there");

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use messaging::ipc::{BUFFER_DEFAULT, Codec, Flags, Parts};
+use messaging::ipc::{BUFFER_DEFAULT, Codec, Flags, MultipartCodec};
 use sansio::edge::Output;
 
 use super::kit::{Kit, action, fence, join_confirm, join_request, message, plan, start};
@@ -218,7 +218,7 @@ fn a_large_input_is_compressed_only_for_a_scheduler_that_may_not_read_parts() {
     let mut kit = Kit::idle_dc();
     assert!(is_compressed(&mut kit));
     let ack = Codec::default().response(1, Flags::NONE, b"<ack/>").unwrap();
-    let marked = Parts::default().split(ack, BUFFER_DEFAULT).unwrap().remove(0);
+    let marked = MultipartCodec::default().split(ack, BUFFER_DEFAULT).unwrap().remove(0);
     kit.core.scheduler.handle(&mut kit.core.rt, LinkInput::Frame(&marked));
     assert!(!is_compressed(&mut kit));
     kit.disconnect("pengine");
@@ -346,7 +346,7 @@ fn the_scheduler_waits_for_an_absent_node_after_quorum_is_gained() {
 #[test]
 fn the_scheduler_waits_for_an_unseen_node_if_quorum_came_before_the_controller() {
     let mut kit = Kit::new();
-    kit.core.nodes.with_cache(|peers| peers.get(4, Some("n4")));
+    kit.core.nodes.with_cache(|peers| peers.get_or_insert(4, Some("n4")));
     kit.win_election();
     kit.advance(4);
     assert_eq!(kit.count("pengine", &["pe_calc"]), 0);

@@ -36,7 +36,7 @@ impl fmt::Display for Rejection<'_> {
             }
             Self::UnknownSchema(name) => {
                 write!(f, "its CIB uses the unknown schema version {name}")?;
-                let is_newer = Version::named(name) > Some(Version::V4_0);
+                let is_newer = Version::from_name(name) > Some(Version::V4_0);
                 f.write_str(if is_newer { ", which is newer than Systole supports" } else { "" })
             }
         }
@@ -106,7 +106,7 @@ impl Admission {
             }
             self.best = Some((name.to_owned(), generation));
             // Upstream's nodes report no former feature set, but their schema implies a minimum.
-            let implied = Version::named(schema).filter(|version| *version == Version::V4_0);
+            let implied = Version::from_name(schema).filter(|version| *version == Version::V4_0);
             let former = request.attr(FORMER_FEATURE_SET).map(FeatureSet::parse);
             self.best_feature_set = former.or(implied.map(|_| FeatureSet::PACEMAKER_3));
         }
@@ -121,6 +121,7 @@ fn is_newer(generation: Generation, best: Generation) -> bool {
 
 fn is_known_schema(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
-    schema::OTHER_NAMES.contains(&name.as_str())
-        || schema::Version::named(&name).is_some_and(|version| schema::VERSIONS.contains(&version))
+    schema::OTHER_SCHEMA_NAMES.contains(&name.as_str())
+        || schema::Version::from_name(&name)
+            .is_some_and(|version| schema::VERSIONS.contains(&version))
 }

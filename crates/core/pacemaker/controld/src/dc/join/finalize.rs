@@ -153,7 +153,7 @@ impl DcJoin<'_> {
     pub(crate) fn complete(&mut self) {
         write_nodes(self.rt, self.cib, self.nodes, self.fsm, Fields::ALL);
         write_quorum(self.rt, self.cib, self.nodes);
-        let active = self.nodes.cache().active();
+        let active = self.nodes.cache().active_count();
         let joined = self.nodes.roster().count(JoinPhase::Confirmed);
         if joined < active {
             let text = format!("Only {joined} of {active} active cluster nodes fully joined");

@@ -1,11 +1,11 @@
 //! Why a transition is aborted, and what follows.
 
 use pcmk_types::score::INFINITY;
-use transition::Next;
+use transition::NextStep;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Abort<'a> {
-    pub(super) next: Next,
+    pub(super) next: NextStep,
     pub(super) reason: &'static str,
     pub(super) source: Option<&'a str>,
     pub(super) priority: i32,
@@ -13,13 +13,13 @@ pub(crate) struct Abort<'a> {
 }
 
 impl<'a> Abort<'a> {
-    pub(crate) fn new(next: Next, reason: &'static str) -> Self {
+    pub(crate) fn new(next: NextStep, reason: &'static str) -> Self {
         Self { next, reason, source: None, priority: INFINITY, spares_probes: false }
     }
 
     /// The scheduler runs again when the pending actions have completed.
     pub(crate) fn restart(reason: &'static str) -> Self {
-        Self::new(Next::Restart, reason)
+        Self::new(NextStep::Restart, reason)
     }
 
     /// Names the node, action or CIB path that caused the abort, for the log.

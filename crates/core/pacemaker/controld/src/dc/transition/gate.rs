@@ -7,7 +7,10 @@ use pcmk_types::boolean::is_true;
 use pcmk_types::key::clone_strip;
 use planner::{Doubts, Guard, Held, Holder};
 use sansio::mutant;
-use transition::{Action, ActionIx, Executor, Graph, Initiated, Jobs, Kind, Resource, Walk};
+use transition::{
+    Action, ActionIndex, ActionKind, ActionResource, Executor, Graph, GraphExecution,
+    InitiateOutcome, JobCounts,
+};
 
 use super::index::GraphIndex;
 use super::reconnects::Reconnects;
@@ -18,14 +21,14 @@ use crate::probe_queue::WINDOW;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Order {
     /// For an executor.
-    Resource(ActionIx),
+    Resource(ActionIndex),
     /// For a controller.
-    Controller(ActionIx),
-    Fence(ActionIx),
+    Controller(ActionIndex),
+    Fence(ActionIndex),
     /// Remote nodes have entered or left maintenance mode.
-    Maintenance(ActionIx),
+    Maintenance(ActionIndex),
     /// The resource that contains a guest node has been stopped, which fences the guest.
-    GuestFenced(ActionIx),
+    GuestFenced(ActionIndex),
     /// The DC itself may shut down.
     LocalShutdown,
     /// The transition is aborted, and nodes may still have queued probes.
@@ -35,7 +38,7 @@ pub(crate) enum Order {
 /// The probes that one pass has initiated on a cluster node.
 #[derive(Debug)]
 pub(crate) struct ProbeBatch {
-    pub(crate) probes: Vec<ActionIx>,
+    pub(crate) probes: Vec<ActionIndex>,
     /// How many of them are within the job limit.
     pub(crate) free: usize,
     pub(crate) job_limit: u32,
@@ -65,7 +68,7 @@ pub(super) struct Gate<'a> {
     pub(super) refusals: BTreeMap<u32, Vec<Holder>>,
     reconnects: &'a Reconnects,
     index: &'a GraphIndex,
-    jobs: &'a mut Jobs,
+    jobs: &'a mut JobCounts,
     returns: &'a BTreeMap<String, u32>,
     /// The remote nodes without a host that the graph has yet to reconnect or fence.
     awaited_remotes: Vec<String>,
@@ -86,9 +89,9 @@ impl<'a> Gate<'a> {
         (doubts, guard): (&'a Doubts, &'a mut Guard),
         reconnects: &'a Reconnects,
         index: &'a GraphIndex,
-        jobs: &'a mut Jobs,
+        jobs: &'a mut JobCounts,
         returns: &'a BTreeMap<String, u32>,
-        walk: &Walk,
+        walk: &GraphExecution,
     ) -> Self {
         let probes_connection = index.connection_probes.iter().any(|at| is_due(walk, *at));
         let awaited =
@@ -137,8 +140,8 @@ impl<'a> Gate<'a> {
     }
 
     /// [CTRL-59] A monitor between two batches would cost its node a round trip and a CIB update.
-    fn yields_to_probes(&self, walk: &Walk, action: &Action) -> bool {
-        let is_unsent = |at| is_due(walk, at) && !walk.is_under_way(at);
+    fn yields_to_probes(&self, walk: &GraphExecution, action: &Action) -> bool {
+        let is_unsent = |at| is_due(walk, at) && !walk.is_in_flight(at);
         self.limits.queues_probes
             && action.interval_ms() > 0
             && action.header.operation == Task::Monitor
@@ -146,7 +149,7 @@ impl<'a> Gate<'a> {
                 .any(|at| is_unsent(at) && self.may_queue(walk.action(at)))
     }
 
-    fn add_to_batch(&mut self, at: ActionIx, node: &str) {
+    fn add_to_batch(&mut self, at: ActionIndex, node: &str) {
         let job_limit = self.limits.throttle.job_limit(node);
         let empty = ProbeBatch { probes: Vec::new(), free: 0, job_limit };
         let batch = self.batches.entry(node.to_owned()).or_insert(empty);
@@ -156,7 +159,7 @@ impl<'a> Gate<'a> {
 
     /// [CTRL-37] After a controller restart, only a probe shows what is promoted on its node.
     /// The graph orders starts after probes, but not promotions.
-    fn may_promote(&self, walk: &Walk, action: &Action) -> bool {
+    fn may_promote(&self, walk: &GraphExecution, action: &Action) -> bool {
         let resource =
             action.resource.as_ref().filter(|_| action.header.operation == Task::Promote);
         resource.is_none_or(|resource| {
@@ -242,7 +245,7 @@ impl<'a> Gate<'a> {
 
     /// [CTRL-39] What a probe finds must be stopped before its node shuts down. The graph orders
     /// the shutdown only after the stops of known resources.
-    fn may_shut_down(&self, walk: &Walk, action: &Action) -> bool {
+    fn may_shut_down(&self, walk: &GraphExecution, action: &Action) -> bool {
         let is_shutdown = action.header.operation == Task::DoShutdown
             && (!mutant::active("CTRL-39/weaken") || self.is_local(action));
         !is_shutdown
@@ -255,10 +258,10 @@ impl<'a> Gate<'a> {
 }
 
 impl Executor for Gate<'_> {
-    fn allows(&mut self, walk: &Walk, action: &Action) -> bool {
+    fn allows(&mut self, walk: &GraphExecution, action: &Action) -> bool {
         if self.is_held(action) {
             return false;
-        } else if action.header.kind == Kind::Pseudo {
+        } else if action.header.kind == ActionKind::Pseudo {
             return self.may_fence(action);
         }
         let limit = |node: &str| self.job_limit(node, self.may_queue(action));
@@ -271,7 +274,7 @@ impl Executor for Gate<'_> {
             && !self.awaits_remote_node(action)
             && !self.spans_takeover(action)
             && !self.yields_to_probes(walk, action)
-            && self.jobs.allow(action, limit, walk.graph().settings.migration_limit())
+            && self.jobs.allows(action, limit, walk.graph().settings.migration_limit())
             && !self.is_refused(action)
     }
 
@@ -282,46 +285,50 @@ impl Executor for Gate<'_> {
     /// [CTRL-70] The scheduler restarts a resource whose migration it cannot continue to the same
     /// target. [REM-15] For a connection, it also fences the healthy node.
     fn survives_abort(&self, action: &Action) -> bool {
-        action.header.kind == Kind::Pseudo
+        action.header.kind == ActionKind::Pseudo
             || self.index.completes_migration(action)
             || (self.spares_probes && action.is_probe())
     }
 
     /// [CTRL-28] The result of fencing is always awaited, even with `op_no_wait`.
-    fn initiate(&mut self, _: &Graph, at: ActionIx, action: &Action) -> Initiated {
-        let waits = if is_no_wait(action) { Initiated::Done } else { Initiated::Sent };
+    fn initiate(&mut self, _: &Graph, at: ActionIndex, action: &Action) -> InitiateOutcome {
+        let waits = if is_no_wait(action) { InitiateOutcome::Done } else { InitiateOutcome::Sent };
         let operation = &action.header.operation;
         match action.header.kind {
-            Kind::Pseudo => {
+            ActionKind::Pseudo => {
                 if *operation == Task::MaintenanceNodes {
                     self.orders.push(Order::Maintenance(at));
                 } else if *operation == Task::Stonith && !action.downed.is_empty() {
                     self.guard.on_success(action);
                     self.orders.push(Order::GuestFenced(at));
                 }
-                Initiated::Done
+                InitiateOutcome::Done
             }
-            Kind::Resource => {
+            ActionKind::Resource => {
                 self.guard.on_initiated(action);
                 self.orders.push(Order::Resource(at));
-                if waits == Initiated::Sent {
+                if waits == InitiateOutcome::Sent {
                     if self.may_queue(action) {
                         self.add_to_batch(at, router(action));
                     }
-                    self.jobs.begun(action);
+                    self.jobs.on_initiated(action);
                     self.note_pending(action);
                 }
                 waits
             }
-            Kind::Cluster if operation.eq_ignore_case(&Task::Stonith) => {
+            ActionKind::Cluster if operation.eq_ignore_case(&Task::Stonith) => {
                 self.orders.push(Order::Fence(at));
-                if mutant::active("CTRL-28/remove") { Initiated::Done } else { Initiated::Sent }
+                if mutant::active("CTRL-28/remove") {
+                    InitiateOutcome::Done
+                } else {
+                    InitiateOutcome::Sent
+                }
             }
-            Kind::Cluster if *operation == Task::DoShutdown && self.is_local(action) => {
+            ActionKind::Cluster if *operation == Task::DoShutdown && self.is_local(action) => {
                 self.orders.push(Order::LocalShutdown);
-                Initiated::Done
+                InitiateOutcome::Done
             }
-            Kind::Cluster => {
+            ActionKind::Cluster => {
                 self.orders.push(Order::Controller(at));
                 waits
             }
@@ -330,12 +337,12 @@ impl Executor for Gate<'_> {
 }
 
 /// Whether an action is pending or ready.
-fn is_due(walk: &Walk, at: ActionIx) -> bool {
+fn is_due(walk: &GraphExecution, at: ActionIndex) -> bool {
     walk.is_outstanding(at) && !walk.is_waiting(at)
 }
 
 /// The name that all instances of a clone share.
-pub(super) fn clone_name(resource: &Resource) -> String {
+pub(super) fn clone_name(resource: &ActionResource) -> String {
     if mutant::active("CTRL-37/weaken") {
         return resource.long_id.as_ref().unwrap_or(&resource.id).to_string();
     }

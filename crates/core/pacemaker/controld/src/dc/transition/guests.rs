@@ -3,7 +3,7 @@
 use pcmk_types::Task;
 use planner::Doubts;
 use sansio::mutant;
-use transition::{Action, Graph, Input, Kind};
+use transition::{Action, ActionKind, Graph, SynapseInput};
 
 use super::gate::target;
 use super::reconnects::prerequisites;
@@ -12,7 +12,7 @@ use super::reconnects::prerequisites;
 /// host's controller. The graph then takes the guest for fenced at once, although it may be running.
 pub(super) fn order_fencing_after_probes(graph: &mut Graph, doubts: &Doubts) {
     let is_guest_fencing = |action: &&Action| {
-        action.header.kind == Kind::Pseudo && action.header.operation == Task::Stonith
+        action.header.kind == ActionKind::Pseudo && action.header.operation == Task::Stonith
     };
     for index in 0..graph.synapses.len() {
         let fencing = graph.synapses[index].actions.iter().find(is_guest_fencing);
@@ -21,7 +21,7 @@ pub(super) fn order_fencing_after_probes(graph: &mut Graph, doubts: &Doubts) {
         let mut probes = probes_of(graph, container);
         // A bundle's container is also probed on remote nodes, which may wait for this fencing.
         probes.retain(|probe| !prerequisites(graph, vec![*probe]).contains(&fencing.header.id));
-        graph.synapses[index].inputs.extend(probes.into_iter().map(Input::Action));
+        graph.synapses[index].inputs.extend(probes.into_iter().map(SynapseInput::Action));
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use pcmk_types::Task;
-use transition::{Action, ActionIx, Walk};
+use transition::{Action, ActionIndex, GraphExecution};
 
 use super::gate::{clone_name, is_connection, is_unfencing, router, taken_over};
 use super::{Execution, Transition};
@@ -14,14 +14,14 @@ const PROBING_MS: (u64, u64) = (5_000, 20_000);
 
 /// Actions by a name, each list in the order of the graph.
 #[derive(Debug, Default)]
-pub(super) struct ActionTable(BTreeMap<String, Vec<ActionIx>>);
+pub(super) struct ActionTable(BTreeMap<String, Vec<ActionIndex>>);
 
 impl ActionTable {
-    pub(super) fn get(&self, name: &str) -> impl DoubleEndedIterator<Item = ActionIx> + use<'_> {
+    pub(super) fn get(&self, name: &str) -> impl DoubleEndedIterator<Item = ActionIndex> + use<'_> {
         self.0.get(name).into_iter().flatten().copied()
     }
 
-    fn add(&mut self, name: String, index: ActionIx) {
+    fn add(&mut self, name: String, index: ActionIndex) {
         self.0.entry(name).or_default().push(index);
     }
 }
@@ -32,11 +32,11 @@ pub(super) struct GraphIndex {
     pub(super) probes_of: ActionTable,
     /// By the cluster node that gets them, in lower case.
     pub(super) probes_on: ActionTable,
-    pub(super) connection_probes: Vec<ActionIx>,
+    pub(super) connection_probes: Vec<ActionIndex>,
     /// The `migrate_from` actions of connections, by remote node.
     pub(super) takeovers: ActionTable,
     /// The `migrate_from` actions of the other resources, by resource and source node.
-    departures: BTreeMap<(String, String), ActionIx>,
+    departures: BTreeMap<(String, String), ActionIndex>,
     /// The remote nodes whose connections the graph starts.
     pub(super) connecting: BTreeSet<String>,
     /// By the ID of the node that they fence or shut down.
@@ -46,7 +46,7 @@ pub(super) struct GraphIndex {
     /// The `delete` actions of the resources that the graph does not start, by resource.
     deletions: ActionTable,
     /// The actions that recover or move a resource. Completed ones are dropped from the end.
-    recovery: Vec<ActionIx>,
+    recovery: Vec<ActionIndex>,
     probe_count: u64,
 }
 
@@ -58,14 +58,14 @@ impl Transition {
         execution.is_some_and(|Execution { walk, index, .. }| {
             let is_there =
                 |at| walk.action(at).header.node.as_ref().is_some_and(|it| *it.uuid == *node_id);
-            let is_initiated = |at| walk.is_under_way(at) || walk.is_confirmed(at);
+            let is_initiated = |at| walk.is_in_flight(at) || walk.is_confirmed(at);
             index.deletions.get(resource).any(|at| is_there(at) && is_initiated(at))
         })
     }
 
     /// The `migrate_from` that follows an action, if that is a `migrate_to`. One that repeats a
     /// pending migration may have other parameters than the service that is on its way.
-    pub(crate) fn arrival_of(&self, action: &Action) -> Option<ActionIx> {
+    pub(crate) fn arrival_of(&self, action: &Action) -> Option<ActionIndex> {
         let execution =
             self.current.as_ref().filter(|_| action.header.operation == Task::MigrateTo);
         let resource = execution.and(action.resource.as_ref())?;
@@ -74,7 +74,7 @@ impl Transition {
 }
 
 impl GraphIndex {
-    pub(super) fn new(walk: &Walk) -> Self {
+    pub(super) fn new(walk: &GraphExecution) -> Self {
         let (mut tables, mut started) = (Self::default(), Vec::new());
         for (index, action) in walk.actions() {
             if action.is_probe() {
@@ -122,7 +122,7 @@ impl GraphIndex {
     }
 
     /// The `migrate_from` that takes an action's resource away from the action's node.
-    pub(super) fn arrival_after(&self, action: &Action) -> Option<ActionIx> {
+    pub(super) fn arrival_after(&self, action: &Action) -> Option<ActionIndex> {
         let (resource, node) = action.resource.as_ref().zip(action.header.node.as_ref())?;
         self.departures.get(&(resource.id.to_string(), node.name.to_string())).copied()
     }
@@ -135,14 +135,14 @@ impl GraphIndex {
     }
 
     /// [CTRL-59] Whether an action is outstanding that must not wait behind a batch of probes.
-    pub(super) fn is_recovering(&mut self, walk: &Walk) -> bool {
+    pub(super) fn is_recovering(&mut self, walk: &GraphExecution) -> bool {
         while self.recovery.pop_if(|at| !walk.is_outstanding(*at)).is_some() {}
         !self.recovery.is_empty()
     }
 
     /// The start of a resource that is still being probed belongs to the probing, unless it follows
     /// a stop or the fencing of a node.
-    fn find_recovery(&self, walk: &Walk) -> Vec<ActionIx> {
+    fn find_recovery(&self, walk: &GraphExecution) -> Vec<ActionIndex> {
         let actions = || walk.actions().map(|(_, action)| action);
         let has_fencing = actions()
             .any(|action| action.header.operation == Task::Stonith && !is_unfencing(action));

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use pcmk_types::key::clone_strip;
-use transition::{Kind, Walk};
+use transition::{ActionKind, GraphExecution};
 
 /// Whether a notification was not executed, or an announced action had no post-notification.
-pub(super) fn are_incomplete(walk: &Walk) -> bool {
+pub(super) fn are_incomplete(walk: &GraphExecution) -> bool {
     let (mut announced, mut concluded) = (BTreeSet::new(), BTreeSet::new());
-    for (at, action) in walk.actions().filter(|(_, it)| it.header.kind == Kind::Resource) {
+    for (at, action) in walk.actions().filter(|(_, it)| it.header.kind == ActionKind::Resource) {
         let Some(rsc) = action.resource.as_ref().map(|it| clone_strip(&it.id)) else { continue };
         let task = action.meta("notify_operation").map_or(Task::Start, Task::from);
         match action.header.operation {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use pcmk_types::Task;
 use planner::Doubts;
 use sansio::mutant;
-use transition::{Action, Graph, Input, Synapse, Walk};
+use transition::{Action, Graph, GraphExecution, Synapse, SynapseInput};
 
 use super::gate::{is_connection, target};
 
@@ -56,10 +56,13 @@ impl Reconnects {
 
     /// [REM-9] The nodes that the graph has yet to reconnect or fence. The lost host may have
     /// started resources there whose results reached no surviving node.
-    pub(super) fn outstanding<'a>(&'a self, walk: &'a Walk) -> impl Iterator<Item = &'a str> {
+    pub(super) fn outstanding<'a>(
+        &'a self,
+        walk: &'a GraphExecution,
+    ) -> impl Iterator<Item = &'a str> {
         let is_done = |id: &u32| {
             walk.find(*id).is_some_and(|at| {
-                let is_early = mutant::active("REM-9/weaken") && walk.is_under_way(at);
+                let is_early = mutant::active("REM-9/weaken") && walk.is_in_flight(at);
                 is_early || (walk.is_confirmed(at) && !walk.is_failed(at))
             })
         };
@@ -106,7 +109,7 @@ pub(super) fn prerequisites(graph: &Graph, mut open: Vec<u32>) -> BTreeSet<u32> 
         .collect();
     while let Some(id) = open.pop() {
         if let Some(synapse) = by_action.get(&id).filter(|_| found.insert(id)) {
-            open.extend(synapse.inputs.iter().map(Input::id));
+            open.extend(synapse.inputs.iter().map(SynapseInput::id));
         }
     }
     found

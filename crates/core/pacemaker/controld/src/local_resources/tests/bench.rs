@@ -2,12 +2,12 @@
 
 use std::collections::VecDeque;
 
-use agents::standard::Places;
+use agents::standard::AgentSettings;
 use execd::{Config, Executor};
 use ha_xml::Document;
 use messaging::ipc::{Codec, Flags};
 use sansio::edge::{
-    Channel, ChildEvent, Conn, Credentials, Input, Level, Output as Edge, Said, Spawn,
+    Channel, ChildEvent, ChildOutput, Conn, Credentials, Input, Level, Output as Edge, Spawn,
 };
 use sansio::{Core, Mono, Now, Wall};
 
@@ -42,7 +42,7 @@ impl Bench {
     pub(super) fn new() -> Self {
         let now = Now { mono: Mono(1), wall: Wall(1_700_000_000_000_000_000), utc_offset_s: 0 };
         let codec = Codec::default();
-        let places = Places {
+        let places = AgentSettings {
             ocf_path: "/ocf".into(),
             ocf_root: "/ocf".into(),
             secrets: "/secrets".into(),
@@ -190,8 +190,11 @@ impl Bench {
     pub(super) fn exit_agent(&mut self, code: i32) -> String {
         self.settle();
         let spawn = self.agents.pop_front().expect("an agent runs");
-        let said = Said { stderr: b"ocf-exit-reason:so it is\n".to_vec(), ..Said::default() };
-        let event = ChildEvent::Exited { code, said };
+        let said = ChildOutput {
+            stderr: b"ocf-exit-reason:so it is\n".to_vec(),
+            ..ChildOutput::default()
+        };
+        let event = ChildEvent::Exited { code, output: said };
         self.executor.handle(self.now, Input::Child { child: spawn.child, event });
         self.settle();
         let value = |wanted: &str| {
@@ -205,8 +208,8 @@ impl Bench {
     pub(super) fn complete_metadata(&mut self, text: &str) {
         self.settle();
         for id in std::mem::take(&mut self.metadata_queries) {
-            let said = Said { stdout: text.as_bytes().to_vec(), ..Said::default() };
-            self.resources.on_metadata(self.now, id, &ChildEvent::Exited { code: 0, said });
+            let said = ChildOutput { stdout: text.as_bytes().to_vec(), ..ChildOutput::default() };
+            self.resources.on_metadata(self.now, id, &ChildEvent::Exited { code: 0, output: said });
         }
         self.settle();
     }

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use ha_xml::{Document, NodeRef};
 use pcmk_proto::xml::XmlBuilder;
-use sansio::edge::{ChildEvent, Said};
+use sansio::edge::{ChildEvent, ChildOutput};
 use sansio::{Mono, Now, Wall};
 
 use crate::local_resources::{
@@ -62,8 +62,8 @@ impl<'a> Replay<'a> {
                     let program = &query.programs[0].program;
                     let is_it = |(name, _): &&(String, &str)| program.ends_with(name);
                     let text = self.agents.iter().find(is_it).map_or("", |(_, text)| *text);
-                    let said = Said { stdout: text.into(), ..Said::default() };
-                    let event = ChildEvent::Exited { code: 0, said };
+                    let said = ChildOutput { stdout: text.into(), ..ChildOutput::default() };
+                    let event = ChildEvent::Exited { code: 0, output: said };
                     self.resources.on_metadata(self.now, query.id, &event);
                 }
                 Output::Cib(request) => {

@@ -11,7 +11,7 @@ fn an_agent_is_looked_for_in_each_folder_and_told_what_to_do() {
     assert_eq!((first.program.as_str(), first.timeout_ms), ("/ocf/heartbeat/Dummy", 20_000));
     assert_eq!(first.args, ["start"]);
     assert!(first.env.contains(&("OCF_RESKEY_a".into(), "b".into())));
-    assert_eq!(first.care.recorded_as.as_deref(), Some("d_start_0"));
+    assert_eq!(first.options.registry_name.as_deref(), Some("d_start_0"));
     let event = ChildEvent::SpawnFailed { errno: 2, found: false };
     bench.input(Input::Child { child: first.child, event });
     let second = bench.spawned().remove(0);
@@ -79,7 +79,7 @@ fn cancellation_waits_for_exit() {
         assert_eq!(bench.killed(), [child]);
         bench.exec("d", "stop", 0);
         assert_eq!((bench.spawned().len(), bench.results().len()), (0, 0), "{action} still runs");
-        let event = ChildEvent::Signalled { signal: 9, said: Said::default() };
+        let event = ChildEvent::Signalled { signal: 9, output: ChildOutput::default() };
         bench.input(Input::Child { child, event });
         assert_eq!(bench.results(), [format!("{action} {call} 0/1 0")]);
         let stop = bench.spawned();
@@ -181,7 +181,7 @@ fn a_stop_runs_also_without_its_secret() {
     let secret = |action| exec("d", action, 0).replace("a='b'", "a='lrm://'");
     bench.request(&secret("start"));
     let start = bench.spawned().remove(0);
-    assert_eq!(start.care.secrets[0].file, "/secrets/d/a");
+    assert_eq!(start.options.secrets[0].file, "/secrets/d/a");
     assert!(!format!("{:?}", start.env).contains("RESKEY_a"));
     let no_secret = || ChildEvent::NoSecret { why: "no file".into() };
     bench.input(Input::Child { child: start.child, event: no_secret() });
@@ -203,8 +203,8 @@ fn a_result_that_is_too_long_is_told_without_its_output() {
     let child = bench.spawned()[0].child;
     let mut rng = sansio::Rng::new(3);
     let noise = (0..2_000_000).map(|_| 33 + u8::try_from(rng.below(90)).expect("a byte")).collect();
-    let said = Said { stdout: noise, ..Said::default() };
-    bench.input(Input::Child { child, event: ChildEvent::Exited { code: 0, said } });
+    let said = ChildOutput { stdout: noise, ..ChildOutput::default() };
+    bench.input(Input::Child { child, event: ChildEvent::Exited { code: 0, output: said } });
     assert_eq!(bench.results(), ["start 2 0/0 0"]);
 }
 

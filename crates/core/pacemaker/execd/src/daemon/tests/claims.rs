@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use sansio::edge::{FileError, FileFound, FileStep, FilesFailed, Input, Listing, Output};
+use sansio::edge::{FileEntry, FileError, FileStep, FileStepResult, FilesFailed, Input, Output};
 
 use super::{Bench, ROOT};
 
@@ -28,15 +28,15 @@ impl RuntimeDir {
         }
     }
 
-    fn run(&mut self, step: FileStep) -> Option<FileFound> {
+    fn run(&mut self, step: FileStep) -> Option<FileStepResult> {
         let listing =
-            |name: &String| Listing { name: name.clone(), len: 1, ctime_ns: 0, usable: true };
+            |name: &String| FileEntry { name: name.clone(), len: 1, ctime_ns: 0, usable: true };
         match step {
             FileStep::List { .. } => {
-                return Some(FileFound::Listed(self.files.keys().map(listing).collect()));
+                return Some(FileStepResult::Listed(self.files.keys().map(listing).collect()));
             }
             FileStep::Read { name, .. } => {
-                return Some(FileFound::Content(self.files.get(&name).cloned()));
+                return Some(FileStepResult::Content(self.files.get(&name).cloned()));
             }
             FileStep::Create { name, bytes, .. } => self.files.insert(name, bytes),
             FileStep::Rename { from, to } => {

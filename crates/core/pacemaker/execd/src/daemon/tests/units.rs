@@ -1,6 +1,6 @@
 //! Actions on units, with a scripted systemd.
 
-use sansio::edge::{Input, Output, UnitAnswer, UnitCall, UnitId, UnitRefusal, UnitState, UnitVerb};
+use sansio::edge::{Input, Output, UnitAnswer, UnitCall, UnitError, UnitId, UnitState, UnitVerb};
 
 use super::Bench;
 
@@ -56,7 +56,7 @@ fn unit_state(active: &str, kind: &str) -> UnitAnswer {
 }
 
 fn unreachable() -> UnitAnswer {
-    UnitAnswer::Refused(UnitRefusal::Unreachable("no bus".into()))
+    UnitAnswer::Refused(UnitError::Unreachable("no bus".into()))
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn a_start_ends_when_the_unit_is_up() {
     bench.advance(50);
     bench.answer(unit_state("activating", "notify"));
     bench.advance(100);
-    assert_eq!(bench.answer(unit_state("active", "notify")), UnitVerb::Look);
+    assert_eq!(bench.answer(unit_state("active", "notify")), UnitVerb::Status);
     assert_eq!(bench.results().len(), 1);
 }
 
@@ -168,7 +168,7 @@ fn what_is_no_script_may_be_a_unit() {
     bench.exec("u", "start", 0);
     let child = bench.spawned().remove(0).child;
     bench.input(Input::Child { child, event: missing.clone() });
-    assert_eq!(bench.answer(unit_state("inactive", "notify")), UnitVerb::Look);
+    assert_eq!(bench.answer(unit_state("inactive", "notify")), UnitVerb::Status);
     assert!(matches!(bench.answer(UnitAnswer::Accepted), UnitVerb::Start { .. }));
     bench.answer(unit_state("active", "notify"));
     assert!(bench.results()[0].contains(" 0/0 "));

@@ -2,7 +2,7 @@
 //! root: a peer that has the key is privileged.
 
 use ha_xml::{Document, EditError};
-use messaging::ipc::{Codec, Flags, Parts};
+use messaging::ipc::{Codec, Flags, MultipartCodec};
 use pcmk_types::boolean::is_true;
 use sansio::edge::{Channel, Conn, Credentials, Frame, Input, Level, Output};
 use sansio::{Core, Now, mutant};
@@ -53,7 +53,7 @@ impl Remoted {
         let Some(Peer { address, .. }) = self.peers.remove(&conn) else { return };
         self.log(Level::Notice, format!("Remote client {address} disconnected: {why}"));
         if self.controllers == [conn] {
-            self.out.push(Output::Allow { who: PROXY_GATE, allowed: false });
+            self.out.push(Output::Allow { principal: PROXY_GATE, allowed: false });
         }
         self.controllers.retain(|other| *other != conn);
         self.close_sessions_of(conn);
@@ -118,7 +118,7 @@ impl Remoted {
             return;
         }
         if self.controllers.is_empty() {
-            self.out.push(Output::Allow { who: PROXY_GATE, allowed: true });
+            self.out.push(Output::Allow { principal: PROXY_GATE, allowed: true });
         }
         self.controllers.push(conn);
         self.sbd.on_controller();
@@ -136,7 +136,7 @@ impl Remoted {
         // `split` marks the request as coming from a client that takes messages of any size.
         let frames = UNBOUNDED
             .request(id, Flags::CLIENT_RESPONSE, text)
-            .and_then(|frame| Parts::default().split(frame, UNBOUNDED.buffer));
+            .and_then(|frame| MultipartCodec::default().split(frame, UNBOUNDED.buffer));
         match frames.map(|mut frames| frames.pop()) {
             Ok(Some(frame)) => self.executor.handle(now, Input::Frame { conn, frame }),
             Ok(None) | Err(_) => {

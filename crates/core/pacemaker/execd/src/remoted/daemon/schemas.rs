@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use ha_xml::NodeRef;
 use sansio::edge::{
-    Conn, Credentials, FileError, FileFound, FileStep, FilesId, FilesOutcome, Lane, Level, Output,
+    Conn, Credentials, FileError, FileStep, FileStepResult, FilesId, FilesOutcome, Lane, Level,
+    Output,
 };
 use sansio::{Now, mutant};
 
@@ -173,10 +174,10 @@ fn is_schema_name(path: &str) -> bool {
 }
 
 /// The steps that make `files` the only schemas in the directory. Other files are left alone.
-fn replacement_steps(found: &[FileFound], mut files: Vec<SchemaFile>) -> Vec<FileStep> {
+fn replacement_steps(found: &[FileStepResult], mut files: Vec<SchemaFile>) -> Vec<FileStep> {
     let listed = found.iter().flat_map(|found| match found {
-        FileFound::Listed(listed) => listed.as_slice(),
-        FileFound::Content(_) => &[],
+        FileStepResult::Listed(listed) => listed.as_slice(),
+        FileStepResult::Content(_) => &[],
     });
     let stale = listed
         .filter(|old| old.usable && is_schema_name(&old.name))

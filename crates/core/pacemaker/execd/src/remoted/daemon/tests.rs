@@ -6,7 +6,7 @@ mod sbd;
 mod schemas;
 mod shutdown;
 
-use agents::standard::Places;
+use agents::standard::AgentSettings;
 use ha_xml::Document;
 use messaging::ipc::{Codec, Flags};
 use sansio::edge::{Conn, Credentials, Frame, Input, Output};
@@ -59,7 +59,7 @@ struct Bench {
 }
 
 fn config() -> Config {
-    let places = Places { ocf_path: "/ocf".into(), ..Places::default() };
+    let places = AgentSettings { ocf_path: "/ocf".into(), ..AgentSettings::default() };
     let executor = crate::Config {
         places,
         buffer: Codec::default().buffer,

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use agents::fence::{self, agent_input, effective_action};
 use agents::standard::output_of;
-use pcmk_proto::fencer::Verdict;
+use pcmk_proto::fencer::ActionResult;
 use pcmk_types::ExecStatus;
 use sansio::edge::{ChildEvent, Level};
 use sansio::{Mono, Now, mutant};
@@ -26,7 +26,7 @@ use super::device::{Delay, WATCHDOG, is_fencing, is_watchdog_agent};
 use super::replies::Requester;
 use super::search::SearchId;
 use super::spawn::ChildPurpose;
-use super::{Deed, Engine, Timer, duration_s, targeting};
+use super::{Engine, EngineOutput, Timer, duration_s, targeting};
 
 /// The timeout of a command whose request specifies none.
 const DEFAULT_TIMEOUT_S: i64 = 60;
@@ -292,13 +292,14 @@ impl Engine {
         let action = command.action.clone();
         if !is_fencing(&action) {
             self.log(Level::Info, format!("Faking success for {action} watchdog operation"));
-            return self.on_command_result(now, id, &Verdict::ok());
+            return self.on_command_result(now, id, &ActionResult::ok());
         }
         let is_local_target = match command.target.as_deref() {
             Some(target) => self.is_local(target),
             None => mutant::active("FENCE-4/weaken"),
         };
-        if (is_local_target || mutant::active("FENCE-4/remove")) && self.watchdog.covers(self.own())
+        if (is_local_target || mutant::active("FENCE-4/remove"))
+            && self.watchdog.covers(self.node_name())
         {
             self.log(
                 Level::Critical,
@@ -306,11 +307,11 @@ impl Engine {
             );
             // Free the device's slot, so that another request can still run if the reset hangs.
             self.commands.remove(&id);
-            return self.out.push(Deed::Panic);
+            return self.out.push(EngineOutput::Panic);
         }
         let reason =
             format!("Device '{WATCHDOG}' can fence only the local node, if it has a watchdog");
-        self.on_command_result(now, id, &Verdict::failed(ExecStatus::Error, reason));
+        self.on_command_result(now, id, &ActionResult::failed(ExecStatus::Error, reason));
     }
 
     /// Handles the exit of a command's agent. A failure other than a timeout is retried if the
@@ -334,9 +335,9 @@ impl Engine {
             max_attempts = retries.map_or(DEFAULT_MAX_ATTEMPTS, |retries| {
                 pcmk_types::number::integer(retries).unwrap_or(0)
             });
-            program = fence::program(&device.def.agent);
+            program = fence::agent_path(&device.def.agent);
         }
-        let mut result = Verdict::of_agent(&program, timeout_s, event);
+        let mut result = ActionResult::from_child_event(&program, timeout_s, event);
         if is_fencing(&command.action) {
             result.shorten_output();
         }
@@ -377,7 +378,7 @@ impl Engine {
 }
 
 /// The result of a command whose device was removed before the command could run.
-pub(super) fn device_removed() -> Verdict {
+pub(super) fn device_removed() -> ActionResult {
     let reason = "Device was removed before action could be executed";
-    Verdict::failed(ExecStatus::NoFenceDevice, reason)
+    ActionResult::failed(ExecStatus::NoFenceDevice, reason)
 }

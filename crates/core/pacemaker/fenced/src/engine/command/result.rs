@@ -1,7 +1,7 @@
 //! Handles the result of a command on one device: continues with the next device, replies to the
 //! requester, and shares a success with identical commands.
 
-use pcmk_proto::fencer::Verdict;
+use pcmk_proto::fencer::ActionResult;
 use pcmk_types::ExecStatus;
 use sansio::edge::Level;
 use sansio::{Now, mutant};
@@ -18,7 +18,7 @@ impl Engine {
         &mut self,
         now: Now,
         id: CommandId,
-        result: &Verdict,
+        result: &ActionResult,
     ) {
         let Some(mut command) = self.commands.remove(&id) else { return };
         let run = command.run.take();
@@ -80,7 +80,12 @@ impl Engine {
     /// After a success that is the next required device, because a node is unfenced only when every
     /// required device has restored its access. After a failure it is the next capable device. The
     /// failure of a required device is final, because no other device can replace it.
-    fn next_device(&self, command: &mut Command, device: &str, result: &Verdict) -> Option<String> {
+    fn next_device(
+        &self,
+        command: &mut Command,
+        device: &str,
+        result: &ActionResult,
+    ) -> Option<String> {
         let is_required = |id: &str| {
             let device = self.devices.get(id)?;
             let capabilities = self.metadata.capabilities(&device.def)?;
@@ -108,7 +113,7 @@ impl Engine {
         done: &Command,
         run: Run,
         requester: &Requester,
-        result: &Verdict,
+        result: &ActionResult,
     ) {
         debug_assert!(result.is_ok(), "only a success is shared with other commands");
         let is_duplicate = |command: &Command| {
@@ -155,7 +160,7 @@ impl Engine {
     fn log_result(
         &mut self,
         command: &Command,
-        result: &Verdict,
+        result: &ActionResult,
         next: Option<&str>,
         merged: bool,
     ) {

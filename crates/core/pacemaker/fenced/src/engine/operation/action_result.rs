@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use pcmk_proto::fencer::{Message, Verdict};
+use pcmk_proto::fencer::{ActionResult, Message};
 use pcmk_types::ExecStatus;
 use sansio::Now;
 use sansio::edge::Level;
@@ -27,13 +27,13 @@ impl Engine {
     /// Passes a final result on, and accepts an action's result only if this node is waiting for
     /// that peer and device.
     fn on_fencing_reply(&mut self, now: Now, from: &str, message: &Message) {
-        let id = message.with("st_remote_op").and_then(|node| node.attr("st_remote_op"));
-        let node = message.with("rc-code").or_else(|| message.with("st_rc"));
+        let id = message.find_with_attr("st_remote_op").and_then(|node| node.attr("st_remote_op"));
+        let node = message.find_with_attr("rc-code").or_else(|| message.find_with_attr("st_rc"));
         let Some((id, node)) = id.zip(node) else {
             return self
                 .log(Level::Error, format!("Ignoring incomplete fencing result from {from}"));
         };
-        let result = Verdict::read(node);
+        let result = ActionResult::read(node);
         if message.attr("subt") == Some("broadcast") {
             return self.on_final_result(now, from, id, result, message);
         }
@@ -76,7 +76,7 @@ impl Engine {
     }
 
     /// Continues an operation after a delegate has reported the result of an action.
-    fn on_action_result(&mut self, now: Now, from: &str, id: &Arc<str>, result: Verdict) {
+    fn on_action_result(&mut self, now: Now, from: &str, id: &Arc<str>, result: ActionResult) {
         self.timers.disarm(&Timer::Delegate(Arc::clone(id)));
         self.timers.disarm(&Timer::Watchdog(Arc::clone(id)));
         let Some(operation) = self.operations.get_mut(id) else { return };
@@ -89,7 +89,7 @@ impl Engine {
             operation.requester.label(),
             operation.originator,
             result.status_text(),
-            result.because(),
+            result.reason_suffix(),
         );
         let (is_success, has_topology, phase) =
             (result.is_ok(), operation.has_topology(), operation.progress.phase);
@@ -108,7 +108,7 @@ impl Engine {
                 "Ignoring {} 'on' failure ({}{}) targeting {target} after successful 'off'",
                 device.unwrap_or_default(),
                 result.status_text(),
-                result.because()
+                result.reason_suffix()
             );
             self.log(Level::Warning, text);
             self.advance_in_level(now, id);
@@ -130,7 +130,7 @@ impl Engine {
     pub(in crate::engine) fn on_delegate_timeout(&mut self, now: Now, id: &Arc<str>) {
         let Some(operation) = self.operations.get_mut(id) else { return };
         let reason = "Peer did not return fence result within timeout";
-        operation.result = Verdict::failed(ExecStatus::Timeout, reason);
+        operation.result = ActionResult::failed(ExecStatus::Timeout, reason);
         operation.delay_s = operation.delay_s.min(0);
         let text = format!(
             "Peer's '{}' action targeting {} for client {} timed out | id={}",
@@ -155,7 +155,7 @@ impl Engine {
             operation.requester.label(),
             operation.short_id()
         );
-        operation.result = Verdict::failed(ExecStatus::Error, reason);
+        operation.result = ActionResult::failed(ExecStatus::Error, reason);
         operation.progress.awaited_delegate = None;
         self.log(Level::Notice, text);
         self.request_next_action(now, id, None);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ha_xml::NodeRef;
-use pcmk_proto::fencer::{Message, SERVICE, Verdict, options};
+use pcmk_proto::fencer::{ActionResult, Message, SERVICE, options};
 use pcmk_types::ExecStatus;
 use sansio::Now;
 use sansio::edge::Level;
@@ -11,7 +11,7 @@ use sansio::edge::Level;
 use super::{DEFAULT_TIMEOUT_S, Operation, Progress, State};
 use crate::engine::replies::Requester;
 use crate::engine::requests::RequestKind;
-use crate::engine::{Deed, Engine, Timer, duration_s, epoch_s, targeting, with_margin};
+use crate::engine::{Engine, EngineOutput, Timer, duration_s, epoch_s, targeting, with_margin};
 
 /// A merged operation waits for this many timeouts of the operation that it was merged with.
 const MERGE_TIMEOUT_FACTOR: i64 = 3;
@@ -34,13 +34,13 @@ impl Engine {
             None if is_from_peer => return None,
             None => self.new_operation_id().into(),
         };
-        let local_name = self.settings.own.clone();
+        let local_name = self.settings.node_name.clone();
         let mut operation = Operation::new(now, Arc::clone(&id), node, requester, &local_name);
         if let Some(origin) = node.attr("st_origin").filter(|_| is_from_peer) {
             operation.originator = origin.to_owned();
         }
-        if operation.requester.options & options::NUMBER != 0 {
-            operation.requester.options &= !options::NUMBER;
+        if operation.requester.options & options::TARGET_IS_NODE_ID != 0 {
+            operation.requester.options &= !options::TARGET_IS_NODE_ID;
             operation.target = operation.target.map(|target| self.resolve_target(&target, true));
         }
         operation.progress.expected_replies.clone_from(self.nodes.peers());
@@ -127,16 +127,17 @@ impl Engine {
         now: Now,
         requester: Requester,
         request: &Message,
-    ) -> Result<Arc<str>, Verdict> {
+    ) -> Result<Arc<str>, ActionResult> {
         debug_assert!(!self.config.awaits_topology(), "[FENCE-25] the topology must be known");
-        let node = request.with("st_target").ok_or_else(Verdict::incomplete)?;
+        let node = request.find_with_attr("st_target").ok_or_else(ActionResult::incomplete)?;
         if node.attr("st_device_action").is_none() {
-            return Err(Verdict::incomplete());
+            return Err(ActionResult::incomplete());
         }
         let relayed = RequestKind::of(&requester) == Some(RequestKind::Relay);
         let relay = requester.operation_id.clone().filter(|_| relayed);
-        let id =
-            self.record_operation(now, requester, node, false).ok_or_else(Verdict::incomplete)?;
+        let id = self
+            .record_operation(now, requester, node, false)
+            .ok_or_else(ActionResult::incomplete)?;
         let (timeout_s, delay_s) = (request.number("st_timeout"), request.number("st_delay"));
         let pid = self.settings.pid;
         if let Some(operation) = self.operations.get_mut(&id) {
@@ -179,7 +180,7 @@ impl Engine {
     /// operation sends no query.
     fn send_query(&mut self, now: Now, id: &Arc<str>) {
         if !self.select_first_level(id) {
-            let result = Verdict::failed(ExecStatus::Error, "All topology levels failed");
+            let result = ActionResult::failed(ExecStatus::Error, "All topology levels failed");
             return self.fail(now, id, result);
         }
         let Some(operation) = self.operations.get(id) else { return };
@@ -198,15 +199,15 @@ impl Engine {
         query.set("t", SERVICE).set("st_op", "st_query");
         query.set("st_callid", operation.requester.call_id.as_deref().unwrap_or("0"));
         query.set_number("st_callopt", operation.requester.options).set("st_remote_op", id);
-        query.set_some("st_target", operation.target.as_deref());
+        query.set_opt("st_target", operation.target.as_deref());
         query.set("st_device_action", &operation.action).set("st_origin", &operation.originator);
         query.set("st_clientid", &operation.requester.client_id);
-        query.set_some("st_clientname", operation.requester.client_name.as_deref());
+        query.set_opt("st_clientname", operation.requester.client_name.as_deref());
         query.set_number("st_timeout", operation.timeout_s);
-        query.set_some("st_remote_op_relay", operation.relay_id.as_deref());
+        query.set_opt("st_remote_op_relay", operation.relay_id.as_deref());
         let timeout_s = with_margin(operation.timeout_s);
         self.log(Level::Notice, text);
-        self.out.push(Deed::Send { to: None, text: query.text() });
+        self.out.push(EngineOutput::Send { to: None, text: query.to_xml() });
         self.timers.arm(Timer::Query(Arc::clone(id)), now.mono + duration_s(timeout_s));
     }
 }

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use agents::fence::DeviceSupport;
-use pcmk_proto::fencer::{Message, SERVICE, Verdict};
+use pcmk_proto::fencer::{ActionResult, Message, SERVICE};
 use pcmk_types::ExecStatus;
 use sansio::Now;
 use sansio::edge::Level;
 
 use super::{CapablePeer, Operation, Phase, State};
 use crate::engine::device::WATCHDOG;
-use crate::engine::{Deed, Engine, Timer, duration_s, with_margin};
+use crate::engine::{Engine, EngineOutput, Timer, duration_s, with_margin};
 
 /// The peers among which a delegate is sought, in order of preference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -158,7 +158,7 @@ impl Engine {
             self.timers
                 .arm(Timer::Delegate(Arc::clone(id)), now.mono + duration_s(reply_timeout_s));
         }
-        self.out.push(Deed::Send { to: Some(delegate), text: request });
+        self.out.push(EngineOutput::Send { to: Some(delegate), text: request });
     }
 
     /// Starts the timer for the whole operation, unless it is running.
@@ -243,11 +243,11 @@ impl Engine {
             // The attempts took longer than the request's timeout. Pacemaker reports that as a
             // timeout, and scripts test for its exit status.
             let reason = "All nodes failed, or are unable, to fence target";
-            Verdict::failed(ExecStatus::Timeout, reason)
+            ActionResult::failed(ExecStatus::Timeout, reason)
         } else if tried {
             operation.result.clone()
         } else {
-            Verdict::no_device()
+            ActionResult::no_device()
         };
         let text = format!("Couldn't find anyone to fence ({action}) {target}");
         self.log(Level::Notice, text);
@@ -263,13 +263,13 @@ fn fence_request(operation: &Operation, device: Option<&str>, timeout_s: i64) ->
     request
         .set_number("st_callopt", operation.requester.options)
         .set("st_remote_op", &operation.id);
-    request.set_some("st_target", operation.target.as_deref());
+    request.set_opt("st_target", operation.target.as_deref());
     request
         .set("st_device_action", operation.current_action())
         .set("st_origin", &operation.originator);
     request.set("st_clientid", &operation.requester.client_id);
-    request.set_some("st_clientname", operation.requester.client_name.as_deref());
+    request.set_opt("st_clientname", operation.requester.client_name.as_deref());
     request.set_number("st_timeout", timeout_s).set_number("st_delay", operation.delay_s);
-    request.set_some("st_device_id", device);
-    request.text()
+    request.set_opt("st_device_id", device);
+    request.to_xml()
 }

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use pcmk_proto::fencer::{AGE, Message, Verdict};
+use pcmk_proto::fencer::{AGE, ActionResult, Message};
 use pcmk_types::ExecStatus;
 use pcmk_types::codes::ExitCode;
 use sansio::edge::Level;
@@ -11,8 +11,8 @@ use sansio::{Now, mutant};
 
 use super::{Operation, Phase, Progress, State};
 use crate::engine::device::{Device, runs_on_target_only};
-use crate::engine::replies::{Notice, Requester};
-use crate::engine::{Deed, Engine, Timer, targeting, timestamp};
+use crate::engine::replies::{NotificationKind, Requester};
+use crate::engine::{Engine, EngineOutput, Timer, targeting, timestamp};
 
 impl Engine {
     /// Completes an operation whose actions have succeeded. An unfencing still fails if it may have
@@ -25,7 +25,7 @@ impl Engine {
                 "Device '{device}' was not executed and may be required, because its agent's \
                  metadata could not be retrieved"
             );
-            return self.fail(now, id, Verdict::failed(ExecStatus::NoFenceDevice, reason));
+            return self.fail(now, id, ActionResult::failed(ExecStatus::NoFenceDevice, reason));
         }
         match self.operations.get(id).and_then(|operation| self.missed_required_device(operation)) {
             Some(device) => {
@@ -33,9 +33,9 @@ impl Engine {
                     "Required device '{device}' was not executed, and only the target can \
                      execute it"
                 );
-                self.fail(now, id, Verdict::failed(ExecStatus::NoFenceDevice, reason));
+                self.fail(now, id, ActionResult::failed(ExecStatus::NoFenceDevice, reason));
             }
-            None => self.conclude(now, id, State::Done, Verdict::ok()),
+            None => self.conclude(now, id, State::Done, ActionResult::ok()),
         }
     }
 
@@ -77,13 +77,13 @@ impl Engine {
         self.devices.values().find(is_unknown).map(|device| device.def.id.as_str())
     }
 
-    pub(super) fn fail(&mut self, now: Now, id: &Arc<str>, result: Verdict) {
+    pub(super) fn fail(&mut self, now: Now, id: &Arc<str>, result: ActionResult) {
         self.conclude(now, id, State::Failed, result);
     }
 
     /// Records an operation's final result and broadcasts it. Local clients are notified only when
     /// the broadcast is delivered, so that all nodes see results in the same order.
-    fn conclude(&mut self, now: Now, id: &Arc<str>, state: State, result: Verdict) {
+    fn conclude(&mut self, now: Now, id: &Arc<str>, state: State, result: ActionResult) {
         debug_assert!(state.is_complete());
         debug_assert_eq!(state == State::Done, result.is_ok(), "peers see only the result");
         self.cancel_timers(id);
@@ -119,12 +119,12 @@ impl Engine {
         let mut message = Message::new("st-reply");
         message.set("t", "st_notify").set("subt", "broadcast").set("st_op", "st_notify");
         message.set_number("count", self.broadcast_count);
-        message.set_some("st_remote_op_relay", operation.relay_id.as_deref());
-        let wrapper = message.add(message.root(), "st_calldata");
-        let node = message.add(wrapper, Notice::Fence.name());
+        message.set_opt("st_remote_op_relay", operation.relay_id.as_deref());
+        let wrapper = message.add_element(message.root(), "st_calldata");
+        let node = message.add_element(wrapper, NotificationKind::Fence.name());
         operation.write_attributes(&mut message, node);
         operation.result.write(&mut message, node);
-        self.out.push(Deed::Send { to, text: message.text() });
+        self.out.push(EngineOutput::Send { to, text: message.to_xml() });
     }
 
     /// Handles the final result that an operation's originator has sent, or the delegate that has
@@ -134,7 +134,7 @@ impl Engine {
         now: Now,
         from: &str,
         id: &str,
-        result: Verdict,
+        result: ActionResult,
         message: &Message,
     ) {
         // A target that has relayed its request may have missed the query of the peer's operation.
@@ -153,7 +153,7 @@ impl Engine {
             Some(operation) => Some(Arc::clone(&operation.id)),
             // An unknown operation is recorded only if it succeeded.
             None if !result.is_ok() => None,
-            None => message.with("st_target").and_then(|node| {
+            None => message.find_with_attr("st_target").and_then(|node| {
                 self.record_operation(now, Requester::from_request(node), node, true)
             }),
         };
@@ -169,13 +169,14 @@ impl Engine {
         now: Now,
         from: &str,
         id: &Arc<str>,
-        result: Verdict,
+        result: ActionResult,
         message: &Message,
     ) {
         self.cancel_timers(id);
         self.note_unfencing(id);
-        let delegate = message.with("st_delegate").and_then(|node| node.attr("st_delegate"));
-        let local_name = self.settings.own.clone();
+        let delegate =
+            message.find_with_attr("st_delegate").and_then(|node| node.attr("st_delegate"));
+        let local_name = self.settings.node_name.clone();
         let Some(operation) = self.operations.get_mut(id) else { return };
         if operation.is_reported {
             let text = format!(
@@ -195,7 +196,8 @@ impl Engine {
         }
         operation.state = if result.is_ok() { State::Done } else { State::Failed };
         operation.result = result;
-        operation.age_ms = message.with(AGE).and_then(|node| node.attr(AGE)?.parse().ok());
+        operation.age_ms =
+            message.find_with_attr(AGE).and_then(|node| node.attr(AGE)?.parse().ok());
         operation.completed_at = timestamp(now);
         operation.progress = Progress::default();
         let is_error =
@@ -253,21 +255,21 @@ impl Engine {
             if merged { " (merged)" } else { "" },
             ExitCode(result.exit).text(),
             result.status_text(),
-            result.because(),
+            result.reason_suffix(),
             operation.short_id()
         );
         self.log(level, text);
         let mut reply = operation.requester.reply(result);
-        reply.set_some("st_delegate", operation.delegate.as_deref());
-        let wrapper = reply.add(reply.root(), "st_calldata");
-        let node = reply.add(wrapper, Notice::Fence.name());
+        reply.set_opt("st_delegate", operation.delegate.as_deref());
+        let wrapper = reply.add_element(reply.root(), "st_calldata");
+        let node = reply.add_element(wrapper, NotificationKind::Fence.name());
         operation.write_attributes(&mut reply, node);
         let requester = Requester { peer: None, ..operation.requester.clone() };
         // Reply only to a local client. A client on another node gets the reply from its own
         // fencer.
         self.send_reply(&requester, &reply);
         let payload = |message: &mut Message, node| operation.write_attributes(message, node);
-        self.notify(Notice::Fence, result, Some(&payload));
+        self.notify(NotificationKind::Fence, result, Some(&payload));
         self.notify_history();
     }
 
@@ -291,7 +293,7 @@ impl Engine {
         }
         let reason = "Fencing did not complete within a total timeout based on the configured timeout \
                       and retries for any devices attempted";
-        self.fail(now, id, Verdict::failed(ExecStatus::Timeout, reason));
+        self.fail(now, id, ActionResult::failed(ExecStatus::Timeout, reason));
     }
 
     /// [FENCE-6] Handles a manual confirmation that a node is fenced (`stonith_admin --confirm`).
@@ -305,20 +307,21 @@ impl Engine {
         requester: Requester,
         privileged: bool,
         request: &Message,
-    ) -> Result<(), Verdict> {
-        let node = request.with("st_target").ok_or_else(Verdict::incomplete)?;
+    ) -> Result<(), ActionResult> {
+        let node = request.find_with_attr("st_target").ok_or_else(ActionResult::incomplete)?;
         let is_allowed = privileged
             || mutant::active("FENCE-6/remove")
             || (mutant::active("FENCE-6/weaken") && requester.client_name.is_some());
         if !is_allowed {
             let reason = "Only root and hacluster may confirm that a node is fenced";
-            return Err(Verdict::invalid(ExitCode::INSUFFICIENT_PRIV, reason));
+            return Err(ActionResult::invalid(ExitCode::INSUFFICIENT_PRIV, reason));
         }
         let target = node.attr("st_target").unwrap_or_default();
         let text = format!("Received manual confirmation that {target} has been fenced");
         self.log(Level::Notice, text);
-        let id =
-            self.record_operation(now, requester, node, false).ok_or_else(Verdict::incomplete)?;
+        let id = self
+            .record_operation(now, requester, node, false)
+            .ok_or_else(ActionResult::incomplete)?;
         if let Some(operation) = self.operations.get_mut(&id) {
             operation.is_coordinated_here = true;
             operation.delegate = Some("a human".into());
@@ -346,7 +349,7 @@ impl Operation {
             (AGE, age_ms.as_deref()),
         ] {
             if let Some(value) = value {
-                message.set_of(node, name, value);
+                message.set_on(node, name, value);
             }
         }
     }
@@ -362,10 +365,10 @@ impl Operation {
 fn may_report_final_result(
     from: &str,
     known: Option<&Operation>,
-    result: &Verdict,
+    result: &ActionResult,
     message: &Message,
 ) -> bool {
-    let attr = |name: &str| message.with(name).and_then(|node| node.attr(name));
+    let attr = |name: &str| message.find_with_attr(name).and_then(|node| node.attr(name));
     let is_sender = |name: Option<&str>| name.is_some_and(|name| name.eq_ignore_ascii_case(from));
     if mutant::active("FENCE-9/remove") {
         return true;

@@ -31,7 +31,7 @@ use std::sync::Arc;
 
 use agents::fence::DeviceSupport;
 use ha_xml::NodeRef;
-use pcmk_proto::fencer::{Verdict, integer};
+use pcmk_proto::fencer::{ActionResult, parse_int};
 use pcmk_types::ExecStatus;
 use sansio::{Mono, Now};
 
@@ -189,7 +189,7 @@ pub(super) struct Operation {
     /// The node that executed the action, or "a human" after a manual confirmation.
     pub(super) delegate: Option<String>,
     pub(super) requester: Requester,
-    pub(super) result: Verdict,
+    pub(super) result: ActionResult,
     /// On a target that was asked to fence itself: the peer to which it relayed the request.
     relayed_to: Option<String>,
     /// On the peer that received a relayed request: the ID of the target's own record of it.
@@ -220,7 +220,7 @@ impl Operation {
     ) -> Self {
         let attr = |name: &str| node.attr(name).map(str::to_owned);
         let timeout_s =
-            node.attr("st_timeout").and_then(integer).filter(|timeout_s| *timeout_s > 0);
+            node.attr("st_timeout").and_then(parse_int).filter(|timeout_s| *timeout_s > 0);
         Self {
             id,
             target: attr("st_target"),
@@ -234,7 +234,7 @@ impl Operation {
             originator: originator.to_owned(),
             delegate: attr("st_delegate"),
             requester,
-            result: Verdict::failed(ExecStatus::Error, "The operation is pending"),
+            result: ActionResult::failed(ExecStatus::Error, "The operation is pending"),
             relayed_to: None,
             relay_id: None,
             is_reported: false,
@@ -255,12 +255,12 @@ impl Operation {
         let id: Arc<str> = attr("st_remote_op")?.into();
         let requester = Requester { client_name: attr("st_clientname"), ..Requester::default() };
         let origin = attr("st_origin").unwrap_or_default();
-        let state = node.attr("st_state").and_then(integer).unwrap_or(State::Failed as i32);
+        let state = node.attr("st_state").and_then(parse_int).unwrap_or(State::Failed as i32);
         let state = State::from_number(state);
         let mut operation = Self::new(Now::default(), id, node, requester, &origin);
         operation.completed_at = (number("st_date"), number("st_date_nsec"));
         (operation.state, operation.is_reported) = (state, state.is_complete());
-        operation.result = Verdict::read_of_history(node);
+        operation.result = ActionResult::read_history_entry(node);
         Some(operation)
     }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use pcmk_proto::fencer::Verdict;
+use pcmk_proto::fencer::ActionResult;
 use pcmk_types::ExecStatus;
 use sansio::Now;
 use sansio::edge::Level;
@@ -21,7 +21,7 @@ impl Engine {
         };
         for id in self.operation_ids(was_relayed) {
             let reason = format!("{name} left the cluster while handling the forwarded request");
-            self.fail(now, &id, Verdict::failed(ExecStatus::Error, reason));
+            self.fail(now, &id, ActionResult::failed(ExecStatus::Error, reason));
         }
 
         let was_delegated = |operation: &Operation| {

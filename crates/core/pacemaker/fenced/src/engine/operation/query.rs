@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use agents::fence::DeviceSupport;
 use ha_xml::NodeRef;
-use pcmk_proto::fencer::{Message, Verdict, integer};
+use pcmk_proto::fencer::{ActionResult, Message, parse_int};
 use pcmk_types::ExecStatus;
 use pcmk_types::boolean::is_true;
 use sansio::Now;
@@ -33,10 +33,10 @@ impl CapablePeer {
         for node in list.elements().take(MAX_DEVICES) {
             let Some(id) = node.attr("id") else { continue };
             let mut offer = DeviceOffer {
-                verified: node.attr("st_monitor_verified").and_then(integer).unwrap_or(0) != 0,
+                verified: node.attr("st_monitor_verified").and_then(parse_int).unwrap_or(0) != 0,
                 support: node
                     .attr("st_device_support_flags")
-                    .and_then(integer)
+                    .and_then(parse_int)
                     .map_or(LEGACY_SUPPORT, |bits| {
                         DeviceSupport::from_bits_retain(bits.cast_unsigned())
                     }),
@@ -95,7 +95,7 @@ impl DeviceOffer {
         required_devices: &mut Vec<String>,
     ) {
         let number =
-            |name: &str| node.attr(name).and_then(integer).map_or(0, |n| i64::from(n.max(0)));
+            |name: &str| node.attr(name).and_then(parse_int).map_or(0, |n| i64::from(n.max(0)));
         let phase_index = phase.index();
         self.timeout_s[phase_index] = number("st_action_timeout");
         self.delay_max_s[phase_index] = number("st_delay_max");
@@ -111,11 +111,12 @@ impl DeviceOffer {
 impl Engine {
     /// Records the devices that a peer offers for an operation.
     pub(in crate::engine) fn on_query_reply(&mut self, now: Now, from: &str, message: &Message) {
-        let Some(id) = message.with("st_remote_op").and_then(|node| node.attr("st_remote_op"))
+        let Some(id) =
+            message.find_with_attr("st_remote_op").and_then(|node| node.attr("st_remote_op"))
         else {
             return self.log(Level::Error, format!("Query reply from {from} has no operation ID"));
         };
-        let Some(list) = message.with("st-available-devices") else {
+        let Some(list) = message.find_with_attr("st-available-devices") else {
             return self.log(Level::Error, format!("Query reply from {from} has no device list"));
         };
         let Some(operation) =
@@ -240,7 +241,7 @@ impl Engine {
             && !self.can_use_watchdog(operation, operation.progress.current_device())
         {
             let reason = "No capable peers replied to device query within timeout";
-            let result = Verdict::failed(ExecStatus::Timeout, reason);
+            let result = ActionResult::failed(ExecStatus::Timeout, reason);
             return self.fail(now, id, result);
         }
         if operation.is_unfencing() && !operation.has_topology() {

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use pcmk_proto::fencer::Verdict;
+use pcmk_proto::fencer::ActionResult;
 use pcmk_types::ExecStatus;
 use sansio::edge::Level;
 use sansio::{Now, mutant};
@@ -73,7 +73,7 @@ impl Engine {
             None
         };
         if let Some(reason) = obstacle {
-            let result = Verdict::failed(ExecStatus::Error, reason);
+            let result = ActionResult::failed(ExecStatus::Error, reason);
             if operation.has_topology() && self.next_level(id) {
                 return self.request_next_action(now, id, None);
             }

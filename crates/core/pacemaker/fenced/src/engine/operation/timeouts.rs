@@ -9,7 +9,7 @@ use pcmk_proto::fencer::{Message, SERVICE, options};
 
 use super::{CapablePeer, Operation};
 use crate::engine::device::{WATCHDOG, is_fencing};
-use crate::engine::{Deed, Engine};
+use crate::engine::{Engine, EngineOutput};
 
 impl Engine {
     /// Whether the target's watchdog can perform the current action. `device` must be the watchdog
@@ -140,7 +140,7 @@ impl Engine {
                 update.set("t", SERVICE).set("st_op", "st_timeout_update");
                 update.set("st_callid", &call).set("st_callopt", "0").set("st_remote_op", id);
                 update.set("st_clientid", &client).set_number("st_timeout", total_s);
-                self.out.push(Deed::Send { to: Some(node), text: update.text() });
+                self.out.push(EngineOutput::Send { to: Some(node), text: update.to_xml() });
             }
         }
         for duplicate in duplicates {
@@ -156,7 +156,7 @@ impl Engine {
         let mut update = Message::new("st-async-timeout-value");
         update.set("t", "st-async-timeout-value").set("st_callid", call);
         update.set_number("st_timeout", total_s);
-        let (client, text) = (client.to_owned(), update.text());
-        self.out.push(Deed::Answer { client, sync: false, text });
+        let (client, text) = (client.to_owned(), update.to_xml());
+        self.out.push(EngineOutput::Reply { client, sync: false, text });
     }
 }

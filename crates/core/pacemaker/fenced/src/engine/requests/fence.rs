@@ -1,6 +1,6 @@
 //! Handles fencing requests, in the roles of originator, relaying target and delegate.
 
-use pcmk_proto::fencer::{Message, Verdict, integer, options};
+use pcmk_proto::fencer::{ActionResult, Message, options, parse_int};
 use pcmk_types::codes::ExitCode;
 use sansio::Now;
 use sansio::edge::Level as LogLevel;
@@ -8,7 +8,7 @@ use sansio::edge::Level as LogLevel;
 use super::{Response, no_device, too_many};
 use crate::engine::replies::Requester;
 use crate::engine::search::{Search, SearchPurpose};
-use crate::engine::{Client, Deed, Engine, targeting};
+use crate::engine::{Client, Engine, EngineOutput, targeting};
 
 /// The limit of pending operations that this node coordinates.
 const MAX_OPERATIONS: usize = 1_000;
@@ -23,17 +23,17 @@ impl Engine {
         requester: &Requester,
         message: &Message,
     ) -> Response {
-        let Some(client) = client.filter(|_| !self.settings.alone) else {
+        let Some(client) = client.filter(|_| !self.settings.stand_alone) else {
             return self.execute_as_delegate(now, requester, message);
         };
-        if requester.options & options::CONFIRMED != 0 {
+        if requester.options & options::MANUAL_ACK != 0 {
             return match self.confirm_manually(now, requester.clone(), client.privileged, message) {
                 Ok(()) => Response::Deferred,
                 Err(result) => Response::Now(result),
             };
         }
-        let Some(node) = message.with("st_target") else {
-            return Response::Now(Verdict::incomplete());
+        let Some(node) = message.find_with_attr("st_target") else {
+            return Response::Now(ActionResult::incomplete());
         };
         let target = node.attr("st_target").unwrap_or_default();
         let action = node.attr("st_device_action").unwrap_or_default();
@@ -43,15 +43,16 @@ impl Engine {
                 printable(action),
                 printable(target)
             );
-            return Response::Now(Verdict::invalid(ExitCode::INVALID_PARAM, reason));
+            return Response::Now(ActionResult::invalid(ExitCode::INVALID_PARAM, reason));
         }
-        let target = self.resolve_target(target, requester.options & options::NUMBER != 0);
+        let target =
+            self.resolve_target(target, requester.options & options::TARGET_IS_NODE_ID != 0);
         let text =
             format!("Client {} wants to fence ({action}) {target} using any device", client.name);
         self.log(LogLevel::Notice, text);
-        let tolerance_s = node.attr("st_tolerance").and_then(integer).unwrap_or(0);
+        let tolerance_s = node.attr("st_tolerance").and_then(parse_int).unwrap_or(0);
         if self.was_fenced_recently(now, &target, action, tolerance_s.into()) {
-            return Response::Now(Verdict::ok());
+            return Response::Now(ActionResult::ok());
         }
         if self.is_local(&target)
             && let Some(receiver) =
@@ -72,20 +73,20 @@ impl Engine {
         receiver: &str,
     ) -> Response {
         self.log(LogLevel::Notice, format!("Forwarding self-fencing request to {receiver}"));
-        let Some(node) = message.with("st_target") else {
-            return Response::Now(Verdict::incomplete());
+        let Some(node) = message.find_with_attr("st_target") else {
+            return Response::Now(ActionResult::incomplete());
         };
         let Some(id) = self.record_operation(now, requester.clone(), node, false) else {
-            return Response::Now(Verdict::incomplete());
+            return Response::Now(ActionResult::incomplete());
         };
         if let Some(operation) = self.operations.get_mut(&id) {
             operation.set_relayed_to(receiver);
         }
         let mut relay = message.clone();
         relay.set("st_op", "st_relay").set("st_clientid", &requester.client_id);
-        relay.set_some("st_clientname", requester.client_name.as_deref());
-        relay.set_some("st_clientnode", requester.client_node.as_deref()).set("st_remote_op", &id);
-        self.out.push(Deed::Send { to: Some(receiver.to_owned()), text: relay.text() });
+        relay.set_opt("st_clientname", requester.client_name.as_deref());
+        relay.set_opt("st_clientnode", requester.client_node.as_deref()).set("st_remote_op", &id);
+        self.out.push(EngineOutput::Send { to: Some(receiver.to_owned()), text: relay.to_xml() });
         Response::Deferred
     }
 
@@ -96,7 +97,7 @@ impl Engine {
         requester: Requester,
         message: &Message,
     ) -> Response {
-        let node = message.with("st_target");
+        let node = message.find_with_attr("st_target");
         let attr = |name: &str| node.and_then(|node| node.attr(name)).unwrap_or_default();
         let text = format!(
             "Received forwarded fencing request from peer {} to fence ({}) peer {}",
@@ -134,17 +135,18 @@ impl Engine {
         requester: &Requester,
         message: &Message,
     ) -> Response {
-        let Some(node) = message.with("st_target") else {
-            return Response::Now(Verdict::incomplete());
+        let Some(node) = message.find_with_attr("st_target") else {
+            return Response::Now(ActionResult::incomplete());
         };
         let target = node.attr("st_target").unwrap_or_default();
-        let target = self.resolve_target(target, requester.options & options::NUMBER != 0);
+        let target =
+            self.resolve_target(target, requester.options & options::TARGET_IS_NODE_ID != 0);
         if target.is_empty() {
             return Response::Now(no_device("No device configured for target ''"));
         }
         let Some(action) = node.attr("st_device_action").filter(|_| is_valid_target(&target))
         else {
-            return Response::Now(Verdict::incomplete());
+            return Response::Now(ActionResult::incomplete());
         };
         let device = node.attr("st_device_id");
         if let Some(device) = device.filter(|device| !self.devices.contains_key(*device)) {

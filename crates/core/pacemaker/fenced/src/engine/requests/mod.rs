@@ -4,7 +4,7 @@
 mod fence;
 mod registration;
 
-use pcmk_proto::fencer::{Message, Verdict, WatchdogReport, options};
+use pcmk_proto::fencer::{ActionResult, Message, WatchdogReport, options};
 use pcmk_types::ExecStatus;
 use pcmk_types::codes::ExitCode;
 use sansio::edge::Level as LogLevel;
@@ -54,7 +54,7 @@ impl RequestKind {
 /// The immediate outcome of handling a request.
 enum Response {
     /// Reply with this result.
-    Now(Verdict),
+    Now(ActionResult),
     /// Reply with success and this payload.
     Data(Message),
     /// The reply is sent when the command, search or operation completes.
@@ -71,11 +71,11 @@ impl Engine {
             // A client's identity comes from its connection, whatever its message states.
             requester.client_id.clone_from(&client.id);
             requester.client_name = Some(client.name.clone());
-            requester.client_node = Some(self.settings.own.clone());
+            requester.client_node = Some(self.settings.node_name.clone());
             requester.peer = None;
         }
         // [FENCE-32] The controller attaches its watchdog report to a request.
-        let report = message.with("st_device_id").and_then(WatchdogReport::read);
+        let report = message.find_with_attr("st_device_id").and_then(WatchdogReport::read);
         if let Some(report) = report.filter(|_| client.is_some_and(|client| client.privileged)) {
             self.on_local_watchdog_report(report);
         }
@@ -83,9 +83,9 @@ impl Engine {
             Response::Deferred | Response::None => {}
             Response::Now(result) => self.send_reply(&requester, &requester.reply(&result)),
             Response::Data(data) => {
-                let mut reply = requester.reply(&Verdict::ok());
-                let wrapper = reply.add(reply.root(), "st_calldata");
-                reply.copy(wrapper, data.node(data.root()));
+                let mut reply = requester.reply(&ActionResult::ok());
+                let wrapper = reply.add_element(reply.root(), "st_calldata");
+                reply.append_copy(wrapper, data.node(data.root()));
                 self.send_reply(&requester, &reply);
             }
         }
@@ -110,7 +110,7 @@ impl Engine {
                 match self.on_history_request(now, from, message, requester.options) {
                     Some(history) => Response::Data(history),
                     None if requester.options & options::NO_REPLY != 0 => Response::None,
-                    None => Response::Now(Verdict::ok()),
+                    None => Response::Now(ActionResult::ok()),
                 }
             }
             Some(RequestKind::Registration(request)) => {
@@ -129,7 +129,7 @@ impl Engine {
                 let text = format!("Unknown request '{op}' from {}", requester.label());
                 self.log(LogLevel::Error, text);
                 let reason = format!("Unknown IPC request type '{op}' (bug?)");
-                Response::Now(Verdict::invalid(ExitCode::PROTOCOL, reason))
+                Response::Now(ActionResult::invalid(ExitCode::PROTOCOL, reason))
             }
         }
     }
@@ -142,21 +142,22 @@ impl Engine {
         requester: &Requester,
         message: &Message,
     ) -> Response {
-        let device = message.with("st_device_id").and_then(|node| node.attr("st_device_id"));
-        let node = message.with("st_device_action");
+        let device =
+            message.find_with_attr("st_device_id").and_then(|node| node.attr("st_device_id"));
+        let node = message.find_with_attr("st_device_action");
         let action = node.and_then(|node| node.attr("st_device_action"));
         let (Some(id), Some(action)) = (device, action) else {
-            return Response::Now(Verdict::incomplete());
+            return Response::Now(ActionResult::incomplete());
         };
         if id == WATCHDOG {
             match action {
                 _ if !self.watchdog.is_enabled() => {
                     return Response::Now(no_device("Watchdog fence device not configured"));
                 }
-                "monitor" => return Response::Now(Verdict::ok()),
+                "monitor" => return Response::Now(ActionResult::ok()),
                 "list" => {
                     let lines = self.watchdog.host_list().iter().map(|node| format!("{node}\n"));
-                    let mut result = Verdict::ok();
+                    let mut result = ActionResult::ok();
                     result.output = Some(lines.collect());
                     return Response::Now(result);
                 }
@@ -198,7 +199,7 @@ impl Engine {
     /// Handles `st_query`, with which an originator or a tool asks for the local devices that can
     /// execute an action.
     fn on_query_request(&mut self, now: Now, requester: &Requester, message: &Message) -> Response {
-        let node = message.with("st_device_action");
+        let node = message.find_with_attr("st_device_action");
         if requester.peer.is_some() {
             self.record_queried_operation(now, requester, message);
         }
@@ -207,8 +208,9 @@ impl Engine {
         if attr("st_device_id").is_some_and(|id| id.eq_ignore_ascii_case("manual_ack")) {
             return Response::None;
         }
-        let target = attr("st_target")
-            .map(|target| self.resolve_target(target, requester.options & options::NUMBER != 0));
+        let target = attr("st_target").map(|target| {
+            self.resolve_target(target, requester.options & options::TARGET_IS_NODE_ID != 0)
+        });
         if self.searches.len() >= MAX_SEARCHES {
             return Response::Now(too_many("device queries"));
         }
@@ -231,7 +233,7 @@ impl Engine {
         let has_room = self.has_history_room(requester.peer.as_deref());
         let relay = relay.filter(|relay| self.may_replace_relayed(relay, has_room));
         let relayed = relay.and_then(|relay| self.operations.remove(relay));
-        if let Some(node) = message.with("st_target").filter(|_| has_room) {
+        if let Some(node) = message.find_with_attr("st_target").filter(|_| has_room) {
             let id = self.record_operation(now, requester.clone(), node, true);
             let operation = id.and_then(|id| self.operations.get_mut(&id));
             if let Some((operation, relayed)) = operation.zip(relayed) {
@@ -254,11 +256,11 @@ impl Engine {
     }
 }
 
-fn too_many(what: &str) -> Verdict {
+fn too_many(what: &str) -> ActionResult {
     let reason = format!("Too many {what} are pending on this node");
-    Verdict::failed(ExecStatus::Error, reason)
+    ActionResult::failed(ExecStatus::Error, reason)
 }
 
-fn no_device(reason: &str) -> Verdict {
-    Verdict::failed(ExecStatus::NoFenceDevice, reason)
+fn no_device(reason: &str) -> ActionResult {
+    ActionResult::failed(ExecStatus::NoFenceDevice, reason)
 }

@@ -1,15 +1,15 @@
 //! Handles the requests that add or remove a fence device or a topology level (FENCE-11).
 
-use agents::fence::{Definition, Parameters};
-use pcmk_proto::fencer::{Message, Verdict};
+use agents::fence::{DeviceDefinition, Parameters};
+use pcmk_proto::fencer::{ActionResult, Message};
 use pcmk_types::codes::ExitCode;
 use sansio::Now;
 use sansio::edge::Level as LogLevel;
 
 use super::no_device;
 use crate::engine::device::Registrant;
-use crate::engine::replies::Notice;
-use crate::engine::topology::{Level, Whom};
+use crate::engine::replies::NotificationKind;
+use crate::engine::topology::{LevelTarget, TopologyLevel};
 use crate::engine::{Client, Engine};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,12 +22,12 @@ pub(in crate::engine) enum Registration {
 
 impl Registration {
     /// The notification that the request causes. It has the same name as the request.
-    fn notification(self) -> Notice {
+    fn notification(self) -> NotificationKind {
         match self {
-            Self::AddDevice => Notice::DeviceAdded,
-            Self::RemoveDevice => Notice::DeviceRemoved,
-            Self::AddLevel => Notice::LevelAdded,
-            Self::RemoveLevel => Notice::LevelRemoved,
+            Self::AddDevice => NotificationKind::DeviceAdded,
+            Self::RemoveDevice => NotificationKind::DeviceRemoved,
+            Self::AddLevel => NotificationKind::LevelAdded,
+            Self::RemoveLevel => NotificationKind::LevelRemoved,
         }
     }
 }
@@ -41,18 +41,18 @@ impl Engine {
         client: Option<&Client>,
         request: Registration,
         message: &Message,
-    ) -> Verdict {
-        let mut level = message.element("fencing-level").map(Level::read);
+    ) -> ActionResult {
+        let mut level = message.find_element("fencing-level").map(TopologyLevel::read);
         if let Some(level) = &mut level
-            && self.settings.alone
+            && self.settings.stand_alone
         {
             // Without a CIB there are no node attributes, so such a target is invalid.
-            level.whom.take_if(|target| matches!(target, Whom::Attribute(..)));
+            level.target.take_if(|target| matches!(target, LevelTarget::Attribute(..)));
         }
-        let device = message.element("st_device_id");
+        let device = message.find_element("st_device_id");
         let subject = match request {
             Registration::AddLevel | Registration::RemoveLevel => {
-                level.as_ref().map_or("missing".into(), Level::label)
+                level.as_ref().map_or("missing".into(), TopologyLevel::label)
             }
             Registration::AddDevice | Registration::RemoveDevice => {
                 device.and_then(|node| node.attr("id")).unwrap_or_default().to_owned()
@@ -73,15 +73,19 @@ impl Engine {
             (Registration::AddDevice, _, Some(node)) => self.register_for_client(now, node),
             (Registration::RemoveDevice, _, Some(_)) => {
                 self.unregister_device(now, &subject, Registrant::Client);
-                Verdict::ok()
+                ActionResult::ok()
             }
-            _ => Verdict::incomplete(),
+            _ => ActionResult::incomplete(),
         };
         self.notify_change(request.notification(), &result, &subject);
         result
     }
 
-    fn reject_unprivileged(&mut self, client: Option<&Client>, request: Registration) -> Verdict {
+    fn reject_unprivileged(
+        &mut self,
+        client: Option<&Client>,
+        request: Registration,
+    ) -> ActionResult {
         let op = request.notification().name();
         let text = match client {
             Some(Client { name, .. }) => {
@@ -97,13 +101,13 @@ impl Engine {
             Registration::RemoveLevel => ("delete", "level"),
         };
         let reason = format!("Unprivileged users must {verb} {noun} via CIB");
-        Verdict::invalid(ExitCode::INSUFFICIENT_PRIV, reason)
+        ActionResult::invalid(ExitCode::INSUFFICIENT_PRIV, reason)
     }
 
-    fn register_for_client(&mut self, now: Now, node: ha_xml::NodeRef<'_>) -> Verdict {
-        let Some(def) = parse_definition(node) else { return Verdict::incomplete() };
+    fn register_for_client(&mut self, now: Now, node: ha_xml::NodeRef<'_>) -> ActionResult {
+        let Some(def) = parse_definition(node) else { return ActionResult::incomplete() };
         match self.register_device(now, def, Registrant::Client) {
-            Ok(()) => Verdict::ok(),
+            Ok(()) => ActionResult::ok(),
             Err(error) => {
                 let reason = error.to_string();
                 self.log(LogLevel::Error, &*reason);
@@ -114,7 +118,7 @@ impl Engine {
 }
 
 /// Parses the device in a registration request. Returns `None` if it lacks an ID or an agent.
-fn parse_definition(node: ha_xml::NodeRef<'_>) -> Option<Definition> {
+fn parse_definition(node: ha_xml::NodeRef<'_>) -> Option<DeviceDefinition> {
     let mut params: Parameters = node
         .child("attributes")
         .into_iter()
@@ -127,12 +131,12 @@ fn parse_definition(node: ha_xml::NodeRef<'_>) -> Option<Definition> {
             params.insert(name.to_owned(), value.to_owned());
         }
     }
-    Some(Definition {
+    Some(DeviceDefinition {
         id: node.attr("id").filter(|id| !id.is_empty())?.to_owned(),
         agent: node.attr("agent").filter(|agent| !agent.is_empty())?.to_owned(),
         namespace: node.attr("namespace").map(str::to_owned),
         params,
-        unfences: node
+        provides_unfencing: node
             .attr("rsc_provides")
             .is_some_and(|value| value.eq_ignore_ascii_case("unfencing")),
     })

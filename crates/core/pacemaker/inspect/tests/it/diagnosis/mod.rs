@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 
 use ha_xml::Document;
 use inspect::diagnosis::{Cause, Diagnosis, Subject};
-use sched_model::View;
-use transition::Kind;
+use sched_model::UnpackOptions;
+use transition::ActionKind;
 
 /// The start of 2027, for the cases that have no date.
 const DEFAULT_DATE: i64 = 1_798_761_600;
@@ -25,13 +25,19 @@ fn golden_cases_end_in_a_cause() {
         let cib = Document::parse(&std::fs::read(&file).unwrap()).unwrap();
         let now =
             cib.root().attr("execution-date").map_or(DEFAULT_DATE, |date| date.parse().unwrap());
-        let view = View { now, patterns: Some(&sched_cases::Extended), ..View::default() };
+        let view = UnpackOptions {
+            now,
+            patterns: Some(&sched_cases::PosixMatcher),
+            ..UnpackOptions::default()
+        };
         let diagnosis = Diagnosis::new(&cib, view).unwrap();
         let case = file.file_stem().unwrap().display();
 
         let graph = diagnosis.plan().graph().synapses.iter().flat_map(|synapse| &synapse.actions);
-        let mut unexplained: BTreeSet<u32> =
-            graph.filter(|it| it.header.kind != Kind::Pseudo).map(|it| it.header.id).collect();
+        let mut unexplained: BTreeSet<u32> = graph
+            .filter(|it| it.header.kind != ActionKind::Pseudo)
+            .map(|it| it.header.id)
+            .collect();
         actions += unexplained.len();
         let mut subjects: BTreeSet<Subject> =
             diagnosis.primitives().map(Subject::Resource).collect();

@@ -19,18 +19,18 @@ fn recorded() -> Vec<(String, Node, u32, Vec<u8>)> {
 }
 
 /// The node that a recorded message is addressed to, or node 1 for a broadcast.
-fn receiver(bytes: &[u8]) -> Local<'static> {
-    if bytes[32] == 2 { Local { node: Node(2), name: "N2" } } else { N1 }
+fn receiver(bytes: &[u8]) -> LocalAddress<'static> {
+    if bytes[32] == 2 { LocalAddress { node: Node(2), name: "N2" } } else { N1 }
 }
 
-const N1: Local<'static> = Local { node: Node(1), name: "n1" };
+const N1: LocalAddress<'static> = LocalAddress { node: Node(1), name: "n1" };
 
 fn sample() -> Message {
     Message {
         number: 7,
-        from: Sender { kind: Kind::CIB, pid: 4711, name: "n2".into() },
+        from: Sender { kind: DaemonType::CIB, pid: 4711, name: "n2".into() },
         to: Destination::Node { node: 1, name: Some("n1".into()) },
-        kind: Kind::CIB,
+        kind: DaemonType::CIB,
         text: b"<ping/>".to_vec(),
     }
 }
@@ -47,7 +47,7 @@ fn recorded_messages_are_read_and_written_alike() {
         let local = receiver(&bytes);
         let read = Message::decode(&bytes, node, pid, local).expect("well formed");
         let read = read.expect("for us");
-        assert_eq!(read.from_kind, Kind::named(&group));
+        assert_eq!(read.from_kind, DaemonType::from_name(&group));
         assert!(read.text.starts_with(b"<") && read.text.ends_with(b">"));
         let to = match read.addressed {
             true => Destination::Node {
@@ -83,11 +83,11 @@ fn long_texts_are_compressed() {
 #[test]
 fn messages_for_others_are_dropped() {
     let bytes = encoded(&sample());
-    let n3 = Local { node: Node(3), name: "n1" };
+    let n3 = LocalAddress { node: Node(3), name: "n1" };
     assert_eq!(Message::decode(&bytes, Node(2), 1, n3), Ok(None));
-    let renamed = Local { node: Node(1), name: "other" };
+    let renamed = LocalAddress { node: Node(1), name: "other" };
     assert_eq!(Message::decode(&bytes, Node(2), 1, renamed), Ok(None));
-    let upper = Local { node: Node(1), name: "N1" };
+    let upper = LocalAddress { node: Node(1), name: "N1" };
     assert!(matches!(Message::decode(&bytes, Node(2), 1, upper), Ok(Some(_))));
     // Without a node ID, the name decides.
     let to = Destination::Node { node: 0, name: Some("n3".into()) };

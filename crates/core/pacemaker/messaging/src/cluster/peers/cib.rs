@@ -2,7 +2,7 @@
 
 use sansio::Now;
 
-use super::{MembershipState, Peer, PeerEvent, PeerKey, Peers, apply_state};
+use super::{MembershipState, Peer, PeerCache, PeerEvent, PeerKey, apply_state};
 
 /// A cluster node in the CIB's `nodes` section.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,19 +23,17 @@ pub struct RemoteNode {
 
 /// The result of a search through the whole cache.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Known=KnownNode"]
-pub enum Known {
+pub enum KnownNode {
     /// A cluster node or Pacemaker Remote node that has a cache entry.
     Peer(PeerKey),
     /// A node that appears only in the CIB's configuration.
     Configured(ConfiguredNode),
 }
 
-impl Peers {
+impl PeerCache {
     /// Returns the entry of a remote node, creating it with an unknown state if necessary. A
     /// cluster node entry that has this name but no ID was created by mistake, and is removed.
-    #[deprecated = "later:remote=get_or_insert_remote"]
-    pub fn remote(&mut self, name: &str) -> PeerKey {
+    pub fn get_or_insert_remote(&mut self, name: &str) -> PeerKey {
         let index = name.to_ascii_lowercase();
         if let Some((key, _)) = self.remotes.get(&index) {
             return *key;
@@ -73,8 +71,7 @@ impl Peers {
 
     /// Like [`PeerCache::set_remotes`], but without events. The CIB may be older than the latest
     /// announcement of a node's state, so its contents must not be reported as changes.
-    #[deprecated = "later:adopt_remotes=set_remotes_silently"]
-    pub fn adopt_remotes(&mut self, now: Now, nodes: &[RemoteNode]) {
+    pub fn set_remotes_silently(&mut self, now: Now, nodes: &[RemoteNode]) {
         let earlier = self.events.len();
         self.set_remotes(now, nodes);
         self.events.truncate(earlier);
@@ -111,7 +108,7 @@ impl Peers {
     pub fn set_remotes(&mut self, now: Now, nodes: &[RemoteNode]) {
         let mut listed = std::collections::BTreeSet::new();
         for node in nodes {
-            self.remote(&node.name);
+            self.get_or_insert_remote(&node.name);
             if listed.insert(node.name.to_ascii_lowercase())
                 && let Some(state) = node.state
             {
@@ -140,16 +137,20 @@ impl Peers {
 
     /// Searches for a node by ID (0 if unknown), name or both. It tries the remote nodes if
     /// `include_remote` is set, then the cluster nodes, and then the CIB's configuration.
-    #[deprecated = "later:known=find_known"]
-    pub fn known(&mut self, node: u32, name: Option<&str>, include_remote: bool) -> Option<Known> {
+    pub fn find_known(
+        &mut self,
+        node: u32,
+        name: Option<&str>,
+        include_remote: bool,
+    ) -> Option<KnownNode> {
         let by_name = name.and_then(|name| self.remotes.get(&name.to_ascii_lowercase()));
         if let Some((key, _)) = by_name.filter(|_| include_remote) {
-            return Some(Known::Peer(*key));
+            return Some(KnownNode::Peer(*key));
         }
         if let Some(key) = self.find(node, name) {
-            return Some(Known::Peer(key));
+            return Some(KnownNode::Peer(key));
         }
-        self.configured_node(node, name).cloned().map(Known::Configured)
+        self.configured_node(node, name).cloned().map(KnownNode::Configured)
     }
 
     /// If both an ID and a name are given, the result must match both. Where several nodes share
@@ -171,8 +172,7 @@ impl Peers {
     }
 
     /// Translates a node's ID in the CIB into its name.
-    #[deprecated = "later:name_of=name_for_uuid"]
-    pub fn name_of(&mut self, uuid: &str) -> Option<String> {
+    pub fn name_for_uuid(&mut self, uuid: &str) -> Option<String> {
         if self.remotes.contains_key(&uuid.to_ascii_lowercase()) {
             return Some(uuid.to_string());
         }

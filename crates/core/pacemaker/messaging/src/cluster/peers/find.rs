@@ -3,7 +3,7 @@
 use sansio::cluster::Node;
 use sansio::edge::Level;
 
-use super::{Peer, PeerEvent, PeerKey, Peers};
+use super::{Peer, PeerCache, PeerEvent, PeerKey};
 
 /// [MSG-7] A node's name according to Corosync's node list: `name`, or else `ring0_addr` unless
 /// that is an IP address.
@@ -21,14 +21,13 @@ fn is_ip_address(text: &str) -> bool {
     text.contains(':') || (first_three && last.is_some_and(|byte| byte.is_ascii_digit()))
 }
 
-impl Peers {
+impl PeerCache {
     /// Returns the entry of a cluster node by ID (0 if unknown), name or both, creating it if
     /// necessary. A missing name is taken from the node list.
     ///
     /// # Panics
     /// If neither an ID nor a name is given.
-    #[deprecated = "later:get=get_or_insert"]
-    pub fn get(&mut self, node: u32, name: Option<&str>) -> PeerKey {
+    pub fn get_or_insert(&mut self, node: u32, name: Option<&str>) -> PeerKey {
         let mut found = self.find(node, name);
         let unnamed = found.is_none_or(|key| self.entries[&key].name.is_none());
         let listed = match name {
@@ -54,7 +53,7 @@ impl Peers {
             self.log(Level::Notice, text);
             self.rename(key, name);
         }
-        self.get(node, name)
+        self.get_or_insert(node, name)
     }
 
     /// Fills in the ID and name if the entry lacks them.

@@ -4,7 +4,7 @@ use sansio::cluster::Node;
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
-use super::{MembershipState, PeerKey, Peers, Processes};
+use super::{MembershipState, PeerCache, PeerKey, Processes};
 
 /// A node that quorum reports as lost becomes a member if it stays in the process group for longer
 /// than this [MSG-9].
@@ -12,16 +12,14 @@ const MAX_LOST_IN_GROUP: std::time::Duration = std::time::Duration::from_secs(60
 
 /// A process in a CPG group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Member=GroupMember"]
-pub struct Member {
+pub struct GroupMember {
     pub node: Node,
     pub pid: u32,
 }
 
 /// Why a process joined or left a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Reason=ChangeReason"]
-pub enum Reason {
+pub enum ChangeReason {
     /// It called `cpg_join`.
     Join,
     /// It called `cpg_leave`.
@@ -36,7 +34,7 @@ pub enum Reason {
     Other(u32),
 }
 
-impl Reason {
+impl ChangeReason {
     /// Converts a `cpg_reason_t` value from `corosync/cpg.h`.
     pub fn from_number(number: u32) -> Self {
         match number {
@@ -64,34 +62,33 @@ impl Reason {
 
 /// A process that has joined or left the group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Leaving=MemberChange"]
-pub struct Leaving {
-    pub member: Member,
-    pub reason: Reason,
+pub struct MemberChange {
+    pub member: GroupMember,
+    pub reason: ChangeReason,
 }
 
-impl Peers {
+impl PeerCache {
     /// Applies a CPG membership change: first the processes that left, then all current members.
     ///
     /// [MSG-4] Returns false if the `local` process is not a member. It was evicted and must exit.
     pub fn group_changed(
         &mut self,
         now: Now,
-        local: Member,
-        members: &[Member],
-        left: &[Leaving],
-        joined: &[Leaving],
+        local: GroupMember,
+        members: &[GroupMember],
+        left: &[MemberChange],
+        joined: &[MemberChange],
     ) -> bool {
         for change in left {
             self.on_process_left(now, local, *change, members);
         }
-        for Leaving { member: Member { node, pid }, reason } in joined {
+        for MemberChange { member: GroupMember { node, pid }, reason } in joined {
             let text = format!("Group: node {} pid {pid} joined{}", node.0, reason.log_suffix());
             self.log(Level::Info, text);
         }
         let mut is_member = false;
         for member in members {
-            let key = self.get(member.node.0, None);
+            let key = self.get_or_insert(member.node.0, None);
             if member.node == local.node && member.pid != local.pid {
                 is_member |= mutant::active("MSG-4/weaken");
                 let text = format!("Group: detected duplicate local pid {}", member.pid);
@@ -106,8 +103,14 @@ impl Peers {
 
     /// [MSG-3] Marks a node's daemon as offline, unless another process of that node remains in the
     /// group. In that case, the one that left was a second instance that failed to start.
-    fn on_process_left(&mut self, now: Now, local: Member, change: Leaving, members: &[Member]) {
-        let Leaving { member: Member { node, pid }, reason } = change;
+    fn on_process_left(
+        &mut self,
+        now: Now,
+        local: GroupMember,
+        change: MemberChange,
+        members: &[GroupMember],
+    ) {
+        let MemberChange { member: GroupMember { node, pid }, reason } = change;
         let key = self.find(node.0, None);
         let remaining = members.iter().find(|member| member.node == node && key.is_some());
         let remaining = remaining.filter(|_| !mutant::active("MSG-3/remove"));
@@ -156,13 +159,12 @@ impl Peers {
 
     /// Applies a quorum notification for the ring with sequence number `ring_seq`. The listed nodes
     /// become members, and all others that have a state become lost.
-    #[deprecated = "later:view=apply_quorum_view"]
-    pub fn view(&mut self, now: Now, members: &[Node], ring_seq: u64) {
+    pub fn apply_quorum_view(&mut self, now: Now, members: &[Node], ring_seq: u64) {
         for peer in self.entries.values_mut() {
             peer.last_seen = 0;
         }
         for node in members {
-            let key = self.get(node.0, None);
+            let key = self.get_or_insert(node.0, None);
             self.set_state(now, key, MembershipState::Member, ring_seq);
         }
         let unseen = self.entries.iter().filter(|(_, peer)| peer.last_seen != ring_seq);

@@ -18,9 +18,9 @@ use sansio::cluster::Node;
 use sansio::edge::Level;
 use sansio::{Mono, Now, Wall};
 
-pub use cib::{ConfiguredNode, Known, RemoteNode};
+pub use cib::{ConfiguredNode, KnownNode, RemoteNode};
 pub use find::name_from_nodelist;
-pub use group::{Leaving, Member, Reason};
+pub use group::{ChangeReason, GroupMember, MemberChange};
 
 /// Identifies an entry of the cache. Keys are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -170,8 +170,7 @@ pub enum NodelistError {
 
 /// All nodes that a daemon knows.
 #[derive(Clone, Debug)]
-#[deprecated = "later:Peers=PeerCache"]
-pub struct Peers {
+pub struct PeerCache {
     /// The cluster nodes.
     entries: BTreeMap<PeerKey, Peer>,
     /// The Pacemaker Remote nodes, by lowercase name.
@@ -184,7 +183,7 @@ pub struct Peers {
     events: VecDeque<PeerEvent>,
 }
 
-impl Peers {
+impl PeerCache {
     /// Creates an empty cache. With `reaping`, a node in the process group is a member, and a lost
     /// node is removed. All daemons except the controller use that [MSG-9].
     pub fn new(reaping: bool) -> Self {
@@ -214,8 +213,7 @@ impl Peers {
     }
 
     /// The number of active nodes.
-    #[deprecated = "later:active=active_count"]
-    pub fn active(&self) -> usize {
+    pub fn active_count(&self) -> usize {
         self.entries.values().filter(|peer| peer.is_active()).count()
     }
 
@@ -235,7 +233,7 @@ impl Peers {
             }
             // A node keeps its name until it sends under the new one.
             let is_named = self.iter().any(|(_, it)| it.node == Some(*node) && it.name.is_some());
-            self.get(node.0, name.as_deref().filter(|_| !is_named));
+            self.get_or_insert(node.0, name.as_deref().filter(|_| !is_named));
         }
         Ok(())
     }

@@ -8,12 +8,12 @@ fn at(seconds: u64) -> Now {
     Now { mono: Mono(seconds * 1_000_000_000), ..NOW }
 }
 
-fn member(node: u32, pid: u32) -> Member {
-    Member { node: Node(node), pid }
+fn member(node: u32, pid: u32) -> GroupMember {
+    GroupMember { node: Node(node), pid }
 }
 
-fn left(node: u32, pid: u32, reason: Reason) -> Leaving {
-    Leaving { member: member(node, pid), reason }
+fn left(node: u32, pid: u32, reason: ChangeReason) -> MemberChange {
+    MemberChange { member: member(node, pid), reason }
 }
 
 fn list(nodes: &[(u32, &str)]) -> Vec<(Node, Option<String>)> {
@@ -21,7 +21,7 @@ fn list(nodes: &[(u32, &str)]) -> Vec<(Node, Option<String>)> {
 }
 
 /// Drains the events and describes each in one line.
-fn events(peers: &mut Peers) -> Vec<String> {
+fn events(peers: &mut PeerCache) -> Vec<String> {
     std::iter::from_fn(|| peers.poll_event())
         .filter_map(|event| match event {
             PeerEvent::Named { peer, .. } => Some(format!("named {}", peer.label())),
@@ -39,8 +39,8 @@ fn events(peers: &mut Peers) -> Vec<String> {
         .collect()
 }
 
-fn two_nodes(reaping: bool) -> Peers {
-    let mut peers = Peers::new(reaping);
+fn two_nodes(reaping: bool) -> PeerCache {
+    let mut peers = PeerCache::new(reaping);
     peers.load_nodelist(&list(&[(1, "n1"), (2, "n2")])).expect("unique names");
     assert_eq!(events(&mut peers), ["named n1", "named n2"]);
     peers
@@ -55,14 +55,14 @@ fn who_is_in_the_group_is_a_member_and_forgotten_when_it_leaves() {
         own,
         &[own, member(2, 20)],
         &[],
-        &[left(1, 10, Reason::Join)]
+        &[left(1, 10, ChangeReason::Join)]
     ));
     let expected = ["n1 processes 4000000", "n1 member", "n2 processes 4000000", "n2 member"];
     assert_eq!(events(&mut peers), expected);
-    assert_eq!(peers.active(), 2);
-    assert!(peers.group_changed(NOW, own, &[own], &[left(2, 20, Reason::NodeDown)], &[]));
+    assert_eq!(peers.active_count(), 2);
+    assert!(peers.group_changed(NOW, own, &[own], &[left(2, 20, ChangeReason::NodeDown)], &[]));
     assert_eq!(events(&mut peers), ["n2 processes 0", "n2 lost", "removed n2"]);
-    assert_eq!(peers.active(), 1);
+    assert_eq!(peers.active_count(), 1);
 }
 
 #[test]
@@ -72,10 +72,10 @@ fn a_second_process_of_a_node_does_not_take_the_first_along() {
     let all = [own, member(1, 11), peer, member(2, 21)];
     assert!(peers.group_changed(NOW, own, &all, &[], &[]));
     events(&mut peers);
-    let gone = [left(1, 11, Reason::ProcessDown), left(2, 21, Reason::ProcessDown)];
+    let gone = [left(1, 11, ChangeReason::ProcessDown), left(2, 21, ChangeReason::ProcessDown)];
     assert!(peers.group_changed(NOW, own, &[own, peer], &gone, &[]));
     assert_eq!(events(&mut peers), [""; 0]);
-    assert_eq!(peers.active(), 2);
+    assert_eq!(peers.active_count(), 2);
 }
 
 #[test]
@@ -93,9 +93,9 @@ fn quorum_decides_where_lost_nodes_are_kept() {
     let own = member(1, 10);
     assert!(peers.group_changed(NOW, own, &[own, member(2, 20)], &[], &[]));
     assert_eq!(events(&mut peers), ["n1 processes 4000000", "n2 processes 4000000"]);
-    peers.view(NOW, &[Node(1), Node(2)], 8);
+    peers.apply_quorum_view(NOW, &[Node(1), Node(2)], 8);
     assert_eq!(events(&mut peers), ["n1 member", "n2 member"]);
-    peers.view(NOW, &[Node(1)], 12);
+    peers.apply_quorum_view(NOW, &[Node(1)], 12);
     assert_eq!(events(&mut peers), ["n2 lost"]);
     let key = peers.find(2, None).expect("kept");
     assert!(!peers.peer(key).expect("kept").is_active());
@@ -110,7 +110,7 @@ fn quorum_decides_where_lost_nodes_are_kept() {
 #[test]
 fn a_node_that_was_never_seen_stays_unknown() {
     let mut peers = two_nodes(false);
-    peers.view(NOW, &[Node(1)], 4);
+    peers.apply_quorum_view(NOW, &[Node(1)], 4);
     assert_eq!(events(&mut peers), ["n1 member"]);
     let key = peers.find(2, None).expect("listed");
     assert_eq!(peers.peer(key).expect("listed").state, None);
@@ -118,7 +118,7 @@ fn a_node_that_was_never_seen_stays_unknown() {
 
 #[test]
 fn two_numbers_for_one_name_stop_the_start() {
-    let mut peers = Peers::new(false);
+    let mut peers = PeerCache::new(false);
     let refused = peers.load_nodelist(&list(&[(1, "n1"), (2, "N1")]));
     assert_eq!(
         refused.map_err(|error| error.to_string()),
@@ -128,19 +128,19 @@ fn two_numbers_for_one_name_stop_the_start() {
 
 #[test]
 fn a_name_alone_becomes_the_entry_of_its_node() {
-    let mut peers = Peers::new(true);
-    let by_name = peers.get(0, Some("n3"));
-    assert_eq!(peers.get(3, Some("N3")), by_name);
+    let mut peers = PeerCache::new(true);
+    let by_name = peers.get_or_insert(0, Some("n3"));
+    assert_eq!(peers.get_or_insert(3, Some("N3")), by_name);
     assert_eq!(peers.peer(by_name).expect("there").uuid.as_deref(), Some("3"));
     assert_eq!(events(&mut peers), ["named n3"]);
 }
 
 #[test]
 fn number_and_name_that_prove_to_be_one_node_are_merged() {
-    let mut peers = Peers::new(true);
-    let (by_node, by_name) = (peers.get(4, None), peers.get(0, Some("n4")));
+    let mut peers = PeerCache::new(true);
+    let (by_node, by_name) = (peers.get_or_insert(4, None), peers.get_or_insert(0, Some("n4")));
     assert_ne!(by_node, by_name);
-    assert_eq!(peers.get(4, Some("n4")), by_node);
+    assert_eq!(peers.get_or_insert(4, Some("n4")), by_node);
     assert_eq!(events(&mut peers), ["named n4", "removed n4", "named n4"]);
     assert_eq!(peers.iter().count(), 1);
 }
@@ -148,9 +148,9 @@ fn number_and_name_that_prove_to_be_one_node_are_merged() {
 #[test]
 fn a_renumbered_node_loses_its_old_entry() {
     let mut peers = two_nodes(false);
-    peers.view(NOW, &[Node(1)], 4);
+    peers.apply_quorum_view(NOW, &[Node(1)], 4);
     events(&mut peers);
-    let new = peers.get(5, Some("n2"));
+    let new = peers.get_or_insert(5, Some("n2"));
     let share = "crit Node 5 and 2 share the same name 'n2'";
     assert_eq!(events(&mut peers), [share, "named n2", "removed n2"]);
     assert_eq!(peers.find(0, Some("n2")), Some(new));
@@ -161,7 +161,7 @@ fn an_active_namesake_is_kept_and_the_number_decides() {
     let mut peers = two_nodes(true);
     assert!(peers.group_changed(NOW, member(1, 1), &[member(1, 1), member(2, 2)], &[], &[]));
     events(&mut peers);
-    let second = peers.get(5, Some("n2"));
+    let second = peers.get_or_insert(5, Some("n2"));
     let first = peers.find(2, None).expect("kept");
     assert_ne!(first, second);
     assert_eq!(peers.find(5, Some("n2")), Some(second));
@@ -170,7 +170,7 @@ fn an_active_namesake_is_kept_and_the_number_decides() {
 #[test]
 fn another_name_for_a_number_is_reported_and_not_taken_over() {
     let mut peers = two_nodes(true);
-    let key = peers.get(2, Some("x"));
+    let key = peers.get_or_insert(2, Some("x"));
     let text = "crit Node 'x' and 'n2' share the same cluster nodeid 2: assuming 'x' is correct";
     assert_eq!(events(&mut peers), [text]);
     assert_eq!(peers.peer(key).expect("there").name.as_deref(), Some("n2"));
@@ -180,7 +180,7 @@ fn another_name_for_a_number_is_reported_and_not_taken_over() {
 fn a_node_is_renamed_by_its_own_message_and_not_by_the_node_list() {
     let mut peers = two_nodes(true);
     let name =
-        |peers: &mut Peers| peers.find(2, None).and_then(|key| peers.peer(key)?.name.clone());
+        |peers: &mut PeerCache| peers.find(2, None).and_then(|key| peers.peer(key)?.name.clone());
     peers.load_nodelist(&[(Node(2), Some("m2".into()))]).expect("unique names");
     assert_eq!((name(&mut peers).as_deref(), events(&mut peers)), (Some("n2"), Vec::new()));
     peers.sender(2, Some("n1"));
@@ -204,8 +204,8 @@ fn names_come_from_the_node_list() {
 #[test]
 fn remote_nodes_follow_the_cib_and_are_never_active() {
     let remote = |name: &str, state| RemoteNode { name: name.into(), state };
-    let mut peers = Peers::new(true);
-    peers.get(0, Some("r1"));
+    let mut peers = PeerCache::new(true);
+    peers.get_or_insert(0, Some("r1"));
     events(&mut peers);
     peers.set_remotes(NOW, &[remote("r1", Some(MembershipState::Member)), remote("r2", None)]);
     assert_eq!(events(&mut peers), ["removed r1", "named r1", "r1 member", "named r2"]);
@@ -214,8 +214,8 @@ fn remote_nodes_follow_the_cib_and_are_never_active() {
         &[remote("R1", Some(MembershipState::Lost)), remote("r1", Some(MembershipState::Member))],
     );
     assert_eq!(events(&mut peers), ["r1 lost", "removed r2"]);
-    assert_eq!(peers.active(), 0);
-    assert_eq!(peers.name_of("r1").as_deref(), Some("r1"));
+    assert_eq!(peers.active_count(), 0);
+    assert_eq!(peers.name_for_uuid("r1").as_deref(), Some("r1"));
 }
 
 #[test]
@@ -223,13 +223,16 @@ fn nodes_of_the_configuration_are_found_when_they_agree() {
     let node = |uuid: &str, name: &str| ConfiguredNode { uuid: uuid.into(), name: name.into() };
     let mut peers = two_nodes(true);
     peers.set_configured(&[node("1", "n1"), node("7", "n7"), node("8", "n8")]);
-    assert!(matches!(peers.known(1, None, false), Some(Known::Peer(_))));
-    assert_eq!(peers.known(7, None, false), Some(Known::Configured(node("7", "n7"))));
-    assert_eq!(peers.known(0, Some("N8"), false), Some(Known::Configured(node("8", "n8"))));
-    assert_eq!(peers.known(7, Some("n8"), false), None);
-    assert_eq!(peers.known(7, Some("n9"), false), None);
-    assert_eq!(peers.name_of("2").as_deref(), Some("n2"));
-    assert_eq!(peers.name_of("nonsense"), None);
+    assert!(matches!(peers.find_known(1, None, false), Some(KnownNode::Peer(_))));
+    assert_eq!(peers.find_known(7, None, false), Some(KnownNode::Configured(node("7", "n7"))));
+    assert_eq!(
+        peers.find_known(0, Some("N8"), false),
+        Some(KnownNode::Configured(node("8", "n8")))
+    );
+    assert_eq!(peers.find_known(7, Some("n8"), false), None);
+    assert_eq!(peers.find_known(7, Some("n9"), false), None);
+    assert_eq!(peers.name_for_uuid("2").as_deref(), Some("n2"));
+    assert_eq!(peers.name_for_uuid("nonsense"), None);
 }
 
 /// The tests that must detect the mutants.

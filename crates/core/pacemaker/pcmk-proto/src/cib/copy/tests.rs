@@ -70,7 +70,7 @@ impl Harness {
     }
 
     fn input(&mut self, input: Input<()>) {
-        assert_eq!(self.copy.take(NOW, input), None);
+        assert_eq!(self.copy.try_handle(NOW, input), None);
         self.drain();
     }
 

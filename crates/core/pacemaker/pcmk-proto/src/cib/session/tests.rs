@@ -38,17 +38,17 @@ impl Manager {
             }
             Output::Close { conn, why } => format!("close {} {why}", conn.0),
             Output::Log { text, .. } => format!("log {text}"),
-            Output::Event(Event::Notice(notice)) => {
+            Output::Event(Event::Notification(notice)) => {
                 format!("notice {}", notice.root().attr("subt").unwrap_or("?"))
             }
-            Output::Event(Event::Answer { call, rc, .. }) => format!("answer {call} {rc}"),
+            Output::Event(Event::Reply { call, rc, .. }) => format!("answer {call} {rc}"),
             Output::Event(event) => format!("{event:?}"),
         };
         outputs.map(text).collect()
     }
 
     fn input(&mut self, now: Now, input: edge::Input<()>) {
-        assert!(self.session.take(now, input).is_none(), "it is the session's");
+        assert!(self.session.try_handle(now, input).is_none(), "it is the session's");
     }
 
     fn connected(&mut self, conn: u64) {
@@ -160,5 +160,5 @@ fn what_cannot_be_read_ends_the_connection() {
     assert_eq!(manager.outputs(), [format!("close 100 {why}"), event]);
     assert!(manager.session.poll_timeout().is_some(), "it is tried again");
     let unrelated = edge::Input::<()>::Blocked(Conn(3));
-    assert!(manager.session.take(at(0), unrelated).is_some());
+    assert!(manager.session.try_handle(at(0), unrelated).is_some());
 }

@@ -6,8 +6,8 @@ use ha_xml::NodeRef;
 use pcmk_types::Task;
 use pcmk_types::boolean::parse_boolean;
 use pcmk_types::score::INFINITY;
-use sched_model::report::Once;
-use sched_model::{Relation, Role, RscIdx, report};
+use sched_model::report::WarnOnce;
+use sched_model::{OrderingFlags, Role, RscIdx, report};
 
 use super::ConstraintUnpacker;
 use super::sets::{Operands, ResourceSet};
@@ -93,7 +93,7 @@ impl ConstraintUnpacker<'_> {
         const LOG_FUNCTION: &str = "unpack_simple_colocation";
         for name in ["rsc-instance", "with-rsc-instance"] {
             if xml.attr(name).is_some() {
-                self.cluster.reports.once(Once::ColocationInstance, LOG_FUNCTION, || {
+                self.cluster.reports.warn_once(WarnOnce::ColocationInstance, LOG_FUNCTION, || {
                     format!(
                         "Support for {name} is deprecated and will be removed in a future release"
                     )
@@ -102,12 +102,13 @@ impl ConstraintUnpacker<'_> {
         }
         let names = ("rsc", "rsc-instance");
         let Some(dependent) =
-            self.resolve_side(xml, LOG_FUNCTION, names, report::Kind::ConfigError)
+            self.resolve_side(xml, LOG_FUNCTION, names, report::ReportKind::ConfigError)
         else {
             return;
         };
         let names = ("with-rsc", "with-rsc-instance");
-        let Some(primary) = self.resolve_side(xml, LOG_FUNCTION, names, report::Kind::ConfigError)
+        let Some(primary) =
+            self.resolve_side(xml, LOG_FUNCTION, names, report::ReportKind::ConfigError)
         else {
             return;
         };
@@ -162,7 +163,7 @@ impl ConstraintUnpacker<'_> {
         let ordering = set.ordering.as_deref().unwrap_or("group");
         let with_previous = ordering.eq_ignore_ascii_case("group");
         if !with_previous {
-            self.cluster.reports.once(Once::SetOrdering, "unpack_colocation_set", || {
+            self.cluster.reports.warn_once(WarnOnce::SetOrdering, "unpack_colocation_set", || {
                 format!(
                     "Support for 'ordering' other than 'group' in resource_set (such as {}) is \
                      deprecated and will be removed in a future release",
@@ -301,7 +302,7 @@ impl ConstraintUnpacker<'_> {
         };
         for first_task in first_tasks {
             for then_task in then_tasks {
-                let relation = Relation::IF_REQUIRED_ON_SAME_NODE;
+                let relation = OrderingFlags::IF_REQUIRED_ON_SAME_NODE;
                 self.order_tasks(first, first_task.clone(), then, then_task.clone(), relation);
             }
         }
@@ -309,7 +310,7 @@ impl ConstraintUnpacker<'_> {
 
     /// Parses a role. `Started` restricts nothing, so it becomes `Role::Unknown`.
     fn colocation_role(&self, word: Option<&str>) -> Role {
-        match self.cluster.role_named(word) {
+        match self.cluster.parse_role(word) {
             Role::Started => Role::Unknown,
             role => role,
         }

@@ -3,11 +3,11 @@
 use ha_xml::NodeRef;
 use pcmk_types::boolean::is_true;
 use pcmk_types::score::{INFINITY, parse_score_with};
-use rules::Match;
-use sched_model::attributes::referenced;
-use sched_model::report::Once;
+use rules::PatternMatch;
+use sched_model::attributes::resolve_id_ref;
+use sched_model::report::WarnOnce;
 use sched_model::role::Discovery;
-use sched_model::rules::{Facts, holds};
+use sched_model::rules::{RuleContext, is_satisfied};
 use sched_model::{NodeIdx, Role, RscIdx};
 
 use super::ConstraintUnpacker;
@@ -31,7 +31,7 @@ enum RuleError {
 struct LocationOverrides<'a> {
     role: Option<&'a str>,
     score: Option<&'a str>,
-    matched: Option<Match<'a>>,
+    matched: Option<PatternMatch<'a>>,
 }
 
 /// Parses a role, or returns `None` if it is invalid. `Started` and `Unpromoted` restrict nothing.
@@ -95,7 +95,8 @@ impl ConstraintUnpacker<'_> {
             Some(rest) => (true, rest),
             None => (false, pattern),
         };
-        let names: Vec<&str> = self.cluster.top.iter().map(|rsc| &*self.cluster[*rsc].id).collect();
+        let names: Vec<&str> =
+            self.cluster.top_level.iter().map(|rsc| &*self.cluster[*rsc].id).collect();
         let captures = match self.cluster.patterns {
             Some(patterns) => patterns.captures(pattern, &names),
             None => Err(rules::PatternError::NoMatcher),
@@ -111,11 +112,11 @@ impl ConstraintUnpacker<'_> {
                 return self.cluster.reports.config_error("unpack_simple_location", text);
             }
         };
-        for (rsc, groups) in self.cluster.top.clone().into_iter().zip(captures) {
+        for (rsc, groups) in self.cluster.top_level.clone().into_iter().zip(captures) {
             let id = self.cluster[rsc].id.clone();
             match groups {
                 Some(groups) if !inverted => {
-                    let matched = Match { text: &id, groups: &groups };
+                    let matched = PatternMatch { text: &id, groups: &groups };
                     self.add_locations(
                         xml,
                         rsc,
@@ -167,7 +168,7 @@ impl ConstraintUnpacker<'_> {
         for rule in xml.elements().filter(|n| n.is("rule")).take(max_rules) {
             rules += 1;
             if rules == 2 {
-                self.cluster.reports.once(Once::LocationRules, "unpack_rsc_location", || {
+                self.cluster.reports.warn_once(WarnOnce::LocationRules, "unpack_rsc_location", || {
                     "Support for multiple rule elements in a location constraint is deprecated and \
                      will be removed in a future release (use a single new rule combining the \
                      previous rules with boolean-op set to 'or' instead)"
@@ -185,7 +186,7 @@ impl ConstraintUnpacker<'_> {
 
     /// Like [`location_role`], but also warns about a deprecated role name.
     fn location_role(&self, word: Option<&str>) -> Option<Role> {
-        self.cluster.role_named(word);
+        self.cluster.parse_role(word);
         location_role(word)
     }
 
@@ -195,10 +196,10 @@ impl ConstraintUnpacker<'_> {
         rule: NodeRef<'_>,
         rsc: RscIdx,
         discovery: Option<&str>,
-        matched: Option<Match<'_>>,
+        matched: Option<PatternMatch<'_>>,
     ) -> bool {
         const LOG_FUNCTION: &str = "generate_location_rule";
-        let Some(rule) = referenced(rule.document(), rule) else { return false };
+        let Some(rule) = resolve_id_ref(rule.document(), rule) else { return false };
         let Some(id) = rule.attr("id") else {
             let text = "Ignoring rule without id in location constraint";
             self.cluster.reports.config_error(LOG_FUNCTION, text);
@@ -240,14 +241,14 @@ impl ConstraintUnpacker<'_> {
         self.constraints.locations[location].role = role;
         for node in self.cluster.node_order.clone() {
             let params = self.cluster.params(rsc, Some(node));
-            let facts = Facts {
+            let facts = RuleContext {
                 node: Some(&self.cluster[node].attrs),
                 params: Some(&params),
                 meta: Some(&self.cluster[rsc].meta),
                 matched,
-                ..self.cluster.facts()
+                ..self.cluster.rule_context()
             };
-            if !holds(rule, &facts) {
+            if !is_satisfied(rule, &facts) {
                 continue;
             }
             let score = match &score {
@@ -270,7 +271,9 @@ impl ConstraintUnpacker<'_> {
         match rule.attr("score") {
             _ if rule.attr("score-attribute").is_some() => Ok(()),
             None => Err(RuleError::MissingScore),
-            Some(word) if parse_score_with(word, &self.cluster.options.colours).is_some() => Ok(()),
+            Some(word) if parse_score_with(word, &self.cluster.options.health_scores).is_some() => {
+                Ok(())
+            }
             Some(word) => Err(RuleError::InvalidScore { value: word.to_owned() }),
         }
     }
@@ -281,7 +284,7 @@ impl ConstraintUnpacker<'_> {
         let target = self.cluster[rsc].meta("container-attribute-target");
         let value = self.cluster.node_attr(node, attribute, target, false);
         if self.cluster.feature_set.ignores_invalid_input() {
-            return parse_score_with(value?, &self.cluster.options.colours);
+            return parse_score_with(value?, &self.cluster.options.health_scores);
         }
         Some(value.map_or(-INFINITY, |value| parse_score_or_zero(self.cluster, value)))
     }
@@ -296,12 +299,12 @@ impl ConstraintUnpacker<'_> {
         if !self.cluster.feature_set.ignores_invalid_input() {
             return false;
         }
-        let score =
-            score.filter(|word| parse_score_with(word, &self.cluster.options.colours).is_none());
+        let score = score
+            .filter(|word| parse_score_with(word, &self.cluster.options.health_scores).is_none());
         let role = roles
             .iter()
             .flatten()
-            .find(|word| self.cluster.role_named(Some(word)) == Role::Unknown);
+            .find(|word| self.cluster.parse_role(Some(word)) == Role::Unknown);
         let invalid = score.map(|word| ("score", word)).or(role.map(|word| ("role", *word)));
         let Some((kind, word)) = invalid else { return false };
         let id = constraint.attr("id").unwrap_or_default();
@@ -339,7 +342,7 @@ impl ConstraintUnpacker<'_> {
     /// Adds each node's health score as a location of every top-level resource. A resource with
     /// `allow-unhealthy-nodes` is exempt from negative scores.
     pub(super) fn apply_node_health(&mut self) {
-        if self.cluster.options.health == sched_model::options::Health::None {
+        if self.cluster.options.health == sched_model::options::HealthStrategy::None {
             return;
         }
         for node in self.cluster.node_order.clone() {
@@ -350,7 +353,7 @@ impl ConstraintUnpacker<'_> {
             self.cluster.reports.info("pcmk__apply_node_health", || {
                 format!("Overall system health of {} is {health}", self.cluster[node].name)
             });
-            for rsc in self.cluster.top.clone() {
+            for rsc in self.cluster.top_level.clone() {
                 if health < 0 && is_true(self.cluster[rsc].meta("allow-unhealthy-nodes")) {
                     continue;
                 }

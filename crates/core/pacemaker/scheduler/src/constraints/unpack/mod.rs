@@ -9,9 +9,9 @@ mod ticket;
 use std::sync::Arc;
 
 use ha_xml::NodeRef;
-use sched_model::report::Kind;
+use sched_model::report::ReportKind;
 use sched_model::rules::applies;
-use sched_model::{Cluster, Relation, RscFlags, RscIdx};
+use sched_model::{Cluster, OrderingFlags, RscFlags, RscIdx};
 
 use super::{AddOrderings, Constraints, Endpoint};
 
@@ -35,7 +35,7 @@ struct ConstraintUnpacker<'a> {
 }
 
 impl AddOrderings for ConstraintUnpacker<'_> {
-    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: Relation) {
+    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: OrderingFlags) {
         self.constraints.orderings.add(self.cluster, first, then, relation);
     }
 }
@@ -51,7 +51,7 @@ impl ConstraintUnpacker<'_> {
                 self.cluster.reports.config_error(LOG_FUNCTION, text);
                 continue;
             };
-            let facts = self.cluster.facts();
+            let facts = self.cluster.rule_context();
             let lifetime =
                 constraint.child("lifetime").filter(|_| !self.cluster.feature_set.has_schema_4_0());
             if lifetime.is_some() {
@@ -112,18 +112,18 @@ impl ConstraintUnpacker<'_> {
         xml: NodeRef<'_>,
         function: &'static str,
         (name, instance): (&str, &str),
-        missing: Kind,
+        missing: ReportKind,
     ) -> Option<RscIdx> {
         let id = xml.attr("id").unwrap_or_default();
-        let complain = |kind: Kind, why: String| {
+        let complain = |kind: ReportKind, why: String| {
             let text = format!("Ignoring constraint '{id}' {why}");
             match kind {
-                Kind::ConfigWarning => self.cluster.reports.config_warning(function, text),
+                ReportKind::ConfigWarning => self.cluster.reports.config_warning(function, text),
                 _ => self.cluster.reports.config_error(function, text),
             }
         };
         let Some(named) = xml.attr(name) else {
-            complain(Kind::ConfigError, format!("without {name}"));
+            complain(ReportKind::ConfigError, format!("without {name}"));
             return None;
         };
         let Some(rsc) = self.find_resource(named) else {
@@ -136,17 +136,17 @@ impl ConstraintUnpacker<'_> {
             self.cluster.reports.tolerated_warning(function, text);
             return Some(rsc);
         }
-        if self.cluster[rsc].kind() != sched_model::Kind::Clone {
+        if self.cluster[rsc].kind() != sched_model::ResourceKind::Clone {
             let why = format!(
                 "because resource '{named}' is not a clone but instance '{number}' was requested"
             );
-            complain(Kind::ConfigError, why);
+            complain(ReportKind::ConfigError, why);
             return None;
         }
         let found = self.find_instance(rsc, number);
         if found.is_none() {
             let why = format!("because resource '{named}' does not have an instance '{number}'");
-            complain(Kind::ConfigWarning, why);
+            complain(ReportKind::ConfigWarning, why);
         }
         found
     }

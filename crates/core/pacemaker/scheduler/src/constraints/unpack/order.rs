@@ -6,8 +6,8 @@ use pcmk_types::boolean::{is_true, parse_boolean};
 use pcmk_types::number::int_at_least;
 use pcmk_types::score::parse_score;
 use sansio::mutant;
-use sched_model::report::Once;
-use sched_model::{ActionFlags, ActionIdx, Kind, Relation, RscIdx, report};
+use sched_model::report::WarnOnce;
+use sched_model::{ActionFlags, ActionIdx, OrderingFlags, ResourceKind, RscIdx, report};
 
 use super::ConstraintUnpacker;
 use super::sets::{Operands, ResourceSet};
@@ -64,24 +64,24 @@ fn symmetry(kind: OrderKind, symmetrical: Option<bool>) -> Symmetry {
     }
 }
 
-fn relation_for(kind: OrderKind, first_task: &Task, symmetry: Symmetry) -> Relation {
+fn relation_for(kind: OrderKind, first_task: &Task, symmetry: Symmetry) -> OrderingFlags {
     match kind {
-        OrderKind::Optional => Relation::ORDERED,
-        OrderKind::Serialize => Relation::SERIALIZE,
+        OrderKind::Optional => OrderingFlags::ORDERED,
+        OrderKind::Serialize => OrderingFlags::SERIALIZE,
         OrderKind::Mandatory => {
             let more = match symmetry {
-                Symmetry::Asymmetric => Relation::ASYMMETRIC,
-                Symmetry::Inverse => Relation::THEN_IMPLIES_FIRST,
+                Symmetry::Asymmetric => OrderingFlags::ASYMMETRIC,
+                Symmetry::Inverse => OrderingFlags::THEN_IMPLIES_FIRST,
                 Symmetry::Symmetric => {
                     let ups = [Task::Start, Task::Promote];
                     if ups.iter().any(|up| first_task.eq_ignore_case(up)) {
-                        Relation::FIRST_IMPLIES_THEN | Relation::UNRUNNABLE_FIRST_BLOCKS
+                        OrderingFlags::FIRST_IMPLIES_THEN | OrderingFlags::UNRUNNABLE_FIRST_BLOCKS
                     } else {
-                        Relation::FIRST_IMPLIES_THEN
+                        OrderingFlags::FIRST_IMPLIES_THEN
                     }
                 }
             };
-            Relation::ORDERED | more
+            OrderingFlags::ORDERED | more
         }
     }
 }
@@ -121,7 +121,7 @@ impl ConstraintUnpacker<'_> {
         const LOG_FUNCTION: &str = "get_ordering_type";
         let id = xml.attr("id").unwrap_or("missing ID");
         match (xml.attr("kind"), xml.attr("score")) {
-            (None, Some(_)) => self.cluster.reports.once(Once::OrderScore, LOG_FUNCTION, || {
+            (None, Some(_)) => self.cluster.reports.warn_once(WarnOnce::OrderScore, LOG_FUNCTION, || {
                 "Support for 'score' in rsc_order is deprecated and will be removed in a future \
                  release (use 'kind' instead)"
                     .into()
@@ -138,7 +138,7 @@ impl ConstraintUnpacker<'_> {
         let symmetrical = xml.attr("symmetrical").and_then(parse_boolean);
         self.report_invalid_symmetry(id, symmetrical, xml.attr("kind") == Some("Serialize"));
         if xml.attr("first-instance").or_else(|| xml.attr("then-instance")).is_some() {
-            self.cluster.reports.once(Once::OrderInstance, "get_ordering_resource", || {
+            self.cluster.reports.warn_once(WarnOnce::OrderInstance, "get_ordering_resource", || {
                 "Support for first-instance and then-instance is deprecated and will be removed in \
                  a future release."
                     .into()
@@ -184,12 +184,14 @@ impl ConstraintUnpacker<'_> {
     fn unpack_simple_order(&mut self, xml: NodeRef<'_>, kind: OrderKind, direction: Symmetry) {
         const LOG_FUNCTION: &str = "get_ordering_resource";
         let names = ("first", "first-instance");
-        let Some(first) = self.resolve_side(xml, LOG_FUNCTION, names, report::Kind::ConfigError)
+        let Some(first) =
+            self.resolve_side(xml, LOG_FUNCTION, names, report::ReportKind::ConfigError)
         else {
             return;
         };
         let names = ("then", "then-instance");
-        let Some(then) = self.resolve_side(xml, LOG_FUNCTION, names, report::Kind::ConfigError)
+        let Some(then) =
+            self.resolve_side(xml, LOG_FUNCTION, names, report::ReportKind::ConfigError)
         else {
             return;
         };
@@ -198,7 +200,7 @@ impl ConstraintUnpacker<'_> {
         let mut relation = relation_for(kind, first_task, direction);
         let restarts = kind == OrderKind::Optional && self.cluster[then].restarts_with_optional;
         if restarts {
-            relation.set(Relation::FIRST_IMPLIES_THEN);
+            relation.insert(OrderingFlags::FIRST_IMPLIES_THEN);
         }
         let minimum = self.minimum_instances(first, xml);
         // [SCHED-20] The minimum counts available instances, so it does not apply to stops.
@@ -228,7 +230,7 @@ impl ConstraintUnpacker<'_> {
         {
             let mut relation = relation_for(kind, &first_task, Symmetry::Inverse);
             if restarts {
-                relation.set(Relation::THEN_IMPLIES_FIRST);
+                relation.insert(OrderingFlags::THEN_IMPLIES_FIRST);
             }
             self.order_inverse((then, then_task), (first, first_task), relation);
         }
@@ -236,7 +238,7 @@ impl ConstraintUnpacker<'_> {
 
     /// The number of instances of `first` that must be runnable, or 0 if all must.
     fn minimum_instances(&self, first: RscIdx, xml: NodeRef<'_>) -> i32 {
-        if self.cluster[first].kind() != Kind::Clone {
+        if self.cluster[first].kind() != ResourceKind::Clone {
             return 0;
         }
         if let Some(minimum) = self.cluster[first].meta("clone-min") {
@@ -244,7 +246,7 @@ impl ConstraintUnpacker<'_> {
         }
         let require_all = xml.attr("require-all");
         if require_all.is_some() {
-            self.cluster.reports.once(Once::RequireAll, "get_minimum_first_instances", || {
+            self.cluster.reports.warn_once(WarnOnce::RequireAll, "get_minimum_first_instances", || {
                 "Support for require-all in ordering constraints is deprecated and will be removed \
                  in a future release (use clone-min clone meta-attribute instead)"
                     .into()
@@ -260,13 +262,13 @@ impl ConstraintUnpacker<'_> {
         id: &str,
         first: (RscIdx, &Task),
         then: (RscIdx, &Task),
-        relation: Relation,
+        relation: OrderingFlags,
         minimum: i32,
     ) {
         let minimum_met =
             self.cluster.cluster_pseudo(&format!("clone-one-or-more:{id}").as_str().into());
         self.cluster.actions[minimum_met].required_runnable_before = minimum;
-        self.cluster.actions[minimum_met].flags.set(ActionFlags::MIN_RUNNABLE);
+        self.cluster.actions[minimum_met].flags.insert(ActionFlags::MIN_RUNNABLE);
         for child in self.cluster[first.0].children.clone() {
             self.order_completion(child, first.1, minimum_met);
         }
@@ -274,7 +276,7 @@ impl ConstraintUnpacker<'_> {
         self.add_order(
             Endpoint::of_action(minimum_met),
             then,
-            relation | Relation::UNRUNNABLE_FIRST_BLOCKS,
+            relation | OrderingFlags::UNRUNNABLE_FIRST_BLOCKS,
         );
     }
 
@@ -282,7 +284,7 @@ impl ConstraintUnpacker<'_> {
     /// completion. The `start` and `promote` events of a group, clone or bundle only mark the
     /// beginning, and those of a group are runnable even if its members are blocked.
     fn order_completion(&mut self, rsc: RscIdx, task: &Task, then: ActionIdx) {
-        let counts = Relation::MIN_RUNNABLE | Relation::FIRST_IMPLIES_THEN_GRAPHED;
+        let counts = OrderingFlags::MIN_RUNNABLE | OrderingFlags::FIRST_IMPLIES_THEN_GRAPHED;
         let done = match task {
             _ if mutant::active("SCHED-20/remove") => None,
             Task::Start => Some(Task::Running),
@@ -290,10 +292,12 @@ impl ConstraintUnpacker<'_> {
             _ => None,
         };
         match (self.cluster[rsc].kind(), done) {
-            (Kind::Primitive, _) | (_, None) => self.order_before(rsc, task.clone(), then, counts),
-            (Kind::Group, Some(done)) => self.order_before(rsc, done, then, counts),
-            (Kind::Clone | Kind::Bundle, Some(done)) => {
-                self.order_before(rsc, done, then, Relation::ORDERED);
+            (ResourceKind::Primitive, _) | (_, None) => {
+                self.order_before(rsc, task.clone(), then, counts)
+            }
+            (ResourceKind::Group, Some(done)) => self.order_before(rsc, done, then, counts),
+            (ResourceKind::Clone | ResourceKind::Bundle, Some(done)) => {
+                self.order_before(rsc, done, then, OrderingFlags::ORDERED);
                 self.order_before(rsc, task.clone(), then, counts);
             }
         }
@@ -374,7 +378,7 @@ impl ConstraintUnpacker<'_> {
         if set1.require_all == Some(false) && !going_down {
             let one_or_more =
                 self.cluster.cluster_pseudo(&format!("one-or-more:{}", set1.id).as_str().into());
-            self.cluster.actions[one_or_more].flags.set(ActionFlags::MIN_RUNNABLE);
+            self.cluster.actions[one_or_more].flags.insert(ActionFlags::MIN_RUNNABLE);
             for first in firsts {
                 self.order_completion(first, &task1, one_or_more);
             }
@@ -383,7 +387,7 @@ impl ConstraintUnpacker<'_> {
                 self.add_order(
                     Endpoint::of_action(one_or_more),
                     then,
-                    relation | Relation::UNRUNNABLE_FIRST_BLOCKS,
+                    relation | OrderingFlags::UNRUNNABLE_FIRST_BLOCKS,
                 );
             }
             return Some(());
@@ -415,7 +419,12 @@ impl ConstraintUnpacker<'_> {
         Some(())
     }
 
-    fn order_inverse(&mut self, first: (RscIdx, Task), then: (RscIdx, Task), relation: Relation) {
+    fn order_inverse(
+        &mut self,
+        first: (RscIdx, Task),
+        then: (RscIdx, Task),
+        relation: OrderingFlags,
+    ) {
         let (first, then) =
             (Endpoint::of_task(first.0, first.1), Endpoint::of_task(then.0, then.1));
         self.constraints.orderings.add_inverse(self.cluster, first, then, relation);

@@ -3,7 +3,7 @@
 use ha_xml::NodeRef;
 use pcmk_types::boolean::parse_boolean;
 use sched_model::RscIdx;
-use sched_model::attributes::referenced;
+use sched_model::attributes::resolve_id_ref;
 
 use super::ConstraintUnpacker;
 
@@ -70,7 +70,7 @@ impl ConstraintUnpacker<'_> {
         let elements = constraint.elements().filter(|n| n.is("resource_set"));
         let mut sets = Vec::new();
         for set in elements {
-            let Some(resolved) = referenced(document, set) else {
+            let Some(resolved) = resolve_id_ref(document, set) else {
                 let text = format!(
                     "Ignoring invalid {} configuration: id-ref '{}' does not reference a valid \
                      object | xpath=//{}[@id='{}']",

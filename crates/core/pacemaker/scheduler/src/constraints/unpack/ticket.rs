@@ -2,7 +2,7 @@
 
 use ha_xml::NodeRef;
 use pcmk_types::score::INFINITY;
-use sched_model::report::{Kind, Once};
+use sched_model::report::{ReportKind, WarnOnce};
 use sched_model::{Role, RscFlags, RscIdx};
 
 use super::ConstraintUnpacker;
@@ -19,10 +19,14 @@ impl ConstraintUnpacker<'_> {
             return;
         };
         if xml.attr("rsc-instance").is_some() {
-            self.cluster.reports.once(Once::ColocationInstance, "unpack_simple_rsc_ticket", || {
-                "Support for rsc-instance is deprecated and will be removed in a future release"
-                    .into()
-            });
+            self.cluster.reports.warn_once(
+                WarnOnce::ColocationInstance,
+                "unpack_simple_rsc_ticket",
+                || {
+                    "Support for rsc-instance is deprecated and will be removed in a future release"
+                        .into()
+                },
+            );
         }
         self.cluster.tickets.entry(ticket.into()).or_default();
         let policy = xml.attr("loss-policy");
@@ -50,7 +54,8 @@ impl ConstraintUnpacker<'_> {
             Operands::Simple => {
                 const LOG_FUNCTION: &str = "unpack_simple_rsc_ticket";
                 let names = ("rsc", "rsc-instance");
-                let Some(rsc) = self.resolve_side(xml, LOG_FUNCTION, names, Kind::ConfigError)
+                let Some(rsc) =
+                    self.resolve_side(xml, LOG_FUNCTION, names, ReportKind::ConfigError)
                 else {
                     return;
                 };
@@ -80,12 +85,12 @@ impl ConstraintUnpacker<'_> {
         if self.rejects_values(xml, None, &[role]) {
             return;
         }
-        let role = match self.cluster.role_named(role) {
+        let role = match self.cluster.parse_role(role) {
             Role::Started => Role::Unknown,
             role => role,
         };
         if policy.is_some_and(|word| word.eq_ignore_ascii_case("fence"))
-            && !self.cluster.options.fencing
+            && !self.cluster.options.fencing_enabled
         {
             let text = format!(
                 "Resetting 'loss-policy' for ticket '{ticket}' to 'stop' because fencing is not \
@@ -94,7 +99,7 @@ impl ConstraintUnpacker<'_> {
             self.cluster.reports.config_error("rsc_ticket_new", text);
         }
         let loss_policy = match policy.map(str::to_ascii_lowercase).as_deref() {
-            Some("fence") if self.cluster.options.fencing => LossPolicy::Fence,
+            Some("fence") if self.cluster.options.fencing_enabled => LossPolicy::Fence,
             Some("freeze") => LossPolicy::Freeze,
             Some("demote") => LossPolicy::Demote,
             Some("stop" | "fence") => LossPolicy::Stop,
@@ -114,7 +119,7 @@ impl ConstraintUnpacker<'_> {
         if ticket.granted && !ticket.standby {
             return;
         }
-        self.cluster.because(|cluster| ticket_cause(cluster, constraint));
+        self.cluster.set_cause(|cluster| ticket_cause(cluster, constraint));
         if !self.cluster[rsc].children.is_empty() {
             for child in self.cluster[rsc].children.clone() {
                 self.apply_ticket(child, constraint);
@@ -145,8 +150,8 @@ impl ConstraintUnpacker<'_> {
                 }
             }
             LossPolicy::Freeze if role_matches => {
-                self.cluster[rsc].flags.clear(RscFlags::MANAGED);
-                self.cluster[rsc].flags.set(RscFlags::BLOCKED);
+                self.cluster[rsc].flags.remove(RscFlags::MANAGED);
+                self.cluster[rsc].flags.insert(RscFlags::BLOCKED);
             }
             LossPolicy::Fence | LossPolicy::Freeze => {}
         }

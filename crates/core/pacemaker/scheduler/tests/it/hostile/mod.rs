@@ -12,8 +12,8 @@ use std::time::{Duration, Instant};
 use ha_xml::{Document, NodeId};
 use sansio::Rng;
 use sched_model::Cluster;
-use sched_model::report::Kind;
-use scheduler::{Plan, Telling};
+use sched_model::report::ReportKind;
+use scheduler::{Plan, ScoreLogOptions};
 
 const RICH: &str = include_str!("rich.xml");
 const NOW: i64 = 1_700_000_000;
@@ -22,10 +22,10 @@ const PATIENCE: Duration = Duration::from_secs(300);
 const CHANGES: u64 = 30;
 
 fn plan(document: &Document) -> Option<Plan> {
-    let cluster = Cluster::unpack_at(document, crate::cluster::view(NOW, false)).ok()?;
-    let plan = Plan::make(cluster, Telling { scores: true, utilization: true });
+    let cluster = Cluster::unpack_with_options(document, crate::cluster::view(NOW, false)).ok()?;
+    let plan = Plan::make(cluster, ScoreLogOptions { scores: true, utilization: true });
     plan.graph().to_document().expect("a graph is XML");
-    plan.drawing(true, true);
+    plan.to_dot(true, true);
     Some(plan)
 }
 
@@ -106,7 +106,7 @@ fn the_whole_of_it_makes_sense() {
     let plan = plan(&document).expect("a plan");
     assert!(plan.graph().synapses.len() > 20);
     let reports = plan.cluster().reports.list();
-    assert!(reports.iter().any(|report| report.kind == Kind::Warning), "{reports:?}");
+    assert!(reports.iter().any(|report| report.kind == ReportKind::Warning), "{reports:?}");
 }
 
 fn cluster_with(resources: &str, constraints: &str) -> Document {

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use sansio::edge::{
-    Account, Channel, Conn, Credentials, Frame, Input, Launch, Level, Output, ProcessEvent,
-    ProcessId, ProcessOrder, Reset,
+    Account, Channel, Conn, Credentials, Frame, Input, Launch, Level, Output, ProcessCommand,
+    ProcessEvent, ProcessId, Reset,
 };
 use sansio::{Core, Mono, NoJob, Now, Wall};
 
@@ -239,7 +239,7 @@ impl Machine {
             Output::Process(order) => self.execute_order(order),
             Output::Log { level, text, .. } if level <= Level::Notice => self.log.push(text),
             Output::Reset(how) => self.log.push(format!("reset {how:?}")),
-            Output::Flush => self.log.push("flush".into()),
+            Output::SyncDisks => self.log.push("flush".into()),
             Output::Ready => self.log.push("ready".into()),
             Output::Exit { code } => {
                 self.has_exited = true;
@@ -307,10 +307,10 @@ impl Machine {
         }
     }
 
-    fn execute_order(&mut self, order: ProcessOrder) {
+    fn execute_order(&mut self, order: ProcessCommand) {
         match order {
-            ProcessOrder::Start { process, launch } => self.start(process, launch),
-            ProcessOrder::Adopt { process, pid } => {
+            ProcessCommand::Start { process, launch } => self.start(process, launch),
+            ProcessCommand::Adopt { process, pid } => {
                 let event = match self.processes.contains_key(&pid) {
                     true => {
                         self.handles.insert(process, pid);
@@ -320,7 +320,7 @@ impl Machine {
                 };
                 self.inputs.push_back(Input::Process(event));
             }
-            ProcessOrder::Signal { process, signal } => {
+            ProcessCommand::Signal { process, signal } => {
                 let Some(pid) = self.handles.get(&process).copied() else { return };
                 let Some(target) = self.processes.get(&pid) else { return };
                 let name = target.program.rsplit('/').next().unwrap_or_default().to_owned();
@@ -333,7 +333,7 @@ impl Machine {
                     _ => self.terminate_pid(pid, Err(signal)),
                 }
             }
-            ProcessOrder::Find { process, program } => {
+            ProcessCommand::Find { process, program } => {
                 let runs = self.processes.iter().filter(|(_, p)| {
                     p.program == program || p.program.rsplit('/').next() == Some(&program)
                 });

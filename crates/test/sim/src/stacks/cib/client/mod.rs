@@ -14,7 +14,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use messaging::cluster::Kind;
+use messaging::cluster::DaemonType;
 use messaging::cpg::{Cluster, Event, Routed};
 use messaging::ipc::Codec;
 use pcmk_types::FeatureSet;
@@ -81,11 +81,11 @@ pub(super) struct Client {
 impl Client {
     pub(super) fn new(now: Now, setup: Setup) -> Self {
         let cluster = messaging::cpg::Config {
-            kind: Some(Kind::CRMD),
+            kind: Some(DaemonType::CRMD),
             pid: setup.pid,
             host_name: format!("n{}", setup.node.0),
-            quorum: true,
-            watch: false,
+            track_quorum: true,
+            veto_shutdown: false,
             admit_gid: None,
             reaping: false,
             first_conn: 1,
@@ -220,7 +220,7 @@ impl Client {
 
     fn cluster_event(&mut self, now: Now, event: Event) {
         match event {
-            Event::Group { members, .. } => {
+            Event::GroupChanged { members, .. } => {
                 let nodes = members.iter().map(|member| Node(member.node.0)).collect();
                 let done = self.controller.group(nodes, &mut self.lines);
                 self.carry(now, done);
@@ -231,7 +231,7 @@ impl Client {
                 let done = self.controller.message(from, &text, &mut self.lines);
                 self.carry(now, done);
             }
-            Event::Refused { .. } | Event::Lost { .. } | Event::Left => {
+            Event::StartFailed { .. } | Event::Lost { .. } | Event::Left => {
                 self.lines.say(Output::Exit { code: EXIT_LOST });
             }
             _ => {}
@@ -250,7 +250,7 @@ impl Client {
         }
         for (to, text) in wanted.messages {
             // A message that cannot be sent is missed by a timer.
-            let _ = self.cluster.send(now, to, Kind::CRMD, text.as_bytes());
+            let _ = self.cluster.send(now, to, DaemonType::CRMD, text.as_bytes());
         }
         self.drain_cluster(now);
     }
@@ -279,7 +279,7 @@ impl Core for Client {
     type Output = Output<NoJob>;
 
     fn handle(&mut self, now: Now, input: Self::Input) {
-        match self.cluster.take(now, input) {
+        match self.cluster.handle_input(now, input) {
             Some(Input::Connected { conn, .. }) => self.lines.connected(conn),
             Some(Input::Closed { conn, .. }) => self.closed(now, conn),
             Some(Input::Frame { conn, frame }) => self.frame(now, conn, &frame),
@@ -335,7 +335,7 @@ impl Recorded for Client {
         body: &[u8],
         elided: Option<Elided>,
     ) -> Result<Self::Input, RecordError> {
-        edge::restore_whole(kind, body, elided)
+        edge::restore_without_jobs(kind, body, elided)
     }
 }
 

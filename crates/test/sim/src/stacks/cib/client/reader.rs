@@ -2,7 +2,7 @@
 //! out the patches that it is told of.
 
 use ha_xml::Document;
-use ha_xml::patchset::{self, Check};
+use ha_xml::patchset::{self, ApplyChecks};
 
 use super::lines::{Lines, Role};
 use super::words::{Answer, Call, options};
@@ -62,7 +62,7 @@ impl Reader {
             return;
         }
         // As clients do: what does not fit makes them ask for all.
-        let fits = Check { version: true, digest: None };
+        let fits = ApplyChecks { version: true, digest: None };
         if patchset::apply(cib, patch, fits).is_err() {
             self.query(lines);
         }

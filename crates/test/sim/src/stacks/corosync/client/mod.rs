@@ -298,7 +298,7 @@ impl Recorded for Client {
         body: &[u8],
         elided: Option<Elided>,
     ) -> Result<Self::Input, RecordError> {
-        edge::restore_whole(kind, body, elided)
+        edge::restore_without_jobs(kind, body, elided)
     }
 }
 

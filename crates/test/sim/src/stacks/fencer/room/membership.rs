@@ -24,9 +24,9 @@ impl Room {
             let ring = self.ring_of(&name);
             let Some(node) = self.nodes.get_mut(&name) else { continue };
             if let Some(engine) = &mut node.engine {
-                engine.ring(now, ring);
-                engine.quorum(now, !alone);
-                engine.members(now, seen);
+                engine.set_ring_members(now, ring);
+                engine.set_quorum(now, !alone);
+                engine.set_peers(now, seen);
             }
             // A node that boots waits for others; its watchdog bites when it has lost them.
             node.met |= node.up && !alone;
@@ -48,7 +48,7 @@ impl Room {
     pub(in crate::stacks::fencer) fn report_idle(&mut self, name: &str, id: u32) {
         let now = self.time();
         let engine = self.nodes.get_mut(name).and_then(|node| node.engine.as_mut());
-        engine.expect("a running fencer").idle_members(now, BTreeSet::from([id]));
+        engine.expect("a running fencer").set_idle_members(now, BTreeSet::from([id]));
         self.drain(name);
     }
 

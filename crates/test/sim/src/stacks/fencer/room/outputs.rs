@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fenced::Engine;
-use fenced::engine::Deed;
+use fenced::engine::EngineOutput;
 use pcmk_proto::fencer::Message;
-use sansio::edge::{ChildEvent, Said, Spawn};
+use sansio::edge::{ChildEvent, ChildOutput, Spawn};
 
 use super::{Event, LATENCY, Manner, Overheard, Room, Told, Truth};
 use crate::stacks::fencer::NAME;
@@ -26,21 +26,26 @@ impl Room {
     }
 
     pub(super) fn drain(&mut self, name: &str) {
-        while let Some(deed) =
-            self.nodes.get_mut(name).and_then(|node| node.engine.as_mut()).and_then(Engine::poll)
+        while let Some(deed) = self
+            .nodes
+            .get_mut(name)
+            .and_then(|node| node.engine.as_mut())
+            .and_then(Engine::poll_output)
         {
             match deed {
-                Deed::Send { to, text } => self.send(name, to.as_deref(), &text),
-                Deed::Answer { text, .. } => self.answered(name, &text),
-                Deed::Notify { notice, .. } => self.notes.push(format!("{name} {}", notice.name())),
-                Deed::Spawn(spawn) => self.spawned(name, &spawn),
-                Deed::Panic if self.manners.get("panic") == Some(&Manner::Hangs) => {}
-                Deed::Panic => {
+                EngineOutput::Send { to, text } => self.send(name, to.as_deref(), &text),
+                EngineOutput::Reply { text, .. } => self.answered(name, &text),
+                EngineOutput::Notify { notice, .. } => {
+                    self.notes.push(format!("{name} {}", notice.name()))
+                }
+                EngineOutput::Spawn(spawn) => self.spawned(name, &spawn),
+                EngineOutput::Panic if self.manners.get("panic") == Some(&Manner::Hangs) => {}
+                EngineOutput::Panic => {
                     self.done(format!("panic off {name}"));
                     self.kill(name);
                     self.power_on(name);
                 }
-                Deed::Log { text, .. } => {
+                EngineOutput::Log { text, .. } => {
                     self.trace.line(format_args!("{} {name}: {text}", self.now));
                 }
             }
@@ -130,8 +135,8 @@ impl Room {
             (value("action").unwrap_or_default(), value("plug").unwrap_or_default());
         let by = value("switch").unwrap_or_else(|| "power".into());
         let manner = self.manners.get(&by).copied().unwrap_or(Manner::Works);
-        let said = |text: &str| Said { pid: 9, stdout: text.into(), stderr: Vec::new() };
-        let exited = |code, text: &str| ChildEvent::Exited { code, said: said(text) };
+        let said = |text: &str| ChildOutput { pid: 9, stdout: text.into(), stderr: Vec::new() };
+        let exited = |code, text: &str| ChildEvent::Exited { code, output: said(text) };
         let fails =
             manner == Manner::FailsOnce && self.failed_once.insert(format!("{by} {target}"));
         self.lists += usize::from(action == "list");
@@ -142,11 +147,14 @@ impl Room {
             }
             ("metadata", _) if spawn.program.ends_with("scsi") => exited(0, SCSI),
             ("metadata", _) => exited(0, POWER),
-            (_, Manner::Hangs) => ChildEvent::TimedOut { said: said("") },
+            (_, Manner::Hangs) => ChildEvent::TimedOut { output: said("") },
             (_, Manner::Rants) => {
-                let noise =
-                    Said { pid: 9, stdout: vec![0xff; 1 << 16], stderr: vec![b'x'; 1 << 16] };
-                ChildEvent::Signalled { signal: 11, said: noise }
+                let noise = ChildOutput {
+                    pid: 9,
+                    stdout: vec![0xff; 1 << 16],
+                    stderr: vec![b'x'; 1 << 16],
+                };
+                ChildEvent::Signalled { signal: 11, output: noise }
             }
             (_, Manner::Fails) => exited(1, ""),
             _ if fails && acts => exited(1, ""),

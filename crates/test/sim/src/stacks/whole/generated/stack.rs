@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use attrd::Attrs;
+use attrd::AttributeManager;
 use execd::remoted::Remoted;
 use pcmk_types::FeatureSet;
 use sansio::edge::Spawn;
@@ -90,7 +90,7 @@ impl GeneratedStack {
             ATTRD => {
                 let patterns = Arc::new(Regexes);
                 let config = attrd::Config { patterns, ..self.whole.attrd_config(boot) };
-                driven(Attrs::new(config).respawned(boot.is_respawn))
+                driven(AttributeManager::new(config).respawned(boot.is_respawn))
             }
             REMOTED => {
                 let config = execd::Config { sbd_timeout_ms, ..Whole::executor_config(boot) };
@@ -109,7 +109,7 @@ impl GeneratedStack {
 
 struct Regexes;
 
-impl attrd::Patterns for Regexes {
+impl attrd::PatternMatcher for Regexes {
     fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, attrd::PatternError> {
         let regex =
             system_libs::regex::Regex::new(pattern, false).map_err(|error| error.to_string())?;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
 use corosync_conf::{Files, Host, Interface};
-use membership::{Membership, Reading, Setup};
+use membership::{ConfigSource, Membership, Setup};
 use sansio::edge::Output;
 use sansio::observe::Node;
 use scenario::{NodeSet, Scenario};
@@ -45,9 +45,9 @@ impl CorosyncConf {
     }
 
     /// Reads and validates the file, as the daemon's process does on this node.
-    pub(super) fn read(&self, node: Node) -> Result<Reading, String> {
+    pub(super) fn read(&self, node: Node) -> Result<ConfigSource, String> {
         let interfaces = vec![Interface { address: address(node), prefix_len: 24, name: None }];
-        let reading = Reading {
+        let reading = ConfigSource {
             files: Files::main("/etc/corosync/corosync.conf", self.text()),
             host: Host { nodename: node.to_string(), interfaces, ..Host::default() },
             keys_differ: false,
@@ -61,7 +61,7 @@ impl CorosyncConf {
     /// If the daemon refuses to start.
     pub(super) fn boot(&self, boot: &Boot<'_>) -> Box<dyn Machine> {
         let setup = Setup {
-            reading: self.read(boot.node).expect("the steps start and reload validate the file"),
+            source: self.read(boot.node).expect("the steps start and reload validate the file"),
             stored_ring_id: (boot.read)(&membership::ring_id_file(boot.node)),
             stored_votes: (boot.read)(membership::VOTES_FILE),
             has_run_no_resource_manager: boot.is_runtime_empty,

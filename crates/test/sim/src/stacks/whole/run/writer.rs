@@ -69,7 +69,7 @@ impl CibWriter {
     }
 
     fn on_event(&mut self, event: SessionEvent) {
-        let SessionEvent::Answer { call, rc, message } = event else { return };
+        let SessionEvent::Reply { call, rc, message } = event else { return };
         if self.pending.take_if(|pending| *pending == call).is_some() {
             self.report_write(if rc == 0 { Step::Ok } else { Step::Failed });
         } else if let Some(reply) = message {
@@ -90,7 +90,7 @@ fn held_value(nvpair: NodeRef<'_>) -> Option<Event> {
 
 impl Machine for CibWriter {
     fn handle(&mut self, now: Now, input: Input<NoJob>) {
-        if let Some(Input::Stop) = self.session.take(now, input) {
+        if let Some(Input::Stop) = self.session.try_handle(now, input) {
             self.out.push_back(Output::Exit { code: 0 });
         }
     }

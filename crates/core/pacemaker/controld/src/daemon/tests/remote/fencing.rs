@@ -1,6 +1,6 @@
 //! [REM-15] [REM-17] [REM-18] When the DC may fence a remote or guest node.
 
-use transition::Input;
+use transition::SynapseInput;
 
 use super::super::kit::{Kit, action, fence, plan, start};
 use super::reconnects::history;
@@ -33,7 +33,7 @@ pub(super) fn a_guest_is_fenced_after_all_probes_of_its_container() {
     kit.plan(&plan(50, &(recovery(true) + &probes.concat() + &after_fencing)));
     assert!(kit.is_action_pending(3) && !kit.is_action_pending(2));
     let graph = kit.core.transition.walk().expect("a transition").graph();
-    assert_eq!(graph.synapses[0].inputs.iter().map(Input::id).collect::<Vec<_>>(), [3, 4]);
+    assert_eq!(graph.synapses[0].inputs.iter().map(SynapseInput::id).collect::<Vec<_>>(), [3, 4]);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Cluster connections [RMD-2], [RMD-5], [RMD-6], [RMD-7].
 
-use sansio::edge::{ChildEvent, Said, Security};
+use sansio::edge::{ChildEvent, ChildOutput, Security};
 
 use super::*;
 use crate::remoted::daemon::peers::PEERS_MAX;
@@ -35,8 +35,8 @@ fn the_register_reply_has_the_version_the_uptime_and_the_start_state() {
     ] {
         assert_eq!(done.attrs(OLD, name), [value], "{name}");
     }
-    assert!(done.0.contains(&Output::Allow { who: PROXY_GATE, allowed: true }));
-    assert!(bench.leave(OLD).0.contains(&Output::Allow { who: PROXY_GATE, allowed: false }));
+    assert!(done.0.contains(&Output::Allow { principal: PROXY_GATE, allowed: true }));
+    assert!(bench.leave(OLD).0.contains(&Output::Allow { principal: PROXY_GATE, allowed: false }));
 }
 
 #[test]
@@ -110,7 +110,8 @@ fn monitor(bench: &mut Bench, stdout: Vec<u8>) -> Outputs {
     bench.request(OLD, "lrmd_rsc_register", "lrmd_callopt='3'", &agent);
     let op = data("lrmd_rsc_action='monitor' lrmd_rsc_interval='10000' lrmd_timeout='5000'");
     let child = spawned(&bench.request(OLD, "lrmd_rsc_exec", "", &op)).unwrap();
-    let event = ChildEvent::Exited { code: 0, said: Said { stdout, ..Said::default() } };
+    let event =
+        ChildEvent::Exited { code: 0, output: ChildOutput { stdout, ..ChildOutput::default() } };
     bench.input(Input::Child { child, event })
 }
 

@@ -1,6 +1,6 @@
 //! Schema synchronization [RMD-4], [RMD-11].
 
-use sansio::edge::{FileError, FileFound, FileStep, FilesFailed, FilesId, Listing};
+use sansio::edge::{FileEntry, FileError, FileStep, FileStepResult, FilesFailed, FilesId};
 
 use super::*;
 
@@ -40,9 +40,9 @@ fn program(done: &Outputs) -> Option<(FilesId, Vec<FileStep>)> {
 fn fetched_schemas_replace_the_earlier_ones_and_nothing_else() {
     let (mut bench, done) = answer(&["pacemaker-3.10.rng", "rule-3.10.rng"]);
     assert_eq!(done.attrs(OLD, "lrmd_ipc_op"), ["", "destroy"]);
-    let listing = |name: &str| Listing { name: name.into(), len: 1, ctime_ns: 0, usable: true };
+    let listing = |name: &str| FileEntry { name: name.into(), len: 1, ctime_ns: 0, usable: true };
     let listed = ["notes.txt", "pacemaker-3.10.rng", "pacemaker-4.0.rng"].map(listing).to_vec();
-    let outcome = Ok(vec![FileFound::Listed(listed)]);
+    let outcome = Ok(vec![FileStepResult::Listed(listed)]);
     let done = bench.input(Input::FilesDone { id: program(&done).unwrap().0, outcome });
     let (id, steps) = program(&done).unwrap();
     let create = FileStep::Create { name: ".incoming".into(), mode: 0o644, bytes: b"<g/>".into() };

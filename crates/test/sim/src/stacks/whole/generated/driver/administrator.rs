@@ -2,7 +2,7 @@
 
 use cib::{CallOptions, Operation};
 use ha_xml::Form;
-use pcmk_proto::attrd::{self, Failures, Update};
+use pcmk_proto::attrd::{self, FailureFilter, Update};
 use pcmk_proto::cib::session::Call;
 use pcmk_proto::fencer;
 use sansio::observe::Node;
@@ -107,8 +107,12 @@ impl Driver {
             node,
             format_args!("the administrator refreshes {} on {name}", rsc.unwrap_or("everything")),
         );
-        let failures =
-            Failures { node: Some(name), is_remote: is_remote(node), rsc, ..Failures::default() };
+        let failures = FailureFilter {
+            node: Some(name),
+            is_remote: is_remote(node),
+            rsc,
+            ..FailureFilter::default()
+        };
         self.call_attrd(console, attrd::Request::ClearFailures(failures));
         let mut route = format!("on_node='{name}'");
         route.extend((name != router).then(|| format!(" router_node='{router}'")));
@@ -137,7 +141,7 @@ impl Driver {
             .collect();
         let has_settled = self.truth.episode.began_at == self.truth.now;
         let reaches_all = nodes.iter().all(|node| status.is_online(*node));
-        self.call_attrd(console, attrd::Request::ClearFailures(Failures::default()));
+        self.call_attrd(console, attrd::Request::ClearFailures(FailureFilter::default()));
         // A cleanup after new parameters gives up the claim on a service that has failed to stop
         // (CLAIM-5), so the administrator removes its remains first.
         let Truth { instances, failures, episode, .. } = &mut self.truth;

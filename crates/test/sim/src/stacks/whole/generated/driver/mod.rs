@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use sansio::Rng;
-use sansio::edge::{Child, ChildEvent, Input, Said, Spawn};
+use sansio::edge::{Child, ChildEvent, ChildOutput, Input, Spawn};
 use sansio::observe::Node;
 
 use super::case::{Action, Case, Site, Software, Trait, Trigger};
@@ -255,7 +255,7 @@ impl Driver {
                 if self.world.is_frozen(child.parent.node) {
                     return self.after(100 * MILLI, timer);
                 }
-                let timeout = ChildEvent::TimedOut { said: Said::default() };
+                let timeout = ChildEvent::TimedOut { output: ChildOutput::default() };
                 return self
                     .end_child(key, matches!(timer, Timer::ChildTimesOut(_)).then_some(timeout));
             }
@@ -291,7 +291,10 @@ impl Driver {
     fn kill_children(&mut self, selects: impl Fn(&ChildProcess) -> bool) {
         let selected = self.children.iter().filter(|(_, it)| selects(it));
         for key in selected.map(|(key, _)| *key).collect::<Vec<_>>() {
-            self.end_child(key, Some(ChildEvent::Signalled { signal: 9, said: Said::default() }));
+            self.end_child(
+                key,
+                Some(ChildEvent::Signalled { signal: 9, output: ChildOutput::default() }),
+            );
         }
     }
 
@@ -301,8 +304,8 @@ impl Driver {
             Work::Agent(run) => (self.end_agent(&run, killed.as_ref()), Vec::new()),
             Work::Reply(code, text) => (code, text.into_bytes()),
         };
-        let said = Said { stdout, ..Said::default() };
-        let event = killed.unwrap_or(ChildEvent::Exited { code, said });
+        let said = ChildOutput { stdout, ..ChildOutput::default() };
+        let event = killed.unwrap_or(ChildEvent::Exited { code, output: said });
         self.world.deliver(parent.node, parent.epoch, Input::Child { child, event });
     }
 
