@@ -417,7 +417,7 @@ impl Core for Membership {
             Input::Writable(conn) => self.statistics.set_blocked(conn, false),
             Input::Counters(counters) => self.statistics.set_driver_counters(counters),
             Input::LoadRead(machine) => {
-                self.resources.on_sample(now, machine, self.cmap.store_mut())
+                self.resources.on_sample(now, machine, self.cmap.store_mut());
             }
             Input::Persisted(id) => self.on_write_completed(now, id, None),
             Input::PersistFailed { id, errno } => self.on_write_completed(now, id, Some(errno)),

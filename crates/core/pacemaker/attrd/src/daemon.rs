@@ -151,7 +151,7 @@ impl AttributeManager {
                 self.on_cib_result(now, call, rc, message.as_ref());
             }
             session::Event::Notification(notice) => {
-                self.on_cib_changed(now, Incoming(notice.root()))
+                self.on_cib_changed(now, Incoming(notice.root()));
             }
             session::Event::Lost { why } => {
                 self.restoration.on_cib_lost();

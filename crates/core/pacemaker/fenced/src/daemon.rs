@@ -153,7 +153,7 @@ impl Fencer {
                 self.sessions.reply(&client, sync, &text, &mut self.out);
             }
             EngineOutput::Notify { notice, text } => {
-                self.sessions.notify(notice, &text, &mut self.out)
+                self.sessions.notify(notice, &text, &mut self.out);
             }
             EngineOutput::Spawn(spawn) => self.out.push(Output::Spawn(spawn)),
             EngineOutput::Log { level, text } => self.log(level, text),

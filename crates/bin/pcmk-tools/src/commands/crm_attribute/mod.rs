@@ -228,7 +228,7 @@ fn read(given: &Parsed) -> Asked {
                 asked.set_kind = Some("utilization");
             }
             "inhibit-policy-engine" => {
-                asked.options = asked.options.union(CallOptions::INHIBIT_NOTIFY)
+                asked.options = asked.options.union(CallOptions::INHIBIT_NOTIFY);
             }
             "quiet" => asked.quiet = true,
             _ => {}

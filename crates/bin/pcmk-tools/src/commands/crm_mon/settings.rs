@@ -239,7 +239,7 @@ impl SectionSelection {
                 "none" => self.sections = self.all,
                 name => {
                     self.sections -=
-                        Sections::from_option_name(name).ok_or(UsageError::InvalidExclude)?
+                        Sections::from_option_name(name).ok_or(UsageError::InvalidExclude)?;
                 }
             }
         }

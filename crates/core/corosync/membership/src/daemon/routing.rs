@@ -201,7 +201,7 @@ impl Membership {
     fn on_cmap_sync_step(&mut self, now: Now, step: SyncStep) {
         match step {
             SyncStep::Init(start) => {
-                self.cmap.begin_version_check(start.transitional_members.len())
+                self.cmap.begin_version_check(start.transitional_members.len());
             }
             SyncStep::Process => {
                 self.send_version_message(now, Reason::Sync);
@@ -269,7 +269,7 @@ impl Membership {
     fn route_reaction(&mut self, now: Now, reaction: Reaction) {
         match reaction {
             Reaction::SetAccess(who, allowed) => {
-                self.out.push(Output::Allow { principal: who, allowed })
+                self.out.push(Output::Allow { principal: who, allowed });
             }
             Reaction::CancelWaitForAll => self.services.cancel_wait_for_all(now),
             Reaction::AnnounceVersion => {

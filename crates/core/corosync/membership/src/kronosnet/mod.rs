@@ -93,7 +93,7 @@ impl KnetTransport {
         let traffic = if is_ordered { Traffic::Ordered } else { Traffic::Control };
         match to {
             Destination::All | Destination::Ring => {
-                self.knet.send(now.mono, Target::All, traffic, datagram)
+                self.knet.send(now.mono, Target::All, traffic, datagram);
             }
             Destination::Node(node) => {
                 let mut datagram = datagram.to_vec();

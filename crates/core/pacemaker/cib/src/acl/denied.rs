@@ -42,7 +42,7 @@ impl fmt::Display for AccessDenied {
             DeniedAction::Delete => write!(f, "delete {path}")?,
             DeniedAction::Change { attribute } => write!(f, "change {attribute} of {path}")?,
             DeniedAction::Hide { attribute } => {
-                write!(f, "change {attribute} of {path} to this value")?
+                write!(f, "change {attribute} of {path} to this value")?;
             }
             DeniedAction::Move => write!(f, "move {path}")?,
             DeniedAction::Everything => write!(f, "change the CIB")?,

@@ -227,7 +227,7 @@ impl Engine {
                 self.log(LogLevel::Warning, text);
             }
             _ if message.find_element("st-reply").is_some() => {
-                self.on_peer_reply(now, from, &message)
+                self.on_peer_reply(now, from, &message);
             }
             _ => self.on_request(now, None, &message),
         }

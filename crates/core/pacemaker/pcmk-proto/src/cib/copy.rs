@@ -146,7 +146,7 @@ impl CibCopy {
         match event {
             session::Event::Ready => self.fetch(now),
             session::Event::Notification(notification) => {
-                self.on_notification(now, notification.root())
+                self.on_notification(now, notification.root());
             }
             session::Event::Reply { call, rc, message } if self.pending_query == Some(call) => {
                 self.pending_query = None;

@@ -363,7 +363,7 @@ impl Assigner<'_> {
     pub(super) fn add_colocated_scores(&mut self, rsc: RscIdx, walk: &mut ScoreWalk) {
         match self.cluster[rsc].kind() {
             ResourceKind::Primitive | ResourceKind::Clone | ResourceKind::Bundle => {
-                self.add_resource_scores(rsc, walk)
+                self.add_resource_scores(rsc, walk);
             }
             ResourceKind::Group => self.add_group_scores(rsc, walk),
         }

@@ -14,7 +14,7 @@ impl NodeCriteria<'_> {
     pub(super) fn apply_location(&mut self, rsc: RscIdx, location: LocationIdx) {
         match self.cluster[rsc].kind() {
             ResourceKind::Primitive => {
-                apply_own_location(self.cluster, rsc, &self.locations[location])
+                apply_own_location(self.cluster, rsc, &self.locations[location]);
             }
             ResourceKind::Group => self.apply_group_location(rsc, location),
             ResourceKind::Clone => self.apply_clone_location(rsc, location),

@@ -293,7 +293,7 @@ impl ConstraintUnpacker<'_> {
         };
         match (self.cluster[rsc].kind(), done) {
             (ResourceKind::Primitive, _) | (_, None) => {
-                self.order_before(rsc, task.clone(), then, counts)
+                self.order_before(rsc, task.clone(), then, counts);
             }
             (ResourceKind::Group, Some(done)) => self.order_before(rsc, done, then, counts),
             (ResourceKind::Clone | ResourceKind::Bundle, Some(done)) => {

@@ -36,7 +36,7 @@ impl Room {
                 EngineOutput::Send { to, text } => self.send(name, to.as_deref(), &text),
                 EngineOutput::Reply { text, .. } => self.answered(name, &text),
                 EngineOutput::Notify { notice, .. } => {
-                    self.notes.push(format!("{name} {}", notice.name()))
+                    self.notes.push(format!("{name} {}", notice.name()));
                 }
                 EngineOutput::Spawn(spawn) => self.spawned(name, &spawn),
                 EngineOutput::Panic if self.manners.get("panic") == Some(&Manner::Hangs) => {}
