@@ -4,8 +4,8 @@
 //!
 //! Source: `cib_new()` of Pacemaker 2.1.5's libcib, as its tools show it.
 
+mod cluster_file;
 mod file;
-mod live;
 pub(crate) mod remote;
 mod shadow;
 

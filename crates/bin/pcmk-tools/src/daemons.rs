@@ -2,6 +2,11 @@
 //!
 //! Source: `lib/common/ipc_{controld,attrd}.c` of Pacemaker 2.1.5.
 
+pub(crate) mod controller;
+pub(crate) mod fencer;
+pub(crate) mod pacemakerd;
+pub(crate) mod request;
+
 use std::time::{Duration, SystemTime};
 
 use ha_xml::{Document, Form, NodeRef};

@@ -7,18 +7,12 @@
 
 mod arguments;
 mod attributes;
-mod changes;
 mod cib_source;
 mod commands;
-mod common;
-mod controller;
 mod daemons;
-mod enquiry;
 mod explain;
-mod fencing;
 mod input;
 mod journal;
-mod launcher;
 mod nodes;
 mod option_lists;
 mod output;
@@ -29,7 +23,17 @@ mod resources;
 mod sched_view;
 mod schemas;
 mod times;
+mod tool;
 mod users;
+
+// COMPAT: crate::common => crate::tool
+use tool as common;
+// COMPAT: crate::controller => crate::daemons::controller
+use daemons::controller;
+// COMPAT: crate::fencing => crate::daemons::fencer
+use daemons::fencer as fencing;
+// COMPAT: crate::launcher => crate::daemons::pacemakerd
+use daemons::pacemakerd as launcher;
 
 use std::process::ExitCode;
 

@@ -14,7 +14,7 @@ use pcmk_proto::cib::{Call, CallOptions, Reply};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{LegacyCode, ReturnCode};
 
-use super::live;
+use super::cluster_file;
 use crate::input;
 use crate::journal;
 use crate::print::print_error;
@@ -157,7 +157,7 @@ pub(super) fn save(path: &Path, document: &Document) -> std::io::Result<()> {
     let is_live = is_live(path);
     journal::may_write(path, is_live).map_err(std::io::Error::other)?;
     if is_live {
-        live::write(path, document).map_err(|(_, why)| std::io::Error::other(why))
+        cluster_file::write(path, document).map_err(|(_, why)| std::io::Error::other(why))
     } else {
         write(path, document)
     }

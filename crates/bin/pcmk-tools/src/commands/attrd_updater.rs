@@ -9,7 +9,7 @@ use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use crate::arguments::{Opt, Parsed};
 use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
-use crate::enquiry::ask_attributes;
+use crate::daemons::request::ask_attributes;
 use crate::nodes;
 use crate::output::Output;
 use crate::print::print_error;

@@ -16,7 +16,7 @@ use crate::arguments::Opt;
 use crate::attributes::search;
 use crate::cib_source::CibSource;
 use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
-use crate::enquiry::{Silence, Whom, ask, ask_attributes, tell, tell_fencer};
+use crate::daemons::request::{Silence, Whom, ask, ask_attributes, tell, tell_fencer};
 use crate::output::Output;
 use ha_xml::Element;
 

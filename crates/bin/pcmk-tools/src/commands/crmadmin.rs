@@ -14,7 +14,7 @@ use crate::arguments::Opt;
 use crate::attributes::{ENXIO, search};
 use crate::cib_source::CibSource;
 use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
-use crate::enquiry::{Silence, Whom, ask};
+use crate::daemons::request::{Silence, Whom, ask};
 use crate::output::Output;
 use ha_xml::Element;
 

@@ -2,6 +2,8 @@
 //!
 //! Options, messages and exit statuses are those of Pacemaker 2.1.9.
 
+mod diff;
+
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::Command;
@@ -15,7 +17,7 @@ use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 use crate::cib_source::{ACTIVE, CibSource, Place, shadow_path};
 use crate::output::{Format, Output};
 use crate::print::{print, print_error};
-use crate::{changes, common, input, schemas};
+use crate::{common, input, schemas};
 use ha_xml::Element;
 
 const GENERAL: &[Opt] = &[
@@ -395,7 +397,7 @@ impl Shadow<'_> {
             return Ok(ExitCode::OK);
         };
         let element = Element::new("xml-patchset").cdata(&patch.to_text(Form::FORMATTED));
-        self.show(&changes::described(patch.root(), "  "), self.element().child(element));
+        self.show(&diff::described(patch.root(), "  "), self.element().child(element));
         Ok(ExitCode::ERROR)
     }
 
