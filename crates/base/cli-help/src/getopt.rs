@@ -40,7 +40,7 @@ impl Match {
     }
 }
 
-/// A mistake on the command line.
+/// An error in the command line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum GetoptError {
     /// No option has this letter.

@@ -85,10 +85,10 @@ mod tests {
         Opt::letter_only('t', ""),
     ];
 
-    fn read(line: &str) -> Result<Vec<String>, String> {
+    fn read(line: &str) -> Result<Vec<String>, Error> {
         let mut reader = Reader::new(&[OPTIONS], line.split(' '));
         let mut found = Vec::new();
-        while let Some(argument) = reader.next_argument().map_err(|why| why.to_string())? {
+        while let Some(argument) = reader.next_argument()? {
             found.push(match argument {
                 Arg::Option(opt, None) => format!("<{}>", opt.long),
                 Arg::Option(opt, Some(value)) => format!("<{}={}>", opt.long, value.display()),
@@ -110,7 +110,7 @@ mod tests {
         for (line, named) in
             [("x -z", "-z"), ("x --he", "--he"), ("x -f", "-f"), ("x --help=1", "--help")]
         {
-            assert!(read(line).unwrap_err().contains(named), "{line}");
+            assert!(read(line).unwrap_err().to_string().contains(named), "{line}");
         }
         assert!(Reader::new(&[OPTIONS], ["x", "--=1"]).next_argument().is_err());
         assert!(Reader::new(&[OPTIONS], ["x", "word"]).next_option().is_err());

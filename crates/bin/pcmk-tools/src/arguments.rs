@@ -1,44 +1,64 @@
-//! Command lines as GLib's option parser reads them, which Pacemaker's tools
-//! use: options and other arguments in any order, `--long=value` and `--long
-//! value`, short options together, `--` before arguments that look like options.
+//! Parses a command line as GLib's option parser does, which most of Pacemaker's tools use.
+//!
+//! Options and operands may appear in any order. A value follows as `--long=value`, `--long value`,
+//! `-lvalue` or `-l value`. Short options may share a dash, and `--` ends the options.
 
 pub(crate) use cli_help::Opt;
 
-/// A command line taken apart.
+/// A command line, split into options and operands.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Parsed=ParsedArgs"]
 pub(crate) struct Parsed {
-    /// Options by their long names with their values, in the order given.
+    /// The long name and the value of each option, in order. An absent value is empty.
     pub(crate) options: Vec<(&'static str, String)>,
-    /// The other arguments.
+    /// The operands, in order.
+    #[deprecated = "later:rest=operands"]
     pub(crate) rest: Vec<String>,
-    /// Options as they were written, with their dashes, in the same order.
-    pub(crate) written: Vec<String>,
+    /// How each of `options` was written, such as `-t` or `--timeout`.
+    pub(crate) spellings: Vec<String>,
 }
 
 impl Parsed {
-    /// Whether an option was given.
     pub(crate) fn has(&self, long: &str) -> bool {
         self.options.iter().any(|(name, _)| *name == long)
     }
 
-    /// How an option was written: `-t` or `--timeout`.
+    /// How the last occurrence of an option was written, for error messages.
     pub(crate) fn spelling(&self, long: &str) -> &str {
         let at = self.options.iter().rposition(|(name, _)| *name == long);
-        at.and_then(|at| self.written.get(at)).map_or("", String::as_str)
+        at.and_then(|at| self.spellings.get(at)).map_or("", String::as_str)
     }
 
-    /// The value of an option; the last one counts.
+    /// The value of the last occurrence of an option.
     pub(crate) fn value(&self, long: &str) -> Option<&str> {
         let given = self.options.iter().rev().find(|(name, _)| *name == long);
         given.map(|(_, value)| value.as_str())
     }
+
+    /// The values of all occurrences of an option, in order.
+    pub(crate) fn values<'a>(&'a self, long: &'a str) -> impl Iterator<Item = &'a str> {
+        let matching = self.options.iter().filter(move |(name, _)| *name == long);
+        matching.map(|(_, value)| value.as_str())
+    }
+
+    /// How often `-V` was given.
+    pub(crate) fn verbosity(&self) -> usize {
+        self.values("verbose").count()
+    }
 }
 
-/// Takes a command line apart.
-///
-/// # Errors
-/// An option that nobody knows, or one whose value is missing.
-pub(crate) fn parse(args: &[String], known: &[&[Opt]]) -> Result<Parsed, String> {
+/// An invalid command line. Each variant contains the option as it was written.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum ArgumentError {
+    #[error("Unknown option {0}")]
+    UnknownOption(String),
+    #[error("Missing argument for {0}")]
+    MissingValue(String),
+}
+
+/// Parses the arguments after the program's name. If several options in `tables` have the same name
+/// or letter, the first one is used.
+pub(crate) fn parse(args: &[String], tables: &[&[Opt]]) -> Result<Parsed, ArgumentError> {
     let mut parsed = Parsed::default();
     let mut args = args.iter();
     while let Some(arg) = args.next() {
@@ -51,13 +71,13 @@ pub(crate) fn parse(args: &[String], known: &[&[Opt]]) -> Result<Parsed, String>
                 Some((name, value)) => (name, Some(value.to_string())),
                 None => (long, None),
             };
-            let opt = find(known, |opt| opt.long == name);
-            let opt = opt.ok_or_else(|| format!("Unknown option --{long}"))?;
+            let opt = find(tables, |opt| opt.long == name);
+            let opt = opt.ok_or_else(|| ArgumentError::UnknownOption(arg.clone()))?;
             let value = take_value(opt, value, &mut args, &format!("--{name}"))?;
             parsed.options.push((opt.long, value));
-            parsed.written.push(format!("--{name}"));
+            parsed.spellings.push(format!("--{name}"));
         } else if arg.len() > 1 && arg.starts_with('-') {
-            letters(&arg[1..], known, &mut args, &mut parsed)?;
+            parse_short_options(&arg[1..], tables, &mut args, &mut parsed)?;
         } else {
             parsed.rest.push(arg.clone());
         }
@@ -65,23 +85,23 @@ pub(crate) fn parse(args: &[String], known: &[&[Opt]]) -> Result<Parsed, String>
     Ok(parsed)
 }
 
-fn letters<'a>(
+fn parse_short_options<'a>(
     letters: &str,
-    known: &[&[Opt]],
+    tables: &[&[Opt]],
     args: &mut (impl Iterator<Item = &'a String> + Clone),
     parsed: &mut Parsed,
-) -> Result<(), String> {
+) -> Result<(), ArgumentError> {
     let mut rest = letters.chars();
     while let Some(letter) = rest.next() {
-        let opt = find(known, |opt| opt.short == Some(letter));
-        let opt = opt.ok_or_else(|| format!("Unknown option -{letter}"))?;
-        parsed.written.push(format!("-{letter}"));
+        let opt = find(tables, |opt| opt.short == Some(letter));
+        let opt = opt.ok_or_else(|| ArgumentError::UnknownOption(format!("-{letter}")))?;
+        parsed.spellings.push(format!("-{letter}"));
         if opt.value.is_none() {
             parsed.options.push((opt.long, String::new()));
             continue;
         }
-        let behind = rest.as_str();
-        let value = (!behind.is_empty()).then(|| behind.to_string());
+        let attached = rest.as_str();
+        let value = (!attached.is_empty()).then(|| attached.to_string());
         let value = take_value(opt, value, args, &format!("-{letter}"))?;
         parsed.options.push((opt.long, value));
         break;
@@ -89,27 +109,28 @@ fn letters<'a>(
     Ok(())
 }
 
-fn find(known: &[&[Opt]], wanted: impl Fn(&Opt) -> bool) -> Option<Opt> {
-    known.iter().flat_map(|group| group.iter()).find(|opt| wanted(opt)).copied()
+fn find(tables: &[&[Opt]], matches: impl Fn(&Opt) -> bool) -> Option<Opt> {
+    tables.iter().flat_map(|group| group.iter()).find(|opt| matches(opt)).copied()
 }
 
-/// The value given with an option, or the next argument. A value for an option
-/// that takes none is ignored.
+/// Returns the attached value, or else consumes the next argument. An optional value is not taken
+/// from an argument that starts with a dash. A value that is attached to a flag is ignored.
 fn take_value<'a>(
     opt: Opt,
     value: Option<String>,
     args: &mut (impl Iterator<Item = &'a String> + Clone),
-    given: &str,
-) -> Result<String, String> {
+    spelling: &str,
+) -> Result<String, ArgumentError> {
     if opt.value.is_none() {
         return Ok(String::new());
     }
-    let may_miss = opt.value.is_some_and(|name| name.starts_with('['));
-    if value.is_none() && may_miss {
+    let is_optional = opt.value.is_some_and(|name| name.starts_with('['));
+    if value.is_none() && is_optional {
         let next = args.clone().next().filter(|next| !next.starts_with('-'));
         return Ok(next.and_then(|_| args.next()).cloned().unwrap_or_default());
     }
-    value.or_else(|| args.next().cloned()).ok_or_else(|| format!("Missing argument for {given}"))
+    let value = value.or_else(|| args.next().cloned());
+    value.ok_or_else(|| ArgumentError::MissingValue(spelling.to_owned()))
 }
 
 #[cfg(test)]
@@ -122,24 +143,24 @@ mod tests {
         Opt { long: "node", short: Some('N'), value: Some("NODE"), help: "" },
     ];
 
-    fn parsed(line: &str) -> Result<Parsed, String> {
+    fn parsed(line: &str) -> Result<Parsed, ArgumentError> {
         let args: Vec<String> = line.split_whitespace().map(str::to_string).collect();
         parse(&args, &[KNOWN])
     }
 
     #[test]
     fn options_and_arguments_in_any_order() {
-        let given = parsed("a -ln --node=x b -Ny -N z -- -q").expect("well formed");
+        let result = parsed("a -ln --node=x b -Ny -N z -- -q").expect("well formed");
         let options = ["list", "name", "node", "node", "node"];
-        assert_eq!(given.options.iter().map(|(name, _)| *name).collect::<Vec<_>>(), options);
-        assert_eq!((given.value("node"), given.spelling("node")), (Some("z"), "-N"));
-        assert_eq!(given.rest, ["a", "b", "-q"]);
+        assert_eq!(result.options.iter().map(|(name, _)| *name).collect::<Vec<_>>(), options);
+        assert_eq!((result.value("node"), result.spelling("node")), (Some("z"), "-N"));
+        assert_eq!(result.rest, ["a", "b", "-q"]);
         assert!(parsed("--name=5").expect("ignored").has("name"));
     }
 
     #[test]
     fn mistakes_name_the_option() {
-        let refused = |line| parsed(line).expect_err("refused");
+        let refused = |line| parsed(line).expect_err("refused").to_string();
         assert_eq!(refused("--nope"), "Unknown option --nope");
         assert_eq!(refused("-n5"), "Unknown option -5");
         assert_eq!(refused("-N"), "Missing argument for -N");

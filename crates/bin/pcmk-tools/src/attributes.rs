@@ -1,64 +1,59 @@
-//! Name-value pairs of the CIB, found, set and deleted by section, node, set,
-//! id and name: options of the cluster, defaults, attributes of nodes, of
-//! tickets.
+//! Finds, sets and deletes name-value pairs (`nvpair`) in the CIB: cluster options, resource and
+//! operation defaults, node attributes and ticket attributes.
 //!
-//! Which pairs are meant, which sets and ids a new one gets, and what is asked
-//! of the CIB are as in Pacemaker 2.1.5 (`lib/cib/cib_attrs.c`), so that either
-//! implementation finds what the other wrote.
+//! The XPath expressions, the IDs of new sets and pairs, and the CIB calls are those of Pacemaker
+//! 2.1.5 (`lib/cib/cib_attrs.c`), so that each implementation finds what the other wrote.
 
 use ha_xml::{Document, EditError, NodeId, NodeRef};
-use pcmk_proto::cib::{Call, CallOptions};
-use pcmk_types::codes::{LegacyCode, ReturnCode};
+use pcmk_proto::cib::{Call, CallOptions, Operation};
+use pcmk_types::codes::ReturnCode;
 
 use crate::cib_source::CibSource;
+use crate::errno::{EINVAL, ENOMSG};
 
-/// Nothing matches.
-pub(crate) const ENXIO: ReturnCode = ReturnCode(6);
-const EINVAL: ReturnCode = ReturnCode(22);
-const ENOMSG: ReturnCode = ReturnCode(42);
-/// Several match where one is wanted.
-pub(crate) const ENOTUNIQ: ReturnCode = ReturnCode(76);
+// COMPAT: crate::attributes::search => crate::cib_source::search
+pub(crate) use crate::cib_source::search;
+// COMPAT: crate::attributes::{ENOTUNIQ, ENXIO} => crate::errno::{ENOTUNIQ, ENXIO}
+pub(crate) use crate::errno::{ENOTUNIQ, ENXIO};
 
-/// The set of cluster options that counts before all others.
-const FIRST_OPTIONS: &str = "cib-bootstrap-options";
+/// The set of cluster options that takes precedence over all others.
+const BOOTSTRAP_OPTIONS: &str = "cib-bootstrap-options";
 
-/// Which pairs are meant.
+/// Selects name-value pairs. A field that is `None` matches everything.
 #[derive(Clone, Copy, Debug, Default)]
+#[deprecated = "later:Wanted=AttributeSelector"]
 pub(crate) struct Wanted<'a> {
-    /// The section's name, or `tickets`.
+    /// The name of a CIB section, or `tickets`.
     pub(crate) section: &'a str,
-    /// The id of the node, where the section has pairs of nodes.
+    /// The node's ID, for the `nodes` and `status` sections.
     pub(crate) node: Option<&'a str>,
-    /// It is a node of Pacemaker Remote.
+    /// Whether the node is a remote or guest node, which may not be in the `nodes` section yet.
     pub(crate) is_remote: bool,
-    /// Another kind of set than usual in the section, such as `utilization`.
+    /// The set's element name, such as `utilization`, if it is not the section's usual one.
     pub(crate) set_kind: Option<&'a str>,
-    /// The id of the set.
+    /// The set's ID.
     pub(crate) set: Option<&'a str>,
-    /// The id of the pair.
+    /// The pair's ID.
     pub(crate) id: Option<&'a str>,
-    /// The name.
     pub(crate) name: Option<&'a str>,
 }
 
-/// A pair.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Pair {
+pub(crate) struct NvPair {
     pub(crate) id: Option<String>,
     pub(crate) name: Option<String>,
     pub(crate) value: Option<String>,
 }
 
-/// What was found.
+/// The pairs that a selector matches.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Found {
-    One(Pair),
-    Several(Vec<Pair>),
+pub(crate) enum Matches {
+    One(NvPair),
+    Several(Vec<NvPair>),
 }
 
-impl Found {
-    /// All of them.
-    pub(crate) fn pairs(&self) -> &[Pair] {
+impl Matches {
+    pub(crate) fn pairs(&self) -> &[NvPair] {
         match self {
             Self::One(pair) => std::slice::from_ref(pair),
             Self::Several(pairs) => pairs,
@@ -66,15 +61,15 @@ impl Found {
     }
 }
 
-/// Why nothing was done.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Trouble=AttributeError"]
 pub(crate) enum Trouble {
-    /// The code says it.
+    /// The query or deletion failed, or the selector is invalid.
     Code(ReturnCode),
-    /// Several match.
-    Several(Vec<Pair>),
-    /// The CIB refused it: the code, the section, and the set if one was said or
-    /// new.
+    /// The selector matches all of these pairs, but the change needs exactly one.
+    Several(Vec<NvPair>),
+    /// The CIB refused an update. The other fields are the section, and the set's ID if the
+    /// selector named it or the pair is new.
     Refused(ReturnCode, String, Option<String>),
 }
 
@@ -90,47 +85,31 @@ impl From<EditError> for Trouble {
     }
 }
 
-/// Finds pairs.
+/// Finds the selected pairs.
 ///
 /// # Errors
-/// [`ENXIO`] when nothing matches, or what else the CIB says.
-pub(crate) fn find(cib: &mut CibSource, wanted: Wanted<'_>) -> Result<Found, ReturnCode> {
-    let path = path(wanted)?;
-    let output = search(cib, &path)?;
+/// `ENXIO` if nothing matches, or another code from the CIB.
+pub(crate) fn find(cib: &mut CibSource, selector: Wanted<'_>) -> Result<Matches, ReturnCode> {
+    let output = search(cib, &xpath(selector)?)?;
     let pair = |node: NodeRef<'_>| {
         let text = |name: &str| node.attr(name).map(str::to_owned);
-        Pair { id: text("id"), name: text("name"), value: text("value") }
+        NvPair { id: text("id"), name: text("name"), value: text("value") }
     };
     let root = output.root();
-    let children: Vec<Pair> = root.elements().map(pair).collect();
-    Ok(if children.is_empty() { Found::One(pair(root)) } else { Found::Several(children) })
+    let children: Vec<NvPair> = root.elements().map(pair).collect();
+    Ok(if children.is_empty() { Matches::One(pair(root)) } else { Matches::Several(children) })
 }
 
-/// What an expression selects: the element, or `xpath-query` with all of them.
-///
-/// # Errors
-/// [`ENXIO`] when it selects nothing, or what else the CIB says.
-pub(crate) fn search(cib: &mut CibSource, path: &str) -> Result<Document, ReturnCode> {
-    let options = CallOptions::SYNC_CALL.with(CallOptions::SCOPE_LOCAL).with(CallOptions::XPATH);
-    let call = Call { section: Some(path), options, ..Call::new("cib_query") };
-    let reply = cib.call(call);
-    check(reply.code)?;
-    reply.into_output().ok_or(ENOMSG)
-}
-
-/// Sets a pair: the one that is there, or a new one.
-///
-/// # Errors
-/// See [`Trouble`].
+/// Sets the selected pair, and creates it if it does not exist.
 pub(crate) fn update(
     cib: &mut CibSource,
-    wanted: Wanted<'_>,
+    selector: Wanted<'_>,
     value: &str,
     options: CallOptions,
 ) -> Result<(), Trouble> {
-    let found = match find(cib, wanted) {
-        Ok(Found::Several(pairs)) => return Err(Trouble::Several(pairs)),
-        Ok(Found::One(pair)) => Some(pair),
+    let found = match find(cib, selector) {
+        Ok(Matches::Several(pairs)) => return Err(Trouble::Several(pairs)),
+        Ok(Matches::One(pair)) => Some(pair),
         Err(ENXIO) => None,
         Err(code) => return Err(code.into()),
     };
@@ -139,100 +118,96 @@ pub(crate) fn update(
     let increments = is_unset && options.has(CallOptions::SCORE_UPDATE);
     let first = cib::increment_from_zero("value", value).filter(|_| increments);
     let value = first.as_deref().unwrap_or(value);
-    let mut set = wanted.set.map(str::to_owned);
+    let mut set = selector.set.map(str::to_owned);
     let (input, section) = match found {
         Some(pair) => {
             let mut input = Document::new("nvpair")?;
             let root = input.root().id();
             let id = pair.id.as_deref();
-            fill(&mut input, root, &[("id", id), ("name", wanted.name), ("value", Some(value))])?;
-            (input, wanted.section)
+            set_attributes(
+                &mut input,
+                root,
+                &[("id", id), ("name", selector.name), ("value", Some(value))],
+            )?;
+            (input, selector.section)
         }
         None => {
-            let name = set.get_or_insert_with(|| set_name(wanted)).clone();
-            (new_pair(wanted, &name, value)?, section_of(wanted.section))
+            let name = set.get_or_insert_with(|| default_set_id(selector)).clone();
+            (new_pair(selector, &name, value)?, storage_section(selector.section))
         }
     };
     let options = options.with(CallOptions::QUORUM_OVERRIDE);
-    let asked = section.to_owned();
+    let section_name = section.to_owned();
     let (section, input) = (Some(section), Some(input.root()));
-    let reply = cib.call(Call { section, data: input, options, ..Call::new("cib_modify") });
-    check(reply.code).map_err(|code| Trouble::Refused(code, asked, set))
+    cib.execute(Call { section, data: input, options, ..Call::new(Operation::Modify) })
+        .map_err(|code| Trouble::Refused(code, section_name, set))
 }
 
-/// Deletes a pair; its id, if it had to be looked for.
-///
-/// # Errors
-/// See [`Trouble`].
+/// Deletes the selected pair. If the selector has no ID, returns the ID that was looked up.
 pub(crate) fn delete(
     cib: &mut CibSource,
-    wanted: Wanted<'_>,
+    selector: Wanted<'_>,
     options: CallOptions,
 ) -> Result<Option<String>, Trouble> {
-    let looked_for = match wanted.id {
+    let found_id = match selector.id {
         Some(_) => None,
-        None => match find(cib, wanted)? {
-            Found::One(pair) => pair.id,
-            Found::Several(pairs) => return Err(Trouble::Several(pairs)),
+        None => match find(cib, selector)? {
+            Matches::One(pair) => pair.id,
+            Matches::Several(pairs) => return Err(Trouble::Several(pairs)),
         },
     };
     let mut input = Document::new("nvpair")?;
     let root = input.root().id();
-    let id = wanted.id.or(looked_for.as_deref());
-    fill(&mut input, root, &[("id", id), ("name", wanted.name)])?;
+    let id = selector.id.or(found_id.as_deref());
+    set_attributes(&mut input, root, &[("id", id), ("name", selector.name)])?;
     let options = options.with(CallOptions::QUORUM_OVERRIDE);
-    let (section, input) = (Some(wanted.section), Some(input.root()));
-    let reply = cib.call(Call { section, data: input, options, ..Call::new("cib_delete") });
-    check(reply.code)?;
-    Ok(looked_for)
+    let (section, input) = (Some(selector.section), Some(input.root()));
+    cib.execute(Call { section, data: input, options, ..Call::new(Operation::Delete) })?;
+    Ok(found_id)
 }
 
-fn check(code: LegacyCode) -> Result<(), ReturnCode> {
-    if code.0 < 0 { Err(code.modern()) } else { Ok(()) }
-}
-
-fn is(section: &str, name: &str) -> bool {
+fn is_section(section: &str, name: &str) -> bool {
     section.eq_ignore_ascii_case(name)
 }
 
-/// Attributes of tickets lie in the status.
-fn section_of(section: &str) -> &str {
-    if is(section, "tickets") { "status" } else { section }
+/// Ticket attributes are stored in the status section.
+fn storage_section(section: &str) -> &str {
+    if is_section(section, "tickets") { "status" } else { section }
 }
 
-/// An expression for the pairs that are meant.
-fn path(wanted: Wanted<'_>) -> Result<String, ReturnCode> {
-    let section = wanted.section;
-    let is_default = is(section, "op_defaults") || is(section, "rsc_defaults");
-    let of_tickets = is(section, "tickets");
-    let mut set_kind = wanted.set_kind.unwrap_or("instance_attributes");
-    let mut node = wanted.node;
-    if is(section, "crm_config") {
+/// The XPath expression for the selected pairs.
+fn xpath(selector: Wanted<'_>) -> Result<String, ReturnCode> {
+    let section = selector.section;
+    let is_default = is_section(section, "op_defaults") || is_section(section, "rsc_defaults");
+    let is_ticket = is_section(section, "tickets");
+    let mut set_kind = selector.set_kind.unwrap_or("instance_attributes");
+    let mut node = selector.node;
+    if is_section(section, "crm_config") {
         (node, set_kind) = (None, "cluster_property_set");
     } else if is_default {
         (node, set_kind) = (None, "meta_attributes");
-    } else if of_tickets {
+    } else if is_ticket {
         node = None;
     } else if node.is_none() {
         return Err(EINVAL);
     }
-    let section = section_of(section);
+    let section = storage_section(section);
     let mut path = section_path(section).ok_or(ENOMSG)?;
-    if of_tickets {
+    if is_ticket {
         path.push_str("//tickets");
     } else if let Some(node) = node {
-        let element = if is(section, "status") { "node_state" } else { "node" };
+        let element = if is_section(section, "status") { "node_state" } else { "node" };
         path.push_str(&format!("//{element}[@id='{node}']"));
-        if is(section, "status") {
+        if is_section(section, "status") {
             set_kind = "transient_attributes";
         }
     }
     path.push_str(&format!("//{set_kind}"));
-    if let Some(set) = wanted.set {
+    if let Some(set) = selector.set {
         path.push_str(&format!("[@id='{set}']"));
     }
     path.push_str("//nvpair");
-    match (wanted.id, wanted.name) {
+    match (selector.id, selector.name) {
         (Some(id), Some(name)) => path.push_str(&format!("[@id='{id}' and @name='{name}']")),
         (Some(id), None) => path.push_str(&format!("[@id='{id}']")),
         (None, Some(name)) => path.push_str(&format!("[@name='{name}']")),
@@ -241,7 +216,7 @@ fn path(wanted: Wanted<'_>) -> Result<String, ReturnCode> {
     Ok(path)
 }
 
-/// Where a section stands; nothing for what is no section.
+/// The XPath expression for a section, or `None` if the name is not a section's.
 fn section_path(section: &str) -> Option<String> {
     Some(match section {
         "cib" | "all" => "//cib".to_owned(),
@@ -254,67 +229,79 @@ fn section_path(section: &str) -> Option<String> {
     })
 }
 
-/// The id of the set that a new pair comes into.
-fn set_name(wanted: Wanted<'_>) -> String {
-    let section = wanted.section;
-    let of_node = is(section, "nodes") || is(section, "status");
-    match (wanted.node, wanted.set_kind) {
-        _ if is(section, "crm_config") => FIRST_OPTIONS.to_owned(),
-        _ if is(section, "tickets") => "status-tickets".to_owned(),
-        (Some(node), Some(kind)) if of_node => format!("{section}-{node}-{kind}"),
-        (Some(node), None) if of_node => format!("{section}-{node}"),
+/// The ID of the set that receives a new pair.
+fn default_set_id(selector: Wanted<'_>) -> String {
+    let section = selector.section;
+    let is_node_attribute = is_section(section, "nodes") || is_section(section, "status");
+    match (selector.node, selector.set_kind) {
+        _ if is_section(section, "crm_config") => BOOTSTRAP_OPTIONS.to_owned(),
+        _ if is_section(section, "tickets") => "status-tickets".to_owned(),
+        (Some(node), Some(kind)) if is_node_attribute => format!("{section}-{node}-{kind}"),
+        (Some(node), None) if is_node_attribute => format!("{section}-{node}"),
         _ => format!("{section}-options"),
     }
 }
 
-/// A pair that is not there yet, with the elements around it that may be
-/// missing as well.
-fn new_pair(wanted: Wanted<'_>, set: &str, value: &str) -> Result<Document, Trouble> {
-    let section = wanted.section;
-    let of_tickets = is(section, "tickets");
-    let of_node = is(section, "nodes") || is(section, "status");
-    let node = if of_node { Some(wanted.node.ok_or(EINVAL)?) } else { None };
+/// The XML of a new pair, inside all the elements that may be missing too.
+fn new_pair(selector: Wanted<'_>, set: &str, value: &str) -> Result<Document, Trouble> {
+    let section = selector.section;
+    let is_ticket = is_section(section, "tickets");
+    let is_node_attribute = is_section(section, "nodes") || is_section(section, "status");
+    let node = if is_node_attribute { Some(selector.node.ok_or(EINVAL)?) } else { None };
     let mut doc;
-    let mut at;
-    if of_tickets {
+    let mut element_id;
+    if is_ticket {
         doc = Document::new("status")?;
-        at = doc.root().id();
-        at = doc.add_element(at, "tickets")?;
-    } else if is(section, "nodes") && wanted.is_remote {
+        element_id = doc.root().id();
+        element_id = doc.add_element(element_id, "tickets")?;
+    } else if is_section(section, "nodes") && selector.is_remote {
         doc = Document::new("nodes")?;
-        at = doc.root().id();
-        at = doc.add_element(at, "node")?;
-        fill(&mut doc, at, &[("type", Some("remote")), ("id", node), ("uname", node)])?;
-    } else if is(section, "status") {
+        element_id = doc.root().id();
+        element_id = doc.add_element(element_id, "node")?;
+        set_attributes(
+            &mut doc,
+            element_id,
+            &[("type", Some("remote")), ("id", node), ("uname", node)],
+        )?;
+    } else if is_section(section, "status") {
         doc = Document::new("node_state")?;
-        at = doc.root().id();
-        fill(&mut doc, at, &[("id", node)])?;
-        at = doc.add_element(at, "transient_attributes")?;
-        fill(&mut doc, at, &[("id", node)])?;
+        element_id = doc.root().id();
+        set_attributes(&mut doc, element_id, &[("id", node)])?;
+        element_id = doc.add_element(element_id, "transient_attributes")?;
+        set_attributes(&mut doc, element_id, &[("id", node)])?;
     } else {
-        let element = if is(section, "nodes") { "node" } else { section };
+        let element = if is_section(section, "nodes") { "node" } else { section };
         doc = Document::new(element)?;
-        at = doc.root().id();
-        fill(&mut doc, at, &[("id", node)])?;
+        element_id = doc.root().id();
+        set_attributes(&mut doc, element_id, &[("id", node)])?;
     }
-    let kind = match wanted.set_kind {
-        _ if is(section, "crm_config") => "cluster_property_set",
-        _ if !of_node && !of_tickets => "meta_attributes",
+    let kind = match selector.set_kind {
+        _ if is_section(section, "crm_config") => "cluster_property_set",
+        _ if !is_node_attribute && !is_ticket => "meta_attributes",
         kind => kind.unwrap_or("instance_attributes"),
     };
-    at = doc.add_element(at, kind)?;
-    fill(&mut doc, at, &[("id", Some(set))])?;
-    at = doc.add_element(at, "nvpair")?;
-    let name = wanted.name.or(wanted.id);
-    let id = match wanted.id {
+    element_id = doc.add_element(element_id, kind)?;
+    set_attributes(&mut doc, element_id, &[("id", Some(set))])?;
+    element_id = doc.add_element(element_id, "nvpair")?;
+    let name = selector.name.or(selector.id);
+    let id = match selector.id {
         Some(id) => id.to_owned(),
         None => format!("{set}-{}", name.unwrap_or("(null)")).replace([':', '#'], "."),
     };
-    fill(&mut doc, at, &[("id", Some(&id)), ("name", name), ("value", Some(value))])?;
+    set_attributes(
+        &mut doc,
+        element_id,
+        &[("id", Some(&id)), ("name", name), ("value", Some(value))],
+    )?;
     Ok(doc)
 }
 
-fn fill(doc: &mut Document, node: NodeId, attrs: &[(&str, Option<&str>)]) -> Result<(), EditError> {
+/// Sets those attributes that have a value.
+fn set_attributes(
+    doc: &mut Document,
+    node: NodeId,
+    attrs: &[(&str, Option<&str>)],
+) -> Result<(), EditError> {
     for (name, value) in attrs {
         if let Some(value) = value {
             doc.set_attr(node, name, value)?;

@@ -1,8 +1,10 @@
-//! The CIB that a tool works on, as the environment says: the local cluster's, a remote
-//! one (`CIB_port`), a file (`CIB_file`), or a shadow copy (`CIB_shadow`, `CIB_shadow_dir`).
-//! `CIB_user` names the user whose ACLs apply.
+//! Opens the CIB that a tool works on.
 //!
-//! Source: `cib_new()` of Pacemaker 2.1.5's libcib, as its tools show it.
+//! The environment selects it: a shadow CIB (`CIB_shadow`, `CIB_shadow_dir`), a file (`CIB_file`),
+//! a remote cluster (`CIB_port`), or else the local cluster. `CIB_user` names the user whose ACLs
+//! apply.
+//!
+//! Source: `cib_new()` of Pacemaker 2.1.5's libcib, as observed through its tools.
 
 mod cluster_file;
 mod file;
@@ -10,23 +12,25 @@ pub(crate) mod remote;
 mod shadow;
 
 use std::ffi::OsString;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use ha_xml::Document;
 use pcmk_client::cib::{Channel, Client};
-use pcmk_proto::cib::{Call, CallOptions, Reply};
+use pcmk_proto::cib::{Call, CallOptions, Operation, Reply};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{LegacyCode, ReturnCode};
 
+use crate::errno::ENOMSG;
 use crate::print::{NO_CLUSTER, hint, print_error};
 use file::FileCib;
+pub(crate) use file::save;
+pub(crate) use shadow::{SHADOW_VARIABLE, path as shadow_path};
 
-pub(crate) use shadow::{ACTIVE, path as shadow_path};
+/// The feature set only selects the wording of a tool, so a slow CIB manager is not waited for.
+const FEATURE_SET_TIMEOUT: Duration = Duration::from_secs(5);
 
-const ENOTCONN: LegacyCode = LegacyCode(-107);
-
-/// One of the `CIB_*` variables. As in Pacemaker 2.1.9, an empty one counts as unset.
+/// Reads one of the `CIB_*` variables. As in Pacemaker 2.1.9, an empty one counts as unset.
 pub(crate) fn variable(name: &str) -> Option<OsString> {
     std::env::var_os(name).filter(|value| !value.is_empty())
 }
@@ -36,24 +40,43 @@ pub(crate) fn acl_user() -> Option<String> {
     variable("CIB_user")?.into_string().ok()
 }
 
-/// Which CIB it is.
+/// Where a CIB is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Place=CibLocation"]
 pub(crate) enum Place {
-    /// The running cluster's, on this machine or another.
+    /// In a running cluster, on this machine or another.
     Live,
-    /// A file's.
+    /// In a file, which may be a shadow CIB.
     File(PathBuf),
 }
 
 impl Place {
+    /// The location that the environment selects. `CIB_shadow` takes precedence over `CIB_file`.
+    #[deprecated = "later:of_environment=from_environment"]
+    pub(crate) fn of_environment() -> Self {
+        match shadow::active_name() {
+            Some(name) => Self::File(shadow::path(&name)),
+            None => Self::without_shadow(),
+        }
+    }
+
+    /// The location that the environment would select if `CIB_shadow` were unset.
+    pub(crate) fn without_shadow() -> Self {
+        match variable("CIB_file") {
+            Some(file) => Self::File(file.into()),
+            None => Self::Live,
+        }
+    }
+
     /// Reads the settings of a remote CIB, and prompts for its password. A tool calls this before
     /// it takes over the terminal or leaves it.
     ///
     /// # Errors
     /// A setting is invalid or missing. The reason has been printed.
+    #[deprecated = "later:check=prepare_remote_login"]
     pub(crate) fn check(&self, tool: &str) -> Result<(), LegacyCode> {
         if self.is_remote() {
-            remote::server().map_err(|why| report(tool, &why))?;
+            remote::server().map_err(|error| print_remote_error(tool, &error))?;
         }
         Ok(())
     }
@@ -62,196 +85,199 @@ impl Place {
     pub(crate) fn is_remote(&self) -> bool {
         *self == Self::Live && remote::is_selected()
     }
-
-    /// As the environment says. A shadow goes before a file.
-    pub(crate) fn of_environment() -> Self {
-        match shadow::active() {
-            Some(name) => Self::File(shadow::path(&name)),
-            None => Self::without_shadow(),
-        }
-    }
-
-    /// As the environment says, but for the shadow.
-    pub(crate) fn without_shadow() -> Self {
-        match variable("CIB_file") {
-            Some(file) => Self::File(file.into()),
-            None => Self::Live,
-        }
-    }
 }
 
-/// A CIB that calls can be made on.
+/// An open CIB, which takes the same calls wherever it is stored.
+///
+/// Changes to a file stay in memory until [`CibSource::finish`].
 pub(crate) struct CibSource {
-    kind: Kind,
-    /// In whose name, where a call does not say.
+    backend: Backend,
+    /// The user whose ACLs apply to calls that name none.
     user: Option<String>,
 }
 
-enum Kind {
+enum Backend {
     Live(Client),
     File(FileCib),
 }
 
-/// Writes a CIB into a file, as tools write what they have changed there.
-///
-/// # Errors
-/// The system's, or that the file of the cluster's own CIB may not be written.
-pub(crate) fn save(path: &Path, document: &Document) -> std::io::Result<()> {
-    file::save(path, document)
-}
-
 impl CibSource {
-    /// Opens the CIB of the environment. `tool` is what the stamps of changes
-    /// will say.
-    ///
-    /// # Errors
-    /// The code that the tool is to tell.
+    /// Opens the CIB that the environment selects. `tool` is the client name, which the CIB manager
+    /// records in `update-client`.
     pub(crate) fn open(tool: &'static str) -> Result<Self, LegacyCode> {
         Self::at(&Place::of_environment(), tool)
     }
 
-    /// Opens a CIB.
+    /// Opens the CIB at `location`.
     ///
     /// # Errors
-    /// The code that the tool is to tell.
-    pub(crate) fn at(place: &Place, tool: &'static str) -> Result<Self, LegacyCode> {
-        let kind = match place {
+    /// libcib's code for the failure. For an invalid file or a remote CIB, the details have been
+    /// printed.
+    #[deprecated = "later:at=open_at"]
+    pub(crate) fn at(location: &Place, tool: &'static str) -> Result<Self, LegacyCode> {
+        let backend = match location {
             Place::Live if remote::is_selected() => {
-                Kind::Live(remote::connect(tool).map_err(|why| report(tool, &why))?)
+                let client = remote::connect(tool);
+                Backend::Live(client.map_err(|error| print_remote_error(tool, &error))?)
             }
             Place::Live => {
-                Kind::Live(Client::connect(Channel::Command, tool).map_err(|why| why.code())?)
+                let client = Client::connect(Channel::Command, tool);
+                Backend::Live(client.map_err(|error| error.code())?)
             }
-            Place::File(path) => Kind::File(FileCib::load(tool, path)?),
+            Place::File(path) => Backend::File(FileCib::load(tool, path)?),
         };
-        Ok(Self { kind, user: acl_user() })
+        Ok(Self { backend, user: acl_user() })
     }
 
-    /// A CIB that is nowhere but here: it is changed as one in a file, and never
-    /// written.
+    /// A CIB that behaves like one in a file, but exists only in memory.
     pub(crate) fn in_memory(tool: &'static str, document: Document) -> Self {
-        Self { kind: Kind::File(FileCib::in_memory(tool, document)), user: None }
+        Self { backend: Backend::File(FileCib::in_memory(tool, document)), user: None }
     }
 
-    /// What became of a CIB of [`CibSource::in_memory`].
+    /// The content of a file or in-memory CIB with all changes, or `None` for a live CIB.
     pub(crate) fn into_document(self) -> Option<Document> {
-        match self.kind {
-            Kind::Live(_) => None,
-            Kind::File(file) => Some(file.into_document()),
+        match self.backend {
+            Backend::Live(_) => None,
+            Backend::File(file) => Some(file.into_document()),
         }
     }
 
-    /// For a tool that looks for what may not be there, and says so itself.
+    /// Prints nothing when a call on a file matches no element. This is for tools that expect
+    /// missing elements, or that report them in their own words.
     #[must_use]
+    #[deprecated = "later:looking=quiet_if_missing"]
     pub(crate) fn looking(mut self) -> Self {
-        if let Kind::File(file) = &mut self.kind {
-            file.is_looking = true;
+        if let Backend::File(file) = &mut self.backend {
+            file.is_quiet_if_missing = true;
         }
         self
     }
 
-    /// Whether it is the running cluster's CIB.
     pub(crate) fn is_live(&self) -> bool {
-        matches!(self.kind, Kind::Live(_))
+        matches!(self.backend, Backend::Live(_))
     }
 
-    /// How long a call may take, if it is of the cluster.
+    /// Sets the timeout of calls on a live CIB.
     pub(crate) fn set_timeout(&mut self, timeout: Duration) {
-        if let Kind::Live(client) = &mut self.kind {
+        if let Backend::Live(client) = &mut self.backend {
             client.set_timeout(timeout);
         }
     }
 
-    /// Whether the answer to such a call comes as an event: libcib's tools say
-    /// failures in other words then.
-    pub(crate) fn answers_later(&self, options: CallOptions) -> bool {
-        matches!(self.kind, Kind::Live(_)) && !options.has(CallOptions::SYNC_CALL)
-    }
-
-    /// Calls and waits for what comes of it.
+    /// Executes a call and waits for its reply, even if the call is asynchronous.
     pub(crate) fn call(&mut self, call: Call<'_>) -> Reply {
         let call = Call { user: call.user.or(self.user.as_deref()), ..call };
-        match &mut self.kind {
-            Kind::Live(client) => client.call(call).unwrap_or_else(|why| Reply::of(why.code())),
-            Kind::File(file) => file.call(call),
+        match &mut self.backend {
+            Backend::Live(client) => {
+                client.call(call).unwrap_or_else(|error| Reply::of(error.code()))
+            }
+            Backend::File(file) => file.call(call),
         }
+    }
+
+    /// Executes a call of which only success or failure matters.
+    pub(crate) fn execute(&mut self, call: Call<'_>) -> Result<(), ReturnCode> {
+        to_result(self.call(call).code)
+    }
+
+    /// Queries the whole CIB, in the local node's copy.
+    pub(crate) fn query_all(&mut self) -> Reply {
+        self.call(local_query())
     }
 
     /// Queries the CIB's feature set. `None` if it has none, or the query fails.
     pub(crate) fn feature_set(&mut self) -> Option<FeatureSet> {
-        let options =
-            CallOptions::SCOPE_LOCAL.with(CallOptions::SYNC_CALL).with(CallOptions::NO_CHILDREN);
-        let root = self.call(Call { options, ..Call::new("cib_query") }).into_output()?;
+        let root = self.call(local_query().with(CallOptions::NO_CHILDREN)).into_output()?;
         root.root().attr("crm_feature_set").map(FeatureSet::parse)
     }
 
-    /// Ends it; what was changed of a file is written.
+    /// Closes the CIB, and writes it back if it is a file that has changed.
     ///
     /// # Errors
-    /// It could not be written.
+    /// The file could not be written. The reason has been printed.
     pub(crate) fn finish(self) -> Result<(), LegacyCode> {
-        match self.kind {
-            Kind::Live(_) => Ok(()),
-            Kind::File(file) => file.finish(),
+        match self.backend {
+            Backend::Live(_) => Ok(()),
+            Backend::File(file) => file.finish(),
         }
     }
 }
 
-/// The whole CIB of the environment, for a tool that only reads it.
+/// Queries an XPath expression. The root of the result is the match if there is only one, and
+/// otherwise an `xpath-query` element that contains all matches.
 ///
 /// # Errors
-/// The code of the failure, and what the tool is to say.
-pub(crate) fn whole(tool: &'static str) -> Result<Document, (ReturnCode, String)> {
-    let place = Place::of_environment();
-    match CibSource::at(&place, tool) {
-        Ok(cib) => whole_of(cib),
-        Err(_) => {
-            if place == Place::Live {
-                hint(NO_CLUSTER);
-            }
-            Err(no_answer(ReturnCode::NO_INPUT))
-        }
-    }
+/// `ENXIO` if nothing matches, or another code from the CIB.
+#[deprecated = "later:search=query_xpath"]
+pub(crate) fn search(cib: &mut CibSource, xpath: &str) -> Result<Document, ReturnCode> {
+    let reply = cib.call(Call { section: Some(xpath), ..local_query().with(CallOptions::XPATH) });
+    to_result(reply.code)?;
+    reply.into_output().ok_or(ENOMSG)
 }
 
-/// The feature set of the local cluster or of `CIB_file`, or else that of a new CIB.
-pub(crate) fn feature_set(tool: &'static str) -> FeatureSet {
-    let stated = || {
-        let place = Place::of_environment();
-        if let Place::File(path) = &place {
-            // A pipe can be read only once, and the command itself reports an invalid file.
-            let document = crate::input::file(Some(path).filter(|it| it.is_file())?).ok()?;
-            return document.root().attr("crm_feature_set").map(FeatureSet::parse);
+/// The whole CIB could not be read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("CIB query failed: {}", .code.text())]
+pub(crate) struct QueryError {
+    pub(crate) code: ReturnCode,
+}
+
+/// Reads the whole CIB that the environment selects.
+#[deprecated = "later:whole=read_cib"]
+pub(crate) fn whole(tool: &'static str) -> Result<Document, QueryError> {
+    let location = Place::of_environment();
+    let Ok(cib) = CibSource::at(&location, tool) else {
+        if location == Place::Live {
+            hint(NO_CLUSTER);
         }
-        // A remote login could prompt for a password.
-        let mut cib = CibSource::at(Some(&place).filter(|it| !it.is_remote())?, tool).ok()?;
-        cib.set_timeout(Duration::from_secs(5));
-        cib.feature_set()
+        return Err(QueryError { code: ReturnCode::NO_INPUT });
     };
-    stated().unwrap_or_else(crate::schemas::initial_feature_set)
+    whole_of(cib)
 }
 
-/// The whole CIB of a place that is open, likewise.
-///
-/// # Errors
-/// As [`whole`].
-pub(crate) fn whole_of(mut cib: CibSource) -> Result<Document, (ReturnCode, String)> {
-    let options = CallOptions::SCOPE_LOCAL.with(CallOptions::SYNC_CALL);
-    let reply = cib.call(Call { options, ..Call::new("cib_query") });
-    let code = reply.code;
-    match (code, reply.into_output()) {
+/// Reads the whole of an open CIB, and closes it.
+#[deprecated = "later:whole_of=read_cib_from"]
+pub(crate) fn whole_of(mut cib: CibSource) -> Result<Document, QueryError> {
+    let reply = cib.query_all();
+    match (reply.code, reply.into_output()) {
         (LegacyCode(0), Some(output)) => Ok(output),
-        (code, Some(_)) => Err(no_answer(code.modern())),
-        (_, None) => Err(no_answer(ReturnCode::NO_INPUT)),
+        (code, Some(_)) => Err(QueryError { code: code.modern() }),
+        (_, None) => Err(QueryError { code: ReturnCode::NO_INPUT }),
     }
 }
 
-/// Prints why there is no remote connection, because the code alone does not tell.
-fn report(tool: &str, failure: &remote::RemoteFailure) -> LegacyCode {
-    print_error(&format!("{tool}: {failure}\n"));
-    failure.code()
+/// The feature set that decides which Pacemaker release a tool imitates: that of the local cluster
+/// or of the selected file, or else that of a new CIB.
+pub(crate) fn feature_set(tool: &'static str) -> FeatureSet {
+    stated_feature_set(tool).unwrap_or_else(crate::schemas::initial_feature_set)
 }
 
-fn no_answer(code: ReturnCode) -> (ReturnCode, String) {
-    (code, format!("CIB query failed: {}", code.text()))
+fn stated_feature_set(tool: &'static str) -> Option<FeatureSet> {
+    let location = Place::of_environment();
+    if let Place::File(path) = &location {
+        // A pipe can be read only once, and the command itself reports an invalid file.
+        let document = crate::input::file(Some(path).filter(|it| it.is_file())?).ok()?;
+        return document.root().attr("crm_feature_set").map(FeatureSet::parse);
+    }
+    // A remote login could prompt for a password.
+    if location.is_remote() {
+        return None;
+    }
+    let mut cib = CibSource::at(&location, tool).ok()?;
+    cib.set_timeout(FEATURE_SET_TIMEOUT);
+    cib.feature_set()
+}
+
+fn local_query() -> Call<'static> {
+    Call::local(Operation::Query).with(CallOptions::SYNC_CALL)
+}
+
+fn to_result(code: LegacyCode) -> Result<(), ReturnCode> {
+    if code.0 < 0 { Err(code.modern()) } else { Ok(()) }
+}
+
+/// Prints why there is no remote connection, because the returned code alone does not explain it.
+fn print_remote_error(tool: &str, error: &remote::RemoteFailure) -> LegacyCode {
+    print_error(&format!("{tool}: {error}\n"));
+    error.code()
 }

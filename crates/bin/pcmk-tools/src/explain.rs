@@ -1,10 +1,10 @@
-//! Why the cluster does what it does, for people and for programs: `--explain` of
+//! Renders the scheduler's explanation of its decisions as text and XML, for `--explain` of
 //! `crm_simulate`, `crm_resource` and `crm_mon`.
 
 use ha_xml::Document;
 use pcmk_types::score::readable_score;
 use sched_model::reasons::{Cause, Change, Origin, Step};
-use sched_model::{Cluster, View};
+use sched_model::{Cluster, TooNew, View};
 use scheduler::{
     ActionReport, Explanation, FenceReport, NodeReport, Plan, ResourceReport, Summary, Telling,
 };
@@ -12,61 +12,75 @@ use status::Entry;
 
 use ha_xml::Element;
 
-/// Which resources are explained.
+/// Which resources to explain. Fencing is always explained.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[deprecated = "later:Asked=ExplainScope"]
 pub(crate) enum Asked {
-    /// All, and all fencing.
     All,
-    /// These, with what is in them.
+    /// The resources with these names, and their members and instances.
     Only(Vec<String>),
-    /// Those that are not active and stay so, or cannot be started; and all fencing.
+    /// The resources that stay stopped or cannot start.
+    #[deprecated = "later:Idle=Inactive"]
     Idle,
 }
 
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ExplainError {
+    /// The message is only the name, around which the tool builds its own sentence.
+    #[error("{0}")]
+    UnknownResource(String),
+    #[error("{0}")]
+    FeatureSetTooNew(TooNew),
+}
+
 impl Asked {
-    /// Whether a resource, or what it is in, was asked for.
+    /// Whether the resource or one of its ancestors is selected.
     fn includes(&self, plan: &Plan, report: &ResourceReport) -> bool {
         let names = match self {
             Self::All => return true,
             Self::Idle => return report.stays_stopped || report.cannot_start,
             Self::Only(names) => names,
         };
-        let mut at = Some(report.rsc);
-        while let Some(rsc) = at {
+        let mut ancestor = Some(report.rsc);
+        while let Some(rsc) = ancestor {
             let resource = &plan.cluster()[rsc];
-            let is = |name: &String| **name == *resource.id || **name == *resource.shown_id();
-            if names.iter().any(is) {
+            let is_named = |name: &String| **name == *resource.id || **name == *resource.shown_id();
+            if names.iter().any(is_named) {
                 return true;
             }
-            at = resource.parent;
+            ancestor = resource.parent;
         }
         false
     }
 }
 
-/// What was asked for, as lists and as XML; or the name that no resource has.
+/// Renders the selected part of an explanation as list entries and as XML.
+///
+/// # Errors
+/// [`ExplainError::UnknownResource`] if the scope names a resource that does not exist.
+#[deprecated = "later:explained=explain_plan"]
 pub(crate) fn explained(
     plan: &Plan,
     explanation: &Explanation,
-    asked: &Asked,
-) -> Result<(Vec<Entry>, Element), String> {
+    scope: &Asked,
+) -> Result<(Vec<Entry>, Element), ExplainError> {
     let chosen: Vec<&ResourceReport> =
-        explanation.resources.iter().filter(|report| asked.includes(plan, report)).collect();
-    if let Asked::Only(names) = asked {
+        explanation.resources.iter().filter(|report| scope.includes(plan, report)).collect();
+    if let Asked::Only(names) = scope {
         let is_known = |name: &&String| {
             chosen.iter().any(|report| {
                 **name == *report.id || **name == *plan.cluster()[report.rsc].shown_id()
             })
         };
         if let Some(unknown) = names.iter().find(|name| !is_known(name)) {
-            return Err(unknown.clone());
+            return Err(ExplainError::UnknownResource(unknown.clone()));
         }
     }
     let fencing = explanation.fencing.iter().map(FenceReport::summary);
     // A group, clone or bundle is explained by its members and instances.
     let resources = chosen.iter().filter(|report| plan.cluster()[report.rsc].children.is_empty());
     let resources = resources.map(|report| plan.summary(report));
-    let entries: Vec<Entry> = match asked {
+    let entries: Vec<Entry> = match scope {
         // The answer to a question about a resource comes first.
         Asked::Only(_) => resources.chain(fencing).map(entry).collect(),
         Asked::All | Asked::Idle => fencing.chain(resources).map(entry).collect(),
@@ -76,25 +90,26 @@ pub(crate) fn explained(
     Ok((entries, Element::new("explanation").with_children(elements)))
 }
 
-/// Why a cluster does what it does now; nothing where there is nothing to tell.
-///
-/// # Errors
-/// The name that no resource has; or the CIB is of no use.
+/// Runs the scheduler on a CIB as the DC would, and explains the result. Returns `None` if there is
+/// nothing to explain.
+#[deprecated = "later:of_cib=explain_cib"]
 pub(crate) fn of_cib(
     cib: &Document,
     view: View,
-    asked: &Asked,
-) -> Result<Option<(Entry, Element)>, String> {
+    scope: &Asked,
+) -> Result<Option<(Entry, Element)>, ExplainError> {
     let input = planner::predicted(cib, view);
-    let cluster = Cluster::unpack_with_reasons(&input, view).map_err(|why| why.to_string())?;
+    let cluster =
+        Cluster::unpack_with_reasons(&input, view).map_err(ExplainError::FeatureSetTooNew)?;
     let plan = crate::planning::plan(cluster, Telling { scores: true, utilization: false });
     let Some(explanation) = plan.explanation() else { return Ok(None) };
-    let (entries, element) = explained(&plan, &explanation, asked)?;
-    let is_any = !entries.is_empty();
-    Ok(is_any.then(|| (Entry::list("Explanation", entries), element)))
+    let (entries, element) = explained(&plan, &explanation, scope)?;
+    let has_entries = !entries.is_empty();
+    Ok(has_entries.then(|| (Entry::list("Explanation", entries), element)))
 }
 
 /// The actions that the DC holds back, each with its reason and remedy.
+#[deprecated = "later:holds=held_actions"]
 pub(crate) fn holds(cib: &Document, view: View) -> Option<Entry> {
     let input = planner::predicted_if_held(cib, view)?;
     let plan = crate::planning::plan(Cluster::unpack_at(&input, view).ok()?, Telling::default());

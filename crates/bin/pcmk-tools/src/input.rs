@@ -1,51 +1,59 @@
-//! XML that a tool is given: in a file, in an argument, on standard input.
+//! Reads a tool's XML input from a file, an argument or standard input.
 
 use std::fs::File;
-use std::io::Read;
+use std::io::{self, Read};
 use std::path::Path;
 
 use ha_xml::file::{Parsed, ReadError, RepairKind};
-use ha_xml::{Document, ParseOptions};
+use ha_xml::{Document, ParseError, ParseOptions};
 
-use crate::journal;
-use crate::output::of_system;
+use crate::errno;
+use crate::journal::{self, JournalError};
 use crate::print::print_error;
 
 /// Where a document comes from.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Origin=XmlSource"]
 pub(crate) enum Origin {
-    /// A file; `-` is standard input, and the content may be compressed.
+    /// A file, which may be compressed. The name `-` means standard input.
     File(String),
-    /// The text itself.
+    /// The XML itself, from the command line.
     Text(String),
-    /// Standard input.
+    #[deprecated = "later:Standard=Stdin"]
     Standard,
 }
 
+/// Why an input could not be read. `name` is a path, "standard input" or "XML argument".
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum InputError {
+    #[error("{name}: {}", errno::of_system(.source))]
+    Io { name: String, source: io::Error },
+    #[error("{name}, {source}")]
+    Malformed { name: String, source: ParseError },
+    /// The input is too large, or cannot be decompressed.
+    #[error("{name}: {source}")]
+    Undecodable { name: String, source: ReadError },
+    #[error(transparent)]
+    Journal(#[from] JournalError),
+}
+
 impl Origin {
-    /// Reads the document.
-    ///
-    /// # Errors
-    /// Why not, with file and line.
-    pub(crate) fn read(&self) -> Result<Document, String> {
+    pub(crate) fn read(&self) -> Result<Document, InputError> {
         match self {
-            Self::Text(text) => accept(
-                ha_xml::file::read_argument(text, ParseOptions::keeping_text()),
-                "XML argument",
-            ),
-            Self::Standard => stream(std::io::stdin().lock(), "standard input", 0),
+            Self::Text(text) => {
+                let parsed = ha_xml::file::read_argument(text, ParseOptions::keeping_text());
+                into_document(parsed, "XML argument")
+            }
+            Self::Standard => read_stream(io::stdin().lock(), "standard input", 0),
             Self::File(name) => file(Path::new(name)),
         }
     }
 }
 
-/// Reads a document's file, as Pacemaker reads them: without character data. A
-/// CIB manager's file comes with what is in the journal beside it. `-` is
-/// standard input.
-///
-/// # Errors
-/// Why not, with file and line.
-pub(crate) fn file(path: &Path) -> Result<Document, String> {
+/// Reads an XML file and drops its character data, as Pacemaker does. The path `-` means standard
+/// input. For the CIB manager's `cib.xml`, the result includes the changes in its journal.
+#[deprecated = "later:file=read_file"]
+pub(crate) fn file(path: &Path) -> Result<Document, InputError> {
     if path == Path::new("-") {
         return Origin::Standard.read();
     }
@@ -56,30 +64,31 @@ pub(crate) fn file(path: &Path) -> Result<Document, String> {
         return Ok(document);
     }
     let name = path.display().to_string();
-    let file = File::open(path).map_err(|why| format!("{name}: {}", of_system(&why)))?;
+    let opened =
+        File::open(path).map_err(|source| InputError::Io { name: name.clone(), source })?;
     let limit = ParseOptions::default().max_bytes;
-    let len = file.metadata().map_or(0, |file| usize::try_from(file.len()).unwrap_or(usize::MAX));
+    let len = opened.metadata().map_or(0, |meta| usize::try_from(meta.len()).unwrap_or(usize::MAX));
     if len > limit {
-        return accept(Err(ReadError::TooLarge { limit }), &name);
+        return Err(InputError::Undecodable { name, source: ReadError::TooLarge { limit } });
     }
-    stream(file, &name, len)
+    read_stream(opened, &name, len)
 }
 
-fn stream(source: impl Read, name: &str, expected_len: usize) -> Result<Document, String> {
+fn read_stream(reader: impl Read, name: &str, expected_len: usize) -> Result<Document, InputError> {
     let options = ParseOptions::default();
     let mut content = Vec::with_capacity(expected_len + 1);
     // One byte beyond the limit is enough to refuse an endless pipe.
-    let read = source.take(options.max_bytes as u64 + 1).read_to_end(&mut content);
-    read.map_err(|why| format!("{name}: {}", of_system(&why)))?;
-    accept(ha_xml::file::read_owned(content, options), name)
+    let read = reader.take(options.max_bytes as u64 + 1).read_to_end(&mut content);
+    read.map_err(|source| InputError::Io { name: name.to_owned(), source })?;
+    into_document(ha_xml::file::read_owned(content, options), name)
 }
 
-/// The document, or the message for its error. Only a repair that involves a
-/// guess is reported, because scripts take any output on stderr for a failure.
-fn accept(read: Result<Parsed, ReadError>, name: &str) -> Result<Document, String> {
-    let parsed = read.map_err(|error| match error {
-        ReadError::Malformed(error) => format!("{name}, {error}"),
-        other => format!("{name}: {other}"),
+/// Warns only of repairs that involve a guess, because scripts take any output on stderr for a
+/// failure.
+fn into_document(result: Result<Parsed, ReadError>, name: &str) -> Result<Document, InputError> {
+    let parsed = result.map_err(|error| match error {
+        ReadError::Malformed(source) => InputError::Malformed { name: name.to_owned(), source },
+        source => InputError::Undecodable { name: name.to_owned(), source },
     })?;
     for repair in parsed.repairs.iter().filter(|it| it.kind == RepairKind::GuessedEncoding) {
         print_error(&format!("warning: {name}, {repair}\n"));

@@ -1,10 +1,10 @@
-//! A `cib.xml` that a CIB manager keeps: beside it may stand a journal with changes
-//! that the file does not have.
+//! Access to the CIB manager's own `cib.xml`, whose latest changes may be only in `cib.journal`.
 //!
-//! Whatever reads such a file gets what is in force: the journal is settled first
-//! where the manager has ended, and read along where it runs or where the files
-//! are somebody else's.
+//! A tool that reads this file must see the current configuration. If the CIB manager has exited,
+//! the tool settles the journal: it writes the journal's changes into `cib.xml`. If the CIB manager
+//! is running, or the tool may not write the files, it applies the journal in memory.
 
+use std::error::Error;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -18,67 +18,78 @@ use crate::print::print_error;
 
 const FILE: &str = "cib.xml";
 const JOURNAL: &str = "cib.journal";
-/// How long another tool that settles the same files may take.
-const PATIENCE: Duration = Duration::from_secs(2);
+/// How long to wait for another tool that is settling the same files.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The folder of a file with this role, by whatever name it was given.
-fn folder(path: &Path) -> Option<PathBuf> {
-    let path = path.canonicalize().ok()?;
-    let is_it = path.file_name().is_some_and(|name| name == FILE);
-    path.parent().filter(|_| is_it).map(Path::to_path_buf)
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum JournalError {
+    /// The journal's changes could not be written into `cib.xml`.
+    #[error(transparent)]
+    Settle(Box<dyn Error + Send + Sync>),
+    /// The files of a running CIB manager could not be read.
+    #[error(transparent)]
+    Read(Box<dyn Error + Send + Sync>),
+    #[error(
+        "the file is in use by the running CIB manager; unset CIB_file, or stop the cluster on \
+         this node first"
+    )]
+    InUse,
 }
 
-fn has_journal(folder: &Path) -> bool {
-    folder.join(JOURNAL).symlink_metadata().is_ok()
-}
-
-/// Whose the journal is, if root settles it: so what is written will be.
-fn owner(folder: &Path) -> Option<(u32, u32)> {
-    let journal = folder.join(JOURNAL).symlink_metadata().ok()?;
-    geteuid().is_root().then(|| (journal.uid(), journal.gid()))
-}
-
-/// Settles what stands beside a file. Where that cannot be, the configuration
-/// that file and journal come to; else nothing, and the file has everything.
-///
-/// # Errors
-/// Why neither can be.
-pub(crate) fn read(path: &Path) -> Result<Option<Document>, String> {
-    let Some(folder) = folder(path) else { return Ok(None) };
-    if !has_journal(&folder) {
+/// Prepares a file for reading. Returns `None` if the file itself is up to date, possibly because
+/// its journal has just been settled. Otherwise returns the CIB with the journal applied.
+pub(crate) fn read(path: &Path) -> Result<Option<Document>, JournalError> {
+    let Some(directory) = cib_directory(path) else { return Ok(None) };
+    if !has_journal(&directory) {
         return Ok(None);
     }
-    match settle(&folder, owner(&folder), PATIENCE) {
+    match settle(&directory, owner(&directory), LOCK_TIMEOUT) {
         Ok(Settled::Nothing) => Ok(None),
-        Ok(Settled::Done(said)) => {
-            for (_, text) in said.iter().filter(|(level, _)| *level <= Level::Warning) {
+        Ok(Settled::Done(log)) => {
+            for (_, text) in log.iter().filter(|(level, _)| *level <= Level::Warning) {
                 print_error(&format!("{text}\n"));
             }
             Ok(None)
         }
-        Ok(Settled::InUse) => current(&folder),
-        Err(why) => match current(&folder) {
+        Ok(Settled::InUse) => current(&directory).map_err(|error| JournalError::Read(error.into())),
+        Err(error) => match current(&directory) {
             Ok(Some(document)) => Ok(Some(document)),
-            _ => Err(why),
+            _ => Err(JournalError::Settle(error.into())),
         },
     }
 }
 
-/// Whether a file may be written: not while a manager keeps it, and not before
-/// the changes in its journal are in it.
+/// Prepares a file for being overwritten, by settling its journal. The cluster's own file is
+/// checked for a running CIB manager even if it has no journal.
 ///
 /// # Errors
-/// Why not, and what to do.
-pub(crate) fn may_write(path: &Path, is_live: bool) -> Result<(), String> {
-    let Some(folder) = folder(path) else { return Ok(()) };
-    if !is_live && !has_journal(&folder) {
+/// A CIB manager is using the file, or the journal cannot be settled.
+pub(crate) fn prepare_write(path: &Path, is_cluster_file: bool) -> Result<(), JournalError> {
+    let Some(directory) = cib_directory(path) else { return Ok(()) };
+    if !is_cluster_file && !has_journal(&directory) {
         return Ok(());
     }
-    match settle(&folder, owner(&folder), Duration::ZERO) {
-        Ok(Settled::InUse) => Err("the file is in use by the running CIB manager; unset \
-                                   CIB_file, or stop the cluster on this node first"
-            .into()),
+    match settle(&directory, owner(&directory), Duration::ZERO) {
+        Ok(Settled::InUse) => Err(JournalError::InUse),
         Ok(_) => Ok(()),
-        Err(why) => Err(why),
+        Err(error) => Err(JournalError::Settle(error.into())),
     }
+}
+
+/// The file's directory, if the file is called `cib.xml` after symbolic links are resolved.
+fn cib_directory(path: &Path) -> Option<PathBuf> {
+    let path = path.canonicalize().ok()?;
+    let is_cib = path.file_name().is_some_and(|name| name == FILE);
+    path.parent().filter(|_| is_cib).map(Path::to_path_buf)
+}
+
+fn has_journal(directory: &Path) -> bool {
+    directory.join(JOURNAL).symlink_metadata().is_ok()
+}
+
+/// The user and group for the files that settling creates. Root gives them to the journal's owner,
+/// so that the CIB manager can still use them.
+fn owner(directory: &Path) -> Option<(u32, u32)> {
+    let journal = directory.join(JOURNAL).symlink_metadata().ok()?;
+    geteuid().is_root().then(|| (journal.uid(), journal.gid()))
 }

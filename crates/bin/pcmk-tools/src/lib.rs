@@ -1,15 +1,23 @@
-//! Pacemaker's command line tools in one program.
+//! Pacemaker's command line tools in one multi-call program.
 //!
-//! The name that it is called by says which tool it is; as `pcmk-tools` its
-//! first argument does. Each command is one file in `commands`: it takes its
-//! arguments apart (`arguments`), runs, and prints through `output`, which
-//! knows the text and XML forms and the exit statuses.
+//! The name by which the program is invoked selects the tool. If that is `pcmk-tools`, the first
+//! argument selects it. Each tool is a module of `commands`, and works in four steps:
+//!
+//! 1. It parses its command line (`tool`, `arguments`) into an `...Args` type with a command enum.
+//! 2. It resolves names and opens its input (`cib_source`, `input`, `nodes`, `resources`).
+//! 3. It runs the command on the CIB or sends it to a daemon (`attributes`, `daemons`, `planning`).
+//! 4. It prints the result as text or XML (`output`). Its error enum gives the message and the exit
+//!    status of each failure.
+//!
+//! Scripts and management software parse the messages and exit statuses, so these match
+//! Pacemaker's, including its spelling. Each tool's module names the release that it follows.
 
 mod arguments;
 mod attributes;
 mod cib_source;
 mod commands;
 mod daemons;
+mod errno;
 mod explain;
 mod input;
 mod journal;
@@ -20,61 +28,59 @@ mod planning;
 mod print;
 mod reports;
 mod resources;
-mod sched_view;
 mod schemas;
 mod times;
 mod tool;
 mod users;
 
-// COMPAT: crate::common => crate::tool
-use tool as common;
+use nix::sys::stat::{Mode, umask};
+use pcmk_types::codes::ExitCode;
+
 // COMPAT: crate::controller => crate::daemons::controller
 use daemons::controller;
 // COMPAT: crate::fencing => crate::daemons::fencer
 use daemons::fencer as fencing;
 // COMPAT: crate::launcher => crate::daemons::pacemakerd
 use daemons::pacemakerd as launcher;
+// COMPAT: crate::sched_view => crate::planning
+use planning as sched_view;
+// COMPAT: crate::tables => status::tables
+use status::tables;
+// COMPAT: crate::common => crate::tool
+use tool as common;
 
-use std::process::ExitCode;
-
-use nix::sys::stat::{Mode, umask};
-
-pub(crate) use status::tables;
-
-/// The program: the status that it ends with.
-pub fn main() -> ExitCode {
+/// Runs the tool that the command line selects, and returns its exit status.
+pub fn main() -> std::process::ExitCode {
     let mut args = std::env::args_os().map(|arg| arg.to_string_lossy().into_owned());
-    let mut called = args.next().unwrap_or_default();
+    let mut argv0 = args.next().unwrap_or_default();
     let mut args: Vec<String> = args.collect();
-    if file_name(&called) == "pcmk-tools" && !args.is_empty() {
-        called = args.remove(0);
+    if file_name(&argv0) == "pcmk-tools" && !args.is_empty() {
+        argv0 = args.remove(0);
     }
-    // Saved CIBs have the passwords of fence devices: as the reference, none for other users.
+    // A saved CIB contains the passwords of fence devices. As in Pacemaker, other users cannot read
+    // the files that a tool creates.
     let private = Mode::from_bits_truncate(0o026);
     umask(umask(private) | private);
-    let name = file_name(&called);
-    match commands::find(name) {
-        Some(run) => {
-            let code = run(&called, &args);
-            if code == pcmk_types::codes::ExitCode::DISCONNECT {
-                print::hint(print::NO_CLUSTER);
-            }
-            if code != pcmk_types::codes::ExitCode::OK {
-                print::print_hint();
-            }
-            // A truncated backup or patch must not look like a complete one.
-            let Some(why) = print::lost_output() else { return ExitCode::from(code.status()) };
-            print::print_error(&format!(
-                "Could not write the output: {}\n",
-                output::of_system(why)
-            ));
-            ExitCode::from(pcmk_types::codes::ExitCode::IOERR.status())
-        }
-        None => {
-            eprintln!("pcmk-tools: unknown tool '{name}'; use one of: {}", commands::names());
-            ExitCode::from(pcmk_types::codes::ExitCode::USAGE.status())
-        }
+    run(&argv0, &args).status().into()
+}
+
+fn run(argv0: &str, args: &[String]) -> ExitCode {
+    let name = file_name(argv0);
+    let Some(run_tool) = commands::find(name) else {
+        eprintln!("pcmk-tools: unknown tool '{name}'; use one of: {}", commands::names());
+        return ExitCode::USAGE;
+    };
+    let code = run_tool(argv0, args);
+    if code == ExitCode::DISCONNECT {
+        print::hint(print::NO_CLUSTER);
     }
+    if code != ExitCode::OK {
+        print::print_hint();
+    }
+    // A truncated backup or patch must not look like a complete one.
+    let Some(error) = print::lost_output() else { return code };
+    print::print_error(&format!("Could not write the output: {}\n", errno::of_system(error)));
+    ExitCode::IOERR
 }
 
 fn file_name(path: &str) -> &str {

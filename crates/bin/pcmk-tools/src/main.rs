@@ -1,8 +1,8 @@
-//! The program; what it does is in the library beside it.
+//! The `pcmk-tools` executable. The library contains the tools, so that tests can link them too.
 
 use std::process::ExitCode;
 
-/// A plan is hundreds of thousands of small allocations: with the C library's allocator
+/// The scheduler makes hundreds of thousands of small allocations. With the C library's allocator,
 /// `crm_simulate` takes a quarter longer.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

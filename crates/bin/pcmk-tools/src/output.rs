@@ -1,48 +1,50 @@
-//! Results as text or as XML.
+//! Prints a tool's results in the format of `--output-as`.
 //!
-//! A tool says everything in both forms ([`Output::line`], [`Output::element`]);
-//! what the format does not show is dropped. XML is printed as one document at
-//! the end, with the exit status in it.
+//! A tool reports each result in both forms, with [`Output::line`] and [`Output::element`], and the
+//! form that the format does not use is dropped. Text is written at once. XML is collected and
+//! written as one document at the end, together with the errors and the exit status.
 
 use std::fs::File;
 use std::io::Write;
 
+use ha_xml::Element;
 use pcmk_types::codes::ExitCode;
 
 use crate::print::print_error;
-use ha_xml::Element;
 
-/// The version of the schema that XML output follows, as of Pacemaker 2.1.5.
+// COMPAT: crate::output::of_system => crate::errno::of_system
+pub(crate) use crate::errno::of_system;
+
+/// The `api-version` of XML output: that of Pacemaker 2.1.5.
 const API_VERSION: &str = "2.25";
-/// That of Pacemaker 2.1.9, where its schema is installed.
+/// The `api-version` of Pacemaker 2.1.9, which is used if its schema is installed.
 const NEWER_API_VERSION: &str = "2.38";
-/// That of Pacemaker 3.0.2, which a document states if it has one of these attributes.
+/// The `api-version` of Pacemaker 3.0.2, which is used if the document has one of the attributes in
+/// [`NEWEST_ATTRIBUTES`].
 const NEWEST_API_VERSION: &str = "2.42";
 const NEWEST_ATTRIBUTES: [&str; 2] = ["fencing-enabled", "removed"];
 const NEWER_API: &str = "/usr/share/pacemaker/api/api-result-2.38.rng";
 
-/// Whether clients check XML output by the schema of Pacemaker 2.1.9, which has more than
-/// that of 2.1.5.
+/// Whether the API schema of Pacemaker 2.1.9 is installed. Clients validate XML output against the
+/// installed schema, and that of 2.1.5 allows fewer elements and attributes.
+#[deprecated = "later:api_is_newer=has_newer_api_schema"]
 pub(crate) fn api_is_newer() -> bool {
     std::path::Path::new(NEWER_API).exists()
 }
 
-/// How results look.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Format {
-    /// Lines for people.
     Text,
-    /// One document for programs.
     Xml,
     /// A page that the tool renders from the elements of the XML result. Only
     /// [`Output::open_html`] selects it.
     Html,
-    /// Nothing: the exit status says it.
+    /// No output, so that only the exit status gives the result.
     None,
 }
 
 impl Format {
-    /// The format of a name, in any case.
+    /// Parses the value of `--output-as`, ignoring case.
     pub(crate) fn named(name: &str) -> Option<Self> {
         match name.to_ascii_lowercase().as_str() {
             "text" => Some(Self::Text),
@@ -52,7 +54,6 @@ impl Format {
         }
     }
 
-    /// Its name.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Text => "text",
@@ -63,22 +64,19 @@ impl Format {
     }
 }
 
-/// Where results go.
+/// Where results are written.
+#[deprecated = "later:Target=Destination"]
 pub(crate) enum Target {
-    /// Standard output.
+    #[deprecated = "later:Standard=Stdout"]
     Standard,
-    /// A file.
     File(File),
 }
 
 impl Target {
-    /// Opens the target of `--output-to`.
-    ///
-    /// # Errors
-    /// The file cannot be written, in the system's words.
-    pub(crate) fn open(name: Option<&str>) -> Result<Self, String> {
+    /// Opens the file of `--output-to`. No name, or `-`, means standard output.
+    pub(crate) fn open(name: Option<&str>) -> std::io::Result<Self> {
         let Some(name) = name.filter(|name| *name != "-") else { return Ok(Self::Standard) };
-        File::create(name).map(Self::File).map_err(|why| of_system(&why))
+        File::create(name).map(Self::File)
     }
 
     /// Writes and flushes. A reader that closed its pipe, such as `head`, is not a failure.
@@ -95,24 +93,27 @@ impl Target {
             Self::File(file) => file.write_all(text.as_bytes()),
         };
         match written {
-            Err(why) if why.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
+            Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
             written => written,
         }
     }
 }
 
-/// An error in the system's words.
-pub(crate) fn of_system(error: &std::io::Error) -> String {
-    pcmk_types::codes::ReturnCode(error.raw_os_error().unwrap_or_default()).text()
+/// Why the output could not be opened. `format` is the value of `--output-as`, or `(null)`.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum OutputError {
+    #[error("Error creating output format {format}: Unknown output format")]
+    UnknownFormat { format: String },
+    #[error("Error creating output format {format}: {}", of_system(.source))]
+    CreateFile { format: String, source: std::io::Error },
 }
 
 /// Turns the root element of a complete result into the text of a document.
 pub(crate) type Render = fn(&Element) -> String;
 
-/// See the module's header.
 pub(crate) struct Output {
     format: Format,
-    target: Target,
+    destination: Target,
     root: Element,
     render: Render,
     errors: Vec<Element>,
@@ -122,41 +123,39 @@ pub(crate) struct Output {
 }
 
 impl Output {
-    /// By the values of `--output-as` and `--output-to`.
-    ///
-    /// # Errors
-    /// The format is unknown, or the file cannot be written.
+    /// Opens the output that the values of `--output-as` and `--output-to` select. `request` is the
+    /// command line, which XML output repeats.
     pub(crate) fn open(
         format: Option<&str>,
-        target: Option<&str>,
+        destination: Option<&str>,
         request: String,
-    ) -> Result<Self, String> {
-        let name = format.unwrap_or("(null)");
-        let cannot = |why: &str| format!("Error creating output format {name}: {why}");
-        let format = Format::named(format.unwrap_or("text"));
-        let format = format.ok_or_else(|| cannot("Unknown output format"))?;
-        let target = Target::open(target).map_err(|why| cannot(&why))?;
-        Ok(Self::new(format, target, request))
+    ) -> Result<Self, OutputError> {
+        let name = || format.unwrap_or("(null)").to_owned();
+        let format = Format::named(format.unwrap_or("text"))
+            .ok_or_else(|| OutputError::UnknownFormat { format: name() })?;
+        let destination = Target::open(destination)
+            .map_err(|source| OutputError::CreateFile { format: name(), source })?;
+        Ok(Self::new(format, destination, request))
     }
 
     /// Opens the output of a tool that offers HTML.
-    ///
-    /// # Errors
-    /// The file cannot be written.
-    pub(crate) fn open_html(target: Option<&str>, render: Render) -> Result<Self, String> {
-        let target = Target::open(target)
-            .map_err(|why| format!("Error creating output format html: {why}"))?;
-        Ok(Self { render, ..Self::new(Format::Html, target, String::new()) })
+    pub(crate) fn open_html(
+        destination: Option<&str>,
+        render: Render,
+    ) -> Result<Self, OutputError> {
+        let destination = Target::open(destination)
+            .map_err(|source| OutputError::CreateFile { format: "html".to_owned(), source })?;
+        Ok(Self { render, ..Self::new(Format::Html, destination, String::new()) })
     }
 
-    /// `request` is the command line.
-    pub(crate) fn new(format: Format, target: Target, request: String) -> Self {
+    /// `request` is the command line, which XML output repeats.
+    pub(crate) fn new(format: Format, destination: Target, request: String) -> Self {
         let is_newer = format == Format::Xml && api_is_newer();
         let version = if is_newer { NEWER_API_VERSION } else { API_VERSION };
         let root = Element::new("pacemaker-result").with("api-version", version);
         Self {
             format,
-            target,
+            destination,
             root: root.with("request", request),
             render: |root| root.print(0),
             errors: Vec::new(),
@@ -165,30 +164,30 @@ impl Output {
         }
     }
 
-    /// Whether [`Output::info`] says nothing.
+    /// Suppresses the messages of [`Output::info`].
     pub(crate) fn set_quiet(&mut self, quiet: bool) {
         self.quiet = quiet;
     }
 
-    /// Whether it does.
     pub(crate) fn is_quiet(&self) -> bool {
         self.quiet
     }
 
-    /// A line for people that says what was done.
+    /// Prints an informational line in text output, unless the output is quiet.
     pub(crate) fn info(&mut self, text: &str) {
         if !self.quiet && self.format == Format::Text {
             // The work is done even if its description cannot be written.
-            let _ = self.target.write(&format!("{text}\n"));
+            let _ = self.destination.write(&format!("{text}\n"));
         }
     }
 
-    /// How results look.
     pub(crate) fn format(&self) -> Format {
         self.format
     }
 
-    /// How an agent's action ended: what was not executed is no result, but talk.
+    /// Prints the result of an agent's action in text output. If the agent did not run to
+    /// completion, the text is an error message and goes to stderr.
+    #[deprecated = "later:operation=action_result"]
     pub(crate) fn operation(&mut self, text: &str, status: pcmk_types::ExecStatus) {
         match (self.format, status) {
             (Format::Text, pcmk_types::ExecStatus::Done) => self.info(text),
@@ -197,14 +196,14 @@ impl Output {
         }
     }
 
-    /// A line for people.
+    /// Prints a line in text output.
     pub(crate) fn line(&mut self, text: &str) {
         if self.format == Format::Text {
             self.write(&format!("{text}\n"));
         }
     }
 
-    /// Text for people, as it is.
+    /// Prints text in text output, without adding a newline.
     pub(crate) fn text(&mut self, text: &str) {
         if self.format == Format::Text {
             self.write(text);
@@ -224,12 +223,11 @@ impl Output {
         self.root.replace_attribute("api-version", NEWEST_API_VERSION);
     }
 
-    /// Whether it is for programs.
     pub(crate) fn is_xml(&self) -> bool {
         self.format == Format::Xml
     }
 
-    /// What went wrong: on standard error, in XML beside the exit status.
+    /// Reports an error: on stderr in text output, and inside the `status` element in XML and HTML.
     pub(crate) fn error(&mut self, text: &str) {
         match self.format {
             Format::Xml | Format::Html => self.errors.push(Element::new("error").text(text)),
@@ -238,7 +236,7 @@ impl Output {
         }
     }
 
-    /// An element for programs.
+    /// Adds an element to XML or HTML output.
     pub(crate) fn element(&mut self, element: Element) {
         if self.is_document() {
             let root = std::mem::replace(&mut self.root, Element::new(""));
@@ -258,8 +256,8 @@ impl Output {
             let document = self.document(code);
             self.write(&document);
         }
-        let Some(why) = &self.write_error else { return code };
-        print_error(&format!("Could not write the output: {}\n", of_system(why)));
+        let Some(error) = &self.write_error else { return code };
+        print_error(&format!("Could not write the output: {}\n", of_system(error)));
         if_lost
     }
 
@@ -285,8 +283,8 @@ impl Output {
     }
 
     fn write(&mut self, text: &str) {
-        if let Err(why) = self.target.write(text) {
-            self.write_error.get_or_insert(why);
+        if let Err(error) = self.destination.write(text) {
+            self.write_error.get_or_insert(error);
         }
     }
 }

@@ -1,11 +1,18 @@
 //! Runs the scheduler for a tool.
 
-use sched_model::Cluster;
+use sched_model::{Cluster, View};
 use scheduler::{Plan, Telling};
 
 /// The scheduler recurses along groups and chains of constraints. With more resources than this,
 /// the main thread's stack might not be enough.
 const MANY_RESOURCES: usize = 2000;
+
+/// The options with which every tool unpacks a CIB: the defaults, and the regular expression
+/// matcher that `rsc-pattern` needs. The caller sets the time.
+#[deprecated = "later:base=unpack_options"]
+pub(crate) fn base() -> View {
+    View { patterns: Some(&system_libs::regex::Extended), ..View::default() }
+}
 
 /// [`Plan::make`], on a stack that is large enough for the cluster.
 pub(crate) fn plan(cluster: Cluster, telling: Telling) -> Plan {

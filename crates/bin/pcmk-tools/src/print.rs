@@ -1,4 +1,4 @@
-//! Standard output and standard error of tools that have but one format.
+//! Writes directly to standard output and standard error, regardless of `--output-as`.
 
 use std::borrow::Cow;
 use std::io::{Error, ErrorKind, IsTerminal, Write};
@@ -22,14 +22,15 @@ pub(crate) fn print(text: &str) {
     print_sequences(&printable(&std::io::stdout(), text));
 }
 
-/// Like [`print()`], for a text that controls the terminal and has no foreign control characters.
+/// Like [`print()`], but does not escape control characters. The caller must have escaped all text
+/// that comes from the cluster.
 pub(crate) fn print_sequences(text: &str) {
     use ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull};
     let mut out = std::io::stdout().lock();
-    if let Err(why) = out.write_all(text.as_bytes()).and_then(|()| out.flush())
-        && matches!(why.kind(), StorageFull | QuotaExceeded | FileTooLarge)
+    if let Err(error) = out.write_all(text.as_bytes()).and_then(|()| out.flush())
+        && matches!(error.kind(), StorageFull | QuotaExceeded | FileTooLarge)
     {
-        let _ = LOST_OUTPUT.set(why);
+        let _ = LOST_OUTPUT.set(error);
     }
 }
 
@@ -53,8 +54,8 @@ pub(crate) fn print_error_sequences(text: &str) {
     let _ = std::io::stderr().lock().write_all(text.as_bytes());
 }
 
-/// Names, attributes and agents' messages must not control a terminal. Files and pipes get them
-/// unchanged.
+/// Escapes control characters if the target is a terminal, so that names, attributes and agents'
+/// messages cannot control it. Files and pipes get the text unchanged.
 pub(crate) fn printable<'a>(target: &impl IsTerminal, text: &'a str) -> Cow<'a, str> {
     if text.contains(is_control) && target.is_terminal() {
         escaped(text).into()
@@ -63,15 +64,15 @@ pub(crate) fn printable<'a>(target: &impl IsTerminal, text: &'a str) -> Cow<'a, 
     }
 }
 
-fn is_control(letter: char) -> bool {
-    letter.is_control() && !matches!(letter, '\n' | '\t')
+fn is_control(character: char) -> bool {
+    character.is_control() && !matches!(character, '\n' | '\t')
 }
 
 fn escaped(text: &str) -> String {
     let is_colour = |at: usize| COLOURS.iter().any(|colour| text[at..].starts_with(colour));
-    let shown = |(at, letter): (usize, char)| match is_control(letter) && !is_colour(at) {
-        true => format!("\\x{:02x}", u32::from(letter)),
-        false => letter.to_string(),
+    let shown = |(at, character): (usize, char)| match is_control(character) && !is_colour(at) {
+        true => format!("\\x{:02x}", u32::from(character)),
+        false => character.to_string(),
     };
     text.char_indices().map(shown).collect()
 }

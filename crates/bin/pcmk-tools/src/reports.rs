@@ -1,34 +1,37 @@
-//! What is said of a cluster while it is read, for those who ask for more by `-V`: errors, then
-//! warnings, then facts.
+//! Prints the scheduler's log messages on stderr. Each `-V` adds a level: errors, warnings,
+//! notices, and then informational messages.
 
 use sched_model::report::{Kind, Report, Reports};
 
 use crate::print::print_error;
 
-/// As libraries of the reference tell it: where from, and how bad it is.
+/// Prints the reports that the verbosity selects. As in Pacemaker's libraries, each line has the
+/// name of the upstream function and the severity.
+#[deprecated = "later:tell=print_reports"]
 pub(crate) fn tell(reports: &Reports, verbosity: usize) {
     tell_from(reports, 0, verbosity);
 }
 
-/// The same without the first `known`.
-pub(crate) fn tell_from(reports: &Reports, known: usize, verbosity: usize) {
+/// Like [`print_reports`], but skips the first `skipped` reports.
+#[deprecated = "later:tell_from=print_reports_from"]
+pub(crate) fn tell_from(reports: &Reports, skipped: usize, verbosity: usize) {
     if verbosity > 0 || logs_to_stderr() {
-        reports.list().iter().skip(known).for_each(|report| tell_one(report, verbosity));
+        reports.list().iter().skip(skipped).for_each(|report| print_report(report, verbosity));
     }
 }
 
-/// Prints a report if the verbosity asks for its severity.
-pub(crate) fn tell_one(Report { kind, place, text, .. }: &Report, verbosity: usize) {
-    let wanted = match kind {
+/// Prints one report if the verbosity selects its severity.
+pub(crate) fn print_report(Report { kind, place, text, .. }: &Report, verbosity: usize) {
+    let min_verbosity = match kind {
         Kind::ConfigError | Kind::Error | Kind::Complaint => 1,
         Kind::ConfigWarning | Kind::Warning | Kind::Remark => 2,
         Kind::Notice => 3,
         Kind::Info => 4,
     };
     let severity = kind.severity();
-    if logs_to_stderr() && verbosity + 1 >= wanted {
+    if logs_to_stderr() && verbosity + 1 >= min_verbosity {
         print_error(&format!("{place} \t{severity}: {text}\n"));
-    } else if verbosity >= wanted {
+    } else if verbosity >= min_verbosity {
         print_error(&format!("({place}) \t{severity}: {text}\n"));
     }
 }

@@ -1,24 +1,26 @@
-//! Resources and nodes by the names that people type.
+//! Resolves the resource, node and tag names that a user gives.
 //!
-//! Source: `crm_mon` and `crm_resource` of Pacemaker 2.1.9 with names of clones,
-//! instances, tags.
+//! Source: `crm_mon` and `crm_resource` of Pacemaker 2.1.9, as observed with the names of clones,
+//! instances and tags.
 
 use pcmk_types::key::clone_strip;
 use sched_model::{Cluster, RscFlags, RscIdx};
 use status::{Names, Only};
 
-/// For which instances the name without their number stands.
+/// When a name without an instance number, such as `web`, matches a clone instance, such as
+/// `web:1`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:BaseName=BaseNameMatch"]
 pub(crate) enum BaseName {
-    /// None.
+    #[deprecated = "later:Nothing=Never"]
     Nothing,
-    /// Those that cannot be told apart.
+    /// Only for an instance of an anonymous clone.
     Anonymous,
-    /// All.
+    #[deprecated = "later:Every=Always"]
     Every,
 }
 
-/// The first resource of this name, or that has it in its history.
+/// Finds the first resource that has this name as its ID or as the name in its history.
 pub(crate) fn find(cluster: &Cluster, name: &str, base: BaseName) -> Option<RscIdx> {
     cluster.top.iter().find_map(|rsc| find_in(cluster, *rsc, name, base))
 }
@@ -30,16 +32,18 @@ fn find_in(cluster: &Cluster, rsc: RscIdx, name: &str, base: BaseName) -> Option
         BaseName::Anonymous => !resource.is(RscFlags::UNIQUE),
         BaseName::Every => true,
     };
-    let is = *resource.id == *name
+    let is_match = *resource.id == *name
         || resource.history_name.as_deref() == Some(name)
         || (by_base && clone_strip(&resource.id) == name);
-    if is {
+    if is_match {
         return Some(rsc);
     }
     resource.children.iter().find_map(|child| find_in(cluster, *child, name, base))
 }
 
-/// What is shown where these were asked for: a node, a resource, or what has a tag.
+/// The status filter for `--node` and `--resource`. A name that is not a node's or resource's is
+/// taken for a tag.
+#[deprecated = "later:only=status_filter"]
 pub(crate) fn only(cluster: &Cluster, node: Option<&str>, resource: Option<&str>) -> Only {
     let nodes = node.map_or(Names::All, |name| {
         Names::Only(match cluster.node_named(name) {

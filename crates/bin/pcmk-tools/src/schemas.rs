@@ -1,5 +1,4 @@
-//! The schemas that are installed, what they say of a document, and the empty
-//! CIB.
+//! Finds the installed schemas, validates documents against them, and builds an empty CIB.
 
 use std::path::PathBuf;
 
@@ -7,7 +6,7 @@ use ha_xml::{Document, EditError, NodeRef};
 use pcmk_types::FeatureSet;
 use schema::{VERSIONS, Validator, Version, Violation};
 
-/// Where schemas lie unless `PCMK_schema_directory` says otherwise.
+/// The default of `PCMK_schema_directory`.
 const DIRECTORY: &str = "/usr/share/pacemaker";
 
 /// Where pacemaker-remoted stores the schemas that it has fetched from the cluster.
@@ -29,37 +28,38 @@ pub(crate) fn newest_for(cib: NodeRef<'_>) -> Version {
     cib::usable_schema(installed(), cib)
 }
 
-/// The newest schema that is installed, which a new CIB has.
+/// The newest installed schema, which a new CIB uses.
 fn installed() -> Version {
     let directories = [
         directory("schema_directory", DIRECTORY),
         directory("remote_schema_directory", REMOTE_DIRECTORY),
     ];
-    let is_there = |version: &&Version| {
+    let is_installed = |version: &&Version| {
         directories.iter().any(|path| path.join(format!("{}.rng", version.name())).exists())
     };
-    VERSIONS.iter().rev().find(is_there).copied().unwrap_or(Version::V3_10)
+    VERSIONS.iter().rev().find(is_installed).copied().unwrap_or(Version::V3_10)
 }
 
-/// What a document's own schema says of it.
+/// The result of validating a document against the schema in its `validate-with`.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Verdict=Validation"]
 pub(crate) enum Verdict {
-    /// It is valid.
     Valid,
-    /// `validate-with` switches validation off, or names nothing.
+    /// `validate-with` is absent or disables validation.
     Unchecked,
-    /// The schema is not installed, or we do not know it.
+    /// The schema with this name is not installed or not supported.
     UnknownSchema(String),
-    /// What is wrong.
     Invalid(Vec<Violation>),
 }
 
-/// Judges a document by its own schema, where that is installed.
+/// Validates a document against its own schema, which must be installed.
+#[deprecated = "later:judge=validate"]
 pub(crate) fn judge(document: &Document) -> Verdict {
     judge_up_to(document, newest_for(document.root()))
 }
 
-/// Judges a document by its own schema, where that is none that is newer.
+/// Validates a document against its own schema, which must not be newer than `newest`.
+#[deprecated = "later:judge_up_to=validate_up_to"]
 pub(crate) fn judge_up_to(document: &Document, newest: Version) -> Verdict {
     let Some(name) = document.root().attr("validate-with") else {
         return Verdict::Unchecked;
@@ -80,10 +80,10 @@ pub(crate) fn judge_up_to(document: &Document, newest: Version) -> Verdict {
     }
 }
 
-/// A CIB in which nothing is configured.
+/// An empty CIB with the given schema, or else the newest installed one.
 ///
 /// # Errors
-/// The name of its schema cannot stand in XML.
+/// The schema's name has a character that XML cannot hold.
 pub(crate) fn empty_cib(epoch: u32, schema: Option<&str>) -> Result<Document, EditError> {
     let mut cib = Document::new("cib")?;
     let root = cib.root().id();

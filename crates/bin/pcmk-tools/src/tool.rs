@@ -1,4 +1,4 @@
-//! What all tools have in common: help, version, and the options of output.
+//! The start-up that tools share: parsing, `--help`, `--version` and the output options.
 
 use crate::arguments::{Opt, Parsed, parse};
 use crate::output::{Output, Render};
@@ -13,9 +13,9 @@ pub(crate) fn release() -> &'static str {
     crate::schemas::initial_feature_set().release()
 }
 
-/// What stands for the build where the reference has its commit.
+/// The build identifier. Pacemaker uses its commit hash.
 pub(crate) const BUILD: &str = env!("CARGO_PKG_VERSION");
-/// What a cluster's option `dc-version` says where the DC is of our version.
+/// The value of the `dc-version` cluster option if the DC runs this build.
 pub(crate) fn dc_version(feature_set: FeatureSet) -> String {
     format!("{}-{BUILD}", feature_set.release())
 }
@@ -44,137 +44,145 @@ const OUTPUT: &[Opt] = &[
     Opt::long_only("text-fancy", "Add headings and bullets to lists in text output, if supported"),
 ];
 
-/// Options that belong together, with a help of their own.
+/// The values of `--output-as` and `--output-to`.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct OutputOptions {
+    pub(crate) format: Option<String>,
+    pub(crate) destination: Option<String>,
+}
+
+impl OutputOptions {
+    /// Whether either option was given.
+    pub(crate) fn is_set(&self) -> bool {
+        self.format.is_some() || self.destination.is_some()
+    }
+}
+
+/// A titled group of options with a `--help-GROUP` option of its own.
+#[deprecated = "later:Group=OptionGroup"]
 pub(crate) struct Group {
-    /// The option that prints their help, such as `help-xml`.
+    /// The long option that prints the group's help, such as `help-xml`.
     pub(crate) help: &'static str,
-    /// What stands above them.
     pub(crate) title: &'static str,
-    /// The options.
     pub(crate) options: &'static [Opt],
 }
 
-/// The options of output of tools with several formats.
+/// The output options of tools that have several formats.
 pub(crate) const OUTPUT_GROUP: Group =
     Group { help: "help-output", title: "Output Options", options: OUTPUT };
 
-/// What a tool is, for its help and its parser.
+/// A tool's description, from which its parser and its help are derived.
 pub(crate) struct Tool<'a> {
-    /// What it was called as, perhaps with a path.
+    /// The name by which the tool was invoked, possibly with a path.
+    #[deprecated = "later:called=argv0"]
     pub(crate) called: &'a str,
-    /// Its name.
+    /// The name in the help and in error messages.
     pub(crate) name: &'static str,
-    /// What stands behind its options.
+    /// The operands in the usage line, such as `[CODE...]`.
+    #[deprecated = "later:arguments=operands"]
     pub(crate) arguments: &'static str,
-    /// One line about it.
+    /// A one-line description for the help.
     pub(crate) summary: &'static str,
     /// The help of `--verbose`, which every tool accepts.
     pub(crate) verbose_help: &'static str,
-    /// Groups of options.
     pub(crate) groups: &'static [Group],
-    /// Its other options.
+    /// The options that are in no group.
     pub(crate) options: &'static [Opt],
 }
 
-/// A tool that may run now, with its arguments and its output.
+/// A tool that is ready to run: its command line is parsed, and its output is open.
+#[deprecated = "later:Started=Invocation"]
 pub(crate) struct Started {
-    /// The command line.
+    #[deprecated = "later:given=parsed"]
     pub(crate) given: Parsed,
-    /// Where the results go.
     pub(crate) output: Output,
 }
 
 impl Started {
     /// How often `-V` was given.
     pub(crate) fn verbosity(&self) -> usize {
-        self.given.options.iter().filter(|(name, _)| *name == "verbose").count()
+        self.given.verbosity()
     }
 }
 
 impl Tool<'_> {
-    /// Reads the command line, and answers what every tool answers alike.
+    /// Parses the command line, handles `--help` and `--version`, and opens the output.
     ///
     /// # Errors
-    /// The tool has ended, with this status.
+    /// The tool must exit with this status, which is `OK` after `--help` or `--version`.
     pub(crate) fn start(&self, args: &[String]) -> Result<Started, ExitCode> {
         self.start_with_html(args, None)
     }
 
     /// As [`Tool::start`], and accepts `--output-as=html` if `html` can render it.
-    ///
-    /// # Errors
-    /// The tool has finished with this exit status.
     pub(crate) fn start_with_html(
         &self,
         args: &[String],
         html: Option<Render>,
     ) -> Result<Started, ExitCode> {
-        let given = self.given(args)?;
-        if let Some(help) = self.help(&given) {
+        let parsed = self.parse(args)?;
+        if let Some(help) = self.help(&parsed) {
             print(&help);
             return Err(ExitCode::OK);
         }
-        let mut output = self.output(&given, args, html)?;
-        if given.has("version") {
+        let mut output = self.open_output(&parsed, args, html)?;
+        if parsed.has("version") {
             report_version(&mut output);
             return Err(output.finish(ExitCode::OK));
         }
-        Ok(Started { given, output })
+        Ok(Started { given: parsed, output })
     }
 
-    /// As [`Tool::start`], for a tool that has but one format.
-    ///
-    /// # Errors
-    /// The tool has ended, with this status.
+    /// As [`Tool::start`], for a tool that opens its output itself.
     pub(crate) fn start_plain(&self, args: &[String]) -> Result<Parsed, ExitCode> {
-        let given = self.given(args)?;
-        if let Some(help) = self.help(&given) {
+        let parsed = self.parse(args)?;
+        if let Some(help) = self.help(&parsed) {
             print(&help);
             return Err(ExitCode::OK);
         }
-        if given.has("version") {
+        if parsed.has("version") {
             print(&version_text());
             return Err(ExitCode::OK);
         }
-        Ok(given)
+        Ok(parsed)
     }
 
-    fn given(&self, args: &[String]) -> Result<Parsed, ExitCode> {
+    fn parse(&self, args: &[String]) -> Result<Parsed, ExitCode> {
         let helps: Vec<Opt> =
             self.groups.iter().map(|group| Opt::long_only(group.help, "")).collect();
         let general = self.general();
-        // A tool may have a letter of its own for what another has for its help.
+        // The tool's own options come first, because some reuse a common letter such as `-h`.
         let mut known = vec![self.options];
         known.extend(self.groups.iter().map(|group| group.options));
         known.extend([HELP, general.as_slice(), helps.as_slice()]);
-        parse(args, &known).map_err(|why| self.fail(ExitCode::USAGE, &why))
+        parse(args, &known).map_err(|error| self.fail(ExitCode::USAGE, &error.to_string()))
     }
 
-    /// Says on standard error why the tool fails.
-    pub(crate) fn fail(&self, code: ExitCode, why: &str) -> ExitCode {
-        print_error(&format!("{}: {why}\n", self.name));
+    /// Prints an error on stderr, whatever the output format, and returns `code`.
+    pub(crate) fn fail(&self, code: ExitCode, message: &str) -> ExitCode {
+        print_error(&format!("{}: {message}\n", self.name));
         code
     }
 
-    fn output(
+    fn open_output(
         &self,
-        given: &Parsed,
+        parsed: &Parsed,
         args: &[String],
         html: Option<Render>,
     ) -> Result<Output, ExitCode> {
-        let (format, target) = (given.value("output-as"), given.value("output-to"));
+        let (format, target) = (parsed.value("output-as"), parsed.value("output-to"));
         let wants_html = format.is_some_and(|name| name.eq_ignore_ascii_case("html"));
         let opened = match html {
             Some(render) if wants_html => Output::open_html(target, render),
             _ => Output::open(format, target, request(self.called, args)),
         };
-        opened.map_err(|why| self.fail(ExitCode::ERROR, &why))
+        opened.map_err(|error| self.fail(ExitCode::ERROR, &error.to_string()))
     }
 
-    fn help(&self, given: &Parsed) -> Option<String> {
-        let all = given.has("help-all");
-        let general = all || given.has("help");
-        if !general && !self.groups.iter().any(|group| given.has(group.help)) {
+    fn help(&self, parsed: &Parsed) -> Option<String> {
+        let all = parsed.has("help-all");
+        let general = all || parsed.has("help");
+        if !general && !self.groups.iter().any(|group| parsed.has(group.help)) {
             return None;
         }
         let name = self.name;
@@ -186,7 +194,7 @@ impl Tool<'_> {
             text.push_str(&section("Help Options", &[self.unshadowed(HELP), groups].concat()));
         }
         for group in self.groups {
-            if all || given.has(group.help) {
+            if all || parsed.has(group.help) {
                 text.push_str(&section(group.title, group.options));
             }
         }
@@ -222,6 +230,22 @@ impl Group {
     }
 }
 
+/// Opens the output of a tool that has its own parser instead of [`Tool::start`].
+///
+/// # Errors
+/// The tool must exit with this status. The reason has been printed.
+pub(crate) fn open_output(
+    tool: &str,
+    options: &OutputOptions,
+    command_line: String,
+) -> Result<Output, ExitCode> {
+    let (format, destination) = (options.format.as_deref(), options.destination.as_deref());
+    Output::open(format, destination, command_line).map_err(|error| {
+        print_error(&format!("{tool}: {error}\n"));
+        ExitCode::ERROR
+    })
+}
+
 /// What `--version` prints.
 pub(crate) fn version_text() -> String {
     format!("Pacemaker {}\nWritten by {AUTHOR}\n", release())
@@ -235,14 +259,14 @@ pub(crate) fn report_version(output: &mut Output) {
     output.element(element.with("author", AUTHOR).with("build", build).with("features", ""));
 }
 
-/// The command line as the XML output repeats it: arguments with blanks are
-/// quoted.
-pub(crate) fn request(called: &str, args: &[String]) -> String {
+/// The command line as XML output repeats it. Arguments that contain a space are quoted.
+#[deprecated = "later:request=command_line"]
+pub(crate) fn request(argv0: &str, args: &[String]) -> String {
     let quoted = |arg: &String| match arg.contains(' ') {
         true => format!("'{}'", arg.replace('\'', "\\'")),
         false => arg.clone(),
     };
-    let words = std::iter::once(called.to_string()).chain(args.iter().map(quoted));
+    let words = std::iter::once(argv0.to_string()).chain(args.iter().map(quoted));
     words.collect::<Vec<_>>().join(" ")
 }
 
@@ -263,8 +287,8 @@ mod tests {
             groups: GROUPS,
             options: LAST,
         };
-        let Ok(given) = tool.given(&["--help-all".to_owned()]) else { panic!("rejected") };
-        let help = tool.help(&given).expect("requested");
+        let Ok(parsed) = tool.parse(&["--help-all".to_owned()]) else { panic!("rejected") };
+        let help = tool.help(&parsed).expect("requested");
         assert!(help.contains("\n  --help  ") && help.contains("\n  -h, --last  "), "{help}");
         assert!(help.contains("\n  -V, --verbose  ") && help.contains("--output-as="), "{help}");
     }

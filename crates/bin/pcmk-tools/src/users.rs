@@ -1,20 +1,19 @@
-//! The system's users and groups.
+//! Looks up system users and groups, for ACLs.
 
 use std::ffi::CString;
 
 use nix::unistd::{Group, Uid, User, getgrouplist};
 
-/// The name of a user.
 pub(crate) fn name(uid: Uid) -> Option<String> {
     User::from_uid(uid).ok().flatten().map(|user| user.name)
 }
 
-/// Whether no permissions of the CIB restrict him.
+/// Whether the user is exempt from ACLs.
 pub(crate) fn is_privileged(user: &str) -> bool {
     user.is_empty() || user == "root" || user == "hacluster"
 }
 
-/// The groups that list a user; none where the system does not know him.
+/// The groups that list the user as a member. A user that the system does not know has none.
 pub(crate) fn groups(user: &str) -> Vec<String> {
     let Some(known) = User::from_name(user).ok().flatten() else { return Vec::new() };
     let Ok(name) = CString::new(user) else { return Vec::new() };

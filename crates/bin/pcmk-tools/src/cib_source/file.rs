@@ -1,4 +1,4 @@
-//! A CIB in a file, changed in memory and written at the end.
+//! A CIB in a file. Calls change it in memory, and it is written once at the end.
 //!
 //! Source: Pacemaker 2.1.5's tools with `CIB_file`, and `lib/cib/cib_file.c`.
 
@@ -29,7 +29,7 @@ const EPROTONOSUPPORT: LegacyCode = LegacyCode(-93);
 /// this is far more than the CIB manager allows.
 const XPATH_STEPS: u64 = 500 * ha_xml::xpath::STEPS;
 
-/// What can be done to a file.
+/// The operations that a file supports.
 const OPERATIONS: &[Operation] = &[
     Operation::Query,
     Operation::Modify,
@@ -42,53 +42,49 @@ const OPERATIONS: &[Operation] = &[
     Operation::Upgrade,
 ];
 
-/// The CIB of a file.
 pub(super) struct FileCib {
-    /// Who says what goes wrong.
+    /// The prefix of error messages.
     tool: &'static str,
     path: PathBuf,
     cib: Cib,
-    /// It is to be written.
+    /// Whether a call has changed the CIB, so that it must be written back.
     dirty: bool,
-    /// The tool says itself what is not there.
-    pub(super) is_looking: bool,
+    /// Whether to print nothing when a call matches no element.
+    pub(super) is_quiet_if_missing: bool,
 }
 
 impl FileCib {
-    /// Reads and validates a file; `-` is standard input.
+    /// Reads and validates a file. The path `-` means standard input.
     ///
     /// # Errors
-    /// The code that the reference gives; why is said on standard error.
+    /// libcib's code for the failure. Unless the file is missing, the details have been printed.
     pub(super) fn load(tool: &'static str, path: &Path) -> Result<Self, LegacyCode> {
         if path != Path::new("-") && std::fs::metadata(path).is_err() {
             return Err(ENXIO);
         }
         let invalid = ReturnCode::SCHEMA_VALIDATION.legacy();
-        let document = input::file(path).map_err(|why| {
-            print_error(&format!("{tool}: {why}\n"));
+        let document = input::file(path).map_err(|error| {
+            print_error(&format!("{tool}: {error}\n"));
             invalid
         })?;
         let newest = schemas::newest_for(document.root());
         let mut cib = Cib::new(document);
         if let Err(outcome) = cib.validate(newest) {
-            tell(tool, path, &outcome);
+            print_validation_errors(tool, path, &outcome);
             return Err(invalid);
         }
-        Ok(Self { tool, path: path.into(), cib, dirty: false, is_looking: false })
+        Ok(Self { tool, path: path.into(), cib, dirty: false, is_quiet_if_missing: false })
     }
 
-    /// A CIB that no file has.
     pub(super) fn in_memory(tool: &'static str, document: Document) -> Self {
         let cib = Cib::new(document);
-        Self { tool, path: PathBuf::new(), cib, dirty: false, is_looking: true }
+        Self { tool, path: PathBuf::new(), cib, dirty: false, is_quiet_if_missing: true }
     }
 
-    /// The document.
     pub(super) fn into_document(self) -> Document {
         self.cib.document().snapshot()
     }
 
-    /// Carries a call out.
     pub(super) fn call(&mut self, call: Call<'_>) -> Reply {
         let operation = Operation::from_wire(call.operation);
         let Some(operation) = operation.filter(|operation| OPERATIONS.contains(operation)) else {
@@ -97,16 +93,16 @@ impl FileCib {
         let outcome = self.perform(operation, &call);
         self.dirty |= outcome.is_ok() && operation.modifies();
         if outcome.code == ReturnCode::SCHEMA_VALIDATION.legacy() {
-            tell(self.tool, &self.path, &outcome);
+            print_validation_errors(self.tool, &self.path, &outcome);
             return Reply::of(outcome.code);
         }
-        // For these codes the tool's own message says as much as the reason does.
-        let is_plain = match outcome.code {
-            ENXIO => self.is_looking,
+        // For these codes, the reason adds nothing to the tool's own message.
+        let is_redundant = match outcome.code {
+            ENXIO => self.is_quiet_if_missing,
             EACCES => operation == Operation::Query,
             code => code == EEXIST || code == ReturnCode::OLD_DATA.legacy(),
         };
-        if let Some(reason) = outcome.reason.as_ref().filter(|_| !is_plain) {
+        if let Some(reason) = outcome.reason.as_ref().filter(|_| !is_redundant) {
             print_error(&format!("{}: {reason}\n", self.tool));
         }
         Reply::with(outcome.code, outcome.answer)
@@ -116,13 +112,13 @@ impl FileCib {
         let options = CallOptions::NO_MTIME.with(CallOptions::SCOPE_LOCAL);
         let groups = call.user.map(users::groups).unwrap_or_default();
         let budget = Cell::new(XPATH_STEPS);
-        let replacement = of_section(call).filter(|input| input.is("cib"));
+        let replacement = call_input(call).filter(|input| input.is("cib"));
         let newest_schema = schemas::newest_for(self.cib.document().root());
         let call = cib::Call {
             budget: Some(&budget),
             groups: &groups,
             section: call.section,
-            input: of_section(call),
+            input: call_input(call),
             options: call.options.with(options),
             user: call.user,
             level: self.cib.level().unwrap_or_default(),
@@ -134,46 +130,37 @@ impl FileCib {
         self.cib.perform(&call)
     }
 
-    /// Writes it where something was changed.
+    /// Writes the file if it has changed.
     ///
     /// # Errors
-    /// It could not be written, which is said on standard error.
+    /// The file could not be written. The reason has been printed.
     pub(super) fn finish(self) -> Result<(), LegacyCode> {
         if !self.dirty {
             return Ok(());
         }
-        save(&self.path, self.cib.document()).map_err(|why| {
-            print_error(&format!("{}: {}: {why}\n", self.tool, self.path.display()));
+        save(&self.path, self.cib.document()).map_err(|error| {
+            print_error(&format!("{}: {}: {error}\n", self.tool, self.path.display()));
             ReturnCode::ERROR.legacy()
         })
     }
 }
 
-/// Writes a CIB into a file, the cluster's own with its digest.
+/// Writes a CIB to a file. The cluster's own `cib.xml` also gets a digest and an archive.
 ///
 /// # Errors
-/// The system's, or that it may not be written.
-pub(super) fn save(path: &Path, document: &Document) -> std::io::Result<()> {
-    let is_live = is_live(path);
-    journal::may_write(path, is_live).map_err(std::io::Error::other)?;
-    if is_live {
-        cluster_file::write(path, document).map_err(|(_, why)| std::io::Error::other(why))
+/// An I/O error, or the file belongs to a CIB manager and must not be overwritten.
+pub(crate) fn save(path: &Path, document: &Document) -> std::io::Result<()> {
+    let is_cluster_file = cluster_file::is_cluster_file(path);
+    journal::prepare_write(path, is_cluster_file).map_err(std::io::Error::other)?;
+    if is_cluster_file {
+        cluster_file::write(path, document).map_err(std::io::Error::other)
     } else {
-        write(path, document)
+        write_in_place(path, document)
     }
 }
 
-/// Whether it is the file of the cluster's own CIB, by whatever name.
-fn is_live(path: &Path) -> bool {
-    let live = Path::new(super::shadow::LIVE).join("cib.xml");
-    match (path.canonicalize(), live.canonicalize()) {
-        (Ok(path), Ok(live)) => path == live,
-        _ => false,
-    }
-}
-
-/// Of a whole CIB that comes with the name of a section, the section is meant.
-fn of_section<'a>(call: &Call<'a>) -> Option<NodeRef<'a>> {
+/// The call's data. If that is a whole CIB and the call names a section, only the section is used.
+fn call_input<'a>(call: &Call<'a>) -> Option<NodeRef<'a>> {
     let (Some(input), Some(section)) = (call.data, call.section) else { return call.data };
     if !input.is("cib") {
         return Some(input);
@@ -188,17 +175,17 @@ fn of_section<'a>(call: &Call<'a>) -> Option<NodeRef<'a>> {
     }
 }
 
-/// In place, as the reference writes such files: callers hold them open, and
-/// they may be devices or links.
-fn write(path: &Path, document: &Document) -> std::io::Result<()> {
+/// Writes the file in place, as Pacemaker does: the caller may hold it open, and it may be a device
+/// or a link. A name that ends in `.bz2` selects compression.
+fn write_in_place(path: &Path, document: &Document) -> std::io::Result<()> {
     let text = document.to_text(Form::FORMATTED);
     if path == Path::new("-") {
         return std::io::stdout().write_all(text.as_bytes());
     }
     let bytes = if path.extension().is_some_and(|extension| extension == "bz2") {
-        let mut packer = bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::best());
-        packer.write_all(text.as_bytes())?;
-        packer.finish()?
+        let mut encoder = bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::best());
+        encoder.write_all(text.as_bytes())?;
+        encoder.finish()?
     } else {
         text.into_bytes()
     };
@@ -210,7 +197,7 @@ fn write(path: &Path, document: &Document) -> std::io::Result<()> {
     }
     match file.sync_all() {
         // A pipe or a terminal has nothing to sync.
-        Err(why) if why.kind() == std::io::ErrorKind::InvalidInput => Ok(()),
+        Err(error) if error.kind() == std::io::ErrorKind::InvalidInput => Ok(()),
         synced => synced,
     }
 }
@@ -221,16 +208,16 @@ fn overwrite(file: &File, bytes: &[u8]) -> std::io::Result<()> {
     let old_len = file.metadata()?.len();
     let split = usize::try_from(old_len).map_or(bytes.len(), |len| len.min(bytes.len()));
     let (head, tail) = bytes.split_at(split);
-    if let Err(why) = file.write_all_at(tail, old_len) {
+    if let Err(error) = file.write_all_at(tail, old_len) {
         let _ = file.set_len(old_len);
-        return Err(why);
+        return Err(error);
     }
     file.write_all_at(head, 0)?;
     file.set_len(bytes.len() as u64)
 }
 
-/// What is wrong with a file; the reference says the code alone.
-fn tell(tool: &str, path: &Path, outcome: &Outcome) {
+/// Prints why a CIB is invalid. Pacemaker's tools print only the error code.
+fn print_validation_errors(tool: &str, path: &Path, outcome: &Outcome) {
     for violation in &outcome.violations {
         print_error(&format!("{violation}\n"));
     }

@@ -2,7 +2,6 @@
 //!
 //! Source: `cib_new()` in `lib/cib/cib_client.c` of Pacemaker 2.1.9.
 
-use std::fmt;
 use std::sync::OnceLock;
 
 use pcmk_client::cib::{Client, RemoteServer, TlsSettings};
@@ -11,43 +10,42 @@ use pcmk_types::codes::LegacyCode;
 
 use crate::print::hint;
 
+const EINVAL: LegacyCode = LegacyCode(-22);
+const EPROTO: LegacyCode = LegacyCode(-71);
+const ENOTCONN: LegacyCode = LegacyCode(-107);
+
 /// Why a tool has no remote connection.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[deprecated = "later:RemoteFailure=RemoteError"]
 pub(crate) enum RemoteFailure {
+    #[error("CIB_port is '{0}': use a number from 1 to 65535")]
     Port(String),
+    #[error("CIB_encrypted is '{0}': use true or false")]
     Encrypted(String),
+    #[error(
+        "CIB_port is set, but there is no password: set CIB_passwd, or run this command on a \
+         terminal"
+    )]
     NoPassword,
-    Connection { code: LegacyCode, text: String },
+    /// The connection or the login failed.
+    #[error("cannot connect to the CIB on {host} port {port} as {user}: {reason}")]
+    Connection { host: String, port: u16, user: String, code: LegacyCode, reason: String },
 }
 
 impl RemoteFailure {
     /// The code that libcib reports in this case.
     pub(crate) fn code(&self) -> LegacyCode {
         match self {
-            Self::Port(_) => super::ENOTCONN,
-            Self::Encrypted(_) => LegacyCode(-22),
-            Self::NoPassword => LegacyCode(-71),
+            Self::Port(_) => ENOTCONN,
+            Self::Encrypted(_) => EINVAL,
+            Self::NoPassword => EPROTO,
             Self::Connection { code, .. } => *code,
         }
     }
 
     /// Whether a later attempt may succeed. Repeating a refused login could lock the account.
     pub(crate) fn is_temporary(&self) -> bool {
-        matches!(self, Self::Connection { code: super::ENOTCONN, .. })
-    }
-}
-
-impl fmt::Display for RemoteFailure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Port(value) => write!(f, "CIB_port is '{value}': use a number from 1 to 65535"),
-            Self::Encrypted(value) => write!(f, "CIB_encrypted is '{value}': use true or false"),
-            Self::NoPassword => f.write_str(
-                "CIB_port is set, but there is no password: set CIB_passwd, or run this command \
-                 on a terminal",
-            ),
-            Self::Connection { text, .. } => f.write_str(text),
-        }
+        matches!(self, Self::Connection { code: ENOTCONN, .. })
     }
 }
 
@@ -59,10 +57,12 @@ pub(crate) fn is_selected() -> bool {
 /// Connects and logs in.
 pub(crate) fn connect(tool: &str) -> Result<Client, RemoteFailure> {
     let server = server()?;
-    Client::connect_remote(server, tool).map_err(|why| {
-        let RemoteServer { host, port, user, .. } = server;
-        let text = format!("cannot connect to the CIB on {host} port {port} as {user}: {why}");
-        RemoteFailure::Connection { code: why.code(), text }
+    Client::connect_remote(server, tool).map_err(|error| RemoteFailure::Connection {
+        host: server.host.clone(),
+        port: server.port,
+        user: server.user.clone(),
+        code: error.code(),
+        reason: error.to_string(),
     })
 }
 

@@ -1,19 +1,18 @@
-//! `attrd_updater`: attributes of nodes, as their manager has them.
+//! `attrd_updater`: queries and changes transient node attributes through the attribute manager.
 //!
-//! Options are those of Pacemaker 2.1.9, messages and exit statuses those of 2.1.5,
-//! which are the same but for words.
+//! The options are those of Pacemaker 2.1.9. The messages and exit statuses are those of 2.1.5,
+//! from which 2.1.9 differs only in wording.
 
-use ha_xml::Document;
+use ha_xml::Element;
 use pcmk_proto::attrd::{INSTANCE_ATTRIBUTES, Request, Update, UpdateKind, Value, values};
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use crate::arguments::{Opt, Parsed};
-use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
-use crate::daemons::request::ask_attributes;
+use crate::daemons::attrd::{self, InvalidSyncPoint, SyncPoint};
 use crate::nodes;
 use crate::output::Output;
 use crate::print::print_error;
-use ha_xml::Element;
+use crate::tool::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
 
 const TOOL: &str = "attrd_updater";
 
@@ -101,39 +100,9 @@ const DEPRECATED: Group = Group {
     ],
 };
 
-/// What is to be done, by its letter in messages.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Command {
-    Update,
-    Both,
-    Delay,
-    Query,
-    Delete,
-    Refresh,
-}
-
-/// The command line.
-#[derive(Clone, Debug)]
-struct Asked {
-    command: Command,
-    value: Option<String>,
-    name: Option<String>,
-    is_pattern: bool,
-    delay: Option<String>,
-    set: Option<String>,
-    node: Option<String>,
-    wait: Option<String>,
-    all: bool,
-    private: bool,
-    utilization: bool,
-}
-
-/// Why it ends: the status and the message.
-type End = (ExitCode, String);
-
-pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
+pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
-        called,
+        called: argv0,
         name: TOOL,
         arguments: "",
         summary: "query and change transient node attributes",
@@ -141,187 +110,266 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         groups: &[OUTPUT_GROUP, REQUIRED, COMMANDS, ADDITIONAL, DEPRECATED],
         options: &[],
     };
-    let Started { given, mut output } = match tool.start(args) {
+    let Started { given: parsed, mut output } = match tool.start(args) {
         Ok(started) => started,
-        Err(ended) => return ended,
+        Err(code) => return code,
     };
-    let done = match read(&given) {
-        Ok(asked) => carry_out(&asked, &mut output),
-        // A mistake of the command line is told before there is a format.
-        Err(why) => return tool.fail(ExitCode::USAGE, &why),
+    let args = match AttrdUpdaterArgs::parse(&parsed) {
+        Ok(args) => args,
+        // As in Pacemaker, a usage error is plain text whatever the output format.
+        Err(error) => return tool.fail(ExitCode::USAGE, &error.to_string()),
     };
-    let code = match done {
+    let code = match execute(&args, &mut output) {
         Ok(()) => ExitCode::OK,
-        Err((code, message)) => {
-            output.error(&format!("attrd_updater: {message}"));
-            code
+        Err(error) => {
+            output.error(&format!("{TOOL}: {error}"));
+            error.exit_code()
         }
     };
     output.finish(code)
 }
 
-/// Later commands count before earlier ones.
-fn read(given: &Parsed) -> Result<Asked, String> {
-    let value_of = |name: &str| given.value(name).map(str::to_owned);
-    let mut asked = Asked {
-        command: Command::Query,
-        value: None,
-        name: value_of("name"),
-        is_pattern: false,
-        delay: value_of("delay"),
-        set: value_of("set"),
-        node: value_of("node"),
-        wait: None,
-        all: given.has("all"),
-        private: given.has("private"),
-        utilization: given.has("utilization"),
-    };
-    for (name, value) in &given.options {
-        let (command, value) = match (*name, value.as_str()) {
-            ("update", value) => (Command::Update, Some(value)),
-            ("update-both", value) => (Command::Both, Some(value)),
-            ("update-delay", _) => (Command::Delay, None),
-            ("query", _) => (Command::Query, None),
-            ("delete", _) => (Command::Delete, None),
-            ("refresh", _) => (Command::Refresh, None),
-            ("lifetime" | "section", value) => {
-                if !["nodes", "forever", "status", "reboot"].contains(&value) {
-                    return Err(format!("Unknown value for --lifetime: {value}"));
-                }
-                continue;
-            }
-            ("wait", value) => {
-                asked.wait = crate::daemons::sync_point(value)?.map(str::to_owned);
-                continue;
-            }
-            _ => continue,
-        };
-        (asked.command, asked.value) = (command, value.map(str::to_owned));
-    }
-    if let Some(pattern) = value_of("pattern") {
-        if asked.name.is_some() {
-            return Err("Error: --name and --pattern cannot be used at the same time".to_owned());
-        }
-        if matches!(asked.command, Command::Query | Command::Refresh) {
-            return Err("Error: pattern can only be used with delete or update".to_owned());
-        }
-        (asked.name, asked.is_pattern) = (Some(pattern), true);
-    }
-    if asked.command != Command::Refresh && asked.name.is_none() {
-        return Err("Command requires --name or --pattern argument".to_owned());
-    }
-    Ok(asked)
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Command {
+    Update(String),
+    /// Sets the value and the dampening.
+    UpdateBoth(String),
+    UpdateDelay,
+    Query,
+    Delete,
+    Refresh,
 }
 
-fn carry_out(asked: &Asked, output: &mut Output) -> Result<(), End> {
-    let letter = match asked.command {
-        Command::Query => return query(asked, output),
-        Command::Both => Some('B'),
-        Command::Delay => Some('Y'),
-        _ => None,
+impl Command {
+    fn new_value(&self) -> Option<&str> {
+        match self {
+            Self::Update(value) | Self::UpdateBoth(value) => Some(value),
+            Self::UpdateDelay | Self::Query | Self::Delete | Self::Refresh => None,
+        }
+    }
+}
+
+#[derive(Clone, Debug)]
+struct AttrdUpdaterArgs {
+    command: Command,
+    /// The attribute's name, or a regular expression if `is_pattern`. Only a refresh may have none.
+    name: Option<String>,
+    is_pattern: bool,
+    delay: Option<String>,
+    set: Option<String>,
+    node: Option<String>,
+    wait: Option<SyncPoint>,
+    all: bool,
+    private: bool,
+    utilization: bool,
+}
+
+impl AttrdUpdaterArgs {
+    /// If several commands are given, the last one is used.
+    fn parse(parsed: &Parsed) -> Result<Self, UsageError> {
+        let value_of = |name: &str| parsed.value(name).map(str::to_owned);
+        let mut args = Self {
+            command: Command::Query,
+            name: value_of("name"),
+            is_pattern: false,
+            delay: value_of("delay"),
+            set: value_of("set"),
+            node: value_of("node"),
+            wait: None,
+            all: parsed.has("all"),
+            private: parsed.has("private"),
+            utilization: parsed.has("utilization"),
+        };
+        for (name, value) in &parsed.options {
+            match *name {
+                "update" => args.command = Command::Update(value.clone()),
+                "update-both" => args.command = Command::UpdateBoth(value.clone()),
+                "update-delay" => args.command = Command::UpdateDelay,
+                "query" => args.command = Command::Query,
+                "delete" => args.command = Command::Delete,
+                "refresh" => args.command = Command::Refresh,
+                "lifetime" | "section" => check_lifetime(value)?,
+                "wait" => args.wait = SyncPoint::parse(value)?,
+                _ => {}
+            }
+        }
+        if let Some(pattern) = value_of("pattern") {
+            if args.name.is_some() {
+                return Err(UsageError::NameAndPattern);
+            }
+            if matches!(args.command, Command::Query | Command::Refresh) {
+                return Err(UsageError::PatternNotAllowed);
+            }
+            (args.name, args.is_pattern) = (Some(pattern), true);
+        }
+        if args.command != Command::Refresh && args.name.is_none() {
+            return Err(UsageError::NoName);
+        }
+        Ok(args)
+    }
+
+    /// The node to act on. Inside a resource agent, the default is the agent's node, which may be a
+    /// remote or guest node.
+    fn target_node(&self) -> Option<String> {
+        nodes::from_agent_environment(self.node.as_deref()).or_else(|| self.node.clone())
+    }
+}
+
+/// `--lifetime` has no effect, but Pacemaker still validates it.
+fn check_lifetime(value: &str) -> Result<(), UsageError> {
+    match value {
+        "nodes" | "forever" | "status" | "reboot" => Ok(()),
+        _ => Err(UsageError::UnknownLifetime(value.to_owned())),
+    }
+}
+
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+enum UsageError {
+    #[error("Unknown value for --lifetime: {0}")]
+    UnknownLifetime(String),
+    #[error(transparent)]
+    Wait(#[from] InvalidSyncPoint),
+    #[error("Error: --name and --pattern cannot be used at the same time")]
+    NameAndPattern,
+    #[error("Error: pattern can only be used with delete or update")]
+    PatternNotAllowed,
+    #[error("Command requires --name or --pattern argument")]
+    NoName,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum CommandError {
+    #[error("Invalid --delay '{0}' (use a duration such as 5s or 500ms)")]
+    InvalidDelay(String),
+    #[error(
+        "Could not update {}={}: {} ({})",
+        .name.as_deref().unwrap_or("(null)"),
+        .value.as_deref().unwrap_or("(null)"),
+        .code.text(),
+        .code.0
+    )]
+    Update { name: Option<String>, value: Option<String>, code: ReturnCode },
+    #[error("Could not connect to attrd: {}", .0.text())]
+    Query(ReturnCode),
+    #[error("Could not query value of {0}: attribute does not exist")]
+    NoSuchAttribute(String),
+}
+
+impl CommandError {
+    fn exit_code(&self) -> ExitCode {
+        match self {
+            Self::InvalidDelay(_) => ExitCode::USAGE,
+            Self::Update { code, .. } | Self::Query(code) => code.exit(),
+            Self::NoSuchAttribute(_) => ExitCode::CONFIG,
+        }
+    }
+}
+
+fn execute(args: &AttrdUpdaterArgs, output: &mut Output) -> Result<(), CommandError> {
+    let result = match &args.command {
+        Command::Query => return query(args, output),
+        Command::Refresh => {
+            attrd::call(TOOL, Request::Refresh(args.target_node().as_deref())).map(drop)
+        }
+        Command::Update(_) | Command::Delete => update(args, UpdateKind::Value),
+        Command::UpdateBoth(_) => {
+            // This is only a warning. The ping and ifspeed agents return the status of -B from
+            // their start action, and under Pacemaker they start despite an invalid delay.
+            if let Err(error) = check_delay(args, 'B', output) {
+                print_error(&format!("{TOOL}: Warning: {error}; the update will be ignored\n"));
+            }
+            update(args, UpdateKind::Both)
+        }
+        Command::UpdateDelay => {
+            check_delay(args, 'Y', output)?;
+            update(args, UpdateKind::Dampening)
+        }
     };
-    if let Some(letter) = letter.filter(|_| asked.delay.is_none()) {
-        output.info(&format!("Warning: '{letter}' command given without required --delay"));
-    }
-    let is_invalid = |delay: &&str| pcmk_types::interval::milliseconds(delay).is_none();
-    if let Some(delay) = asked.delay.as_deref().filter(is_invalid) {
-        let why = format!("Invalid --delay '{delay}' (use a duration such as 5s or 500ms)");
-        if asked.command == Command::Delay {
-            return Err((ExitCode::USAGE, why));
-        }
-        // The ping and ifspeed agents return the status of -B from their start action, and start
-        // with an invalid delay under Pacemaker.
-        if asked.command == Command::Both {
-            print_error(&format!("attrd_updater: Warning: {why}; the update will be ignored\n"));
-        }
-    }
-    tell(asked).map_err(|code| {
-        let or_null = |text: &Option<String>| text.clone().unwrap_or_else(|| "(null)".to_owned());
-        let (name, value) = (or_null(&asked.name), or_null(&asked.value));
-        (code.exit(), format!("Could not update {name}={value}: {} ({})", code.text(), code.0))
+    result.map_err(|code| CommandError::Update {
+        name: args.name.clone(),
+        value: args.command.new_value().map(str::to_owned),
+        code,
     })
 }
 
-/// The node that is meant, as resource agents of guests may mean another.
-fn node(asked: &Asked) -> Option<String> {
-    nodes::of_environment(asked.node.as_deref()).or_else(|| asked.node.clone())
+/// Validates `--delay` for the command with this letter. A missing delay is only a warning.
+fn check_delay(
+    args: &AttrdUpdaterArgs,
+    letter: char,
+    output: &mut Output,
+) -> Result<(), CommandError> {
+    let Some(delay) = &args.delay else {
+        output.info(&format!("Warning: '{letter}' command given without required --delay"));
+        return Ok(());
+    };
+    match pcmk_types::interval::milliseconds(delay) {
+        Some(_) => Ok(()),
+        None => Err(CommandError::InvalidDelay(delay.clone())),
+    }
 }
 
-fn tell(asked: &Asked) -> Result<(), ReturnCode> {
-    let node = node(asked);
-    if asked.command == Command::Refresh {
-        return ask_attributes(TOOL, Request::Refresh(node.as_deref())).map(drop);
-    }
-    let deletes = asked.command == Command::Delete;
-    // Without a value, the request would delete the attribute.
-    let value = asked.value.as_deref().map(ha_xml::escape_controls);
+fn update(args: &AttrdUpdaterArgs, kind: UpdateKind) -> Result<(), ReturnCode> {
+    let node = args.target_node();
+    let is_delete = args.command == Command::Delete;
+    // A value that XML cannot hold would be dropped, and the request would delete the attribute.
+    let value = args.command.new_value().map(ha_xml::escape_controls);
     let update = Update {
-        kind: match asked.command {
-            Command::Both => UpdateKind::Both,
-            Command::Delay => UpdateKind::Dampening,
-            _ => UpdateKind::Value,
-        },
+        kind,
         node: node.as_deref(),
         is_remote: false,
-        name: asked.name.as_deref().unwrap_or_default(),
-        is_pattern: asked.is_pattern,
+        name: args.name.as_deref().unwrap_or_default(),
+        is_pattern: args.is_pattern,
         value: value.as_deref(),
-        dampening: asked.delay.as_deref().filter(|_| !deletes),
-        set: asked.set.as_deref().filter(|_| !deletes),
-        set_type: Some(if asked.utilization { "utilization" } else { INSTANCE_ATTRIBUTES }),
-        is_private: asked.private,
-        sync_point: asked.wait.as_deref(),
+        dampening: args.delay.as_deref().filter(|_| !is_delete),
+        set: args.set.as_deref().filter(|_| !is_delete),
+        set_type: Some(if args.utilization { "utilization" } else { INSTANCE_ATTRIBUTES }),
+        is_private: args.private,
+        sync_point: args.wait.map(SyncPoint::wire_name),
     };
-    crate::daemons::check_attrd_ack(&ask_attributes(TOOL, Request::Update(update))?)
+    attrd::check_ack(&attrd::call(TOOL, Request::Update(update))?)
 }
 
-fn query(asked: &Asked, output: &mut Output) -> Result<(), End> {
-    let name = asked.name.as_deref().unwrap_or_default();
+fn query(args: &AttrdUpdaterArgs, output: &mut Output) -> Result<(), CommandError> {
+    let name = args.name.as_deref().unwrap_or_default();
     // Outside of a resource agent, Pacemaker 2 queries all nodes by default.
     let local = || {
         crate::cib_source::feature_set(TOOL).has_tools_of_3_0_0().then(|| "localhost".to_owned())
     };
-    let node = if asked.all { None } else { node(asked).or_else(local) };
-    let answer = ask_attributes(TOOL, Request::Query { name, node: node.as_deref() })
-        .map_err(|code| (code.exit(), format!("Could not connect to attrd: {}", code.text())))?;
-    if show(&answer, output) == 0 {
-        let text = format!("Could not query value of {name}: attribute does not exist");
-        return Err((ExitCode::CONFIG, text));
+    let node = if args.all { None } else { args.target_node().or_else(local) };
+    let reply = attrd::call(TOOL, Request::Query { name, node: node.as_deref() })
+        .map_err(CommandError::Query)?;
+    let found = values(reply.root());
+    if found.is_empty() {
+        return Err(CommandError::NoSuchAttribute(name.to_owned()));
+    }
+    // The reply begins with the last node, because Pacemaker's clients reverse the list.
+    for &Value { name, node: host, value } in found.iter().rev() {
+        let value = value.unwrap_or_default();
+        let host_field = host.map(|host| format!("host=\"{host}\" ")).unwrap_or_default();
+        output.line(&format!("name=\"{name}\" {host_field}value=\"{value}\""));
+        let element = Element::new("attribute").with("name", name).with("value", value);
+        output.element(element.with_opt("host", host));
     }
     Ok(())
 }
 
-/// Prints the values of an answer; how many there are.
-fn show(answer: &Document, output: &mut Output) -> usize {
-    // The manager begins with the last node, as the reference's clients turn the
-    // order round.
-    let nodes = values(answer.root());
-    for &Value { name, node: host, value } in nodes.iter().rev() {
-        let value = value.unwrap_or_default();
-        let of_host = host.map(|host| format!("host=\"{host}\" ")).unwrap_or_default();
-        output.line(&format!("name=\"{name}\" {of_host}value=\"{value}\""));
-        let element = Element::new("attribute").with("name", name).with("value", value);
-        output.element(element.with_opt("host", host));
-    }
-    nodes.len()
-}
-
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::arguments::parse;
+    use ha_xml::Document;
 
-    fn asked(line: &str) -> Result<Asked, String> {
+    use super::*;
+
+    fn parse(line: &str) -> Result<AttrdUpdaterArgs, UsageError> {
         let args: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-        let known = [REQUIRED.options, COMMANDS.options, ADDITIONAL.options, DEPRECATED.options];
-        read(&parse(&args, &known).expect("known options"))
+        let tables = [REQUIRED.options, COMMANDS.options, ADDITIONAL.options, DEPRECATED.options];
+        AttrdUpdaterArgs::parse(&crate::arguments::parse(&args, &tables).expect("known options"))
     }
 
     #[test]
     fn a_refusal_or_a_timeout_is_not_a_success() {
         let exit = |status: u8| {
             let ack = Document::parse(format!("<ack status='{status}'/>").as_bytes()).expect("XML");
-            crate::daemons::check_attrd_ack(&ack).map_err(ReturnCode::exit)
+            attrd::check_ack(&ack).map_err(ReturnCode::exit)
         };
         assert_eq!([exit(0), exit(112)], [Ok(()), Ok(())]);
         assert!(exit(76).is_err() && exit(105).is_err());
@@ -333,17 +381,17 @@ mod tests {
 
     #[test]
     fn the_last_command_counts() {
-        let of = |line| asked(line).map(|asked| (asked.command, asked.value));
-        assert_eq!(of("-n x -Q -U 5"), Ok((Command::Update, Some("5".to_owned()))));
-        assert_eq!(of("-n x -v 5 -D"), Ok((Command::Delete, None)));
-        assert_eq!(of("-R"), Ok((Command::Refresh, None)));
+        let command = |line| parse(line).map(|args| args.command);
+        assert_eq!(command("-n x -Q -U 5"), Ok(Command::Update("5".to_owned())));
+        assert_eq!(command("-n x -v 5 -D"), Ok(Command::Delete));
+        assert_eq!(command("-R"), Ok(Command::Refresh));
         assert_eq!(
-            asked("-n x -U 5 -W cluster").map(|asked| asked.wait),
-            Ok(Some("cluster".into()))
+            parse("-n x -U 5 -W cluster").map(|args| args.wait.map(SyncPoint::wire_name)),
+            Ok(Some("cluster"))
         );
         assert!(
-            asked("-U 5").is_err() && asked("-n x -P y -U 5").is_err() && asked("-P y").is_err()
+            parse("-U 5").is_err() && parse("-n x -P y -U 5").is_err() && parse("-P y").is_err()
         );
-        assert!(asked("-n x -l ever").is_err() && asked("-n x -W all").is_err());
+        assert!(parse("-n x -l ever").is_err() && parse("-n x -W all").is_err());
     }
 }

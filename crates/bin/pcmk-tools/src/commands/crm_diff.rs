@@ -1,8 +1,7 @@
-//! `crm_diff`: what differs between two documents as a patchset, or a document
-//! with a patchset applied.
+//! `crm_diff`: prints the difference between two documents as a patchset, or applies a patchset.
 //!
-//! Options, messages and exit statuses are those of Pacemaker 2.1.5; patchsets
-//! are always of format 2. `--output-as` is that of Pacemaker 3.0.2.
+//! Options, messages and exit statuses are those of Pacemaker 2.1.5, except that patchsets always
+//! have format 2. `--output-as` is that of Pacemaker 3.0.2.
 
 use ha_xml::patchset::{self, AttrOrder, Check, PatchError};
 use ha_xml::{Document, EditError, Escaping, Form};
@@ -10,10 +9,14 @@ use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use crate::arguments::{Opt, Parsed};
-use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
-use crate::input::Origin;
+use crate::errno::EINVAL;
+use crate::input::{InputError, Origin};
 use crate::output::Output;
 use crate::print::print_error;
+use crate::tool::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
+
+/// The exit status if the inputs differ, as with diff(1).
+const DIFFERENT: ExitCode = ExitCode::ERROR;
 
 const XML: &[Opt] = &[
     Opt::new("original", 'o', "Read the original XML from this file (- for standard input)")
@@ -47,9 +50,9 @@ const GROUPS: &[Group] = &[
     OUTPUT_GROUP,
 ];
 
-pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
+pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
-        called,
+        called: argv0,
         name: "crm_diff",
         arguments: "",
         summary: "compare two XML configurations, or apply a patchset to one",
@@ -57,103 +60,166 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         groups: GROUPS,
         options: &[],
     };
-    let Started { given, mut output } = match tool.start(args) {
+    let Started { given: parsed, mut output } = match tool.start(args) {
         Ok(started) => started,
         Err(code) => return code,
     };
     output.use_newest_api();
-    let (Ok(code) | Err(code)) = compare(&given, &mut output);
+    let args = CrmDiffArgs::parse(&parsed);
+    let code = execute(&args, &mut output).unwrap_or_else(|error| {
+        output.error(&error.to_string());
+        if let DiffError::Input { cause: Some(cause), .. } = &error {
+            output.error(&format!("crm_diff: {cause}"));
+        }
+        error.exit_code()
+    });
     // Status 1 means that the inputs differ, so it must not accompany a truncated patchset.
-    let is_result = code == ExitCode::OK || (code == ExitCode::ERROR && !given.has("patch"));
+    let is_result = code == ExitCode::OK || (code == DIFFERENT && args.command == Command::Compare);
     output.finish_or(code, if is_result { ExitCode::IOERR } else { code })
 }
 
-fn compare(given: &Parsed, out: &mut Output) -> Result<ExitCode, ExitCode> {
-    let (as_cib, no_version) = (given.has("cib"), given.has("no-version"));
-    let applies = given.has("patch");
-    if applies && no_version {
-        out.error("warning: -u/--no-version ignored with -p/--patch");
-    } else if as_cib && no_version {
-        out.error("error: -u/--no-version incompatible with -c/--cib");
-        return Err(ExitCode::USAGE);
-    }
-    let has_any = |names: &[&str]| names.iter().any(|name| given.has(name));
-    let has_both = has_any(&["stdin", "original", "original-string"])
-        && has_any(&["stdin", "new", "new-string", "patch"]);
-    if !has_both && has_any(&["output-as", "output-to"]) {
-        out.error("crm_diff: two inputs are needed: -o or -O, and one of -n, -N and -p");
-        return Err(ExitCode::USAGE);
-    }
-    // Both are read before either is complained about.
-    let first = read(given, "first", &["original"], "original-string");
-    let second = read(given, "second", &["new", "patch"], "new-string");
-    let first = first.map_err(|why| unreadable("first", &why, out))?;
-    let second = second.map_err(|why| unreadable("second", &why, out))?;
-    if applies {
-        apply(first, &second, as_cib, out)
-    } else {
-        make(&first, second, as_cib, no_version, out)
-    }
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Command {
+    Compare,
+    Patch,
 }
 
-/// One of the two. A string goes before standard input, that before a file;
-/// of several the last one counts.
-fn read(given: &Parsed, which: &str, files: &[&str], string: &str) -> Result<Document, String> {
-    let last = given.options.iter().rev();
-    let mut last = last.filter(|(name, _)| files.contains(name) || *name == string);
-    let value = last.next().map(|(_, value)| value.clone());
-    let origin = match value {
-        Some(value) if given.has(string) => Some(Origin::Text(value)),
-        _ if given.has("stdin") => {
-            print_error(&format!("Input {which} XML fragment:"));
-            Some(Origin::Standard)
-        }
-        Some(value) => Some(Origin::File(value)),
-        None => None,
-    };
-    origin.ok_or_else(String::new)?.read()
-}
-
-fn unreadable(which: &str, why: &str, out: &mut Output) -> ExitCode {
-    out.error(&format!("Could not parse the {which} XML fragment"));
-    if !why.is_empty() {
-        out.error(&format!("crm_diff: {why}"));
-    }
-    ExitCode::DATAERR
-}
-
-fn make(
-    old: &Document,
-    mut new: Document,
+struct CrmDiffArgs {
+    command: Command,
+    original: Option<Origin>,
+    /// The document to compare with, or the patchset to apply.
+    second: Option<Origin>,
     as_cib: bool,
     no_version: bool,
-    out: &mut Output,
-) -> Result<ExitCode, ExitCode> {
-    let (was, is) = (old.root(), new.root());
-    if !was.name().eq_ignore_ascii_case(is.name()) || was.xml_id() != is.xml_id() {
-        let (was, is) = (was.path(), is.path());
-        out.error(&format!("crm_diff: cannot compare different root elements: {was} and {is}"));
-        return Err(ExitCode::DATAERR);
+    /// Only Pacemaker 3.0.2 has these options, and it treats a missing input as a usage error.
+    has_output_options: bool,
+}
+
+impl CrmDiffArgs {
+    fn parse(parsed: &Parsed) -> Self {
+        Self {
+            command: if parsed.has("patch") { Command::Patch } else { Command::Compare },
+            original: input_source(parsed, &["original"], "original-string"),
+            second: input_source(parsed, &["new", "patch"], "new-string"),
+            as_cib: parsed.has("cib"),
+            no_version: parsed.has("no-version"),
+            has_output_options: parsed.has("output-as") || parsed.has("output-to"),
+        }
     }
-    if no_version {
-        copy_version(old, &mut new).map_err(|why| software(&why, out))?;
+}
+
+/// A string takes precedence over `--stdin`, and that over a file. The value is that of the last of
+/// these options, whatever its kind.
+fn input_source(parsed: &Parsed, file_options: &[&str], string_option: &str) -> Option<Origin> {
+    let mut options = parsed.options.iter().rev();
+    let last = options.find(|(name, _)| file_options.contains(name) || *name == string_option);
+    match last.map(|(_, value)| value.clone()) {
+        Some(value) if parsed.has(string_option) => Some(Origin::Text(value)),
+        _ if parsed.has("stdin") => Some(Origin::Standard),
+        value => value.map(Origin::File),
     }
-    let order = if as_cib { AttrOrder::Ignored } else { AttrOrder::Significant };
+}
+
+#[derive(Debug, thiserror::Error)]
+enum DiffError {
+    #[error("error: -u/--no-version incompatible with -c/--cib")]
+    NoVersionWithCib,
+    #[error("crm_diff: two inputs are needed: -o or -O, and one of -n, -N and -p")]
+    MissingInput,
+    /// There is no `cause` if the input was not given.
+    #[error("Could not parse the {ordinal} XML fragment")]
+    Input { ordinal: &'static str, cause: Option<InputError> },
+    #[error("crm_diff: cannot compare different root elements: {old} and {new}")]
+    DifferentRoots { old: String, new: String },
+    #[error("crm_diff: {0}")]
+    Edit(#[from] EditError),
+    #[error("Could not apply patch: {}\ncrm_diff: {cause}", patch_error_code(.cause).text())]
+    Patch { cause: PatchError },
+}
+
+impl DiffError {
+    fn exit_code(&self) -> ExitCode {
+        match self {
+            Self::NoVersionWithCib | Self::MissingInput => ExitCode::USAGE,
+            Self::Input { .. } | Self::DifferentRoots { .. } => ExitCode::DATAERR,
+            Self::Edit(_) => ExitCode::SOFTWARE,
+            Self::Patch { cause } => patch_error_code(cause).exit(),
+        }
+    }
+}
+
+/// The code that Pacemaker returns for the same failure.
+fn patch_error_code(error: &PatchError) -> ReturnCode {
+    match error {
+        PatchError::TooNew { .. } => ReturnCode::DIFF_RESYNC,
+        PatchError::TooOld { .. } => ReturnCode::OLD_DATA,
+        PatchError::UnknownFormat(_) => EINVAL,
+        PatchError::NotFound { .. } | PatchError::Malformed(_) | PatchError::WrongDigest { .. } => {
+            ReturnCode::DIFF_FAILED
+        }
+    }
+}
+
+fn execute(args: &CrmDiffArgs, output: &mut Output) -> Result<ExitCode, DiffError> {
+    if args.command == Command::Patch && args.no_version {
+        output.error("warning: -u/--no-version ignored with -p/--patch");
+    } else if args.as_cib && args.no_version {
+        return Err(DiffError::NoVersionWithCib);
+    }
+    if args.has_output_options && (args.original.is_none() || args.second.is_none()) {
+        return Err(DiffError::MissingInput);
+    }
+    // Both inputs are read before an error in either is reported.
+    let original = read_input(args.original.as_ref(), "first");
+    let second = read_input(args.second.as_ref(), "second");
+    let (original, second) = (original?, second?);
+    match args.command {
+        Command::Compare => compare(args, &original, second, output),
+        Command::Patch => apply(args, original, &second, output),
+    }
+}
+
+fn read_input(source: Option<&Origin>, ordinal: &'static str) -> Result<Document, DiffError> {
+    let source = source.ok_or(DiffError::Input { ordinal, cause: None })?;
+    if *source == Origin::Standard {
+        print_error(&format!("Input {ordinal} XML fragment:"));
+    }
+    source.read().map_err(|cause| DiffError::Input { ordinal, cause: Some(cause) })
+}
+
+fn compare(
+    args: &CrmDiffArgs,
+    old: &Document,
+    mut new: Document,
+    output: &mut Output,
+) -> Result<ExitCode, DiffError> {
+    let (old_root, new_root) = (old.root(), new.root());
+    if !old_root.name().eq_ignore_ascii_case(new_root.name())
+        || old_root.xml_id() != new_root.xml_id()
+    {
+        return Err(DiffError::DifferentRoots { old: old_root.path(), new: new_root.path() });
+    }
+    if args.no_version {
+        copy_version(old, &mut new)?;
+    }
+    let order = if args.as_cib { AttrOrder::Ignored } else { AttrOrder::Significant };
     let Some(mut patch) = patchset::diff(old, &new, order) else { return Ok(ExitCode::OK) };
-    if as_cib {
+    if args.as_cib {
         let level = old.root().attr("crm_feature_set");
         let digest =
             patchset::digest_for(new.root(), level, Escaping::of(FeatureSet::parse_or_zero(level)));
         patchset::set_digest(&mut patch, &digest);
-    } else if no_version && let Some(version) = patch.root().child("version") {
+    } else if args.no_version
+        && let Some(version) = patch.root().child("version")
+    {
         let version = version.id();
-        patch.remove(version).map_err(|why| software(&why, out))?;
+        patch.remove(version)?;
     }
-    out.embedded("patchset", &patch.to_text(Form::FORMATTED));
-    Ok(ExitCode::ERROR)
+    output.embedded("patchset", &patch.to_text(Form::FORMATTED));
+    Ok(DIFFERENT)
 }
 
-/// Makes the versions alike, so that they are no difference.
+/// Gives `new` the version of `old`, so that the version does not appear in the patchset.
 fn copy_version(old: &Document, new: &mut Document) -> Result<(), EditError> {
     let root = new.root().id();
     for field in ["admin_epoch", "epoch", "num_updates"] {
@@ -164,38 +230,16 @@ fn copy_version(old: &Document, new: &mut Document) -> Result<(), EditError> {
     Ok(())
 }
 
-fn software(why: &EditError, out: &mut Output) -> ExitCode {
-    out.error(&format!("crm_diff: {why}"));
-    ExitCode::SOFTWARE
-}
-
 fn apply(
+    args: &CrmDiffArgs,
     mut document: Document,
     patch: &Document,
-    as_cib: bool,
-    out: &mut Output,
-) -> Result<ExitCode, ExitCode> {
-    let level = document.root().attr("crm_feature_set").map(str::to_string);
-    let digest = Some(Escaping::of(FeatureSet::parse_or_zero(level.as_deref())));
-    let check = Check { version: as_cib, digest };
-    if let Err(why) = patchset::apply(&mut document, patch.root(), check) {
-        let code = code_of(&why);
-        out.error(&format!("Could not apply patch: {}\ncrm_diff: {why}", code.text()));
-        return Err(code.exit());
-    }
-    out.embedded("updated", &document.to_text(Form::FORMATTED));
+    output: &mut Output,
+) -> Result<ExitCode, DiffError> {
+    let level = FeatureSet::parse_or_zero(document.root().attr("crm_feature_set"));
+    let check = Check { version: args.as_cib, digest: Some(Escaping::of(level)) };
+    patchset::apply(&mut document, patch.root(), check)
+        .map_err(|cause| DiffError::Patch { cause })?;
+    output.embedded("updated", &document.to_text(Form::FORMATTED));
     Ok(ExitCode::OK)
-}
-
-/// The code that the reference gives in this case.
-fn code_of(why: &PatchError) -> ReturnCode {
-    const EINVAL: ReturnCode = ReturnCode(22);
-    match why {
-        PatchError::TooNew { .. } => ReturnCode::DIFF_RESYNC,
-        PatchError::TooOld { .. } => ReturnCode::OLD_DATA,
-        PatchError::UnknownFormat(_) => EINVAL,
-        PatchError::NotFound { .. } | PatchError::Malformed(_) | PatchError::WrongDigest { .. } => {
-            ReturnCode::DIFF_FAILED
-        }
-    }
 }

@@ -1,38 +1,19 @@
-//! `crm_error`: what a number by which programs or functions fail means.
+//! `crm_error`: describes Pacemaker's return codes and exit statuses.
 
 use std::cell::LazyCell;
 
+use ha_xml::Element;
 use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 
-use crate::arguments::Opt;
-use crate::common::{OUTPUT_GROUP, Started, Tool};
-use ha_xml::Element;
+use crate::arguments::{Opt, Parsed};
+use crate::output::Output;
+use crate::tool::{OUTPUT_GROUP, Started, Tool};
 
 const OPTIONS: &[Opt] = &[
-    Opt {
-        long: "name",
-        short: Some('n'),
-        value: None,
-        help: "Also print each code's symbolic name, such as CRM_EX_NOSUCH",
-    },
-    Opt {
-        long: "list",
-        short: Some('l'),
-        value: None,
-        help: "List all known codes (the default if no code is given)",
-    },
-    Opt {
-        long: "exit",
-        short: Some('X'),
-        value: None,
-        help: "Interpret the codes as exit statuses of Pacemaker programs",
-    },
-    Opt {
-        long: "rc",
-        short: Some('r'),
-        value: None,
-        help: "Interpret the codes as standard return codes instead of legacy ones",
-    },
+    Opt::new("name", 'n', "Also print each code's symbolic name, such as CRM_EX_NOSUCH"),
+    Opt::new("list", 'l', "List all known codes (the default if no code is given)"),
+    Opt::new("exit", 'X', "Interpret the codes as exit statuses of Pacemaker programs"),
+    Opt::new("rc", 'r', "Interpret the codes as standard return codes instead of legacy ones"),
 ];
 
 /// Return codes that Pacemaker added after 2.1.5. None of our programs returns one, but they
@@ -53,9 +34,9 @@ const NEWER_CODES: [(i32, &str, &str); 10] = [
 /// Neither an exit status nor a return code.
 const UNASSIGNED: i32 = -1;
 
-pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
+pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
-        called,
+        called: argv0,
         name: "crm_error",
         arguments: "[--] [CODE...]",
         summary: "describe Pacemaker return codes and exit statuses",
@@ -63,45 +44,71 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         groups: &[OUTPUT_GROUP],
         options: OPTIONS,
     };
-    match tool.start(args) {
-        Ok(started) => print(started),
-        Err(ended) => ended,
+    let Started { given: parsed, mut output } = match tool.start(args) {
+        Ok(started) => started,
+        Err(code) => return code,
+    };
+    print_codes(&CrmErrorArgs::parse(&parsed), &mut output);
+    output.finish(ExitCode::OK)
+}
+
+enum Command {
+    List,
+    Describe(Vec<i32>),
+}
+
+struct CrmErrorArgs {
+    command: Command,
+    kind: CodeKind,
+    with_name: bool,
+    with_number: bool,
+}
+
+impl CrmErrorArgs {
+    fn parse(parsed: &Parsed) -> Self {
+        let kind = parsed.options.iter().rev().find_map(|(name, _)| match *name {
+            "exit" => Some(CodeKind::Exit),
+            "rc" => Some(CodeKind::Return),
+            _ => None,
+        });
+        let is_list = parsed.has("list") || parsed.rest.is_empty();
+        let numbers = || parsed.rest.iter().map(|text| parse_code(text)).collect();
+        Self {
+            command: if is_list { Command::List } else { Command::Describe(numbers()) },
+            kind: kind.unwrap_or(CodeKind::Legacy),
+            with_name: parsed.has("name"),
+            with_number: is_list || parsed.verbosity() > 0,
+        }
     }
 }
 
-fn print(mut started: Started) -> ExitCode {
-    let given = &started.given;
-    let kind = Kind::asked(given.options.iter().map(|(name, _)| *name));
-    let list = given.has("list") || given.rest.is_empty();
+fn print_codes(args: &CrmErrorArgs, output: &mut Output) {
     // Only the codes of Pacemaker 3 are worth a query for the feature set.
     let feature_set = LazyCell::new(|| crate::cib_source::feature_set("crm_error"));
-    let exists = |number| match (kind, number) {
-        (Kind::Exit, 114) | (Kind::Return, -1041..=-1040) => feature_set.has_tools_of_3_0_1(),
-        (Kind::Return, -1043..=-1042) => feature_set.has_tools_of_3_0_2(),
+    let exists = |number| match (args.kind, number) {
+        (CodeKind::Exit, 114) | (CodeKind::Return, -1041..=-1040) => {
+            feature_set.has_tools_of_3_0_1()
+        }
+        (CodeKind::Return, -1043..=-1042) => feature_set.has_tools_of_3_0_2(),
         _ => true,
     };
-    let numbers: Vec<i32> = match list {
-        true => kind.all().into_iter().filter(|number| exists(*number)).collect(),
-        false => given.rest.iter().map(|text| number(text)).collect(),
+    let numbers = match &args.command {
+        Command::List => args.kind.all().into_iter().filter(|number| exists(*number)).collect(),
+        Command::Describe(numbers) => numbers.clone(),
     };
-    let named = given.has("name");
-    let with_number = list || started.verbosity() > 0;
     for number in numbers {
-        let (name, text) = kind.describe(if exists(number) { number } else { UNASSIGNED });
-        started.output.line(&line(number, name, &text, named, with_number));
-        let mut element = Element::new("result-code").with("code", number.to_string());
-        if named {
-            element = element.with("name", name);
-        }
-        started.output.element(element.with("description", text));
+        let (name, text) = args.kind.describe(if exists(number) { number } else { UNASSIGNED });
+        output.line(&format_line(args, number, name, &text));
+        let element = Element::new("result-code").with("code", number.to_string());
+        let element = element.with_opt("name", args.with_name.then_some(name));
+        output.element(element.with("description", text));
     }
-    started.output.finish(ExitCode::OK)
 }
 
-fn line(number: i32, name: &str, text: &str, named: bool, with_number: bool) -> String {
-    // A blank stands where a minus would.
+fn format_line(args: &CrmErrorArgs, number: i32, name: &str, text: &str) -> String {
+    // As with printf's "% d", a space takes the place of the minus sign.
     let number = if number < 0 { number.to_string() } else { format!(" {number}") };
-    match (named, with_number) {
+    match (args.with_name, args.with_number) {
         (true, true) => format!("{number:>5}: {name:<27} {text}"),
         (false, true) => format!("{number:>5}: {text}"),
         (true, false) => format!("{name} - {text}"),
@@ -109,25 +116,15 @@ fn line(number: i32, name: &str, text: &str, named: bool, with_number: bool) -> 
     }
 }
 
-/// What the numbers are.
+/// The numbering in which a code is interpreted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+enum CodeKind {
     Legacy,
     Exit,
     Return,
 }
 
-impl Kind {
-    /// The option given last decides.
-    fn asked<'a>(options: impl Iterator<Item = &'a str>) -> Self {
-        let kinds = options.filter_map(|name| match name {
-            "exit" => Some(Self::Exit),
-            "rc" => Some(Self::Return),
-            _ => None,
-        });
-        kinds.last().unwrap_or(Self::Legacy)
-    }
-
+impl CodeKind {
     fn all(self) -> Vec<i32> {
         match self {
             Self::Legacy => LegacyCode::all().map(|code| code.0).collect(),
@@ -139,6 +136,7 @@ impl Kind {
         }
     }
 
+    /// The code's symbolic name and its description.
     fn describe(self, number: i32) -> (&'static str, String) {
         match self {
             Self::Legacy => (LegacyCode(number).name(), LegacyCode(number).text()),
@@ -151,9 +149,9 @@ impl Kind {
     }
 }
 
-/// The number that a text begins with, as far as it fits; without one, or far
-/// beyond what fits, the lowest, as the reference has it.
-fn number(text: &str) -> i32 {
+/// Parses the leading digits of an operand, and clamps them to `i32`. As in Pacemaker, the result
+/// is `i32::MIN` if there are no digits or they overflow `i64`.
+fn parse_code(text: &str) -> i32 {
     let text = text.trim_start();
     let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
     let digits = unsigned.bytes().take_while(u8::is_ascii_digit).count();
@@ -182,7 +180,7 @@ mod tests {
             ("-2147483649", i32::MIN),
             ("99999999999999999999", i32::MIN),
         ] {
-            assert_eq!(number(text), read, "{text}");
+            assert_eq!(parse_code(text), read, "{text}");
         }
     }
 }

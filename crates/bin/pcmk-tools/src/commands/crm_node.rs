@@ -1,26 +1,31 @@
-//! `crm_node`: nodes as the controller knows them, and how to forget one.
+//! `crm_node`: shows the controller's view of nodes and quorum, and removes a node.
 //!
-//! Options are those of Pacemaker 2.1.9, messages and exit statuses those of 2.1.5,
-//! which are the same but for words.
+//! The options are those of Pacemaker 2.1.9. The messages and exit statuses are those of 2.1.5,
+//! from which 2.1.9 differs only in wording.
 
 use std::cmp::Ordering;
 use std::time::{Duration, Instant};
 
-use ha_xml::Document;
+use ha_xml::{Document, Element, NodeRef};
 use pcmk_proto::attrd::Request;
-use pcmk_proto::cib::{Call, CallOptions};
+use pcmk_proto::cib::{Call, CallOptions, Operation};
 use pcmk_types::boolean::is_true;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
-use crate::arguments::Opt;
-use crate::attributes::search;
-use crate::cib_source::CibSource;
-use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
-use crate::daemons::request::{Silence, Whom, ask, ask_attributes, tell, tell_fencer};
+use crate::arguments::{Opt, Parsed};
+use crate::cib_source::{CibSource, search};
+use crate::daemons::request::{self, Recipient, Reply, RequestError, Task};
+use crate::daemons::{attrd, fencer};
+use crate::errno::EINVAL;
 use crate::output::Output;
-use ha_xml::Element;
+use crate::tool::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
 
-const NAME: &str = "crm_node";
+const TOOL: &str = "crm_node";
+
+/// How long `--remove` waits for the node to leave the membership, because the administrator may
+/// have stopped it only a moment ago.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
+const LEAVE_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 const COMMANDS: Group = Group {
     help: "help-commands",
@@ -54,220 +59,284 @@ const ADDITIONAL: Group = Group {
 
 const OPTIONS: &[Opt] = &[Opt::new("quiet", 'Q', "Accepted for compatibility; has no effect")];
 
-/// Why it ends: the status and the message.
-type End = (ExitCode, String);
-
-pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
+pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
-        called,
-        name: NAME,
+        called: argv0,
+        name: TOOL,
         arguments: "",
         summary: "show node names, membership and quorum, or remove a node",
         verbose_help: VERBOSE_IGNORED,
         groups: &[OUTPUT_GROUP, COMMANDS, ADDITIONAL],
         options: OPTIONS,
     };
-    let Started { given, mut output } = match tool.start(args) {
+    let Started { given: parsed, mut output } = match tool.start(args) {
         Ok(started) => started,
-        Err(ended) => return ended,
+        Err(code) => return code,
     };
-    let is_command = |name: &str| COMMANDS.options.iter().any(|option| option.long == name);
-    let last = given.options.iter().rev().find(|(name, _)| is_command(name));
-    let Some((command, value)) = last else {
-        output.error("Usage:\n  crm_node [OPTION...]; crm_node --help-all lists the options");
-        return output.finish(ExitCode::USAGE);
-    };
-    let done = match *command {
-        "remove" if !given.has("force") => Err((
-            ExitCode::USAGE,
-            "The supplied command is considered dangerous.  To prevent accidental destruction of \
-             the cluster, the --force flag is required in order to proceed."
-                .to_owned(),
-        )),
-        "remove" => remove(value),
-        "list" | "partition" => list(*command == "list", &mut output),
-        command => info(command, value, &mut output),
-    };
-    let code = match done {
+    let code = match Command::parse(&parsed).and_then(|command| execute(command, &mut output)) {
         Ok(()) => ExitCode::OK,
-        Err((code, text)) => {
-            output.error(&text);
-            code
+        Err(error) => {
+            output.error(&error.to_string());
+            error.exit_code()
         }
     };
     output.finish(code)
 }
 
-fn end(silence: Silence) -> End {
-    (silence.code.exit(), silence.text)
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Command<'a> {
+    ClusterId,
+    List,
+    Name,
+    Partition,
+    Quorum,
+    /// As in Pacemaker, an ID that is 0 or not a number means the local node, and is `None`.
+    NameForId(Option<u32>),
+    /// The node's name or ID.
+    Remove(&'a str),
 }
 
-/// What the controller knows of one node.
-fn info(command: &str, value: &str, output: &mut Output) -> Result<(), End> {
-    // Agents of guests' resources are told the name that counts for them.
-    if command == "name"
-        && let Ok(name) = std::env::var("OCF_RESKEY_CRM_meta_on_node")
-    {
-        show_name(&name, "0", output);
-        return Ok(());
+impl<'a> Command<'a> {
+    /// If several commands are given, the last one is used.
+    fn parse(parsed: &'a Parsed) -> Result<Self, NodeError> {
+        let last = parsed.options.iter().rev().find_map(|(name, value)| {
+            Some(match *name {
+                "cluster-id" => Self::ClusterId,
+                "list" => Self::List,
+                "name" => Self::Name,
+                "partition" => Self::Partition,
+                "quorum" => Self::Quorum,
+                "name-for-id" => Self::NameForId(value.trim().parse().ok().filter(|id| *id > 0)),
+                "remove" => Self::Remove(value),
+                _ => return None,
+            })
+        });
+        match last {
+            None => Err(NodeError::NoCommand),
+            Some(Self::Remove(_)) if !parsed.has("force") => Err(NodeError::ForceRequired),
+            Some(command) => Ok(command),
+        }
     }
-    let id = value.trim().parse::<u32>().ok().filter(|id| command == "name-for-id" && *id > 0);
-    let id = id.map(|id| id.to_string());
-    let attributes: Vec<_> = id.iter().map(|id| ("id", id.as_str())).collect();
-    let node = ask(NAME, Whom::Controller, "node-info", &attributes, None).map_err(end)?;
-    let Some(name) = node.attr("uname") else {
-        return Err((ExitCode::NOHOST, "Node is not known to cluster".to_owned()));
-    };
+}
+
+#[derive(Debug, thiserror::Error)]
+enum NodeError {
+    #[error("Usage:\n  crm_node [OPTION...]; crm_node --help-all lists the options")]
+    NoCommand,
+    #[error(
+        "The supplied command is considered dangerous.  To prevent accidental destruction of the \
+         cluster, the --force flag is required in order to proceed."
+    )]
+    ForceRequired,
+    #[error(transparent)]
+    Controller(#[from] RequestError),
+    #[error("Node is not known to cluster")]
+    UnknownNode,
+    #[error(
+        "crm_node: Node {0} is a member of the cluster, and removing it would start its resources \
+         a second time elsewhere. Stop Pacemaker and Corosync on it first"
+    )]
+    StillMember(String),
+    /// `node` is the name or "by ID", and `store` is the daemon or the CIB.
+    #[error("crm_node: Could not purge node {node} from {store}: {}", .code.text())]
+    Purge { node: String, store: &'static str, code: ReturnCode },
+}
+
+impl NodeError {
+    fn exit_code(&self) -> ExitCode {
+        match self {
+            Self::NoCommand | Self::ForceRequired => ExitCode::USAGE,
+            Self::Controller(error) => error.code().exit(),
+            Self::UnknownNode => ExitCode::NOHOST,
+            Self::StillMember(_) => ExitCode::UNSAFE,
+            Self::Purge { code, .. } => code.exit(),
+        }
+    }
+}
+
+fn execute(command: Command<'_>, output: &mut Output) -> Result<(), NodeError> {
     match command {
-        "cluster-id" => {
-            let id = node.attr("id").unwrap_or_default();
+        // An agent needs the name of the node that its resource runs on, which may be a guest node.
+        Command::Name => match std::env::var("OCF_RESKEY_CRM_meta_on_node") {
+            Ok(name) => print_name(&name, "0", output),
+            Err(_) => query_name(None, output)?,
+        },
+        Command::NameForId(id) => query_name(id, output)?,
+        Command::ClusterId => {
+            let info = node_info(None)?;
+            let id = info.attr("id").unwrap_or_default();
             output.line(id);
             output.element(Element::new("node-info").with("nodeid", id));
         }
-        "quorum" => {
-            let quorate = node.attr("have-quorum").is_some_and(is_true);
-            output.line(if quorate { "1" } else { "0" });
-            let quorate = if quorate { "true" } else { "false" };
-            output.element(Element::new("cluster-info").with("quorum", quorate));
+        Command::Quorum => {
+            let is_quorate = node_info(None)?.attr("have-quorum").is_some_and(is_true);
+            output.line(if is_quorate { "1" } else { "0" });
+            output.element(Element::new("cluster-info").with("quorum", is_quorate.to_string()));
         }
-        _ => show_name(name, node.attr("id").unwrap_or("0"), output),
+        Command::List => {
+            let nodes = sorted(known_nodes()?);
+            output.element(nodes_xml(&nodes));
+            for KnownNode { name, id, state } in &nodes {
+                output.line(&format!("{id} {name} {state}"));
+            }
+        }
+        Command::Partition => {
+            let members = sorted(known_nodes()?.into_iter().filter(KnownNode::is_member).collect());
+            output.element(nodes_xml(&members));
+            let names: Vec<&str> = members.iter().map(|node| node.name.as_str()).collect();
+            if !names.is_empty() {
+                output.line(&names.join(" "));
+            }
+        }
+        Command::Remove(node) => remove(node)?,
     }
     Ok(())
 }
 
-fn show_name(name: &str, id: &str, output: &mut Output) {
+/// Queries the node with this ID, or else the local node. The reply has a `uname`.
+fn node_info(id: Option<u32>) -> Result<Reply, NodeError> {
+    let id = id.map(|id| id.to_string());
+    let key = id.as_deref().map(|id| ("id", id));
+    let reply =
+        request::call(TOOL, Recipient::LocalController, Task::NodeInfo, key.as_slice(), None)?;
+    if reply.attr("uname").is_some() { Ok(reply) } else { Err(NodeError::UnknownNode) }
+}
+
+fn query_name(id: Option<u32>, output: &mut Output) -> Result<(), NodeError> {
+    let info = node_info(id)?;
+    print_name(info.attr("uname").unwrap_or_default(), info.attr("id").unwrap_or("0"), output);
+    Ok(())
+}
+
+fn print_name(name: &str, id: &str, output: &mut Output) {
     output.line(name);
     output.element(Element::new("node-info").with("nodeid", id).with("uname", name));
 }
 
-/// Every node that was ever seen: name, number, and `member` or `lost`.
-fn known() -> Result<Vec<(String, String, String)>, End> {
-    let answer = ask(NAME, Whom::Controller, "list-nodes", &[], None).map_err(end)?;
-    let attr = |node: ha_xml::NodeRef<'_>, name| node.attr(name).unwrap_or_default().to_owned();
-    let nodes = answer.data().into_iter().flat_map(ha_xml::NodeRef::elements);
-    Ok(nodes.map(|node| (attr(node, "uname"), attr(node, "id"), attr(node, "in_ccm"))).collect())
+/// An entry of the controller's node cache.
+struct KnownNode {
+    name: String,
+    id: String,
+    /// `member` or `lost`.
+    state: String,
 }
 
-/// All nodes, or the members of this partition in one line.
-fn list(all: bool, output: &mut Output) -> Result<(), End> {
-    let mut nodes = known()?;
-    nodes.retain(|(_, _, state)| all || state == "member");
-    nodes.sort_by(|a, b| by_number(&a.0, &b.0));
-    let elements = nodes.iter().map(|(name, id, state)| {
-        Element::new("node").with("id", id).with("name", name).with("state", state)
-    });
-    output.element(Element::new("nodes").with_children(elements));
-    if all {
-        nodes.iter().for_each(|(name, id, state)| output.line(&format!("{id} {name} {state}")));
-    } else if !nodes.is_empty() {
-        let names: Vec<&str> = nodes.iter().map(|(name, _, _)| name.as_str()).collect();
-        output.line(&names.join(" "));
+impl KnownNode {
+    fn is_member(&self) -> bool {
+        self.state == "member"
     }
-    Ok(())
 }
 
-/// Names in the order of people: numbers in them count as such, case does not.
-fn by_number(one: &str, other: &str) -> Ordering {
+/// Every cluster node that the local controller has seen, including those that have left.
+fn known_nodes() -> Result<Vec<KnownNode>, RequestError> {
+    let reply = request::call(TOOL, Recipient::LocalController, Task::ListNodes, &[], None)?;
+    let nodes = reply.data().into_iter().flat_map(NodeRef::elements).map(|node| {
+        let attr = |name| node.attr(name).unwrap_or_default().to_owned();
+        KnownNode { name: attr("uname"), id: attr("id"), state: attr("in_ccm") }
+    });
+    Ok(nodes.collect())
+}
+
+fn nodes_xml(nodes: &[KnownNode]) -> Element {
+    Element::new("nodes").with_children(nodes.iter().map(|KnownNode { name, id, state }| {
+        Element::new("node").with("id", id).with("name", name).with("state", state)
+    }))
+}
+
+fn sorted(mut nodes: Vec<KnownNode>) -> Vec<KnownNode> {
+    nodes.sort_by(|a, b| natural_order(&a.name, &b.name));
+    nodes
+}
+
+/// Compares names, ignoring case and taking runs of digits as numbers, so that `node2` comes before
+/// `node10`.
+fn natural_order(one: &str, other: &str) -> Ordering {
     let (mut one, mut other) = (one.as_bytes(), other.as_bytes());
     while let (Some(a), Some(b)) = (one.first(), other.first()) {
-        let (parts, order);
+        let (lengths, order);
         if a.is_ascii_digit() && b.is_ascii_digit() {
-            parts = (digits(one), digits(other));
+            lengths = (count_digits(one), count_digits(other));
             let value = |digits: &[u8]| {
                 let zeros = digits.iter().take_while(|digit| **digit == b'0').count();
                 (digits.len() - zeros, digits[zeros..].to_vec())
             };
-            let numbers = value(&one[..parts.0]).cmp(&value(&other[..parts.1]));
-            order = numbers.then(parts.0.cmp(&parts.1));
+            let numbers = value(&one[..lengths.0]).cmp(&value(&other[..lengths.1]));
+            order = numbers.then(lengths.0.cmp(&lengths.1));
         } else {
-            parts = (1, 1);
+            lengths = (1, 1);
             order = a.to_ascii_lowercase().cmp(&b.to_ascii_lowercase());
         }
         if order != Ordering::Equal {
             return order;
         }
-        (one, other) = (&one[parts.0..], &other[parts.1..]);
+        (one, other) = (&one[lengths.0..], &other[lengths.1..]);
     }
     one.len().cmp(&other.len())
 }
 
-fn digits(text: &[u8]) -> usize {
+fn count_digits(text: &[u8]) -> usize {
     text.iter().take_while(|byte| byte.is_ascii_digit()).count()
 }
 
-/// How long a node that is to be forgotten may take to leave: who removes it has perhaps
-/// just stopped it.
-const LEAVING: Duration = Duration::from_secs(5);
-
-/// Refuses to have a node forgotten that is a member: what runs there would be started
-/// elsewhere, too.
-fn refuse_member(node: &str) -> Result<(), End> {
-    let patience = Instant::now() + LEAVING;
-    let is_member = |(name, id, state): &(String, String, String)| {
-        state == "member" && (name.eq_ignore_ascii_case(node) || id == node)
-    };
-    while known()?.iter().any(is_member) {
-        if Instant::now() > patience {
-            let text = format!(
-                "{NAME}: Node {node} is a member of the cluster, and removing it would start its \
-                 resources a second time elsewhere. Stop Pacemaker and Corosync on it first"
-            );
-            return Err((ExitCode::UNSAFE, text));
-        }
-        std::thread::sleep(Duration::from_millis(250));
-    }
-    Ok(())
-}
-
-/// All daemons forget a node, and the CIB does.
-fn remove(node: &str) -> Result<(), End> {
-    refuse_member(node)?;
+/// Removes a node from the caches of the controller, the attribute manager and the fencer, and then
+/// from the CIB.
+fn remove(node: &str) -> Result<(), NodeError> {
+    wait_until_left(node)?;
     let is_id = node.parse::<i64>().is_ok_and(|id| id > 0);
     let label = if is_id { "by ID" } else { node };
-    let cannot = |whom: &str, code: ReturnCode| {
-        (code.exit(), format!("{NAME}: Could not purge node {label} from {whom}: {}", code.text()))
-    };
-    let mut cib = CibSource::open(NAME).map_err(|code| cannot("CIB", code.modern()))?.looking();
+    let failed = |store, code| NodeError::Purge { node: label.to_owned(), store, code };
+    let mut cib = CibSource::open(TOOL).map_err(|code| failed("CIB", code.modern()))?.looking();
     let spellings = match is_id {
         true => vec![node.to_owned()],
-        false => spellings(&mut cib, node).map_err(|code| cannot("CIB", code))?,
+        false => spellings(&mut cib, node).map_err(|code| failed("CIB", code))?,
     };
     let node = spellings.first().map_or(node, String::as_str);
-    let known_as = (if is_id { "id" } else { "uname" }, node);
-    tell(NAME, Whom::Controller, "rm_node_cache", &[known_as]).map_err(end)?;
-    ask_attributes(NAME, Request::RemoveNode { node, is_id })
-        .map_err(|code| cannot("attribute manager", code))?;
-    tell_fencer(NAME, &[known_as]).map_err(|code| cannot("fencer", code))?;
+    let attribute = if is_id { "id" } else { "uname" };
+    request::send(TOOL, Recipient::LocalController, Task::RemoveNodeCache, &[(attribute, node)])?;
+    attrd::call(TOOL, Request::RemoveNode { node, is_id })
+        .map_err(|code| failed("attribute manager", code))?;
+    fencer::remove_node(TOOL, (attribute, node)).map_err(|code| failed("fencer", code))?;
     for spelling in &spellings {
-        forget(&mut cib, (known_as.0, spelling)).map_err(|code| cannot("CIB", code))?;
+        delete_from_cib(&mut cib, attribute, spelling).map_err(|code| failed("CIB", code))?;
     }
-    cib.finish().map_err(|code| cannot("CIB", code.modern()))
+    cib.finish().map_err(|code| failed("CIB", code.modern()))
+}
+
+/// Fails if the node stays a member. Removing a member would erase its resource history, and the
+/// scheduler would start the resources that run there on another node too.
+fn wait_until_left(node: &str) -> Result<(), NodeError> {
+    let deadline = Instant::now() + LEAVE_TIMEOUT;
+    let is_target = |known: &KnownNode| known.name.eq_ignore_ascii_case(node) || known.id == node;
+    while known_nodes()?.iter().any(|known| known.is_member() && is_target(known)) {
+        if Instant::now() > deadline {
+            return Err(NodeError::StillMember(node.to_owned()));
+        }
+        std::thread::sleep(LEAVE_POLL_INTERVAL);
+    }
+    Ok(())
 }
 
 /// The ways in which the CIB spells a node's name, the configured one first. Deletes match
 /// attribute values exactly, while node names are case-insensitive.
 fn spellings(cib: &mut CibSource, name: &str) -> Result<Vec<String>, ReturnCode> {
-    let whole = search(cib, "/cib")?;
-    let nodes = whole.root().child("configuration").and_then(|all| all.child("nodes"));
-    let sections = nodes.into_iter().chain(whole.root().child("status"));
-    let names = sections.flat_map(ha_xml::NodeRef::elements).filter_map(|node| node.attr("uname"));
+    let document = search(cib, "/cib")?;
+    let nodes = document.root().child("configuration").and_then(|all| all.child("nodes"));
+    let sections = nodes.into_iter().chain(document.root().child("status"));
+    let names = sections.flat_map(NodeRef::elements).filter_map(|node| node.attr("uname"));
     let mut spellings: Vec<String> =
         names.filter(|known| known.eq_ignore_ascii_case(name)).map(str::to_owned).collect();
     spellings.dedup();
     Ok(spellings)
 }
 
-fn forget(cib: &mut CibSource, (attribute, value): (&str, &str)) -> Result<(), ReturnCode> {
+/// Deletes the node's entries in the configuration and in the status.
+fn delete_from_cib(cib: &mut CibSource, attribute: &str, value: &str) -> Result<(), ReturnCode> {
     for (section, element) in [("nodes", "node"), ("status", "node_state")] {
-        let mut input = Document::new(element).map_err(|_| ReturnCode(22))?;
+        let mut input = Document::new(element).map_err(|_| EINVAL)?;
         let root = input.root().id();
-        input.set_attr(root, attribute, value).map_err(|_| ReturnCode(22))?;
-        let (section, input) = (Some(section), Some(input.root()));
-        let options = CallOptions::SYNC_CALL;
-        let code = cib.call(Call { section, data: input, options, ..Call::new("cib_delete") }).code;
-        if code.0 < 0 {
-            return Err(code.modern());
-        }
+        input.set_attr(root, attribute, value).map_err(|_| EINVAL)?;
+        let call = Call::new(Operation::Delete).with(CallOptions::SYNC_CALL);
+        cib.execute(Call { section: Some(section), data: Some(input.root()), ..call })?;
     }
     Ok(())
 }
@@ -283,11 +352,11 @@ mod tests {
             <node id="1" uname="Alpha"/><node id="2" uname="beta"/></nodes><resources/>
             <constraints/></configuration><status><node_state id="1" uname="alpha"/></status>
             </cib>"#;
-        let mut cib = CibSource::in_memory(NAME, Document::parse(text.as_bytes()).expect("XML"));
+        let mut cib = CibSource::in_memory(TOOL, Document::parse(text.as_bytes()).expect("XML"));
         let found = spellings(&mut cib, "ALPHA").expect("a query");
         assert_eq!(found, ["Alpha", "alpha"]);
         for spelling in &found {
-            forget(&mut cib, ("uname", spelling)).expect("a delete");
+            delete_from_cib(&mut cib, "uname", spelling).expect("a delete");
         }
         assert_eq!(spellings(&mut cib, "alpha"), Ok(vec![]));
         assert_eq!(spellings(&mut cib, "BETA"), Ok(vec!["beta".to_owned()]));
@@ -296,7 +365,7 @@ mod tests {
     #[test]
     fn names_are_in_the_order_of_people() {
         let mut names = ["node10", "Node2", "a", "node1", "10", "9", "node1b", "node02"];
-        names.sort_by(|a, b| by_number(a, b));
+        names.sort_by(|a, b| natural_order(a, b));
         assert_eq!(names, ["9", "10", "a", "node1", "node1b", "Node2", "node02", "node10"]);
     }
 }

@@ -1,52 +1,36 @@
-//! `crm_rule`: whether rules of the configuration are in effect by their dates.
+//! `crm_rule`: checks whether date-based rules of the configuration are in effect.
 //!
-//! Behaviour as of Pacemaker 2.1.5.
+//! The behaviour is that of Pacemaker 2.1.5.
 
-use ha_xml::Document;
+use ha_xml::{Document, Element};
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use pcmk_types::time::Time;
 use rules::{Facts, Findings, in_effect};
 
-use crate::arguments::Opt;
-use crate::cib_source;
-use crate::common::{OUTPUT_GROUP, Started, Tool};
+use crate::arguments::{Opt, Parsed};
+use crate::cib_source::{self, QueryError};
 use crate::input::Origin;
 use crate::output::Output;
 use crate::print::print_error;
 use crate::times::here;
-use ha_xml::Element;
+use crate::tool::{OUTPUT_GROUP, Started, Tool};
 
 const OPTIONS: &[Opt] = &[
-    Opt {
-        long: "check",
-        short: Some('c'),
-        value: None,
-        help: "Check whether each --rule is in effect (required)",
-    },
-    Opt {
-        long: "xml-text",
-        short: Some('X'),
-        value: Some("XML"),
-        help: "Read the CIB from the string XML, or from standard input if XML is \"-\" (default: \
-               the cluster's CIB)",
-    },
-    Opt {
-        long: "date",
-        short: Some('d'),
-        value: Some("DATE"),
-        help: "Evaluate the rules at this ISO 8601 time (default: now)",
-    },
-    Opt {
-        long: "rule",
-        short: Some('r'),
-        value: Some("RULE"),
-        help: "ID of a rule to check; required, and may be repeated",
-    },
+    Opt::new("check", 'c', "Check whether each --rule is in effect (required)"),
+    Opt::new(
+        "xml-text",
+        'X',
+        "Read the CIB from the string XML, or from standard input if XML is \"-\" (default: the \
+         cluster's CIB)",
+    )
+    .takes("XML"),
+    Opt::new("date", 'd', "Evaluate the rules at this ISO 8601 time (default: now)").takes("DATE"),
+    Opt::new("rule", 'r', "ID of a rule to check; required, and may be repeated").takes("RULE"),
 ];
 
-pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
+pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
-        called,
+        called: argv0,
         name: "crm_rule",
         arguments: "",
         summary: "check whether date-based rules are in effect",
@@ -54,99 +38,125 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         groups: &[OUTPUT_GROUP],
         options: OPTIONS,
     };
-    let mut started = match tool.start(args) {
+    let Started { given: parsed, mut output } = match tool.start(args) {
         Ok(started) => started,
-        Err(ended) => return ended,
+        Err(code) => return code,
     };
-    let code = match prepared(&started) {
-        Ok((cib, now)) => check(&cib, now, &mut started),
-        Err((code, why)) => {
-            started.output.error(&why);
-            code
+    let result = CrmRuleArgs::parse(&parsed)
+        .and_then(|args| Ok(check_rules(&args, &read_input(&args)?, &mut output)));
+    let code = result.unwrap_or_else(|error| {
+        output.error(&error.to_string());
+        error.exit_code()
+    });
+    output.finish(code)
+}
+
+struct CrmRuleArgs<'a> {
+    rules: Vec<&'a str>,
+    /// The time at which the rules are evaluated.
+    date: Time,
+    /// The CIB as a string, or `-` for standard input.
+    xml_text: Option<&'a str>,
+    verbose: bool,
+}
+
+impl<'a> CrmRuleArgs<'a> {
+    fn parse(parsed: &'a Parsed) -> Result<Self, RuleError> {
+        if !parsed.has("check") {
+            return Err(RuleError::NoCommand);
         }
-    };
-    started.output.finish(code)
-}
-
-/// The CIB, and the time.
-fn prepared(started: &Started) -> Result<(Document, Time), (ExitCode, String)> {
-    let given = &started.given;
-    let usage = |why: &str| Err((ExitCode::USAGE, format!("crm_rule: {why}")));
-    if !given.has("check") {
-        return usage("No mode operation given");
-    }
-    if !given.has("rule") {
-        return usage("--check requires use of --rule=");
-    }
-    let now = match given.value("date") {
-        None => Time::at(here()),
-        Some(text) => Time::parse(text, here()).map_err(|_| {
-            let why = format!("crm_rule: Invalid date specified: '{text}'");
-            (ExitCode::DATAERR, why)
-        })?,
-    };
-    Ok((cib(started)?, now))
-}
-
-/// Tells of each rule. The tool's result is the last one but for `OK`: that a rule
-/// still is in effect takes the place of an earlier failure, as in the reference.
-fn check(cib: &Document, now: Time, started: &mut Started) -> ExitCode {
-    let facts = Facts { here: here(), ..Facts::at(now) };
-    let mut result = ReturnCode::OK;
-    let rules = started.given.options.iter().filter(|(name, _)| *name == "rule");
-    for (_, rule) in rules {
-        let judged = in_effect(cib, rule, &facts, &mut Findings::default());
-        let code = match judged {
-            Ok(code) => code,
-            Err(refused) => refused.code(),
+        let rules: Vec<&str> = parsed.values("rule").collect();
+        if rules.is_empty() {
+            return Err(RuleError::NoRule);
+        }
+        let date = match parsed.value("date") {
+            None => Time::at(here()),
+            Some(text) => {
+                Time::parse(text, here()).map_err(|_| RuleError::InvalidDate(text.to_owned()))?
+            }
         };
-        tell(
-            &mut started.output,
-            rule,
-            code,
-            judged.err().map(|error| error.to_string()).as_deref(),
-        );
-        if code != ReturnCode::OK {
-            result = code;
-        }
+        Ok(Self {
+            rules,
+            date,
+            xml_text: parsed.value("xml-text"),
+            verbose: parsed.verbosity() > 0,
+        })
     }
-    result.exit()
 }
 
-fn tell(output: &mut Output, rule: &str, code: ReturnCode, why: Option<&str>) {
+#[derive(Debug, thiserror::Error)]
+enum RuleError {
+    #[error("crm_rule: No mode operation given")]
+    NoCommand,
+    #[error("crm_rule: --check requires use of --rule=")]
+    NoRule,
+    #[error("crm_rule: Invalid date specified: '{0}'")]
+    InvalidDate(String),
+    #[error("crm_rule: Couldn't parse input from STDIN")]
+    InvalidStdin,
+    #[error("crm_rule: Couldn't parse input string: {0}")]
+    InvalidText(String),
+    #[error(transparent)]
+    Cib(#[from] QueryError),
+}
+
+impl RuleError {
+    fn exit_code(&self) -> ExitCode {
+        match self {
+            Self::NoCommand | Self::NoRule => ExitCode::USAGE,
+            Self::InvalidDate(_) | Self::InvalidStdin | Self::InvalidText(_) => ExitCode::DATAERR,
+            Self::Cib(error) => error.code.exit(),
+        }
+    }
+}
+
+/// Reads the CIB of `--xml-text`, or else the one that the environment selects.
+fn read_input(args: &CrmRuleArgs<'_>) -> Result<Document, RuleError> {
+    let (source, error) = match args.xml_text {
+        Some("-") => (Origin::Standard, RuleError::InvalidStdin),
+        Some(text) => (Origin::Text(text.to_owned()), RuleError::InvalidText(text.to_owned())),
+        None => return Ok(cib_source::whole("crm_rule")?),
+    };
+    source.read().map_err(|cause| {
+        if args.verbose {
+            print_error(&format!("crm_rule: {cause}\n"));
+        }
+        error
+    })
+}
+
+/// Prints the state of each rule. The exit status comes from the last code that is not `OK`. As in
+/// Pacemaker, a rule that is still in effect therefore hides an earlier failure.
+fn check_rules(args: &CrmRuleArgs<'_>, cib: &Document, output: &mut Output) -> ExitCode {
+    let facts = Facts { here: here(), ..Facts::at(args.date) };
+    let mut last_code = ReturnCode::OK;
+    for rule in &args.rules {
+        let (code, reason) = match in_effect(cib, rule, &facts, &mut Findings::default()) {
+            Ok(code) => (code, None),
+            Err(error) => (error.code(), Some(error.to_string())),
+        };
+        print_result(output, rule, code, reason.as_deref());
+        if code != ReturnCode::OK {
+            last_code = code;
+        }
+    }
+    last_code.exit()
+}
+
+fn print_result(output: &mut Output, rule: &str, code: ReturnCode, reason: Option<&str>) {
     let element = Element::new("rule-check").with("rule-id", rule);
     output.element(element.with("rc", code.exit().0.to_string()));
-    let told = match code {
+    let state = match code {
         ReturnCode::WITHIN_RANGE => "is still in effect",
         ReturnCode::OK => "satisfies conditions",
         ReturnCode::AFTER_RANGE => "is expired",
         ReturnCode::BEFORE_RANGE => "has not yet taken effect",
         _ => {
-            let why = why.unwrap_or("unexpected error");
-            output.error(&format!("Could not determine whether rule {rule} is in effect: {why}"));
+            let reason = reason.unwrap_or("unexpected error");
+            output
+                .error(&format!("Could not determine whether rule {rule} is in effect: {reason}"));
             return;
         }
     };
-    output.line(&format!("Rule {rule} {told}"));
-}
-
-/// The CIB that was given, or the environment's.
-fn cib(started: &Started) -> Result<Document, (ExitCode, String)> {
-    let (origin, complaint) = match started.given.value("xml-text") {
-        Some(text) if text.eq_ignore_ascii_case("-") => {
-            (Origin::Standard, "Couldn't parse input from STDIN".to_string())
-        }
-        Some(text) => {
-            (Origin::Text(text.to_string()), format!("Couldn't parse input string: {text}"))
-        }
-        None => {
-            return cib_source::whole("crm_rule").map_err(|(code, why)| (code.exit(), why));
-        }
-    };
-    origin.read().map_err(|why| {
-        if started.verbosity() > 0 {
-            print_error(&format!("crm_rule: {why}\n"));
-        }
-        (ExitCode::DATAERR, format!("crm_rule: {complaint}"))
-    })
+    output.line(&format!("Rule {rule} {state}"));
 }

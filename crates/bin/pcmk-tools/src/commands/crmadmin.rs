@@ -1,32 +1,27 @@
-//! `crmadmin`: the states of controllers and of `pacemakerd`, the DC, and nodes.
+//! `crmadmin`: shows the DC, the configured nodes and the states of the controller and
+//! `pacemakerd`, and raises the cluster's feature set.
 //!
-//! Options, messages and exit statuses are those of Pacemaker 2.1.5.
+//! Options, messages and exit statuses are those of Pacemaker 2.1.5. Only Systole has
+//! `--raise-feature-set`. Until it is used, nodes of an older release can join and become DC.
 
 use std::time::Duration;
 
-use ha_xml::NodeRef;
+use ha_xml::{Element, NodeRef};
 use pcmk_types::FeatureSet;
-use pcmk_types::codes::{ExitCode, ReturnCode};
+use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 use pcmk_types::interval::interval_ms;
-use pcmk_types::time::{Here, Style, Time};
+use status::Launcher;
 
-use crate::arguments::Opt;
-use crate::attributes::{ENXIO, search};
-use crate::cib_source::CibSource;
-use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
-use crate::daemons::request::{Silence, Whom, ask};
+use crate::arguments::{Opt, Parsed};
+use crate::cib_source::{CibSource, search};
+use crate::daemons::request::{self, Daemon, Recipient, Reply, RequestError, Task};
+use crate::errno::{EAGAIN, ECONNRESET, ENXIO, EREMOTEIO};
 use crate::output::Output;
-use ha_xml::Element;
+use crate::times::{here, with_offset};
+use crate::tool::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
 
-const NAME: &str = "crmadmin";
-/// `EAGAIN`: it can be tried again when the nodes can follow.
-const REFUSED: ReturnCode = ReturnCode(11);
-const TIMEOUT: Duration = Duration::from_secs(30);
-
-/// Ours alone. Where it was never called, nodes of an older release can join and take over.
-const RAISE: &str = "raise-feature-set";
-const RAISE_HELP: &str =
-    "Raise the cluster's feature set to VERSION (default: 3.19.6); this cannot be undone";
+const TOOL: &str = "crmadmin";
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 
 const COMMANDS: Group = Group {
     help: "help-command",
@@ -44,7 +39,11 @@ const COMMANDS: Group = Group {
         )
         .takes("[TYPES]"),
         Opt::new("health", 'H', ""),
-        Opt::long_only(RAISE, RAISE_HELP).takes("[VERSION]"),
+        Opt::long_only(
+            "raise-feature-set",
+            "Raise the cluster's feature set to VERSION (default: 3.19.6); this cannot be undone",
+        )
+        .takes("[VERSION]"),
     ],
 };
 
@@ -68,89 +67,130 @@ const ADDITIONAL: Group = Group {
     ],
 };
 
-/// How `pacemakerd` refuses a connection on a remote node.
-const EREMOTEIO: ReturnCode = ReturnCode(121);
 const OPTIONS: &[Opt] = &[Opt::new("quiet", 'q', "Print only the state, name or feature set")];
 
-/// States of pacemakerd: as it says them, and for people.
-const STATES: [(&str, &str); 7] = [
-    ("init", "Initializing pacemaker"),
-    ("starting_daemons", "Pacemaker daemons are starting"),
-    ("wait_for_ping", "Waiting for startup trigger from SBD"),
-    ("running", "Pacemaker is running"),
-    ("shutting_down", "Pacemaker daemons are shutting down"),
-    ("shutdown_complete", "Pacemaker daemons are shut down (reporting to SBD)"),
-    ("remote", "pacemaker-remoted is running (on a Pacemaker Remote node)"),
-];
-
-pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
+pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
-        called,
-        name: NAME,
+        called: argv0,
+        name: TOOL,
         arguments: "",
         summary: "show the DC, the nodes and the state of the daemons",
         verbose_help: VERBOSE_IGNORED,
         groups: &[OUTPUT_GROUP, COMMANDS, ADDITIONAL],
         options: OPTIONS,
     };
-    let Started { given, mut output } = match tool.start(args) {
+    let Started { given: parsed, mut output } = match tool.start(args) {
         Ok(started) => started,
-        Err(ended) => return ended,
+        Err(code) => return code,
     };
-    output.set_quiet(given.has("quiet"));
-    let timeout = match given.value("timeout").map(interval_ms) {
-        None => Some(TIMEOUT),
-        Some(Some(ms)) => Some(Duration::from_millis(ms.into())).filter(|wait| !wait.is_zero()),
-        Some(None) => return tool.fail(ExitCode::USAGE, "Error parsing option -t"),
+    let args = match CrmadminArgs::parse(&parsed) {
+        Ok(args) => args,
+        Err(error) => return tool.fail(ExitCode::USAGE, &error.to_string()),
     };
-    let asker = Asker { timeout, quiet: given.has("quiet") };
-    let is_command =
-        |name: &str| name != "health" && COMMANDS.options.iter().any(|o| o.long == name);
-    let command = given.options.iter().rev().find(|(name, _)| is_command(name));
-    if given.has("health") {
-        output.error("Cluster-wide health option not supported");
-    }
-    let Some((command, value)) = command.filter(|_| !given.has("health")) else {
-        if command.is_none() {
-            output.error("error: Must specify a command option");
-        }
-        output.error("Usage:\n  crmadmin [OPTION...]; crmadmin --help-all lists the options");
-        return output.finish(ExitCode::USAGE);
-    };
-    let done = match *command {
-        "status" => asker.status(value, &mut output),
-        "dc_lookup" => match asker.dc(&mut output) {
-            Ok(false) => {
-                let code = without_dc(crate::cib_source::feature_set(NAME), &mut output);
-                return output.finish(code);
-            }
-            found => found.map(drop),
-        },
-        "pacemakerd" => asker.launcher(given.value("ipc-name").unwrap_or(NAME), &mut output),
-        RAISE => {
-            match Some(value.as_str()).filter(|it| !it.is_empty()).map(FeatureSet::parse_supported)
-            {
-                Some(Err(why)) => {
-                    output.error(&format!("error: {why}"));
-                    return output.finish(ExitCode::USAGE);
-                }
-                wanted => asker.raise(wanted.and_then(Result::ok), &mut output),
-            }
-        }
-        _ => asker.nodes(value, given.has("bash-export"), &mut output),
-    };
-    let code = match done {
-        Ok(()) => ExitCode::OK,
-        Err(code) => {
-            output.error(&format!("error: Command failed: {}", code.text()));
-            code.exit()
-        }
-    };
+    output.set_quiet(args.quiet);
+    let code = execute(&args, &mut output);
     output.finish(code)
 }
 
+#[derive(Clone, Copy, Debug)]
+enum Command<'a> {
+    ControllerStatus {
+        node: &'a str,
+    },
+    PacemakerdStatus {
+        ipc_name: &'a str,
+    },
+    DcLookup,
+    /// `types` is the value of `--nodes`, which may be empty.
+    Nodes {
+        types: &'a str,
+        bash_export: bool,
+    },
+    RaiseFeatureSet {
+        level: Option<&'a str>,
+    },
+}
+
+struct CrmadminArgs<'a> {
+    /// The last command on the command line.
+    command: Option<Command<'a>>,
+    /// Whether the unsupported `--health` was given.
+    health: bool,
+    /// `None` waits indefinitely.
+    timeout: Option<Duration>,
+    quiet: bool,
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("Error parsing option -t")]
+struct InvalidTimeout;
+
+impl<'a> CrmadminArgs<'a> {
+    fn parse(parsed: &'a Parsed) -> Result<Self, InvalidTimeout> {
+        let timeout = match parsed.value("timeout") {
+            None => DEFAULT_TIMEOUT,
+            Some(text) => Duration::from_millis(interval_ms(text).ok_or(InvalidTimeout)?.into()),
+        };
+        let command = parsed.options.iter().rev().find_map(|(name, value)| {
+            Some(match *name {
+                "status" => Command::ControllerStatus { node: value },
+                "pacemakerd" => {
+                    Command::PacemakerdStatus { ipc_name: parsed.value("ipc-name").unwrap_or(TOOL) }
+                }
+                "dc_lookup" => Command::DcLookup,
+                "nodes" => Command::Nodes { types: value, bash_export: parsed.has("bash-export") },
+                "raise-feature-set" => Command::RaiseFeatureSet {
+                    level: Some(value.as_str()).filter(|level| !level.is_empty()),
+                },
+                _ => return None,
+            })
+        });
+        Ok(Self {
+            command,
+            health: parsed.has("health"),
+            timeout: Some(timeout).filter(|timeout| !timeout.is_zero()),
+            quiet: parsed.has("quiet"),
+        })
+    }
+}
+
+fn execute(args: &CrmadminArgs<'_>, output: &mut Output) -> ExitCode {
+    if args.health {
+        output.error("Cluster-wide health option not supported");
+    }
+    let Some(command) = args.command.filter(|_| !args.health) else {
+        if args.command.is_none() {
+            output.error("error: Must specify a command option");
+        }
+        output.error("Usage:\n  crmadmin [OPTION...]; crmadmin --help-all lists the options");
+        return ExitCode::USAGE;
+    };
+    let mut admin = Admin { timeout: args.timeout, output };
+    let result = match command {
+        Command::ControllerStatus { node } => admin.controller_status(node),
+        Command::PacemakerdStatus { ipc_name } => admin.pacemakerd_status(ipc_name),
+        Command::DcLookup => match admin.dc_lookup() {
+            Ok(false) => return report_no_dc(crate::cib_source::feature_set(TOOL), output),
+            result => result.map(drop),
+        },
+        Command::Nodes { types, bash_export } => admin.list_nodes(types, bash_export),
+        Command::RaiseFeatureSet { level } => {
+            match level.map(FeatureSet::parse_supported).transpose() {
+                Ok(level) => admin.raise_feature_set(level),
+                Err(error) => {
+                    output.error(&format!("error: {error}"));
+                    return ExitCode::USAGE;
+                }
+            }
+        }
+    };
+    let Err(code) = result else { return ExitCode::OK };
+    output.error(&format!("error: Command failed: {}", code.text()));
+    code.exit()
+}
+
 /// The exit status of `--dc_lookup` while no DC is elected.
-fn without_dc(feature_set: FeatureSet, output: &mut Output) -> ExitCode {
+fn report_no_dc(feature_set: FeatureSet, output: &mut Output) -> ExitCode {
     if !feature_set.has_tools_of_3_0_1() {
         return ExitCode::OK;
     }
@@ -158,141 +198,116 @@ fn without_dc(feature_set: FeatureSet, output: &mut Output) -> ExitCode {
     ExitCode::NO_DC
 }
 
-struct Asker {
+/// Runs the commands. A command that fails prints the details, and returns the code for the final
+/// "Command failed" line.
+struct Admin<'a> {
     timeout: Option<Duration>,
-    quiet: bool,
+    output: &'a mut Output,
 }
 
-impl Asker {
-    /// A sentence for people, or the one word that matters.
-    fn say(&self, sentence: &str, word: Option<&str>, output: &mut Output) {
-        match (self.quiet, word) {
-            (false, _) => output.line(sentence),
-            (true, Some(word)) => output.line(word),
-            (true, None) => {}
-        }
-    }
-
-    fn status(&self, node: &str, output: &mut Output) -> Result<(), ReturnCode> {
-        let answer = ask(NAME, Whom::ControllerOf(node), "ping", &[], self.timeout);
-        let answer = answer.map_err(|silence| said(&silence, output))?;
-        let (state, result) = (answer.attr("crmd_state"), answer.attr("result"));
+impl Admin<'_> {
+    fn controller_status(&mut self, node: &str) -> Result<(), ReturnCode> {
+        let reply = self.call(Recipient::Controller(node), Task::Ping, &[])?;
+        let (state, result) = (reply.attr("crmd_state"), reply.attr("result"));
         let text = format!(
             "Controller on {} in state {}: {}",
-            answer.host().unwrap_or("unknown node"),
+            reply.host().unwrap_or("unknown node"),
             state.unwrap_or("unknown"),
             result.unwrap_or("unknown result")
         );
-        self.say(&text, state, output);
-        let element = Element::named(answer.attr("crm_subsystem").unwrap_or_default());
-        let element = element.with("node_name", answer.host().unwrap_or_default());
-        let element = element.with("state", state.unwrap_or_default());
-        output.element(element.with("result", result.unwrap_or_default()));
+        self.print(&text, state);
+        let element = Element::named(reply.attr("crm_subsystem").unwrap_or_default())
+            .with("node_name", reply.host().unwrap_or_default())
+            .with("state", state.unwrap_or_default())
+            .with("result", result.unwrap_or_default());
+        self.output.element(element);
         Ok(())
     }
 
     /// Prints the DC, and returns whether there is one.
-    fn dc(&self, output: &mut Output) -> Result<bool, ReturnCode> {
-        let answer = ask(NAME, Whom::Dc, "ping", &[], self.timeout);
-        let answer = answer.map_err(|silence| said(&silence, output))?;
-        let dc = answer.host().filter(|host| !host.is_empty());
-        let text = format!("Designated Controller is: {}", dc.unwrap_or("not yet elected"));
-        self.say(&text, dc, output);
-        output.element(Element::new("dc").with("node_name", dc.unwrap_or_default()));
+    fn dc_lookup(&mut self) -> Result<bool, ReturnCode> {
+        let reply = self.call(Recipient::Dc, Task::Ping, &[])?;
+        let dc = reply.host().filter(|host| !host.is_empty());
+        self.print(&format!("Designated Controller is: {}", dc.unwrap_or("not yet elected")), dc);
+        self.output.element(Element::new("dc").with("node_name", dc.unwrap_or_default()));
         Ok(dc.is_some())
     }
 
-    /// After a rolling upgrade: what the older release did not know is used from now on.
-    fn raise(&self, wanted: Option<FeatureSet>, output: &mut Output) -> Result<(), ReturnCode> {
-        // A DC of the first release would ignore a level, so that request has a name of its own.
-        let answer = match wanted.map(|wanted| wanted.to_string()) {
-            None => ask(NAME, Whom::Dc, "raise_feature_set", &[], self.timeout),
-            Some(level) => {
-                ask(NAME, Whom::Dc, "raise_feature_set_to", &[("level", &level)], self.timeout)
-            }
+    /// Completes a rolling upgrade by enabling the features that the older release lacks.
+    fn raise_feature_set(&mut self, level: Option<FeatureSet>) -> Result<(), ReturnCode> {
+        let reply = match level.map(|level| level.to_string()) {
+            None => self.call(Recipient::Dc, Task::RaiseFeatureSet, &[]),
+            Some(level) => self.call(Recipient::Dc, Task::RaiseFeatureSetTo, &[("level", &level)]),
         };
-        let answer = answer.map_err(|silence| {
-            let code = said(&silence, output);
-            output.error(
+        let reply = reply.inspect_err(|_| {
+            self.output.error(
                 "The DC must run a release of Systole that has this feature set; find it with \
                  crmadmin -D",
             );
-            code
         })?;
-        let level = answer.attr("level").unwrap_or_default();
-        if let Some(why) = answer.attr("refused") {
-            output.error(&format!("The cluster stays at feature set {level}: {why}"));
-            return Err(REFUSED);
+        let level = reply.attr("level").unwrap_or_default();
+        if let Some(reason) = reply.attr("refused") {
+            self.output.error(&format!("The cluster stays at feature set {level}: {reason}"));
+            // The request can be repeated once all nodes support the level.
+            return Err(EAGAIN);
         }
         let text = format!(
             "The cluster now uses feature set {level}. Nodes that run an older release cannot \
              join, and this cannot be undone"
         );
-        self.say(&text, Some(level), output);
-        output.element(Element::new("feature-set").with("level", level));
+        self.print(&text, Some(level));
+        self.output.element(Element::new("feature-set").with("level", level));
         Ok(())
     }
 
-    fn launcher(&self, asker: &str, output: &mut Output) -> Result<(), ReturnCode> {
-        let answer = ask(asker, Whom::Launcher, "ping", &[], self.timeout);
-        if answer.as_ref().is_err_and(|silence| silence.code == EREMOTEIO) {
-            let (state, now_s) = (status::Launcher::Remote, host::now().wall.0 / 1_000_000_000);
-            self.say_state(
-                "pacemaker-remoted",
-                (state.name(), state.sentence()),
-                Some(now_s),
-                output,
-            );
+    fn pacemakerd_status(&mut self, ipc_name: &str) -> Result<(), ReturnCode> {
+        let reply = request::call(ipc_name, Recipient::Pacemakerd, Task::Ping, &[], self.timeout);
+        if reply.as_ref().is_err_and(|error| error.code() == EREMOTEIO) {
+            let state = (Launcher::Remote.name(), Launcher::Remote.sentence());
+            self.print_pacemakerd_state("pacemaker-remoted", state, Some(here().epoch_s));
             return Ok(());
         }
-        let answer = answer.map_err(|silence| said(&silence, output))?;
-        let system = answer.attr("crm_subsystem").unwrap_or("pacemakerd");
-        let state = answer.attr("pacemakerd_state");
-        let state = STATES.iter().find(|(name, _)| Some(*name) == state);
-        let failed = answer.attr("result") != Some("ok");
-        let (word, text) = match state {
-            _ if failed => ("query failed", "query failed"),
-            Some((name, text)) => (*name, *text),
+        let reply = reply.map_err(|error| self.report(error))?;
+        let subsystem = reply.attr("crm_subsystem").unwrap_or("pacemakerd");
+        let state = match reply.attr("pacemakerd_state").and_then(Launcher::named) {
+            _ if reply.attr("result") != Some("ok") => ("query failed", "query failed"),
+            Some(state) => (state.name(), state.sentence()),
             None => ("invalid", "Invalid pacemakerd state"),
         };
-        let seconds = answer.attr("crm-timestamp").and_then(|text| text.trim().parse().ok());
-        self.say_state(system, (word, text), seconds, output);
+        let updated_s = reply.attr("crm-timestamp").and_then(|text| text.trim().parse().ok());
+        self.print_pacemakerd_state(subsystem, state, updated_s);
         Ok(())
     }
 
-    fn say_state(
-        &self,
-        system: &str,
-        (word, text): (&str, &str),
-        seconds: Option<i64>,
-        output: &mut Output,
+    fn print_pacemakerd_state(
+        &mut self,
+        subsystem: &str,
+        (state, description): (&str, &str),
+        updated_s: Option<i64>,
     ) {
-        let updated = seconds.filter(|seconds: &i64| *seconds > 0).map(local);
+        let updated = updated_s.filter(|seconds| *seconds > 0).map(with_offset);
         let since = updated.as_deref().unwrap_or("at unknown time");
-        self.say(
-            &format!("Status of {system}: '{text}' (last updated {since})"),
-            Some(word),
-            output,
-        );
-        let element = Element::new("pacemakerd").with("sys_from", system).with("state", word);
-        output.element(element.with_opt("last_updated", updated.as_deref()));
+        let text = format!("Status of {subsystem}: '{description}' (last updated {since})");
+        self.print(&text, Some(state));
+        let element = Element::new("pacemakerd").with("sys_from", subsystem).with("state", state);
+        self.output.element(element.with_opt("last_updated", updated.as_deref()));
     }
 
-    fn nodes(&self, types: &str, export: bool, output: &mut Output) -> Result<(), ReturnCode> {
-        let mut cib = CibSource::open(NAME).map_err(|_| ReturnCode::NO_INPUT)?.looking();
+    fn list_nodes(&mut self, types: &str, bash_export: bool) -> Result<(), ReturnCode> {
+        let mut cib = CibSource::open(TOOL).map_err(|_| ReturnCode::NO_INPUT)?.looking();
         let primitive = "//cib//configuration//primitive";
         let remote = format!("{primitive}[@type='remote'][@provider='pacemaker']");
         let guest = format!("{primitive}//meta_attributes//nvpair[@name='remote-node']");
         let member = "//cib/configuration/nodes/node[not(@type) or @type='member']".to_owned();
         let all = types.is_empty() || types.contains("all");
         let mut elements = Vec::new();
-        for (kind, path, id) in
+        for (kind, xpath, id_attribute) in
             [("cluster", member, "id"), ("guest", guest, "value"), ("remote", remote, "id")]
         {
             if !all && !types.contains(kind) {
                 continue;
             }
-            let found = match search(&mut cib, &path) {
+            let found = match search(&mut cib, &xpath) {
                 Err(ENXIO) => continue,
                 found => found?,
             };
@@ -301,37 +316,52 @@ impl Asker {
             let nodes: Vec<NodeRef<'_>> =
                 if several { root.elements().collect() } else { vec![root] };
             for node in nodes {
-                let id = node.attr(id).unwrap_or_default();
+                let id = node.attr(id_attribute).unwrap_or_default();
                 let name = node.attr("uname").unwrap_or(id);
-                let text = match export {
+                let text = match bash_export {
                     true => format!("export {name}={id}"),
                     false => format!("{kind} node: {name} ({id})"),
                 };
-                self.say(&text, Some(name), output);
+                self.print(&text, Some(name));
                 elements.push(
                     Element::new("node").with("type", kind).with("name", name).with("id", id),
                 );
             }
         }
         if elements.is_empty() {
-            output.info("No nodes configured");
+            self.output.info("No nodes configured");
         }
-        output.element(Element::new("nodes").with_children(elements));
-        cib.finish().map_err(pcmk_types::codes::LegacyCode::modern)
+        self.output.element(Element::new("nodes").with_children(elements));
+        cib.finish().map_err(LegacyCode::modern)
     }
-}
 
-/// Says why there is no answer.
-fn said(silence: &Silence, output: &mut Output) -> ReturnCode {
-    output.error(&silence.text);
-    if silence.code == crate::daemons::ECONNRESET && silence.text.contains(Whom::Dc.label()) {
-        output.error("error: Lost connection to controller");
+    fn call(
+        &mut self,
+        recipient: Recipient<'_>,
+        task: Task,
+        attributes: &[(&str, &str)],
+    ) -> Result<Reply, ReturnCode> {
+        let reply = request::call(TOOL, recipient, task, attributes, self.timeout);
+        reply.map_err(|error| self.report(error))
     }
-    silence.code
-}
 
-fn local(epoch_s: i64) -> String {
-    Time::at(Here { epoch_s, utc_offset_s: host::offset_at(epoch_s) }).show(Style::LOCAL)
+    /// Prints why a request got no reply.
+    fn report(&mut self, error: RequestError) -> ReturnCode {
+        self.output.error(&error.to_string());
+        if error == (RequestError::Connect { daemon: Daemon::Controller, code: ECONNRESET }) {
+            self.output.error("error: Lost connection to controller");
+        }
+        error.code()
+    }
+
+    /// Prints the sentence, or with `--quiet` only the value.
+    fn print(&mut self, sentence: &str, value: Option<&str>) {
+        match (self.output.is_quiet(), value) {
+            (false, _) => self.output.line(sentence),
+            (true, Some(value)) => self.output.line(value),
+            (true, None) => {}
+        }
+    }
 }
 
 #[cfg(test)]
@@ -342,8 +372,8 @@ mod tests {
     #[test]
     fn a_missing_dc_is_an_error_from_3_20_1() {
         let mut output = Output::new(Format::Xml, Target::Standard, String::new());
-        assert_eq!(without_dc(FeatureSet::PACEMAKER_3, &mut output), ExitCode::OK);
-        let code = without_dc(FeatureSet::new(3, 20, 1), &mut output);
+        assert_eq!(report_no_dc(FeatureSet::PACEMAKER_3, &mut output), ExitCode::OK);
+        let code = report_no_dc(FeatureSet::new(3, 20, 1), &mut output);
         assert!(output.document(code).contains(r#"code="114" message="DC is not yet elected""#));
     }
 }

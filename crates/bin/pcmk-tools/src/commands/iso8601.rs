@@ -1,69 +1,44 @@
-//! `iso8601`: dates, times, durations and periods, read and written.
+//! `iso8601`: parses and prints dates, durations and periods.
 //!
-//! Behaviour as of Pacemaker 2.1.5; output as XML as of 2.1.9.
+//! The behaviour is that of Pacemaker 2.1.5, and the XML output that of 2.1.9.
 
+use ha_xml::Element;
 use pcmk_types::codes::ExitCode;
 use pcmk_types::time::{DateFormat, Duration, ParseError, Period, Style, Time};
 use sched_model::report::Reports;
 
 use crate::arguments::{Opt, Parsed};
-use crate::common::{OUTPUT_GROUP, Started, Tool};
 use crate::output::Output;
-use crate::reports::tell;
 use crate::times::here;
-use ha_xml::Element;
+use crate::tool::{OUTPUT_GROUP, Started, Tool};
 
 const OPTIONS: &[Opt] = &[
-    Opt { long: "now", short: Some('n'), value: None, help: "Print the current date and time" },
-    Opt {
-        long: "date",
-        short: Some('d'),
-        value: Some("DATE"),
-        help: "Parse and print a date and time, such as \"2026-03-01 12:00:00Z\"",
-    },
-    Opt {
-        long: "period",
-        short: Some('p'),
-        value: Some("PERIOD"),
-        help: "Parse and print a period, such as 2026-03-01/P2W",
-    },
-    Opt {
-        long: "duration",
-        short: Some('D'),
-        value: Some("DURATION"),
-        help: "Parse and print a duration, such as P1M; with --date or --now, also print its end",
-    },
-    Opt {
-        long: "expected",
-        short: Some('E'),
-        value: Some("TEXT"),
-        help: "Exit with 1 unless the date, or the end of the duration, equals this text",
-    },
-    Opt {
-        long: "seconds",
-        short: Some('s'),
-        value: None,
-        help: "Print times as seconds since the start of year 1",
-    },
-    Opt {
-        long: "epoch",
-        short: Some('S'),
-        value: None,
-        help: "Print times as seconds since 1970-01-01 00:00:00 UTC",
-    },
-    Opt {
-        long: "local",
-        short: Some('L'),
-        value: None,
-        help: "Print times with their own UTC offset instead of in UTC",
-    },
-    Opt { long: "ordinal", short: Some('O'), value: None, help: "Print ordinal dates (YYYY-DDD)" },
-    Opt { long: "week", short: Some('W'), value: None, help: "Print week dates (YYYY-Www-D)" },
+    Opt::new("now", 'n', "Print the current date and time"),
+    Opt::new("date", 'd', "Parse and print a date and time, such as \"2026-03-01 12:00:00Z\"")
+        .takes("DATE"),
+    Opt::new("period", 'p', "Parse and print a period, such as 2026-03-01/P2W").takes("PERIOD"),
+    Opt::new(
+        "duration",
+        'D',
+        "Parse and print a duration, such as P1M; with --date or --now, also print its end",
+    )
+    .takes("DURATION"),
+    Opt::new(
+        "expected",
+        'E',
+        "Exit with 1 unless the date, or the end of the duration, equals this text",
+    )
+    .takes("TEXT"),
+    Opt::new("seconds", 's', "Print times as seconds since the start of year 1"),
+    Opt::new("epoch", 'S', "Print times as seconds since 1970-01-01 00:00:00 UTC"),
+    Opt::new("local", 'L', "Print times with their own UTC offset instead of in UTC"),
+    Opt::new("ordinal", 'O', "Print ordinal dates (YYYY-DDD)"),
+    Opt::new("week", 'W', "Print week dates (YYYY-Www-D)"),
 ];
 
-pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
+pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
-        called,
+        called: argv0,
         name: "iso8601",
         arguments: "",
         summary: "parse and print ISO 8601 dates, durations and periods",
@@ -71,49 +46,108 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         groups: &[OUTPUT_GROUP],
         options: OPTIONS,
     };
-    let Started { given, mut output } = match tool.start(args) {
+    let Started { given: parsed, mut output } = match tool.start(args) {
         Ok(started) => started,
-        Err(ended) => return ended,
+        Err(code) => return code,
     };
-    let code = match print(&given, &mut output) {
-        Ok(true) => ExitCode::OK,
-        Ok(false) => ExitCode::ERROR,
-        Err(why) => {
-            output.error(&format!("iso8601: {why}"));
+    let args = Iso8601Args::parse(&parsed);
+    let code = match print_values(&args, &mut output) {
+        Ok(result) if args.is_expected(result) => ExitCode::OK,
+        Ok(_) => ExitCode::ERROR,
+        Err(error) => {
+            // With -V, Pacemaker's parser logs the details first.
+            let reports = Reports::default();
+            reports.complaint(error.cause.upstream_function(), error.cause.to_string());
+            crate::reports::tell(&reports, args.verbosity);
+            output.error(&format!("iso8601: {error}"));
             ExitCode::INVALID_PARAM
         }
     };
     output.finish(code)
 }
 
-/// Whether what came out is what was expected.
-fn print(given: &Parsed, output: &mut Output) -> Result<bool, String> {
-    let here = here();
-    let style = style(given);
-    let verbosity = given.options.iter().filter(|(name, _)| *name == "verbose").count();
-    let invalid = |what: &str, text: &str, why: ParseError| {
-        let reports = Reports::default();
-        reports.complaint(why.upstream_function(), why.to_string());
-        tell(&reports, verbosity);
-        format!("Invalid {what} specified: {text}")
-    };
-    let mut time = None;
-    if let Some((label, text)) = asked(given) {
-        let read = match text {
-            None => Ok(Time::at(here)),
-            Some(text) => Time::parse(text, here).map_err(|why| invalid("date/time", text, why)),
-        }?;
-        show(output, label, "date", &read.show(style));
-        time = Some(read);
+#[derive(Clone, Copy)]
+enum DateArg<'a> {
+    Now,
+    Text(&'a str),
+}
+
+struct Iso8601Args<'a> {
+    /// From the last of `--now` and `--date`.
+    date: Option<DateArg<'a>>,
+    duration: Option<&'a str>,
+    period: Option<&'a str>,
+    expected: Option<&'a str>,
+    style: Style,
+    verbosity: usize,
+}
+
+impl<'a> Iso8601Args<'a> {
+    fn parse(parsed: &'a Parsed) -> Self {
+        let date = parsed.options.iter().rev().find_map(|(name, value)| match *name {
+            "now" => Some(DateArg::Now),
+            "date" if value.eq_ignore_ascii_case("now") => Some(DateArg::Now),
+            "date" => Some(DateArg::Text(value)),
+            _ => None,
+        });
+        // If several formats are given, the first in this list is used.
+        let formats = [
+            ("seconds", DateFormat::SinceYearOne),
+            ("epoch", DateFormat::Epoch),
+            ("week", DateFormat::Week),
+            ("ordinal", DateFormat::Ordinal),
+        ];
+        let format = formats.into_iter().find(|(name, _)| parsed.has(name));
+        let format = format.map_or(DateFormat::Calendar, |(_, format)| format);
+        Self {
+            date,
+            duration: parsed.value("duration"),
+            period: parsed.value("period"),
+            expected: parsed.value("expected"),
+            style: Style { local: parsed.has("local"), ..Style::UTC.form(format) },
+            verbosity: parsed.verbosity(),
+        }
+    }
+
+    /// Whether the result equals `--expected`. This is also true if either is missing.
+    fn is_expected(&self, result: Option<Time>) -> bool {
+        let pair = result.zip(self.expected);
+        pair.is_none_or(|(time, expected)| time.show(self.style).eq_ignore_ascii_case(expected))
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("Invalid {kind} specified: {text}")]
+struct InvalidValue {
+    kind: &'static str,
+    text: String,
+    cause: ParseError,
+}
+
+/// Prints each value that was given. Returns the end of the duration if there is one, and else the
+/// date.
+fn print_values(args: &Iso8601Args<'_>, output: &mut Output) -> Result<Option<Time>, InvalidValue> {
+    let (now, style) = (here(), args.style);
+    let invalid = |kind, text: &str, cause| InvalidValue { kind, text: text.to_owned(), cause };
+    let mut date = None;
+    if let Some(date_arg) = args.date {
+        let (label, time) = match date_arg {
+            DateArg::Now => ("Current date/time", Time::at(now)),
+            DateArg::Text(text) => {
+                ("Date", Time::parse(text, now).map_err(|cause| invalid("date/time", text, cause))?)
+            }
+        };
+        print_value(output, label, "date", &time.show(style));
+        date = Some(time);
     }
     let mut end = None;
-    if let Some(text) = given.value("duration") {
-        let duration = Duration::parse(text).map_err(|why| invalid("duration", text, why))?;
-        show(output, "Duration", "duration", &duration.show());
-        end = time.map(|time| time.plus(duration));
+    if let Some(text) = args.duration {
+        let duration = Duration::parse(text).map_err(|cause| invalid("duration", text, cause))?;
+        print_value(output, "Duration", "duration", &duration.show());
+        end = date.map(|date| date.plus(duration));
     }
-    if let Some(text) = given.value("period") {
-        let period = Period::parse(text, here).map_err(|why| invalid("interval", text, why))?;
+    if let Some(text) = args.period {
+        let period = Period::parse(text, now).map_err(|cause| invalid("interval", text, cause))?;
         let (start, end) = (period.start.show(style), period.end.show(style));
         output.line(&format!("Period: {start} to {end}"));
         let part = |name, text: &str| Element::new(name).text(text);
@@ -121,42 +155,13 @@ fn print(given: &Parsed, output: &mut Output) -> Result<bool, String> {
         output.element(parts.child(part("end", &end)));
     }
     if let Some(end) = end {
-        let shown = end.show(Style { local: true, ..style });
-        show(output, "Duration ends at", "duration_ends", &shown);
+        let text = end.show(Style { local: true, ..style });
+        print_value(output, "Duration ends at", "duration_ends", &text);
     }
-    let result = end.or(time).map(|time| time.show(style));
-    let as_expected = |text: &str| result.is_none_or(|shown| shown.eq_ignore_ascii_case(text));
-    Ok(given.value("expected").is_none_or(as_expected))
+    Ok(end.or(date))
 }
 
-/// The date that was asked for last: how it is called, and its text unless it is
-/// now.
-fn asked(given: &Parsed) -> Option<(&'static str, Option<&str>)> {
-    let mut asked = given.options.iter().rev().filter_map(|(name, value)| match *name {
-        "now" => Some("now"),
-        "date" => Some(value.as_str()),
-        _ => None,
-    });
-    let text = asked.next()?;
-    if text.eq_ignore_ascii_case("now") {
-        return Some(("Current date/time", None));
-    }
-    Some(("Date", Some(text)))
-}
-
-fn show(output: &mut Output, label: &str, element: &'static str, text: &str) {
+fn print_value(output: &mut Output, label: &str, element: &'static str, text: &str) {
     output.line(&format!("{label}: {text}"));
     output.element(Element::new(element).text(text));
-}
-
-fn style(given: &Parsed) -> Style {
-    let forms = [
-        ("seconds", DateFormat::SinceYearOne),
-        ("epoch", DateFormat::Epoch),
-        ("week", DateFormat::Week),
-        ("ordinal", DateFormat::Ordinal),
-    ];
-    let form = forms.into_iter().find(|(name, _)| given.has(name));
-    let form = form.map_or(DateFormat::Calendar, |(_, form)| form);
-    Style { local: given.has("local"), ..Style::UTC.form(form) }
 }

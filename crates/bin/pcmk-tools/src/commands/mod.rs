@@ -1,4 +1,4 @@
-//! The tools.
+//! One module for each tool, and the table that maps a program name to its tool.
 
 use pcmk_types::codes::ExitCode;
 
@@ -21,10 +21,10 @@ mod iso8601;
 mod stonith_admin;
 mod wrappers;
 
-/// A tool: what it was called as, and its arguments.
-type Command = fn(&str, &[String]) -> ExitCode;
+/// A tool's entry point. It receives `argv[0]` and the other arguments.
+type EntryPoint = fn(&str, &[String]) -> ExitCode;
 
-const COMMANDS: &[(&str, Command)] = &[
+const TOOLS: &[(&str, EntryPoint)] = &[
     ("attrd_updater", attrd_updater::run),
     ("cibadmin", cibadmin::run),
     ("cibsecret", cibsecret::run),
@@ -34,12 +34,12 @@ const COMMANDS: &[(&str, Command)] = &[
     ("crm_node", crm_node::run),
     ("crm_mon", crm_mon::run),
     ("crm_resource", crm_resource::run),
-    ("crm_failcount", wrappers::crm_failcount),
-    ("crm_master", wrappers::crm_master),
+    ("crm_failcount", wrappers::crm_failcount::run),
+    ("crm_master", wrappers::crm_master::run),
     ("crm_rule", crm_rule::run),
     ("crm_shadow", crm_shadow::run),
     ("crm_simulate", crm_simulate::run),
-    ("crm_standby", wrappers::crm_standby),
+    ("crm_standby", wrappers::crm_standby::run),
     ("crm_ticket", crm_ticket::run),
     ("crm_verify", crm_verify::run),
     ("crmadmin", crmadmin::run),
@@ -47,12 +47,11 @@ const COMMANDS: &[(&str, Command)] = &[
     ("stonith_admin", stonith_admin::run),
 ];
 
-/// The tool of a name.
-pub(crate) fn find(name: &str) -> Option<Command> {
-    COMMANDS.iter().find(|(known, _)| *known == name).map(|(_, command)| *command)
+pub(crate) fn find(name: &str) -> Option<EntryPoint> {
+    TOOLS.iter().find(|(known, _)| *known == name).map(|(_, entry_point)| *entry_point)
 }
 
-/// All names, for a message.
+/// The names of all tools, separated by commas.
 pub(crate) fn names() -> String {
-    COMMANDS.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", ")
+    TOOLS.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", ")
 }

@@ -1,156 +1,189 @@
-//! The controller, as tools ask it to forget what it knows of resources.
+//! Requests to the local controller: its node's name, and cleaning up, failing or reprobing
+//! resources.
 //!
 //! Source: Pacemaker 2.1.9's `crm_resource` as observed, and `lib/common/ipc_controld.c`.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use ha_xml::{Document, EditError, Form};
-use pcmk_client::ipc::Client;
+use ha_xml::{Document, EditError, Form, NodeRef};
+use pcmk_client::ipc::{Client, Error};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use pcmk_types::key::transition_key;
 
-use crate::daemons::{code, message, request, unreachable, with_data};
+use super::{IPC_TIMEOUT, connect_error_code, message, request_error_code};
+use crate::errno::{EINVAL, EPROTO};
 
-const WAIT: Duration = Duration::from_secs(30);
-const EINVAL: ReturnCode = ReturnCode(22);
-/// A controller drops a client that lets some hundred answers wait.
-const MOST_UNREAD: u32 = 100;
-const EPROTO: ReturnCode = ReturnCode(71);
-/// Whose transition these operations seem to be of, as the reference has it.
-const NO_TRANSITION: &str = "xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx";
-/// How long an operation may take that a tool asks for.
-const TIMEOUT_MS: &str = "60000";
+/// The controller disconnects a client that leaves a few hundred replies unread.
+const MAX_UNREAD_REPLIES: u32 = 100;
+/// The placeholder that Pacemaker's tools put into a transition key instead of the DC's UUID.
+const TOOL_TRANSITION_UUID: &str = "xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx";
+/// The timeout of every operation that a tool requests.
+const OPERATION_TIMEOUT_MS: &str = "60000";
 
-/// A connection to the controller of this node.
+/// Why the controller did not give the local node's name.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+pub(crate) enum NodeNameError {
+    #[error("Could not connect to controller: {}", .0.text())]
+    Connect(ReturnCode),
+    #[error("Could not ping controller: {}", .0.text())]
+    Request(ReturnCode),
+    #[error("Node is not known to cluster")]
+    UnknownNode,
+}
+
+impl NodeNameError {
+    pub(crate) fn exit_code(self) -> ExitCode {
+        match self {
+            Self::Connect(code) | Self::Request(code) => code.exit(),
+            Self::UnknownNode => ExitCode::NOHOST,
+        }
+    }
+}
+
+/// Queries the name by which the cluster knows the local node.
+pub(crate) fn node_name(tool: &str) -> Result<String, NodeNameError> {
+    let mut client = Controller::register(tool).map_err(NodeNameError::Connect)?;
+    let request = message::request(&message::sender_name(tool), "node-info", Some("crmd"));
+    let failed = |error: Error| NodeNameError::Request(request_error_code(&error));
+    client.request(request.as_bytes(), Some(IPC_TIMEOUT)).map_err(failed)?;
+    let reply = client.event(Some(IPC_TIMEOUT)).map_err(failed)?;
+    let reply = Document::parse(&reply.text).map_err(|_| NodeNameError::UnknownNode)?;
+    let data = reply.root().child("crm_xml").and_then(NodeRef::first_child);
+    data.and_then(|data| data.attr("uname")).map(str::to_owned).ok_or(NodeNameError::UnknownNode)
+}
+
+/// A connection to the local controller, on which many requests can be pending.
 pub(crate) struct Controller {
     client: Client,
     tool: &'static str,
-    requests: u32,
-    /// So many answers are to come.
+    /// Makes each request's reference unique.
+    requests_sent: u32,
+    /// The number of requests whose reply has not been read.
+    #[deprecated = "later:expected=pending_replies"]
     pub(crate) expected: u32,
 }
 
-/// A resource's operation that a tool asks for.
+/// An operation on one resource on one node.
 #[derive(Clone, Copy, Debug)]
+#[deprecated = "later:Wanted=ResourceOperation"]
 pub(crate) struct Wanted<'a> {
-    /// `lrm_delete`: forget its history; `lrm_fail`: it has failed.
+    /// `lrm_delete` clears the resource's history, and `lrm_fail` marks the resource as failed.
     pub(crate) task: &'static str,
     pub(crate) node: &'a str,
-    /// The node that has the connection, where `node` is a remote one.
+    /// The node whose controller executes the request. For a remote node, it is the connection
+    /// host.
     pub(crate) router: &'a str,
-    /// The node is not there: the CIB alone is cleaned.
+    /// Whether to change only the CIB, because the node is unreachable.
     pub(crate) cib_only: bool,
     pub(crate) id: &'a str,
-    /// Its name with the instance's number, where it has another.
+    /// The ID with the clone instance number, if that differs from `id`.
     pub(crate) long_id: Option<&'a str>,
     pub(crate) class: &'a str,
     pub(crate) provider: Option<&'a str>,
+    /// The agent's name, which is `type` in the CIB.
     pub(crate) kind: &'a str,
 }
 
 impl Controller {
-    /// Connects and says who asks.
-    ///
-    /// # Errors
-    /// Nobody serves.
+    /// Connects and registers under the tool's name.
     pub(crate) fn connect(tool: &'static str) -> Result<Self, ReturnCode> {
-        let mut client = Client::connect("crmd").map_err(|why| unreachable(&why))?;
-        let hello = crate::daemons::hello(tool);
-        client.request(hello.as_bytes(), Some(WAIT)).map_err(|why| code(&why))?;
-        Ok(Self { client, tool, requests: 0, expected: 0 })
+        Ok(Self { client: Self::register(tool)?, tool, requests_sent: 0, expected: 0 })
     }
 
-    fn send(&mut self, task: &str, host: Option<&str>, data: &Document) -> Result<(), ReturnCode> {
-        let from = format!("{}_{}", std::process::id(), self.tool);
-        let plain = request(&from, task, Some("crmd"));
-        let mut head = Document::parse(plain.as_bytes()).map_err(|_| EPROTO)?;
-        let root = head.root().id();
-        self.requests += 1;
-        let reference = format!("{task}-{from}-{}", self.requests);
-        let host = host.map(|host| ("crm_host_to", host));
-        for (name, value) in host.into_iter().chain([("reference", reference.as_str())]) {
-            head.set_attr(root, name, value).map_err(|_| EINVAL)?;
-        }
-        let text = with_data(&head.to_text(Form::UNFORMATTED), &data.to_text(Form::UNFORMATTED));
-        self.client.request(text.as_bytes(), Some(WAIT)).map_err(|why| code(&why))?;
-        self.expected += 1;
-        while self.expected > MOST_UNREAD && self.answer(Instant::now()).is_ok() {}
-        Ok(())
+    /// Requests an operation, without waiting for its result.
+    #[deprecated = "later:operate=request_operation"]
+    pub(crate) fn operate(&mut self, operation: Wanted<'_>) -> Result<(), ReturnCode> {
+        let data = operation_xml(operation).map_err(|_| EINVAL)?;
+        self.send(operation.task, Some(operation.router), &data)
     }
 
-    /// Asks for an operation of a resource.
-    ///
-    /// # Errors
-    /// It could not be asked.
-    pub(crate) fn operate(&mut self, wanted: Wanted<'_>) -> Result<(), ReturnCode> {
-        let data = operation(wanted).map_err(|_| EINVAL)?;
-        self.send(wanted.task, Some(wanted.router), &data)
-    }
-
-    /// Has all resources of a node looked for anew, or of all nodes.
-    ///
-    /// # Errors
-    /// It could not be asked.
+    /// Requests new probes of all resources on `node`, or on all nodes, without waiting for them.
     pub(crate) fn reprobe(
         &mut self,
         node: Option<&str>,
         router: Option<&str>,
     ) -> Result<(), ReturnCode> {
-        let other = router.filter(|router| node != Some(router));
-        let text = message("data_for_probe_again", &[("on_node", node), ("router_node", other)]);
+        let connection_host = router.filter(|router| node != Some(router));
+        let attributes = [("on_node", node), ("router_node", connection_host)];
+        let text = message::element("data_for_probe_again", &attributes);
         let data = Document::parse(text.as_bytes()).map_err(|_| EINVAL)?;
         self.send("probe_again", router.or(node), &data)
     }
 
-    /// Waits for the next answer.
+    /// Waits for the next reply, and skips acknowledgements.
     ///
     /// # Errors
-    /// None came in time, or what went wrong.
-    pub(crate) fn answer(&mut self, end: Instant) -> Result<(), ExitCode> {
+    /// The deadline has passed, the connection is lost, or a message is not XML.
+    #[deprecated = "later:answer=wait_for_reply"]
+    pub(crate) fn answer(&mut self, deadline: Instant) -> Result<(), ExitCode> {
         loop {
-            let left = end.saturating_duration_since(Instant::now());
-            let event = self.client.event(Some(left)).map_err(|why| match why {
-                pcmk_client::ipc::Error::Connection(qb_ipc::Error::TimedOut) => ExitCode::TIMEOUT,
+            let left = deadline.saturating_duration_since(Instant::now());
+            let event = self.client.event(Some(left)).map_err(|error| match error {
+                Error::Connection(qb_ipc::Error::TimedOut) => ExitCode::TIMEOUT,
                 _ => ExitCode::DISCONNECT,
             })?;
-            let answer = Document::parse(&event.text).map_err(|_| ExitCode::PROTOCOL)?;
-            if !answer.root().is("ack") {
+            let reply = Document::parse(&event.text).map_err(|_| ExitCode::PROTOCOL)?;
+            if !reply.root().is("ack") {
                 self.expected = self.expected.saturating_sub(1);
                 return Ok(());
             }
         }
     }
+
+    fn register(tool: &str) -> Result<Client, ReturnCode> {
+        let mut client = Client::connect("crmd").map_err(|error| connect_error_code(&error))?;
+        let ack = client.request(message::hello(tool).as_bytes(), Some(IPC_TIMEOUT));
+        ack.map_err(|error| request_error_code(&error))?;
+        Ok(client)
+    }
+
+    fn send(&mut self, task: &str, host: Option<&str>, data: &Document) -> Result<(), ReturnCode> {
+        let from = message::sender_name(self.tool);
+        let request = message::request(&from, task, Some("crmd"));
+        let mut header = Document::parse(request.as_bytes()).map_err(|_| EPROTO)?;
+        let root = header.root().id();
+        self.requests_sent += 1;
+        let reference = format!("{task}-{from}-{}", self.requests_sent);
+        let host = host.map(|host| ("crm_host_to", host));
+        for (name, value) in host.into_iter().chain([("reference", reference.as_str())]) {
+            header.set_attr(root, name, value).map_err(|_| EINVAL)?;
+        }
+        let (header, data) = (header.to_text(Form::UNFORMATTED), data.to_text(Form::UNFORMATTED));
+        let text = message::with_data(&header, &data);
+        let ack = self.client.request(text.as_bytes(), Some(IPC_TIMEOUT));
+        ack.map_err(|error| request_error_code(&error))?;
+        self.expected += 1;
+        // Read the replies that have already arrived, so that the controller keeps the connection.
+        while self.expected > MAX_UNREAD_REPLIES && self.answer(Instant::now()).is_ok() {}
+        Ok(())
+    }
 }
 
-fn operation(wanted: Wanted<'_>) -> Result<Document, EditError> {
+/// The operation in the form of a transition graph's action.
+fn operation_xml(operation: Wanted<'_>) -> Result<Document, EditError> {
     let mut data = Document::new("rsc_op")?;
     let root = data.root().id();
-    let key = transition_key(std::process::id(), 0, 0, NO_TRANSITION);
-    let mut set = |node, attributes: &[(&str, Option<&str>)]| {
-        attributes.iter().try_for_each(|(name, value)| match value {
-            Some(value) => data.set_attr(node, name, value).map(drop),
-            None => Ok(()),
-        })
-    };
-    let router = (!wanted.router.eq_ignore_ascii_case(wanted.node)).then_some(wanted.router);
-    set(root, &[("transition-key", Some(&key)), ("on_node", Some(wanted.node))])?;
-    set(root, &[("router_node", router), ("mode", wanted.cib_only.then_some("cib"))])?;
-    let rsc = data.add_element(root, "primitive")?;
-    let attributes = [
-        ("id", Some(wanted.id)),
-        ("long-id", wanted.long_id),
-        ("class", Some(wanted.class)),
-        ("provider", wanted.provider),
-        ("type", Some(wanted.kind)),
-    ];
-    for (name, value) in attributes {
+    let key = transition_key(std::process::id(), 0, 0, TOOL_TRANSITION_UUID);
+    let is_remote = !operation.router.eq_ignore_ascii_case(operation.node);
+    let primitive = data.add_element(root, "primitive")?;
+    let parameters = data.add_element(root, "attributes")?;
+    for (element, name, value) in [
+        (root, "transition-key", Some(key.as_str())),
+        (root, "on_node", Some(operation.node)),
+        (root, "router_node", is_remote.then_some(operation.router)),
+        (root, "mode", operation.cib_only.then_some("cib")),
+        (primitive, "id", Some(operation.id)),
+        (primitive, "long-id", operation.long_id),
+        (primitive, "class", Some(operation.class)),
+        (primitive, "provider", operation.provider),
+        (primitive, "type", Some(operation.kind)),
+        (parameters, "crm_feature_set", Some(FeatureSet::DEFAULT_TEXT)),
+        (parameters, "CRM_meta_timeout", Some(OPERATION_TIMEOUT_MS)),
+    ] {
         if let Some(value) = value {
-            data.set_attr(rsc, name, value)?;
+            data.set_attr(element, name, value)?;
         }
     }
-    let parameters = data.add_element(root, "attributes")?;
-    data.set_attr(parameters, "crm_feature_set", FeatureSet::DEFAULT_TEXT)?;
-    data.set_attr(parameters, "CRM_meta_timeout", TIMEOUT_MS)?;
     Ok(data)
 }

@@ -1,19 +1,23 @@
-//! The fencer's history, as clients ask it for it.
+//! The fencer's history and notifications, and the removal of a node from its cache.
+//!
+//! `stonith_admin` has a client of its own for fencing and devices.
 //!
 //! Source: Pacemaker 2.1.5's `crm_mon` and `stonith_admin --history` as observed.
 
 use std::time::Duration;
 
 use ha_xml::Document;
+use messaging::ipc::Flags;
 use pcmk_client::fencer::{Client, Error};
-use pcmk_proto::fencer::{HistoryEntry, HistoryState};
+use pcmk_proto::fencer::{HistoryEntry, HistoryState, SERVICE};
 use pcmk_types::codes::ReturnCode;
 use status::{FenceEvent, FenceState, sort_fencing};
 
-use crate::daemons::{code, unreachable};
+use super::request::Task;
+use super::{connect_error_code, message, request_error_code};
+use crate::errno::EPROTO;
 
-const WAIT: Duration = Duration::from_secs(180);
-const EPROTO: ReturnCode = ReturnCode(71);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// A connection to the fencer.
 pub(crate) struct Fencer {
@@ -21,55 +25,56 @@ pub(crate) struct Fencer {
 }
 
 impl Fencer {
-    /// Connects, and registers by this name.
-    ///
-    /// # Errors
-    /// Nobody serves, or not as a fencer does.
+    /// Connects and registers under the tool's name.
     pub(crate) fn connect(tool: &str) -> Result<Self, ReturnCode> {
-        Ok(Self { client: Client::connect(tool, WAIT).map_err(return_code)? })
+        Ok(Self { client: Client::connect(tool, REPLY_TIMEOUT).map_err(return_code)? })
     }
 
-    /// Lets the fencer tell of changes of this kind, as events.
-    ///
-    /// # Errors
-    /// It does not answer.
-    pub(crate) fn follow(&mut self, what: &str) -> Result<(), ReturnCode> {
-        self.client.subscribe(what).map_err(return_code)
+    /// Subscribes to one type of notification.
+    #[deprecated = "later:follow=subscribe"]
+    pub(crate) fn follow(&mut self, notification: &str) -> Result<(), ReturnCode> {
+        self.client.subscribe(notification).map_err(return_code)
     }
 
-    /// Becomes readable when an event comes, or the end.
+    /// A descriptor that becomes readable when a notification arrives or the connection closes.
     pub(crate) fn fd(&self) -> std::os::fd::BorrowedFd<'_> {
         self.client.fd()
     }
 
-    /// The next event, where one is there already.
+    /// Reads the next notification without blocking.
     ///
     /// # Errors
-    /// None is there, or the fencer has ended.
+    /// No notification is waiting, or the fencer has exited.
     pub(crate) fn event(&mut self) -> Result<Document, ReturnCode> {
         self.client.event().map_err(return_code)
     }
 
-    /// All that it knows of fencing, sorted.
-    ///
-    /// # Errors
-    /// It does not answer, or says that it failed.
+    /// Queries the whole fencing history, and sorts it for display.
     pub(crate) fn history(&mut self) -> Result<Vec<FenceEvent>, ReturnCode> {
-        Ok(sort_fencing(
-            self.client.history().map_err(return_code)?.into_iter().map(event).collect(),
-        ))
+        let entries = self.client.history().map_err(return_code)?;
+        Ok(sort_fencing(entries.into_iter().map(fence_event).collect()))
     }
+}
+
+/// Removes a node from the fencer's cache. `key` is its `id` or `uname` attribute. The fencer does
+/// not reply.
+pub(crate) fn remove_node(tool: &str, key: (&str, &str)) -> Result<(), ReturnCode> {
+    let client = pcmk_client::ipc::Client::connect(SERVICE);
+    let mut client = client.map_err(|error| connect_error_code(&error))?;
+    let request = message::request(tool, Task::RemoveNodeCache.wire_name(), Some(SERVICE));
+    let text = message::with_attributes(&request, &[key]);
+    client.send(Flags::NONE, text.as_bytes()).map(drop).map_err(|error| request_error_code(&error))
 }
 
 fn return_code(error: Error) -> ReturnCode {
     match error {
-        Error::Unreachable(why) => unreachable(&why),
-        Error::Communication(why) => code(&why),
+        Error::Unreachable(cause) => connect_error_code(&cause),
+        Error::Communication(cause) => request_error_code(&cause),
         Error::Protocol => EPROTO,
     }
 }
 
-fn event(entry: HistoryEntry) -> FenceEvent {
+fn fence_event(entry: HistoryEntry) -> FenceEvent {
     let HistoryEntry { target, action, origin, client, delegate, reason, state, completed } = entry;
     let state = match state {
         HistoryState::Done => FenceState::Succeeded,

@@ -1,4 +1,4 @@
-//! `pacemakerd`, which starts the cluster's daemons, as its clients ask it.
+//! Queries the state of `pacemakerd`, which starts and stops the other daemons.
 //!
 //! Source: Pacemaker 2.1.5's `crm_mon` and `crmadmin --pacemakerd` as observed.
 
@@ -9,35 +9,32 @@ use pcmk_client::ipc::{Client, Error};
 use pcmk_types::codes::ReturnCode;
 use status::Launcher;
 
-use crate::daemons::{code, request, unreachable};
+use super::{connect_error_code, message, request_error_code};
+use crate::errno::{EPROTO, EREMOTEIO};
 
-/// What a connection is refused with on a remote node without a cluster.
-const EREMOTEIO: i32 = 121;
-const EPROTO: ReturnCode = ReturnCode(71);
-
-/// The state of this machine's `pacemakerd`.
+/// Pings the local `pacemakerd`, and returns its state.
 ///
 /// # Errors
-/// It cannot be reached, or gives no sense.
+/// It is unreachable, does not reply within `timeout`, or sends an invalid reply.
 pub(crate) fn state(tool: &str, timeout: Duration) -> Result<Launcher, ReturnCode> {
     let mut client = match Client::connect("pacemakerd") {
-        Err(Error::Connection(qb_ipc::Error::Refused(number))) if number.abs() == EREMOTEIO => {
+        Err(Error::Connection(qb_ipc::Error::Refused(number))) if number.abs() == EREMOTEIO.0 => {
             return Ok(Launcher::Remote);
         }
-        client => client.map_err(|why| unreachable(&why))?,
+        client => client.map_err(|error| connect_error_code(&error))?,
     };
-    let from = format!("{}_{tool}", std::process::id());
-    let ping = request(&from, "ping", Some("pacemakerd"));
-    let mut answer = client.request(ping.as_bytes(), Some(timeout)).map_err(|why| code(&why))?;
+    let ping = message::request(&message::sender_name(tool), "ping", Some("pacemakerd"));
+    let no_reply = |error| request_error_code(&error);
+    let mut received = client.request(ping.as_bytes(), Some(timeout)).map_err(no_reply)?;
     loop {
-        let document = Document::parse(&answer.text).map_err(|_| EPROTO)?;
+        let document = Document::parse(&received.text).map_err(|_| EPROTO)?;
         let root = document.root();
         if root.attr("crm_task") == Some("ping") {
             let data = root.child("crm_xml").and_then(NodeRef::first_child);
             let name = data.and_then(|data| data.attr("pacemakerd_state"));
             return name.and_then(Launcher::named).ok_or(EPROTO);
         }
-        // An acknowledgement, and the answer as an event behind it.
-        answer = client.event(Some(timeout)).map_err(|why| code(&why))?;
+        // That was only the acknowledgement. The reply follows as an event.
+        received = client.event(Some(timeout)).map_err(no_reply)?;
     }
 }

@@ -1,4 +1,4 @@
-//! Questions to the controller and to `pacemakerd`, each with one answer.
+//! Single requests to a controller or to `pacemakerd`, each on a connection of its own.
 //!
 //! Source: Pacemaker 2.1.5's `crm_node` and `crmadmin` as observed, and
 //! `lib/common/ipc_{controld,pacemakerd}.c`.
@@ -7,219 +7,229 @@ use std::time::{Duration, Instant};
 
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_client::ipc::{Client, Error};
-use pcmk_proto::{attrd, fencer};
 use pcmk_types::codes::ReturnCode;
 
-use crate::daemons::{code, hello, request, unreachable};
+use super::{IPC_TIMEOUT, connect_error_code, message, request_error_code};
+use crate::errno::ETIMEDOUT;
 
-/// Between tries to connect to a daemon that is busy starting.
-const PAUSE: Duration = Duration::from_millis(100);
-const ATTEMPTS: u32 = 5;
-/// How long a request may take to be taken.
-const TAKEN: Duration = Duration::from_secs(30);
-const ETIMEDOUT: ReturnCode = ReturnCode(110);
+/// How often to try to connect to a daemon that is busy starting.
+const MAX_CONNECT_ATTEMPTS: u32 = 5;
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// Who is asked.
+/// The daemon that answers a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Whom<'a> {
-    /// The controller of this node.
-    Controller,
-    /// That of another one, or of this one by its name.
-    ControllerOf(&'a str),
-    /// That of the DC.
+pub(crate) enum Recipient<'a> {
+    LocalController,
+    /// The controller on the node with this name. The local controller relays the request.
+    Controller(&'a str),
+    /// The DC's controller. The local controller relays the request.
     Dc,
-    /// What starts the daemons of this node.
-    Launcher,
+    Pacemakerd,
 }
 
-impl Whom<'_> {
-    fn service(self) -> &'static str {
-        if self == Self::Launcher { "pacemakerd" } else { "crmd" }
+impl Recipient<'_> {
+    fn local_daemon(self) -> Daemon {
+        if self == Self::Pacemakerd { Daemon::Pacemakerd } else { Daemon::Controller }
     }
 
-    fn system(self) -> &'static str {
+    /// The value of `crm_sys_to`.
+    fn subsystem(self) -> &'static str {
         match self {
-            Self::Launcher => "pacemakerd",
+            Self::Pacemakerd => "pacemakerd",
             Self::Dc => "dc",
-            Self::Controller | Self::ControllerOf(_) => "crmd",
+            Self::LocalController | Self::Controller(_) => "crmd",
+        }
+    }
+}
+
+/// The local daemon to which the tool connects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Daemon {
+    Controller,
+    Pacemakerd,
+}
+
+impl Daemon {
+    fn ipc_name(self) -> &'static str {
+        match self {
+            Self::Controller => "crmd",
+            Self::Pacemakerd => "pacemakerd",
         }
     }
 
-    /// What it is called in messages to people.
-    pub(crate) fn label(self) -> &'static str {
-        if self == Self::Launcher { "launcher" } else { "controller" }
+    /// The daemon's name in Pacemaker's messages.
+    fn label(self) -> &'static str {
+        match self {
+            Self::Controller => "controller",
+            Self::Pacemakerd => "launcher",
+        }
     }
 }
 
-/// Why there is no answer: the reason, and what to say.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Silence {
-    pub(crate) code: ReturnCode,
-    pub(crate) text: String,
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Task {
+    Ping,
+    NodeInfo,
+    ListNodes,
+    RemoveNodeCache,
+    /// Raises the cluster's feature set to the default level.
+    RaiseFeatureSet,
+    /// Raises it to the request's `level`. A DC of Systole's first release would ignore that
+    /// attribute in [`Task::RaiseFeatureSet`], so this is a separate task.
+    RaiseFeatureSetTo,
 }
 
-/// An answer.
+impl Task {
+    /// The value of `crm_task`.
+    pub(super) fn wire_name(self) -> &'static str {
+        match self {
+            Self::Ping => "ping",
+            Self::NodeInfo => "node-info",
+            Self::ListNodes => "list-nodes",
+            Self::RemoveNodeCache => "rm_node_cache",
+            Self::RaiseFeatureSet => "raise_feature_set",
+            Self::RaiseFeatureSetTo => "raise_feature_set_to",
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum RequestError {
+    #[error("error: Could not connect to {}: {}", .daemon.label(), .code.text())]
+    Connect { daemon: Daemon, code: ReturnCode },
+    #[error("error: Could not send request to {}: {}", .daemon.label(), .code.text())]
+    Send { daemon: Daemon, code: ReturnCode },
+    #[error("error: Lost connection to {}: {}", .daemon.label(), .code.text())]
+    ConnectionLost { daemon: Daemon, code: ReturnCode },
+    #[error(
+        "error: No reply received from {} before timeout ({}ms)",
+        .daemon.label(),
+        .timeout.as_millis()
+    )]
+    TimedOut { daemon: Daemon, timeout: Duration },
+}
+
+impl RequestError {
+    pub(crate) fn code(self) -> ReturnCode {
+        match self {
+            Self::Connect { code, .. }
+            | Self::Send { code, .. }
+            | Self::ConnectionLost { code, .. } => code,
+            Self::TimedOut { .. } => ETIMEDOUT,
+        }
+    }
+}
+
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct Reply {
     message: Document,
     data: Option<NodeId>,
 }
 
-impl Answer {
-    /// The node that it comes from.
+impl Reply {
+    /// The node that sent the reply.
     pub(crate) fn host(&self) -> Option<&str> {
         self.message.root().attr("src")
     }
 
-    /// An attribute of what it says.
+    /// An attribute of [`Reply::data`].
     pub(crate) fn attr(&self, name: &str) -> Option<&str> {
         self.data()?.attr(name)
     }
 
-    /// What it says.
+    /// The element inside `crm_xml`.
     pub(crate) fn data(&self) -> Option<NodeRef<'_>> {
         Some(self.message.node(self.data?))
     }
+
+    /// Returns `None` for a message that is not the reply to `task`.
+    fn parse(text: &[u8], task: Task) -> Option<Self> {
+        let message = Document::parse(text).ok()?;
+        let root = message.root();
+        if root.attr("crm_task") != Some(task.wire_name()) {
+            return None;
+        }
+        let data = root.child("crm_xml").and_then(|data| data.elements().next()).map(NodeRef::id);
+        Some(Self { message, data })
+    }
 }
 
-/// Asks `task`, with attributes of its own, and waits for the answer; without a
-/// `timeout` as long as it takes.
-///
-/// # Errors
-/// Nobody serves, or no answer comes in time.
-pub(crate) fn ask(
+/// Sends a request with `attributes` in its header, and waits for the reply. Without a `timeout`,
+/// it waits indefinitely.
+pub(crate) fn call(
     tool: &str,
-    whom: Whom<'_>,
-    task: &str,
+    recipient: Recipient<'_>,
+    task: Task,
     attributes: &[(&str, &str)],
     timeout: Option<Duration>,
-) -> Result<Answer, Silence> {
-    let mut client = connect(whom)?;
-    let lost = |why: &Error| {
-        let code = code(why);
-        Silence {
-            code,
-            text: format!("error: Lost connection to {}: {}", whom.label(), code.text()),
-        }
-    };
-    if whom != Whom::Launcher {
-        client.request(hello(tool).as_bytes(), Some(TAKEN)).map_err(|why| lost(&why))?;
+) -> Result<Reply, RequestError> {
+    let daemon = recipient.local_daemon();
+    let mut client = connect(daemon)?;
+    let lost = |error| RequestError::ConnectionLost { daemon, code: request_error_code(&error) };
+    if daemon == Daemon::Controller {
+        client.request(message::hello(tool).as_bytes(), Some(IPC_TIMEOUT)).map_err(lost)?;
     }
-    let text = question(tool, whom, task, attributes);
-    let end = timeout.map(|timeout| Instant::now() + timeout);
-    let late = || {
-        let waited = timeout.unwrap_or_default().as_millis();
-        let whom = whom.label();
-        let text = format!("error: No reply received from {whom} before timeout ({waited}ms)");
-        Silence { code: ETIMEDOUT, text }
+    let text = request_xml(tool, recipient, task, attributes);
+    let deadline = timeout.map(|timeout| Instant::now() + timeout);
+    let no_reply = |error| match error {
+        Error::Connection(qb_ipc::Error::TimedOut) => {
+            RequestError::TimedOut { daemon, timeout: timeout.unwrap_or_default() }
+        }
+        error => lost(error),
     };
-    let missing = |why: &Error| match why {
-        Error::Connection(qb_ipc::Error::TimedOut) => late(),
-        why => lost(why),
-    };
-    let mut said = client.request(text.as_bytes(), timeout).map_err(|why| missing(&why))?;
+    let mut received = client.request(text.as_bytes(), timeout).map_err(no_reply)?;
     loop {
-        // An acknowledgement, and the answer as an event behind it.
-        if let Some(answer) = read(&said.text, task) {
-            return Ok(answer);
+        // The response may be only an acknowledgement. The reply then follows as an event.
+        if let Some(reply) = Reply::parse(&received.text, task) {
+            return Ok(reply);
         }
-        let left = end.map(|end| end.saturating_duration_since(Instant::now()));
-        said = client.event(left).map_err(|why| missing(&why))?;
+        let left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
+        received = client.event(left).map_err(no_reply)?;
     }
 }
 
-/// Tells something that nobody answers.
-///
-/// # Errors
-/// Nobody serves.
-pub(crate) fn tell(
+/// Sends a controller a request that has no reply, and waits for the acknowledgement.
+pub(crate) fn send(
     tool: &str,
-    whom: Whom<'_>,
-    task: &str,
+    recipient: Recipient<'_>,
+    task: Task,
     attributes: &[(&str, &str)],
-) -> Result<(), Silence> {
-    let mut client = connect(whom)?;
-    let cannot = |why: &Error| {
-        let code = code(why);
-        let text = format!("error: Could not send request to {}: {}", whom.label(), code.text());
-        Silence { code, text }
-    };
-    client.request(hello(tool).as_bytes(), Some(TAKEN)).map_err(|why| cannot(&why))?;
-    let text = question(tool, whom, task, attributes);
-    client.request(text.as_bytes(), Some(TAKEN)).map(drop).map_err(|why| cannot(&why))
+) -> Result<(), RequestError> {
+    let daemon = recipient.local_daemon();
+    let mut client = connect(daemon)?;
+    let failed = |error| RequestError::Send { daemon, code: request_error_code(&error) };
+    client.request(message::hello(tool).as_bytes(), Some(IPC_TIMEOUT)).map_err(failed)?;
+    let text = request_xml(tool, recipient, task, attributes);
+    client.request(text.as_bytes(), Some(IPC_TIMEOUT)).map(drop).map_err(failed)
 }
 
-fn connect(whom: Whom<'_>) -> Result<Client, Silence> {
+fn connect(daemon: Daemon) -> Result<Client, RequestError> {
     let mut attempts = 1;
     loop {
-        match Client::connect(whom.service()) {
+        match Client::connect(daemon.ipc_name()) {
             Ok(client) => return Ok(client),
-            Err(Error::Connection(qb_ipc::Error::Again)) if attempts < ATTEMPTS => {
+            Err(Error::Connection(qb_ipc::Error::Again)) if attempts < MAX_CONNECT_ATTEMPTS => {
                 attempts += 1;
-                std::thread::sleep(PAUSE);
+                std::thread::sleep(RETRY_DELAY);
             }
-            Err(why) => {
-                let code = unreachable(&why);
-                let text = format!("error: Could not connect to {}: {}", whom.label(), code.text());
-                return Err(Silence { code, text });
+            Err(error) => {
+                return Err(RequestError::Connect { daemon, code: connect_error_code(&error) });
             }
         }
     }
 }
 
-fn question(tool: &str, whom: Whom<'_>, task: &str, attributes: &[(&str, &str)]) -> String {
-    let from = format!("{}_{tool}", std::process::id());
-    let text = request(&from, task, Some(whom.system()));
-    let host = match whom {
-        Whom::ControllerOf(node) => Some(("crm_host_to", node)),
-        _ => None,
-    };
-    let mut message = Document::parse(text.as_bytes()).expect("a message of our own");
-    let root = message.root().id();
-    for (name, value) in host.iter().chain(attributes) {
-        // What is no text of XML is nobody's name either.
-        let _ = message.set_attr(root, name, value);
-    }
-    message.to_text(ha_xml::Form::UNFORMATTED)
-}
-
-fn read(text: &[u8], task: &str) -> Option<Answer> {
-    let message = Document::parse(text).ok()?;
-    let root = message.root();
-    if root.attr("crm_task") != Some(task) {
-        return None;
-    }
-    let data = root.child("crm_xml").and_then(|data| data.elements().next()).map(NodeRef::id);
-    Some(Answer { message, data })
-}
-
-/// Has the fencer forget a node.
-///
-/// # Errors
-/// It cannot be reached.
-pub(crate) fn tell_fencer(tool: &str, attributes: &[(&str, &str)]) -> Result<(), ReturnCode> {
-    let mut fencer = Client::connect(fencer::SERVICE).map_err(|why| unreachable(&why))?;
-    let text = request(tool, "rm_node_cache", Some(fencer::SERVICE));
-    let mut message = Document::parse(text.as_bytes()).expect("a message of our own");
-    let root = message.root().id();
-    for (name, value) in attributes {
-        let _ = message.set_attr(root, name, value);
-    }
-    let text = message.to_text(ha_xml::Form::UNFORMATTED);
-    fencer.send(messaging::ipc::Flags::NONE, text.as_bytes()).map(drop).map_err(|why| code(&why))
-}
-
-/// Asks the attribute manager for something, and waits for its answer or
-/// acknowledgement.
-///
-/// # Errors
-/// It cannot be reached, or does not answer.
-pub(crate) fn ask_attributes(
+fn request_xml(
     tool: &str,
-    request: attrd::Request<'_>,
-) -> Result<Document, ReturnCode> {
-    let text = request.to_xml(attrd::Sender::Tool(tool));
-    let mut manager = Client::connect(attrd::SERVICE).map_err(|why| unreachable(&why))?;
-    let answer = manager.request(text.as_bytes(), Some(TAKEN)).map_err(|why| code(&why))?;
-    Document::parse(&answer.text).map_err(|_| ReturnCode(71))
+    recipient: Recipient<'_>,
+    task: Task,
+    attributes: &[(&str, &str)],
+) -> String {
+    let from = message::sender_name(tool);
+    let request = message::request(&from, task.wire_name(), Some(recipient.subsystem()));
+    let host = match recipient {
+        Recipient::Controller(node) => Some(("crm_host_to", node)),
+        Recipient::LocalController | Recipient::Dc | Recipient::Pacemakerd => None,
+    };
+    message::with_attributes(&request, &[host.as_slice(), attributes].concat())
 }

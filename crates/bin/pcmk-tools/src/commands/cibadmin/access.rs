@@ -1,4 +1,4 @@
-//! `--show-access`: what the permissions of a user let him do with each element.
+//! `--show-access`: marks each element of a query's result with a user's access under the ACLs.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -7,32 +7,30 @@ use std::io::IsTerminal;
 use cib::acl::{Access, Acl};
 use ha_xml::{Document, Form, Kind, NodeId, NodeRef};
 use nix::unistd::geteuid;
-use pcmk_types::codes::{ExitCode, ReturnCode};
+use pcmk_types::codes::ReturnCode;
 use schema::Version;
 
+use super::error::CibadminError;
+use crate::errno::EINVAL;
 use crate::output::Output;
 use crate::users;
 
-use super::options::Request;
+/// Earlier schemas have an ACL syntax that cannot be evaluated.
+const OLDEST_SCHEMA: Version = Version::new(2, 0);
 
-/// Documents of schemas before it have permissions of another form.
-const OLDEST: Version = Version::new(2, 0);
-const EINVAL: ReturnCode = ReturnCode(22);
-
-/// How it is shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum How {
-    /// As namespaces of the elements where something changes.
+pub(super) enum AccessStyle {
+    /// A namespace prefix on each element whose access differs from its parent's.
     Namespace,
-    /// With marks above the elements where something changes.
+    /// A marker line above each element whose access differs from its parent's.
     Text,
-    /// In colour.
+    /// A terminal colour for every element.
     Color,
 }
 
-impl How {
-    /// By its name; without one, or with `auto`, in colour on a terminal.
-    pub(super) fn named(name: Option<&str>) -> Option<Self> {
+impl AccessStyle {
+    /// Parses the option's value. No value, or `auto`, means colour on a terminal and else text.
+    pub(super) fn parse(name: Option<&str>) -> Option<Self> {
         match name {
             None | Some("auto") if std::io::stdout().is_terminal() => Some(Self::Color),
             None | Some("auto" | "text") => Some(Self::Text),
@@ -43,85 +41,72 @@ impl How {
     }
 }
 
-/// The user who is asked about.
-///
-/// # Errors
-/// None is, or who asks sees only a part himself and did not say `--force`.
-pub(super) fn user<'a>(out: &mut Output, request: &'a Request) -> Result<&'a str, ExitCode> {
-    let asks = users::name(geteuid()).unwrap_or_default();
-    if !users::is_privileged(&asks) {
-        let what = "The supplied command can provide skewed result since it is run under user \
-                    that also gets guarded per ACLs";
-        if !request.force {
-            out.error(&format!(
-                "{what} in their own right. To accept the risk of such a possible distortion \
-                 (without even knowing it at this time), use the --force flag."
-            ));
-            return Err(ExitCode::UNSAFE);
-        }
-        out.error(&format!(
-            "{what} on their own right. Continuing since --force flag was provided."
-        ));
+/// Refuses a caller whose own ACLs could hide part of the CIB, unless `--force` was given.
+pub(super) fn check_caller(force: bool, output: &mut Output) -> Result<(), CibadminError> {
+    if users::is_privileged(&users::name(geteuid()).unwrap_or_default()) {
+        return Ok(());
     }
-    request.user.as_deref().ok_or_else(|| {
-        out.error("The supplied command requires -U user specified.");
-        ExitCode::USAGE
-    })
-}
-
-/// Prints what was found with what the user may do with it.
-///
-/// # Errors
-/// The question makes no sense for this user or this document.
-pub(super) fn show(
-    out: &mut Output,
-    how: How,
-    user: Option<&str>,
-    output: NodeRef<'_>,
-) -> Result<(), ExitCode> {
-    let text = user.map_or(Err(EINVAL), |user| evaluated(how, user, output));
-    let text = text.map_err(|code| {
-        let (user, why) = (user.unwrap_or("(null)"), code.text());
-        out.error(&format!("Could not evaluate access per request ({user}, error: {why})"));
-        ExitCode::CONFIG
-    })?;
-    out.embedded("output", &text);
+    if !force {
+        return Err(CibadminError::RestrictedCaller);
+    }
+    output.error(
+        "The supplied command can provide skewed result since it is run under user that also gets \
+         guarded per ACLs on their own right. Continuing since --force flag was provided.",
+    );
     Ok(())
 }
 
-fn evaluated(how: How, user: &str, output: NodeRef<'_>) -> Result<String, ReturnCode> {
+/// Prints the result of a query with the user's access to each element.
+///
+/// # Errors
+/// The user is missing or exempt from ACLs, or the document's ACLs cannot be evaluated.
+pub(super) fn print(
+    style: AccessStyle,
+    user: Option<&str>,
+    result: NodeRef<'_>,
+    output: &mut Output,
+) -> Result<(), CibadminError> {
+    let text = user.map_or(Err(EINVAL), |user| render(style, user, result));
+    let text =
+        text.map_err(|code| CibadminError::Access { user: user.map(str::to_owned), code })?;
+    output.embedded("output", &text);
+    Ok(())
+}
+
+fn render(style: AccessStyle, user: &str, result: NodeRef<'_>) -> Result<String, ReturnCode> {
+    // The name is printed unescaped in an XML comment.
     if user.contains(['<', '>', '&']) {
         return Err(EINVAL);
     }
     if users::is_privileged(user) {
         return Err(ReturnCode::ALREADY);
     }
-    let schema = output.attr("validate-with").and_then(Version::named);
-    if schema.is_some_and(|schema| schema < OLDEST) {
+    let schema = result.attr("validate-with").and_then(Version::named);
+    if schema.is_some_and(|schema| schema < OLDEST_SCHEMA) {
         return Err(ReturnCode::SCHEMA_VALIDATION);
     }
-    // What was found counts as a document of its own, permissions and all.
-    let document = Document::from_node(output);
+    // The result is evaluated as a document of its own, so only the ACLs inside it apply.
+    let document = Document::from_node(result);
     let acl = Acl::of(&document, user, &users::groups(user));
     let access = acl.access(&document).ok_or(EINVAL)?.into_iter().collect();
-    let mut renderer = Renderer { how, access, text: String::new() };
+    let mut renderer = Renderer { style, access, text: String::new() };
     let _ = writeln!(renderer.text, "<!-- ACLs as evaluated for user {user} -->");
     renderer.node(document.root(), 0);
     Ok(renderer.text)
 }
 
 struct Renderer {
-    how: How,
+    style: AccessStyle,
     access: BTreeMap<NodeId, Access>,
     text: String,
 }
 
 impl Renderer {
-    fn of(&self, node: NodeRef<'_>) -> Access {
+    fn access_to(&self, node: NodeRef<'_>) -> Access {
         self.access.get(&node.id()).copied().unwrap_or(Access::Denied)
     }
 
-    /// As deep as the document is nested, which is bounded.
+    /// The recursion is bounded by the parser's limit on nesting.
     fn node(&mut self, node: NodeRef<'_>, depth: usize) {
         let indent = "  ".repeat(depth);
         if node.kind() != Kind::Element {
@@ -130,21 +115,22 @@ impl Renderer {
             }
             return;
         }
-        let access = self.of(node);
-        let changes = node.parent().is_none_or(|parent| self.of(parent) != access);
-        if changes && self.how == How::Text {
+        let access = self.access_to(node);
+        let differs_from_parent =
+            node.parent().is_none_or(|parent| self.access_to(parent) != access);
+        if differs_from_parent && self.style == AccessStyle::Text {
             if depth > 0 {
                 self.line(&indent, "");
             }
-            self.line(&indent, mark(access));
+            self.line(&indent, marker(access));
         }
-        let prefix = match self.how {
-            How::Namespace if changes => format!("{}:", namespace(access)),
-            How::Namespace | How::Text | How::Color => String::new(),
+        let prefix = match self.style {
+            AccessStyle::Namespace if differs_from_parent => format!("{}:", namespace(access)),
+            AccessStyle::Namespace | AccessStyle::Text | AccessStyle::Color => String::new(),
         };
-        let (color, reset) = match self.how {
-            How::Color => (color(access), "\x1b[0m"),
-            How::Namespace | How::Text => ("", ""),
+        let (color, reset) = match self.style {
+            AccessStyle::Color => (color(access), "\x1b[0m"),
+            AccessStyle::Namespace | AccessStyle::Text => ("", ""),
         };
         let (name, attributes) = (node.name(), self.attributes(node, depth));
         if node.first_child().is_none() {
@@ -156,7 +142,8 @@ impl Renderer {
         self.line(&indent, &format!("{color}</{prefix}{name}>{reset}"));
     }
 
-    /// As they stand in the element's own text; the root declares namespaces.
+    /// The element's attributes as XML text. In the namespace style, the root also declares the
+    /// namespaces that are used.
     fn attributes(&self, node: NodeRef<'_>, depth: usize) -> String {
         let mut bare = Document::new(node.name()).expect("the name of an element");
         let root = bare.root().id();
@@ -166,7 +153,7 @@ impl Renderer {
         let text = bare.to_text(Form::UNFORMATTED);
         let attributes = text.strip_suffix("/>").unwrap_or(&text);
         let mut attributes = attributes[1 + node.name().len()..].to_string();
-        if depth == 0 && self.how == How::Namespace {
+        if depth == 0 && self.style == AccessStyle::Namespace {
             for access in [Access::Writable, Access::Readable, Access::Denied] {
                 if self.access.values().any(|used| *used == access) {
                     let uri = namespace(access).trim_start_matches("pcmk-access-");
@@ -183,7 +170,7 @@ impl Renderer {
     }
 }
 
-fn mark(access: Access) -> &'static str {
+fn marker(access: Access) -> &'static str {
     match access {
         Access::Denied => "vvv---[ ~DENIED~ ]---vvv",
         Access::Readable => "vvv---[ READABLE ]---vvv",

@@ -1,14 +1,15 @@
-//! The command line.
+//! The command line of `cibadmin`, which is parsed as getopt does.
+
+use std::time::Duration;
 
 use cli_help::{Getopt, Opt};
-use pcmk_proto::cib::CallOptions;
+use pcmk_proto::cib::{CallOptions, Operation};
 use pcmk_types::codes::ExitCode;
 
-use crate::common::{OUTPUT_AS, OUTPUT_TO};
+use super::access::AccessStyle;
 use crate::input::Origin;
 use crate::print::{print, print_error};
-
-use super::access::How;
+use crate::tool::{OUTPUT_AS, OUTPUT_TO, OutputOptions};
 
 const GENERAL: &[Opt] = &[
     Opt::new("help", '?', "Print this help"),
@@ -122,138 +123,230 @@ Set CIB_file or CIB_shadow to work on a file or a shadow CIB instead of the
 cluster. See cibadmin(8) for examples.
 ";
 
-/// What is wanted of the tool.
-#[derive(Clone, Debug)]
-pub(super) enum Asked {
-    /// Its version.
-    Version { extended: bool },
-    /// An empty CIB, with this schema.
-    Empty(Option<String>),
-    /// Something with a CIB or with XML.
-    Request(Box<Request>),
+const DEFAULT_TIMEOUT_S: u32 = 30;
+
+#[derive(Debug)]
+pub(super) struct CibadminArgs {
+    pub(super) command: Command,
+    pub(super) output: OutputOptions,
 }
 
-/// The values of `--output-as` and `--output-to`.
+#[derive(Debug)]
+pub(super) enum Command {
+    Version,
+    /// The hidden `-!`, which prints the release and the build.
+    ExtendedVersion,
+    /// Prints an empty CIB.
+    Empty {
+        schema: Option<String>,
+    },
+    /// A command that takes XML input or modifiers.
+    Request(Action, Box<Modifiers>),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Action {
+    Cib(Operation),
+    Digest(DigestKind),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum DigestKind {
+    /// `--md5-sum`: the digest in `cib.xml.sig`.
+    OnDisk,
+    /// `--md5-sum-versioned`: the digest with which nodes compare their CIBs.
+    Versioned,
+}
+
+/// The options that apply to an [`Action`].
 #[derive(Debug, Default)]
-pub(super) struct OutputOptions {
-    pub(super) format: Option<String>,
-    pub(super) to: Option<String>,
-}
-
-impl OutputOptions {
-    /// Whether the rules of Pacemaker 3.0.2 apply: the command line has an option that only that
-    /// release has, or the CIB has its feature set. This may query the CIB.
-    pub(super) fn follows_3_0_2(&self) -> bool {
-        self.format.is_some()
-            || self.to.is_some()
-            || crate::cib_source::feature_set("cibadmin").has_tools_of_3_0_2()
-    }
-}
-
-/// One request.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Request {
-    /// As libcib names it.
-    pub(super) operation: &'static str,
-    pub(super) options: CallOptions,
+pub(super) struct Modifiers {
+    pub(super) call_options: CallOptions,
     pub(super) host: Option<String>,
+    /// A section's name, or with [`CallOptions::XPATH`] an expression.
     pub(super) section: Option<String>,
     pub(super) user: Option<String>,
     pub(super) input: Option<Origin>,
-    pub(super) access: Option<How>,
-    pub(super) timeout_s: u32,
-    pub(super) dangerous: bool,
+    pub(super) show_access: Option<AccessStyle>,
+    timeout_s: Option<u32>,
+    /// Whether any option requires `--force`, even one that a later command has overridden.
+    pub(super) is_dangerous: bool,
     pub(super) force: bool,
-    /// In the order in which they count: file, text, standard input.
-    inputs: [Option<Origin>; 3],
-    wants_paths: bool,
-    mistaken: bool,
 }
 
-impl Request {
-    /// Whether the command cannot work without XML input.
-    pub(super) fn needs_input(&self) -> bool {
-        match self.operation {
-            "cib_delete" => !self.options.has(CallOptions::XPATH),
-            "cib_query" | "cib_bump" | "cib_erase" | "cib_upgrade" => false,
-            _ => true,
-        }
+impl Modifiers {
+    pub(super) fn timeout(&self) -> Duration {
+        Duration::from_secs(self.timeout_s.unwrap_or(DEFAULT_TIMEOUT_S).into())
     }
 
-    /// How the reference calls where the input comes from.
-    pub(super) fn input_name(&self) -> &str {
-        match &self.input {
-            Some(Origin::File(name)) => name,
-            Some(Origin::Standard) => "STDIN",
-            Some(Origin::Text(_)) | None => "input string",
+    pub(super) fn has_xpath(&self) -> bool {
+        self.call_options.contains(CallOptions::XPATH)
+    }
+
+    /// Whether the action cannot work without XML input.
+    pub(super) fn needs_input(&self, action: Action) -> bool {
+        use Operation::{Bump, Delete, Erase, Query, Upgrade};
+        match action {
+            Action::Cib(Delete) => !self.has_xpath(),
+            Action::Cib(Query | Bump | Erase | Upgrade) => false,
+            Action::Cib(_) | Action::Digest(_) => true,
         }
     }
 }
 
-/// Reads the command line.
-///
-/// # Errors
-/// The tool has ended, with this status.
-pub(super) fn read(
-    called: &str,
-    args: &[String],
-    output: &mut OutputOptions,
-) -> Result<Asked, ExitCode> {
-    let args = &as_for_getopt(args);
-    let mut getopt = Getopt::from_text(&GROUPS.map(|(_, options)| options), args);
-    let mut request = Request { timeout_s: 30, ..Request::default() };
-    // After one of these commands, only the output options count.
-    let mut immediate = None;
-    while let Some(found) = getopt.next() {
-        let found = match found {
-            Ok(found) => found,
-            Err(_) if immediate.is_some() => break,
-            Err(error) => {
-                print_error(&format!("{called}: {error}\n"));
-                return Err(usage());
+/// Whether the rules of Pacemaker 3.0.2 apply: the command line has an option that only that
+/// release has, or the CIB has its feature set. This may query the CIB.
+pub(super) fn follows_3_0_2(output: &OutputOptions) -> bool {
+    output.is_set() || crate::cib_source::feature_set("cibadmin").has_tools_of_3_0_2()
+}
+
+impl CibadminArgs {
+    /// Parses the command line, and handles `--help`.
+    ///
+    /// # Errors
+    /// The tool must exit with this status.
+    pub(super) fn parse(argv0: &str, args: &[String]) -> Result<Self, ExitCode> {
+        let args = &rewrite_for_getopt(args);
+        let mut getopt = Getopt::from_text(&GROUPS.map(|(_, options)| options), args);
+        let mut request = RequestBuilder::default();
+        let mut output = OutputOptions::default();
+        // After one of these commands, only the output options count.
+        let mut immediate = None;
+        while let Some(found) = getopt.next() {
+            let found = match found {
+                Ok(found) => found,
+                Err(_) if immediate.is_some() => break,
+                Err(error) => {
+                    print_error(&format!("{argv0}: {error}\n"));
+                    return Err(usage());
+                }
+            };
+            match found.opt.long {
+                "output-as" => output.format = found.text(),
+                "output-to" => output.destination = found.text(),
+                _ if immediate.is_some() => {}
+                "help" if found.is_letter => return Err(usage()),
+                "help" => {
+                    print(&help());
+                    return Err(ExitCode::OK);
+                }
+                "version" => immediate = Some(Command::Version),
+                "-spacer-" => immediate = Some(Command::ExtendedVersion),
+                "empty" => {
+                    let schema = getopt.peek_text().filter(|next| !next.starts_with("--output-"));
+                    immediate = Some(Command::Empty { schema });
+                }
+                name => request.apply(name, found.text()),
             }
-        };
-        match found.opt.long {
-            "output-as" => output.format = found.text(),
-            "output-to" => output.to = found.text(),
-            _ if immediate.is_some() => {}
-            "help" if found.is_letter => return Err(usage()),
-            "help" => {
-                print(&help());
-                return Err(ExitCode::OK);
+        }
+        if let Some(command) = immediate {
+            return Ok(Self { command, output });
+        }
+        let operands = getopt.text_operands();
+        if !operands.is_empty() {
+            print(&format!("non-option ARGV-elements: {} \n", operands.join(" ")));
+            return Err(usage());
+        }
+        Ok(Self { command: request.finish(&output).ok_or_else(usage)?, output })
+    }
+}
+
+/// Collects the options of a [`Command::Request`].
+#[derive(Default)]
+struct RequestBuilder {
+    /// The last command on the command line.
+    action: Option<Action>,
+    modifiers: Modifiers,
+    xml_file: Option<String>,
+    xml_text: Option<String>,
+    xml_pipe: bool,
+    node_path: bool,
+    is_invalid: bool,
+}
+
+impl RequestBuilder {
+    fn apply(&mut self, option: &str, value: Option<String>) {
+        let modifiers = &mut self.modifiers;
+        match option {
+            "query" => self.action = Some(Action::Cib(Operation::Query)),
+            "bump" => self.action = Some(Action::Cib(Operation::Bump)),
+            "create" => self.action = Some(Action::Cib(Operation::Create)),
+            "modify" => self.action = Some(Action::Cib(Operation::Modify)),
+            "patch" => self.action = Some(Action::Cib(Operation::ApplyPatch)),
+            "replace" => self.action = Some(Action::Cib(Operation::Replace)),
+            "delete" => self.action = Some(Action::Cib(Operation::Delete)),
+            "upgrade" => self.select_dangerous(Operation::Upgrade),
+            "erase" => self.select_dangerous(Operation::Erase),
+            "delete-all" => {
+                modifiers.call_options |= CallOptions::MULTIPLE;
+                self.select_dangerous(Operation::Delete);
             }
-            "version" => immediate = Some(Asked::Version { extended: false }),
-            "-spacer-" => immediate = Some(Asked::Version { extended: true }),
-            "empty" => {
-                let schema = getopt.peek_text().filter(|next| !next.starts_with("--output-"));
-                immediate = Some(Asked::Empty(schema));
+            "md5-sum" => self.action = Some(Action::Digest(DigestKind::OnDisk)),
+            "md5-sum-versioned" => self.action = Some(Action::Digest(DigestKind::Versioned)),
+            "allow-create" => modifiers.call_options |= CallOptions::CAN_CREATE,
+            "no-children" => modifiers.call_options |= CallOptions::NO_CHILDREN,
+            "verbose" => modifiers.call_options |= CallOptions::VERBOSE,
+            "local" => modifiers.call_options |= CallOptions::SCOPE_LOCAL,
+            "sync-call" => modifiers.call_options |= CallOptions::SYNC_CALL,
+            "no-bcast" => {
+                modifiers.call_options |= CallOptions::INHIBIT_BROADCAST | CallOptions::SCOPE_LOCAL;
+                modifiers.is_dangerous = true;
             }
-            name => request.option(name, found.text()),
+            "force" => {
+                modifiers.call_options |= CallOptions::QUORUM_OVERRIDE;
+                modifiers.force = true;
+            }
+            "xpath" => {
+                modifiers.call_options |= CallOptions::XPATH;
+                modifiers.section = value;
+            }
+            "scope" => modifiers.section = value,
+            "timeout" => modifiers.timeout_s = value.as_deref().and_then(parse_timeout_s),
+            "user" => modifiers.user = value,
+            "node" | "host" => modifiers.host = value,
+            "xml-file" => self.xml_file = value,
+            "xml-text" => self.xml_text = value,
+            "xml-pipe" => self.xml_pipe = true,
+            "node-path" => self.node_path = true,
+            "show-access" => {
+                modifiers.call_options |= CallOptions::SYNC_CALL;
+                modifiers.show_access = AccessStyle::parse(value.as_deref());
+                if modifiers.show_access.is_none() {
+                    let value = value.unwrap_or_default();
+                    print_error(&format!("Unrecognized value for --show-access: \"{value}\"\n"));
+                    self.is_invalid = true;
+                }
+            }
+            _ => {}
         }
     }
-    if let Some(asked) = immediate {
-        return Ok(asked);
+
+    fn select_dangerous(&mut self, operation: Operation) {
+        self.action = Some(Action::Cib(operation));
+        self.modifiers.is_dangerous = true;
     }
-    let operands = getopt.text_operands();
-    if !operands.is_empty() {
-        print(&format!("non-option ARGV-elements: {} \n", operands.join(" ")));
-        return Err(usage());
+
+    /// Returns `None` if an option was invalid or the command is missing.
+    fn finish(self, output: &OutputOptions) -> Option<Command> {
+        let default = || follows_3_0_2(output).then_some(Action::Cib(Operation::Query));
+        let action = self.action.or_else(default).filter(|_| !self.is_invalid)?;
+        let mut modifiers = self.modifiers;
+        // Pacemaker 3.0.2 ignores --node-path without --xpath.
+        if self.node_path && (modifiers.has_xpath() || !follows_3_0_2(output)) {
+            modifiers.call_options |= CallOptions::XPATH_ADDRESS;
+        }
+        if action == Action::Cib(Operation::Modify) {
+            modifiers.call_options |= CallOptions::SCORE_UPDATE;
+        }
+        modifiers.input = (self.xml_file.map(Origin::File))
+            .or(self.xml_text.map(Origin::Text))
+            .or(self.xml_pipe.then_some(Origin::Standard));
+        Some(Command::Request(action, Box::new(modifiers)))
     }
-    if request.operation.is_empty() && output.follows_3_0_2() {
-        request.operation = "cib_query";
-    }
-    if request.operation.is_empty() || request.mistaken {
-        return Err(usage());
-    }
-    if request.wants_paths && (request.options.has(CallOptions::XPATH) || !output.follows_3_0_2()) {
-        request.options = request.options.with(CallOptions::XPATH_ADDRESS);
-    }
-    request.finish();
-    Ok(Asked::Request(Box::new(request)))
 }
 
 /// Rewrites the spellings that later releases accept, whose parser is GLib's instead of getopt.
-fn as_for_getopt(args: &[String]) -> Vec<String> {
+fn rewrite_for_getopt(args: &[String]) -> Vec<String> {
     let mut rewritten = Vec::new();
     let mut args = args.iter().peekable();
     while let Some(arg) = args.next() {
@@ -264,7 +357,7 @@ fn as_for_getopt(args: &[String]) -> Vec<String> {
         {
             rewritten.push("--help".to_owned());
         } else if matches!(arg.as_str(), "-S" | "--show-access")
-            && let Some(style) = args.next_if(|next| How::named(Some(next)).is_some())
+            && let Some(style) = args.next_if(|next| AccessStyle::parse(Some(next)).is_some())
         {
             rewritten.push(format!("--show-access={style}"));
         } else {
@@ -274,78 +367,11 @@ fn as_for_getopt(args: &[String]) -> Vec<String> {
     rewritten
 }
 
-impl Request {
-    fn option(&mut self, name: &'static str, value: Option<String>) {
-        let bit = match name {
-            "allow-create" => CallOptions::CAN_CREATE,
-            "no-children" => CallOptions::NO_CHILDREN,
-            "verbose" => CallOptions::VERBOSE,
-            "local" => CallOptions::SCOPE_LOCAL,
-            "sync-call" | "show-access" => CallOptions::SYNC_CALL,
-            "delete-all" => CallOptions::MULTIPLE,
-            "force" => CallOptions::QUORUM_OVERRIDE,
-            "xpath" => CallOptions::XPATH,
-            "no-bcast" => CallOptions::INHIBIT_BROADCAST.with(CallOptions::SCOPE_LOCAL),
-            _ => CallOptions::NONE,
-        };
-        self.options = self.options.with(bit);
-        self.dangerous |= ["upgrade", "erase", "delete-all", "no-bcast"].contains(&name);
-        if let Some(operation) = operation(name) {
-            self.operation = operation;
-        }
-        let given = value.clone().unwrap_or_default();
-        match name {
-            "timeout" => self.timeout_s = seconds(&given),
-            "xpath" | "scope" => self.section = value,
-            "user" => self.user = value,
-            "node" | "host" => self.host = value,
-            "xml-file" => self.inputs[0] = Some(Origin::File(given)),
-            "xml-text" => self.inputs[1] = Some(Origin::Text(given)),
-            "xml-pipe" => self.inputs[2] = Some(Origin::Standard),
-            "node-path" => self.wants_paths = true,
-            "force" => self.force = true,
-            "show-access" => match How::named(value.as_deref()) {
-                Some(how) => self.access = Some(how),
-                None => {
-                    let what = "Unrecognized value for --show-access:";
-                    print_error(&format!("{what} \"{given}\"\n"));
-                    self.mistaken = true;
-                }
-            },
-            _ => {}
-        }
-    }
-
-    fn finish(&mut self) {
-        self.input = self.inputs.iter_mut().find_map(Option::take);
-        if self.operation == "cib_modify" {
-            self.options = self.options.with(CallOptions::SCORE_UPDATE);
-        }
-    }
-}
-
-fn operation(name: &str) -> Option<&'static str> {
-    Some(match name {
-        "upgrade" => "cib_upgrade",
-        "query" => "cib_query",
-        "erase" => "cib_erase",
-        "bump" => "cib_bump",
-        "create" => "cib_create",
-        "modify" => "cib_modify",
-        "patch" => "cib_apply_diff",
-        "replace" => "cib_replace",
-        "delete" | "delete-all" => "cib_delete",
-        "md5-sum" => "md5-sum",
-        "md5-sum-versioned" => "md5-sum-versioned",
-        _ => return None,
-    })
-}
-
-/// The number that a text begins with; 30 when that is none, or less than 1.
-fn seconds(text: &str) -> u32 {
+/// Parses the leading digits. Returns `None` unless they are a positive number.
+fn parse_timeout_s(text: &str) -> Option<u32> {
     let text = text.trim_start();
     let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-    text[..digits].parse().ok().filter(|seconds| *seconds > 0).unwrap_or(30)
+    text[..digits].parse().ok().filter(|seconds| *seconds > 0)
 }
 
 fn usage() -> ExitCode {

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 use pcmk_types::codes::ExitCode;
 
-use super::{Done, Failed};
+use super::error::SecretError;
 use crate::output::Output;
 
 /// Where messages go, and in which style.
@@ -35,28 +35,27 @@ impl Console {
     }
 
     /// Runs a program. If it fails, returns its status as a shell would.
-    pub(super) fn status(&self, mut command: Command) -> Done {
+    pub(super) fn run(&self, mut command: Command) -> Result<(), SecretError> {
         if !self.is_script {
             command.stdout(Stdio::null());
         }
         match command.status() {
             Ok(status) if status.success() => Ok(()),
-            Ok(status) => Err(Failed::Status(status.code().unwrap_or(128))),
-            Err(_) => Err(Failed::Status(127)),
+            Ok(status) => Err(SecretError::Step(status.code().unwrap_or(128))),
+            Err(_) => Err(SecretError::Step(127)),
         }
     }
 
-    /// Prints the result of a command, and returns the exit status.
-    pub(super) fn finish(self, command: &str, result: Done) -> ExitCode {
+    /// Prints the result of the command with this name, and returns the exit status.
+    pub(super) fn finish(self, command: &str, result: Result<(), SecretError>) -> ExitCode {
         let code = match result {
             Ok(()) => ExitCode::OK,
-            Err(Failed::Told(end)) => {
-                self.problem("ERROR", &end.why);
-                end.code
-            }
-            Err(Failed::Status(status)) => {
-                self.problem("ERROR", &format!("{command}(): failed with rc: {status}"));
-                ExitCode::ERROR
+            Err(error) => {
+                match error {
+                    SecretError::Step(_) => self.problem("ERROR", &format!("{command}(): {error}")),
+                    _ => self.problem("ERROR", &error.to_string()),
+                }
+                error.exit_code(self.is_script)
             }
         };
         self.output.into_inner().finish(code)

@@ -1,9 +1,9 @@
-//! The command line.
+//! The command line of `cibsecret`.
 
 use cli_help::Opt;
 
-use crate::arguments::{Parsed, parse};
-use crate::common::{OUTPUT_AS, OUTPUT_TO, VERBOSE_IGNORED};
+use crate::arguments::parse;
+use crate::tool::{OUTPUT_AS, OUTPUT_TO, OutputOptions, VERBOSE_IGNORED};
 
 const OPTIONS: &[Opt] = &[
     Opt::new("no-cib", 'C', "Do not read or change the resource in the CIB"),
@@ -36,41 +36,104 @@ Changes are copied to the other nodes that answer a ping. If a node was down,
 run 'cibsecret sync' on an up-to-date node before you start the cluster on it.
 ";
 
-/// A parsed command line.
-pub(super) struct CommandLine<'a> {
-    pub(super) options: Parsed,
-    /// The command and its operands. Empty if there is no known command.
-    pub(super) words: &'a [String],
-    /// Whether there is a command, with the right operands and only valid options.
-    pub(super) is_valid: bool,
-    /// All arguments, with the secret masked.
-    pub(super) shown: Vec<String>,
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Command {
+    Set,
+    Get,
+    Check,
+    Stash,
+    Unstash,
+    Delete,
+    Sync,
 }
 
-/// Options go before the command or after its operands. The operands are taken by position,
-/// because a secret may begin with a dash.
-pub(super) fn read(args: &[String]) -> CommandLine<'_> {
-    let only_options =
-        |args: &[String]| parse(args, &[OPTIONS]).ok().filter(|it| it.rest.is_empty());
-    let command = args.iter().enumerate().find_map(|(start, word)| {
-        let (fewest, most) = match word.as_str() {
-            "set" => (3, 4),
-            "get" | "check" | "stash" | "unstash" | "delete" => (3, 3),
-            "sync" => (1, 1),
-            _ => return None,
-        };
-        only_options(&args[..start]).map(|_| (start, args.len().min(start + most), fewest))
-    });
-    let (start, end, fewest) = command.unwrap_or((0, 0, 1));
-    let words = &args[start..end];
-    let options = parse(&[&args[..start], &args[end..]].concat(), &[OPTIONS]);
-    let is_valid = words.len() >= fewest && options.as_ref().is_ok_and(|it| it.rest.is_empty());
-    // In an invalid line, the secret could be anywhere.
-    let mut shown = if is_valid { args.to_vec() } else { Vec::new() };
-    if is_valid && words.len() == 4 {
-        shown[end - 1] = "****".to_owned();
+impl Command {
+    const ALL: [Self; 7] =
+        [Self::Set, Self::Get, Self::Check, Self::Stash, Self::Unstash, Self::Delete, Self::Sync];
+
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Set => "set",
+            Self::Get => "get",
+            Self::Check => "check",
+            Self::Stash => "stash",
+            Self::Unstash => "unstash",
+            Self::Delete => "delete",
+            Self::Sync => "sync",
+        }
     }
-    CommandLine { options: options.unwrap_or_default(), words, is_valid, shown }
+
+    /// The minimum and maximum number of operands.
+    fn operand_counts(self) -> (usize, usize) {
+        match self {
+            Self::Set => (2, 3),
+            Self::Get | Self::Check | Self::Stash | Self::Unstash | Self::Delete => (2, 2),
+            Self::Sync => (0, 0),
+        }
+    }
+}
+
+pub(super) struct CibsecretArgs<'a> {
+    pub(super) command: Option<Command>,
+    /// Whether there is a command, with the right operands and only valid options.
+    pub(super) is_valid: bool,
+    /// Empty for `sync`, as is `parameter`.
+    pub(super) resource: &'a str,
+    pub(super) parameter: &'a str,
+    /// The secret, if `set` has it on the command line.
+    pub(super) value: Option<&'a str>,
+    pub(super) no_cib: bool,
+    pub(super) help: bool,
+    pub(super) version: bool,
+    pub(super) output: OutputOptions,
+    /// The arguments that XML output repeats, with the secret masked.
+    pub(super) masked: Vec<String>,
+}
+
+impl<'a> CibsecretArgs<'a> {
+    /// Options go before the command or after its operands. The operands are taken by position,
+    /// because a secret may begin with a dash.
+    pub(super) fn parse(args: &'a [String]) -> Self {
+        let only_options = |args| parse(args, &[OPTIONS]).is_ok_and(|it| it.rest.is_empty());
+        let found = args.iter().enumerate().find_map(|(index, word)| {
+            let command = Command::ALL.into_iter().find(|command| command.name() == word)?;
+            only_options(&args[..index]).then_some((command, index))
+        });
+        let (before, operands, after) = match found {
+            Some((command, index)) => {
+                let end = args.len().min(index + 1 + command.operand_counts().1);
+                (&args[..index], &args[index + 1..end], &args[end..])
+            }
+            None => (args, &[][..], &[][..]),
+        };
+        let command = found.map(|(command, _)| command);
+        let options = parse(&[before, after].concat(), &[OPTIONS]);
+        let is_valid = command.is_some_and(|command| operands.len() >= command.operand_counts().0)
+            && options.as_ref().is_ok_and(|it| it.rest.is_empty());
+        let operand = |index: usize| operands.get(index).map(String::as_str);
+        let value = operand(2);
+        // In an invalid command line, the secret could be anywhere.
+        let mut masked = if is_valid { args.to_vec() } else { Vec::new() };
+        if is_valid && value.is_some() {
+            masked[before.len() + operands.len()] = "****".to_owned();
+        }
+        let options = options.unwrap_or_default();
+        Self {
+            command,
+            is_valid,
+            resource: operand(0).unwrap_or_default(),
+            parameter: operand(1).unwrap_or_default(),
+            value,
+            no_cib: options.has("no-cib"),
+            help: options.has("help") || options.has("help-all"),
+            version: options.has("version"),
+            output: OutputOptions {
+                format: options.value("output-as").map(str::to_owned),
+                destination: options.value("output-to").map(str::to_owned),
+            },
+            masked,
+        }
+    }
 }
 
 pub(super) fn help() -> String {

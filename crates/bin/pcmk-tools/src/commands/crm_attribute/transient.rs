@@ -2,10 +2,11 @@
 
 use pcmk_proto::attrd::Update;
 
-use super::{Action, Asked, End};
+use super::error::CrmAttributeError;
+use super::options::{Command, CrmAttributeArgs};
+use super::target::TargetNode;
 use crate::cib_source::Place;
-use crate::daemons::{self, AttrdError};
-use crate::nodes;
+use crate::daemons::attrd::{self, AttrdError, SyncPoint};
 use crate::output::Output;
 
 /// Sends the change to the attribute manager. Returns false if the caller must use the CIB instead.
@@ -13,35 +14,33 @@ use crate::output::Output;
 /// # Errors
 /// The attribute manager refused the change, or `wait` timed out.
 pub(super) fn send(
-    asked: &Asked,
-    node: Option<&(String, nodes::Node)>,
-    wait: Option<&str>,
+    args: &CrmAttributeArgs,
+    target: Option<&TargetNode>,
+    wait: Option<SyncPoint>,
     output: &mut Output,
-) -> Result<bool, End> {
-    let in_file = Place::of_environment() != Place::Live;
-    let value = match &asked.action {
-        Action::Query | Action::List(_) => return Ok(false),
-        Action::Delete => None,
-        Action::Update(value) => Some(value.as_str()),
+) -> Result<bool, CrmAttributeError> {
+    let is_live = Place::of_environment() == Place::Live;
+    let value = match &args.command {
+        Command::Query | Command::ListOptions(_) => return Ok(false),
+        Command::Delete => None,
+        Command::Update(value) => Some(value.as_str()),
     };
-    let name = asked.pattern.as_deref().or(asked.name.as_deref());
-    let (Some(name), Some((uname, node)), true, false) =
-        (name, node, asked.is_transient(), in_file)
-    else {
+    let name = args.pattern.as_deref().or(args.name.as_deref());
+    let Some((name, target)) = name.zip(target).filter(|_| is_live && args.is_transient()) else {
         return Ok(false);
     };
-    let attribute = Update {
-        node: Some(node.name.as_deref().unwrap_or(uname)),
-        is_remote: node.is_remote,
+    let update = Update {
+        node: Some(target.node.name.as_deref().unwrap_or(&target.name)),
+        is_remote: target.node.is_remote,
         name,
-        is_pattern: asked.pattern.is_some(),
+        is_pattern: args.pattern.is_some(),
         value,
-        set: if value.is_some() { asked.set.as_deref() } else { None },
-        set_type: asked.set_kind,
-        sync_point: wait,
+        set: if value.is_some() { args.set.as_deref() } else { None },
+        set_type: args.set_kind,
+        sync_point: wait.map(SyncPoint::wire_name),
         ..Update::default()
     };
-    match daemons::set_transient("crm_attribute", attribute) {
+    match attrd::update("crm_attribute", update) {
         Ok(()) => Ok(true),
         Err(error) => report(error, name, value, output).map(|()| false),
     }
@@ -50,18 +49,17 @@ pub(super) fn send(
 /// Like Pacemaker, the tool continues with the CIB if the attribute manager is unavailable. One
 /// that replied is running and would overwrite a direct change, so its error is final.
 fn report(
-    error: AttrdError,
+    cause: AttrdError,
     name: &str,
     value: Option<&str>,
     output: &mut Output,
-) -> Result<(), End> {
-    let code = error.code();
-    let (value, text, number) = (value.unwrap_or("(null)"), code.text(), code.0);
-    let why = format!("Could not update {name}={value}: {text} ({number})");
-    match error {
-        AttrdError::Reported(_) => Err((code.exit(), why)),
+) -> Result<(), CrmAttributeError> {
+    let (name, value) = (name.to_owned(), value.map(str::to_owned));
+    let error = CrmAttributeError::Attrd { name, value, code: cause.code() };
+    match cause {
+        AttrdError::Reported(_) => Err(error),
         AttrdError::Unavailable(_) => {
-            output.error(&format!("crm_attribute: {why}"));
+            output.error(&format!("crm_attribute: {error}"));
             Ok(())
         }
     }
@@ -76,7 +74,7 @@ mod tests {
 
     fn status(error: AttrdError) -> Result<(), ExitCode> {
         let mut output = Output::new(Format::None, Target::Standard, String::new());
-        report(error, "a", Some("1"), &mut output).map_err(|(code, _)| code)
+        report(error, "a", Some("1"), &mut output).map_err(|error| error.exit_code())
     }
 
     #[test]

@@ -1,11 +1,11 @@
-//! A patchset as `crm_shadow --diff` prints it.
+//! Formats a patchset as `crm_shadow --diff` prints it.
 
 use ha_xml::NodeRef;
 use ha_xml::patchset::{self, Describer};
 
 /// The versions and the changes. `prefix` starts the line that is printed when the version has not
 /// changed.
-pub(crate) fn described(patch: NodeRef<'_>, prefix: &str) -> String {
+pub(super) fn describe(patch: NodeRef<'_>, prefix: &str) -> String {
     let mut lines = match patchset::versions(patch) {
         Ok(versions) if versions.source != versions.target => Describer::header(patch),
         Ok(versions) if versions.target.0 != [0; 3] => {
@@ -43,7 +43,7 @@ mod tests {
             ++ /cib:  <d id=\"4\"/>\n\
             ++          <e/>\n\
             ++        </d>\n";
-        assert_eq!(described(patch.root(), ""), lines);
+        assert_eq!(describe(patch.root(), ""), lines);
     }
 
     use ha_xml::patchset::AttrOrder;

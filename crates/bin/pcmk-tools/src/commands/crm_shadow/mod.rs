@@ -1,456 +1,232 @@
-//! `crm_shadow`: copies of the configuration to try things on.
+//! `crm_shadow`: manages shadow CIBs, which are copies of the CIB on which changes can be tested
+//! before they are committed to the cluster.
 //!
 //! Options, messages and exit statuses are those of Pacemaker 2.1.9.
 
 mod diff;
+mod error;
+mod options;
 
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
-use std::process::Command;
+use std::process;
 
-use cli_help::{Getopt, Opt};
 use ha_xml::patchset::{self, AttrOrder};
-use ha_xml::{Document, Form};
-use pcmk_proto::cib::{Call, CallOptions};
-use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
+use ha_xml::{Document, Element, Form};
+use pcmk_proto::cib::{Call, Operation};
+use pcmk_types::codes::{ExitCode, LegacyCode};
 
-use crate::cib_source::{ACTIVE, CibSource, Place, shadow_path};
+use crate::cib_source::{CibSource, Place, SHADOW_VARIABLE, shadow_path};
 use crate::output::{Format, Output};
-use crate::print::{print, print_error};
-use crate::{common, input, schemas};
-use ha_xml::Element;
+use crate::{errno, input, schemas, tool};
+use error::{NameMismatch, ShadowError};
+use options::{Command, CrmShadowArgs};
 
-const GENERAL: &[Opt] = &[
-    Opt::new("help", '?', "Print this help"),
-    Opt::new("version", '$', "Print the version"),
-    Opt::new("verbose", 'V', "Accepted for compatibility; has no effect"),
-];
-
-const ACTIVE_COMMANDS: &[Opt] = &[
-    Opt::new("which", 'w', "Print the name of the active shadow CIB"),
-    Opt::new("display", 'p', "Print the contents of the active shadow CIB"),
-    Opt::new("edit", 'E', "Open the active shadow CIB in $EDITOR"),
-    Opt::new("diff", 'd', "Show how the active shadow CIB differs from the cluster's CIB"),
-    Opt::new("file", 'F', "Print the path of the active shadow CIB's file"),
-];
-
-const NAMED_COMMANDS: &[Opt] = &[
-    Opt::new(
-        "create",
-        'c',
-        "Copy the cluster's CIB to a new shadow CIB and start a shell that uses it",
-    )
-    .takes("NAME"),
-    Opt::new("create-empty", 'e', "Create an empty shadow CIB and start a shell that uses it")
-        .takes("NAME"),
-    Opt::new(
-        "commit",
-        'C',
-        "Replace the cluster's configuration with that of a shadow CIB (requires --force)",
-    )
-    .takes("NAME"),
-    Opt::new("delete", 'D', "Delete a shadow CIB (requires --force)").takes("NAME"),
-    Opt::new(
-        "reset",
-        'r',
-        "Overwrite a shadow CIB with the cluster's CIB and start a shell that uses it",
-    )
-    .takes("NAME"),
-    Opt::new("switch", 's', "Start a shell that uses an existing shadow CIB").takes("NAME"),
-];
-
-const MODIFIERS: &[Opt] = &[
-    Opt::new("force", 'f', "Confirm --commit or --delete, or allow overwriting a shadow CIB"),
-    Opt::new(
-        "batch",
-        'b',
-        "Print the command that activates the shadow CIB instead of starting a shell",
-    ),
-    Opt::new("all", 'a', "With --commit, replace the whole CIB, including the status section"),
-    Opt::new(
-        "validate-with",
-        'v',
-        "With --create-empty, the schema to use (default: the newest installed)",
-    )
-    .takes("SCHEMA"),
-];
-
-const OUTPUT: &[Opt] = &[
-    Opt::long_only("output-as", "Set the output format: text (default), xml or none")
-        .takes("FORMAT"),
-    Opt::long_only("output-to", "Write the output to this file (default: -, standard output)")
-        .takes("FILE"),
-];
-
-const GROUPS: [(&str, &[Opt]); 5] = [
-    ("General Options", GENERAL),
-    ("Commands for the Active Shadow CIB", ACTIVE_COMMANDS),
-    ("Commands for a Named Shadow CIB", NAMED_COMMANDS),
-    ("Command Modifiers", MODIFIERS),
-    ("Output Options", OUTPUT),
-];
-
+const TOOL: &str = "crm_shadow";
 const LEAVE_SHELL: &str = "Press Ctrl+D to exit the crm_shadow shell";
 
-/// What is to be done.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Action {
-    Which,
-    Display,
-    Edit,
-    Diff,
-    File,
-    Create,
-    CreateEmpty,
-    Commit,
-    Delete,
-    Reset,
-    Switch,
-}
-
-impl Action {
-    fn named(option: &str) -> Option<Self> {
-        Some(match option {
-            "which" => Self::Which,
-            "display" => Self::Display,
-            "edit" => Self::Edit,
-            "diff" => Self::Diff,
-            "file" => Self::File,
-            "create" => Self::Create,
-            "create-empty" => Self::CreateEmpty,
-            "commit" => Self::Commit,
-            "delete" => Self::Delete,
-            "reset" => Self::Reset,
-            "switch" => Self::Switch,
-            _ => return None,
-        })
-    }
-
-    /// It is about the copy that the environment names.
-    fn is_of_active(self) -> bool {
-        matches!(self, Self::Which | Self::Display | Self::Edit | Self::Diff | Self::File)
-    }
-}
-
-/// The command line.
-#[derive(Clone, Debug, Default)]
-struct Asked {
-    action: Option<Action>,
-    shadow: Option<String>,
-    validation: Option<String>,
-    format: Option<String>,
-    destination: Option<String>,
-    all: bool,
-    force: bool,
-    batch: bool,
-    options: CallOptions,
-}
-
-/// The exit status, and what is said with it.
-type Failure = (ExitCode, String);
-
-pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
-    let asked = match read(called, args) {
-        Ok(asked) => asked,
+pub(crate) fn run(argv0: &str, arguments: &[String]) -> ExitCode {
+    let args = match CrmShadowArgs::parse(argv0, arguments) {
+        Ok(args) => args,
         Err(code) => return code,
     };
-    let request = common::request(called, args);
-    match Output::open(asked.format.as_deref(), asked.destination.as_deref(), request) {
-        Ok(mut output) => {
-            let code = act(&asked, &mut output).unwrap_or_else(|(code, why)| {
-                output.error(&format!("crm_shadow: {why}"));
-                code
-            });
-            output.finish(code)
-        }
-        Err(why) => {
-            print_error(&format!("crm_shadow: {why}\n"));
-            ExitCode::ERROR
-        }
-    }
+    let mut output = match tool::open_output(TOOL, &args.output, tool::request(argv0, arguments)) {
+        Ok(output) => output,
+        Err(code) => return code,
+    };
+    let code = execute(&args, &mut output).unwrap_or_else(|error| {
+        output.error(&format!("{TOOL}: {error}"));
+        error.exit_code()
+    });
+    output.finish(code)
 }
 
-fn read(called: &str, args: &[String]) -> Result<Asked, ExitCode> {
-    if args.is_empty() {
-        return Err(usage());
-    }
-    // Later releases have --help-all, and a --help-GROUP for each group of options.
-    if args[0].starts_with("--help-") {
-        print(&help());
-        return Err(ExitCode::OK);
-    }
-    let mut getopt = Getopt::from_text(&GROUPS.map(|(_, options)| options), args);
-    let mut asked = Asked { options: CallOptions::SYNC_CALL, ..Asked::default() };
-    for found in &mut getopt {
-        let found = found.map_err(|error| {
-            print_error(&format!("{called}: {error}\n"));
-            usage()
-        })?;
-        match found.opt.long {
-            "help" if found.is_letter => return Err(usage()),
-            "help" => {
-                print(&help());
-                return Err(ExitCode::OK);
-            }
-            "version" => {
-                print(&common::version_text());
-                return Err(ExitCode::OK);
-            }
-            name => asked.option(name, found.text()),
-        }
-    }
-    let operands = getopt.text_operands();
-    if !operands.is_empty() {
-        print(&format!("non-option ARGV-elements: {} \n", operands.join(" ")));
-        return Err(usage());
-    }
-    Ok(asked)
-}
-
-impl Asked {
-    fn option(&mut self, name: &'static str, value: Option<String>) {
-        match name {
-            "all" => self.all = true,
-            "batch" => self.batch = true,
-            "validate-with" => self.validation = value,
-            "output-as" => self.format = value,
-            "output-to" => self.destination = value,
-            "verbose" => self.options = self.options.with(CallOptions::VERBOSE),
-            "force" => {
-                self.force = true;
-                self.options = self.options.with(CallOptions::QUORUM_OVERRIDE);
-            }
-            _ => {
-                self.action = Action::named(name);
-                let is_of_active = self.action.is_some_and(Action::is_of_active);
-                self.shadow = if is_of_active { std::env::var(ACTIVE).ok() } else { value };
-            }
-        }
-    }
-}
-
-fn usage() -> ExitCode {
-    print_error(&help());
-    ExitCode::USAGE
-}
-
-fn help() -> String {
-    let options = GROUPS.map(|(title, options)| cli_help::section(title, options)).concat();
-    format!(
-        "crm_shadow - test configuration changes on a copy of the CIB\n\
-         Usage: crm_shadow COMMAND [OPTION...]\n{options}"
-    )
-}
-
-/// The last line of a refusal that `--force` overrides.
-fn force_hint(endangered: &str) -> String {
-    format!(
-        "To prevent accidental destruction of the {endangered}, the --force flag is required in \
-         order to proceed."
-    )
-}
-
-fn act(asked: &Asked, output: &mut Output) -> Result<ExitCode, Failure> {
-    let no_command = || format!("Must specify a query or command option\n\n{}", help());
-    let action = asked.action.ok_or_else(|| (ExitCode::USAGE, no_command()))?;
-    let no_instance = || (ExitCode::NOSUCH, "No active shadow configuration defined".to_owned());
-    let name = asked.shadow.as_deref().ok_or_else(no_instance)?;
-    let mut shadow = Shadow { asked, action, name, file: shadow_path(name), output };
+fn execute(args: &CrmShadowArgs, output: &mut Output) -> Result<ExitCode, ShadowError> {
+    let command = args.command.ok_or(ShadowError::NoCommand)?;
+    let name = args.shadow.as_deref().ok_or(ShadowError::NoActiveShadow)?;
+    let mut shadow = Shadow { args, command, name, file: shadow_path(name), output };
     shadow.check_force()?;
-    match action {
-        Action::Which => shadow.show(&format!("{name}\n"), shadow.element()),
-        Action::File => {
+    match command {
+        Command::Which => shadow.print(&format!("{name}\n"), shadow.element()),
+        Command::File => {
             let file = shadow.file.display().to_string();
-            shadow.show(&format!("{file}\n"), shadow.element().with("file", file));
+            shadow.print(&format!("{file}\n"), shadow.element().with("file", file));
         }
-        Action::Display => {
-            let text = shadow.document()?.to_text(Form::FORMATTED);
-            shadow.show(&text, shadow.element().child(Element::new("content").cdata(&text)));
+        Command::Display => {
+            let text = shadow.read()?.to_text(Form::FORMATTED);
+            shadow.print(&text, shadow.element().child(Element::new("content").cdata(&text)));
         }
-        Action::Diff => return shadow.diff(),
-        Action::Edit => return shadow.edit(),
-        Action::Create | Action::Reset => shadow.copy()?,
-        Action::CreateEmpty => shadow.create_empty()?,
-        Action::Commit => shadow.commit()?,
-        Action::Delete => shadow.delete()?,
-        Action::Switch => {
+        Command::Diff => return shadow.diff(),
+        Command::Edit => return shadow.edit(),
+        Command::Create | Command::Reset => shadow.copy_from_cluster()?,
+        Command::CreateEmpty => shadow.create_empty()?,
+        Command::Commit => shadow.commit()?,
+        Command::Delete => shadow.delete()?,
+        Command::Switch => {
             shadow.check_file()?;
-            shadow.set_up()?;
+            shadow.activate()?;
         }
     }
     Ok(ExitCode::OK)
 }
 
-fn cluster() -> Result<CibSource, Failure> {
-    CibSource::at(&Place::without_shadow(), "crm_shadow")
-        .map_err(|code| refused("Could not connect to CIB", code))
+/// Opens the CIB that the other tools would use without a shadow: the cluster's, or `CIB_file`.
+fn open_cluster_cib() -> Result<CibSource, ShadowError> {
+    CibSource::at(&Place::without_shadow(), TOOL).map_err(ShadowError::Connect)
 }
 
-/// The copy that a command is about.
+/// A command in progress on one shadow CIB.
 struct Shadow<'a> {
-    asked: &'a Asked,
-    action: Action,
+    args: &'a CrmShadowArgs,
+    command: Command,
     name: &'a str,
     file: PathBuf,
     output: &'a mut Output,
 }
 
 impl Shadow<'_> {
-    fn check_force(&self) -> Result<(), Failure> {
-        let Self { asked, action, name, .. } = *self;
-        let other = std::env::var(ACTIVE).ok().filter(|active| active != name);
-        let mismatch = other.map(|active| {
-            format!(
-                "supplied shadow instance ({name}) is not the same as the active one ({active})."
-            )
-        });
-        let also = mismatch.as_ref().map(|it| format!("\nAdditionally, the {it}"));
-        let also = also.unwrap_or_default();
-        let (reason, endangered) = match (action, mismatch) {
-            _ if asked.force => return Ok(()),
-            (Action::Commit, _) => (
-                format!("The commit command overwrites the active cluster configuration.{also}"),
-                "cluster",
-            ),
-            (Action::Delete, _) => (
-                format!("The delete command removes the specified shadow file.{also}"),
-                "shadow file",
-            ),
-            (Action::Reset, Some(mismatch)) => (format!("The {mismatch}"), "shadow file"),
-            _ => return Ok(()),
-        };
-        Err((ExitCode::USAGE, format!("{reason}\n{}", force_hint(endangered))))
-    }
-
-    /// A new copy must not exist and any other must. With `--force`, a command that
-    /// writes the whole file accepts both.
-    fn check_file(&self) -> Result<(), Failure> {
-        let is_new = matches!(self.action, Action::Create | Action::CreateEmpty);
-        match std::fs::metadata(&self.file) {
-            _ if self.asked.force && (is_new || self.action == Action::Reset) => Ok(()),
-            Ok(_) if is_new => {
-                let (name, hint) = (self.name, force_hint("shadow file"));
-                let what = format!("A shadow instance '{name}' already exists.\n{hint}");
-                Err((ExitCode::CANTCREAT, what))
-            }
-            Err(why) if !is_new => Err((ExitCode::NOSUCH, self.cannot("access", &why).1)),
+    /// Refuses a destructive command without `--force`.
+    fn check_force(&self) -> Result<(), ShadowError> {
+        let other = std::env::var(SHADOW_VARIABLE).ok().filter(|active| active != self.name);
+        let mismatch = other.map(|active| NameMismatch { name: self.name.to_owned(), active });
+        match (self.command, mismatch) {
+            _ if self.args.force => Ok(()),
+            (Command::Commit, mismatch) => Err(ShadowError::CommitNeedsForce(mismatch)),
+            (Command::Delete, mismatch) => Err(ShadowError::DeleteNeedsForce(mismatch)),
+            (Command::Reset, Some(mismatch)) => Err(ShadowError::ResetNeedsForce { mismatch }),
             _ => Ok(()),
         }
     }
 
-    fn delete(&mut self) -> Result<(), Failure> {
+    /// The file must not exist for a command that creates it, and must exist for any other. With
+    /// `--force`, a command that writes the whole file accepts both.
+    fn check_file(&self) -> Result<(), ShadowError> {
+        let is_new = matches!(self.command, Command::Create | Command::CreateEmpty);
+        let name = self.name.to_owned();
+        match std::fs::metadata(&self.file) {
+            _ if self.args.force && (is_new || self.command == Command::Reset) => Ok(()),
+            Ok(_) if is_new => Err(ShadowError::AlreadyExists { name }),
+            Err(error) if !is_new => {
+                Err(ShadowError::Access { name, code: errno::from_io(&error) })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn delete(&mut self) -> Result<(), ShadowError> {
         match std::fs::remove_file(&self.file) {
-            Err(why) if why.kind() != std::io::ErrorKind::NotFound => {
-                Err(self.cannot("remove", &why))
+            Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+                Err(ShadowError::Remove {
+                    name: self.name.to_owned(),
+                    code: errno::from_io(&error),
+                })
             }
             Ok(()) | Err(_) => {
-                self.tear_down();
+                self.print_how_to_deactivate();
                 Ok(())
             }
         }
     }
 
-    fn create_empty(&mut self) -> Result<(), Failure> {
+    fn create_empty(&mut self) -> Result<(), ShadowError> {
         self.check_file()?;
-        let empty = schemas::empty_cib(0, self.asked.validation.as_deref());
-        let empty = empty.map_err(|why| (ExitCode::SOFTWARE, why.to_string()))?;
+        let empty = schemas::empty_cib(0, self.args.schema.as_deref());
+        let empty = empty.map_err(ShadowError::InvalidSchemaName)?;
         let schema = empty.root().attr("validate-with").unwrap_or_default();
         self.output.line(&format!("Created new {schema} configuration"));
-        self.write(&empty)
+        self.write_and_activate(&empty)
     }
 
-    fn copy(&mut self) -> Result<(), Failure> {
+    fn copy_from_cluster(&mut self) -> Result<(), ShadowError> {
         self.check_file()?;
-        self.write(&self.query()?)
+        self.write_and_activate(&self.query_cluster()?)
     }
 
-    fn write(&mut self, cib: &Document) -> Result<(), Failure> {
-        let verb = if self.action == Action::Reset { "reset the" } else { "create the" };
-        let written = std::fs::write(&self.file, cib.to_text(Form::FORMATTED));
-        written.map_err(|why| self.cannot(verb, &why))?;
-        self.set_up()
+    fn write_and_activate(&mut self, cib: &Document) -> Result<(), ShadowError> {
+        std::fs::write(&self.file, cib.to_text(Form::FORMATTED)).map_err(|error| {
+            let (name, code) = (self.name.to_owned(), errno::from_io(&error));
+            match self.command {
+                Command::Reset => ShadowError::Reset { name, code },
+                _ => ShadowError::Create { name, code },
+            }
+        })?;
+        self.activate()
     }
 
-    fn query(&self) -> Result<Document, Failure> {
-        let reply = cluster()?.call(Call { options: self.asked.options, ..Call::new("cib_query") });
+    fn query_cluster(&self) -> Result<Document, ShadowError> {
+        let reply =
+            open_cluster_cib()?.call(Call::new(Operation::Query).with(self.args.call_options));
         match (reply.code, reply.into_output()) {
             (LegacyCode(0), Some(output)) => Ok(output),
-            (code, _) => Err(refused("Could not query the non-shadow CIB", code)),
+            (code, _) => Err(ShadowError::Query(code)),
         }
     }
 
-    fn document(&self) -> Result<Document, Failure> {
+    fn read(&self) -> Result<Document, ShadowError> {
         self.check_file()?;
-        input::file(&self.file).map_err(|why| {
-            let file = self.file.display();
-            let what = format!("Could not parse XML from input file '{file}'\n{why}");
-            (ReturnCode::NO_INPUT.exit(), what)
-        })
+        input::file(&self.file)
+            .map_err(|source| ShadowError::Parse { file: self.file.clone(), source })
     }
 
-    /// Its status is that of diff(1).
-    fn diff(&mut self) -> Result<ExitCode, Failure> {
-        let new = self.document()?;
-        let old = self.query()?;
+    /// As with diff(1), the exit status is 1 if the shadow CIB differs from the cluster's.
+    fn diff(&mut self) -> Result<ExitCode, ShadowError> {
+        let new = self.read()?;
+        let old = self.query_cluster()?;
         let Some(patch) = patchset::diff(&old, &new, AttrOrder::Significant) else {
-            self.show("", self.element());
+            self.print("", self.element());
             return Ok(ExitCode::OK);
         };
         let element = Element::new("xml-patchset").cdata(&patch.to_text(Form::FORMATTED));
-        self.show(&diff::described(patch.root(), "  "), self.element().child(element));
+        self.print(&diff::describe(patch.root(), "  "), self.element().child(element));
         Ok(ExitCode::ERROR)
     }
 
-    fn commit(&self) -> Result<(), Failure> {
-        let copy = self.document()?;
-        let mut cib = cluster()?;
-        let mut call = Call { options: self.asked.options, ..Call::new("cib_replace") };
-        if self.asked.all {
-            call.data = Some(copy.root());
+    fn commit(&self) -> Result<(), ShadowError> {
+        let shadow = self.read()?;
+        let mut cib = open_cluster_cib()?;
+        let mut call = Call::new(Operation::Replace).with(self.args.call_options);
+        if self.args.all {
+            call.data = Some(shadow.root());
         } else {
             call.section = Some("configuration");
-            call.data = copy.root().child("configuration");
+            call.data = shadow.root().child("configuration");
         }
-        let done = match cib.call(call).code {
+        let result = match cib.call(call).code {
             LegacyCode(0) => cib.finish(),
             code => Err(code),
         };
-        let what = format!("Could not commit shadow instance '{}' to the CIB", self.name);
-        done.map_err(|code| refused(&what, code))
+        result.map_err(|code| ShadowError::Commit { name: self.name.to_owned(), code })
     }
 
-    fn edit(&self) -> Result<ExitCode, Failure> {
+    /// Replaces this process with the editor, so it returns only on failure.
+    fn edit(&self) -> Result<ExitCode, ShadowError> {
         self.check_file()?;
-        let Ok(editor) = std::env::var("EDITOR") else {
-            return Err((ExitCode::NOT_CONFIGURED, "No value for EDITOR defined".into()));
-        };
-        let why = Command::new(&editor).arg0("--").arg(&self.file).exec();
-        let (file, why) = (self.file.display(), of_system(&why).text());
-        Err((ExitCode::OSFILE, format!("Could not invoke EDITOR ({editor} {file}): {why}")))
+        let editor = std::env::var("EDITOR").map_err(|_| ShadowError::NoEditor)?;
+        let error = process::Command::new(&editor).arg0("--").arg(&self.file).exec();
+        Err(ShadowError::Editor { editor, file: self.file.clone(), code: errno::from_io(&error) })
     }
 
-    /// Becomes a shell that uses the copy, or says how another one will.
-    fn set_up(&mut self) -> Result<(), Failure> {
+    /// Replaces this process with a shell that uses the shadow CIB. With `--batch`, without `SHELL`
+    /// or with output other than text, it prints how to activate the shadow CIB instead.
+    fn activate(&mut self) -> Result<(), ShadowError> {
         if self.is_active() && self.is_in_own_shell() {
             return Ok(());
         }
         let name = self.name;
-        let is_for_people = !self.asked.batch && self.output.format() == Format::Text;
-        if let Some(shell) = std::env::var("SHELL").ok().filter(|_| is_for_people) {
+        let is_interactive = !self.args.batch && self.output.format() == Format::Text;
+        if let Some(shell) = std::env::var("SHELL").ok().filter(|_| is_interactive) {
             self.output.line("Setting up shadow instance");
             self.instruct(LEAVE_SHELL);
-            let mut command = Command::new(&shell);
+            let mut program = process::Command::new(&shell);
+            // The user's startup files would replace the prompt.
             if shell.contains("bash") {
-                command.args(["--norc", "--noprofile"]);
+                program.args(["--norc", "--noprofile"]);
             }
-            let code = of_system(&command.env("PS1", self.prompt()).env(ACTIVE, name).exec());
-            return Err((
-                code.exit(),
-                format!("Failed to launch shell '{shell}': {}", code.text()),
-            ));
+            let error = program.env("PS1", self.prompt()).env(SHADOW_VARIABLE, name).exec();
+            return Err(ShadowError::Shell { shell, code: errno::from_io(&error) });
         }
-        let purpose = match self.action {
-            Action::Switch => "To switch to the named shadow instance",
+        let purpose = match self.command {
+            Command::Switch => "To switch to the named shadow instance",
             _ => "A new shadow instance was created. To begin using it",
         };
         self.instruct(&format!(
@@ -459,7 +235,7 @@ impl Shadow<'_> {
         Ok(())
     }
 
-    fn tear_down(&mut self) {
+    fn print_how_to_deactivate(&mut self) {
         match (self.is_active(), self.is_in_own_shell()) {
             (false, _) => {}
             (true, true) => self.instruct(LEAVE_SHELL),
@@ -471,9 +247,10 @@ impl Shadow<'_> {
     }
 
     fn is_active(&self) -> bool {
-        std::env::var(ACTIVE).is_ok_and(|active| active == self.name)
+        std::env::var(SHADOW_VARIABLE).is_ok_and(|active| active == self.name)
     }
 
+    /// Whether the tool runs in a shell that [`Shadow::activate`] started, as its prompt shows.
     fn is_in_own_shell(&self) -> bool {
         std::env::var("PS1").is_ok_and(|prompt| prompt == self.prompt())
     }
@@ -487,24 +264,11 @@ impl Shadow<'_> {
     }
 
     fn instruct(&mut self, text: &str) {
-        self.show(&format!("{text}\n"), Element::new("instruction").text(text));
+        self.print(&format!("{text}\n"), Element::new("instruction").text(text));
     }
 
-    fn show(&mut self, text: &str, element: Element) {
+    fn print(&mut self, text: &str, element: Element) {
         self.output.text(text);
         self.output.element(element);
     }
-
-    fn cannot(&self, verb: &str, why: &std::io::Error) -> Failure {
-        let code = of_system(why);
-        (code.exit(), format!("Could not {verb} shadow instance '{}': {}", self.name, code.text()))
-    }
-}
-
-fn refused(what: &str, code: LegacyCode) -> Failure {
-    (code.modern().exit(), format!("{what}: {}", code.text()))
-}
-
-fn of_system(why: &std::io::Error) -> ReturnCode {
-    ReturnCode(why.raw_os_error().unwrap_or_default())
 }

@@ -1,38 +1,37 @@
-//! The tickets that a CIB knows.
+//! Reads the tickets from a CIB, and formats them.
 
-use ha_xml::{Document, NodeRef};
+use ha_xml::{Document, Element, NodeRef};
 use pcmk_types::boolean::is_true;
 use pcmk_types::number::integer;
+use status::tables::Table;
 
-use crate::tables::Table;
+use super::error::TicketError;
 use crate::times::like_ctime;
-use ha_xml::Element;
 
-/// What is known of a ticket.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Ticket {
     pub(super) granted: bool,
     standby: bool,
-    /// Seconds since 1970.
+    /// In seconds since the Unix epoch.
     last_granted: Option<i64>,
-    /// All attributes but the id.
-    pub(super) state: Table<String>,
+    /// All attributes of its `ticket_state` except the ID.
+    pub(super) attributes: Table<String>,
 }
 
-/// Tickets by name.
+/// Tickets by ID.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tickets(Table<Ticket>);
 
 impl Tickets {
-    /// Those that have a state, and those that constraints name.
-    pub(super) fn of(cib: &Document) -> Self {
+    /// The tickets that have a state or that a constraint names.
+    pub(super) fn from_cib(cib: &Document) -> Self {
         let root = cib.root();
         let mut tickets = Self::default();
         let sections = root.child("status").into_iter().flat_map(NodeRef::elements);
         let states = sections.filter(|node| node.is("tickets")).flat_map(NodeRef::elements);
         for state in states.filter(|node| node.is("ticket_state")) {
             if let Some(id) = state.xml_id().filter(|id| !id.is_empty()) {
-                tickets.0.get_or_insert_with(id, Ticket::default).learn(state);
+                tickets.0.get_or_insert_with(id, Ticket::default).merge_state(state);
             }
         }
         let constraints = root.child("configuration").and_then(|c| c.child("constraints"));
@@ -50,59 +49,72 @@ impl Tickets {
         self.0.get(name)
     }
 
-    /// All, as the reference lists them.
+    pub(super) fn require(&self, id: &str) -> Result<&Ticket, TicketError> {
+        self.get(id).ok_or_else(|| TicketError::NoSuchTicket(id.to_owned()))
+    }
+
+    /// Iterates in the order in which Pacemaker lists tickets.
     pub(super) fn iter(&self) -> impl Iterator<Item = (&str, &Ticket)> {
         self.0.iter()
     }
 }
 
 impl Ticket {
-    fn learn(&mut self, state: NodeRef<'_>) {
+    /// If a ticket has several states, the attributes of later ones take precedence.
+    fn merge_state(&mut self, state: NodeRef<'_>) {
         for attr in state.attrs().filter(|attr| attr.name != "id") {
-            self.state.insert(attr.name, attr.value.to_owned());
+            self.attributes.insert(attr.name, attr.value.to_owned());
         }
-        let is_set = |name: &str| self.state.get(name).is_some_and(|value| is_true(value.as_str()));
+        let is_set = |name| self.attributes.get(name).is_some_and(|value| is_true(value.as_str()));
         (self.granted, self.standby) = (is_set("granted"), is_set("standby"));
-        if let Some(value) = self.state.get("last-granted") {
-            self.last_granted = Some(number(value));
+        if let Some(value) = self.attributes.get("last-granted") {
+            self.last_granted = Some(number_or_zero(value));
         }
     }
-}
 
-/// A line about a ticket.
-pub(super) fn line(name: &str, ticket: &Ticket, details: bool) -> String {
-    let granted = if ticket.granted { "granted" } else { "revoked" };
-    let standby = if ticket.standby { "[standby]" } else { "         " };
-    let mut line = format!("{name}\t{granted} {standby}");
-    if details && !ticket.state.is_empty() {
-        let part = |(name, value): (&str, &String)| match name {
-            "last-granted" | "expires" => format!("{name}='{}'", like_ctime(number(value))),
-            _ => format!("{name}={value}"),
-        };
-        let parts: Vec<String> = ticket.state.iter().map(part).collect();
-        line.push_str(&format!(" ({})", parts.join(", ")));
-    } else if let Some(time) = ticket.last_granted.filter(|time| *time > -1) {
-        line.push_str(&format!(" last-granted='{}'", like_ctime(time)));
+    /// The ticket's line in text output. With `details`, it has all attributes.
+    pub(super) fn to_line(&self, id: &str, details: bool) -> String {
+        let standby = if self.standby { "[standby]" } else { "         " };
+        let mut line = format!("{id}\t{} {standby}", self.status());
+        if details && !self.attributes.is_empty() {
+            let format_attribute = |(name, value): (&str, &String)| match name {
+                "last-granted" | "expires" => {
+                    format!("{name}='{}'", like_ctime(number_or_zero(value)))
+                }
+                _ => format!("{name}={value}"),
+            };
+            let attributes: Vec<String> = self.attributes.iter().map(format_attribute).collect();
+            line.push_str(&format!(" ({})", attributes.join(", ")));
+        } else if let Some(time) = self.last_granted_text() {
+            line.push_str(&format!(" last-granted='{time}'"));
+        }
+        line
     }
-    line.push('\n');
-    line
+
+    /// The ticket in XML output, which is the same with and without `--details`.
+    pub(super) fn to_element(&self, id: &str) -> Element {
+        let element = Element::new("ticket")
+            .with("id", id)
+            .with("status", self.status())
+            .flag("standby", self.standby)
+            .with_opt("last-granted", self.last_granted_text());
+        let reserved = ["status", "standby", "last-granted", "expires"];
+        let others = self.attributes.iter().filter(|(name, _)| !reserved.contains(name));
+        others.fold(element, |element, (name, value)| element.with(name.to_owned(), value))
+    }
+
+    fn status(&self) -> &'static str {
+        if self.granted { "granted" } else { "revoked" }
+    }
+
+    /// A negative time means that the ticket has never been granted.
+    fn last_granted_text(&self) -> Option<String> {
+        self.last_granted.filter(|time| *time > -1).map(like_ctime)
+    }
 }
 
-/// The same for programs: all that is known, whatever was asked.
-pub(super) fn element(name: &str, ticket: &Ticket) -> Element {
-    let granted_at = ticket.last_granted.filter(|time| *time > -1).map(like_ctime);
-    let element = Element::new("ticket")
-        .with("id", name)
-        .with("status", if ticket.granted { "granted" } else { "revoked" })
-        .flag("standby", ticket.standby)
-        .with_opt("last-granted", granted_at.as_deref());
-    let told = ["status", "standby", "last-granted", "expires"];
-    let more = ticket.state.iter().filter(|(name, _)| !told.contains(name));
-    more.fold(element, |element, (name, value)| element.with(name.to_owned(), value))
-}
-
-/// The number that a text is, 0 if it is none.
-fn number(text: &str) -> i64 {
+/// Parses the leading digits of an attribute's value.
+fn number_or_zero(text: &str) -> i64 {
     integer(text).unwrap_or(0)
 }
 
@@ -115,7 +127,7 @@ mod tests {
         for (text, expected) in
             [("12", 12), (" -3x", -3), ("", 0), ("x", 0), ("99999999999999999999", 0)]
         {
-            assert_eq!(number(text), expected, "{text}");
+            assert_eq!(number_or_zero(text), expected, "{text}");
         }
     }
 }

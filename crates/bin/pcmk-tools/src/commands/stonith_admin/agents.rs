@@ -1,46 +1,26 @@
-//! What needs agents alone and no cluster: their metadata, and their judgement of
-//! parameters.
+//! The commands that run a fence agent directly, and so need no cluster.
 
 use std::time::Duration;
 
 use agents::standard::SECRET;
 use agents::{fence, linux_ha};
+use ha_xml::Element;
 use pcmk_client::local_agents::{Installed, NoUnits, Run, run};
 use pcmk_proto::fencer::Verdict;
-use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
+use pcmk_types::codes::{ExitCode, LegacyCode};
 use sansio::edge::{ChildEvent, Said};
 
-use super::options::Asked;
+use super::options::StonithAdminArgs;
+use crate::errno::{ENODATA, ENODEV, ENOENT, EOPNOTSUPP};
 use crate::output::{Format, Output};
-use ha_xml::Element;
 
-const ENODEV: ReturnCode = ReturnCode(19);
-const ENOENT: ReturnCode = ReturnCode(2);
-const ENODATA: ReturnCode = ReturnCode(61);
-const EOPNOTSUPP: ReturnCode = ReturnCode(95);
-/// Agents want a target, and what it is does not matter to them here.
-const TARGET: &str = "node1";
-/// The timeout of a validation if `--timeout` is not positive, in seconds.
-const VALIDATE_S: i64 = 20;
+/// Agents require a target even for validation, where its name does not matter.
+const PLACEHOLDER_TARGET: &str = "node1";
+/// The timeout of a validation if `--timeout` is not positive.
+const VALIDATE_TIMEOUT_S: i64 = 20;
 
-fn installed() -> Installed<'static, NoUnits> {
-    Installed { units: &NoUnits }
-}
-
-fn environment() -> Vec<(String, String)> {
-    std::env::vars_os()
-        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
-        .collect()
-}
-
-/// Whether the agent is an installed program, even one that prints no metadata.
-fn is_program(agent: &str) -> bool {
-    !linux_ha::is_plugin(agent) && std::path::Path::new(&fence::program(agent)).is_file()
-}
-
-pub(super) fn metadata(asked: &Asked, output: &mut Output) -> ExitCode {
-    let agent = asked.agent.as_deref().unwrap_or_default();
-    match installed().metadata("stonith", None, agent, &environment()) {
+pub(super) fn print_metadata(agent: &str, output: &mut Output) -> ExitCode {
+    match read_metadata(agent) {
         Some(text) => {
             output.text(&text);
             output.element(Element::new("metadata").cdata(&text));
@@ -54,10 +34,11 @@ pub(super) fn metadata(asked: &Asked, output: &mut Output) -> ExitCode {
     }
 }
 
-pub(super) fn validate(asked: &Asked, output: &mut Output) -> ExitCode {
-    let agent = asked.agent.as_deref().unwrap_or_default();
-    let metadata = installed().metadata("stonith", None, agent, &environment());
-    let (code, said) = match metadata.or_else(|| is_program(agent).then(String::new)) {
+/// Has the agent validate the device parameters, and prints its verdict and output.
+pub(super) fn validate(args: &StonithAdminArgs, output: &mut Output) -> ExitCode {
+    let agent = args.agent.as_str();
+    let (code, streams) = match read_metadata(agent).or_else(|| is_program(agent).then(String::new))
+    {
         None => {
             let stderr = format!("Agent {agent} not found").into_bytes();
             (LegacyCode(-ENOENT.0), Said { stderr, ..Said::default() })
@@ -67,64 +48,78 @@ pub(super) fn validate(asked: &Asked, output: &mut Output) -> ExitCode {
             eprintln!("Cannot validate Linux-HA fence agents: {} (95)", EOPNOTSUPP.text());
             (LegacyCode(-EOPNOTSUPP.0), Said::default())
         }
-        Some(metadata) => {
-            let device = asked.devices.first().map(String::as_str);
-            let (mut input, secrets) =
-                fence::validation(agent, &metadata, &asked.params, TARGET, device);
-            for secret in secrets {
-                // As the reference does: an agent judges what there is.
-                let value = host::secret::read(&secret.file).unwrap_or_else(|why| {
-                    eprintln!(
-                        "stonith_admin: cannot read a secret, so the agent receives the \
-                         placeholder '{SECRET}': {why}"
-                    );
-                    SECRET.into()
-                });
-                input += &format!("{}={}\n", secret.variable, String::from_utf8_lossy(&value));
-            }
-            let program = fence::program(agent);
-            let timeout_s = if asked.timeout_s > 0 { asked.timeout_s } else { VALIDATE_S };
-            let timeout = Duration::from_secs(timeout_s.unsigned_abs());
-            let asked_of = Run {
-                program: program.clone(),
-                args: Vec::new(),
-                env: environment(),
-                input,
-                timeout,
-            };
-            let event = run(&asked_of);
-            let verdict = Verdict::of_agent(&program, timeout_s, &event);
-            let said = match event {
-                ChildEvent::Exited { said, .. }
-                | ChildEvent::Signalled { said, .. }
-                | ChildEvent::TimedOut { said } => said,
-                ChildEvent::SpawnFailed { .. } | ChildEvent::NoSecret { .. } => Said::default(),
-            };
-            (LegacyCode(verdict.legacy_code()), said)
-        }
+        Some(metadata) => run_validation(args, &metadata),
     };
-    show(agent, code, &said, output);
+    print_validation(agent, code, &streams, output);
     code.modern().exit()
 }
 
-fn show(agent: &str, code: LegacyCode, said: &Said, output: &mut Output) {
+fn run_validation(args: &StonithAdminArgs, metadata: &str) -> (LegacyCode, Said) {
+    let device = args.devices.first().map(String::as_str);
+    let (mut input, secrets) =
+        fence::validation(&args.agent, metadata, &args.params, PLACEHOLDER_TARGET, device);
+    for secret in secrets {
+        // As in Pacemaker, an unreadable secret does not stop the validation.
+        let value = host::secret::read(&secret.file).unwrap_or_else(|error| {
+            eprintln!(
+                "stonith_admin: cannot read a secret, so the agent receives the \
+                         placeholder '{SECRET}': {error}"
+            );
+            SECRET.into()
+        });
+        input += &format!("{}={}\n", secret.variable, String::from_utf8_lossy(&value));
+    }
+    let program = fence::program(&args.agent);
+    let timeout_s = if args.timeout_s > 0 { args.timeout_s } else { VALIDATE_TIMEOUT_S };
+    let timeout = Duration::from_secs(timeout_s.unsigned_abs());
+    let event = run(&Run {
+        program: program.clone(),
+        args: Vec::new(),
+        env: environment(),
+        input,
+        timeout,
+    });
+    let verdict = Verdict::of_agent(&program, timeout_s, &event);
+    let streams = match event {
+        ChildEvent::Exited { said, .. }
+        | ChildEvent::Signalled { said, .. }
+        | ChildEvent::TimedOut { said } => said,
+        ChildEvent::SpawnFailed { .. } | ChildEvent::NoSecret { .. } => Said::default(),
+    };
+    (LegacyCode(verdict.legacy_code()), streams)
+}
+
+fn print_validation(agent: &str, code: LegacyCode, streams: &Said, output: &mut Output) {
     let valid = code.0 == 0;
-    let outputs = [("stdout", &said.stdout), ("stderr", &said.stderr)];
+    let outputs = [("stdout", &streams.stdout), ("stderr", &streams.stderr)];
     let outputs = outputs.iter().filter(|(_, bytes)| !bytes.is_empty());
     let outputs =
         outputs.map(|(source, bytes)| (*source, String::from_utf8_lossy(bytes).into_owned()));
     if output.format() == Format::Text {
-        let how = if valid { "succeeded" } else { "failed" };
-        output.line(&format!("Validation of {agent} {how}"));
+        let result = if valid { "succeeded" } else { "failed" };
+        output.line(&format!("Validation of {agent} {result}"));
         outputs.for_each(|(_, text)| output.line(&text));
         return;
     }
-    let command = Element::new("command").with("code", code.0.to_string());
-    let told = |source: &'static str, text: String| {
-        Element::new("output").with("source", source).text(&text)
-    };
-    let command =
-        outputs.fold(command, |command, (source, text)| command.child(told(source, text)));
+    let outputs =
+        outputs.map(|(source, text)| Element::new("output").with("source", source).text(&text));
+    let command = Element::new("command").with("code", code.0.to_string()).with_children(outputs);
     let validate = Element::new("validate").with("agent", agent).with("valid", valid.to_string());
     output.element(validate.child(command));
+}
+
+fn read_metadata(agent: &str) -> Option<String> {
+    Installed { units: &NoUnits }.metadata("stonith", None, agent, &environment())
+}
+
+/// The variables of this process that are valid UTF-8, which the agent inherits.
+fn environment() -> Vec<(String, String)> {
+    std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
+        .collect()
+}
+
+/// Whether the agent is an installed program, even one that prints no metadata.
+fn is_program(agent: &str) -> bool {
+    !linux_ha::is_plugin(agent) && std::path::Path::new(&fence::program(agent)).is_file()
 }

@@ -1,6 +1,6 @@
 //! `--output-as=html`: a page rendered from the elements of the command's result.
 
-use super::client::printable;
+use super::client::without_controls;
 use ha_xml::Element;
 
 pub(super) fn page(result: &Element) -> String {
@@ -25,11 +25,11 @@ fn section(element: &Element) -> String {
             format!("<div>Node {} last fenced at: {}</div>\n", attr("target"), attr("when"))
         }
         "validate" => {
-            let how = if attr("valid") == "true" { "succeeded" } else { "failed" };
+            let result = if attr("valid") == "true" { "succeeded" } else { "failed" };
             // Its child is the command, whose children are the agent's stdout and stderr.
             let streams = element.children().iter().flat_map(Element::children);
             let streams: String = streams.map(preformatted).collect();
-            format!("<div>Validation of {} {how}</div>\n{streams}", attr("agent"))
+            format!("<div>Validation of {} {result}</div>\n{streams}", attr("agent"))
         }
         "version" => format!("<div>{} {}</div>\n", attr("program"), attr("version")),
         // Its only child is the list of errors, if there are any.
@@ -60,9 +60,9 @@ fn preformatted(element: &Element) -> String {
     format!("<pre>{}</pre>\n", lines.join("\n"))
 }
 
-/// As the value of an attribute.
+/// Escapes a text so that it is safe both as content and as the value of an attribute.
 fn escaped(text: &str) -> String {
-    let text = printable(text);
+    let text = without_controls(text);
     ha_xml::Escape::DoubleQuoted.apply(&text)
 }
 

@@ -1,7 +1,7 @@
-//! `stonith_admin`: fence devices and fencing, by hand.
+//! `stonith_admin`: fences nodes, manages fence devices and levels, and shows the fencing history.
 //!
-//! Options, texts and exit statuses are those of Pacemaker 2.1.9. What needs no cluster
-//! (agents, their metadata, validation) works without one.
+//! Options, messages and exit statuses are those of Pacemaker 2.1.9. Listing agents, printing their
+//! metadata and validating parameters work without a cluster.
 
 mod agents;
 mod client;
@@ -9,149 +9,188 @@ mod history;
 mod html;
 mod options;
 
-use pcmk_proto::fencer::options as flags;
+use ha_xml::Element;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use crate::output::Output;
-use client::{Client, Order};
-use ha_xml::Element;
-use options::{Action, Asked};
+use crate::tool::Started;
+use client::{Client, FenceError, FenceRequest};
+use options::{Command, FenceAction, FencerCommand, StonithAdminArgs};
 
-pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
-    let tool = options::tool(called);
-    let mut started = match tool.start_with_html(args, Some(html::page)) {
+/// Pacemaker 3 accepts only a timeout whose milliseconds fit into 32 bits.
+const MAX_TIMEOUT_S: u32 = u32::MAX / 1000;
+
+pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
+    let tool = options::tool(argv0);
+    let Started { given: parsed, mut output } = match tool.start_with_html(args, Some(html::page)) {
         Ok(started) => started,
-        Err(ended) => return ended,
+        Err(code) => return code,
     };
-    let asked = match options::read(&started.given, started.verbosity()) {
-        Ok(asked) => asked,
-        Err(why) if started.output.is_xml() => {
-            started.output.error(&why);
-            return started.output.finish(ExitCode::USAGE);
+    let args = match StonithAdminArgs::parse(&parsed) {
+        Ok(args) => args,
+        Err(error) if output.is_xml() => {
+            output.error(&error.to_string());
+            return output.finish(ExitCode::USAGE);
         }
-        Err(why) => return tool.fail(ExitCode::USAGE, &why),
+        Err(error) => return tool.fail(ExitCode::USAGE, &error.to_string()),
     };
-    started.output.set_quiet(asked.quiet);
-    let code = act(&asked, &mut started.output);
-    started.output.finish(code)
+    output.set_quiet(args.quiet);
+    let code = execute(&args, &mut output).unwrap_or_else(|error| {
+        output.error(&error.to_string());
+        error.exit_code()
+    });
+    output.finish(code)
 }
 
-/// Does what is wanted and says why it could not be done.
-fn act(asked: &Asked, output: &mut Output) -> ExitCode {
-    let fits = u32::try_from(asked.timeout_s).is_ok_and(|seconds| seconds <= u32::MAX / 1000);
-    if !fits && crate::cib_source::feature_set("stonith_admin").has_tools_of_3_0_0() {
-        output.error(&format!("--timeout must be from 0 to {} seconds", u32::MAX / 1000));
-        return ExitCode::USAGE;
+#[derive(Debug, thiserror::Error)]
+enum CommandError {
+    #[error("--timeout must be from 0 to {MAX_TIMEOUT_S} seconds")]
+    TimeoutOutOfRange,
+    #[error("Could not connect to fencer: {}", .0.text())]
+    Connect(ReturnCode),
+    #[error("Failed to list registered devices: {}", .0.text())]
+    ListRegistered(ReturnCode),
+    #[error("Couldn't list targets: {}", .0.text())]
+    ListTargets(ReturnCode),
+    #[error("Can't register device {device} using agent {agent}: {}", .code.text())]
+    Register { device: String, agent: String, code: ReturnCode },
+    #[error("Can't unregister device {device}: {}", .code.text())]
+    Deregister { device: String, code: ReturnCode },
+    #[error("Can't register topology level {level} for {target}: {}", .code.text())]
+    RegisterLevel { target: String, level: i32, code: ReturnCode },
+    #[error("Can't unregister topology level {level} for {target}: {}", .code.text())]
+    DeregisterLevel { target: String, level: i32, code: ReturnCode },
+    #[error("stonith_admin: Couldn't fence {target}: {source}")]
+    Fence { target: String, source: FenceError },
+    #[error("stonith_admin: Couldn't unfence {target}: {source}")]
+    Unfence { target: String, source: FenceError },
+}
+
+impl CommandError {
+    fn exit_code(&self) -> ExitCode {
+        match self {
+            Self::TimeoutOutOfRange => ExitCode::USAGE,
+            Self::Connect(_) => ExitCode::DISCONNECT,
+            Self::ListRegistered(code)
+            | Self::ListTargets(code)
+            | Self::Register { code, .. }
+            | Self::Deregister { code, .. }
+            | Self::RegisterLevel { code, .. }
+            | Self::DeregisterLevel { code, .. } => code.exit(),
+            Self::Fence { source, .. } | Self::Unfence { source, .. } => source.code.exit(),
+        }
     }
-    match &asked.action {
-        Action::Installed => {
+}
+
+/// Some commands report a failure themselves, or only by the exit status that this returns.
+fn execute(args: &StonithAdminArgs, output: &mut Output) -> Result<ExitCode, CommandError> {
+    let is_in_range = (0..=MAX_TIMEOUT_S.into()).contains(&args.timeout_s);
+    if !is_in_range && crate::cib_source::feature_set("stonith_admin").has_tools_of_3_0_0() {
+        return Err(CommandError::TimeoutOutOfRange);
+    }
+    match &args.command {
+        Command::ListInstalled => {
             let agents = pcmk_client::local_agents::fence_agents();
-            list(asked, output, "Installed fence devices", "fence device", &agents);
-            ExitCode::OK
+            print_list(ListKind::InstalledAgents, &agents, args.fancy, output);
+            Ok(ExitCode::OK)
         }
-        Action::Metadata => agents::metadata(asked, output),
-        Action::Validate => agents::validate(asked, output),
-        Action::Fence { target, action } => fence(asked, target, action, output),
-        _ => match Client::connect(&asked.name) {
-            Ok(mut client) => with_fencer(asked, &mut client, output),
-            Err(why) => {
-                output.error(&format!("Could not connect to fencer: {}", why.text()));
-                ExitCode::DISCONNECT
-            }
-        },
-    }
-}
-
-fn with_fencer(asked: &Asked, client: &mut Client, output: &mut Output) -> ExitCode {
-    let timeout_s = asked.timeout_s;
-    let ended = |output: &mut Output, what: String, result: Result<(), ReturnCode>| match result {
-        Ok(()) => ExitCode::OK,
-        Err(code) => {
-            if !what.is_empty() {
-                output.error(&format!("{what}: {}", code.text()));
-            }
-            code.exit()
-        }
-    };
-    match &asked.action {
-        Action::Registered(target) => match client.devices(target.as_deref(), timeout_s) {
-            Ok(devices) => {
-                list(asked, output, "Registered fence devices", "fence device", &devices);
-                ExitCode::OK
-            }
-            Err(code) => ended(output, "Failed to list registered devices".into(), Err(code)),
-        },
-        Action::Query(device) => {
-            let monitored = client.execute(device, "monitor", timeout_s).map(drop);
-            let result = monitored.or_else(|_| client.execute(device, "list", timeout_s).map(drop));
-            ended(output, String::new(), result)
-        }
-        Action::Targets(device) => match client.execute(device, "list", timeout_s) {
-            Ok(text) => {
-                let targets = ::agents::fence::targets(&text);
-                list(asked, output, "Fence Targets", "fence target", &targets);
-                ExitCode::OK
-            }
-            Err(code) => ended(output, "Couldn't list targets".into(), Err(code)),
-        },
-        Action::Register(device) => {
-            let agent = asked.agent.as_deref().unwrap_or_default();
-            let result = client.register(device, agent, &asked.params);
-            ended(output, format!("Can't register device {device} using agent {agent}"), result)
-        }
-        Action::Deregister(device) => {
-            let result = client.unregister(device);
-            ended(output, format!("Can't unregister device {device}"), result)
-        }
-        Action::Level { target, add } => {
-            let what = if *add { "register" } else { "unregister" };
-            let text = format!("Can't {what} topology level {} for {target}", asked.level);
-            let devices = add.then_some(&asked.devices[..]);
-            let result = client.set_level(target, asked.level, devices);
-            ended(output, text, result)
-        }
-        Action::Confirm(target) => {
-            let options = flags::SYNC | flags::SELF_FENCING | flags::CONFIRMED;
-            let order = Order { target, action: "off", timeout_s: 0, tolerance_s: 0, delay_s: 0 };
-            ended(output, String::new(), client.fence(options, &order))
-        }
-        Action::Last(node) => history::last(asked, client, node, output),
-        Action::History(node) => history::show(asked, client, node, output),
-        Action::Installed | Action::Metadata | Action::Validate | Action::Fence { .. } => {
-            ExitCode::OK
+        Command::Metadata => Ok(agents::print_metadata(&args.agent, output)),
+        Command::Validate => Ok(agents::validate(args, output)),
+        Command::Fence { target, action } => fence(args, target, *action).map(|()| ExitCode::OK),
+        Command::Fencer(command) => {
+            let mut client = Client::connect(&args.client_name).map_err(CommandError::Connect)?;
+            execute_on_fencer(command.clone(), args, &mut client, output)
         }
     }
 }
 
-/// Wants a node fenced and waits for the end, however long it takes.
-fn fence(asked: &Asked, target: &str, action: &str, output: &mut Output) -> ExitCode {
-    let order = Order {
-        target,
-        action,
-        timeout_s: asked.timeout_s,
-        tolerance_s: asked.tolerance_s,
-        delay_s: asked.delay_s,
-    };
-    let result = Client::connect_patiently(&asked.name)
-        .map_err(|code| (code, Some(code.text())))
-        .and_then(|mut client| client.fence_and_wait(&order));
-    let Err((code, reason)) = result else { return ExitCode::OK };
-    let what = if action == "on" { "unfence" } else { "fence" };
-    let text = code.text();
-    let reason = reason.filter(|reason| *reason != text).map(|reason| format!(" ({reason})"));
-    let reason = reason.unwrap_or_default();
-    output.error(&format!("stonith_admin: Couldn't {what} {target}: {text}{reason}"));
-    code.exit()
+fn execute_on_fencer(
+    command: FencerCommand,
+    args: &StonithAdminArgs,
+    client: &mut Client,
+    output: &mut Output,
+) -> Result<ExitCode, CommandError> {
+    let (timeout_s, level) = (args.timeout_s, args.level);
+    let status_only =
+        |result: Result<(), ReturnCode>| result.err().map_or(ExitCode::OK, ReturnCode::exit);
+    match command {
+        FencerCommand::ListRegistered { target } => {
+            let devices = client.devices(target.as_deref(), timeout_s);
+            let devices = devices.map_err(CommandError::ListRegistered)?;
+            print_list(ListKind::RegisteredDevices, &devices, args.fancy, output);
+        }
+        FencerCommand::Query { device } => {
+            let monitored = client.execute(&device, "monitor", timeout_s);
+            let result = monitored.or_else(|_| client.execute(&device, "list", timeout_s));
+            return Ok(status_only(result.map(drop)));
+        }
+        FencerCommand::ListTargets { device } => {
+            let text =
+                client.execute(&device, "list", timeout_s).map_err(CommandError::ListTargets)?;
+            print_list(ListKind::Targets, &::agents::fence::targets(&text), args.fancy, output);
+        }
+        FencerCommand::Register { device } => {
+            let result = client.register(&device, &args.agent, &args.params);
+            result.map_err(|code| CommandError::Register {
+                device,
+                agent: args.agent.clone(),
+                code,
+            })?;
+        }
+        FencerCommand::Deregister { device } => {
+            client.unregister(&device).map_err(|code| CommandError::Deregister { device, code })?;
+        }
+        FencerCommand::RegisterLevel { target } => {
+            let result = client.set_level(&target, level, Some(&args.devices));
+            result.map_err(|code| CommandError::RegisterLevel { target, level, code })?;
+        }
+        FencerCommand::DeregisterLevel { target } => {
+            let result = client.set_level(&target, level, None);
+            result.map_err(|code| CommandError::DeregisterLevel { target, level, code })?;
+        }
+        FencerCommand::Confirm { target } => return Ok(status_only(client.confirm(&target))),
+        FencerCommand::Last { node } => history::print_last(args, client, &node, output),
+        FencerCommand::History { node } => {
+            return Ok(status_only(history::print(args, client, &node, output)));
+        }
+    }
+    Ok(ExitCode::OK)
 }
 
-/// A list, as the reference's tools print one.
-fn list(asked: &Asked, output: &mut Output, title: &str, noun: &str, items: &[String]) {
-    let is_device = noun == "fence device";
-    if asked.fancy {
+/// Requests a fencing action, and waits for its result.
+fn fence(args: &StonithAdminArgs, target: &str, action: FenceAction) -> Result<(), CommandError> {
+    let StonithAdminArgs { timeout_s, tolerance_s, delay_s, .. } = *args;
+    let request = FenceRequest { target, action, timeout_s, tolerance_s, delay_s };
+    let client = Client::connect_with_retries(&args.client_name).map_err(FenceError::from);
+    client.and_then(|mut client| client.fence_and_wait(&request)).map_err(|source| {
+        let target = target.to_owned();
+        match action {
+            FenceAction::On => CommandError::Unfence { target, source },
+            FenceAction::Off | FenceAction::Reboot => CommandError::Fence { target, source },
+        }
+    })
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ListKind {
+    InstalledAgents,
+    RegisteredDevices,
+    Targets,
+}
+
+/// Prints a list and its length in the layout of Pacemaker's tools.
+fn print_list(kind: ListKind, items: &[String], fancy: bool, output: &mut Output) {
+    let (title, noun) = match kind {
+        ListKind::InstalledAgents => ("Installed fence devices", "fence device"),
+        ListKind::RegisteredDevices => ("Registered fence devices", "fence device"),
+        ListKind::Targets => ("Fence Targets", "fence target"),
+    };
+    let is_device = kind != ListKind::Targets;
+    if fancy {
         output.line(&format!("{title}:"));
     }
     for item in items {
-        output.line(&match (asked.fancy, is_device) {
+        output.line(&match (fancy, is_device) {
             (false, _) => item.clone(),
             (true, false) => format!("  * {item}"),
             (true, true) => format!("  * device: {item}"),

@@ -1,7 +1,10 @@
 //! The command line of `stonith_admin`.
 
 use crate::arguments::{Opt, Parsed};
-use crate::common::{Group, Tool};
+use crate::tool::{Group, Tool};
+
+/// The default of `--timeout`.
+pub(super) const DEFAULT_TIMEOUT_S: i64 = 120;
 
 /// Differs from the other tools' group in offering HTML.
 const OUTPUT: Group = Group {
@@ -154,47 +157,95 @@ const ADDITIONAL: Group = Group {
     ],
 };
 
-const OWN: &[Opt] =
+const OPTIONS: &[Opt] =
     &[Opt::new("quiet", 'q', "Omit progress messages, and print --history as seconds since 1970")];
 
-/// What the tool is.
-pub(super) fn tool(called: &str) -> Tool<'_> {
+pub(super) fn tool(argv0: &str) -> Tool<'_> {
     Tool {
-        called,
+        called: argv0,
         name: "stonith_admin",
         arguments: "",
         summary: "fence nodes, manage fence devices and show the fencing history",
         verbose_help: "With --history, print all events",
         groups: &[OUTPUT, DEFINITION, QUERIES, FENCING, ADDITIONAL],
-        options: OWN,
+        options: OPTIONS,
     }
 }
 
-/// What is to be done.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Action {
-    Installed,
-    Registered(Option<String>),
-    Query(String),
-    Targets(String),
-    Register(String),
-    Deregister(String),
-    Level { target: String, add: bool },
+pub(super) enum Command {
+    ListInstalled,
     Metadata,
     Validate,
-    Fence { target: String, action: &'static str },
-    Confirm(String),
-    Last(String),
-    History(String),
+    /// Unlike the other requests to the fencer, this waits for a fencer that is still starting.
+    Fence {
+        target: String,
+        action: FenceAction,
+    },
+    Fencer(FencerCommand),
 }
 
-/// The command line.
+/// A command that fails at once if the fencer is not running.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum FencerCommand {
+    /// Lists the registered devices, or only those that can fence `target`.
+    ListRegistered {
+        target: Option<String>,
+    },
+    Query {
+        device: String,
+    },
+    ListTargets {
+        device: String,
+    },
+    Register {
+        device: String,
+    },
+    Deregister {
+        device: String,
+    },
+    RegisterLevel {
+        target: String,
+    },
+    DeregisterLevel {
+        target: String,
+    },
+    Confirm {
+        target: String,
+    },
+    Last {
+        node: String,
+    },
+    History {
+        node: String,
+    },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum FenceAction {
+    On,
+    Off,
+    Reboot,
+}
+
+impl FenceAction {
+    /// The action's name in requests and for agents.
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::On => "on",
+            Self::Off => "off",
+            Self::Reboot => "reboot",
+        }
+    }
+}
+
 #[derive(Clone, Debug)]
-pub(super) struct Asked {
-    pub(super) action: Action,
-    /// What the fencer is told that we are.
-    pub(super) name: String,
-    pub(super) agent: Option<String>,
+pub(super) struct StonithAdminArgs {
+    pub(super) command: Command,
+    /// The name under which the fencer logs this client's requests.
+    pub(super) client_name: String,
+    /// Set for the commands that need it, and otherwise possibly empty.
+    pub(super) agent: String,
     pub(super) params: Vec<(String, String)>,
     pub(super) devices: Vec<String>,
     pub(super) level: i32,
@@ -203,99 +254,117 @@ pub(super) struct Asked {
     pub(super) delay_s: i64,
     pub(super) cleanup: bool,
     pub(super) broadcast: bool,
-    pub(super) by_number: bool,
+    pub(super) as_node_id: bool,
     pub(super) quiet: bool,
     pub(super) verbose: bool,
-    /// Lists with titles and marks.
+    /// Whether lists in text output have a heading and bullets.
     pub(super) fancy: bool,
 }
 
-/// Reads the command line. Where several things are asked for, the reference's order
-/// decides.
-///
-/// # Errors
-/// What is wrong with it.
-pub(super) fn read(given: &Parsed, verbosity: usize) -> Result<Asked, String> {
-    let text = |name: &str| given.value(name).map(str::to_owned);
-    let action = action(given).ok_or("No command given; --help-all lists the commands")?;
-    let agent = text("agent");
-    let needs_agent = matches!(action, Action::Validate | Action::Metadata | Action::Register(_));
-    if needs_agent && agent.is_none() {
-        return Err("Please specify an agent to query using -a,--agent [value]".into());
+#[derive(Debug, thiserror::Error)]
+pub(super) enum UsageError {
+    #[error("No command given; --help-all lists the commands")]
+    NoCommand,
+    #[error("Please specify an agent to query using -a,--agent [value]")]
+    NoAgent,
+    #[error("Cannot parse integer value “{value}” for {option}")]
+    InvalidInteger { option: String, value: String },
+    #[error("Invalid option: -o {0}: Bad name/value pair given")]
+    ParameterWithoutName(String),
+    #[error("Invalid option: -o {0}: Operation not permitted")]
+    ParameterWithoutValue(String),
+    /// The environment has no `OCF_RESKEY_` variable for this parameter.
+    #[error("Invalid option: -e {0}")]
+    UnsetVariable(String),
+}
+
+impl StonithAdminArgs {
+    pub(super) fn parse(parsed: &Parsed) -> Result<Self, UsageError> {
+        let command = parse_command(parsed).ok_or(UsageError::NoCommand)?;
+        let needs_agent = matches!(
+            command,
+            Command::Validate | Command::Metadata | Command::Fencer(FencerCommand::Register { .. })
+        );
+        let agent = parsed.value("agent");
+        if needs_agent && agent.is_none() {
+            return Err(UsageError::NoAgent);
+        }
+        let integer = |name: &str, default: i64| match parsed.value(name) {
+            None => Ok(default),
+            Some(value) => value.trim().parse().map_err(|_| UsageError::InvalidInteger {
+                option: parsed.spelling(name).to_owned(),
+                value: value.to_owned(),
+            }),
+        };
+        let tag = parsed.value("tag");
+        let tolerance_ms = parsed.value("tolerance").and_then(pcmk_types::interval::milliseconds);
+        Ok(Self {
+            command,
+            client_name: tag.map_or("stonith_admin".into(), |tag| format!("stonith_admin.{tag}")),
+            agent: agent.unwrap_or_default().to_owned(),
+            params: parse_params(parsed)?,
+            devices: parsed.values("device").map(str::to_owned).collect(),
+            level: i32::try_from(integer("index", 0)?).unwrap_or(-1),
+            timeout_s: integer("timeout", DEFAULT_TIMEOUT_S)?,
+            tolerance_s: tolerance_ms.unwrap_or(0) / 1000,
+            delay_s: integer("delay", 0)?,
+            cleanup: parsed.has("cleanup"),
+            broadcast: parsed.has("broadcast"),
+            as_node_id: parsed.has("as-node-id"),
+            quiet: parsed.has("quiet"),
+            verbose: parsed.verbosity() > 0,
+            fancy: parsed.has("text-fancy"),
+        })
     }
-    let number = |name: &str, default: i64| match given.value(name) {
-        None => Ok(default),
-        Some(text) => text.trim().parse().map_err(|_| {
-            let option = given.spelling(name);
-            format!("Cannot parse integer value “{text}” for {option}")
-        }),
+}
+
+/// If several commands are given, their order on the command line does not matter. They have this
+/// fixed precedence, as in Pacemaker.
+fn parse_command(parsed: &Parsed) -> Option<Command> {
+    use FencerCommand::{
+        Confirm, Deregister, DeregisterLevel, History, Last, ListRegistered, ListTargets, Query,
+        Register, RegisterLevel,
     };
-    let tolerance = given.value("tolerance").and_then(pcmk_types::interval::milliseconds);
-    Ok(Asked {
-        name: text("tag").map_or("stonith_admin".into(), |tag| format!("stonith_admin.{tag}")),
-        params: params(given)?,
-        devices: given
-            .options
-            .iter()
-            .filter(|(name, _)| *name == "device")
-            .map(|(_, v)| v.clone())
-            .collect(),
-        level: i32::try_from(number("index", 0)?).unwrap_or(-1),
-        timeout_s: number("timeout", 120)?,
-        tolerance_s: tolerance.unwrap_or(0) / 1000,
-        delay_s: number("delay", 0)?,
-        cleanup: given.has("cleanup"),
-        broadcast: given.has("broadcast"),
-        by_number: given.has("as-node-id"),
-        quiet: given.has("quiet"),
-        verbose: verbosity > 0,
-        fancy: given.has("text-fancy"),
-        agent,
-        action,
-    })
+    let value = |name: &str| parsed.value(name).map(str::to_owned);
+    let request =
+        |name, build: fn(String) -> FencerCommand| value(name).map(build).map(Command::Fencer);
+    let fence = |name, action| value(name).map(|target| Command::Fence { target, action });
+    let flag = |name, command| parsed.has(name).then_some(command);
+    request("deregister-level", |target| DeregisterLevel { target })
+        .or_else(|| request("register-level", |target| RegisterLevel { target }))
+        .or_else(|| request("history", |node| History { node }))
+        .or_else(|| request("last", |node| Last { node }))
+        .or_else(|| request("confirm", |target| Confirm { target }))
+        .or_else(|| fence("unfence", FenceAction::On))
+        .or_else(|| fence("fence", FenceAction::Off))
+        .or_else(|| fence("reboot", FenceAction::Reboot))
+        .or_else(|| flag("metadata", Command::Metadata))
+        .or_else(|| request("list", |target| ListRegistered { target: Some(target) }))
+        .or_else(|| request("list-targets", |device| ListTargets { device }))
+        .or_else(|| request("deregister", |device| Deregister { device }))
+        .or_else(|| request("query", |device| Query { device }))
+        .or_else(|| request("register", |device| Register { device }))
+        .or_else(|| flag("list-registered", Command::Fencer(ListRegistered { target: None })))
+        .or_else(|| flag("list-installed", Command::ListInstalled))
+        .or_else(|| flag("validate", Command::Validate))
 }
 
-fn action(given: &Parsed) -> Option<Action> {
-    let text = |name: &str| given.value(name).map(str::to_owned);
-    let level = |name: &str, add| text(name).map(|target| Action::Level { target, add });
-    let fence = |name: &str, action| text(name).map(|target| Action::Fence { target, action });
-    let flag = |name: &str, action: Action| given.has(name).then_some(action);
-    level("deregister-level", false)
-        .or_else(|| level("register-level", true))
-        .or_else(|| text("history").map(Action::History))
-        .or_else(|| text("last").map(Action::Last))
-        .or_else(|| text("confirm").map(Action::Confirm))
-        .or_else(|| fence("unfence", "on"))
-        .or_else(|| fence("fence", "off"))
-        .or_else(|| fence("reboot", "reboot"))
-        .or_else(|| flag("metadata", Action::Metadata))
-        .or_else(|| text("list").map(|target| Action::Registered(Some(target))))
-        .or_else(|| text("list-targets").map(Action::Targets))
-        .or_else(|| text("deregister").map(Action::Deregister))
-        .or_else(|| text("query").map(Action::Query))
-        .or_else(|| text("register").map(Action::Register))
-        .or_else(|| flag("list-registered", Action::Registered(None)))
-        .or_else(|| flag("list-installed", Action::Installed))
-        .or_else(|| flag("validate", Action::Validate))
-}
-
-fn params(given: &Parsed) -> Result<Vec<(String, String)>, String> {
+/// The device parameters of `--option` and `--env-option`, in order.
+fn parse_params(parsed: &Parsed) -> Result<Vec<(String, String)>, UsageError> {
     let mut params = Vec::new();
-    for (name, value) in &given.options {
-        match *name {
-            "option" => {
-                let bad = |why: &str| format!("Invalid option: -o {value}: {why}");
-                let (name, value) = match value.split_once('=') {
-                    Some(("", _)) => return Err(bad("Bad name/value pair given")),
-                    None | Some((_, "")) => return Err(bad("Operation not permitted")),
-                    Some(pair) => pair,
-                };
-                params.push((name.to_owned(), value.to_owned()));
-            }
+    for (option, text) in &parsed.options {
+        match *option {
+            "option" => match text.split_once('=') {
+                Some(("", _)) => return Err(UsageError::ParameterWithoutName(text.clone())),
+                None | Some((_, "")) => {
+                    return Err(UsageError::ParameterWithoutValue(text.clone()));
+                }
+                Some((name, value)) => params.push((name.to_owned(), value.to_owned())),
+            },
             "env-option" => {
-                let found = std::env::var(format!("OCF_RESKEY_{value}"));
-                let found = found.map_err(|_| format!("Invalid option: -e {value}"))?;
-                params.push((value.clone(), found));
+                let value = std::env::var(format!("OCF_RESKEY_{text}"));
+                let value = value.map_err(|_| UsageError::UnsetVariable(text.clone()))?;
+                params.push((text.clone(), value));
             }
             _ => {}
         }

@@ -1,0 +1,71 @@
+//! The failures of `cibadmin` other than the CIB's refusal of a call.
+
+use ha_xml::EditError;
+use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
+
+use crate::input::{InputError, Origin};
+use crate::output::Output;
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum CibadminError {
+    #[error(
+        "cibadmin: The supplied command is considered dangerous. To prevent accidental \
+         destruction of the cluster, the --force flag is required in order to proceed."
+    )]
+    ForceRequired,
+    #[error("cibadmin: This command needs input: use --xml-file, --xml-text or --xml-pipe")]
+    NoInput,
+    #[error("Please supply XML to process with -X, -x or -p")]
+    NoDigestInput,
+    /// The exit status depends on the release that the tool follows.
+    #[error("Couldn't parse input from {}.", input_name(.input))]
+    Unreadable { input: Origin, cause: InputError, code: ExitCode },
+    #[error("Could not connect to the CIB: {}", .0.text())]
+    Connect(LegacyCode),
+    #[error(transparent)]
+    Edit(#[from] EditError),
+    /// `--show-access` was run by a user who cannot see the whole CIB.
+    #[error(
+        "The supplied command can provide skewed result since it is run under user that also gets \
+         guarded per ACLs in their own right. To accept the risk of such a possible distortion \
+         (without even knowing it at this time), use the --force flag."
+    )]
+    RestrictedCaller,
+    #[error("The supplied command requires -U user specified.")]
+    NoAccessUser,
+    #[error(
+        "Could not evaluate access per request ({}, error: {})",
+        .user.as_deref().unwrap_or("(null)"),
+        .code.text()
+    )]
+    Access { user: Option<String>, code: ReturnCode },
+}
+
+impl CibadminError {
+    /// Prints the error, and returns the exit status.
+    pub(super) fn report(&self, output: &mut Output) -> ExitCode {
+        output.error(&self.to_string());
+        match self {
+            Self::ForceRequired | Self::RestrictedCaller => ExitCode::UNSAFE,
+            Self::NoInput | Self::NoDigestInput | Self::NoAccessUser => ExitCode::USAGE,
+            Self::Unreadable { cause, code, .. } => {
+                output.error(&format!("cibadmin: {cause}"));
+                *code
+            }
+            Self::Connect(code) => {
+                output.error("Init failed, could not perform requested operations");
+                code.modern().exit()
+            }
+            Self::Edit(_) => ExitCode::SOFTWARE,
+            Self::Access { .. } => ExitCode::CONFIG,
+        }
+    }
+}
+
+fn input_name(input: &Origin) -> &str {
+    match input {
+        Origin::File(name) => name,
+        Origin::Standard => "STDIN",
+        Origin::Text(_) => "input string",
+    }
+}

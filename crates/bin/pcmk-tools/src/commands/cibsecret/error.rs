@@ -1,0 +1,90 @@
+//! The failures of `cibsecret`, with their messages and exit statuses.
+
+use std::fmt;
+
+use pcmk_types::codes::ExitCode;
+
+/// The parameter that a message is about.
+#[derive(Debug)]
+pub(super) struct ParameterId {
+    pub(super) resource: String,
+    pub(super) parameter: String,
+}
+
+impl fmt::Display for ParameterId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "resource {} parameter {}", self.resource, self.parameter)
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum SecretError {
+    #[error("please install pssh, pdsh, or ssh to run cibsecret")]
+    NoRemoteShell,
+    #[error("pacemaker not running? cibsecret needs pacemaker")]
+    NoController,
+    #[error("couldn't get local node name")]
+    NoLocalNodeName,
+    #[error("couldn't determine cluster nodes")]
+    NoNodeList,
+    #[error("no access to Pacemaker, stash not supported")]
+    StashWithoutCib,
+    #[error("no access to Pacemaker, unstash not supported")]
+    UnstashWithoutCib,
+    #[error("'{0}' is not a valid resource or parameter name")]
+    InvalidName(String),
+    /// `crm_resource` could not be started.
+    #[error(transparent)]
+    Spawn(std::io::Error),
+    /// `crm_resource` did not find the resource, and printed `output`.
+    #[error("{output}")]
+    NoSuchResource { output: String },
+    #[error(
+        "CIB value <{current}> different for {} parameter {}; please delete it first",
+        .id.resource,
+        .id.parameter
+    )]
+    ValueDiffers { id: ParameterId, current: String },
+    #[error("{0} not set as secret, nothing to check")]
+    NotSecret(ParameterId),
+    #[error("no MD5 hash for {0}")]
+    NoDigest(ParameterId),
+    #[error("MD5 hash mismatch for {0}")]
+    DigestMismatch(ParameterId),
+    #[error("nothing to stash for {0}")]
+    NothingToStash(ParameterId),
+    #[error("{0} already set as secret, nothing to stash")]
+    AlreadySecret(ParameterId),
+    #[error("nothing to unstash for {0}")]
+    NothingToUnstash(ParameterId),
+    #[error("cannot unstash {0}: the CIB cannot hold control characters or invalid UTF-8")]
+    NotStorable(ParameterId),
+    /// A step failed with this status, as a shell would give it. The message follows the command's
+    /// name.
+    #[error("failed with rc: {0}")]
+    Step(i32),
+}
+
+impl SecretError {
+    /// `is_script` selects the statuses of the shell script that preceded Pacemaker 3.0.2.
+    pub(super) fn exit_code(&self, is_script: bool) -> ExitCode {
+        match self {
+            Self::NoRemoteShell => ExitCode::NOT_INSTALLED,
+            Self::NoController | Self::NoLocalNodeName | Self::NoNodeList => ExitCode::UNAVAILABLE,
+            Self::StashWithoutCib | Self::UnstashWithoutCib | Self::InvalidName(_) => {
+                ExitCode::USAGE
+            }
+            Self::NoDigest(_) if is_script => ExitCode::OSFILE,
+            Self::Spawn(_)
+            | Self::NoSuchResource { .. }
+            | Self::NoDigest(_)
+            | Self::NothingToStash(_)
+            | Self::NothingToUnstash(_) => ExitCode::NOSUCH,
+            Self::ValueDiffers { .. } | Self::NotSecret(_) => ExitCode::CONFIG,
+            Self::DigestMismatch(_) => ExitCode::DIGEST,
+            Self::AlreadySecret(_) => ExitCode::EXISTS,
+            Self::NotStorable(_) => ExitCode::DATAERR,
+            Self::Step(_) => ExitCode::ERROR,
+        }
+    }
+}
