@@ -1,15 +1,14 @@
-//! Conversations between the controller's part, a true executor and agents that
-//! do as they are told.
+//! Tests of `LocalResources` against a real executor core with scripted agents.
 
 mod actions;
 mod bench;
 mod claims;
-mod leaving;
-mod noise;
+mod deletion;
+mod lifecycle;
+mod malformed;
 mod recorded;
-mod removal;
 
-/// Every planted mistake makes one of the rules' tests fail.
+/// Each mutant must make one of the rules' tests fail.
 #[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
@@ -22,8 +21,8 @@ fn every_mutant_is_found() {
         actions::notifications_run_during_a_join,
         actions::nothing_begins_in_a_node_that_leaves_or_has_no_cluster,
         actions::what_is_asked_of_a_resource_is_done_in_that_order,
-        leaving::joins_hear_of_what_is_under_way,
-        leaving::joins_hear_of_what_the_executor_has_not_confirmed,
+        lifecycle::joins_hear_of_what_is_under_way,
+        lifecycle::joins_hear_of_what_the_executor_has_not_confirmed,
     ];
     for mutant in crate::local_resources::MUTANTS {
         sansio::mutant::set(Some(mutant));

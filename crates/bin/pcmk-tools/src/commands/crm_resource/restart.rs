@@ -1,0 +1,334 @@
+//! `--restart`: has the cluster stop a resource and start it again.
+//!
+//! The tool sets `target-role=stopped`, or bans a clone or bundle from the one node. It simulates
+//! the resulting transition to learn which resources will stop, waits for them, reverts its change,
+//! and waits until they are active again.
+
+use std::hash::{BuildHasher, RandomState};
+use std::time::{Duration, Instant};
+
+use ha_xml::Document;
+use pcmk_types::Task;
+use pcmk_types::codes::ReturnCode;
+use pcmk_types::key::clone_strip;
+use planner::simulation::SimulatedCib;
+use sched_model::{Cluster, Kind, RscFlags, RscIdx, Whence};
+use scheduler::Telling;
+
+use super::args::Args;
+use super::error::{CommandError, EAGAIN, ENXIO, ETIME};
+use super::execute::action_timeout_ms;
+use super::poller::Poller;
+use super::session::{Session, unpack};
+use super::{location, parameters};
+use crate::output::Output;
+use crate::resources::{BaseName, find};
+
+const TARGET_ROLE: &str = "target-role";
+/// The delay before the first check of the starts, which is the same as upstream's.
+const START_CHECK_DELAY: Duration = Duration::from_secs(2);
+/// The time that the cluster gets in addition to the longest stop timeout.
+const TIMEOUT_MARGIN: Duration = Duration::from_secs(5);
+
+pub(super) fn restart(
+    session: &mut Session,
+    args: &Args,
+    output: &mut Output,
+) -> Result<(), CommandError> {
+    let named = session.resource()?;
+    let cluster = &session.cluster;
+    let host = session.node.map(|node| cluster[node].name.to_string());
+    let Some(rsc) = find_active(cluster, named, host.as_deref()) else {
+        let name = cluster[named].history_name.as_deref().unwrap_or(&cluster[named].id);
+        let location = host.map_or("anywhere".to_owned(), |host| format!("on {host}"));
+        output.error(&format!("{name} is not running {location} and so cannot be restarted"));
+        return Err(ENXIO.into());
+    };
+    if !cluster[rsc].is(RscFlags::MANAGED) {
+        output.error("Unmanaged resources cannot be restarted.");
+        return Err(EAGAIN.into());
+    }
+    let parent = cluster.uber_parent(named);
+    let id = cluster[rsc].id.to_string();
+    let is_replicated = matches!(cluster[rsc].kind(), Kind::Clone | Kind::Bundle);
+    // A target role would stop the instances on all nodes.
+    let uses_ban = host.is_some() && (is_replicated || cluster[parent].kind() == Kind::Clone);
+    let config_id = if uses_ban && !is_replicated {
+        cluster[parent].id.to_string()
+    } else if cluster.is_unique_clone(parent) {
+        id.clone()
+    } else {
+        clone_strip(&id).to_owned()
+    };
+    let mut restart = Restart { session, args, output, rsc, id, config_id, host, uses_ban };
+    Ok(restart.run()?)
+}
+
+/// A restart in progress.
+struct Restart<'a> {
+    session: &'a mut Session,
+    args: &'a Args,
+    output: &'a mut Output,
+    rsc: RscIdx,
+    /// The scheduler's ID of `rsc`, which may have an instance number.
+    id: String,
+    /// The ID of the resource that gets the target role or the ban.
+    config_id: String,
+    /// The node to which the restart is limited.
+    host: Option<String>,
+    /// Whether the resource is stopped by a ban from `host`, and not by its target role.
+    uses_ban: bool,
+}
+
+/// What has to be restored to let the resource start again.
+enum SavedConfig {
+    /// `previous` is the administrator's own ban from the node, which has the same ID.
+    Ban { host: String, previous: Option<Document> },
+    /// The IDs of the resources whose target role was changed, each with its previous value.
+    TargetRoles(Vec<(String, Option<String>)>),
+}
+
+impl Restart<'_> {
+    fn run(&mut self) -> Result<(), ReturnCode> {
+        let active = self.active_ids(&self.session.cluster, self.host.as_deref());
+        let bundled = self.started_in_bundle();
+        let saved = self.request_stop().inspect_err(|code| self.print_failure("set", *code))?;
+        let stopped = self.wait_for_stops(&active);
+        // The configuration is restored even if the resource has not stopped.
+        let restored = self.restore(saved);
+        stopped?;
+        restored.inspect_err(|code| self.print_failure("unset", *code))?;
+        self.wait_for_starts(&active, bundled)
+    }
+
+    fn print_failure(&mut self, verb: &str, code: ReturnCode) {
+        let (id, text, number) = (&self.id, code.text(), code.0);
+        self.output.error(&format!("Could not {verb} target-role for {id}: {text} ({number})"));
+    }
+
+    fn request_stop(&mut self) -> Result<SavedConfig, ReturnCode> {
+        if let Some(host) = self.host.clone().filter(|_| self.uses_ban) {
+            self.output.set_quiet(true);
+            let target = (&*self.config_id, &*host);
+            let previous = location::ban_for_restart(self.session, target, self.args, self.output)?;
+            return Ok(SavedConfig::Ban { host, previous });
+        }
+        let target = (self.rsc, &*self.config_id);
+        let roles = parameters::own_meta_values(self.session, target, TARGET_ROLE, self.args.force);
+        // Upstream writes the role in lower case here, and nowhere else.
+        self.set_target_role(Some("stopped"))?;
+        Ok(SavedConfig::TargetRoles(roles))
+    }
+
+    fn set_target_role(&mut self, role: Option<&str>) -> Result<(), ReturnCode> {
+        let (target, force) = ((self.rsc, &*self.config_id), self.args.force);
+        parameters::set_meta(self.session, target, (TARGET_ROLE, role), force, self.output)
+    }
+
+    fn restore(&mut self, saved: SavedConfig) -> Result<(), ReturnCode> {
+        let roles = match saved {
+            SavedConfig::Ban { host, previous } => {
+                return location::lift_ban(self.session, (&self.config_id, &host), previous);
+            }
+            SavedConfig::TargetRoles(roles) => roles,
+        };
+        if let [(_, role)] = &roles[..] {
+            return self.set_target_role(role.as_deref());
+        }
+        // Each resource is forced back to its own value, so that a member that was disabled stays
+        // disabled while its group starts.
+        roles.iter().try_for_each(|(id, role)| {
+            let rsc = find(&self.session.cluster, id, BaseName::Every).ok_or(ENXIO)?;
+            let attribute = (TARGET_ROLE, role.as_deref());
+            parameters::set_meta(self.session, (rsc, id), attribute, true, self.output)
+        })
+    }
+
+    /// Waits until only those resources are active that the simulated transition leaves active.
+    fn wait_for_stops(&mut self, active_before: &[String]) -> Result<(), ReturnCode> {
+        self.reload("would be stopped")?;
+        let predicted = after_transition(&self.session.cluster)?;
+        let staying = self.active_ids(&predicted, self.host.as_deref());
+        let remaining = difference(active_before, &staying);
+        self.output.info(&format!("Waiting for {} resources to stop:", remaining.len()));
+        self.print_ids(&remaining);
+        self.wait_for(remaining, "Could not complete shutdown of", |restart| {
+            restart.reload("were stopped")?;
+            let active = restart.active_ids(&restart.session.cluster, restart.host.as_deref());
+            Ok(difference(&active, &staying))
+        })
+    }
+
+    /// Waits until the resources that were active before the restart are active on any node, and
+    /// a bundle has as many started primitives as before.
+    fn wait_for_starts(
+        &mut self,
+        active_before: &[String],
+        bundled_before: usize,
+    ) -> Result<(), ReturnCode> {
+        let active = self.active_ids(&self.session.cluster, self.host.as_deref());
+        let remaining = difference(active_before, &active);
+        self.output.info(&format!("Waiting for {} resources to start again:", remaining.len()));
+        self.print_ids(&remaining);
+        // A pending start already counts as active, so give a start that fails at once time to fail.
+        std::thread::sleep(START_CHECK_DELAY);
+        self.wait_for(remaining, "Could not complete restart of", |restart| {
+            restart.reload("were started")?;
+            let cluster = &restart.session.cluster;
+            let remaining = difference(active_before, &restart.active_ids(cluster, None));
+            // A clone stays active on other nodes, so check that it is back on this one. Any of
+            // its instances will do.
+            let is_back = !restart.uses_ban
+                || is_active_on(cluster, cluster.uber_parent(restart.rsc), restart.host.as_deref());
+            let is_back = is_back && restart.started_in_bundle() >= bundled_before;
+            Ok(if remaining.is_empty() && !is_back { vec![restart.id.clone()] } else { remaining })
+        })
+    }
+
+    /// Calls `poll` until no resource remains. Fails after `--timeout`, or without that option if
+    /// the number of remaining resources has not changed within their longest stop timeout.
+    fn wait_for(
+        &mut self,
+        mut remaining: Vec<String>,
+        failure: &str,
+        poll: impl Fn(&mut Self) -> Result<Vec<String>, ReturnCode>,
+    ) -> Result<(), ReturnCode> {
+        let deadline = self.args.timeout().map(|timeout| Instant::now() + timeout);
+        let mut poller = Poller::new(self.args.quiet);
+        while !remaining.is_empty() {
+            let count_before = remaining.len();
+            let round_end = Instant::now() + self.round_timeout(&remaining);
+            let round_end = deadline.unwrap_or(round_end);
+            while !remaining.is_empty() && Instant::now() < round_end {
+                poller.pause(&remaining);
+                remaining = poll(self)?;
+            }
+            if count_before == remaining.len() || (deadline.is_some() && !remaining.is_empty()) {
+                let (id, count) = (&self.id, remaining.len());
+                self.output.error(&format!("{failure} {id}, {count} resources remaining"));
+                self.print_ids(&remaining);
+                return Err(ETIME);
+            }
+        }
+        Ok(())
+    }
+
+    /// How long it may take until at least one of these resources has stopped.
+    fn round_timeout(&self, ids: &[String]) -> Duration {
+        let cluster = &self.session.cluster;
+        let found = ids.iter().filter_map(|id| find(cluster, id, BaseName::Nothing));
+        let longest_ms = found.map(|rsc| stop_timeout_ms(cluster, rsc)).max().unwrap_or(0);
+        Duration::from_millis(longest_ms) + TIMEOUT_MARGIN
+    }
+
+    fn print_ids(&mut self, ids: &[String]) {
+        ids.iter().for_each(|id| self.output.info(&format!(" * {id}")));
+    }
+
+    /// Reads the cluster again. `purpose` completes the error message.
+    fn reload(&mut self, purpose: &str) -> Result<(), ReturnCode> {
+        self.session.reload().inspect_err(|_| {
+            self.output.error(&format!("Could not determine which resources {purpose}"));
+        })?;
+        // The resource may have another index in the new cluster.
+        if let Some(rsc) = find(&self.session.cluster, &self.id, BaseName::Anonymous) {
+            self.rsc = rsc;
+        }
+        Ok(())
+    }
+
+    /// The resources that are active on `host`, or on any node. If the restarted resource is a
+    /// member of a cloned group, it is listed too, because its clone stays active while it stops.
+    fn active_ids(&self, cluster: &Cluster, host: Option<&str>) -> Vec<String> {
+        let mut ids = active_among(cluster, &cluster.top, host);
+        let is_cloned_group =
+            |rsc: RscIdx| cluster[rsc].kind() == Kind::Group && cluster[rsc].parent.is_some();
+        if let Some(rsc) = find(cluster, &self.config_id, BaseName::Anonymous)
+            && cluster[rsc].parent.is_some_and(is_cloned_group)
+            && find_active(cluster, rsc, host).is_some()
+        {
+            ids.push(self.config_id.clone());
+        }
+        ids
+    }
+
+    /// The number of started primitives in the resource's bundle, or 0 if there is no bundle. The
+    /// bundle itself is active as soon as its first container is.
+    fn started_in_bundle(&self) -> usize {
+        let cluster = &self.session.cluster;
+        let bundle = cluster.outermost(self.rsc);
+        let has_started = |rsc: &RscIdx| {
+            let resource = &cluster[*rsc];
+            resource.kind() == Kind::Primitive
+                && !resource.running_on.is_empty()
+                && resource.pending_task != Some(Task::Start)
+        };
+        let is_bundle = cluster[bundle].kind() == Kind::Bundle;
+        let (mut stack, mut count) = (Vec::from_iter(is_bundle.then_some(bundle)), 0);
+        while let Some(rsc) = stack.pop() {
+            count += usize::from(has_started(&rsc));
+            stack.extend(&cluster[rsc].children);
+        }
+        count
+    }
+}
+
+/// The cluster as it will be once its next transition has completed without failures.
+fn after_transition(cluster: &Cluster) -> Result<Cluster, ReturnCode> {
+    let mut cib = SimulatedCib::new(cluster.document.snapshot(), cluster.feature_set)
+        .with_index_seed(RandomState::new().hash_one(()));
+    let plan = crate::planning::plan(cluster.clone(), Telling::default());
+    let executed = cib.execute(&plan, &[], plan.cluster().now, &mut |_| {});
+    executed.map_err(|_| ReturnCode::INVALID_TRANSITION)?;
+    unpack(cib.into_document()).map_err(|_| ReturnCode::TRANSFORM_FAILED)
+}
+
+/// The active resource that a restart of `named` applies to: `named` itself, its bundle, or
+/// another instance of its clone.
+fn find_active(cluster: &Cluster, named: RscIdx, host: Option<&str>) -> Option<RscIdx> {
+    let rsc = if cluster.is_bundled(named) { cluster.outermost(named) } else { named };
+    if is_active_on(cluster, rsc, host) {
+        return Some(rsc);
+    }
+    let parent = cluster.uber_parent(named);
+    let base = clone_strip(&cluster[rsc].id);
+    let is_instance = |child: &RscIdx| clone_strip(&cluster[*child].id) == base;
+    let children = cluster[parent].children.iter();
+    // If the clone's instances are groups, the resource is one of their members.
+    let members = children.clone().flat_map(|child| &cluster[*child].children);
+    let mut instances = children.chain(members).copied().filter(is_instance);
+    instances.find(|it| cluster[parent].kind() == Kind::Clone && is_active_on(cluster, *it, host))
+}
+
+/// Whether a resource is active on `host`, or on any node.
+fn is_active_on(cluster: &Cluster, rsc: RscIdx, host: Option<&str>) -> bool {
+    let nodes = cluster.locations(rsc, Whence::Current);
+    match host {
+        None => !nodes.is_empty(),
+        Some(host) => nodes.iter().any(|node| cluster[*node].name.eq_ignore_ascii_case(host)),
+    }
+}
+
+/// The IDs of the active ones among `resources`, with each group replaced by its members.
+fn active_among(cluster: &Cluster, resources: &[RscIdx], host: Option<&str>) -> Vec<String> {
+    let mut ids = Vec::new();
+    for rsc in resources {
+        if cluster[*rsc].kind() == Kind::Group {
+            ids.extend(active_among(cluster, &cluster[*rsc].children, host));
+        } else if is_active_on(cluster, *rsc, host) {
+            ids.push(cluster[*rsc].id.to_string());
+        }
+    }
+    ids
+}
+
+fn difference(ids: &[String], excluded: &[String]) -> Vec<String> {
+    ids.iter().filter(|id| !excluded.contains(id)).cloned().collect()
+}
+
+/// The stop timeout of a primitive, or the longest one in a collective resource.
+fn stop_timeout_ms(cluster: &Cluster, rsc: RscIdx) -> u64 {
+    let children = &cluster[rsc].children;
+    let longest = children.iter().map(|child| stop_timeout_ms(cluster, *child)).max();
+    longest.unwrap_or_else(|| action_timeout_ms(cluster, rsc, &Task::Stop))
+}

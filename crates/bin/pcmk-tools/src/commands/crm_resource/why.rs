@@ -1,0 +1,186 @@
+//! `--why` and `--explain`: show why resources are not running.
+
+use std::io::IsTerminal;
+
+use ha_xml::Element;
+use sched_model::options::Health;
+use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx, Whence};
+
+use super::args::Args;
+use super::error::CommandError;
+use super::session::{Session, current_view};
+use crate::explain;
+use crate::output::{Format, Output};
+
+/// Prints whether each selected resource is running, and the settings that may keep it stopped.
+pub(super) fn why(
+    session: &Session,
+    resource: Option<&str>,
+    args: &Args,
+    output: &mut Output,
+) -> Result<(), CommandError> {
+    let cluster = &session.cluster;
+    let is_running = |rsc: RscIdx| !cluster.locations(rsc, Whence::Current).is_empty();
+    let state = |rsc: RscIdx| if is_running(rsc) { "running" } else { "not running" };
+    let mut reason = Element::new("reason");
+    match (session.rsc, session.node) {
+        (None, None) => {
+            let mut elements = Vec::new();
+            for rsc in &cluster.top {
+                let id = &cluster[*rsc].id;
+                output.line(&format!("Resource {id} is {}", state(*rsc)));
+                let element = Element::new("resource").with("id", &**id);
+                let element = element.flag("running", is_running(*rsc));
+                elements.push(element.child(print_checks(cluster, *rsc, None, output)));
+            }
+            reason = reason.child(Element::new("resources").with_children(elements));
+        }
+        (Some(rsc), None) => {
+            output.line(&format!("Resource {} is {}", cluster[rsc].id, state(rsc)));
+            reason = reason.flag("running", is_running(rsc));
+            reason = reason.child(print_checks(cluster, rsc, None, output));
+        }
+        (Some(rsc), Some(node)) => {
+            let is_here = cluster.locations(rsc, Whence::Current).contains(&node);
+            let not = if is_here { "" } else { "not " };
+            let (id, host) = (&cluster[rsc].id, &cluster[node].name);
+            output.line(&format!("Resource {id} is {not}running on host {host}"));
+            reason = reason.with_opt("running_on", is_here.then_some(&**host));
+            reason = reason.child(print_checks(cluster, rsc, Some(node), output));
+        }
+        (None, Some(node)) => {
+            let host = &cluster[node].name;
+            let mut elements = Vec::new();
+            for rsc in &cluster[node].running {
+                let id = &cluster[*rsc].id;
+                output.line(&format!("Resource {id} is running on host {host}"));
+                let element = Element::new("resource").with("id", &**id).flag("running", true);
+                let checked = print_checks(cluster, *rsc, Some(node), output);
+                elements.push(element.with("host", &**host).child(checked));
+            }
+            reason = reason.child(Element::new("resources").with_children(elements));
+        }
+    }
+    output.element(reason);
+    if args.explain {
+        return explain(session, resource, output);
+    }
+    point_to_explain(session, output);
+    Ok(())
+}
+
+/// Suggests `--explain` if `--why` gave no reason for the resource that was named, or for one
+/// that is stopped. The hint goes only to a terminal, so that scripts read the same stdout and
+/// stderr as from Pacemaker's tool.
+fn point_to_explain(session: &Session, output: &mut Output) {
+    if output.format() != Format::Text || output.is_quiet() || !std::io::stderr().is_terminal() {
+        return;
+    }
+    let cluster = &session.cluster;
+    let has_no_reason = |rsc: RscIdx| findings(cluster, rsc, session.node).0.is_empty();
+    let is_stopped = |rsc: RscIdx| cluster.locations(rsc, Whence::Current).is_empty();
+    let needs_hint = match (session.rsc, session.node) {
+        (Some(rsc), _) => has_no_reason(rsc),
+        (None, None) => cluster.top.iter().any(|rsc| is_stopped(*rsc) && has_no_reason(*rsc)),
+        (None, Some(_)) => false,
+    };
+    if needs_hint {
+        output.error("Add --explain to see the scheduler's reasons and the next step.");
+    }
+}
+
+/// Prints the scheduler's decision for the resource, or for all resources, with its reasons.
+fn explain(
+    session: &Session,
+    resource: Option<&str>,
+    output: &mut Output,
+) -> Result<(), CommandError> {
+    let cluster = &session.cluster;
+    // Without an instance number, the name of a cloned resource means all of its instances.
+    let is_instance = resource.is_some_and(|name| name.contains(':'));
+    let selection = match session.rsc {
+        Some(rsc) if is_instance => explain::Asked::Only(vec![cluster[rsc].id.to_string()]),
+        Some(rsc) => explain::Asked::Only(vec![cluster[rsc].shown_id().to_owned()]),
+        None => explain::Asked::All,
+    };
+    let explanation = explain::of_cib(&cluster.document, current_view(), &selection)
+        .map_err(|error| CommandError::Explain(error.into()))?;
+    if let Some((entry, element)) = explanation {
+        let mut text = String::new();
+        entry.write(0, &mut text);
+        output.text(&text);
+        output.element(element);
+    }
+    Ok(())
+}
+
+/// Prints the settings that may keep a resource stopped, or keep the cluster from managing it.
+/// Returns them as XML too.
+pub(super) fn print_checks(
+    cluster: &Cluster,
+    rsc: RscIdx,
+    node: Option<NodeIdx>,
+    output: &mut Output,
+) -> Element {
+    let (lines, element) = findings(cluster, rsc, node);
+    for line in &lines {
+        output.line(line);
+    }
+    element
+}
+
+/// The results of [`print_checks`], as lines of text and as XML.
+fn findings(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>) -> (Vec<String>, Element) {
+    let mut lines = Vec::new();
+    let resource = &cluster[rsc];
+    let top = cluster.uber_parent(rsc);
+    let name = &cluster[top].id;
+    let mut element = Element::new("check").with("id", &**name);
+    match Role::parse(resource.meta("target-role")) {
+        Role::Stopped => {
+            lines.push(format!("Configuration specifies '{name}' should remain stopped"));
+            element = element.flag("remain_stopped", true);
+        }
+        Role::Unpromoted if cluster[top].is(RscFlags::PROMOTABLE) => {
+            lines.push(format!("Configuration specifies '{name}' should not be promoted"));
+            element = element.flag("promotable", false);
+        }
+        _ => {}
+    }
+    if resource.meta("is-managed").is_some_and(|value| !pcmk_types::boolean::is_true(value)) {
+        lines.push(format!(
+            "Configuration prevents cluster from stopping or starting unmanaged '{name}'"
+        ));
+        element = element.flag("unmanaged", true);
+    }
+    if let Some(lock) = resource.lock_node {
+        let lock = &cluster[lock].name;
+        lines.push(format!("'{name}' is locked to node {lock} due to shutdown"));
+        element = element.with("locked-to", &**lock);
+    }
+    if is_unhealthy(cluster, rsc, node) {
+        let strategy = &cluster.options.health_name;
+        lines.push(format!(
+            "'{name}' cannot run on unhealthy nodes due to node-health-strategy='{strategy}'"
+        ));
+        element = element.flag("unhealthy", true);
+    }
+    (lines, element)
+}
+
+/// Whether the node health strategy excludes `node`, or else all nodes on which the resource is
+/// allowed.
+fn is_unhealthy(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>) -> bool {
+    let is_excluded = |node: NodeIdx| match cluster.options.health {
+        Health::MigrateOnRed => cluster.health(node) < 0,
+        Health::OnlyGreen => cluster.health(node) <= 0,
+        Health::None | Health::Progressive | Health::Custom => false,
+    };
+    match node {
+        Some(node) => is_excluded(node),
+        None => {
+            let mut allowed = cluster[rsc].allowed.iter().peekable();
+            allowed.peek().is_some() && allowed.all(|(node, _)| is_excluded(node))
+        }
+    }
+}

@@ -1,0 +1,202 @@
+//! Utilization: keeps resources off the nodes that lack the capacity for them.
+
+use std::sync::Arc;
+
+use pcmk_types::score::INFINITY;
+use sansio::mutant;
+use sched_model::node::Capacity;
+use sched_model::options::Placement;
+use sched_model::{Cluster, Kind, NodeIdx, RscFlags, RscIdx};
+
+use super::Assigner;
+use crate::causes;
+use crate::common::nodes::{capacity_of, compare_capacities};
+use crate::common::resources::is_colocated_group;
+
+fn add_capacity(capacity: &mut Capacity, utilization: &Capacity) {
+    for (name, value) in utilization {
+        let slot = capacity.entry(Arc::clone(name)).or_insert(0);
+        *slot = slot.saturating_add(*value);
+    }
+}
+
+fn subtract_capacity(capacity: &mut Capacity, utilization: &Capacity) {
+    for (name, value) in utilization {
+        let slot = capacity.entry(Arc::clone(name)).or_insert(0);
+        *slot = slot.saturating_sub(*value);
+    }
+}
+
+impl Assigner<'_> {
+    fn has_capacity(&self, node: NodeIdx, needed: &Capacity) -> bool {
+        needed.iter().all(|(name, value)| *value <= capacity_of(&self.cluster[node].capacity, name))
+    }
+
+    /// [SCHED-43] Bans the nodes without room for the resource alone. An optional colocation can
+    /// then not rule out all the others. Returns whether there were such nodes.
+    pub(super) fn ban_full_nodes(&mut self, rsc: RscIdx) -> bool {
+        let is_skipped = mutant::active("SCHED-43/remove") || mutant::active("SCHED-43/weaken");
+        let applies =
+            self.cluster.options.placement != Placement::Default && self.cluster.verdict.is_planned;
+        if !applies || !self.cluster[rsc].is(RscFlags::MANAGED) || is_skipped {
+            return false;
+        }
+        let needed = self.cluster[rsc].utilization.clone();
+        let usable = self.cluster[rsc].allowed.iter().filter(|(_, entry)| entry.score > -INFINITY);
+        let full = usable.map(|(node, _)| node).filter(|node| !self.has_capacity(*node, &needed));
+        let full: Vec<_> = full.collect();
+        for &node in &full {
+            self.cluster.because(|cluster| causes::capacity(cluster, rsc, node, &needed));
+            self.cluster.add_score(rsc, node, -INFINITY);
+        }
+        !full.is_empty()
+    }
+
+    /// Bans the nodes that cannot hold the resource together with those that must run with it. If
+    /// no node can, only the resource's own needs count, and the node with the most free capacity
+    /// is returned as the preferred one.
+    pub(super) fn ban_insufficient_capacity(&mut self, rsc: RscIdx) -> Option<NodeIdx> {
+        if self.cluster.options.placement == Placement::Default {
+            return None;
+        }
+        let mut colocated = Vec::new();
+        self.colocated_resources(rsc, rsc, &mut colocated);
+        colocated.reverse();
+        if colocated.is_empty() {
+            return None;
+        }
+        if !colocated.contains(&rsc) {
+            colocated.push(rsc);
+        }
+        let mut needed = Capacity::new();
+        for other in colocated.clone() {
+            self.add_utilization(other, &colocated, &mut needed);
+        }
+        let usable: Vec<NodeIdx> = self.cluster[rsc]
+            .allowed
+            .iter()
+            .filter(|(node, entry)| self.cluster.is_usable(*node, entry))
+            .map(|(node, _)| node)
+            .collect();
+        let mut most_capable: Option<NodeIdx> = None;
+        for node in &usable {
+            if most_capable.is_none_or(|most| compare_capacities(self.cluster, *node, most).is_lt())
+            {
+                most_capable = Some(*node);
+            }
+        }
+        let any_capable = usable.iter().any(|node| self.has_capacity(*node, &needed));
+        let needed = if any_capable { needed } else { self.cluster[rsc].utilization.clone() };
+        for node in usable {
+            if !self.has_capacity(node, &needed) {
+                self.cluster.because(|cluster| causes::capacity(cluster, rsc, node, &needed));
+                self.cluster.add_score(rsc, node, -INFINITY);
+            }
+        }
+        most_capable.filter(|_| !any_capable)
+    }
+
+    /// Adds the utilization of an unassigned resource to `sum`. Members that are in `all` are left
+    /// to the caller. A clone or bundle counts as one instance.
+    fn add_utilization(&self, rsc: RscIdx, all: &[RscIdx], sum: &mut Capacity) {
+        if !self.cluster[rsc].is(RscFlags::UNASSIGNED) {
+            return;
+        }
+        let children = &self.cluster[rsc].children;
+        match self.cluster[rsc].kind() {
+            Kind::Primitive => add_capacity(sum, &self.cluster[rsc].utilization),
+            Kind::Group => {
+                let in_clone = self.cluster[rsc]
+                    .parent
+                    .is_some_and(|parent| self.cluster[parent].kind() == Kind::Clone);
+                let whole = is_colocated_group(self.cluster, rsc) || in_clone;
+                let counted = if whole { children.len() } else { 1 };
+                for member in children.iter().take(counted) {
+                    if self.cluster[*member].is(RscFlags::UNASSIGNED) && !all.contains(member) {
+                        self.add_utilization(*member, all, sum);
+                    }
+                }
+            }
+            Kind::Clone => {
+                let mut existing = false;
+                for child in children {
+                    if all.contains(child) {
+                        existing = true;
+                    } else if self.cluster[*child]
+                        .children
+                        .iter()
+                        .any(|member| all.contains(member))
+                    {
+                        self.add_utilization(*child, all, sum);
+                        existing = true;
+                    }
+                }
+                if let Some(first) = children.first().filter(|_| !existing) {
+                    self.add_utilization(*first, all, sum);
+                }
+            }
+            Kind::Bundle => {
+                let first =
+                    self.cluster[rsc].as_bundle().and_then(|bundle| bundle.replicas.first());
+                if let Some(first) = first {
+                    self.add_utilization(first.container, all, sum);
+                }
+            }
+        }
+    }
+
+    /// Collects `rsc` and all resources that mandatory colocations tie to its node.
+    fn colocated_resources(&self, rsc: RscIdx, origin: RscIdx, found: &mut Vec<RscIdx>) {
+        if self.cluster[rsc].kind() == Kind::Group {
+            let in_clone = self.cluster[rsc]
+                .parent
+                .is_some_and(|parent| self.cluster[parent].kind() == Kind::Clone);
+            if is_colocated_group(self.cluster, rsc) || in_clone {
+                found.push(rsc);
+                for member in &self.cluster[rsc].children {
+                    self.colocated_resources(*member, origin, found);
+                }
+                return;
+            }
+            if self.cluster[rsc].children.is_empty() {
+                return;
+            }
+        }
+        if found.contains(&rsc) {
+            return;
+        }
+        found.push(rsc);
+        for index in self.this_with(rsc) {
+            let colocation = &self.colocations[index];
+            let primary = colocation.primary;
+            if primary != origin
+                && colocation.score == INFINITY
+                && self.affects_location(rsc, primary, index)
+            {
+                self.colocated_resources(primary, origin, found);
+            }
+        }
+        for index in self.with_this(rsc) {
+            let colocation = &self.colocations[index];
+            let dependent = colocation.dependent;
+            let is_clone = |rsc: RscIdx| self.cluster[rsc].kind() == Kind::Clone;
+            if dependent != origin
+                && (!is_clone(rsc) || is_clone(dependent))
+                && colocation.score == INFINITY
+                && self.affects_location(dependent, rsc, index)
+            {
+                self.colocated_resources(dependent, origin, found);
+            }
+        }
+    }
+}
+
+pub(super) fn consume_capacity(cluster: &mut Cluster, node: NodeIdx, rsc: RscIdx) {
+    let utilization = cluster[rsc].utilization.clone();
+    subtract_capacity(&mut cluster[node].capacity, &utilization);
+}
+
+pub(super) fn release_capacity(cluster: &mut Cluster, node: NodeIdx, rsc: RscIdx) {
+    let utilization = cluster[rsc].utilization.clone();
+    add_capacity(&mut cluster[node].capacity, &utilization);
+}

@@ -1,0 +1,116 @@
+//! [CLAIM-10] Post-notifications that an interrupted transition did not send.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use cib_status::OwedNotification;
+use pcmk_types::Task;
+use sansio::mutant;
+use sched_model::{ActionIdx, Cluster, NodeIdx, Role, RscFlags, RscIdx};
+
+use crate::common::graph_filter::belongs_in_graph;
+
+/// The post-notification that instances of one clone are owed for one task.
+#[derive(Debug, Default)]
+pub(super) struct OwedNotifications {
+    /// The instances that are waiting, with their nodes.
+    pub(super) receivers: Vec<(RscIdx, NodeIdx)>,
+    /// The instances on which the task has taken effect, with their nodes.
+    pub(super) subjects: Vec<(RscIdx, Option<NodeIdx>)>,
+    /// The repetitions of pending starts (SCHED-15), which the notification must follow.
+    pub(super) repeated_starts: Vec<ActionIdx>,
+}
+
+/// Finds the instances whose history records that they wait for the post-notification of a task.
+pub(super) fn find_owed(cluster: &Cluster, clone: RscIdx, task: &Task) -> OwedNotifications {
+    let mut owed = OwedNotifications::default();
+    let is_missed = mutant::active("CLAIM-10/remove")
+        || mutant::active("CLAIM-10/weaken") && *task != Task::Promote;
+    if cluster.owed_notifications.is_empty() || is_missed {
+        return owed;
+    }
+    let mut instances = Vec::new();
+    collect_primitives(cluster, clone, &mut instances);
+    let mut announced = BTreeSet::new();
+    for (node, history) in &cluster.owed_notifications {
+        let is_receiver = |rsc: &&RscIdx| {
+            let resource = &cluster[**rsc];
+            [&resource.id, &resource.def.id].map(Some).contains(&history.id.as_ref())
+                && can_be_notified(cluster, **rsc, *node)
+        };
+        let notification = history.owed_notifications().find(|it| it.task == *task);
+        let found = notification.zip(instances.iter().find(is_receiver));
+        if let Some((OwedNotification { nodes, .. }, rsc)) = found {
+            owed.receivers.push((*rsc, *node));
+            announced.extend(nodes.split_whitespace().filter_map(|name| cluster.node_named(name)));
+        }
+    }
+    // Each member of a cloned group has its own state on a node.
+    let mut members: BTreeMap<&str, Vec<RscIdx>> = BTreeMap::new();
+    instances.iter().for_each(|rsc| members.entry(&cluster[*rsc].def.id).or_default().push(*rsc));
+    for node in announced {
+        let subjects = members.values().filter_map(|it| subject_on(cluster, it, node, task));
+        owed.subjects.extend(subjects.map(|it| (it, Some(node))));
+    }
+    if owed.subjects.is_empty() {
+        return OwedNotifications::default();
+    }
+    for &rsc in instances.iter().filter(|_| *task == Task::Start) {
+        let is_pending = cluster[rsc].pending_task.as_ref() == Some(task);
+        let start = cluster.latest_action(rsc, task, cluster[rsc].assigned_node());
+        if let Some(start) = start.filter(|it| is_pending && belongs_in_graph(cluster, *it)) {
+            owed.subjects.push((rsc, cluster.actions[start].node));
+            owed.repeated_starts.push(start);
+        }
+    }
+    // If the action only lost its controller, the other instances may have been notified before it
+    // completed. All active instances are then notified again.
+    let is_late = |(rsc, _): &(RscIdx, _)| owed.receivers.iter().any(|(it, _)| it == rsc);
+    if owed.subjects.iter().any(is_late) {
+        let active =
+            instances.iter().flat_map(|rsc| cluster[*rsc].running_on.iter().map(|it| (*rsc, *it)));
+        owed.receivers =
+            active.filter(|(rsc, node)| can_be_notified(cluster, *rsc, *node)).collect();
+    }
+    owed
+}
+
+fn can_be_notified(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> bool {
+    let resource = &cluster[rsc];
+    resource.running_on.contains(&node)
+        && resource.is(RscFlags::MANAGED)
+        && !resource.is(RscFlags::FAILED)
+        && !cluster[node].unclean
+}
+
+/// The instance that an announced task has changed on a node. None if the task never ran, or
+/// is still pending.
+fn subject_on(
+    cluster: &Cluster,
+    instances: &[RscIdx],
+    node: NodeIdx,
+    task: &Task,
+) -> Option<RscIdx> {
+    let mut instances = instances.iter().copied();
+    let Some(active) = instances.clone().find(|rsc| cluster[*rsc].running_on.contains(&node))
+    else {
+        // A stopped instance has no number of its own.
+        let inactive = instances.clone().find(|rsc| cluster[*rsc].running_on.is_empty());
+        return inactive
+            .or(instances.next_back())
+            .filter(|_| matches!(task, Task::Stop | Task::Demote));
+    };
+    let is_promoted = cluster[active].role == Role::Promoted;
+    let has_effect = match task {
+        Task::Start => true,
+        Task::Promote => is_promoted,
+        Task::Demote => !is_promoted,
+        _ => false,
+    };
+    let is_settled = cluster[active].pending_task.as_ref() != Some(task);
+    (has_effect && is_settled).then_some(active)
+}
+
+fn collect_primitives(cluster: &Cluster, rsc: RscIdx, into: &mut Vec<RscIdx>) {
+    into.extend(cluster[rsc].children.is_empty().then_some(rsc));
+    cluster[rsc].children.iter().for_each(|child| collect_primitives(cluster, *child, into));
+}

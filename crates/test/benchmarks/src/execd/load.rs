@@ -1,0 +1,269 @@
+//! The loads, and what they tell of an executor.
+
+use std::fmt::Write as _;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use compare::execd::room;
+use ha_xml::Document;
+
+use super::runs::{self, Runs};
+
+const PATIENCE: Duration = Duration::from_secs(60);
+/// Resources with an action under way each.
+const AT_ONCE: u32 = 8;
+const RESOURCES: u32 = 1000;
+/// Before the first of a thousand monitors, so that all have been asked for by then: with them
+/// under way Pacemaker's executor may not come to its clients any more.
+const DELAY_MS: u32 = 5000;
+/// A client's option: a recurring action is told of when its result changes.
+const CHANGES_ONLY: u32 = 4;
+
+/// What one run has found out.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Measured {
+    /// Name and value, in the order of the table.
+    values: Vec<(String, f64)>,
+}
+
+impl Measured {
+    fn add(&mut self, name: &str, value: f64) {
+        self.values.push((name.to_owned(), value));
+    }
+
+    /// As one line.
+    pub(super) fn line(&self) -> String {
+        let pair = |(name, value): &(String, f64)| format!("{name}={value}");
+        format!("measured: {}", self.values.iter().map(pair).collect::<Vec<_>>().join("; "))
+    }
+
+    /// From such a line.
+    pub(super) fn read(text: &str) -> Option<Self> {
+        let line = text.lines().find_map(|line| line.strip_prefix("measured: "))?;
+        let pairs = line.split("; ").map(|pair| {
+            let (name, value) = pair.split_once('=')?;
+            Some((name.to_owned(), value.parse().ok()?))
+        });
+        Some(Self { values: pairs.collect::<Option<_>>()? })
+    }
+
+    /// Value by value.
+    pub(super) fn median(all: &[Self]) -> Self {
+        let names = all.first().map(|first| first.values.clone()).unwrap_or_default();
+        let middle = |at: usize| {
+            let mut values: Vec<f64> =
+                all.iter().filter_map(|one| one.values.get(at)).map(|(_, v)| *v).collect();
+            values.sort_by(f64::total_cmp);
+            values.get(values.len() / 2).copied().unwrap_or_default()
+        };
+        let pair = |(at, (name, _)): (usize, (String, f64))| (name, middle(at));
+        Self { values: names.into_iter().enumerate().map(pair).collect() }
+    }
+}
+
+/// The reference's values, ours, and ours by the reference's.
+pub(super) fn table(reference: &Measured, ours: &Measured) -> String {
+    let mut text = "| measured | Pacemaker's | ours | ratio |\n|---|---:|---:|---:|\n".to_owned();
+    for ((name, theirs), (_, own)) in reference.values.iter().zip(&ours.values) {
+        let ratio = if *theirs > 0.0 { own / theirs } else { f64::NAN };
+        let _ = writeln!(text, "| {name} | {theirs:.1} | {own:.1} | {ratio:.2} |");
+    }
+    text
+}
+
+/// All loads on an executor, each on one that has just been started.
+pub(super) fn run(execd: &str, seconds: u64) -> Measured {
+    let mut found = Measured::default();
+    // An action of Pacemaker's Dummy is a script's work, whoever starts it.
+    let own = if execd == room::REFERENCE { "ocf:pacemaker:Dummy" } else { "ocf:testing:Dummy" };
+    for (agent, count, name) in [
+        ("ocf:testing:noop", 4000, "actions a second, compiled agent"),
+        (own, 400, "actions a second, each with its own Dummy"),
+        ("ocf:pacemaker:Dummy", 400, "actions a second, Pacemaker's Dummy"),
+    ] {
+        let mut bench = Bench::start(execd);
+        let rate = bench.throughput(agent, count);
+        let own = bench.cpu().own * 1e6 / f64::from(count);
+        found.add(name, rate);
+        found.add(&format!("{name}: daemon's CPU, us an action"), own);
+    }
+    for interval_ms in [5000, 1000] {
+        monitors(&mut found, execd, interval_ms, Duration::from_secs(seconds));
+    }
+    // Between monitors: whatever is forked at the moment would halve what counts as its own.
+    let mut bench = Bench::start(execd);
+    bench.ask_for_monitors(3_600_000);
+    std::thread::sleep(Duration::from_secs(1));
+    found.add("1,000 resources: PSS, kB", bench.pss_kb());
+    found
+}
+
+/// A thousand resources that are monitored again and again. What is measured does not
+/// ask the executor for anything: one that does not keep up has no time to answer.
+fn monitors(found: &mut Measured, execd: &str, interval_ms: u32, time: Duration) {
+    let name = format!("1,000 monitors every {} s", interval_ms / 1000);
+    let mut bench = Bench::start(execd);
+    bench.ask_for_monitors(interval_ms);
+    // What was begun late evens out.
+    std::thread::sleep(Duration::from_millis(interval_ms.into()));
+    bench.hear_all();
+    let time = time.max(2 * Duration::from_millis(interval_ms.into()));
+    let (before, begun) = (bench.cpu(), Instant::now());
+    runs::forget();
+    std::thread::sleep(time);
+    let (runs, after, time) = (Runs::read(), bench.cpu(), begun.elapsed().as_secs_f64());
+    let done = f64::from(u32::try_from(runs.count()).unwrap_or(u32::MAX));
+    let late = runs.late_ms(interval_ms);
+    let at = |part: usize| late.get(late.len() * part / 1000).copied().unwrap_or(f64::NAN);
+    found.add(&format!("{name}: done a second"), done / time);
+    found.add(&format!("{name}: late by, p50, ms"), at(500));
+    found.add(&format!("{name}: late by, p99, ms"), at(990));
+    found.add(&format!("{name}: daemon's CPU, % of one"), (after.own - before.own) / time * 100.0);
+    found
+        .add(&format!("{name}: daemon's CPU, us a monitor"), (after.own - before.own) * 1e6 / done);
+    let all = after.own + after.children - before.own - before.children;
+    found.add(&format!("{name}: CPU with agents, us a monitor"), all * 1e6 / done);
+}
+
+/// Processor time, in seconds.
+struct Cpu {
+    own: f64,
+    children: f64,
+}
+
+/// An executor with a client.
+struct Bench {
+    execd: Child,
+    client: pcmk_client::ipc::Client,
+}
+
+impl Drop for Bench {
+    fn drop(&mut self) {
+        let _ = self.execd.kill();
+        let _ = self.execd.wait();
+    }
+}
+
+impl Bench {
+    fn start(program: &str) -> Self {
+        let start = || {
+            let mut execd = Command::new(program);
+            execd.env_clear().env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin");
+            execd.env("PCMK_logfile", "/tmp/execd.log").env("PCMK_logfacility", "none");
+            execd.stdin(Stdio::null()).spawn().expect("the executor starts")
+        };
+        let mut execd = start();
+        let end = Instant::now() + PATIENCE;
+        let client = loop {
+            match pcmk_client::ipc::Client::connect("lrmd") {
+                Ok(client) => break client,
+                Err(why) => assert!(Instant::now() < end, "no connection: {why}"),
+            }
+            std::thread::sleep(Duration::from_millis(20));
+            // What the one before has forked may hold its socket for a moment more.
+            if execd.try_wait().is_ok_and(|ended| ended.is_some()) {
+                execd = start();
+            }
+        };
+        let mut bench = Self { execd, client };
+        bench.ask(
+            "<lrmd_command t='lrmd' lrmd_op='register' lrmd_clientname='bench' \
+             lrmd_protocol_version='1.1'/>",
+        );
+        bench
+    }
+
+    fn ask(&mut self, text: &str) {
+        self.client.request(text.as_bytes(), Some(PATIENCE)).expect("an answer");
+    }
+
+    /// Registers and hears of it.
+    fn register(&mut self, id: u32, agent: &str) {
+        let parts: Vec<&str> = agent.split(':').collect();
+        self.ask(&format!(
+            "<lrmd_command t='lrmd' lrmd_op='lrmd_rsc_register' lrmd_callopt='0'><lrmd_calldata>\
+             <lrmd_rsc lrmd_rsc_id='r{id}' lrmd_class='{}' lrmd_provider='{}' lrmd_type='{}'/>\
+             </lrmd_calldata></lrmd_command>",
+            parts[0], parts[1], parts[2]
+        ));
+        self.heard();
+    }
+
+    fn monitor(&mut self, id: u32, interval_ms: u32, options: u32) {
+        let delay = if interval_ms == 0 { 0 } else { DELAY_MS };
+        self.ask(&format!(
+            "<lrmd_command t='lrmd' lrmd_op='lrmd_rsc_exec' lrmd_callopt='{options}'>\
+             <lrmd_calldata><lrmd_rsc lrmd_rsc_id='r{id}' lrmd_rsc_action='monitor' \
+             lrmd_rsc_interval='{interval_ms}' lrmd_timeout='20000' lrmd_rsc_start_delay='{delay}' \
+             lrmd_rsc_userdata_str='x'><attributes CRM_meta_timeout='20000'/></lrmd_rsc>\
+             </lrmd_calldata></lrmd_command>"
+        ));
+    }
+
+    /// The resource that the next notification is about.
+    fn heard(&mut self) -> u32 {
+        let event = self.client.event(Some(PATIENCE)).expect("a notification");
+        let doc = Document::parse(&event.text).expect("XML");
+        let id = doc.root().attr("lrmd_rsc_id").and_then(|id| id.strip_prefix('r'));
+        id.and_then(|id| id.parse().ok()).unwrap_or(u32::MAX)
+    }
+
+    /// Actions a second, with some resources busy all the time.
+    fn throughput(&mut self, agent: &str, count: u32) -> f64 {
+        for id in 0..AT_ONCE {
+            self.register(id, agent);
+        }
+        let begun = Instant::now();
+        for id in 0..AT_ONCE {
+            self.monitor(id, 0, 0);
+        }
+        for done in 0..count {
+            let id = self.heard();
+            if done + AT_ONCE < count {
+                self.monitor(id, 0, 0);
+            }
+        }
+        f64::from(count) / begun.elapsed().as_secs_f64()
+    }
+
+    /// A thousand resources that are monitored again and again; returns when each has been
+    /// once, or is not for a minute.
+    fn ask_for_monitors(&mut self, interval_ms: u32) {
+        for id in 0..RESOURCES {
+            self.register(id, "ocf:testing:noop");
+        }
+        runs::forget();
+        for id in 0..RESOURCES {
+            self.monitor(id, interval_ms, CHANGES_ONLY);
+            self.hear_all();
+        }
+        let end = Instant::now() + PATIENCE;
+        while Runs::read().resources() < RESOURCES as usize && Instant::now() < end {
+            std::thread::sleep(Duration::from_millis(20));
+            self.hear_all();
+        }
+    }
+
+    /// Takes the notifications that are there: Pacemaker's executor hangs up on a client that
+    /// leaves 500 unread.
+    fn hear_all(&mut self) {
+        while self.client.event(Some(Duration::ZERO)).is_ok() {}
+    }
+
+    /// Processor time of the daemon and of the agents that have ended, in seconds.
+    fn cpu(&self) -> Cpu {
+        let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.execd.id()));
+        let stat = stat.expect("it runs");
+        let fields: Vec<&str> = stat.rsplit(") ").next().unwrap_or_default().split(' ').collect();
+        let ticks = |at: usize| fields.get(at).and_then(|f| f.parse::<f64>().ok()).unwrap_or(0.0);
+        Cpu { own: (ticks(11) + ticks(12)) / 100.0, children: (ticks(13) + ticks(14)) / 100.0 }
+    }
+
+    fn pss_kb(&self) -> f64 {
+        let path = format!("/proc/{}/smaps_rollup", self.execd.id());
+        let text = std::fs::read_to_string(path).expect("it runs");
+        let line = text.lines().find_map(|line| line.strip_prefix("Pss:"));
+        let number = line.and_then(|line| line.trim().split(' ').next()?.parse().ok());
+        number.unwrap_or_default()
+    }
+}
