@@ -1,4 +1,4 @@
-//! `attrd_updater` beside Debian's, without a manager of attributes and on Debian's.
+//! Compares `attrd_updater` with Debian's, both without an attribute manager and with Debian's.
 
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
@@ -51,10 +51,10 @@ fn an_invalid_delay_is_reported() {
     assert!(!valid.err.contains("--delay"), "{valid:?}");
 }
 
-/// Debian's manager beside a place's daemon.
-struct Manager(Child);
+/// Debian's attribute manager, running in the namespaces of a sandbox's CIB manager.
+struct Attrd(Child);
 
-impl Manager {
+impl Attrd {
     fn start(place: &Place) -> Self {
         let mut command = place.based().command("setpriv");
         command.args(["--reuid", "hacluster", "--regid", "haclient", "--init-groups"]);
@@ -63,8 +63,8 @@ impl Manager {
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         let manager = Self(command.spawn().expect("setpriv runs"));
         let end = Instant::now() + Duration::from_secs(30);
-        let asked = words("-Q -n #attrd-protocol");
-        while place.run("attrd_updater", &asked, "").code != Some(0) {
+        let query = words("-Q -n #attrd-protocol");
+        while place.run("attrd_updater", &query, "").code != Some(0) {
             assert!(Instant::now() < end, "Debian's attribute manager does not serve");
             std::thread::sleep(Duration::from_millis(20));
         }
@@ -72,9 +72,9 @@ impl Manager {
     }
 }
 
-impl Drop for Manager {
+impl Drop for Attrd {
     fn drop(&mut self) {
-        // One that has ended already is fine.
+        // It may have exited already.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
@@ -83,8 +83,9 @@ impl Drop for Manager {
 #[test]
 fn on_debians_manager() {
     let mut both = Both::live(|files| Setup::reference(Mode::Cluster, files));
-    // One after the other: they end with the thread that starts them.
-    let _managers = both.places().map(Manager::start);
+    // They are started from this thread, because each is killed when the thread that started it
+    // exits.
+    let _managers = both.places().map(Attrd::start);
     let mut different = String::new();
     for line in [
         "-n foo -U 1",
@@ -108,9 +109,9 @@ fn on_debians_manager() {
         "-n both -U there -N other",
     ] {
         different.extend(both.differ("attrd_updater", &words(line), ""));
-        both.each(|place| catch_up(place, line));
+        both.each(|place| wait_for_updates(place, line));
     }
-    // Outside of an agent no node means all of them.
+    // Outside of an agent, a query without a node covers all nodes.
     for did in both.each(|place| place.run("attrd_updater", &words("-n both -Q"), "")) {
         assert_eq!(did.out.lines().count(), 2, "{did:?}");
     }
@@ -124,8 +125,9 @@ fn on_debians_manager() {
     assert!(different.is_empty(), "{different}");
 }
 
-/// An update is acknowledged before it has gone round the ring; they arrive in their order.
-fn catch_up(place: &Place, line: &str) {
+/// Waits until all earlier updates have been applied. An update is acknowledged before CPG delivers
+/// it, but delivery is ordered, so it is enough to wait for a later one.
+fn wait_for_updates(place: &Place, line: &str) {
     let run = |line: &str| place.run("attrd_updater", &words(line), "");
     run(&format!("-n mark -p -U 'after {line}.'"));
     let end = Instant::now() + Duration::from_secs(30);

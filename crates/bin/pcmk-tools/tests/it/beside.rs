@@ -1,4 +1,5 @@
-//! Ours and Debian's tools on folders of their own, with the same in them.
+//! Runs Systole's tools and Debian's in separate directories with the same content, and compares
+//! the results.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -11,30 +12,34 @@ use compare::based::{Based, Folder, Setup};
 use pcmk_client::cib::{Channel, Client};
 use pcmk_proto::cib::{Call, CallOptions};
 
-/// Our schema of what tools answer as XML: all that they say in these tests is held against it.
+/// Systole's API schema. Every XML result that Systole's tools print in these tests is validated
+/// against it.
 pub(crate) const API: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/../../../packaging/api/api-result.rng");
 
-/// Whose tools.
+/// Which implementation's tools to run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Side {
     Ours,
+    #[deprecated = "later:Theirs=Reference"]
     Theirs,
 }
 
 pub(crate) const SIDES: [Side; 2] = [Side::Ours, Side::Theirs];
 
-/// What a tool did.
+/// The exit status and the output of one run of a tool.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Did=RunResult"]
 pub(crate) struct Did {
     pub(crate) code: Option<i32>,
     pub(crate) out: String,
     pub(crate) err: String,
-    /// The files of its folder afterwards.
+    /// The files in its working directory afterwards.
     pub(crate) files: BTreeMap<String, String>,
 }
 
-/// One side's folder, and its daemon where there is one.
+/// The working directory and environment of one side, with a CIB manager if the test needs one.
+#[deprecated = "later:Place=Sandbox"]
 pub(crate) struct Place {
     side: Side,
     folder: Folder,
@@ -51,18 +56,17 @@ impl Place {
         Self { side, folder, links, based: None, cib_files: None, environment: Vec::new() }
     }
 
-    /// Beside a daemon of its own, which leads.
+    /// A sandbox with its own CIB manager, which is made the primary.
     pub(crate) fn live(side: Side, setup: impl Fn(&Path) -> Setup) -> Self {
         let files = Folder::new().expect("a folder");
         let based = Based::start(&setup(files.path()));
-        let based = based.unwrap_or_else(|why| panic!("{why}; cargo xtask setup"));
+        let based = based.unwrap_or_else(|error| panic!("{error}; cargo xtask setup"));
         let mut place = Place::new(side);
         (place.based, place.cib_files) = (Some(based), Some(files));
         place.based().within(make_primary).expect("its namespaces");
         place
     }
 
-    /// The daemon.
     pub(crate) fn based(&self) -> &Based {
         self.based.as_ref().expect("there is a daemon")
     }
@@ -75,7 +79,7 @@ impl Place {
         self.environment.retain(|(set, _)| set != name);
     }
 
-    /// The folder of the daemon's files.
+    /// The CIB manager's directory.
     pub(crate) fn cib_files(&self) -> &Path {
         self.cib_files.as_ref().expect("there is a daemon").path()
     }
@@ -104,7 +108,8 @@ impl Place {
                 command
             }
             Some(based) => {
-                // A name of its own cannot be handed through, so it has a link.
+                // `argv[0]` cannot be passed into the daemon's namespaces, so the tool is run
+                // through a link.
                 let link = self.links.path().join(tool);
                 let _ = std::os::unix::fs::symlink(program, &link);
                 let mut command = based.command("env");
@@ -120,10 +125,10 @@ impl Place {
         command
     }
 
-    /// Runs a tool in the folder.
+    /// Runs a tool in the working directory, with `input` on its standard input.
     pub(crate) fn run(&self, tool: &str, args: &[String], input: &str) -> Did {
         let child = self.command(tool).args(args).spawn();
-        let mut child = child.unwrap_or_else(|why| panic!("{tool}: {why}; cargo xtask setup"));
+        let mut child = child.unwrap_or_else(|error| panic!("{tool}: {error}; cargo xtask setup"));
         // A tool that fails before it reads closes the pipe.
         let _ = child.stdin.take().expect("piped").write_all(input.as_bytes());
         let output = child.wait_with_output().expect("it ends");
@@ -139,7 +144,6 @@ impl Place {
         did
     }
 
-    /// A tool that runs in the folder.
     pub(crate) fn command_of(&self, tool: &str) -> Command {
         self.command(tool)
     }
@@ -156,29 +160,31 @@ impl Place {
     }
 }
 
-/// Fails where an answer is not as a schema says.
+/// Fails unless an XML result is valid under a RELAX NG schema.
 #[track_caller]
+#[deprecated = "later:judge=assert_valid_xml"]
 pub(crate) fn judge(line: &str, schema: &str, answer: &str) {
-    let mut judge = Command::new("xmllint");
-    judge.args(["--noout", "--relaxng", schema, "-"]).stdin(Stdio::piped());
-    let mut judge =
-        judge.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("xmllint runs");
-    let mut input = judge.stdin.take().expect("piped");
+    let mut xmllint = Command::new("xmllint");
+    xmllint.args(["--noout", "--relaxng", schema, "-"]).stdin(Stdio::piped());
+    let mut xmllint =
+        xmllint.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("xmllint runs");
+    let mut input = xmllint.stdin.take().expect("piped");
     input.write_all(answer.as_bytes()).expect("written");
     drop(input);
-    let done = judge.wait_with_output().expect("it ends");
-    let why = String::from_utf8_lossy(&done.stderr);
-    assert!(done.status.success(), "{line} by {schema}: {why}\n{answer}");
+    let done = xmllint.wait_with_output().expect("it ends");
+    let error = String::from_utf8_lossy(&done.stderr);
+    assert!(done.status.success(), "{line} by {schema}: {error}\n{answer}");
 }
 
-/// Without what each side says in its own words: the help, why the schema or
-/// the parser refuses, who wrote the program.
+/// Removes the text that each side words in its own way: the help, and the details of schema and
+/// parser errors.
+#[deprecated = "later:comparable=normalize_loosely"]
 pub(crate) fn comparable(tool: &str, did: Did) -> Did {
     let help = format!("{tool} - ");
     let detail = format!("{tool}: ");
     let is_own = |line: &str| {
         let is_detail = line.starts_with(&detail) && !line.contains("option");
-        // The reference lists what it refuses, with numbers of lines.
+        // Debian's tools print the rejected XML with line numbers.
         let is_listing = line.trim_start().starts_with(|c: char| c.is_ascii_digit());
         line.contains("validity error") || is_detail || is_listing || is_reworded(tool, line)
     };
@@ -216,45 +222,50 @@ fn is_reworded(tool: &str, line: &str) -> bool {
         || tool == "crm_shadow" && SHADOW.iter().any(|start| line.trim_start().starts_with(start))
 }
 
-/// Without assertions, how files are escaped and stamped, and why a schema refuses.
+/// Removes only logged assertions, schema errors, and the escaping and timestamps in files.
+#[deprecated = "later:exactly=normalize_strictly"]
 pub(crate) fn exactly(did: Did) -> Did {
     let is_own = |line: &str| {
         let text = line.trim_start();
         let is_listing = text.starts_with(|c: char| c.is_ascii_digit());
-        let is_of_the_parser = text.starts_with("(xml_log)") || line.contains("validity error");
-        is_listing || text.starts_with("(log_assertion_as)") || is_of_the_parser
+        let is_parser_message = text.starts_with("(xml_log)") || line.contains("validity error");
+        is_listing || text.starts_with("(log_assertion_as)") || is_parser_message
     };
     let lines = did.err.lines().filter(|line| !is_own(line));
     let err = lines.map(|line| format!("{line}\n")).collect();
     let known =
         |text: String| without_time(&without(&text.replace("&apos;", "'"), " cib-last-written=\""));
-    let files = did.files.into_iter().map(|(name, text)| (name, known(text))).collect();
+    let files = did.files.into_iter().map(|(name, text)| (name, normalize(text))).collect();
     Did { files, err, ..did }
 }
 
-/// Without when it was made, by which of both, and where that lay.
+/// Removes the differences in XML that do not matter: the timestamp, the feature set, the escaping
+/// of apostrophes and the tool's path.
+#[deprecated = "later:known=normalize_xml"]
 pub(crate) fn known(text: &str) -> String {
     let text =
         without_path(text).replace("crm_feature_set=\"3.19.6\"", "crm_feature_set=\"3.16.1\"");
     without(&text.replace("&apos;", "'"), " cib-last-written=\"")
 }
 
-/// A tool that runs beside a daemon has a path of its own.
+/// Removes the directory from the `request` attribute, which a tool has if it is run through a
+/// link.
 fn without_path(text: &str) -> String {
-    let Some((before, behind)) = text.split_once("request=\"/") else { return text.to_owned() };
-    let end = behind.find([' ', '"']).unwrap_or(behind.len());
-    let start = behind[..end].rfind('/').map_or(0, |at| at + 1);
-    format!("{before}request=\"{}", &behind[start..])
+    let Some((before, rest)) = text.split_once("request=\"/") else { return text.to_owned() };
+    let end = rest.find([' ', '"']).unwrap_or(rest.len());
+    let start = rest[..end].rfind('/').map_or(0, |at| at + 1);
+    format!("{before}request=\"{}", &rest[start..])
 }
 
-/// Tells a daemon that is alone what a controller would: that it leads.
+/// Makes a lone CIB manager the primary, as the controller would.
 fn make_primary() {
-    // Ours has its sockets before it is in its group, and says "not yet" there.
+    // Systole's CIB manager listens before it has joined its process group, and refuses clients
+    // until then.
     let end = Instant::now() + Duration::from_secs(20);
     let mut client = loop {
         match Client::connect(Channel::Command, "test") {
             Ok(client) => break client,
-            Err(why) => assert!(Instant::now() < end, "it does not serve: {why}"),
+            Err(error) => assert!(Instant::now() < end, "it does not serve: {error}"),
         }
         std::thread::sleep(Duration::from_millis(5));
     };
@@ -263,26 +274,28 @@ fn make_primary() {
     assert_eq!(reply.expect("answered").code.0, 0);
 }
 
-/// With `now` for the time of a ticket that was granted in this hour.
+/// Replaces the time of a ticket that was granted within the last hour with `now`.
 fn without_time(text: &str) -> String {
     const GRANTED: &str = " last-granted=\"";
     let now = UNIX_EPOCH.elapsed().expect("after 1970").as_secs();
     let is_now = |time: &str| time.parse().is_ok_and(|time| now.abs_diff(time) < 3600);
     let parts = text.split(GRANTED).map(|part| match part.split_once('"') {
-        Some((time, behind)) if is_now(time) => format!("now\"{behind}"),
+        Some((time, rest)) if is_now(time) => format!("now\"{rest}"),
         _ => part.to_owned(),
     });
     parts.collect::<Vec<_>>().join(GRANTED)
 }
 
-/// Without this attribute.
+/// Removes every occurrence of an attribute. `attribute` is its text up to the opening quote.
+#[deprecated = "later:without=without_attribute"]
 pub(crate) fn without(text: &str, attribute: &str) -> String {
     let mut parts = text.split(attribute);
     let first = parts.next().unwrap_or_default().to_string();
-    parts.fold(first, |text, part| text + part.split_once('"').map_or(part, |(_, behind)| behind))
+    parts.fold(first, |text, part| text + part.split_once('"').map_or(part, |(_, rest)| rest))
 }
 
-/// Both sides with the same in them.
+/// Systole's sandbox and Debian's, in this order, with the same content.
+#[deprecated = "later:Both=SandboxPair"]
 pub(crate) struct Both(pub(crate) [Place; 2]);
 
 impl Both {
@@ -290,7 +303,7 @@ impl Both {
         Self(SIDES.map(Place::new))
     }
 
-    /// Both beside a daemon of their own.
+    /// Gives each side its own CIB manager.
     pub(crate) fn live(setup: impl Fn(&Path) -> Setup) -> Self {
         Self(SIDES.map(|side| Place::live(side, &setup)))
     }
@@ -307,12 +320,12 @@ impl Both {
         self.0.iter_mut().for_each(|place| place.unset(name));
     }
 
-    /// Both sides: ours, theirs.
+    /// Systole's sandbox and Debian's.
     pub(crate) fn places(&self) -> [&Place; 2] {
         self.0.each_ref()
     }
 
-    /// Does something on both sides at once: ours, theirs.
+    /// Runs `act` on both sides in parallel, and returns Systole's result first.
     pub(crate) fn each<T: Send>(&self, act: impl Fn(&Place) -> T + Sync) -> [T; 2] {
         std::thread::scope(|scope| {
             let theirs = scope.spawn(|| act(&self.0[1]));
@@ -321,7 +334,7 @@ impl Both {
         })
     }
 
-    /// Runs a tool on both sides; what differs, if something does.
+    /// Runs a tool on both sides, and describes the differences after [`normalize_loosely`].
     pub(crate) fn differ(&self, tool: &str, args: &[String], input: &str) -> Option<String> {
         let [ours, theirs] = self.each(|place| comparable(tool, place.run(tool, args, input)));
         let difference = difference(&ours, &theirs)?;
@@ -329,13 +342,14 @@ impl Both {
         Some(format!("{tool} {}\n{difference}", shown.join(" ")))
     }
 
-    /// The same, where each line must be the reference's but for assertions, how
-    /// files are escaped and stamped, and why a schema refuses.
+    /// Runs a tool on both sides, and describes the differences after [`normalize_strictly`].
     pub(crate) fn differ_exactly(&self, tool: &str, args: &[String]) -> Option<String> {
         self.differ_but(tool, args, str::to_owned)
     }
 
-    /// The same, where of the output only a part is compared.
+    /// Like [`SandboxPair::differ_exactly`], but compares only the part of stdout that `part`
+    /// returns.
+    #[deprecated = "later:differ_but=differ_filtered"]
     pub(crate) fn differ_but(
         &self,
         tool: &str,
@@ -351,7 +365,7 @@ impl Both {
         Some(format!("{tool} {}\n{difference}", shown.join(" ")))
     }
 
-    /// Runs a tool on both sides, which must come to the same.
+    /// Runs a tool on both sides, and fails if the results differ.
     #[track_caller]
     pub(crate) fn same(&self, tool: &str, args: &[&str]) {
         let args: Vec<String> = args.iter().map(|arg| (*arg).to_string()).collect();
@@ -361,11 +375,11 @@ impl Both {
     }
 }
 
-/// The first line of each thing that differs.
+/// Describes the first differing line of each stream and file.
 pub(crate) fn difference(ours: &Did, theirs: &Did) -> Option<String> {
-    let mut told = String::new();
+    let mut report = String::new();
     if ours.code != theirs.code {
-        told.push_str(&format!("    status ours {:?}, theirs {:?}\n", ours.code, theirs.code));
+        report.push_str(&format!("    status ours {:?}, theirs {:?}\n", ours.code, theirs.code));
     }
     let mut compare = |what: &str, ours: &str, theirs: &str| {
         if ours == theirs {
@@ -376,8 +390,8 @@ pub(crate) fn difference(ours: &Did, theirs: &Did) -> Option<String> {
         let at = at.unwrap_or(ours.len().min(theirs.len()));
         let line = |lines: &[&str]| lines.get(at).map_or("(end)".into(), ToString::to_string);
         let at = at + 1;
-        told.push_str(&format!("    {what} {at} ours   {}\n", line(&ours)));
-        told.push_str(&format!("    {what} {at} theirs {}\n", line(&theirs)));
+        report.push_str(&format!("    {what} {at} ours   {}\n", line(&ours)));
+        report.push_str(&format!("    {what} {at} theirs {}\n", line(&theirs)));
     };
     compare("out", &ours.out, &theirs.out);
     compare("err", &ours.err, &theirs.err);
@@ -386,10 +400,10 @@ pub(crate) fn difference(ours: &Did, theirs: &Did) -> Option<String> {
         let text = |did: &Did| did.files.get(name).cloned().unwrap_or_default();
         compare(name, &text(ours), &text(theirs));
     }
-    (!told.is_empty()).then_some(told)
+    (!report.is_empty()).then_some(report)
 }
 
-/// The words of a line, as a shell takes them apart: with quotes.
+/// Splits a command line into words as a shell does, honouring quotes.
 pub(crate) fn words(line: &str) -> Vec<String> {
     let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
     for c in line.chars() {

@@ -1,4 +1,4 @@
-//! `cibadmin` beside Debian's.
+//! Compares `cibadmin` with Debian's.
 
 use compare::xml::random::Rng;
 
@@ -6,7 +6,7 @@ use crate::beside::{Both, words};
 
 pub(crate) const CIB: &str = include_str!("cib.xml");
 
-/// Both with a CIB in a file, an input, and a patch for it.
+/// Sandboxes with a CIB file, an invalid CIB, an input element and a patch.
 fn both() -> Both {
     let mut both = Both::new();
     restore(&both);
@@ -36,7 +36,7 @@ fn restore(both: &Both) {
     both.put("cib.xml", CIB);
 }
 
-/// Every option, and mistakes.
+/// Command lines with every option, including invalid ones.
 const LINES: &[&str] = &[
     "",
     "-Q",
@@ -250,10 +250,10 @@ fn permissions_are_shown() {
     assert!(different.is_empty(), "{} differ:\n{}", different.len(), different.join("\n"));
 }
 
-/// A line from a seed: an action, where, with what, and how.
+/// A random command line: a command, a scope, an input and modifiers.
 fn line(rng: &mut Rng) -> Vec<String> {
     let actions = ["-Q", "-C", "-M", "-R", "-D", "-B", "-d", "-E", "-Q", "-M", "-C", "-D"];
-    let places = [
+    let scopes = [
         "",
         "",
         "-o nodes",
@@ -287,15 +287,15 @@ fn line(rng: &mut Rng) -> Vec<String> {
         "-x cib.xml",
     ];
     let flags = ["", "", "", "-c", "-n", "-e", "-f", "-l", "-s", "-f -c"];
-    let parts = [rng.one(&actions), rng.one(&places), rng.one(&inputs), rng.one(&flags)];
+    let parts = [rng.one(&actions), rng.one(&scopes), rng.one(&inputs), rng.one(&flags)];
     parts.iter().flat_map(|part| words(part)).collect()
 }
 
-/// `TOOLS_COMPARE_SEEDS` lines, from `TOOLS_COMPARE_FROM` on.
-pub(crate) fn seeds(few: u64) -> std::ops::Range<u64> {
+/// The seeds to test: `TOOLS_COMPARE_SEEDS` of them, starting at `TOOLS_COMPARE_FROM`.
+pub(crate) fn seeds(default_count: u64) -> std::ops::Range<u64> {
     let number = |name: &str| std::env::var(name).ok().and_then(|n| n.parse().ok());
     let from = number("TOOLS_COMPARE_FROM").unwrap_or(0);
-    from..from + number("TOOLS_COMPARE_SEEDS").unwrap_or(few)
+    from..from + number("TOOLS_COMPARE_SEEDS").unwrap_or(default_count)
 }
 
 #[test]

@@ -1,13 +1,13 @@
-//! `cibsecret` beside Debian's script: the same files with the same digests and
-//! modes, the same calls of other programs, the same words and exit statuses.
+//! Compares `cibsecret` with Debian's script: the files with their digests and modes, the calls of
+//! other programs, the messages and the exit statuses.
 
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::process::Command;
 
 use compare::based::Folder;
 
-/// Programs around it: each writes down its call. `crm_resource` keeps one
-/// parameter in a file.
+/// A stand-in for every program that `cibsecret` runs. It records each call. As `crm_resource`, it
+/// keeps one parameter in a file.
 const FAKE: &str = r#"#!/bin/bash
 name=${0##*/}
 { printf '%s' "$name"; printf ' [%s]' "$@"; echo; } >>/tmp/calls
@@ -26,8 +26,8 @@ crm_resource)
 esac
 "#;
 
-/// Each of these is done one after the other; `@` before it means that of what it
-/// says only the exit status counts, as the usage is in words of its own.
+/// Shell commands that run in order. After a leading `@`, the output is not compared, because
+/// Systole's usage text is different.
 const LINES: &[&str] = &[
     "@cibsecret",
     "@cibsecret --help",
@@ -75,16 +75,17 @@ const LINES: &[&str] = &[
     "cibsecret -C unstash db user",
     "cibsecret -C delete db user",
     "cibsecret sync",
-    // Of three nodes one is down, then two.
+    // One of three nodes is down, and then two.
     "printf 'n1\\nn2\\nn3\\n' >/tmp/nodes",
     "cibsecret sync",
     "touch /tmp/down-n3",
     "cibsecret set db passwd third",
     "touch /tmp/down-n2",
     "cibsecret set db passwd fourth",
-    // Without a live peer, Debian's script ends a deletion or a sync with 1, and ours with 0.
+    // Without a live peer, Debian's script exits with 1 after a deletion or a sync, and Systole's
+    // tool with 0.
     "rm /tmp/down-n2",
-    // Without -C, Debian's script leaves the placeholder in the CIB and ours does not.
+    // Without -C, Debian's script leaves the placeholder in the CIB, and Systole's tool does not.
     "cibsecret -C delete db passwd",
     "cibsecret sync",
     "touch /tmp/unreachable",
@@ -101,13 +102,14 @@ const LINES: &[&str] = &[
     "touch /tmp/no-cluster",
     "cibsecret set db passwd seventh",
     "cibsecret sync",
-    // The cluster is not even running.
+    // The controller is not running.
     "kill $controller; wait $controller 2>/dev/null; true",
     "cibsecret get db passwd",
     "cibsecret sync",
 ];
 
-/// What is done around each line, in a place of its own.
+/// A shell script that mounts private directories, runs each line, and prints the status, the
+/// recorded calls and the files after it.
 fn script(lines: &[&str]) -> String {
     let mut text = "mount --make-rprivate / || exit\n\
         for folder in /run /var/lib/pacemaker; do mount -t tmpfs room $folder || exit; done\n\
@@ -135,7 +137,7 @@ fn script(lines: &[&str]) -> String {
     text
 }
 
-fn played(program: &str, lines: &[&str]) -> String {
+fn run_transcript(program: &str, lines: &[&str]) -> String {
     let folder = Folder::new().expect("a folder");
     let bin = folder.path();
     for name in ["crm_node", "crmadmin", "ping", "ssh", "scp", "crm_resource"] {
@@ -146,7 +148,8 @@ fn played(program: &str, lines: &[&str]) -> String {
     symlink(program, bin.join("cibsecret")).expect("linked");
     let mut command = Command::new("unshare");
     command.args(["--net", "--mount", "--pid", "--ipc", "--fork", "--kill-child", "--mount-proc"]);
-    // From a file: a command line with the script in it would look like the controller's.
+    // The script is read from a file, because a command line that contained it would look like the
+    // controller's.
     std::fs::write(bin.join("script"), script(lines)).expect("written");
     command.arg("bash").arg(bin.join("script"));
     // The script copies its directory to /run/bin before it hides /tmp.
@@ -158,14 +161,14 @@ fn played(program: &str, lines: &[&str]) -> String {
 
 #[test]
 fn files_calls_and_words_are_the_same() {
-    let theirs = played("/usr/sbin/cibsecret", LINES);
-    let ours = played(crate::OURS, LINES);
+    let theirs = run_transcript("/usr/sbin/cibsecret", LINES);
+    let ours = run_transcript(crate::OURS, LINES);
     assert!(theirs.contains("600 /var/lib/pacemaker/lrm/secrets/db/passwd.sign"), "{theirs}");
-    let mut played = "";
+    let mut command = "";
     for (their, our) in theirs.lines().zip(ours.lines()) {
-        assert_eq!(our, their, "after {played}\n{theirs}\n=====\n{ours}");
+        assert_eq!(our, their, "after {command}\n{theirs}\n=====\n{ours}");
         if our.starts_with('>') {
-            played = our;
+            command = our;
         }
     }
     assert_eq!(ours.lines().count(), theirs.lines().count(), "{theirs}\n=====\n{ours}");
@@ -191,20 +194,23 @@ fn names_that_lead_out_of_the_folder_are_refused() {
         (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
     };
     for names in [["..", "x"], ["a/../../b", "x"], ["db", "../x"], ["db", ""]] {
-        let (code, said) = ours(&[names[0], names[1], "secret"]);
-        assert_eq!(code, Some(64), "{names:?}: {said}");
-        assert!(said.starts_with("ERROR: '") && said.lines().count() == 1, "{names:?}: {said}");
+        let (code, stdout) = ours(&[names[0], names[1], "secret"]);
+        assert_eq!(code, Some(64), "{names:?}: {stdout}");
+        assert!(
+            stdout.starts_with("ERROR: '") && stdout.lines().count() == 1,
+            "{names:?}: {stdout}"
+        );
     }
 }
 
 /// How the transcript shows the file of the secret that [`after_set`] stores.
 const STORED: &str = "/secrets/db/passwd:geheim\n";
 
-/// Stores a secret with our tool and runs `lines`. Returns the transcript of the last line.
+/// Stores a secret with Systole's tool and runs `lines`. Returns the transcript of the last line.
 fn after_set(lines: &[&str]) -> String {
     let mut all = vec!["cibsecret set db passwd geheim"];
     all.extend_from_slice(lines);
-    let transcript = played(crate::OURS, &all);
+    let transcript = run_transcript(crate::OURS, &all);
     transcript.rsplit("\n> ").next().unwrap_or_default().to_owned()
 }
 

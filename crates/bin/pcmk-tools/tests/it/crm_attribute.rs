@@ -1,4 +1,4 @@
-//! `crm_attribute` beside Debian's, on files.
+//! Compares `crm_attribute` with Debian's, on CIB files.
 
 use compare::xml::random::Rng;
 
@@ -150,7 +150,7 @@ fn both(text: &str) -> Both {
     both
 }
 
-/// Runs each line on a fresh file; what differs.
+/// Runs each command line on a fresh copy of the CIB, and describes the differences.
 pub(crate) fn on_fresh_files(both: &Both, tool: &str, text: &str, lines: &[String]) -> String {
     let mut different = String::new();
     for line in lines {
@@ -188,7 +188,7 @@ fn what_the_cluster_tells_an_agent() {
     }
 }
 
-/// As in 2.1.9, which reads the variables by the names that agents really get.
+/// As in 2.1.9, which reads the variables under the names that agents receive.
 #[test]
 fn an_agent_in_a_container_means_its_host_when_told_so() {
     for (target, node) in [("host", "n2"), ("container", "n1")] {
@@ -202,7 +202,7 @@ fn an_agent_in_a_container_means_its_host_when_told_so() {
     }
 }
 
-/// As in 2.1.9, where patterns also change what lasts.
+/// As in 2.1.9, where a pattern also applies to permanent attributes.
 #[test]
 fn a_name_beside_a_pattern_deletes_nothing() {
     let did = both(CIB).0[0].run("crm_attribute", &words("-n foo -P .* -D"), "");

@@ -1,5 +1,5 @@
-//! `crm_diff` beside Debian's. That the patchsets are alike is shown by the
-//! tests of `compare`; here it is the command line.
+//! Compares the command line of `crm_diff` with Debian's. The tests of the `compare` crate compare
+//! the patchsets in depth.
 
 use compare::xml::random::{Rng, Taste, change, cib};
 

@@ -1,9 +1,11 @@
+//! Compares `crm_error` with Debian's.
+
 use crate::{OURS, run, same};
 
 /// The return codes that 2.1.9 has and 2.1.5 lacks.
 const NEWER: std::ops::RangeInclusive<i32> = -1039..=-1034;
 
-/// Every number that means something, and many that do not, as one command.
+/// Operands with every known code and many unknown or malformed ones.
 fn numbers() -> Vec<String> {
     let ranges = (-1060..=-990).filter(|number| !NEWER.contains(number)).chain(-260..=330);
     let odd = ["2147483647", "2147483648", "-2147483648", "-2147483649", "99999999999999999999"];

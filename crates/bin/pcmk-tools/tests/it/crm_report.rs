@@ -1,4 +1,4 @@
-//! `crm_report` where a cluster has been: what is in the archive, and what is masked.
+//! Runs `crm_report` on the files of a stopped cluster, and checks what it collects and masks.
 
 use std::collections::BTreeSet;
 use std::process::{Command, Output};
@@ -35,13 +35,14 @@ Dec 18 12:30:02.566 n1 pacemaker-controld  [24] (controld) \tnotice: Transition 
 Dec 18 13:00:01 n1 pacemakerd [1] (main) info: after
 ";
 
-/// What was in it before it was rotated.
-const OLDER: &str = r#"Dec 18 12:10:00 n1 pacemaker-based [2] info: ++ <nvpair id="a" name="password" value="hidden"/>
+/// The content of the rotated log file.
+const ROTATED_LOG: &str = r#"Dec 18 12:10:00 n1 pacemaker-based [2] info: ++ <nvpair id="a" name="password" value="hidden"/>
 Dec 18 12:11:00 n1 pacemaker-based [2] info: +  /cib/nvpair[@id='f-token']:  @value=also
 "#;
 
-/// A machine with files of its own where a cluster has them; another node is this one again.
-const ROOM: &str = r#"
+/// Installs the test's CIB and logs in private mounts, and runs the script. The remote shell runs
+/// its command on this machine under another host name.
+const SETUP_SCRIPT: &str = r#"
 mount --make-rprivate / && mount -t tmpfs room /var/lib/pacemaker && mount -t tmpfs room /var/log || exit 9
 mkdir -p /var/lib/pacemaker/cib /var/log/pacemaker
 cp cib.xml /var/lib/pacemaker/cib/cib.xml
@@ -54,31 +55,39 @@ hostname n1
 exec sh "$0" "$@"
 "#;
 
-fn report(folder: &Folder, args: &[&str]) -> Output {
-    std::fs::write(folder.path().join("cib.xml"), CIB).expect("written");
-    std::fs::write(folder.path().join("log"), LOG).expect("written");
-    std::fs::write(folder.path().join("older"), OLDER).expect("written");
+fn report(directory: &Folder, args: &[&str]) -> Output {
+    std::fs::write(directory.path().join("cib.xml"), CIB).expect("written");
+    std::fs::write(directory.path().join("log"), LOG).expect("written");
+    std::fs::write(directory.path().join("older"), ROTATED_LOG).expect("written");
     let mut command = Command::new("unshare");
-    command.args(["--mount", "--uts", "--net", "--ipc", "bash", "-c", ROOM, REPORT]);
-    // It masks the report. A build of the workspace puts it beside the tools.
+    command.args(["--mount", "--uts", "--net", "--ipc", "bash", "-c", SETUP_SCRIPT, REPORT]);
+    // `systole` masks the report. A build of the workspace puts it next to the tools.
     command.env("SYSTOLE", std::path::Path::new(crate::OURS).with_file_name("systole"));
-    command.args(args).current_dir(folder.path()).env("TZ", "UTC").output().expect("unshare runs")
+    command
+        .args(args)
+        .current_dir(directory.path())
+        .env("TZ", "UTC")
+        .output()
+        .expect("unshare runs")
 }
 
 #[test]
 fn all_nodes_are_in_it_and_no_passwords() {
-    let folder = Folder::new().expect("a folder");
+    let directory = Folder::new().expect("a folder");
     let times = ["-f", "2026-12-18 12:00", "-t", "2026-12-18 13:00"];
     let more = ["--rsh=./rsh", "-dp", "db_passw.* token", "-L", "nowhere", "result"];
-    let done = report(&folder, &[&times[..], &more].concat());
+    let done = report(&directory, &[&times[..], &more].concat());
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    let said = text(&done.stdout) + &text(&done.stderr);
-    assert!(done.status.success() && said.contains("Collected results are available in"), "{said}");
+    let output = text(&done.stdout) + &text(&done.stderr);
+    assert!(
+        done.status.success() && output.contains("Collected results are available in"),
+        "{output}"
+    );
     for node in ["n1", "n2"] {
         let file = |name: &str| {
-            let path = folder.path().join("result").join(node).join(name);
+            let path = directory.path().join("result").join(node).join(name);
             std::fs::read_to_string(&path)
-                .unwrap_or_else(|why| panic!("{node} {name}: {why}: {said}"))
+                .unwrap_or_else(|error| panic!("{node} {name}: {error}: {output}"))
         };
         let cib = file("cib.xml");
         assert!(!cib.contains("hidden") && !cib.contains("also"), "{cib}");
@@ -92,30 +101,34 @@ fn all_nodes_are_in_it_and_no_passwords() {
     }
 }
 
-/// It looks for lines of the DC, under the names that the daemons had in Pacemaker 1.1.
+/// crmsh searches the log for the DC's lines, under the names that the daemons had in Pacemaker
+/// 1.1.
 #[test]
 fn the_history_of_crmsh_finds_the_transitions_in_it() {
-    let folder = Folder::new().expect("a folder");
+    let directory = Folder::new().expect("a folder");
     let times = ["-f", "2026-12-18 12:00", "-t", "2026-12-18 13:00"];
-    let done = report(&folder, &[&times[..], &["-S", "-d", "result"]].concat());
+    let done = report(&directory, &[&times[..], &["-S", "-d", "result"]].concat());
     assert!(done.status.success(), "{done:?}");
     let script = "mount --make-rprivate / && mount -t tmpfs room /var/log && mkdir /var/log/crmsh && \
                   printf 'source result\\npeinputs v\\nresource f\\n' | HOME=$PWD crm history";
     let mut command = Command::new("unshare");
-    command.args(["--mount", "sh", "-c", script]).current_dir(folder.path()).env("TZ", "UTC");
-    let said = command.output().expect("unshare runs");
-    let text = String::from_utf8_lossy(&said.stdout).into_owned();
-    assert!(text.contains("12:30:01 12:30:02  pe-input-5"), "{text}{said:?}");
+    command.args(["--mount", "sh", "-c", script]).current_dir(directory.path()).env("TZ", "UTC");
+    let output = command.output().expect("unshare runs");
+    let text = String::from_utf8_lossy(&output.stdout).into_owned();
+    assert!(text.contains("12:30:01 12:30:02  pe-input-5"), "{text}{output:?}");
     assert!(text.contains("Initiating start operation f_start_0"), "{text}");
 }
 
 #[test]
 fn without_nodes_there_is_none() {
-    let folder = Folder::new().expect("a folder");
-    let done = report(&folder, &["-f", "yesterday", "-S", "archive"]);
-    assert!(done.status.success() && folder.path().join("archive.tar.bz2").is_file(), "{done:?}");
-    assert!(!report(&folder, &["archive"]).status.success());
-    assert!(!report(&folder, &["-f", "no time"]).status.success());
+    let directory = Folder::new().expect("a folder");
+    let done = report(&directory, &["-f", "yesterday", "-S", "archive"]);
+    assert!(
+        done.status.success() && directory.path().join("archive.tar.bz2").is_file(),
+        "{done:?}"
+    );
+    assert!(!report(&directory, &["archive"]).status.success());
+    assert!(!report(&directory, &["-f", "no time"]).status.success());
 }
 
 /// The options that the script passes to getopt(1), each with whether it takes a value.

@@ -1,4 +1,4 @@
-//! `crm_rule` on configurations from a seed.
+//! Compares `crm_rule` with Debian's, on random configurations.
 
 use std::io::Write;
 use std::os::unix::process::CommandExt;
@@ -6,14 +6,14 @@ use std::process::{Command, Stdio};
 
 use sansio::Rng;
 
-/// Output, messages and exit status of one of the two, with this input.
-fn ran(program: &str, args: &[&str], input: &str) -> (String, String, Option<i32>) {
+/// Runs one implementation, and returns its stdout, stderr and exit status.
+fn run_tool(program: &str, args: &[&str], input: &str) -> (String, String, Option<i32>) {
     let mut command = Command::new(program);
     command.arg0("crm_rule").args(args).env("TZ", "Europe/Berlin");
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let mut child = command.spawn().unwrap_or_else(|why| panic!("{program}: {why}"));
+    let mut child = command.spawn().unwrap_or_else(|error| panic!("{program}: {error}"));
     let mut stdin = child.stdin.take().expect("piped");
-    // Who does not read it has refused the command line.
+    // A tool that rejects its command line does not read its input.
     let _ = stdin.write_all(input.as_bytes());
     drop(stdin);
     let output = child.wait_with_output().expect("it ends");
@@ -23,8 +23,8 @@ fn ran(program: &str, args: &[&str], input: &str) -> (String, String, Option<i32
 
 #[track_caller]
 fn same(args: &[&str], input: &str) {
-    let ours = ran(env!("CARGO_BIN_EXE_pcmk-tools"), args, input);
-    let (out, err, code) = ran("/usr/sbin/crm_rule", args, input);
+    let ours = run_tool(env!("CARGO_BIN_EXE_pcmk-tools"), args, input);
+    let (out, err, code) = run_tool("/usr/sbin/crm_rule", args, input);
     // 2.1.5 has a stray newline after the message for input that it cannot parse.
     let err = if err.contains("Couldn't parse") { err.replace("\n\n", "\n") } else { err };
     let theirs = (out.replace("\n</error>", "</error>"), err, code);
@@ -42,7 +42,7 @@ fn constraint(id: usize, conditions: &str) -> String {
     )
 }
 
-/// Conditions from a seed.
+/// Generates random rule conditions.
 struct Conditions(Rng);
 
 impl Conditions {
@@ -50,7 +50,7 @@ impl Conditions {
         self.0.pick(items).copied().unwrap_or_default()
     }
 
-    fn moment(&mut self) -> String {
+    fn date_time(&mut self) -> String {
         let (year, month, day) =
             (self.0.range(2019, 2025), self.0.range(1, 12), self.0.range(1, 28));
         match self.0.range(0, 5) {
@@ -115,11 +115,11 @@ impl Conditions {
         let operation = self.pick(&["in_range", "gt", "lt", "date_spec", "date_spec", "IN_RANGE"]);
         let mut text = format!(r#"<date_expression id="d" operation="{operation}""#);
         if self.0.chance(700) {
-            text.push_str(&format!(r#" start="{}""#, self.moment()));
+            text.push_str(&format!(r#" start="{}""#, self.date_time()));
         }
-        // 2.1.5 makes an end of a duration also where the schema wants one given.
+        // 2.1.5 computes an end from a duration even where the schema requires an explicit one.
         if operation == "lt" || self.0.chance(500) {
-            text.push_str(&format!(r#" end="{}""#, self.moment()));
+            text.push_str(&format!(r#" end="{}""#, self.date_time()));
         }
         text.push('>');
         if operation == "date_spec" {
@@ -207,7 +207,7 @@ fn command_lines() {
             let mut command = Command::new(program);
             let command = command.arg0("crm_rule").args(&args);
             let output = command.env("CIB_file", file.unwrap_or(&nowhere)).output();
-            let output = output.unwrap_or_else(|why| panic!("{program}: {why}"));
+            let output = output.unwrap_or_else(|error| panic!("{program}: {error}"));
             (String::from_utf8_lossy(&output.stdout).into_owned(), output.status.code())
         };
         let ours = of(env!("CARGO_BIN_EXE_pcmk-tools"));

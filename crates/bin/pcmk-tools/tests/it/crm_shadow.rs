@@ -1,9 +1,10 @@
-//! `crm_shadow` beside Debian's, on files.
+//! Compares `crm_shadow` with Debian's, on CIB files.
 
 use crate::beside::{Both, words};
 use crate::cibadmin::CIB;
 
-/// What is in use, and the line. In order: each finds what those before left.
+/// The active shadow CIB and the command line. They run in order, on the files that earlier ones
+/// have left.
 const LINES: &[(&str, &str)] = &[
     ("", ""),
     ("", "-w"),
@@ -113,14 +114,15 @@ fn a_shell_knows_the_copy_in_use() {
     both.set("SHELL", "./sh");
     let [ours, theirs] =
         [&both.0[0], &both.0[1]].map(|place| place.run("crm_shadow", &words("-c n"), ""));
-    // What the reference says before it becomes the shell is lost in a pipe.
+    // Debian's tool does not flush a piped stdout before it executes the shell, so only the last
+    // line is compared.
     let last = |text: &str| text.lines().last().map(str::to_string);
     assert_eq!((ours.code, last(&ours.out)), (theirs.code, last(&theirs.out)));
     assert!(ours.out.starts_with("Setting up shadow instance\nPress Ctrl+D"), "{ours:?}");
     assert_eq!(ours.files, theirs.files);
 }
 
-/// Debian's says that all is well and forgets what it was given.
+/// Debian's tool reports success but does not write `CIB_file`.
 #[test]
 fn a_copy_is_committed_to_a_file() {
     let both = both();
@@ -129,7 +131,7 @@ fn a_copy_is_committed_to_a_file() {
     assert!(ours.files["cib.xml"].contains("uname=\"z\""));
 }
 
-/// As in 2.1.9; Debian's has no such option.
+/// As in 2.1.9. Debian's tool has no `--output-as`.
 #[test]
 fn programs_get_xml() {
     let mut both = both();

@@ -1,4 +1,4 @@
-//! `crm_ticket` beside Debian's, on files.
+//! Compares `crm_ticket` with Debian's, on CIB files.
 
 use compare::xml::random::Rng;
 
@@ -150,7 +150,8 @@ fn a_missing_value_names_its_attribute() {
     assert_eq!(ours.files["cib.xml"], CIB);
 }
 
-/// Names and attributes in such a number that the reference's tables grow.
+/// There are enough tickets and attributes to resize Pacemaker's hash tables, which determine the
+/// order.
 #[test]
 fn many_tickets_come_in_the_same_order() {
     let both = both();

@@ -1,4 +1,4 @@
-//! `crm_verify` beside Debian's: options, recorded clusters, and mistakes.
+//! Compares `crm_verify` with Debian's: its options, recorded clusters and invalid configurations.
 
 use std::collections::BTreeSet;
 
@@ -70,7 +70,7 @@ fn every_option() {
     assert!(different.is_empty(), "{} differ:\n{}", different.len(), different.join("\n"));
 }
 
-/// As in 2.1.9. Debian's has the same status, and its findings on standard error.
+/// As in 2.1.9. Debian's tool has the same exit status, but prints its findings on stderr.
 #[test]
 fn xml_has_the_findings() {
     let both = Both::new();
@@ -109,37 +109,36 @@ fn what_will_go_one_day_is_told_and_no_failure() {
     assert!(ours.err.contains("Support for <master> (such as in M) is deprecated"), "{}", ours.err);
 }
 
-/// What 2.1.9 says and 2.1.5 does not, or does otherwise; the texts of 2.1.5 that have
-/// another one now.
-const OF_OTHER_VERSIONS: &[&str] = &[
-    // Said since 2.1.8 (and 2.1.9) of what will go.
+/// Parts of the messages that differ between Pacemaker 2.1.5 and 2.1.9, and are not compared.
+const VERSION_DEPENDENT: &[&str] = &[
+    // Deprecation warnings of 2.1.8 and 2.1.9.
     "is deprecated and will be removed",
     "is deprecated (replace with",
-    // 2.1.5 names no resources here.
+    // 2.1.5 does not mention resources here.
     "template, or tag named",
     "No template or tag named",
-    // States of nodes that left the configuration: 2.1.9 has a fact for this warning.
+    // States of nodes that are not configured. 2.1.9 logs this warning at a lower level.
     "because it is no longer in the configuration",
     "Ignoring malformed node_state entry",
     "Ignoring invalid node_state entry",
     // 2.1.9 names the resource, 2.1.5 the operation.
     "because 'fence' is not valid when fencing is disabled",
-    // Reasons to fence a node, and when: since 2.1.6 and 2.1.7.
+    // Reasons for fencing, which changed in 2.1.6 and 2.1.7.
     "will be fenced: termination was requested",
     "will be fenced: fencing was requested",
-    // Said by 2.1.5 also of failures that have expired.
+    // 2.1.5 also logs this for failures that have expired.
     "No further recovery can be attempted",
-    // 2.1.5 takes one option's name for the other's.
+    // 2.1.5 names the wrong option.
     "because anonymous clones support only one instance per node",
-    // Members of sets that are not there: other words since 2.1.7.
+    // Unknown members of resource sets. The wording changed in 2.1.7.
     "and later resources in set",
     "No resource found for",
-    // Our own warnings about values that upstream reads silently as false or zero.
+    // Systole's own warnings about values that upstream silently reads as false or zero.
     "warning: Invalid value '",
-    // Of values that cannot be read 2.1.5 also says this.
+    // Additional messages of 2.1.5 about invalid values.
     "Using 0 instead of",
     "Unknown role: ",
-    // About what the scheduler does rather than what it was given.
+    // Messages about the scheduler's decisions instead of its input.
     "Detected active orphan",
     "Action ",
     "which isn't allowed",
@@ -154,19 +153,19 @@ const OF_OTHER_VERSIONS: &[&str] = &[
     "is unrunnable",
 ];
 
-/// What is said of a configuration, without the places where it is said.
-fn said(errors: &str) -> BTreeSet<String> {
+/// The log messages in stderr, without the names of their functions.
+fn log_messages(errors: &str) -> BTreeSet<String> {
     let lines = errors.lines().filter_map(|line| line.strip_prefix('(')?.split_once(") \t"));
     let texts =
         lines.map(|(_, text)| text.replace(" | exit-status=", "| rc=").replace(" | ", "| "));
-    texts.filter(|text| !OF_OTHER_VERSIONS.iter().any(|other| text.contains(other))).collect()
+    texts.filter(|text| !VERSION_DEPENDENT.iter().any(|other| text.contains(other))).collect()
 }
 
-/// What both say of a file, where it is not the same.
+/// Describes the messages about a file that only one side prints.
 fn differ(both: &Both, name: &str) -> Option<String> {
     let words = words(&format!("-VV -x {name}"));
     let [ours, theirs] = both.each(|place| place.run("crm_verify", &words, ""));
-    let (our, their) = (said(&ours.err), said(&theirs.err));
+    let (our, their) = (log_messages(&ours.err), log_messages(&theirs.err));
     let lines = |one: &BTreeSet<String>, other: &BTreeSet<String>| -> String {
         one.difference(other).map(|line| format!("\n      {line}")).collect()
     };
@@ -175,8 +174,7 @@ fn differ(both: &Both, name: &str) -> Option<String> {
     })
 }
 
-/// The cases of the reference's scheduler, with their status and without: some of them,
-/// or with `VERIFY_ALL=1` all.
+/// Upstream's scheduler cases, with and without their status: a sample, or all with `VERIFY_ALL=1`.
 #[test]
 #[ignore = "needs upstream's scheduler cases"]
 fn recorded_clusters() {
@@ -207,8 +205,9 @@ fn without_status(text: &str) -> String {
     document.to_text(ha_xml::Form::FORMATTED)
 }
 
-/// Mistakes: what is put in the place of what, in a configuration that has none.
-const MISTAKES: &[(&str, &str)] = &[
+/// Pairs of a text in [`VALID_CIB`] and a replacement that makes the configuration invalid or
+/// suspect.
+const INVALID_EDITS: &[(&str, &str)] = &[
     ("value=\"false\"/><nvpair id=\"o-2\"", "value=\"true\"/><nvpair id=\"o-2\""),
     ("name=\"batch-limit\" value=\"30\"", "name=\"batch-limit\" value=\"many\""),
     ("name=\"batch-limit\" value=\"30\"", "name=\"cluster-delay\" value=\"soon\""),
@@ -278,7 +277,7 @@ const MISTAKES: &[(&str, &str)] = &[
     ("<obj_ref id=\"G1\"/>", ""),
 ];
 
-const WHOLE: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="5" num_updates="0" admin_epoch="0">
+const VALID_CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="5" num_updates="0" admin_epoch="0">
   <configuration>
     <crm_config>
       <cluster_property_set id="o">
@@ -308,11 +307,11 @@ const WHOLE: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.
 fn mistakes_in_a_configuration() {
     let both = Both::new();
     let mut different = Vec::new();
-    both.put("whole.xml", WHOLE);
+    both.put("whole.xml", VALID_CIB);
     different.extend(differ(&both, "whole.xml"));
-    for (right, wrong) in MISTAKES {
-        assert!(WHOLE.contains(right), "{right}");
-        let text = WHOLE.replacen(right, wrong, 1);
+    for (right, wrong) in INVALID_EDITS {
+        assert!(VALID_CIB.contains(right), "{right}");
+        let text = VALID_CIB.replacen(right, wrong, 1);
         for unchecked in [false, true] {
             let text = if unchecked { text.replace("pacemaker-3.9", "none") } else { text.clone() };
             both.put("wrong.xml", &text);
@@ -328,16 +327,16 @@ fn mistakes_in_a_configuration() {
     assert!(different.is_empty(), "{} differ:\n{}", different.len(), different.join("\n"));
 }
 
-/// Edits of [`WHOLE`] with which the cluster still works, and a part of the warning for each.
+/// Edits of [`VALID_CIB`] with which the cluster still works, and a part of the warning for each.
 fn working_configurations() -> Vec<(String, &'static str)> {
     let option = |name: &str, value: &str| {
-        WHOLE.replace("\"batch-limit\" value=\"30\"", &format!("\"{name}\" value=\"{value}\""))
+        VALID_CIB.replace("\"batch-limit\" value=\"30\"", &format!("\"{name}\" value=\"{value}\""))
     };
     let meta = |name: &str, value: &str| {
-        WHOLE.replace("\"priority\" value=\"1\"", &format!("\"{name}\" value=\"{value}\""))
+        VALID_CIB.replace("\"priority\" value=\"1\"", &format!("\"{name}\" value=\"{value}\""))
     };
     let rules = |rules: &str| {
-        WHOLE.replace(" node=\"a\" score=\"5\"/>", &format!(">{rules}</rsc_location>"))
+        VALID_CIB.replace(" node=\"a\" score=\"5\"/>", &format!(">{rules}</rsc_location>"))
     };
     let rule = |id: &str| {
         format!(
@@ -349,7 +348,7 @@ fn working_configurations() -> Vec<(String, &'static str)> {
     vec![
         (rules(&(rule("r1") + &rule("r2"))), "multiple rule elements"),
         (rules(bad_range), "'noon' is not a valid range"),
-        (WHOLE.replace("id=\"s1\"", "id=\"s1\" ordering=\"listed\""), "'ordering' other than"),
+        (VALID_CIB.replace("id=\"s1\"", "id=\"s1\" ordering=\"listed\""), "'ordering' other than"),
         (option("crmd-transition-delay", "2s"), "legacy name 'crmd-transition-delay'"),
         (option("dc-deadtime", "soon"), "'dc-deadtime' because 'soon' is invalid"),
         (option("fence-reaction", "panik"), "'panik' for cluster option 'fence-reaction'"),
@@ -378,7 +377,7 @@ fn a_working_configuration_passes_with_a_warning() {
 #[test]
 fn deprecations_that_2_1_5_refused_pass_too() {
     let place = crate::beside::Place::new(crate::beside::Side::Ours);
-    place.put("cib.xml", &WHOLE.replace("kind=\"Optional\"", "score=\"0\""));
+    place.put("cib.xml", &VALID_CIB.replace("kind=\"Optional\"", "score=\"0\""));
     let did = place.run("crm_verify", &words("-x cib.xml"), "");
     assert_eq!((did.code, did.err.contains("'score' in rsc_order")), (Some(0), true), "{did:?}");
     let did = place.run("crm_verify", &words("--quiet -x cib.xml"), "");

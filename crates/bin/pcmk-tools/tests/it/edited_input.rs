@@ -1,4 +1,4 @@
-//! Files as editors leave them, and requests that must not do something else.
+//! Hand-edited or damaged input files, and unusual requests that must not have unintended effects.
 
 use std::io::Write;
 

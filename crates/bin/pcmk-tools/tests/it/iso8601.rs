@@ -1,4 +1,4 @@
-//! `iso8601` on inputs from a seed, in several time zones.
+//! Compares `iso8601` with Debian's, on random inputs in several time zones.
 
 use std::os::unix::process::CommandExt;
 use std::process::Command;
@@ -10,20 +10,20 @@ const ZONES: [&str; 5] =
     ["UTC", "Europe/Berlin", "America/Sao_Paulo", "Asia/Kathmandu", "Pacific/Auckland"];
 const MODIFIERS: [&str; 9] = ["", "-s", "-S", "-L", "-O", "-W", "-LO", "-WL", "-sS"];
 
-/// Output, messages and exit status of one of the two.
-fn ran(program: &str, zone: &str, args: &[String]) -> (String, String, Option<i32>) {
+/// Runs one implementation, and returns its stdout, stderr and exit status.
+fn run_tool(program: &str, zone: &str, args: &[String]) -> (String, String, Option<i32>) {
     let output = Command::new(program).arg0("iso8601").env("TZ", zone).args(args).output();
-    let output = output.unwrap_or_else(|why| panic!("{program}: {why}"));
+    let output = output.unwrap_or_else(|error| panic!("{program}: {error}"));
     let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
     (text(&output.stdout), text(&output.stderr), output.status.code())
 }
 
-/// A second may pass between the two: what depends on the clock has more tries.
+/// The clock may advance between the two runs, so a difference is retried.
 #[track_caller]
 fn same(zone: &str, args: &[String]) {
     for attempt in 0.. {
-        let ours = ran(env!("CARGO_BIN_EXE_pcmk-tools"), zone, args);
-        let theirs = ran("/usr/sbin/iso8601", zone, args);
+        let ours = run_tool(env!("CARGO_BIN_EXE_pcmk-tools"), zone, args);
+        let theirs = run_tool("/usr/sbin/iso8601", zone, args);
         if ours == theirs {
             return;
         }
@@ -35,9 +35,9 @@ fn strings(args: &[&str]) -> Vec<String> {
     args.iter().map(ToString::to_string).collect()
 }
 
-struct Texts(Rng);
+struct InputGenerator(Rng);
 
-impl Texts {
+impl InputGenerator {
     fn pick<'a>(&mut self, items: &[&'a str]) -> &'a str {
         self.0.pick(items).copied().unwrap_or_default()
     }
@@ -113,7 +113,7 @@ impl Texts {
         text
     }
 
-    /// With one character changed, gone or more.
+    /// Replaces, removes or inserts one character.
     fn damaged(&mut self, text: &str) -> String {
         let mut chars: Vec<char> = text.chars().collect();
         let at = usize::try_from(self.number(0, chars.len() as u64)).unwrap_or(0);
@@ -147,7 +147,7 @@ fn has_attached_offset(text: &str) -> bool {
 fn inputs_from_a_seed() {
     let seed = std::env::var("ISO8601_SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(1);
     let count = std::env::var("ISO8601_COUNT").ok().and_then(|count| count.parse().ok());
-    let mut texts = Texts(Rng::new(seed));
+    let mut texts = InputGenerator(Rng::new(seed));
     for _ in 0..count.unwrap_or(400) {
         let zone = texts.pick(&ZONES);
         let mut args = strings(&[texts.pick(&MODIFIERS)]);
@@ -227,7 +227,7 @@ fn command_lines() {
 #[test]
 fn output_as_xml() {
     let args = strings(&["-d", "2024-01-01", "-D", "P1D", "-p", "P1D/epoch", "--output-as=xml"]);
-    let (shown, _, status) = ran(env!("CARGO_BIN_EXE_pcmk-tools"), "UTC", &args);
+    let (shown, _, status) = run_tool(env!("CARGO_BIN_EXE_pcmk-tools"), "UTC", &args);
     let expected = r#"  <date>2024-01-01 00:00:00Z</date>
   <duration> 1 day </duration>
   <period>

@@ -1,4 +1,4 @@
-//! Tools on a `cib.xml` beside which a killed daemon has left its journal.
+//! Runs the tools on a `cib.xml` whose journal a killed CIB manager has left behind.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -18,7 +18,7 @@ const CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9"
 struct Scratch(PathBuf);
 
 impl Scratch {
-    /// `cib.xml` says blue, the journal makes it red.
+    /// The option `color` is blue in `cib.xml`, and the journal changes it to red.
     fn new(name: &str) -> Self {
         let path = std::env::temp_dir().join(format!("tools-{name}-{}", std::process::id()));
         fs::create_dir(&path).expect("a new directory");
@@ -82,7 +82,7 @@ fn what_a_killed_daemon_acknowledged_is_seen_and_kept() {
         assert!(shown.status.success() && text_of(&shown).contains("red"), "{}", text_of(&shown));
         assert!(!scratch.has_journal());
     }
-    // By a link to it, and as a file that is named.
+    // The same through a symbolic link, and through a file option instead of `CIB_file`.
     let scratch = Scratch::new("link");
     let link = scratch.0.join("other");
     std::os::unix::fs::symlink(scratch.xml(), &link).expect("a link");
@@ -112,8 +112,11 @@ fn while_the_daemon_runs_its_file_is_read_and_not_written() {
     let shown = tool(&scratch.xml(), "cibadmin", &["-Q"]);
     assert!(text_of(&shown).contains("red"), "{}", text_of(&shown));
     let refused = tool(&scratch.xml(), "crm_attribute", &["-n", "size", "-v", "large"]);
-    let said = text_of(&refused);
-    assert!(!refused.status.success() && said.contains("in use by the running CIB"), "{said}");
+    let message = text_of(&refused);
+    assert!(
+        !refused.status.success() && message.contains("in use by the running CIB"),
+        "{message}"
+    );
     assert_eq!(fs::read(scratch.xml()).expect("it"), before);
     assert!(scratch.has_journal());
 }

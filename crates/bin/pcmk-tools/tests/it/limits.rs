@@ -1,4 +1,5 @@
-//! `crm_verify` reports a configuration beyond a limit of SECURITY.md, and suits crmsh.
+//! `crm_verify` reports a configuration that exceeds a limit in SECURITY.md, and formats its
+//! warnings for crmsh.
 
 use crate::beside::{Place, Side, words};
 

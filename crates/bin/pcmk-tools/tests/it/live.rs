@@ -1,5 +1,5 @@
-//! The tools where nobody serves, and on the live CIB's file. On running daemons of
-//! either kind: the package `compare-live`.
+//! Runs the tools without a CIB manager, and on the cluster's own `cib.xml`. The `compare-live`
+//! crate tests them with running daemons.
 
 use std::os::unix::fs::MetadataExt;
 use std::time::{Duration, Instant};
@@ -28,8 +28,8 @@ fn nobody_serves() {
     }
 }
 
-/// The files of the cluster's own CIB with owners and modes; of digests only
-/// that they are those of the file beside them.
+/// The files in the CIB manager's directory, with their owners and modes. For a digest, only
+/// whether it matches its file.
 fn files(both: &Both) -> [Vec<String>; 2] {
     both.each(|place| {
         let mut files: Vec<String> = std::fs::read_dir(place.cib_files())
@@ -56,8 +56,8 @@ fn files(both: &Both) -> [Vec<String>; 2] {
     })
 }
 
-/// A daemon serves while a child of it still writes what it has read at its start. The digest
-/// is the last file to get its name.
+/// A CIB manager accepts clients while a child process is still writing the initial CIB. The digest
+/// is the last file to be renamed into place.
 fn wait_for_the_first_write(place: &Place) {
     let end = Instant::now() + Duration::from_secs(60);
     while !place.cib_files().join("cib.xml.sig").exists() {

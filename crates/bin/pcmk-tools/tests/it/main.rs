@@ -1,4 +1,5 @@
-//! The tools beside the reference's, byte by byte: output, messages, exit status.
+//! Integration tests of the tools. Most run Systole's tool and Debian's Pacemaker 2.1.5 with the
+//! same arguments, and compare stdout, stderr and the exit status.
 
 mod attributes;
 mod beside;
@@ -34,7 +35,7 @@ mod wrappers;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Output};
 
-/// All our tools in one program.
+/// The path of Systole's multi-call program.
 pub(crate) const OURS: &str = env!("CARGO_BIN_EXE_pcmk-tools");
 
 /// Runs a tool under its own name.
@@ -43,8 +44,8 @@ fn run(program: &str, tool: &str, args: &[&str]) -> Output {
     output.unwrap_or_else(|why| panic!("{program}: {why}; for the reference's: cargo xtask setup"))
 }
 
-/// Runs one of our tools and the reference's with the same arguments; fails at
-/// the first line that differs.
+/// Runs Systole's tool and Debian's with the same arguments, and fails at the first line that
+/// differs.
 #[track_caller]
 fn same(tool: &str, args: &[&str]) {
     let ours = run(OURS, tool, args);

@@ -1,4 +1,4 @@
-//! `crm_failcount`, `crm_master` and `crm_standby` beside Debian's scripts.
+//! Compares `crm_failcount`, `crm_master` and `crm_standby` with Debian's scripts.
 
 use crate::beside::{Both, words};
 use crate::crm_attribute::CIB;
@@ -42,7 +42,7 @@ const LINES: &[&str] = &[
     "crm_failcount -G -r a -N n1 --attr-id x -l reboot",
 ];
 
-/// The usage is in words of our own.
+/// Systole's usage text is different, so it is not compared.
 fn without_usage(text: &str) -> String {
     text.split("\nUsage: ").next().unwrap_or_default().to_owned()
 }
