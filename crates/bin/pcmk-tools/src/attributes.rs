@@ -115,7 +115,7 @@ pub(crate) fn update(
     };
     // The CIB increments only a value that exists, and would store `value++` as text.
     let is_unset = found.as_ref().is_none_or(|pair| pair.value.is_none());
-    let increments = is_unset && options.has(CallOptions::SCORE_UPDATE);
+    let increments = is_unset && options.contains(CallOptions::SCORE_UPDATE);
     let first = cib::increment_from_zero("value", value).filter(|_| increments);
     let value = first.as_deref().unwrap_or(value);
     let mut set = selector.set.map(str::to_owned);
@@ -136,7 +136,7 @@ pub(crate) fn update(
             (new_pair(selector, &name, value)?, storage_section(selector.section))
         }
     };
-    let options = options.with(CallOptions::QUORUM_OVERRIDE);
+    let options = options.union(CallOptions::QUORUM_OVERRIDE);
     let section_name = section.to_owned();
     let (section, input) = (Some(section), Some(input.root()));
     cib.execute(Call { section, data: input, options, ..Call::new(Operation::Modify) })
@@ -160,7 +160,7 @@ pub(crate) fn delete(
     let root = input.root().id();
     let id = selector.id.or(found_id.as_deref());
     set_attributes(&mut input, root, &[("id", id), ("name", selector.name)])?;
-    let options = options.with(CallOptions::QUORUM_OVERRIDE);
+    let options = options.union(CallOptions::QUORUM_OVERRIDE);
     let (section, input) = (Some(selector.section), Some(input.root()));
     cib.execute(Call { section, data: input, options, ..Call::new(Operation::Delete) })?;
     Ok(found_id)

@@ -169,7 +169,7 @@ impl CibSource {
         let call = Call { user: call.user.or(self.user.as_deref()), ..call };
         match &mut self.backend {
             Backend::Live(client) => {
-                client.call(call).unwrap_or_else(|error| Reply::of(error.code()))
+                client.call(call).unwrap_or_else(|error| Reply::from_code(error.code()))
             }
             Backend::File(file) => file.call(call),
         }

@@ -31,7 +31,7 @@ fn connect_error_code(error: &Error) -> ReturnCode {
         Error::Connection(qb_ipc::Error::Again) => EAGAIN,
         Error::Connection(qb_ipc::Error::Disconnected(_)) => ECONNREFUSED,
         Error::Connection(qb_ipc::Error::Reset) => ECONNRESET,
-        Error::Connection(_) | Error::Message(_) | Error::Users(_) => ENOTCONN,
+        Error::Connection(_) | Error::Message(_) | Error::NoClusterUser(_) => ENOTCONN,
     }
 }
 
@@ -39,6 +39,6 @@ fn connect_error_code(error: &Error) -> ReturnCode {
 fn request_error_code(error: &Error) -> ReturnCode {
     match error {
         Error::Connection(qb_ipc::Error::Again) => EAGAIN,
-        Error::Connection(_) | Error::Message(_) | Error::Users(_) => ENOTCONN,
+        Error::Connection(_) | Error::Message(_) | Error::NoClusterUser(_) => ENOTCONN,
     }
 }

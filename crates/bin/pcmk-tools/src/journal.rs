@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use ha_xml::Document;
 use nix::unistd::geteuid;
-use pcmk_client::cib_files::{Settled, current, settle};
+use pcmk_client::cib_files::{SettleOutcome, read_current, settle};
 use sansio::edge::Level;
 
 use crate::print::print_error;
@@ -44,15 +44,17 @@ pub(crate) fn read(path: &Path) -> Result<Option<Document>, JournalError> {
         return Ok(None);
     }
     match settle(&directory, owner(&directory), LOCK_TIMEOUT) {
-        Ok(Settled::Nothing) => Ok(None),
-        Ok(Settled::Done(log)) => {
+        Ok(SettleOutcome::NoJournal) => Ok(None),
+        Ok(SettleOutcome::Done(log)) => {
             for (_, text) in log.iter().filter(|(level, _)| *level <= Level::Warning) {
                 print_error(&format!("{text}\n"));
             }
             Ok(None)
         }
-        Ok(Settled::InUse) => current(&directory).map_err(|error| JournalError::Read(error.into())),
-        Err(error) => match current(&directory) {
+        Ok(SettleOutcome::InUse) => {
+            read_current(&directory).map_err(|error| JournalError::Read(error.into()))
+        }
+        Err(error) => match read_current(&directory) {
             Ok(Some(document)) => Ok(Some(document)),
             _ => Err(JournalError::Settle(error.into())),
         },
@@ -70,7 +72,7 @@ pub(crate) fn prepare_write(path: &Path, is_cluster_file: bool) -> Result<(), Jo
         return Ok(());
     }
     match settle(&directory, owner(&directory), Duration::ZERO) {
-        Ok(Settled::InUse) => Err(JournalError::InUse),
+        Ok(SettleOutcome::InUse) => Err(JournalError::InUse),
         Ok(_) => Ok(()),
         Err(error) => Err(JournalError::Settle(error.into())),
     }

@@ -1,7 +1,7 @@
 //! Prints the scheduler's log messages on stderr. Each `-V` adds a level: errors, warnings,
 //! notices, and then informational messages.
 
-use sched_model::report::{Kind, Report, Reports};
+use sched_model::report::{Report, ReportKind, Reports};
 
 use crate::print::print_error;
 
@@ -21,18 +21,18 @@ pub(crate) fn tell_from(reports: &Reports, skipped: usize, verbosity: usize) {
 }
 
 /// Prints one report if the verbosity selects its severity.
-pub(crate) fn print_report(Report { kind, place, text, .. }: &Report, verbosity: usize) {
+pub(crate) fn print_report(Report { kind, function, text, .. }: &Report, verbosity: usize) {
     let min_verbosity = match kind {
-        Kind::ConfigError | Kind::Error | Kind::Complaint => 1,
-        Kind::ConfigWarning | Kind::Warning | Kind::Remark => 2,
-        Kind::Notice => 3,
-        Kind::Info => 4,
+        ReportKind::ConfigError | ReportKind::Error | ReportKind::LogOnlyError => 1,
+        ReportKind::ConfigWarning | ReportKind::Warning | ReportKind::LogOnlyWarning => 2,
+        ReportKind::Notice => 3,
+        ReportKind::Info => 4,
     };
     let severity = kind.severity();
     if logs_to_stderr() && verbosity + 1 >= min_verbosity {
-        print_error(&format!("{place} \t{severity}: {text}\n"));
+        print_error(&format!("{function} \t{severity}: {text}\n"));
     } else if verbosity >= min_verbosity {
-        print_error(&format!("({place}) \t{severity}: {text}\n"));
+        print_error(&format!("({function}) \t{severity}: {text}\n"));
     }
 }
 

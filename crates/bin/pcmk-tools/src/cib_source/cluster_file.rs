@@ -117,7 +117,7 @@ fn verify_digest(path: &Path) -> Result<(), WriteError> {
 fn on_disk_form(document: &Document) -> Result<Document, EditError> {
     let mut copy = document.snapshot();
     let root = copy.root().id();
-    let now = Time::at(here()).show_like_ctime();
+    let now = Time::at(here()).format_ctime();
     for (name, value) in [("num_updates", "0"), ("cib-last-written", &now)] {
         copy.set_attr(root, name, value)?;
     }

@@ -3,7 +3,7 @@
 //! Options, messages and exit statuses are those of Pacemaker 2.1.5, except that patchsets always
 //! have format 2. `--output-as` is that of Pacemaker 3.0.2.
 
-use ha_xml::patchset::{self, AttrOrder, Check, PatchError};
+use ha_xml::patchset::{self, ApplyChecks, AttrOrder, PatchError};
 use ha_xml::{Document, EditError, Escaping, Form};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
@@ -237,7 +237,7 @@ fn apply(
     output: &mut Output,
 ) -> Result<ExitCode, DiffError> {
     let level = FeatureSet::parse_or_zero(document.root().attr("crm_feature_set"));
-    let check = Check { version: args.as_cib, digest: Some(Escaping::of(level)) };
+    let check = ApplyChecks { version: args.as_cib, digest: Some(Escaping::of(level)) };
     patchset::apply(&mut document, patch.root(), check)
         .map_err(|cause| DiffError::Patch { cause })?;
     output.embedded("updated", &document.to_text(Form::FORMATTED));

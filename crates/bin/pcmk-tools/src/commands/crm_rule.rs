@@ -5,7 +5,7 @@
 use ha_xml::{Document, Element};
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use pcmk_types::time::Time;
-use rules::{Facts, Findings, in_effect};
+use rules::{Findings, RuleInput, check_date_rule};
 
 use crate::arguments::{Opt, Parsed};
 use crate::cib_source::{self, QueryError};
@@ -128,10 +128,10 @@ fn read_input(args: &CrmRuleArgs<'_>) -> Result<Document, RuleError> {
 /// Prints the state of each rule. The exit status comes from the last code that is not `OK`. As in
 /// Pacemaker, a rule that is still in effect therefore hides an earlier failure.
 fn check_rules(args: &CrmRuleArgs<'_>, cib: &Document, output: &mut Output) -> ExitCode {
-    let facts = Facts { here: here(), ..Facts::at(args.date) };
+    let facts = RuleInput { here: here(), ..RuleInput::at(args.date) };
     let mut last_code = ReturnCode::OK;
     for rule in &args.rules {
-        let (code, reason) = match in_effect(cib, rule, &facts, &mut Findings::default()) {
+        let (code, reason) = match check_date_rule(cib, rule, &facts, &mut Findings::default()) {
             Ok(code) => (code, None),
             Err(error) => (error.code(), Some(error.to_string())),
         };

@@ -10,7 +10,7 @@ use ha_xml::{Element, NodeRef};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 use pcmk_types::interval::interval_ms;
-use status::Launcher;
+use status::PacemakerdState;
 
 use crate::arguments::{Opt, Parsed};
 use crate::cib_source::{CibSource, search};
@@ -263,15 +263,15 @@ impl Admin<'_> {
     fn pacemakerd_status(&mut self, ipc_name: &str) -> Result<(), ReturnCode> {
         let reply = request::call(ipc_name, Recipient::Pacemakerd, Task::Ping, &[], self.timeout);
         if reply.as_ref().is_err_and(|error| error.code() == EREMOTEIO) {
-            let state = (Launcher::Remote.name(), Launcher::Remote.sentence());
+            let state = (PacemakerdState::Remote.name(), PacemakerdState::Remote.description());
             self.print_pacemakerd_state("pacemaker-remoted", state, Some(here().epoch_s));
             return Ok(());
         }
         let reply = reply.map_err(|error| self.report(error))?;
         let subsystem = reply.attr("crm_subsystem").unwrap_or("pacemakerd");
-        let state = match reply.attr("pacemakerd_state").and_then(Launcher::named) {
+        let state = match reply.attr("pacemakerd_state").and_then(PacemakerdState::from_name) {
             _ if reply.attr("result") != Some("ok") => ("query failed", "query failed"),
-            Some(state) => (state.name(), state.sentence()),
+            Some(state) => (state.name(), state.description()),
             None => ("invalid", "Invalid pacemakerd state"),
         };
         let updated_s = reply.attr("crm-timestamp").and_then(|text| text.trim().parse().ok());

@@ -4,7 +4,7 @@
 
 use ha_xml::Element;
 use pcmk_types::codes::ExitCode;
-use pcmk_types::time::{DateFormat, Duration, ParseError, Period, Style, Time};
+use pcmk_types::time::{DateFormat, Duration, ParseError, Period, Time, TimeFormat};
 use sched_model::report::Reports;
 
 use crate::arguments::{Opt, Parsed};
@@ -57,7 +57,7 @@ pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
         Err(error) => {
             // With -V, Pacemaker's parser logs the details first.
             let reports = Reports::default();
-            reports.complaint(error.cause.upstream_function(), error.cause.to_string());
+            reports.log_only_error(error.cause.upstream_function(), error.cause.to_string());
             crate::reports::tell(&reports, args.verbosity);
             output.error(&format!("iso8601: {error}"));
             ExitCode::INVALID_PARAM
@@ -78,7 +78,7 @@ struct Iso8601Args<'a> {
     duration: Option<&'a str>,
     period: Option<&'a str>,
     expected: Option<&'a str>,
-    style: Style,
+    style: TimeFormat,
     verbosity: usize,
 }
 
@@ -104,7 +104,7 @@ impl<'a> Iso8601Args<'a> {
             duration: parsed.value("duration"),
             period: parsed.value("period"),
             expected: parsed.value("expected"),
-            style: Style { local: parsed.has("local"), ..Style::UTC.form(format) },
+            style: TimeFormat { local: parsed.has("local"), ..TimeFormat::UTC.form(format) },
             verbosity: parsed.verbosity(),
         }
     }
@@ -112,7 +112,7 @@ impl<'a> Iso8601Args<'a> {
     /// Whether the result equals `--expected`. This is also true if either is missing.
     fn is_expected(&self, result: Option<Time>) -> bool {
         let pair = result.zip(self.expected);
-        pair.is_none_or(|(time, expected)| time.show(self.style).eq_ignore_ascii_case(expected))
+        pair.is_none_or(|(time, expected)| time.format(self.style).eq_ignore_ascii_case(expected))
     }
 }
 
@@ -137,25 +137,25 @@ fn print_values(args: &Iso8601Args<'_>, output: &mut Output) -> Result<Option<Ti
                 ("Date", Time::parse(text, now).map_err(|cause| invalid("date/time", text, cause))?)
             }
         };
-        print_value(output, label, "date", &time.show(style));
+        print_value(output, label, "date", &time.format(style));
         date = Some(time);
     }
     let mut end = None;
     if let Some(text) = args.duration {
         let duration = Duration::parse(text).map_err(|cause| invalid("duration", text, cause))?;
-        print_value(output, "Duration", "duration", &duration.show());
+        print_value(output, "Duration", "duration", &duration.format());
         end = date.map(|date| date.plus(duration));
     }
     if let Some(text) = args.period {
         let period = Period::parse(text, now).map_err(|cause| invalid("interval", text, cause))?;
-        let (start, end) = (period.start.show(style), period.end.show(style));
+        let (start, end) = (period.start.format(style), period.end.format(style));
         output.line(&format!("Period: {start} to {end}"));
         let part = |name, text: &str| Element::new(name).text(text);
         let parts = Element::new("period").child(part("start", &start));
         output.element(parts.child(part("end", &end)));
     }
     if let Some(end) = end {
-        let text = end.show(Style { local: true, ..style });
+        let text = end.format(TimeFormat { local: true, ..style });
         print_value(output, "Duration ends at", "duration_ends", &text);
     }
     Ok(end.or(date))

@@ -2,7 +2,7 @@
 
 use ha_xml::Document;
 use pcmk_client::ipc::Client;
-use pcmk_proto::attrd::{self, Failures, Refusal, Request, Sender, Update};
+use pcmk_proto::attrd::{self, FailureFilter, Request, RequestError, Sender, Update};
 use pcmk_types::codes::ReturnCode;
 
 use super::{IPC_TIMEOUT, connect_error_code, request_error_code};
@@ -62,7 +62,7 @@ pub(crate) fn update(tool: &str, update: Update<'_>) -> Result<(), AttrdError> {
 }
 
 /// Clears the fail counts of the selected resources and operations.
-pub(crate) fn clear_failures(tool: &str, failures: Failures<'_>) -> Result<(), ReturnCode> {
+pub(crate) fn clear_failures(tool: &str, failures: FailureFilter<'_>) -> Result<(), ReturnCode> {
     send_change(tool, Request::ClearFailures(failures)).map_err(AttrdError::code)
 }
 
@@ -79,7 +79,7 @@ pub(crate) fn call(tool: &str, request: Request<'_>) -> Result<Document, ReturnC
 /// # Errors
 /// The request was refused, or did not reach its sync point in time.
 pub(crate) fn check_ack(ack: &Document) -> Result<(), ReturnCode> {
-    attrd::check_acknowledgement(ack.root()).map_err(Refusal::code)
+    attrd::check_acknowledgement(ack.root()).map_err(RequestError::code)
 }
 
 /// An acknowledgement that is not XML counts as success.

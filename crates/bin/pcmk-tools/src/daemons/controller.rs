@@ -47,7 +47,7 @@ pub(crate) fn node_name(tool: &str) -> Result<String, NodeNameError> {
     let request = message::request(&message::sender_name(tool), "node-info", Some("crmd"));
     let failed = |error: Error| NodeNameError::Request(request_error_code(&error));
     client.request(request.as_bytes(), Some(IPC_TIMEOUT)).map_err(failed)?;
-    let reply = client.event(Some(IPC_TIMEOUT)).map_err(failed)?;
+    let reply = client.next_event(Some(IPC_TIMEOUT)).map_err(failed)?;
     let reply = Document::parse(&reply.text).map_err(|_| NodeNameError::UnknownNode)?;
     let data = reply.root().child("crm_xml").and_then(NodeRef::first_child);
     data.and_then(|data| data.attr("uname")).map(str::to_owned).ok_or(NodeNameError::UnknownNode)
@@ -119,7 +119,7 @@ impl Controller {
     pub(crate) fn answer(&mut self, deadline: Instant) -> Result<(), ExitCode> {
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
-            let event = self.client.event(Some(left)).map_err(|error| match error {
+            let event = self.client.next_event(Some(left)).map_err(|error| match error {
                 Error::Connection(qb_ipc::Error::TimedOut) => ExitCode::TIMEOUT,
                 _ => ExitCode::DISCONNECT,
             })?;

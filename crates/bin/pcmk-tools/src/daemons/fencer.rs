@@ -46,7 +46,7 @@ impl Fencer {
     /// # Errors
     /// No notification is waiting, or the fencer has exited.
     pub(crate) fn event(&mut self) -> Result<Document, ReturnCode> {
-        self.client.event().map_err(return_code)
+        self.client.poll_notification().map_err(return_code)
     }
 
     /// Queries the whole fencing history, and sorts it for display.

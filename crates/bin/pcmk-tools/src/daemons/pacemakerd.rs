@@ -7,7 +7,7 @@ use std::time::Duration;
 use ha_xml::{Document, NodeRef};
 use pcmk_client::ipc::{Client, Error};
 use pcmk_types::codes::ReturnCode;
-use status::Launcher;
+use status::PacemakerdState;
 
 use super::{connect_error_code, message, request_error_code};
 use crate::errno::{EPROTO, EREMOTEIO};
@@ -16,10 +16,10 @@ use crate::errno::{EPROTO, EREMOTEIO};
 ///
 /// # Errors
 /// It is unreachable, does not reply within `timeout`, or sends an invalid reply.
-pub(crate) fn state(tool: &str, timeout: Duration) -> Result<Launcher, ReturnCode> {
+pub(crate) fn state(tool: &str, timeout: Duration) -> Result<PacemakerdState, ReturnCode> {
     let mut client = match Client::connect("pacemakerd") {
         Err(Error::Connection(qb_ipc::Error::Refused(number))) if number.abs() == EREMOTEIO.0 => {
-            return Ok(Launcher::Remote);
+            return Ok(PacemakerdState::Remote);
         }
         client => client.map_err(|error| connect_error_code(&error))?,
     };
@@ -32,9 +32,9 @@ pub(crate) fn state(tool: &str, timeout: Duration) -> Result<Launcher, ReturnCod
         if root.attr("crm_task") == Some("ping") {
             let data = root.child("crm_xml").and_then(NodeRef::first_child);
             let name = data.and_then(|data| data.attr("pacemakerd_state"));
-            return name.and_then(Launcher::named).ok_or(EPROTO);
+            return name.and_then(PacemakerdState::from_name).ok_or(EPROTO);
         }
         // That was only the acknowledgement. The reply follows as an event.
-        received = client.event(Some(timeout)).map_err(no_reply)?;
+        received = client.next_event(Some(timeout)).map_err(no_reply)?;
     }
 }

@@ -184,7 +184,7 @@ pub(crate) fn call(
             return Ok(reply);
         }
         let left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
-        received = client.event(left).map_err(no_reply)?;
+        received = client.next_event(left).map_err(no_reply)?;
     }
 }
 

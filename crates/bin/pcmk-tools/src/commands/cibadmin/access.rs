@@ -81,13 +81,13 @@ fn render(style: AccessStyle, user: &str, result: NodeRef<'_>) -> Result<String,
     if users::is_privileged(user) {
         return Err(ReturnCode::ALREADY);
     }
-    let schema = result.attr("validate-with").and_then(Version::named);
+    let schema = result.attr("validate-with").and_then(Version::from_name);
     if schema.is_some_and(|schema| schema < OLDEST_SCHEMA) {
         return Err(ReturnCode::SCHEMA_VALIDATION);
     }
     // The result is evaluated as a document of its own, so only the ACLs inside it apply.
     let document = Document::from_node(result);
-    let acl = Acl::of(&document, user, &users::groups(user));
+    let acl = Acl::for_user(&document, user, &users::groups(user));
     let access = acl.access(&document).ok_or(EINVAL)?.into_iter().collect();
     let mut renderer = Renderer { style, access, text: String::new() };
     let _ = writeln!(renderer.text, "<!-- ACLs as evaluated for user {user} -->");

@@ -1,6 +1,6 @@
 //! The command line of `crm_ticket`.
 
-use status::tables::Table;
+use status::tables::GlibHashTable;
 
 use super::error::TicketError;
 use crate::arguments::{Opt, Parsed};
@@ -111,7 +111,7 @@ pub(super) struct CrmTicketArgs {
     /// The file from which the tickets are listed. Changes still go to the CIB.
     pub(super) xml_file: Option<String>,
     /// The attributes to set.
-    pub(super) set: Table<String>,
+    pub(super) set: GlibHashTable<String>,
     /// The attributes to delete.
     pub(super) delete: Vec<String>,
     /// A `--set-attr` that has no `--attr-value`.

@@ -3,7 +3,7 @@
 use ha_xml::{Document, Element, NodeRef};
 use pcmk_types::boolean::is_true;
 use pcmk_types::number::integer;
-use status::tables::Table;
+use status::tables::GlibHashTable;
 
 use super::error::TicketError;
 use crate::times::like_ctime;
@@ -15,12 +15,12 @@ pub(super) struct Ticket {
     /// In seconds since the Unix epoch.
     last_granted: Option<i64>,
     /// All attributes of its `ticket_state` except the ID.
-    pub(super) attributes: Table<String>,
+    pub(super) attributes: GlibHashTable<String>,
 }
 
 /// Tickets by ID.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Tickets(Table<Ticket>);
+pub(super) struct Tickets(GlibHashTable<Ticket>);
 
 impl Tickets {
     /// The tickets that have a state or that a constraint names.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io::IsTerminal;
 
 use pcmk_types::FeatureSet;
-use sched_model::report::{Kind, Report, Reports};
+use sched_model::report::{Report, ReportKind, Reports};
 use schema::Violation;
 
 use super::options::CrmVerifyArgs;
@@ -75,11 +75,12 @@ impl<'a> FindingPrinter<'a> {
         // A rule is reported again for each node and resource that it is evaluated for.
         let mut warned = BTreeSet::new();
         for report in reports.list() {
-            let Report { kind, place, text, tolerated } = &report;
+            let Report { kind, function, text, tolerated } = &report;
             if *tolerated && !warned.insert(text.clone()) {
                 continue;
             }
-            let is_finding = *tolerated || matches!(kind, Kind::ConfigError | Kind::ConfigWarning);
+            let is_finding =
+                *tolerated || matches!(kind, ReportKind::ConfigError | ReportKind::ConfigWarning);
             let severity = if *tolerated { "warning" } else { kind.severity() };
             let is_wanted = if *tolerated { !self.quiet } else { self.verbosity > 0 };
             if !is_finding {
@@ -90,7 +91,7 @@ impl<'a> FindingPrinter<'a> {
             } else if self.output.is_xml() || (is_wanted && self.omits_source) {
                 self.message(&format!("{severity}: {text}"));
             } else if is_wanted {
-                self.message(&format!("({place}) \t{severity}: {text}"));
+                self.message(&format!("({function}) \t{severity}: {text}"));
             }
         }
     }

@@ -16,9 +16,9 @@ mod options;
 use ha_xml::{Document, Form};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
-use sched_model::report::Kind;
-use sched_model::{Cluster, View};
-use scheduler::Telling;
+use sched_model::report::ReportKind;
+use sched_model::{Cluster, UnpackOptions};
+use scheduler::ScoreLogOptions;
 use schema::Version;
 
 use crate::cib_source::{self, QueryError};
@@ -218,7 +218,7 @@ fn upgrade(cib: &mut Document, printer: &mut FindingPrinter<'_>) -> bool {
     let upgraded = schema::upgrade(cib, newest);
     let to = match &upgraded {
         Ok(upgraded) => upgraded.to,
-        Err(_) => cib.root().attr("validate-with").and_then(Version::named),
+        Err(_) => cib.root().attr("validate-with").and_then(Version::from_name),
     };
     let is_unchecked = cib.root().attr("validate-with").is_some_and(schema::disables_validation);
     if is_unchecked || to.is_some_and(|to| to >= OLDEST_USABLE) {
@@ -242,13 +242,13 @@ fn run_scheduler(
     printer: &mut FindingPrinter<'_>,
 ) -> Option<Severity> {
     let now = crate::times::here();
-    let options = View {
+    let options = UnpackOptions {
         now: now.epoch_s,
         utc_offset_s: now.utc_offset_s,
         without_status,
         ..planning::base()
     };
-    let cluster = match Cluster::unpack_at(cib, options) {
+    let cluster = match Cluster::unpack_with_options(cib, options) {
         Ok(cluster) => cluster,
         Err(error) if printer.shows_errors() => {
             let text = format!(
@@ -268,15 +268,15 @@ fn run_scheduler(
     let plan = if without_status {
         planning::check(cluster)
     } else {
-        planning::plan(cluster, Telling::default())
+        planning::plan(cluster, ScoreLogOptions::default())
     };
     let reports = &plan.cluster().reports;
     printer.reports(reports);
     let list = reports.list();
     let fails_with = |kind| list.iter().any(|report| report.kind == kind && !report.tolerated);
-    if fails_with(Kind::ConfigError) {
+    if fails_with(ReportKind::ConfigError) {
         Some(Severity::Errors)
     } else {
-        fails_with(Kind::ConfigWarning).then_some(Severity::Warnings)
+        fails_with(ReportKind::ConfigWarning).then_some(Severity::Warnings)
     }
 }

@@ -5,10 +5,10 @@ use std::time::Duration;
 use agents::standard::SECRET;
 use agents::{fence, linux_ha};
 use ha_xml::Element;
-use pcmk_client::local_agents::{Installed, NoUnits, Run, run};
-use pcmk_proto::fencer::Verdict;
+use pcmk_client::local_agents::{InstalledAgents, NoUnits, ProgramInvocation, run};
+use pcmk_proto::fencer::ActionResult;
 use pcmk_types::codes::{ExitCode, LegacyCode};
-use sansio::edge::{ChildEvent, Said};
+use sansio::edge::{ChildEvent, ChildOutput};
 
 use super::options::StonithAdminArgs;
 use crate::errno::{ENODATA, ENODEV, ENOENT, EOPNOTSUPP};
@@ -41,12 +41,12 @@ pub(super) fn validate(args: &StonithAdminArgs, output: &mut Output) -> ExitCode
     {
         None => {
             let stderr = format!("Agent {agent} not found").into_bytes();
-            (LegacyCode(-ENOENT.0), Said { stderr, ..Said::default() })
+            (LegacyCode(-ENOENT.0), ChildOutput { stderr, ..ChildOutput::default() })
         }
         Some(_) if linux_ha::is_plugin(agent) => {
             // Plugins have no action for it, and Pacemaker refuses in the same way.
             eprintln!("Cannot validate Linux-HA fence agents: {} (95)", EOPNOTSUPP.text());
-            (LegacyCode(-EOPNOTSUPP.0), Said::default())
+            (LegacyCode(-EOPNOTSUPP.0), ChildOutput::default())
         }
         Some(metadata) => run_validation(args, &metadata),
     };
@@ -54,10 +54,10 @@ pub(super) fn validate(args: &StonithAdminArgs, output: &mut Output) -> ExitCode
     code.modern().exit()
 }
 
-fn run_validation(args: &StonithAdminArgs, metadata: &str) -> (LegacyCode, Said) {
+fn run_validation(args: &StonithAdminArgs, metadata: &str) -> (LegacyCode, ChildOutput) {
     let device = args.devices.first().map(String::as_str);
     let (mut input, secrets) =
-        fence::validation(&args.agent, metadata, &args.params, PLACEHOLDER_TARGET, device);
+        fence::validation_input(&args.agent, metadata, &args.params, PLACEHOLDER_TARGET, device);
     for secret in secrets {
         // As in Pacemaker, an unreadable secret does not stop the validation.
         let value = host::secret::read(&secret.file).unwrap_or_else(|error| {
@@ -69,27 +69,27 @@ fn run_validation(args: &StonithAdminArgs, metadata: &str) -> (LegacyCode, Said)
         });
         input += &format!("{}={}\n", secret.variable, String::from_utf8_lossy(&value));
     }
-    let program = fence::program(&args.agent);
+    let program = fence::agent_path(&args.agent);
     let timeout_s = if args.timeout_s > 0 { args.timeout_s } else { VALIDATE_TIMEOUT_S };
     let timeout = Duration::from_secs(timeout_s.unsigned_abs());
-    let event = run(&Run {
+    let event = run(&ProgramInvocation {
         program: program.clone(),
         args: Vec::new(),
         env: environment(),
         input,
         timeout,
     });
-    let verdict = Verdict::of_agent(&program, timeout_s, &event);
+    let verdict = ActionResult::from_child_event(&program, timeout_s, &event);
     let streams = match event {
-        ChildEvent::Exited { said, .. }
-        | ChildEvent::Signalled { said, .. }
-        | ChildEvent::TimedOut { said } => said,
-        ChildEvent::SpawnFailed { .. } | ChildEvent::NoSecret { .. } => Said::default(),
+        ChildEvent::Exited { output, .. }
+        | ChildEvent::Signalled { output, .. }
+        | ChildEvent::TimedOut { output } => output,
+        ChildEvent::SpawnFailed { .. } | ChildEvent::NoSecret { .. } => ChildOutput::default(),
     };
     (LegacyCode(verdict.legacy_code()), streams)
 }
 
-fn print_validation(agent: &str, code: LegacyCode, streams: &Said, output: &mut Output) {
+fn print_validation(agent: &str, code: LegacyCode, streams: &ChildOutput, output: &mut Output) {
     let valid = code.0 == 0;
     let outputs = [("stdout", &streams.stdout), ("stderr", &streams.stderr)];
     let outputs = outputs.iter().filter(|(_, bytes)| !bytes.is_empty());
@@ -109,7 +109,7 @@ fn print_validation(agent: &str, code: LegacyCode, streams: &Said, output: &mut 
 }
 
 fn read_metadata(agent: &str) -> Option<String> {
-    Installed { units: &NoUnits }.metadata("stonith", None, agent, &environment())
+    InstalledAgents { units: &NoUnits }.metadata("stonith", None, agent, &environment())
 }
 
 /// The variables of this process that are valid UTF-8, which the agent inherits.
@@ -121,5 +121,5 @@ fn environment() -> Vec<(String, String)> {
 
 /// Whether the agent is an installed program, even one that prints no metadata.
 fn is_program(agent: &str) -> bool {
-    !linux_ha::is_plugin(agent) && std::path::Path::new(&fence::program(agent)).is_file()
+    !linux_ha::is_plugin(agent) && std::path::Path::new(&fence::agent_path(agent)).is_file()
 }

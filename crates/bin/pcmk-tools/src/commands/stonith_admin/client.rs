@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use ha_xml::{Document, NodeRef};
 use messaging::ipc::Flags;
 use pcmk_proto::fencer::{
-    Command, EventKind, Fencing, Incoming, LevelTarget, NOTIFY_FENCE, Request, SERVICE, Sender,
-    Verdict, options as flags, registration, subscription,
+    ActionResult, Command, EventKind, Fencing, Incoming, LevelTarget, NOTIFY_FENCE, Request,
+    SERVICE, Sender, options as flags, registration, subscription,
 };
 use pcmk_proto::xml::is_storable;
 use pcmk_types::codes::{LegacyCode, ReturnCode};
@@ -198,7 +198,7 @@ impl Client {
     pub(super) fn confirm(&mut self, target: &str) -> Result<(), ReturnCode> {
         let action = FenceAction::Off;
         let request = FenceRequest { target, action, timeout_s: 0, tolerance_s: 0, delay_s: 0 };
-        let options = flags::SELF_FENCING | flags::CONFIRMED;
+        let options = flags::SELF_FENCING | flags::MANUAL_ACK;
         self.call(request.command(&without_controls(target)), options, request.timeout_s).map(drop)
     }
 
@@ -221,7 +221,7 @@ impl Client {
                 let reason = Some("Fencer accepted request but did not reply in time".into());
                 return Err(FenceError { code: ETIME, reason });
             }
-            let event = match self.ipc.event(Some(left)) {
+            let event = match self.ipc.next_event(Some(left)) {
                 Ok(event) => event,
                 Err(pcmk_client::ipc::Error::Connection(qb_ipc::Error::TimedOut)) => continue,
                 Err(_) => return Err(ENOTCONN.into()),
@@ -247,7 +247,7 @@ impl Client {
 
 /// The result that a reply or notification carries.
 fn check_result(message: NodeRef<'_>) -> Result<(), FenceError> {
-    let verdict = Verdict::read(message);
+    let verdict = ActionResult::read(message);
     if verdict.is_ok() {
         return Ok(());
     }

@@ -4,7 +4,7 @@ use ha_xml::Element;
 use pcmk_proto::fencer::HistoryState::{Done, Failed, Pending};
 use pcmk_proto::fencer::{Command, HistoryEntry, Incoming, options as flags};
 use pcmk_types::codes::ReturnCode;
-use pcmk_types::time::{Here, Style, Time};
+use pcmk_types::time::{LocalClock, Time, TimeFormat};
 
 use super::client::{Client, without_controls};
 use super::options::{DEFAULT_TIMEOUT_S, StonithAdminArgs};
@@ -19,18 +19,16 @@ pub(super) fn print_last(
 ) {
     let history = match node.trim().parse::<u32>() {
         _ if !args.as_node_id => query(client, Some(node), 0, DEFAULT_TIMEOUT_S),
-        Ok(id) if id > 0 => query(client, Some(node), flags::NUMBER, DEFAULT_TIMEOUT_S),
+        Ok(id) if id > 0 => query(client, Some(node), flags::TARGET_IS_NODE_ID, DEFAULT_TIMEOUT_S),
         // No node has such an ID, and the query would crash Pacemaker's fencer.
         _ => Ok(Vec::new()),
     };
     let history = history.unwrap_or_default();
     match last_success(&history).map(|event| event.0.completed.0) {
         Some(when) => {
-            output.line(&format!(
-                "Node {node} last fenced at: {}",
-                local_time(when).show_like_ctime()
-            ));
-            let when = local_time(when).show(Style::LOCAL);
+            output
+                .line(&format!("Node {node} last fenced at: {}", local_time(when).format_ctime()));
+            let when = local_time(when).format(TimeFormat::LOCAL);
             output.element(Element::new("last-fenced").with("target", node).with("when", when));
         }
         None => output.line(&format!("Node {node} has never been fenced")),
@@ -108,7 +106,7 @@ fn last_success(history: &[Event]) -> Option<&Event> {
 
 /// The time with the current UTC offset, even if another offset applied then.
 fn local_time(epoch_s: i64) -> Time {
-    Time::at(Here { epoch_s, ..crate::times::here() })
+    Time::at(LocalClock { epoch_s, ..crate::times::here() })
 }
 
 /// One fencing operation in the history.
@@ -122,7 +120,8 @@ impl Event {
 
     fn time(&self) -> String {
         let micros = u32::try_from(self.0.completed.1 / 1000).unwrap_or(0);
-        local_time(self.0.completed.0).show(Style { micros: Some(micros), ..Style::LOCAL })
+        local_time(self.0.completed.0)
+            .format(TimeFormat { micros: Some(micros), ..TimeFormat::LOCAL })
     }
 
     /// The node that later executed the same action on the same target successfully. `newer` is the

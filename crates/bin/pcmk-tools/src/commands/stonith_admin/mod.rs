@@ -127,7 +127,12 @@ fn execute_on_fencer(
         FencerCommand::ListTargets { device } => {
             let text =
                 client.execute(&device, "list", timeout_s).map_err(CommandError::ListTargets)?;
-            print_list(ListKind::Targets, &::agents::fence::targets(&text), args.fancy, output);
+            print_list(
+                ListKind::Targets,
+                &::agents::fence::parse_targets(&text),
+                args.fancy,
+                output,
+            );
         }
         FencerCommand::Register { device } => {
             let result = client.register(&device, &args.agent, &args.params);
