@@ -249,40 +249,40 @@ fn new_pair(selector: Wanted<'_>, set: &str, value: &str) -> Result<Document, Tr
     let is_node_attribute = is_section(section, "nodes") || is_section(section, "status");
     let node = if is_node_attribute { Some(selector.node.ok_or(EINVAL)?) } else { None };
     let mut doc;
-    let mut element_id;
+    let mut current;
     if is_ticket {
         doc = Document::new("status")?;
-        element_id = doc.root().id();
-        element_id = doc.add_element(element_id, "tickets")?;
+        current = doc.root().id();
+        current = doc.add_element(current, "tickets")?;
     } else if is_section(section, "nodes") && selector.is_remote {
         doc = Document::new("nodes")?;
-        element_id = doc.root().id();
-        element_id = doc.add_element(element_id, "node")?;
+        current = doc.root().id();
+        current = doc.add_element(current, "node")?;
         set_attributes(
             &mut doc,
-            element_id,
+            current,
             &[("type", Some("remote")), ("id", node), ("uname", node)],
         )?;
     } else if is_section(section, "status") {
         doc = Document::new("node_state")?;
-        element_id = doc.root().id();
-        set_attributes(&mut doc, element_id, &[("id", node)])?;
-        element_id = doc.add_element(element_id, "transient_attributes")?;
-        set_attributes(&mut doc, element_id, &[("id", node)])?;
+        current = doc.root().id();
+        set_attributes(&mut doc, current, &[("id", node)])?;
+        current = doc.add_element(current, "transient_attributes")?;
+        set_attributes(&mut doc, current, &[("id", node)])?;
     } else {
         let element = if is_section(section, "nodes") { "node" } else { section };
         doc = Document::new(element)?;
-        element_id = doc.root().id();
-        set_attributes(&mut doc, element_id, &[("id", node)])?;
+        current = doc.root().id();
+        set_attributes(&mut doc, current, &[("id", node)])?;
     }
     let kind = match selector.set_kind {
         _ if is_section(section, "crm_config") => "cluster_property_set",
         _ if !is_node_attribute && !is_ticket => "meta_attributes",
         kind => kind.unwrap_or("instance_attributes"),
     };
-    element_id = doc.add_element(element_id, kind)?;
-    set_attributes(&mut doc, element_id, &[("id", Some(set))])?;
-    element_id = doc.add_element(element_id, "nvpair")?;
+    current = doc.add_element(current, kind)?;
+    set_attributes(&mut doc, current, &[("id", Some(set))])?;
+    current = doc.add_element(current, "nvpair")?;
     let name = selector.name.or(selector.id);
     let id = match selector.id {
         Some(id) => id.to_owned(),
@@ -290,7 +290,7 @@ fn new_pair(selector: Wanted<'_>, set: &str, value: &str) -> Result<Document, Tr
     };
     set_attributes(
         &mut doc,
-        element_id,
+        current,
         &[("id", Some(&id)), ("name", name), ("value", Some(value))],
     )?;
     Ok(doc)

@@ -52,9 +52,9 @@ impl Topic {
 
 /// Prints a table as of `feature_set`. Text output includes advanced and deprecated options only
 /// with `all`, while XML always includes them.
-pub(crate) fn show(table_kind: Topic, feature_set: FeatureSet, all: bool, output: &mut Output) {
-    output.text(&text(table_kind, feature_set, all));
-    output.element(element(table_kind, feature_set));
+pub(crate) fn show(table_id: Topic, feature_set: FeatureSet, all: bool, output: &mut Output) {
+    output.text(&text(table_id, feature_set, all));
+    output.element(element(table_id, feature_set));
 }
 
 /// The sections that `all` adds to the text output, with their titles.
@@ -63,11 +63,11 @@ const OPTIONAL_SECTIONS: [(&[Usage], &str); 2] = [
     (&[Usage::Deprecated], "DEPRECATED OPTIONS (will be removed in a future release)"),
 ];
 
-fn text(table_kind: Topic, feature_set: FeatureSet, all: bool) -> String {
-    let [_, title, description] = table_kind.heading();
+fn text(table_id: Topic, feature_set: FeatureSet, all: bool) -> String {
+    let [_, title, description] = table_id.heading();
     let mut text = format!("{title}\n\n{description}\n");
-    let options = table_kind.options(feature_set);
-    let usage = |wanted: &'static [Usage]| {
+    let options = table_id.options(feature_set);
+    let with_usage = |wanted: &'static [Usage]| {
         options.iter().filter(move |option| {
             wanted.contains(&if option.is_deprecated() {
                 Usage::Deprecated
@@ -76,9 +76,10 @@ fn text(table_kind: Topic, feature_set: FeatureSet, all: bool) -> String {
             })
         })
     };
-    usage(&[Usage::Common, Usage::Generated]).for_each(|option| describe(option, 1, &mut text));
+    with_usage(&[Usage::Common, Usage::Generated])
+        .for_each(|option| describe(option, 1, &mut text));
     for (kinds, title) in OPTIONAL_SECTIONS.iter().filter(|_| all) {
-        let mut options = usage(kinds).peekable();
+        let mut options = with_usage(kinds).peekable();
         if options.peek().is_some() {
             text.push_str(&format!("\n  * {title}:\n"));
             options.for_each(|option| describe(option, 2, &mut text));
@@ -117,9 +118,9 @@ fn possible_values(option: &OptionSpec) -> String {
 }
 
 /// The table in the format of OCF agent metadata.
-fn element(table_kind: Topic, feature_set: FeatureSet) -> Element {
-    let [name, title, description] = table_kind.heading();
-    let options = table_kind.options(feature_set);
+fn element(table_id: Topic, feature_set: FeatureSet) -> Element {
+    let [name, title, description] = table_id.heading();
+    let options = table_id.options(feature_set);
     let parameters = options.iter().map(|option| {
         let is = |usage| if option.usage() == usage { "1" } else { "0" };
         let successor =
@@ -175,11 +176,11 @@ mod tests {
 
     #[test]
     fn options_are_listed_once() {
-        for table_kind in [Topic::Cluster, Topic::Fencing, Topic::Primitive] {
+        for table_id in [Topic::Cluster, Topic::Fencing, Topic::Primitive] {
             let names: Vec<&str> =
-                table_kind.options(FeatureSet::DEFAULT).iter().map(OptionSpec::name).collect();
+                table_id.options(FeatureSet::DEFAULT).iter().map(OptionSpec::name).collect();
             let unique: std::collections::BTreeSet<_> = names.iter().collect();
-            assert_eq!((names.len(), unique.is_empty()), (unique.len(), false), "{table_kind:?}");
+            assert_eq!((names.len(), unique.is_empty()), (unique.len(), false), "{table_id:?}");
         }
     }
 }

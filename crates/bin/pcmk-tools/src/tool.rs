@@ -98,13 +98,6 @@ pub(crate) struct Started {
     pub(crate) output: Output,
 }
 
-impl Started {
-    /// How often `-V` was given.
-    pub(crate) fn verbosity(&self) -> usize {
-        self.given.verbosity()
-    }
-}
-
 impl Tool<'_> {
     /// Parses the command line, handles `--help` and `--version`, and opens the output.
     ///

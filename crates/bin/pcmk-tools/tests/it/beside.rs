@@ -233,7 +233,7 @@ pub(crate) fn exactly(did: Did) -> Did {
     };
     let lines = did.err.lines().filter(|line| !is_own(line));
     let err = lines.map(|line| format!("{line}\n")).collect();
-    let known =
+    let normalize =
         |text: String| without_time(&without(&text.replace("&apos;", "'"), " cib-last-written=\""));
     let files = did.files.into_iter().map(|(name, text)| (name, normalize(text))).collect();
     Did { files, err, ..did }

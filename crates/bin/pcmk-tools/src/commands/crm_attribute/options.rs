@@ -146,7 +146,7 @@ impl CrmAttributeArgs {
                 "delete" | "delete-attr" => args.command = Command::Delete,
                 "query" | "get-value" => args.command = Command::Query,
                 "update" | "attr-value" => {
-                    args.command = Command::Update(ha_xml::escape_controls(text))
+                    args.command = Command::Update(ha_xml::escape_controls(text));
                 }
                 "list-options" => args.command = Command::ListOptions(text.clone()),
                 "id" | "attr-id" => args.id = value(),

@@ -1,5 +1,5 @@
-//! `crm_master`: queries or changes a promotion score, which is permanent unless `--lifetime` says
-//! otherwise.
+//! `crm_master`: queries or changes a promotion score, which is permanent unless `--lifetime`
+//! is given.
 
 use cli_help::Opt;
 use pcmk_types::codes::ExitCode;
