@@ -12,8 +12,8 @@ use super::error::{ConnectError, ENOTCONN};
 use super::render::Snapshot;
 use super::settings::Settings;
 use crate::cib_source::remote;
-use crate::fencing::Fencer;
-use crate::{daemons, launcher};
+use crate::daemons::fencer::Fencer;
+use crate::daemons::{controller, pacemakerd};
 
 const TOOL: &str = "crm_mon";
 /// How long to wait for `pacemakerd` to report its state.
@@ -44,7 +44,7 @@ impl Connection {
         if remote::is_selected() {
             return Ok(new(remote::connect(TOOL).map_err(ConnectError::Remote)?, None, None));
         }
-        let state = launcher::state(TOOL, LAUNCHER_TIMEOUT)
+        let state = pacemakerd::state(TOOL, LAUNCHER_TIMEOUT)
             .map_err(|code| ConnectError::Local { code, launcher: None })?;
         let launcher = Some(state);
         if !state.may_be_reachable() {
@@ -53,7 +53,7 @@ impl Connection {
         let cib = Client::connect(Channel::Command, TOOL)
             .map_err(|error| ConnectError::Local { code: error.code().modern(), launcher })?;
         let name =
-            settings.sections.intersects(Sections::TIMES).then(|| daemons::node_name(TOOL).ok());
+            settings.sections.intersects(Sections::TIMES).then(|| controller::node_name(TOOL).ok());
         let mut connection = new(cib, launcher, name.flatten());
         connection.connect_fencer(settings);
         Ok(connection)
@@ -79,7 +79,7 @@ impl Connection {
     /// Queries the state of `pacemakerd` again, and keeps the previous one if that fails.
     pub(super) fn refresh_launcher(&mut self) {
         if self.launcher.is_some()
-            && let Ok(launcher) = launcher::state(TOOL, LAUNCHER_TIMEOUT)
+            && let Ok(launcher) = pacemakerd::state(TOOL, LAUNCHER_TIMEOUT)
         {
             self.launcher = Some(launcher);
         }

@@ -6,7 +6,9 @@ use status::PacemakerdState;
 use system_libs::terminal::UnknownTerminal;
 
 use crate::cib_source::remote::RemoteFailure;
+use crate::cib_source::QueryError;
 use crate::commands::crm_simulate::InvalidCib;
+use crate::explain::ExplainError;
 
 pub(super) const ENOTCONN: ReturnCode = ReturnCode(107);
 
@@ -100,14 +102,14 @@ pub(super) enum StatusError {
     Query(ReturnCode),
     #[error("Could not connect to the CIB: {}", .0.text())]
     OpenFile(ReturnCode),
-    #[error("{message}")]
-    QueryFile { code: ReturnCode, message: String },
+    #[error(transparent)]
+    QueryFile(QueryError),
     #[error(transparent)]
     InvalidCib(#[from] InvalidCib),
     #[error("crm_mon: {0}")]
     Unpack(#[from] FeatureSetTooNew),
     #[error("{0}")]
-    Explain(Box<dyn std::error::Error>),
+    Explain(ExplainError),
     #[error("crm_mon: cannot set up signal handling: {0}")]
     Signals(nix::Error),
     #[error(
@@ -124,7 +126,7 @@ impl StatusError {
             Self::Connect(ConnectError::Local { code, .. })
             | Self::Query(code)
             | Self::OpenFile(code)
-            | Self::QueryFile { code, .. } => code.exit(),
+            | Self::QueryFile(QueryError { code }) => code.exit(),
             Self::InvalidCib(error) => error.exit_code(),
             Self::Unpack(_) | Self::Explain(_) => ExitCode::CONFIG,
             Self::Signals(_) => ExitCode::OSERR,

@@ -29,7 +29,7 @@ use self::printer::Printer;
 use self::render::Snapshot;
 use self::settings::{Context, Settings};
 use crate::cib_source::{self, CibSource, Place};
-use crate::common::{Tool, request};
+use crate::tool::{Tool, request};
 use crate::output::{self, Output, Target};
 use crate::print::{print, print_error};
 
@@ -69,7 +69,7 @@ pub(crate) fn run(called: &str, argv: &[String]) -> ExitCode {
     if let Some(file) = &settings.output_file
         && let Err(error) = output_file::check_writable(file)
     {
-        let message = format!("cannot write to {file}: {}", output::of_system(&error));
+        let message = format!("cannot write to {file}: {}", crate::errno::of_system(&error));
         return tool.fail(ExitCode::ERROR, &message);
     }
     let mut header = PageHeader::from_args(&args);
@@ -122,7 +122,7 @@ fn read_file(file: &Place) -> Result<Snapshot, StatusError> {
     let source =
         CibSource::at(file, "crm_mon").map_err(|code| StatusError::OpenFile(code.modern()))?;
     let cib = cib_source::whole_of(source)
-        .map_err(|(code, message)| StatusError::QueryFile { code, message })?;
+        .map_err(StatusError::QueryFile)?;
     Ok(Snapshot { cib, is_live: false, launcher: None, local_node: None, fence_history: None })
 }
 

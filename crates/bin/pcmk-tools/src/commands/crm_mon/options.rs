@@ -1,7 +1,7 @@
 //! The option tables of `crm_mon`.
 
 use crate::arguments::Opt;
-use crate::common::Group;
+use crate::tool::Group;
 
 const OUTPUT: &[Opt] = &[
     Opt::long_only(

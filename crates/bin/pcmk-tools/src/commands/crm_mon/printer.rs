@@ -12,7 +12,7 @@ use super::html::{self, PageHeader};
 use super::output_file;
 use super::render::{Rendered, Snapshot, render};
 use super::settings::Settings;
-use crate::common::release;
+use crate::tool::release;
 use crate::output::{self, Output, Target};
 use crate::print::print_error;
 use crate::times::with_offset;
@@ -151,7 +151,7 @@ impl Printer {
         };
         let Err(error) = written else { return code };
         let name = self.file.as_deref().unwrap_or("standard output");
-        print_error(&format!("crm_mon: {name}: {}\n", output::of_system(&error)));
+        print_error(&format!("crm_mon: {name}: {}\n", crate::errno::of_system(&error)));
         if code == ExitCode::OK { ExitCode::IOERR } else { code }
     }
 }

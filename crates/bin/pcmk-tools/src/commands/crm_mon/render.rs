@@ -50,7 +50,7 @@ pub(super) fn render(
     let view = UnpackOptions {
         now: clock.epoch_s,
         utc_offset_s: clock.utc_offset_s,
-        ..crate::sched_view::base()
+        ..crate::planning::base()
     };
     let observed = snapshot.is_live.then(|| planner::observed(&cib, view));
     let cluster = Cluster::unpack_with_options(observed.as_ref().unwrap_or(&cib), view)?;
@@ -62,7 +62,7 @@ pub(super) fn render(
         return Ok(Rendered::SimpleStatus { line, is_healthy });
     }
     let explained = settings.explain.then(|| explain::of_cib(&cib, view, &explain::Asked::Idle));
-    let explained = explained.transpose().map_err(|error| StatusError::Explain(error.into()))?;
+    let explained = explained.transpose().map_err(StatusError::Explain)?;
     let (explanation, explanation_xml) = explained.flatten().unzip();
     let shows_holds = snapshot.is_live && settings.sections.intersects(Sections::RESOURCES);
     let holds = || shows_holds.then(|| explain::holds(&cib, view))?;

@@ -14,11 +14,11 @@ use super::error::{CommandError, EINVAL, ENODEV, ENOTCONN, ENXIO, EOPNOTSUPP};
 use super::session::{Session, TOOL};
 use super::why::print_checks;
 use crate::cib_source::Place;
-use crate::controller::{Controller, Wanted};
-use crate::daemons::clear_failures;
+use crate::daemons::controller::{Controller, Wanted};
+use crate::daemons::attrd::clear_failures;
 use crate::output::Output;
 use crate::resources::{BaseName, find};
-use crate::tables::GlibHashTable;
+use status::tables::GlibHashTable;
 
 /// How long to wait for all replies of the controller.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);

@@ -8,7 +8,7 @@ use sched_model::{Cluster, NodeIdx, ResourceKind, RscIdx};
 use super::error::{CommandError, EOPNOTSUPP, UsageError};
 use super::session::Session;
 use crate::output::Output;
-use crate::tables::GlibHashTable;
+use status::tables::GlibHashTable;
 
 /// Prints the digests for the operation that [`best_entry`] selects, or else for a start.
 pub(super) fn digests(

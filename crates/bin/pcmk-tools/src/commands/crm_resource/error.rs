@@ -3,6 +3,8 @@
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use sched_model::FeatureSetTooNew;
 
+use crate::explain::ExplainError;
+use crate::input::InputError;
 use crate::output::Output;
 
 pub(super) const ENXIO: ReturnCode = ReturnCode(6);
@@ -82,11 +84,11 @@ pub(super) enum CommandError {
     #[error("Could not get modified CIB: {}\n", .0.text())]
     RereadCib(ReturnCode),
     #[error("crm_resource: {0}")]
-    ReadXmlFile(Box<dyn std::error::Error>),
+    ReadXmlFile(InputError),
     #[error(transparent)]
     Unpack(#[from] FeatureSetTooNew),
     #[error("{0}")]
-    Explain(Box<dyn std::error::Error>),
+    Explain(ExplainError),
     #[error("Resource '{resource}' not found")]
     ResourceNotFound { resource: String },
     #[error("Node '{node}' not found")]

@@ -38,7 +38,7 @@ use self::args::Args;
 use self::command::{ClusterCommand, Command};
 use self::error::CommandError;
 use self::session::Session;
-use crate::common::{Started, Tool};
+use crate::tool::{Started, Tool};
 use crate::output::Output;
 use crate::print::print_error;
 

@@ -1,7 +1,7 @@
 //! The option tables of `crm_resource`.
 
 use crate::arguments::Opt;
-use crate::common::{Group, OUTPUT_GROUP};
+use crate::tool::{Group, OUTPUT_GROUP};
 
 const QUERIES: &[Opt] = &[
     Opt::new("list", 'L', "List all resources with their status (the default command)"),

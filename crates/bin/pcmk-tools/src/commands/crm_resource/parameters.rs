@@ -15,7 +15,8 @@ use super::args::{Args, AttributeKind};
 use super::definition::new_element;
 use super::error::{CommandError, EINVAL, ENXIO, UsageError};
 use super::session::Session;
-use crate::attributes::{ENOTUNIQ, search};
+use crate::cib_source::search;
+use crate::errno::ENOTUNIQ;
 use crate::output::{Format, Output, Target};
 
 const RESOURCES: &str = "resources";

@@ -36,7 +36,7 @@ impl Session {
             None => query_cib(&mut cib)?,
             Some(file) => input::Origin::File(file.clone())
                 .read()
-                .map_err(|error| CommandError::ReadXmlFile(error.into()))?,
+                .map_err(CommandError::ReadXmlFile)?,
         };
         let stored = document.snapshot();
         let cluster = unpack(document)?;
@@ -145,7 +145,7 @@ pub(super) fn current_view() -> UnpackOptions {
     UnpackOptions {
         now: clock.epoch_s,
         utc_offset_s: clock.utc_offset_s,
-        ..crate::sched_view::base()
+        ..crate::planning::base()
     }
 }
 

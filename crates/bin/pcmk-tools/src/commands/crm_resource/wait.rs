@@ -29,7 +29,7 @@ pub(super) fn wait(args: &Args, output: &mut Output) -> Result<(), CommandError>
         let mut remaining = planner::busy_resources(document.root());
         let cluster = unpack(planner::predicted(&document, current_view()))?;
         if !warned
-            && cluster.options.raw(&DC_VERSION) != crate::common::dc_version(cluster.feature_set)
+            && cluster.options.raw(&DC_VERSION) != crate::tool::dc_version(cluster.feature_set)
         {
             output.info("warning: wait option may not work properly in mixed-version cluster");
             warned = true;

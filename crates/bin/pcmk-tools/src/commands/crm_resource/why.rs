@@ -104,7 +104,7 @@ fn explain(
         None => explain::Asked::All,
     };
     let explanation = explain::of_cib(&cluster.document, current_view(), &selection)
-        .map_err(|error| CommandError::Explain(error.into()))?;
+        .map_err(CommandError::Explain)?;
     if let Some((entry, element)) = explanation {
         let mut text = String::new();
         entry.write(0, &mut text);

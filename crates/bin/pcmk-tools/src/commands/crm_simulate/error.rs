@@ -9,6 +9,9 @@ use planner::simulation::SimulationError;
 use sched_model::FeatureSetTooNew;
 
 use super::validate::InvalidCib;
+use crate::cib_source::QueryError;
+use crate::explain::ExplainError;
+use crate::input::InputError;
 
 /// An invalid option value. The caller prefixes the message with the tool's name.
 #[derive(Debug, thiserror::Error)]
@@ -22,10 +25,10 @@ pub(super) enum UsageError {
 /// An error that ends the tool. The message is printed to stderr as it is.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CommandError {
-    #[error("crm_simulate: {message}")]
-    QueryCib { code: ReturnCode, message: String },
+    #[error("crm_simulate: {0}")]
+    QueryCib(QueryError),
     #[error("crm_simulate: Could not read input XML: Bad input value provided\ncrm_simulate: {0}")]
-    ReadInput(Box<dyn std::error::Error>),
+    ReadInput(InputError),
     #[error(transparent)]
     InvalidCib(#[from] InvalidCib),
     #[error("crm_simulate: {0}")]
@@ -38,7 +41,7 @@ pub(super) enum CommandError {
     AmbiguousWatchdog,
     /// `--explain` names a resource that does not exist.
     #[error("crm_simulate: there is no resource '{0}'")]
-    UnknownResource(String),
+    UnknownResource(ExplainError),
     #[error("crm_simulate: {}", ReturnCode::INVALID_TRANSITION.text())]
     InvalidTransition,
     #[error("crm_simulate: {path}: {error}")]
@@ -56,7 +59,7 @@ pub(super) enum CommandError {
 impl CommandError {
     pub(super) fn exit_code(&self) -> ExitCode {
         match self {
-            Self::QueryCib { code, .. } => code.exit(),
+            Self::QueryCib(QueryError { code }) => code.exit(),
             Self::ReadInput(_) => ExitCode::DATAERR,
             Self::InvalidCib(error) => error.exit_code(),
             Self::Unpack(_) | Self::SetWatchdog(_) | Self::AmbiguousWatchdog => ExitCode::ERROR,

@@ -21,13 +21,13 @@ pub(super) fn read(
     let (origin, file) = match source {
         Source::Live => {
             let live = cib_source::whole(TOOL);
-            let live = live.map_err(|(code, message)| CommandError::QueryCib { code, message })?;
+            let live = live.map_err(CommandError::QueryCib)?;
             return Ok(upgrade_and_validate(TOOL, live, None)?);
         }
         Source::Stdin => (Origin::Standard, None),
         Source::File(file) => (Origin::File(file.clone()), Some(file.as_str())),
     };
-    let mut document = origin.read().map_err(|error| CommandError::ReadInput(error.into()))?;
+    let mut document = origin.read().map_err(CommandError::ReadInput)?;
     let stated = FeatureSet::parse_or_zero(document.root().attr("crm_feature_set"));
     let schema = document.root().attr("validate-with").and_then(Version::from_name);
     let validated = upgrade_and_validate(TOOL, document.snapshot(), file);

@@ -21,7 +21,7 @@ use pcmk_types::codes::ExitCode;
 use self::args::{Args, Command, Source};
 use self::printer::Printer;
 pub(crate) use self::validate::{InvalidCib, upgrade_and_validate};
-use crate::common::{Started, Tool};
+use crate::tool::{Started, Tool};
 use crate::print::print_error;
 
 pub(crate) fn run(called: &str, argv: &[String]) -> ExitCode {

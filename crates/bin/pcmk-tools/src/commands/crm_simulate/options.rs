@@ -1,7 +1,7 @@
 //! The option tables of `crm_simulate`.
 
 use crate::arguments::Opt;
-use crate::common::{Group, OUTPUT_GROUP};
+use crate::tool::{Group, OUTPUT_GROUP};
 
 const OPERATIONS: &[Opt] = &[
     Opt::new("run", 'R', "Run the scheduler and show the actions that the cluster would take"),
