@@ -7,18 +7,16 @@ pub(crate) use cli_help::Opt;
 
 /// A command line, split into options and operands.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Parsed=ParsedArgs"]
-pub(crate) struct Parsed {
+pub(crate) struct ParsedArgs {
     /// The long name and the value of each option, in order. An absent value is empty.
     pub(crate) options: Vec<(&'static str, String)>,
     /// The operands, in order.
-    #[deprecated = "later:rest=operands"]
-    pub(crate) rest: Vec<String>,
+    pub(crate) operands: Vec<String>,
     /// How each of `options` was written, such as `-t` or `--timeout`.
     pub(crate) spellings: Vec<String>,
 }
 
-impl Parsed {
+impl ParsedArgs {
     pub(crate) fn has(&self, long: &str) -> bool {
         self.options.iter().any(|(name, _)| *name == long)
     }
@@ -58,12 +56,12 @@ pub(crate) enum ArgumentError {
 
 /// Parses the arguments after the program's name. If several options in `tables` have the same name
 /// or letter, the first one is used.
-pub(crate) fn parse(args: &[String], tables: &[&[Opt]]) -> Result<Parsed, ArgumentError> {
-    let mut parsed = Parsed::default();
+pub(crate) fn parse(args: &[String], tables: &[&[Opt]]) -> Result<ParsedArgs, ArgumentError> {
+    let mut parsed = ParsedArgs::default();
     let mut args = args.iter();
     while let Some(arg) = args.next() {
         if arg == "--" {
-            parsed.rest.extend(args.cloned());
+            parsed.operands.extend(args.cloned());
             break;
         }
         if let Some(long) = arg.strip_prefix("--") {
@@ -79,7 +77,7 @@ pub(crate) fn parse(args: &[String], tables: &[&[Opt]]) -> Result<Parsed, Argume
         } else if arg.len() > 1 && arg.starts_with('-') {
             parse_short_options(&arg[1..], tables, &mut args, &mut parsed)?;
         } else {
-            parsed.rest.push(arg.clone());
+            parsed.operands.push(arg.clone());
         }
     }
     Ok(parsed)
@@ -89,7 +87,7 @@ fn parse_short_options<'a>(
     letters: &str,
     tables: &[&[Opt]],
     args: &mut (impl Iterator<Item = &'a String> + Clone),
-    parsed: &mut Parsed,
+    parsed: &mut ParsedArgs,
 ) -> Result<(), ArgumentError> {
     let mut rest = letters.chars();
     while let Some(letter) = rest.next() {
@@ -143,7 +141,7 @@ mod tests {
         Opt { long: "node", short: Some('N'), value: Some("NODE"), help: "" },
     ];
 
-    fn parsed(line: &str) -> Result<Parsed, ArgumentError> {
+    fn parsed(line: &str) -> Result<ParsedArgs, ArgumentError> {
         let args: Vec<String> = line.split_whitespace().map(str::to_string).collect();
         parse(&args, &[KNOWN])
     }
@@ -154,7 +152,7 @@ mod tests {
         let options = ["list", "name", "node", "node", "node"];
         assert_eq!(result.options.iter().map(|(name, _)| *name).collect::<Vec<_>>(), options);
         assert_eq!((result.value("node"), result.spelling("node")), (Some("z"), "-N"));
-        assert_eq!(result.rest, ["a", "b", "-q"]);
+        assert_eq!(result.operands, ["a", "b", "-q"]);
         assert!(parsed("--name=5").expect("ignored").has("name"));
     }
 

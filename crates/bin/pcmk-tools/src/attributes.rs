@@ -11,7 +11,7 @@ use pcmk_types::codes::ReturnCode;
 use crate::cib_source::CibSource;
 use crate::errno::{EINVAL, ENOMSG};
 
-use crate::cib_source::search;
+use crate::cib_source::query_xpath;
 use crate::errno::ENXIO;
 
 /// The set of cluster options that takes precedence over all others.
@@ -19,8 +19,7 @@ const BOOTSTRAP_OPTIONS: &str = "cib-bootstrap-options";
 
 /// Selects name-value pairs. A field that is `None` matches everything.
 #[derive(Clone, Copy, Debug, Default)]
-#[deprecated = "later:Wanted=AttributeSelector"]
-pub(crate) struct Wanted<'a> {
+pub(crate) struct AttributeSelector<'a> {
     /// The name of a CIB section, or `tickets`.
     pub(crate) section: &'a str,
     /// The node's ID, for the `nodes` and `status` sections.
@@ -60,8 +59,7 @@ impl Matches {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Trouble=AttributeError"]
-pub(crate) enum Trouble {
+pub(crate) enum AttributeError {
     /// The query or deletion failed, or the selector is invalid.
     Code(ReturnCode),
     /// The selector matches all of these pairs, but the change needs exactly one.
@@ -71,13 +69,13 @@ pub(crate) enum Trouble {
     Refused(ReturnCode, String, Option<String>),
 }
 
-impl From<ReturnCode> for Trouble {
+impl From<ReturnCode> for AttributeError {
     fn from(code: ReturnCode) -> Self {
         Self::Code(code)
     }
 }
 
-impl From<EditError> for Trouble {
+impl From<EditError> for AttributeError {
     fn from(_: EditError) -> Self {
         Self::Code(EINVAL)
     }
@@ -87,8 +85,11 @@ impl From<EditError> for Trouble {
 ///
 /// # Errors
 /// `ENXIO` if nothing matches, or another code from the CIB.
-pub(crate) fn find(cib: &mut CibSource, selector: Wanted<'_>) -> Result<Matches, ReturnCode> {
-    let output = search(cib, &xpath(selector)?)?;
+pub(crate) fn find(
+    cib: &mut CibSource,
+    selector: AttributeSelector<'_>,
+) -> Result<Matches, ReturnCode> {
+    let output = query_xpath(cib, &xpath(selector)?)?;
     let pair = |node: NodeRef<'_>| {
         let text = |name: &str| node.attr(name).map(str::to_owned);
         NvPair { id: text("id"), name: text("name"), value: text("value") }
@@ -101,12 +102,12 @@ pub(crate) fn find(cib: &mut CibSource, selector: Wanted<'_>) -> Result<Matches,
 /// Sets the selected pair, and creates it if it does not exist.
 pub(crate) fn update(
     cib: &mut CibSource,
-    selector: Wanted<'_>,
+    selector: AttributeSelector<'_>,
     value: &str,
     options: CallOptions,
-) -> Result<(), Trouble> {
+) -> Result<(), AttributeError> {
     let found = match find(cib, selector) {
-        Ok(Matches::Several(pairs)) => return Err(Trouble::Several(pairs)),
+        Ok(Matches::Several(pairs)) => return Err(AttributeError::Several(pairs)),
         Ok(Matches::One(pair)) => Some(pair),
         Err(ENXIO) => None,
         Err(code) => return Err(code.into()),
@@ -138,20 +139,20 @@ pub(crate) fn update(
     let section_name = section.to_owned();
     let (section, input) = (Some(section), Some(input.root()));
     cib.execute(Call { section, data: input, options, ..Call::new(Operation::Modify) })
-        .map_err(|code| Trouble::Refused(code, section_name, set))
+        .map_err(|code| AttributeError::Refused(code, section_name, set))
 }
 
 /// Deletes the selected pair. If the selector has no ID, returns the ID that was looked up.
 pub(crate) fn delete(
     cib: &mut CibSource,
-    selector: Wanted<'_>,
+    selector: AttributeSelector<'_>,
     options: CallOptions,
-) -> Result<Option<String>, Trouble> {
+) -> Result<Option<String>, AttributeError> {
     let found_id = match selector.id {
         Some(_) => None,
         None => match find(cib, selector)? {
             Matches::One(pair) => pair.id,
-            Matches::Several(pairs) => return Err(Trouble::Several(pairs)),
+            Matches::Several(pairs) => return Err(AttributeError::Several(pairs)),
         },
     };
     let mut input = Document::new("nvpair")?;
@@ -174,7 +175,7 @@ fn storage_section(section: &str) -> &str {
 }
 
 /// The XPath expression for the selected pairs.
-fn xpath(selector: Wanted<'_>) -> Result<String, ReturnCode> {
+fn xpath(selector: AttributeSelector<'_>) -> Result<String, ReturnCode> {
     let section = selector.section;
     let is_default = is_section(section, "op_defaults") || is_section(section, "rsc_defaults");
     let is_ticket = is_section(section, "tickets");
@@ -228,7 +229,7 @@ fn section_path(section: &str) -> Option<String> {
 }
 
 /// The ID of the set that receives a new pair.
-fn default_set_id(selector: Wanted<'_>) -> String {
+fn default_set_id(selector: AttributeSelector<'_>) -> String {
     let section = selector.section;
     let is_node_attribute = is_section(section, "nodes") || is_section(section, "status");
     match (selector.node, selector.set_kind) {
@@ -241,7 +242,11 @@ fn default_set_id(selector: Wanted<'_>) -> String {
 }
 
 /// The XML of a new pair, inside all the elements that may be missing too.
-fn new_pair(selector: Wanted<'_>, set: &str, value: &str) -> Result<Document, Trouble> {
+fn new_pair(
+    selector: AttributeSelector<'_>,
+    set: &str,
+    value: &str,
+) -> Result<Document, AttributeError> {
     let section = selector.section;
     let is_ticket = is_section(section, "tickets");
     let is_node_attribute = is_section(section, "nodes") || is_section(section, "status");

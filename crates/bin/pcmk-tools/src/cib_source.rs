@@ -42,18 +42,16 @@ pub(crate) fn acl_user() -> Option<String> {
 
 /// Where a CIB is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Place=CibLocation"]
-pub(crate) enum Place {
+pub(crate) enum CibLocation {
     /// In a running cluster, on this machine or another.
     Live,
     /// In a file, which may be a shadow CIB.
     File(PathBuf),
 }
 
-impl Place {
+impl CibLocation {
     /// The location that the environment selects. `CIB_shadow` takes precedence over `CIB_file`.
-    #[deprecated = "later:of_environment=from_environment"]
-    pub(crate) fn of_environment() -> Self {
+    pub(crate) fn from_environment() -> Self {
         match shadow::active_name() {
             Some(name) => Self::File(shadow::path(&name)),
             None => Self::without_shadow(),
@@ -73,8 +71,7 @@ impl Place {
     ///
     /// # Errors
     /// A setting is invalid or missing. The reason has been printed.
-    #[deprecated = "later:check=prepare_remote_login"]
-    pub(crate) fn check(&self, tool: &str) -> Result<(), LegacyCode> {
+    pub(crate) fn prepare_remote_login(&self, tool: &str) -> Result<(), LegacyCode> {
         if self.is_remote() {
             remote::server().map_err(|error| print_remote_error(tool, &error))?;
         }
@@ -105,7 +102,7 @@ impl CibSource {
     /// Opens the CIB that the environment selects. `tool` is the client name, which the CIB manager
     /// records in `update-client`.
     pub(crate) fn open(tool: &'static str) -> Result<Self, LegacyCode> {
-        Self::at(&Place::of_environment(), tool)
+        Self::open_at(&CibLocation::from_environment(), tool)
     }
 
     /// Opens the CIB at `location`.
@@ -113,18 +110,17 @@ impl CibSource {
     /// # Errors
     /// libcib's code for the failure. For an invalid file or a remote CIB, the details have been
     /// printed.
-    #[deprecated = "later:at=open_at"]
-    pub(crate) fn at(location: &Place, tool: &'static str) -> Result<Self, LegacyCode> {
+    pub(crate) fn open_at(location: &CibLocation, tool: &'static str) -> Result<Self, LegacyCode> {
         let backend = match location {
-            Place::Live if remote::is_selected() => {
+            CibLocation::Live if remote::is_selected() => {
                 let client = remote::connect(tool);
                 Backend::Live(client.map_err(|error| print_remote_error(tool, &error))?)
             }
-            Place::Live => {
+            CibLocation::Live => {
                 let client = Client::connect(Channel::Command, tool);
                 Backend::Live(client.map_err(|error| error.code())?)
             }
-            Place::File(path) => Backend::File(FileCib::load(tool, path)?),
+            CibLocation::File(path) => Backend::File(FileCib::load(tool, path)?),
         };
         Ok(Self { backend, user: acl_user() })
     }
@@ -145,8 +141,7 @@ impl CibSource {
     /// Prints nothing when a call on a file matches no element. This is for tools that expect
     /// missing elements, or that report them in their own words.
     #[must_use]
-    #[deprecated = "later:looking=quiet_if_missing"]
-    pub(crate) fn looking(mut self) -> Self {
+    pub(crate) fn quiet_if_missing(mut self) -> Self {
         if let Backend::File(file) = &mut self.backend {
             file.is_quiet_if_missing = true;
         }
@@ -208,8 +203,7 @@ impl CibSource {
 ///
 /// # Errors
 /// `ENXIO` if nothing matches, or another code from the CIB.
-#[deprecated = "later:search=query_xpath"]
-pub(crate) fn search(cib: &mut CibSource, xpath: &str) -> Result<Document, ReturnCode> {
+pub(crate) fn query_xpath(cib: &mut CibSource, xpath: &str) -> Result<Document, ReturnCode> {
     let reply = cib.call(Call { section: Some(xpath), ..local_query().with(CallOptions::XPATH) });
     to_result(reply.code)?;
     reply.into_output().ok_or(ENOMSG)
@@ -223,21 +217,19 @@ pub(crate) struct QueryError {
 }
 
 /// Reads the whole CIB that the environment selects.
-#[deprecated = "later:whole=read_cib"]
-pub(crate) fn whole(tool: &'static str) -> Result<Document, QueryError> {
-    let location = Place::of_environment();
-    let Ok(cib) = CibSource::at(&location, tool) else {
-        if location == Place::Live {
+pub(crate) fn read_cib(tool: &'static str) -> Result<Document, QueryError> {
+    let location = CibLocation::from_environment();
+    let Ok(cib) = CibSource::open_at(&location, tool) else {
+        if location == CibLocation::Live {
             hint(NO_CLUSTER);
         }
         return Err(QueryError { code: ReturnCode::NO_INPUT });
     };
-    whole_of(cib)
+    read_cib_from(cib)
 }
 
 /// Reads the whole of an open CIB, and closes it.
-#[deprecated = "later:whole_of=read_cib_from"]
-pub(crate) fn whole_of(mut cib: CibSource) -> Result<Document, QueryError> {
+pub(crate) fn read_cib_from(mut cib: CibSource) -> Result<Document, QueryError> {
     let reply = cib.query_all();
     match (reply.code, reply.into_output()) {
         (LegacyCode(0), Some(output)) => Ok(output),
@@ -253,17 +245,17 @@ pub(crate) fn feature_set(tool: &'static str) -> FeatureSet {
 }
 
 fn stated_feature_set(tool: &'static str) -> Option<FeatureSet> {
-    let location = Place::of_environment();
-    if let Place::File(path) = &location {
+    let location = CibLocation::from_environment();
+    if let CibLocation::File(path) = &location {
         // A pipe can be read only once, and the command itself reports an invalid file.
-        let document = crate::input::file(Some(path).filter(|it| it.is_file())?).ok()?;
+        let document = crate::input::read_file(Some(path).filter(|it| it.is_file())?).ok()?;
         return document.root().attr("crm_feature_set").map(FeatureSet::parse);
     }
     // A remote login could prompt for a password.
     if location.is_remote() {
         return None;
     }
-    let mut cib = CibSource::at(&location, tool).ok()?;
+    let mut cib = CibSource::open_at(&location, tool).ok()?;
     cib.set_timeout(FEATURE_SET_TIMEOUT);
     cib.feature_set()
 }
@@ -277,7 +269,7 @@ fn to_result(code: LegacyCode) -> Result<(), ReturnCode> {
 }
 
 /// Prints why there is no remote connection, because the returned code alone does not explain it.
-fn print_remote_error(tool: &str, error: &remote::RemoteFailure) -> LegacyCode {
+fn print_remote_error(tool: &str, error: &remote::RemoteError) -> LegacyCode {
     print_error(&format!("{tool}: {error}\n"));
     error.code()
 }

@@ -16,9 +16,6 @@ use pcmk_types::codes::ReturnCode;
 
 use crate::errno::{EAGAIN, ECONNREFUSED, ECONNRESET, ENOTCONN};
 
-
-
-
 /// How long to wait for a daemon to acknowledge or answer a request.
 const IPC_TIMEOUT: Duration = Duration::from_secs(30);
 

@@ -33,7 +33,6 @@ pub(crate) fn from_io(error: &std::io::Error) -> ReturnCode {
 }
 
 /// The text that C's `strerror` gives for the error, without Rust's "(os error N)" suffix.
-#[deprecated = "later:of_system=strerror"]
-pub(crate) fn of_system(error: &std::io::Error) -> String {
+pub(crate) fn strerror(error: &std::io::Error) -> String {
     from_io(error).text()
 }

@@ -15,14 +15,12 @@ use ha_xml::Element;
 
 /// Which resources to explain. Fencing is always explained.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[deprecated = "later:Asked=ExplainScope"]
-pub(crate) enum Asked {
+pub(crate) enum ExplainScope {
     All,
     /// The resources with these names, and their members and instances.
     Only(Vec<String>),
     /// The resources that stay stopped or cannot start.
-    #[deprecated = "later:Idle=Inactive"]
-    Idle,
+    Inactive,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -34,12 +32,12 @@ pub(crate) enum ExplainError {
     FeatureSetTooNew(FeatureSetTooNew),
 }
 
-impl Asked {
+impl ExplainScope {
     /// Whether the resource or one of its ancestors is selected.
     fn includes(&self, plan: &Plan, report: &ResourceReport) -> bool {
         let names = match self {
             Self::All => return true,
-            Self::Idle => return report.stays_stopped || report.cannot_start,
+            Self::Inactive => return report.stays_stopped || report.cannot_start,
             Self::Only(names) => names,
         };
         let mut ancestor = Some(report.rsc);
@@ -60,15 +58,14 @@ impl Asked {
 ///
 /// # Errors
 /// [`ExplainError::UnknownResource`] if the scope names a resource that does not exist.
-#[deprecated = "later:explained=explain_plan"]
-pub(crate) fn explained(
+pub(crate) fn explain_plan(
     plan: &Plan,
     explanation: &Explanation,
-    scope: &Asked,
+    scope: &ExplainScope,
 ) -> Result<(Vec<OutputItem>, Element), ExplainError> {
     let chosen: Vec<&ResourceReport> =
         explanation.resources.iter().filter(|report| scope.includes(plan, report)).collect();
-    if let Asked::Only(names) = scope {
+    if let ExplainScope::Only(names) = scope {
         let is_known = |name: &&String| {
             chosen.iter().any(|report| {
                 **name == *report.id || **name == *plan.cluster()[report.rsc].display_id()
@@ -84,8 +81,8 @@ pub(crate) fn explained(
     let resources = resources.map(|report| plan.summary(report));
     let entries: Vec<OutputItem> = match scope {
         // The answer to a question about a resource comes first.
-        Asked::Only(_) => resources.chain(fencing).map(entry).collect(),
-        Asked::All | Asked::Idle => fencing.chain(resources).map(entry).collect(),
+        ExplainScope::Only(_) => resources.chain(fencing).map(entry).collect(),
+        ExplainScope::All | ExplainScope::Inactive => fencing.chain(resources).map(entry).collect(),
     };
     let elements = explanation.fencing.iter().map(fencing_xml);
     let elements = elements.chain(chosen.iter().map(|report| resource_xml(report)));
@@ -94,25 +91,23 @@ pub(crate) fn explained(
 
 /// Runs the scheduler on a CIB as the DC would, and explains the result. Returns `None` if there is
 /// nothing to explain.
-#[deprecated = "later:of_cib=explain_cib"]
-pub(crate) fn of_cib(
+pub(crate) fn explain_cib(
     cib: &Document,
     view: UnpackOptions,
-    scope: &Asked,
+    scope: &ExplainScope,
 ) -> Result<Option<(OutputItem, Element)>, ExplainError> {
     let input = planner::predicted(cib, view);
     let cluster =
         Cluster::unpack_with_reasons(&input, view).map_err(ExplainError::FeatureSetTooNew)?;
     let plan = crate::planning::plan(cluster, ScoreLogOptions { scores: true, utilization: false });
     let Some(explanation) = plan.explanation() else { return Ok(None) };
-    let (entries, element) = explained(&plan, &explanation, scope)?;
+    let (entries, element) = explain_plan(&plan, &explanation, scope)?;
     let has_entries = !entries.is_empty();
     Ok(has_entries.then(|| (OutputItem::list("Explanation", entries), element)))
 }
 
 /// The actions that the DC holds back, each with its reason and remedy.
-#[deprecated = "later:holds=held_actions"]
-pub(crate) fn holds(cib: &Document, view: UnpackOptions) -> Option<OutputItem> {
+pub(crate) fn held_actions(cib: &Document, view: UnpackOptions) -> Option<OutputItem> {
     let input = planner::predicted_if_held(cib, view)?;
     let plan = crate::planning::plan(
         Cluster::unpack_with_options(&input, view).ok()?,

@@ -13,14 +13,12 @@ use crate::print::print_error;
 
 /// Where a document comes from.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Origin=XmlSource"]
-pub(crate) enum Origin {
+pub(crate) enum XmlSource {
     /// A file, which may be compressed. The name `-` means standard input.
     File(String),
     /// The XML itself, from the command line.
     Text(String),
-    #[deprecated = "later:Standard=Stdin"]
-    Standard,
+    Stdin,
 }
 
 /// Why an input could not be read. `name` is a path, "standard input" or "XML argument".
@@ -37,25 +35,24 @@ pub(crate) enum InputError {
     Journal(#[from] JournalError),
 }
 
-impl Origin {
+impl XmlSource {
     pub(crate) fn read(&self) -> Result<Document, InputError> {
         match self {
             Self::Text(text) => {
                 let parsed = ha_xml::file::read_argument(text, ParseOptions::keeping_text());
                 into_document(parsed, "XML argument")
             }
-            Self::Standard => read_stream(io::stdin().lock(), "standard input", 0),
-            Self::File(name) => file(Path::new(name)),
+            Self::Stdin => read_stream(io::stdin().lock(), "standard input", 0),
+            Self::File(name) => read_file(Path::new(name)),
         }
     }
 }
 
 /// Reads an XML file and drops its character data, as Pacemaker does. The path `-` means standard
 /// input. For the CIB manager's `cib.xml`, the result includes the changes in its journal.
-#[deprecated = "later:file=read_file"]
-pub(crate) fn file(path: &Path) -> Result<Document, InputError> {
+pub(crate) fn read_file(path: &Path) -> Result<Document, InputError> {
     if path == Path::new("-") {
-        return Origin::Standard.read();
+        return XmlSource::Stdin.read();
     }
     // libxml2 opens file URLs too.
     let url = path.to_str().and_then(|text| text.strip_prefix("file://"));

@@ -36,13 +36,6 @@ mod users;
 use nix::sys::stat::{Mode, umask};
 use pcmk_types::codes::ExitCode;
 
-
-
-
-
-
-
-
 /// Runs the tool that the command line selects, and returns its exit status.
 pub fn main() -> std::process::ExitCode {
     let mut args = std::env::args_os().map(|arg| arg.to_string_lossy().into_owned());
@@ -73,7 +66,7 @@ fn run(argv0: &str, args: &[String]) -> ExitCode {
     }
     // A truncated backup or patch must not look like a complete one.
     let Some(error) = print::lost_output() else { return code };
-    print::print_error(&format!("Could not write the output: {}\n", errno::of_system(error)));
+    print::print_error(&format!("Could not write the output: {}\n", errno::strerror(error)));
     ExitCode::IOERR
 }
 

@@ -3,7 +3,7 @@
 use ha_xml::NodeRef;
 use pcmk_types::codes::ReturnCode;
 
-use crate::cib_source::{CibSource, search};
+use crate::cib_source::{CibSource, query_xpath};
 use crate::errno::ENXIO;
 
 /// A node that the CIB knows.
@@ -23,7 +23,7 @@ pub(crate) struct Node {
 /// # Errors
 /// `ENXIO` if there is no such node or the query fails.
 pub(crate) fn find(cib: &mut CibSource, name: &str) -> Result<Node, ReturnCode> {
-    let found = search(cib, &definitions_xpath(name)).map_err(|_| ENXIO)?;
+    let found = query_xpath(cib, &definitions_xpath(name)).map_err(|_| ENXIO)?;
     let root = found.root();
     let is_list = root.name().eq_ignore_ascii_case("xpath-query");
     let node = if is_list { root.first_child().ok_or(ENXIO)? } else { root };

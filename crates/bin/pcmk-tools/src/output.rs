@@ -12,7 +12,7 @@ use pcmk_types::codes::ExitCode;
 
 use crate::print::print_error;
 
-use crate::errno::of_system;
+use crate::errno::strerror;
 
 /// The `api-version` of XML output: that of Pacemaker 2.1.5.
 const API_VERSION: &str = "2.25";
@@ -26,8 +26,7 @@ const NEWER_API: &str = "/usr/share/pacemaker/api/api-result-2.38.rng";
 
 /// Whether the API schema of Pacemaker 2.1.9 is installed. Clients validate XML output against the
 /// installed schema, and that of 2.1.5 allows fewer elements and attributes.
-#[deprecated = "later:api_is_newer=has_newer_api_schema"]
-pub(crate) fn api_is_newer() -> bool {
+pub(crate) fn has_newer_api_schema() -> bool {
     std::path::Path::new(NEWER_API).exists()
 }
 
@@ -64,17 +63,15 @@ impl Format {
 }
 
 /// Where results are written.
-#[deprecated = "later:Target=Destination"]
-pub(crate) enum Target {
-    #[deprecated = "later:Standard=Stdout"]
-    Standard,
+pub(crate) enum Destination {
+    Stdout,
     File(File),
 }
 
-impl Target {
+impl Destination {
     /// Opens the file of `--output-to`. No name, or `-`, means standard output.
     pub(crate) fn open(name: Option<&str>) -> std::io::Result<Self> {
-        let Some(name) = name.filter(|name| *name != "-") else { return Ok(Self::Standard) };
+        let Some(name) = name.filter(|name| *name != "-") else { return Ok(Self::Stdout) };
         File::create(name).map(Self::File)
     }
 
@@ -84,7 +81,7 @@ impl Target {
     /// Any other write error, such as a full disk.
     pub(crate) fn write(&mut self, text: &str) -> std::io::Result<()> {
         let written = match self {
-            Self::Standard => {
+            Self::Stdout => {
                 let mut out = std::io::stdout().lock();
                 out.write_all(crate::print::printable(&out, text).as_bytes())
                     .and_then(|()| out.flush())
@@ -112,7 +109,7 @@ pub(crate) type Render = fn(&Element) -> String;
 
 pub(crate) struct Output {
     format: Format,
-    destination: Target,
+    destination: Destination,
     root: Element,
     render: Render,
     errors: Vec<Element>,
@@ -132,7 +129,7 @@ impl Output {
         let name = || format.unwrap_or("(null)").to_owned();
         let format = Format::named(format.unwrap_or("text"))
             .ok_or_else(|| OutputError::UnknownFormat { format: name() })?;
-        let destination = Target::open(destination)
+        let destination = Destination::open(destination)
             .map_err(|source| OutputError::CreateFile { format: name(), source })?;
         Ok(Self::new(format, destination, request))
     }
@@ -142,14 +139,14 @@ impl Output {
         destination: Option<&str>,
         render: Render,
     ) -> Result<Self, OutputError> {
-        let destination = Target::open(destination)
+        let destination = Destination::open(destination)
             .map_err(|source| OutputError::CreateFile { format: "html".to_owned(), source })?;
         Ok(Self { render, ..Self::new(Format::Html, destination, String::new()) })
     }
 
     /// `request` is the command line, which XML output repeats.
-    pub(crate) fn new(format: Format, destination: Target, request: String) -> Self {
-        let is_newer = format == Format::Xml && api_is_newer();
+    pub(crate) fn new(format: Format, destination: Destination, request: String) -> Self {
+        let is_newer = format == Format::Xml && has_newer_api_schema();
         let version = if is_newer { NEWER_API_VERSION } else { API_VERSION };
         let root = Element::new("pacemaker-result").with("api-version", version);
         Self {
@@ -186,8 +183,7 @@ impl Output {
 
     /// Prints the result of an agent's action in text output. If the agent did not run to
     /// completion, the text is an error message and goes to stderr.
-    #[deprecated = "later:operation=action_result"]
-    pub(crate) fn operation(&mut self, text: &str, status: pcmk_types::ExecStatus) {
+    pub(crate) fn action_result(&mut self, text: &str, status: pcmk_types::ExecStatus) {
         match (self.format, status) {
             (Format::Text, pcmk_types::ExecStatus::Done) => self.info(text),
             (Format::Text, _) => self.error(text),
@@ -256,7 +252,7 @@ impl Output {
             self.write(&document);
         }
         let Some(error) = &self.write_error else { return code };
-        print_error(&format!("Could not write the output: {}\n", of_system(error)));
+        print_error(&format!("Could not write the output: {}\n", strerror(error)));
         if_lost
     }
 

@@ -9,8 +9,7 @@ const MANY_RESOURCES: usize = 2000;
 
 /// The options with which every tool unpacks a CIB: the defaults, and the regular expression
 /// matcher that `rsc-pattern` needs. The caller sets the time.
-#[deprecated = "later:base=unpack_options"]
-pub(crate) fn base() -> UnpackOptions {
+pub(crate) fn unpack_options() -> UnpackOptions {
     UnpackOptions { patterns: Some(&system_libs::regex::PosixMatcher), ..UnpackOptions::default() }
 }
 

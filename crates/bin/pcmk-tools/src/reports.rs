@@ -7,14 +7,12 @@ use crate::print::print_error;
 
 /// Prints the reports that the verbosity selects. As in Pacemaker's libraries, each line has the
 /// name of the upstream function and the severity.
-#[deprecated = "later:tell=print_reports"]
-pub(crate) fn tell(reports: &Reports, verbosity: usize) {
-    tell_from(reports, 0, verbosity);
+pub(crate) fn print_reports(reports: &Reports, verbosity: usize) {
+    print_reports_from(reports, 0, verbosity);
 }
 
 /// Like [`print_reports`], but skips the first `skipped` reports.
-#[deprecated = "later:tell_from=print_reports_from"]
-pub(crate) fn tell_from(reports: &Reports, skipped: usize, verbosity: usize) {
+pub(crate) fn print_reports_from(reports: &Reports, skipped: usize, verbosity: usize) {
     if verbosity > 0 || logs_to_stderr() {
         reports.list().iter().skip(skipped).for_each(|report| print_report(report, verbosity));
     }

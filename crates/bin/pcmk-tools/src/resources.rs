@@ -10,27 +10,24 @@ use status::{NameFilter, StatusFilter};
 /// When a name without an instance number, such as `web`, matches a clone instance, such as
 /// `web:1`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:BaseName=BaseNameMatch"]
-pub(crate) enum BaseName {
-    #[deprecated = "later:Nothing=Never"]
-    Nothing,
+pub(crate) enum BaseNameMatch {
+    Never,
     /// Only for an instance of an anonymous clone.
     Anonymous,
-    #[deprecated = "later:Every=Always"]
-    Every,
+    Always,
 }
 
 /// Finds the first resource that has this name as its ID or as the name in its history.
-pub(crate) fn find(cluster: &Cluster, name: &str, base: BaseName) -> Option<RscIdx> {
+pub(crate) fn find(cluster: &Cluster, name: &str, base: BaseNameMatch) -> Option<RscIdx> {
     cluster.top_level.iter().find_map(|rsc| find_in(cluster, *rsc, name, base))
 }
 
-fn find_in(cluster: &Cluster, rsc: RscIdx, name: &str, base: BaseName) -> Option<RscIdx> {
+fn find_in(cluster: &Cluster, rsc: RscIdx, name: &str, base: BaseNameMatch) -> Option<RscIdx> {
     let resource = &cluster[rsc];
     let by_base = match base {
-        BaseName::Nothing => false,
-        BaseName::Anonymous => !resource.is(RscFlags::UNIQUE),
-        BaseName::Every => true,
+        BaseNameMatch::Never => false,
+        BaseNameMatch::Anonymous => !resource.is(RscFlags::UNIQUE),
+        BaseNameMatch::Always => true,
     };
     let is_match = *resource.id == *name
         || resource.history_name.as_deref() == Some(name)
@@ -43,8 +40,11 @@ fn find_in(cluster: &Cluster, rsc: RscIdx, name: &str, base: BaseName) -> Option
 
 /// The status filter for `--node` and `--resource`. A name that is not a node's or resource's is
 /// taken for a tag.
-#[deprecated = "later:only=status_filter"]
-pub(crate) fn only(cluster: &Cluster, node: Option<&str>, resource: Option<&str>) -> StatusFilter {
+pub(crate) fn status_filter(
+    cluster: &Cluster,
+    node: Option<&str>,
+    resource: Option<&str>,
+) -> StatusFilter {
     let nodes = node.map_or(NameFilter::All, |name| {
         NameFilter::Only(match cluster.node_named(name) {
             Some(_) => vec![name.to_owned()],
@@ -52,7 +52,7 @@ pub(crate) fn only(cluster: &Cluster, node: Option<&str>, resource: Option<&str>
         })
     });
     let resources = resource.map_or(NameFilter::All, |name| {
-        NameFilter::Only(match find(cluster, name, BaseName::Every) {
+        NameFilter::Only(match find(cluster, name, BaseNameMatch::Always) {
             Some(rsc) if name.contains(':') => vec![cluster[rsc].id.to_string()],
             Some(rsc) => vec![cluster[rsc].display_id().to_owned()],
             None => tagged_resources(cluster, name),
@@ -69,6 +69,6 @@ fn tagged_nodes(cluster: &Cluster, tag: &str) -> Vec<String> {
 
 fn tagged_resources(cluster: &Cluster, tag: &str) -> Vec<String> {
     let ids = cluster.tags.get(tag).into_iter().flatten();
-    let resources = ids.filter_map(|id| find(cluster, id, BaseName::Every));
+    let resources = ids.filter_map(|id| find(cluster, id, BaseNameMatch::Always));
     resources.map(|rsc| cluster[rsc].display_id().to_owned()).collect()
 }

@@ -42,8 +42,7 @@ fn installed() -> Version {
 
 /// The result of validating a document against the schema in its `validate-with`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Verdict=Validation"]
-pub(crate) enum Verdict {
+pub(crate) enum Validation {
     Valid,
     /// `validate-with` is absent or disables validation.
     Unchecked,
@@ -53,19 +52,17 @@ pub(crate) enum Verdict {
 }
 
 /// Validates a document against its own schema, which must be installed.
-#[deprecated = "later:judge=validate"]
-pub(crate) fn judge(document: &Document) -> Verdict {
-    judge_up_to(document, newest_for(document.root()))
+pub(crate) fn validate(document: &Document) -> Validation {
+    validate_up_to(document, newest_for(document.root()))
 }
 
 /// Validates a document against its own schema, which must not be newer than `newest`.
-#[deprecated = "later:judge_up_to=validate_up_to"]
-pub(crate) fn judge_up_to(document: &Document, newest: Version) -> Verdict {
+pub(crate) fn validate_up_to(document: &Document, newest: Version) -> Validation {
     let Some(name) = document.root().attr("validate-with") else {
-        return Verdict::Unchecked;
+        return Validation::Unchecked;
     };
     if schema::disables_validation(name) {
-        return Verdict::Unchecked;
+        return Validation::Unchecked;
     }
     let version = match name {
         "pacemaker-next" => Some(newest.min(Version::V3_10)),
@@ -73,10 +70,10 @@ pub(crate) fn judge_up_to(document: &Document, newest: Version) -> Verdict {
     };
     match version {
         Some(version) => match Validator::new(version).validate(document) {
-            Ok(_) => Verdict::Valid,
-            Err(violations) => Verdict::Invalid(violations),
+            Ok(_) => Validation::Valid,
+            Err(violations) => Validation::Invalid(violations),
         },
-        None => Verdict::UnknownSchema(name.into()),
+        None => Validation::UnknownSchema(name.into()),
     }
 }
 

@@ -5,11 +5,10 @@ use status::TimeFormatters;
 
 /// The formats of timestamps in the cluster status.
 pub(crate) const CLOCK: TimeFormatters<'static> =
-    TimeFormatters { ctime: &like_ctime, with_offset: &with_offset };
+    TimeFormatters { ctime: &format_ctime, with_offset: &format_with_offset };
 
 /// The current time, with the local UTC offset.
-#[deprecated = "later:here=local_now"]
-pub(crate) fn here() -> LocalClock {
+pub(crate) fn local_now() -> LocalClock {
     let now = host::now();
     LocalClock { epoch_s: now.wall.0.div_euclid(1_000_000_000), utc_offset_s: now.utc_offset_s }
 }
@@ -19,13 +18,11 @@ fn local(epoch_s: i64) -> Time {
 }
 
 /// Formats a time as C's `ctime` does.
-#[deprecated = "later:like_ctime=format_ctime"]
-pub(crate) fn like_ctime(epoch_s: i64) -> String {
+pub(crate) fn format_ctime(epoch_s: i64) -> String {
     local(epoch_s).format_ctime()
 }
 
 /// Formats a time as date, time of day and UTC offset.
-#[deprecated = "later:with_offset=format_with_offset"]
-pub(crate) fn with_offset(epoch_s: i64) -> String {
+pub(crate) fn format_with_offset(epoch_s: i64) -> String {
     local(epoch_s).format(TimeFormat::LOCAL)
 }

@@ -1,6 +1,6 @@
 //! The start-up that tools share: parsing, `--help`, `--version` and the output options.
 
-use crate::arguments::{Opt, Parsed, parse};
+use crate::arguments::{Opt, ParsedArgs, parse};
 use crate::output::{Output, Render};
 use crate::print::{print, print_error};
 use cli_help::section;
@@ -59,8 +59,7 @@ impl OutputOptions {
 }
 
 /// A titled group of options with a `--help-GROUP` option of its own.
-#[deprecated = "later:Group=OptionGroup"]
-pub(crate) struct Group {
+pub(crate) struct OptionGroup {
     /// The long option that prints the group's help, such as `help-xml`.
     pub(crate) help: &'static str,
     pub(crate) title: &'static str,
@@ -68,33 +67,29 @@ pub(crate) struct Group {
 }
 
 /// The output options of tools that have several formats.
-pub(crate) const OUTPUT_GROUP: Group =
-    Group { help: "help-output", title: "Output Options", options: OUTPUT };
+pub(crate) const OUTPUT_GROUP: OptionGroup =
+    OptionGroup { help: "help-output", title: "Output Options", options: OUTPUT };
 
 /// A tool's description, from which its parser and its help are derived.
 pub(crate) struct Tool<'a> {
     /// The name by which the tool was invoked, possibly with a path.
-    #[deprecated = "later:called=argv0"]
-    pub(crate) called: &'a str,
+    pub(crate) argv0: &'a str,
     /// The name in the help and in error messages.
     pub(crate) name: &'static str,
     /// The operands in the usage line, such as `[CODE...]`.
-    #[deprecated = "later:arguments=operands"]
-    pub(crate) arguments: &'static str,
+    pub(crate) operands: &'static str,
     /// A one-line description for the help.
     pub(crate) summary: &'static str,
     /// The help of `--verbose`, which every tool accepts.
     pub(crate) verbose_help: &'static str,
-    pub(crate) groups: &'static [Group],
+    pub(crate) groups: &'static [OptionGroup],
     /// The options that are in no group.
     pub(crate) options: &'static [Opt],
 }
 
 /// A tool that is ready to run: its command line is parsed, and its output is open.
-#[deprecated = "later:Started=Invocation"]
-pub(crate) struct Started {
-    #[deprecated = "later:given=parsed"]
-    pub(crate) given: Parsed,
+pub(crate) struct Invocation {
+    pub(crate) parsed: ParsedArgs,
     pub(crate) output: Output,
 }
 
@@ -103,7 +98,7 @@ impl Tool<'_> {
     ///
     /// # Errors
     /// The tool must exit with this status, which is `OK` after `--help` or `--version`.
-    pub(crate) fn start(&self, args: &[String]) -> Result<Started, ExitCode> {
+    pub(crate) fn start(&self, args: &[String]) -> Result<Invocation, ExitCode> {
         self.start_with_html(args, None)
     }
 
@@ -112,7 +107,7 @@ impl Tool<'_> {
         &self,
         args: &[String],
         html: Option<Render>,
-    ) -> Result<Started, ExitCode> {
+    ) -> Result<Invocation, ExitCode> {
         let parsed = self.parse(args)?;
         if let Some(help) = self.help(&parsed) {
             print(&help);
@@ -123,11 +118,11 @@ impl Tool<'_> {
             report_version(&mut output);
             return Err(output.finish(ExitCode::OK));
         }
-        Ok(Started { given: parsed, output })
+        Ok(Invocation { parsed, output })
     }
 
     /// As [`Tool::start`], for a tool that opens its output itself.
-    pub(crate) fn start_plain(&self, args: &[String]) -> Result<Parsed, ExitCode> {
+    pub(crate) fn start_plain(&self, args: &[String]) -> Result<ParsedArgs, ExitCode> {
         let parsed = self.parse(args)?;
         if let Some(help) = self.help(&parsed) {
             print(&help);
@@ -140,7 +135,7 @@ impl Tool<'_> {
         Ok(parsed)
     }
 
-    fn parse(&self, args: &[String]) -> Result<Parsed, ExitCode> {
+    fn parse(&self, args: &[String]) -> Result<ParsedArgs, ExitCode> {
         let helps: Vec<Opt> =
             self.groups.iter().map(|group| Opt::long_only(group.help, "")).collect();
         let general = self.general();
@@ -159,7 +154,7 @@ impl Tool<'_> {
 
     fn open_output(
         &self,
-        parsed: &Parsed,
+        parsed: &ParsedArgs,
         args: &[String],
         html: Option<Render>,
     ) -> Result<Output, ExitCode> {
@@ -167,23 +162,23 @@ impl Tool<'_> {
         let wants_html = format.is_some_and(|name| name.eq_ignore_ascii_case("html"));
         let opened = match html {
             Some(render) if wants_html => Output::open_html(target, render),
-            _ => Output::open(format, target, request(self.called, args)),
+            _ => Output::open(format, target, command_line(self.argv0, args)),
         };
         opened.map_err(|error| self.fail(ExitCode::ERROR, &error.to_string()))
     }
 
-    fn help(&self, parsed: &Parsed) -> Option<String> {
+    fn help(&self, parsed: &ParsedArgs) -> Option<String> {
         let all = parsed.has("help-all");
         let general = all || parsed.has("help");
         if !general && !self.groups.iter().any(|group| parsed.has(group.help)) {
             return None;
         }
         let name = self.name;
-        let usage = format!("{name} [OPTION...] {}", self.arguments);
+        let usage = format!("{name} [OPTION...] {}", self.operands);
         let mut text = format!("Usage:\n  {}\n\n", usage.trim_end());
         text.push_str(&format!("{name} - {}\n", self.summary));
         if general {
-            let groups: Vec<Opt> = self.groups.iter().map(Group::help).collect();
+            let groups: Vec<Opt> = self.groups.iter().map(OptionGroup::help).collect();
             text.push_str(&section("Help Options", &[self.unshadowed(HELP), groups].concat()));
         }
         for group in self.groups {
@@ -215,7 +210,7 @@ impl Tool<'_> {
     }
 }
 
-impl Group {
+impl OptionGroup {
     fn help(&self) -> Opt {
         // The table needs a static text, and a process prints its help only once.
         let text = format!("Print the option group \"{}\"", self.title);
@@ -253,8 +248,7 @@ pub(crate) fn report_version(output: &mut Output) {
 }
 
 /// The command line as XML output repeats it. Arguments that contain a space are quoted.
-#[deprecated = "later:request=command_line"]
-pub(crate) fn request(argv0: &str, args: &[String]) -> String {
+pub(crate) fn command_line(argv0: &str, args: &[String]) -> String {
     let quoted = |arg: &String| match arg.contains(' ') {
         true => format!("'{}'", arg.replace('\'', "\\'")),
         false => arg.clone(),
@@ -270,11 +264,11 @@ mod tests {
     #[test]
     fn the_help_omits_a_letter_that_the_tool_uses_otherwise() {
         const LAST: &[Opt] = &[Opt::new("last", 'h', "Print the last")];
-        const GROUPS: &[Group] = &[OUTPUT_GROUP];
+        const GROUPS: &[OptionGroup] = &[OUTPUT_GROUP];
         let tool = Tool {
-            called: "t",
+            argv0: "t",
             name: "t",
-            arguments: "",
+            operands: "",
             summary: "",
             verbose_help: VERBOSE_IGNORED,
             groups: GROUPS,

@@ -16,7 +16,7 @@ use pcmk_types::FeatureSet;
 use pcmk_types::time::Time;
 
 use crate::input::{self, InputError};
-use crate::times::here;
+use crate::times::local_now;
 
 /// The CIB manager's directory.
 pub(super) const DIRECTORY: &str = "/var/lib/pacemaker/cib";
@@ -106,7 +106,7 @@ fn verify_digest(path: &Path) -> Result<(), WriteError> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         Err(error) => return Err(WriteError::UnreadableDigest(error)),
     };
-    let actual = digest_of(&input::file(path)?);
+    let actual = digest_of(&input::read_file(path)?);
     if expected.get(..DIGEST_LEN).is_some_and(|it| it.eq_ignore_ascii_case(actual.as_bytes())) {
         return Ok(());
     }
@@ -117,7 +117,7 @@ fn verify_digest(path: &Path) -> Result<(), WriteError> {
 fn on_disk_form(document: &Document) -> Result<Document, EditError> {
     let mut copy = document.snapshot();
     let root = copy.root().id();
-    let now = Time::at(here()).format_ctime();
+    let now = Time::at(local_now()).format_ctime();
     for (name, value) in [("num_updates", "0"), ("cib-last-written", &now)] {
         copy.set_attr(root, name, value)?;
     }

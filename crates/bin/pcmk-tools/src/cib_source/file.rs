@@ -63,7 +63,7 @@ impl FileCib {
             return Err(ENXIO);
         }
         let invalid = ReturnCode::SCHEMA_VALIDATION.legacy();
-        let document = input::file(path).map_err(|error| {
+        let document = input::read_file(path).map_err(|error| {
             print_error(&format!("{tool}: {error}\n"));
             invalid
         })?;

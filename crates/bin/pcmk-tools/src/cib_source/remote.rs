@@ -16,8 +16,7 @@ const ENOTCONN: LegacyCode = LegacyCode(-107);
 
 /// Why a tool has no remote connection.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[deprecated = "later:RemoteFailure=RemoteError"]
-pub(crate) enum RemoteFailure {
+pub(crate) enum RemoteError {
     #[error("CIB_port is '{0}': use a number from 1 to 65535")]
     Port(String),
     #[error("CIB_encrypted is '{0}': use true or false")]
@@ -32,7 +31,7 @@ pub(crate) enum RemoteFailure {
     Connection { host: String, port: u16, user: String, code: LegacyCode, reason: String },
 }
 
-impl RemoteFailure {
+impl RemoteError {
     /// The code that libcib reports in this case.
     pub(crate) fn code(&self) -> LegacyCode {
         match self {
@@ -55,9 +54,9 @@ pub(crate) fn is_selected() -> bool {
 }
 
 /// Connects and logs in.
-pub(crate) fn connect(tool: &str) -> Result<Client, RemoteFailure> {
+pub(crate) fn connect(tool: &str) -> Result<Client, RemoteError> {
     let server = server()?;
-    Client::connect_remote(server, tool).map_err(|error| RemoteFailure::Connection {
+    Client::connect_remote(server, tool).map_err(|error| RemoteError::Connection {
         host: server.host.clone(),
         port: server.port,
         user: server.user.clone(),
@@ -67,8 +66,8 @@ pub(crate) fn connect(tool: &str) -> Result<Client, RemoteFailure> {
 }
 
 /// The server that the environment names. The first call prompts for a missing password.
-pub(super) fn server() -> Result<&'static RemoteServer, RemoteFailure> {
-    static SERVER: OnceLock<Result<RemoteServer, RemoteFailure>> = OnceLock::new();
+pub(super) fn server() -> Result<&'static RemoteServer, RemoteError> {
+    static SERVER: OnceLock<Result<RemoteServer, RemoteError>> = OnceLock::new();
     let read = || {
         hint("CIB_port is set: unset it to use the cluster on this node");
         // A core dump would contain the password.
@@ -82,13 +81,12 @@ pub(super) fn server() -> Result<&'static RemoteServer, RemoteFailure> {
 fn read_server(
     variable: impl Fn(&str) -> Option<String>,
     prompt: impl FnOnce() -> Option<String>,
-) -> Result<RemoteServer, RemoteFailure> {
+) -> Result<RemoteServer, RemoteError> {
     let port = variable("CIB_port").unwrap_or_default();
-    let port =
-        port.trim().parse().ok().filter(|port| *port != 0).ok_or(RemoteFailure::Port(port))?;
+    let port = port.trim().parse().ok().filter(|port| *port != 0).ok_or(RemoteError::Port(port))?;
     // Only an explicit "false" may send the password in clear text.
     let is_encrypted = match variable("CIB_encrypted") {
-        Some(value) => parse_boolean(&value).ok_or(RemoteFailure::Encrypted(value))?,
+        Some(value) => parse_boolean(&value).ok_or(RemoteError::Encrypted(value))?,
         None => true,
     };
     let user = variable("CIB_user").unwrap_or_else(|| "hacluster".into());
@@ -98,7 +96,7 @@ fn read_server(
         port,
         tls: is_encrypted.then(tls),
         user,
-        password: variable("CIB_passwd").or_else(prompt).ok_or(RemoteFailure::NoPassword)?,
+        password: variable("CIB_passwd").or_else(prompt).ok_or(RemoteError::NoPassword)?,
     })
 }
 
@@ -106,7 +104,7 @@ fn read_server(
 mod tests {
     use super::*;
 
-    fn read(variables: &str, typed: Option<&str>) -> Result<RemoteServer, RemoteFailure> {
+    fn read(variables: &str, typed: Option<&str>) -> Result<RemoteServer, RemoteError> {
         let variable = |name: &str| {
             let mut pairs = variables.split(' ').filter_map(|pair| pair.split_once('='));
             pairs.find(|(key, _)| *key == name).map(|(_, value)| value.to_owned())
@@ -127,10 +125,10 @@ mod tests {
     #[test]
     fn invalid_settings_are_refused() {
         let failure = |variables| read(variables, None).err();
-        assert_eq!(failure("CIB_port=65536"), Some(RemoteFailure::Port("65536".into())));
-        assert_eq!(failure("CIB_port=0"), Some(RemoteFailure::Port("0".into())));
+        assert_eq!(failure("CIB_port=65536"), Some(RemoteError::Port("65536".into())));
+        assert_eq!(failure("CIB_port=0"), Some(RemoteError::Port("0".into())));
         let typo = failure("CIB_port=1 CIB_encrypted=ture");
-        assert_eq!(typo, Some(RemoteFailure::Encrypted("ture".into())));
-        assert_eq!(failure("CIB_port=1"), Some(RemoteFailure::NoPassword));
+        assert_eq!(typo, Some(RemoteError::Encrypted("ture".into())));
+        assert_eq!(failure("CIB_port=1"), Some(RemoteError::NoPassword));
     }
 }

@@ -7,16 +7,16 @@ use ha_xml::Element;
 use pcmk_proto::attrd::{INSTANCE_ATTRIBUTES, Request, Update, UpdateKind, Value, values};
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
-use crate::arguments::{Opt, Parsed};
+use crate::arguments::{Opt, ParsedArgs};
 use crate::daemons::attrd::{self, InvalidSyncPoint, SyncPoint};
 use crate::nodes;
 use crate::output::Output;
 use crate::print::print_error;
-use crate::tool::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
+use crate::tool::{Invocation, OUTPUT_GROUP, OptionGroup, Tool, VERBOSE_IGNORED};
 
 const TOOL: &str = "attrd_updater";
 
-const REQUIRED: Group = Group {
+const REQUIRED: OptionGroup = OptionGroup {
     help: "help-required",
     title: "Attribute Selection",
     options: &[
@@ -30,7 +30,7 @@ const REQUIRED: Group = Group {
     ],
 };
 
-const COMMANDS: Group = Group {
+const COMMANDS: OptionGroup = OptionGroup {
     help: "help-command",
     title: "Commands",
     options: &[
@@ -49,7 +49,7 @@ const COMMANDS: Group = Group {
     ],
 };
 
-const ADDITIONAL: Group = Group {
+const ADDITIONAL: OptionGroup = OptionGroup {
     help: "help-additional",
     title: "Command Modifiers",
     options: &[
@@ -90,7 +90,7 @@ const ADDITIONAL: Group = Group {
     ],
 };
 
-const DEPRECATED: Group = Group {
+const DEPRECATED: OptionGroup = OptionGroup {
     help: "help-deprecated",
     title: "Deprecated Options",
     options: &[
@@ -102,15 +102,15 @@ const DEPRECATED: Group = Group {
 
 pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
-        called: argv0,
+        argv0,
         name: TOOL,
-        arguments: "",
+        operands: "",
         summary: "query and change transient node attributes",
         verbose_help: VERBOSE_IGNORED,
         groups: &[OUTPUT_GROUP, REQUIRED, COMMANDS, ADDITIONAL, DEPRECATED],
         options: &[],
     };
-    let Started { given: parsed, mut output } = match tool.start(args) {
+    let Invocation { parsed, mut output } = match tool.start(args) {
         Ok(started) => started,
         Err(code) => return code,
     };
@@ -166,7 +166,7 @@ struct AttrdUpdaterArgs {
 
 impl AttrdUpdaterArgs {
     /// If several commands are given, the last one is used.
-    fn parse(parsed: &Parsed) -> Result<Self, UsageError> {
+    fn parse(parsed: &ParsedArgs) -> Result<Self, UsageError> {
         let value_of = |name: &str| parsed.value(name).map(str::to_owned);
         let mut args = Self {
             command: Command::Query,

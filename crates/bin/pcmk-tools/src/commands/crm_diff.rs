@@ -8,12 +8,12 @@ use ha_xml::{Document, EditError, Escaping, Form};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
-use crate::arguments::{Opt, Parsed};
+use crate::arguments::{Opt, ParsedArgs};
 use crate::errno::EINVAL;
-use crate::input::{InputError, Origin};
+use crate::input::{InputError, XmlSource};
 use crate::output::Output;
 use crate::print::print_error;
-use crate::tool::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
+use crate::tool::{Invocation, OUTPUT_GROUP, OptionGroup, Tool, VERBOSE_IGNORED};
 
 /// The exit status if the inputs differ, as with diff(1).
 const DIFFERENT: ExitCode = ExitCode::ERROR;
@@ -43,24 +43,24 @@ const ADDITIONAL: &[Opt] = &[
     Opt::new("no-version", 'u', "Ignore the CIB versions and omit them from the patchset"),
 ];
 
-const GROUPS: &[Group] = &[
-    Group { help: "help-xml", title: "Original XML", options: XML },
-    Group { help: "help-operation", title: "Commands", options: OPERATION },
-    Group { help: "help-additional", title: "Command Modifiers", options: ADDITIONAL },
+const GROUPS: &[OptionGroup] = &[
+    OptionGroup { help: "help-xml", title: "Original XML", options: XML },
+    OptionGroup { help: "help-operation", title: "Commands", options: OPERATION },
+    OptionGroup { help: "help-additional", title: "Command Modifiers", options: ADDITIONAL },
     OUTPUT_GROUP,
 ];
 
 pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
-        called: argv0,
+        argv0,
         name: "crm_diff",
-        arguments: "",
+        operands: "",
         summary: "compare two XML configurations, or apply a patchset to one",
         verbose_help: VERBOSE_IGNORED,
         groups: GROUPS,
         options: &[],
     };
-    let Started { given: parsed, mut output } = match tool.start(args) {
+    let Invocation { parsed, mut output } = match tool.start(args) {
         Ok(started) => started,
         Err(code) => return code,
     };
@@ -86,9 +86,9 @@ enum Command {
 
 struct CrmDiffArgs {
     command: Command,
-    original: Option<Origin>,
+    original: Option<XmlSource>,
     /// The document to compare with, or the patchset to apply.
-    second: Option<Origin>,
+    second: Option<XmlSource>,
     as_cib: bool,
     no_version: bool,
     /// Only Pacemaker 3.0.2 has these options, and it treats a missing input as a usage error.
@@ -96,7 +96,7 @@ struct CrmDiffArgs {
 }
 
 impl CrmDiffArgs {
-    fn parse(parsed: &Parsed) -> Self {
+    fn parse(parsed: &ParsedArgs) -> Self {
         Self {
             command: if parsed.has("patch") { Command::Patch } else { Command::Compare },
             original: input_source(parsed, &["original"], "original-string"),
@@ -110,13 +110,17 @@ impl CrmDiffArgs {
 
 /// A string takes precedence over `--stdin`, and that over a file. The value is that of the last of
 /// these options, whatever its kind.
-fn input_source(parsed: &Parsed, file_options: &[&str], string_option: &str) -> Option<Origin> {
+fn input_source(
+    parsed: &ParsedArgs,
+    file_options: &[&str],
+    string_option: &str,
+) -> Option<XmlSource> {
     let mut options = parsed.options.iter().rev();
     let last = options.find(|(name, _)| file_options.contains(name) || *name == string_option);
     match last.map(|(_, value)| value.clone()) {
-        Some(value) if parsed.has(string_option) => Some(Origin::Text(value)),
-        _ if parsed.has("stdin") => Some(Origin::Standard),
-        value => value.map(Origin::File),
+        Some(value) if parsed.has(string_option) => Some(XmlSource::Text(value)),
+        _ if parsed.has("stdin") => Some(XmlSource::Stdin),
+        value => value.map(XmlSource::File),
     }
 }
 
@@ -179,9 +183,9 @@ fn execute(args: &CrmDiffArgs, output: &mut Output) -> Result<ExitCode, DiffErro
     }
 }
 
-fn read_input(source: Option<&Origin>, ordinal: &'static str) -> Result<Document, DiffError> {
+fn read_input(source: Option<&XmlSource>, ordinal: &'static str) -> Result<Document, DiffError> {
     let source = source.ok_or(DiffError::Input { ordinal, cause: None })?;
-    if *source == Origin::Standard {
+    if *source == XmlSource::Stdin {
         print_error(&format!("Input {ordinal} XML fragment:"));
     }
     source.read().map_err(|cause| DiffError::Input { ordinal, cause: Some(cause) })

@@ -5,9 +5,9 @@ use std::cell::LazyCell;
 use ha_xml::Element;
 use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 
-use crate::arguments::{Opt, Parsed};
+use crate::arguments::{Opt, ParsedArgs};
 use crate::output::Output;
-use crate::tool::{OUTPUT_GROUP, Started, Tool};
+use crate::tool::{Invocation, OUTPUT_GROUP, Tool};
 
 const OPTIONS: &[Opt] = &[
     Opt::new("name", 'n', "Also print each code's symbolic name, such as CRM_EX_NOSUCH"),
@@ -36,15 +36,15 @@ const UNASSIGNED: i32 = -1;
 
 pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
-        called: argv0,
+        argv0,
         name: "crm_error",
-        arguments: "[--] [CODE...]",
+        operands: "[--] [CODE...]",
         summary: "describe Pacemaker return codes and exit statuses",
         verbose_help: "Begin each line with the code",
         groups: &[OUTPUT_GROUP],
         options: OPTIONS,
     };
-    let Started { given: parsed, mut output } = match tool.start(args) {
+    let Invocation { parsed, mut output } = match tool.start(args) {
         Ok(started) => started,
         Err(code) => return code,
     };
@@ -65,14 +65,14 @@ struct CrmErrorArgs {
 }
 
 impl CrmErrorArgs {
-    fn parse(parsed: &Parsed) -> Self {
+    fn parse(parsed: &ParsedArgs) -> Self {
         let kind = parsed.options.iter().rev().find_map(|(name, _)| match *name {
             "exit" => Some(CodeKind::Exit),
             "rc" => Some(CodeKind::Return),
             _ => None,
         });
-        let is_list = parsed.has("list") || parsed.rest.is_empty();
-        let numbers = || parsed.rest.iter().map(|text| parse_code(text)).collect();
+        let is_list = parsed.has("list") || parsed.operands.is_empty();
+        let numbers = || parsed.operands.iter().map(|text| parse_code(text)).collect();
         Self {
             command: if is_list { Command::List } else { Command::Describe(numbers()) },
             kind: kind.unwrap_or(CodeKind::Legacy),

@@ -12,13 +12,13 @@ use pcmk_proto::cib::{Call, CallOptions, Operation};
 use pcmk_types::boolean::is_true;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
-use crate::arguments::{Opt, Parsed};
-use crate::cib_source::{CibSource, search};
+use crate::arguments::{Opt, ParsedArgs};
+use crate::cib_source::{CibSource, query_xpath};
 use crate::daemons::request::{self, Recipient, Reply, RequestError, Task};
 use crate::daemons::{attrd, fencer};
 use crate::errno::EINVAL;
 use crate::output::Output;
-use crate::tool::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
+use crate::tool::{Invocation, OUTPUT_GROUP, OptionGroup, Tool, VERBOSE_IGNORED};
 
 const TOOL: &str = "crm_node";
 
@@ -27,7 +27,7 @@ const TOOL: &str = "crm_node";
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
 const LEAVE_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-const COMMANDS: Group = Group {
+const COMMANDS: OptionGroup = OptionGroup {
     help: "help-commands",
     title: "Commands",
     options: &[
@@ -51,7 +51,7 @@ const COMMANDS: Group = Group {
     ],
 };
 
-const ADDITIONAL: Group = Group {
+const ADDITIONAL: OptionGroup = OptionGroup {
     help: "help-additional",
     title: "Command Modifiers",
     options: &[Opt::new("force", 'f', "Confirm --remove"), Opt::new("corosync", 'C', "")],
@@ -61,15 +61,15 @@ const OPTIONS: &[Opt] = &[Opt::new("quiet", 'Q', "Accepted for compatibility; ha
 
 pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
-        called: argv0,
+        argv0,
         name: TOOL,
-        arguments: "",
+        operands: "",
         summary: "show node names, membership and quorum, or remove a node",
         verbose_help: VERBOSE_IGNORED,
         groups: &[OUTPUT_GROUP, COMMANDS, ADDITIONAL],
         options: OPTIONS,
     };
-    let Started { given: parsed, mut output } = match tool.start(args) {
+    let Invocation { parsed, mut output } = match tool.start(args) {
         Ok(started) => started,
         Err(code) => return code,
     };
@@ -98,7 +98,7 @@ enum Command<'a> {
 
 impl<'a> Command<'a> {
     /// If several commands are given, the last one is used.
-    fn parse(parsed: &'a Parsed) -> Result<Self, NodeError> {
+    fn parse(parsed: &'a ParsedArgs) -> Result<Self, NodeError> {
         let last = parsed.options.iter().rev().find_map(|(name, value)| {
             Some(match *name {
                 "cluster-id" => Self::ClusterId,
@@ -285,7 +285,8 @@ fn remove(node: &str) -> Result<(), NodeError> {
     let is_id = node.parse::<i64>().is_ok_and(|id| id > 0);
     let label = if is_id { "by ID" } else { node };
     let failed = |store, code| NodeError::Purge { node: label.to_owned(), store, code };
-    let mut cib = CibSource::open(TOOL).map_err(|code| failed("CIB", code.modern()))?.looking();
+    let mut cib =
+        CibSource::open(TOOL).map_err(|code| failed("CIB", code.modern()))?.quiet_if_missing();
     let spellings = match is_id {
         true => vec![node.to_owned()],
         false => spellings(&mut cib, node).map_err(|code| failed("CIB", code))?,
@@ -319,7 +320,7 @@ fn wait_until_left(node: &str) -> Result<(), NodeError> {
 /// The ways in which the CIB spells a node's name, the configured one first. Deletes match
 /// attribute values exactly, while node names are case-insensitive.
 fn spellings(cib: &mut CibSource, name: &str) -> Result<Vec<String>, ReturnCode> {
-    let document = search(cib, "/cib")?;
+    let document = query_xpath(cib, "/cib")?;
     let nodes = document.root().child("configuration").and_then(|all| all.child("nodes"));
     let sections = nodes.into_iter().chain(document.root().child("status"));
     let names = sections.flat_map(NodeRef::elements).filter_map(|node| node.attr("uname"));

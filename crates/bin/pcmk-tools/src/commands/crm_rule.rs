@@ -7,13 +7,13 @@ use pcmk_types::codes::{ExitCode, ReturnCode};
 use pcmk_types::time::Time;
 use rules::{Findings, RuleInput, check_date_rule};
 
-use crate::arguments::{Opt, Parsed};
+use crate::arguments::{Opt, ParsedArgs};
 use crate::cib_source::{self, QueryError};
-use crate::input::Origin;
+use crate::input::XmlSource;
 use crate::output::Output;
 use crate::print::print_error;
-use crate::times::here;
-use crate::tool::{OUTPUT_GROUP, Started, Tool};
+use crate::times::local_now;
+use crate::tool::{Invocation, OUTPUT_GROUP, Tool};
 
 const OPTIONS: &[Opt] = &[
     Opt::new("check", 'c', "Check whether each --rule is in effect (required)"),
@@ -30,15 +30,15 @@ const OPTIONS: &[Opt] = &[
 
 pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
-        called: argv0,
+        argv0,
         name: "crm_rule",
-        arguments: "",
+        operands: "",
         summary: "check whether date-based rules are in effect",
         verbose_help: "Print why the --xml-text input cannot be parsed",
         groups: &[OUTPUT_GROUP],
         options: OPTIONS,
     };
-    let Started { given: parsed, mut output } = match tool.start(args) {
+    let Invocation { parsed, mut output } = match tool.start(args) {
         Ok(started) => started,
         Err(code) => return code,
     };
@@ -61,7 +61,7 @@ struct CrmRuleArgs<'a> {
 }
 
 impl<'a> CrmRuleArgs<'a> {
-    fn parse(parsed: &'a Parsed) -> Result<Self, RuleError> {
+    fn parse(parsed: &'a ParsedArgs) -> Result<Self, RuleError> {
         if !parsed.has("check") {
             return Err(RuleError::NoCommand);
         }
@@ -70,10 +70,9 @@ impl<'a> CrmRuleArgs<'a> {
             return Err(RuleError::NoRule);
         }
         let date = match parsed.value("date") {
-            None => Time::at(here()),
-            Some(text) => {
-                Time::parse(text, here()).map_err(|_| RuleError::InvalidDate(text.to_owned()))?
-            }
+            None => Time::at(local_now()),
+            Some(text) => Time::parse(text, local_now())
+                .map_err(|_| RuleError::InvalidDate(text.to_owned()))?,
         };
         Ok(Self {
             rules,
@@ -113,9 +112,9 @@ impl RuleError {
 /// Reads the CIB of `--xml-text`, or else the one that the environment selects.
 fn read_input(args: &CrmRuleArgs<'_>) -> Result<Document, RuleError> {
     let (source, error) = match args.xml_text {
-        Some("-") => (Origin::Standard, RuleError::InvalidStdin),
-        Some(text) => (Origin::Text(text.to_owned()), RuleError::InvalidText(text.to_owned())),
-        None => return Ok(cib_source::whole("crm_rule")?),
+        Some("-") => (XmlSource::Stdin, RuleError::InvalidStdin),
+        Some(text) => (XmlSource::Text(text.to_owned()), RuleError::InvalidText(text.to_owned())),
+        None => return Ok(cib_source::read_cib("crm_rule")?),
     };
     source.read().map_err(|cause| {
         if args.verbose {
@@ -128,7 +127,7 @@ fn read_input(args: &CrmRuleArgs<'_>) -> Result<Document, RuleError> {
 /// Prints the state of each rule. The exit status comes from the last code that is not `OK`. As in
 /// Pacemaker, a rule that is still in effect therefore hides an earlier failure.
 fn check_rules(args: &CrmRuleArgs<'_>, cib: &Document, output: &mut Output) -> ExitCode {
-    let facts = RuleInput { here: here(), ..RuleInput::at(args.date) };
+    let facts = RuleInput { here: local_now(), ..RuleInput::at(args.date) };
     let mut last_code = ReturnCode::OK;
     for rule in &args.rules {
         let (code, reason) = match check_date_rule(cib, rule, &facts, &mut Findings::default()) {

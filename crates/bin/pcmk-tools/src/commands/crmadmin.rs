@@ -12,18 +12,18 @@ use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 use pcmk_types::interval::interval_ms;
 use status::PacemakerdState;
 
-use crate::arguments::{Opt, Parsed};
-use crate::cib_source::{CibSource, search};
+use crate::arguments::{Opt, ParsedArgs};
+use crate::cib_source::{CibSource, query_xpath};
 use crate::daemons::request::{self, Daemon, Recipient, Reply, RequestError, Task};
 use crate::errno::{EAGAIN, ECONNRESET, ENXIO, EREMOTEIO};
 use crate::output::Output;
-use crate::times::{here, with_offset};
-use crate::tool::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
+use crate::times::{format_with_offset, local_now};
+use crate::tool::{Invocation, OUTPUT_GROUP, OptionGroup, Tool, VERBOSE_IGNORED};
 
 const TOOL: &str = "crmadmin";
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 
-const COMMANDS: Group = Group {
+const COMMANDS: OptionGroup = OptionGroup {
     help: "help-command",
     title: "Commands",
     options: &[
@@ -47,7 +47,7 @@ const COMMANDS: Group = Group {
     ],
 };
 
-const ADDITIONAL: Group = Group {
+const ADDITIONAL: OptionGroup = OptionGroup {
     help: "help-additional",
     title: "Command Modifiers",
     options: &[
@@ -71,15 +71,15 @@ const OPTIONS: &[Opt] = &[Opt::new("quiet", 'q', "Print only the state, name or 
 
 pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
-        called: argv0,
+        argv0,
         name: TOOL,
-        arguments: "",
+        operands: "",
         summary: "show the DC, the nodes and the state of the daemons",
         verbose_help: VERBOSE_IGNORED,
         groups: &[OUTPUT_GROUP, COMMANDS, ADDITIONAL],
         options: OPTIONS,
     };
-    let Started { given: parsed, mut output } = match tool.start(args) {
+    let Invocation { parsed, mut output } = match tool.start(args) {
         Ok(started) => started,
         Err(code) => return code,
     };
@@ -126,7 +126,7 @@ struct CrmadminArgs<'a> {
 struct InvalidTimeout;
 
 impl<'a> CrmadminArgs<'a> {
-    fn parse(parsed: &'a Parsed) -> Result<Self, InvalidTimeout> {
+    fn parse(parsed: &'a ParsedArgs) -> Result<Self, InvalidTimeout> {
         let timeout = match parsed.value("timeout") {
             None => DEFAULT_TIMEOUT,
             Some(text) => Duration::from_millis(interval_ms(text).ok_or(InvalidTimeout)?.into()),
@@ -264,7 +264,7 @@ impl Admin<'_> {
         let reply = request::call(ipc_name, Recipient::Pacemakerd, Task::Ping, &[], self.timeout);
         if reply.as_ref().is_err_and(|error| error.code() == EREMOTEIO) {
             let state = (PacemakerdState::Remote.name(), PacemakerdState::Remote.description());
-            self.print_pacemakerd_state("pacemaker-remoted", state, Some(here().epoch_s));
+            self.print_pacemakerd_state("pacemaker-remoted", state, Some(local_now().epoch_s));
             return Ok(());
         }
         let reply = reply.map_err(|error| self.report(error))?;
@@ -285,7 +285,7 @@ impl Admin<'_> {
         (state, description): (&str, &str),
         updated_s: Option<i64>,
     ) {
-        let updated = updated_s.filter(|seconds| *seconds > 0).map(with_offset);
+        let updated = updated_s.filter(|seconds| *seconds > 0).map(format_with_offset);
         let since = updated.as_deref().unwrap_or("at unknown time");
         let text = format!("Status of {subsystem}: '{description}' (last updated {since})");
         self.print(&text, Some(state));
@@ -294,7 +294,7 @@ impl Admin<'_> {
     }
 
     fn list_nodes(&mut self, types: &str, bash_export: bool) -> Result<(), ReturnCode> {
-        let mut cib = CibSource::open(TOOL).map_err(|_| ReturnCode::NO_INPUT)?.looking();
+        let mut cib = CibSource::open(TOOL).map_err(|_| ReturnCode::NO_INPUT)?.quiet_if_missing();
         let primitive = "//cib//configuration//primitive";
         let remote = format!("{primitive}[@type='remote'][@provider='pacemaker']");
         let guest = format!("{primitive}//meta_attributes//nvpair[@name='remote-node']");
@@ -307,7 +307,7 @@ impl Admin<'_> {
             if !all && !types.contains(kind) {
                 continue;
             }
-            let found = match search(&mut cib, &xpath) {
+            let found = match query_xpath(&mut cib, &xpath) {
                 Err(ENXIO) => continue,
                 found => found?,
             };
@@ -367,11 +367,11 @@ impl Admin<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::output::{Format, Target};
+    use crate::output::{Destination, Format};
 
     #[test]
     fn a_missing_dc_is_an_error_from_3_20_1() {
-        let mut output = Output::new(Format::Xml, Target::Standard, String::new());
+        let mut output = Output::new(Format::Xml, Destination::Stdout, String::new());
         assert_eq!(report_no_dc(FeatureSet::PACEMAKER_3, &mut output), ExitCode::OK);
         let code = report_no_dc(FeatureSet::new(3, 20, 1), &mut output);
         assert!(output.document(code).contains(r#"code="114" message="DC is not yet elected""#));

@@ -7,10 +7,10 @@ use pcmk_types::codes::ExitCode;
 use pcmk_types::time::{DateFormat, Duration, ParseError, Period, Time, TimeFormat};
 use sched_model::report::Reports;
 
-use crate::arguments::{Opt, Parsed};
+use crate::arguments::{Opt, ParsedArgs};
 use crate::output::Output;
-use crate::times::here;
-use crate::tool::{OUTPUT_GROUP, Started, Tool};
+use crate::times::local_now;
+use crate::tool::{Invocation, OUTPUT_GROUP, Tool};
 
 const OPTIONS: &[Opt] = &[
     Opt::new("now", 'n', "Print the current date and time"),
@@ -38,15 +38,15 @@ const OPTIONS: &[Opt] = &[
 
 pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
-        called: argv0,
+        argv0,
         name: "iso8601",
-        arguments: "",
+        operands: "",
         summary: "parse and print ISO 8601 dates, durations and periods",
         verbose_help: "Print why a value is invalid",
         groups: &[OUTPUT_GROUP],
         options: OPTIONS,
     };
-    let Started { given: parsed, mut output } = match tool.start(args) {
+    let Invocation { parsed, mut output } = match tool.start(args) {
         Ok(started) => started,
         Err(code) => return code,
     };
@@ -58,7 +58,7 @@ pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
             // With -V, Pacemaker's parser logs the details first.
             let reports = Reports::default();
             reports.log_only_error(error.cause.upstream_function(), error.cause.to_string());
-            crate::reports::tell(&reports, args.verbosity);
+            crate::reports::print_reports(&reports, args.verbosity);
             output.error(&format!("iso8601: {error}"));
             ExitCode::INVALID_PARAM
         }
@@ -83,7 +83,7 @@ struct Iso8601Args<'a> {
 }
 
 impl<'a> Iso8601Args<'a> {
-    fn parse(parsed: &'a Parsed) -> Self {
+    fn parse(parsed: &'a ParsedArgs) -> Self {
         let date = parsed.options.iter().rev().find_map(|(name, value)| match *name {
             "now" => Some(DateArg::Now),
             "date" if value.eq_ignore_ascii_case("now") => Some(DateArg::Now),
@@ -127,7 +127,7 @@ struct InvalidValue {
 /// Prints each value that was given. Returns the end of the duration if there is one, and else the
 /// date.
 fn print_values(args: &Iso8601Args<'_>, output: &mut Output) -> Result<Option<Time>, InvalidValue> {
-    let (now, style) = (here(), args.style);
+    let (now, style) = (local_now(), args.style);
     let invalid = |kind, text: &str, cause| InvalidValue { kind, text: text.to_owned(), cause };
     let mut date = None;
     if let Some(date_arg) = args.date {

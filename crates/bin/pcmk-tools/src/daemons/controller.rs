@@ -60,14 +60,12 @@ pub(crate) struct Controller {
     /// Makes each request's reference unique.
     requests_sent: u32,
     /// The number of requests whose reply has not been read.
-    #[deprecated = "later:expected=pending_replies"]
-    pub(crate) expected: u32,
+    pub(crate) pending_replies: u32,
 }
 
 /// An operation on one resource on one node.
 #[derive(Clone, Copy, Debug)]
-#[deprecated = "later:Wanted=ResourceOperation"]
-pub(crate) struct Wanted<'a> {
+pub(crate) struct ResourceOperation<'a> {
     /// `lrm_delete` clears the resource's history, and `lrm_fail` marks the resource as failed.
     pub(crate) task: &'static str,
     pub(crate) node: &'a str,
@@ -88,12 +86,14 @@ pub(crate) struct Wanted<'a> {
 impl Controller {
     /// Connects and registers under the tool's name.
     pub(crate) fn connect(tool: &'static str) -> Result<Self, ReturnCode> {
-        Ok(Self { client: Self::register(tool)?, tool, requests_sent: 0, expected: 0 })
+        Ok(Self { client: Self::register(tool)?, tool, requests_sent: 0, pending_replies: 0 })
     }
 
     /// Requests an operation, without waiting for its result.
-    #[deprecated = "later:operate=request_operation"]
-    pub(crate) fn operate(&mut self, operation: Wanted<'_>) -> Result<(), ReturnCode> {
+    pub(crate) fn request_operation(
+        &mut self,
+        operation: ResourceOperation<'_>,
+    ) -> Result<(), ReturnCode> {
         let data = operation_xml(operation).map_err(|_| EINVAL)?;
         self.send(operation.task, Some(operation.router), &data)
     }
@@ -115,8 +115,7 @@ impl Controller {
     ///
     /// # Errors
     /// The deadline has passed, the connection is lost, or a message is not XML.
-    #[deprecated = "later:answer=wait_for_reply"]
-    pub(crate) fn answer(&mut self, deadline: Instant) -> Result<(), ExitCode> {
+    pub(crate) fn wait_for_reply(&mut self, deadline: Instant) -> Result<(), ExitCode> {
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
             let event = self.client.next_event(Some(left)).map_err(|error| match error {
@@ -125,7 +124,7 @@ impl Controller {
             })?;
             let reply = Document::parse(&event.text).map_err(|_| ExitCode::PROTOCOL)?;
             if !reply.root().is("ack") {
-                self.expected = self.expected.saturating_sub(1);
+                self.pending_replies = self.pending_replies.saturating_sub(1);
                 return Ok(());
             }
         }
@@ -153,15 +152,17 @@ impl Controller {
         let text = message::with_data(&header, &data);
         let ack = self.client.request(text.as_bytes(), Some(IPC_TIMEOUT));
         ack.map_err(|error| request_error_code(&error))?;
-        self.expected += 1;
+        self.pending_replies += 1;
         // Read the replies that have already arrived, so that the controller keeps the connection.
-        while self.expected > MAX_UNREAD_REPLIES && self.answer(Instant::now()).is_ok() {}
+        while self.pending_replies > MAX_UNREAD_REPLIES
+            && self.wait_for_reply(Instant::now()).is_ok()
+        {}
         Ok(())
     }
 }
 
 /// The operation in the form of a transition graph's action.
-fn operation_xml(operation: Wanted<'_>) -> Result<Document, EditError> {
+fn operation_xml(operation: ResourceOperation<'_>) -> Result<Document, EditError> {
     let mut data = Document::new("rsc_op")?;
     let root = data.root().id();
     let key = transition_key(std::process::id(), 0, 0, TOOL_TRANSITION_UUID);

@@ -31,8 +31,7 @@ impl Fencer {
     }
 
     /// Subscribes to one type of notification.
-    #[deprecated = "later:follow=subscribe"]
-    pub(crate) fn follow(&mut self, notification: &str) -> Result<(), ReturnCode> {
+    pub(crate) fn subscribe(&mut self, notification: &str) -> Result<(), ReturnCode> {
         self.client.subscribe(notification).map_err(return_code)
     }
 

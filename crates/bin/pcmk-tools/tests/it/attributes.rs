@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 
 use compare::based::{Mode, Setup};
 
-use crate::beside::{Both, Place, words};
+use crate::beside::{Sandbox, SandboxPair, words};
 
 #[test]
 fn without_a_manager() {
-    let both = Both::new();
+    let both = SandboxPair::new();
     let mut different = String::new();
     for line in [
         "-n x -Q",
@@ -40,7 +40,7 @@ fn without_a_manager() {
 
 #[test]
 fn an_invalid_delay_is_reported() {
-    let both = Both::new();
+    let both = SandboxPair::new();
     let run = |line: &str| both.0[0].run("attrd_updater", &words(line), "");
     let did = run("-n x -Y -d soon");
     assert!(did.code == Some(64) && did.err.contains("Invalid --delay 'soon'"), "{did:?}");
@@ -55,7 +55,7 @@ fn an_invalid_delay_is_reported() {
 struct Attrd(Child);
 
 impl Attrd {
-    fn start(place: &Place) -> Self {
+    fn start(place: &Sandbox) -> Self {
         let mut command = place.based().command("setpriv");
         command.args(["--reuid", "hacluster", "--regid", "haclient", "--init-groups"]);
         command.args(["--pdeathsig", "KILL", "/usr/lib/pacemaker/pacemaker-attrd"]);
@@ -82,7 +82,7 @@ impl Drop for Attrd {
 
 #[test]
 fn on_debians_manager() {
-    let mut both = Both::live(|files| Setup::reference(Mode::Cluster, files));
+    let mut both = SandboxPair::live(|files| Setup::reference(Mode::Cluster, files));
     // They are started from this thread, because each is killed when the thread that started it
     // exits.
     let _managers = both.places().map(Attrd::start);
@@ -127,7 +127,7 @@ fn on_debians_manager() {
 
 /// Waits until all earlier updates have been applied. An update is acknowledged before CPG delivers
 /// it, but delivery is ordered, so it is enough to wait for a later one.
-fn wait_for_updates(place: &Place, line: &str) {
+fn wait_for_updates(place: &Sandbox, line: &str) {
     let run = |line: &str| place.run("attrd_updater", &words(line), "");
     run(&format!("-n mark -p -U 'after {line}.'"));
     let end = Instant::now() + Duration::from_secs(30);

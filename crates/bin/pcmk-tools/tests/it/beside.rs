@@ -21,16 +21,14 @@ pub(crate) const API: &str =
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Side {
     Ours,
-    #[deprecated = "later:Theirs=Reference"]
-    Theirs,
+    Reference,
 }
 
-pub(crate) const SIDES: [Side; 2] = [Side::Ours, Side::Theirs];
+pub(crate) const SIDES: [Side; 2] = [Side::Ours, Side::Reference];
 
 /// The exit status and the output of one run of a tool.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Did=RunResult"]
-pub(crate) struct Did {
+pub(crate) struct RunResult {
     pub(crate) code: Option<i32>,
     pub(crate) out: String,
     pub(crate) err: String,
@@ -39,8 +37,7 @@ pub(crate) struct Did {
 }
 
 /// The working directory and environment of one side, with a CIB manager if the test needs one.
-#[deprecated = "later:Place=Sandbox"]
-pub(crate) struct Place {
+pub(crate) struct Sandbox {
     side: Side,
     folder: Folder,
     links: Folder,
@@ -50,7 +47,7 @@ pub(crate) struct Place {
     environment: Vec<(String, String)>,
 }
 
-impl Place {
+impl Sandbox {
     pub(crate) fn new(side: Side) -> Self {
         let (folder, links) = (Folder::new().expect("a folder"), Folder::new().expect("a folder"));
         Self { side, folder, links, based: None, cib_files: None, environment: Vec::new() }
@@ -61,7 +58,7 @@ impl Place {
         let files = Folder::new().expect("a folder");
         let based = Based::start(&setup(files.path()));
         let based = based.unwrap_or_else(|error| panic!("{error}; cargo xtask setup"));
-        let mut place = Place::new(side);
+        let mut place = Sandbox::new(side);
         (place.based, place.cib_files) = (Some(based), Some(files));
         place.based().within(make_primary).expect("its namespaces");
         place
@@ -95,7 +92,7 @@ impl Place {
     fn program(&self, tool: &str) -> PathBuf {
         match self.side {
             Side::Ours => crate::OURS.into(),
-            Side::Theirs => format!("/usr/sbin/{tool}").into(),
+            Side::Reference => format!("/usr/sbin/{tool}").into(),
         }
     }
 
@@ -126,7 +123,7 @@ impl Place {
     }
 
     /// Runs a tool in the working directory, with `input` on its standard input.
-    pub(crate) fn run(&self, tool: &str, args: &[String], input: &str) -> Did {
+    pub(crate) fn run(&self, tool: &str, args: &[String], input: &str) -> RunResult {
         let child = self.command(tool).args(args).spawn();
         let mut child = child.unwrap_or_else(|error| panic!("{tool}: {error}; cargo xtask setup"));
         // A tool that fails before it reads closes the pipe.
@@ -134,11 +131,11 @@ impl Place {
         let output = child.wait_with_output().expect("it ends");
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         let (out, err) = (text(&output.stdout), text(&output.stderr));
-        let did = Did { code: output.status.code(), out, err, files: self.files() };
+        let did = RunResult { code: output.status.code(), out, err, files: self.files() };
         if self.side == Side::Ours {
             let answers = did.files.values().chain([&did.out]);
             for answer in answers.filter(|text| text.starts_with("<pacemaker-result")) {
-                judge(&format!("{tool} {args:?}"), API, answer);
+                assert_valid_xml(&format!("{tool} {args:?}"), API, answer);
             }
         }
         did
@@ -162,8 +159,7 @@ impl Place {
 
 /// Fails unless an XML result is valid under a RELAX NG schema.
 #[track_caller]
-#[deprecated = "later:judge=assert_valid_xml"]
-pub(crate) fn judge(line: &str, schema: &str, answer: &str) {
+pub(crate) fn assert_valid_xml(line: &str, schema: &str, answer: &str) {
     let mut xmllint = Command::new("xmllint");
     xmllint.args(["--noout", "--relaxng", schema, "-"]).stdin(Stdio::piped());
     let mut xmllint =
@@ -178,8 +174,7 @@ pub(crate) fn judge(line: &str, schema: &str, answer: &str) {
 
 /// Removes the text that each side words in its own way: the help, and the details of schema and
 /// parser errors.
-#[deprecated = "later:comparable=normalize_loosely"]
-pub(crate) fn comparable(tool: &str, did: Did) -> Did {
+pub(crate) fn normalize_loosely(tool: &str, did: RunResult) -> RunResult {
     let help = format!("{tool} - ");
     let detail = format!("{tool}: ");
     let is_own = |line: &str| {
@@ -192,9 +187,9 @@ pub(crate) fn comparable(tool: &str, did: Did) -> Did {
         let lines = text.lines().take_while(|line| !line.starts_with(&help));
         lines.filter(|line| !is_own(line)).map(|line| format!("{line}\n")).collect()
     };
-    let (out, err) = (known(&trimmed(&did.out)), trimmed(&did.err));
-    let files = did.files.into_iter().map(|(name, text)| (name, known(&text))).collect();
-    Did { out, err, files, ..did }
+    let (out, err) = (normalize_xml(&trimmed(&did.out)), trimmed(&did.err));
+    let files = did.files.into_iter().map(|(name, text)| (name, normalize_xml(&text))).collect();
+    RunResult { out, err, files, ..did }
 }
 
 /// Lines of `cibadmin` and `crm_shadow` that Pacemaker 2.1.9 words differently
@@ -223,8 +218,7 @@ fn is_reworded(tool: &str, line: &str) -> bool {
 }
 
 /// Removes only logged assertions, schema errors, and the escaping and timestamps in files.
-#[deprecated = "later:exactly=normalize_strictly"]
-pub(crate) fn exactly(did: Did) -> Did {
+pub(crate) fn normalize_strictly(did: RunResult) -> RunResult {
     let is_own = |line: &str| {
         let text = line.trim_start();
         let is_listing = text.starts_with(|c: char| c.is_ascii_digit());
@@ -233,19 +227,19 @@ pub(crate) fn exactly(did: Did) -> Did {
     };
     let lines = did.err.lines().filter(|line| !is_own(line));
     let err = lines.map(|line| format!("{line}\n")).collect();
-    let normalize =
-        |text: String| without_time(&without(&text.replace("&apos;", "'"), " cib-last-written=\""));
+    let normalize = |text: String| {
+        without_time(&without_attribute(&text.replace("&apos;", "'"), " cib-last-written=\""))
+    };
     let files = did.files.into_iter().map(|(name, text)| (name, normalize(text))).collect();
-    Did { files, err, ..did }
+    RunResult { files, err, ..did }
 }
 
 /// Removes the differences in XML that do not matter: the timestamp, the feature set, the escaping
 /// of apostrophes and the tool's path.
-#[deprecated = "later:known=normalize_xml"]
-pub(crate) fn known(text: &str) -> String {
+pub(crate) fn normalize_xml(text: &str) -> String {
     let text =
         without_path(text).replace("crm_feature_set=\"3.19.6\"", "crm_feature_set=\"3.16.1\"");
-    without(&text.replace("&apos;", "'"), " cib-last-written=\"")
+    without_attribute(&text.replace("&apos;", "'"), " cib-last-written=\"")
 }
 
 /// Removes the directory from the `request` attribute, which a tool has if it is run through a
@@ -287,25 +281,23 @@ fn without_time(text: &str) -> String {
 }
 
 /// Removes every occurrence of an attribute. `attribute` is its text up to the opening quote.
-#[deprecated = "later:without=without_attribute"]
-pub(crate) fn without(text: &str, attribute: &str) -> String {
+pub(crate) fn without_attribute(text: &str, attribute: &str) -> String {
     let mut parts = text.split(attribute);
     let first = parts.next().unwrap_or_default().to_string();
     parts.fold(first, |text, part| text + part.split_once('"').map_or(part, |(_, rest)| rest))
 }
 
 /// Systole's sandbox and Debian's, in this order, with the same content.
-#[deprecated = "later:Both=SandboxPair"]
-pub(crate) struct Both(pub(crate) [Place; 2]);
+pub(crate) struct SandboxPair(pub(crate) [Sandbox; 2]);
 
-impl Both {
+impl SandboxPair {
     pub(crate) fn new() -> Self {
-        Self(SIDES.map(Place::new))
+        Self(SIDES.map(Sandbox::new))
     }
 
     /// Gives each side its own CIB manager.
     pub(crate) fn live(setup: impl Fn(&Path) -> Setup) -> Self {
-        Self(SIDES.map(|side| Place::live(side, &setup)))
+        Self(SIDES.map(|side| Sandbox::live(side, &setup)))
     }
 
     pub(crate) fn put(&self, name: &str, text: &str) {
@@ -321,12 +313,12 @@ impl Both {
     }
 
     /// Systole's sandbox and Debian's.
-    pub(crate) fn places(&self) -> [&Place; 2] {
+    pub(crate) fn places(&self) -> [&Sandbox; 2] {
         self.0.each_ref()
     }
 
     /// Runs `act` on both sides in parallel, and returns Systole's result first.
-    pub(crate) fn each<T: Send>(&self, act: impl Fn(&Place) -> T + Sync) -> [T; 2] {
+    pub(crate) fn each<T: Send>(&self, act: impl Fn(&Sandbox) -> T + Sync) -> [T; 2] {
         std::thread::scope(|scope| {
             let theirs = scope.spawn(|| act(&self.0[1]));
             let ours = act(&self.0[0]);
@@ -336,7 +328,8 @@ impl Both {
 
     /// Runs a tool on both sides, and describes the differences after [`normalize_loosely`].
     pub(crate) fn differ(&self, tool: &str, args: &[String], input: &str) -> Option<String> {
-        let [ours, theirs] = self.each(|place| comparable(tool, place.run(tool, args, input)));
+        let [ours, theirs] =
+            self.each(|place| normalize_loosely(tool, place.run(tool, args, input)));
         let difference = difference(&ours, &theirs)?;
         let shown: Vec<String> = args.iter().map(|arg| format!("{arg:?}")).collect();
         Some(format!("{tool} {}\n{difference}", shown.join(" ")))
@@ -344,21 +337,20 @@ impl Both {
 
     /// Runs a tool on both sides, and describes the differences after [`normalize_strictly`].
     pub(crate) fn differ_exactly(&self, tool: &str, args: &[String]) -> Option<String> {
-        self.differ_but(tool, args, str::to_owned)
+        self.differ_filtered(tool, args, str::to_owned)
     }
 
     /// Like [`SandboxPair::differ_exactly`], but compares only the part of stdout that `part`
     /// returns.
-    #[deprecated = "later:differ_but=differ_filtered"]
-    pub(crate) fn differ_but(
+    pub(crate) fn differ_filtered(
         &self,
         tool: &str,
         args: &[String],
         part: impl Fn(&str) -> String,
     ) -> Option<String> {
         let [ours, theirs] = [&self.0[0], &self.0[1]].map(|place| {
-            let did = exactly(place.run(tool, args, ""));
-            Did { out: part(&did.out), ..did }
+            let did = normalize_strictly(place.run(tool, args, ""));
+            RunResult { out: part(&did.out), ..did }
         });
         let difference = difference(&ours, &theirs)?;
         let shown: Vec<String> = args.iter().map(|arg| format!("{arg:?}")).collect();
@@ -376,7 +368,7 @@ impl Both {
 }
 
 /// Describes the first differing line of each stream and file.
-pub(crate) fn difference(ours: &Did, theirs: &Did) -> Option<String> {
+pub(crate) fn difference(ours: &RunResult, theirs: &RunResult) -> Option<String> {
     let mut report = String::new();
     if ours.code != theirs.code {
         report.push_str(&format!("    status ours {:?}, theirs {:?}\n", ours.code, theirs.code));
@@ -397,7 +389,7 @@ pub(crate) fn difference(ours: &Did, theirs: &Did) -> Option<String> {
     compare("err", &ours.err, &theirs.err);
     let names = ours.files.keys().chain(theirs.files.keys());
     for name in names.collect::<std::collections::BTreeSet<_>>() {
-        let text = |did: &Did| did.files.get(name).cloned().unwrap_or_default();
+        let text = |did: &RunResult| did.files.get(name).cloned().unwrap_or_default();
         compare(name, &text(ours), &text(theirs));
     }
     (!report.is_empty()).then_some(report)

@@ -2,13 +2,13 @@
 
 use compare::xml::random::Rng;
 
-use crate::beside::{Both, words};
+use crate::beside::{SandboxPair, words};
 
 pub(crate) const CIB: &str = include_str!("cib.xml");
 
 /// Sandboxes with a CIB file, an invalid CIB, an input element and a patch.
-fn both() -> Both {
-    let mut both = Both::new();
+fn both() -> SandboxPair {
+    let mut both = SandboxPair::new();
     restore(&both);
     both.put(
         "in.xml",
@@ -32,7 +32,7 @@ const PATCH: &str = r#"<diff format="2">
       admin_epoch="0" update-origin="b"/></change-result></change>
 </diff>"#;
 
-fn restore(both: &Both) {
+fn restore(both: &SandboxPair) {
     both.put("cib.xml", CIB);
 }
 

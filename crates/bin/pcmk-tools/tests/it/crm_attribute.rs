@@ -2,7 +2,7 @@
 
 use compare::xml::random::Rng;
 
-use crate::beside::{Both, words};
+use crate::beside::{SandboxPair, words};
 
 pub(crate) const CIB: &str = include_str!("values.xml");
 
@@ -143,15 +143,20 @@ const LINES: &[&str] = &[
     "-n new --output-as=none",
 ];
 
-fn both(text: &str) -> Both {
-    let mut both = Both::new();
+fn both(text: &str) -> SandboxPair {
+    let mut both = SandboxPair::new();
     both.put("cib.xml", text);
     both.set("CIB_file", "cib.xml");
     both
 }
 
 /// Runs each command line on a fresh copy of the CIB, and describes the differences.
-pub(crate) fn on_fresh_files(both: &Both, tool: &str, text: &str, lines: &[String]) -> String {
+pub(crate) fn on_fresh_files(
+    both: &SandboxPair,
+    tool: &str,
+    text: &str,
+    lines: &[String],
+) -> String {
     let mut different = String::new();
     for line in lines {
         both.put("cib.xml", text);

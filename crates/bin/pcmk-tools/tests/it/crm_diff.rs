@@ -5,7 +5,7 @@ use compare::xml::random::{Rng, Taste, change, cib};
 
 use ha_xml::Form;
 
-use crate::beside::{Both, words};
+use crate::beside::{SandboxPair, words};
 
 const PLAIN: Taste = Taste { specials: false, comments: false, twins: false };
 
@@ -52,7 +52,7 @@ const LINES: &[&str] = &[
 
 #[test]
 fn every_option() {
-    let both = Both::new();
+    let both = SandboxPair::new();
     let mut different = Vec::new();
     for seed in 0..2 {
         let mut rng = Rng::new(seed);

@@ -1,6 +1,6 @@
 //! Compares `crm_shadow` with Debian's, on CIB files.
 
-use crate::beside::{Both, words};
+use crate::beside::{SandboxPair, words};
 use crate::cibadmin::CIB;
 
 /// The active shadow CIB and the command line. They run in order, on the files that earlier ones
@@ -50,8 +50,8 @@ const LINES: &[(&str, &str)] = &[
     ("n1", "-V -w"),
 ];
 
-fn both() -> Both {
-    let mut both = Both::new();
+fn both() -> SandboxPair {
+    let mut both = SandboxPair::new();
     both.put("cib.xml", CIB);
     both.put(
         "shadow.d",

@@ -10,7 +10,7 @@
 use compare::based::{Mode, Setup};
 use sansio::Rng;
 
-use crate::beside::{Both, Did, Place, words};
+use crate::beside::{RunResult, Sandbox, SandboxPair, words};
 
 const CIB: &str = include_str!("simulate.xml");
 
@@ -106,7 +106,7 @@ fn normalize(text: &str) -> String {
              'maybe' is not valid",
             "(unpack_operation) \terror: Resource p1: Unknown failure type (maybe)",
         );
-    let text = without_scheduler_attrs(&crate::beside::known(&text));
+    let text = without_scheduler_attrs(&crate::beside::normalize_xml(&text));
     without_timestamps(&without_recent_dates(&text))
 }
 
@@ -158,7 +158,7 @@ fn without_timestamps(text: &str) -> String {
 }
 
 /// Normalizes a result, and drops the validation errors and the messages that only one side prints.
-fn comparable(did: &Did) -> Did {
+fn comparable(did: &RunResult) -> RunResult {
     let is_ignored = |line: &str| {
         line.contains("validity error")
             || line.starts_with("crm_simulate: ")
@@ -169,10 +169,10 @@ fn comparable(did: &Did) -> Did {
     let err: Vec<&str> = did.err.lines().filter(|line| !is_ignored(line)).collect();
     let err = normalize(&err.join("\n"));
     let files = did.files.iter().map(|(name, text)| (name.clone(), normalize(text))).collect();
-    Did { out: normalize(&did.out), err, files, code: did.code }
+    RunResult { out: normalize(&did.out), err, files, code: did.code }
 }
 
-fn write_inputs(place: &Place) {
+fn write_inputs(place: &Sandbox) {
     place.put("in.xml", CIB);
     place.put("none.xml", &CIB.replace("pacemaker-3.7", "none"));
     place.put("old.xml", &CIB.replace("pacemaker-3.7", "pacemaker-2.10"));
@@ -196,7 +196,7 @@ fn with_retried_starts() -> String {
 fn differences(lines: &[String], input: &str) -> Vec<String> {
     let mut different = Vec::new();
     for line in lines {
-        let both = Both::new();
+        let both = SandboxPair::new();
         both.0.iter().for_each(write_inputs);
         if line.contains("_start_0@") {
             // 2.1.5 counts a failed start as 1, which is right only with this option.
@@ -268,7 +268,7 @@ fn changes_and_failures_from_a_seed() {
 
 #[test]
 fn the_live_cib() {
-    let both = Both::live(|files| Setup::reference(Mode::Cluster, files));
+    let both = SandboxPair::live(|files| Setup::reference(Mode::Cluster, files));
     both.put("cib.xml", CIB);
     both.same("cibadmin", &["-R", "-x", "cib.xml"]);
     for line in ["-L", "-LS", "-LsSQ", "-LR -d n1", "-LS --output-as=xml", "-L -x cib.xml"] {
@@ -284,7 +284,7 @@ fn the_live_cib() {
         }
         assert!(line.contains("xml") || ours.out.contains("p1"), "{line}: {ours:?}");
     }
-    let mut both = Both::new();
+    let mut both = SandboxPair::new();
     both.set("CIB_file", "in.xml");
     both.put("in.xml", CIB);
     for line in ["-L", "-LS -d n1 -O out.xml"] {
@@ -295,7 +295,7 @@ fn the_live_cib() {
 }
 
 /// Removes the line of the `clear_failcount` action, and returns its number.
-fn take_clearing(did: &mut Did) -> Option<usize> {
+fn take_clearing(did: &mut RunResult) -> Option<usize> {
     let mut lines: Vec<&str> = did.out.split_inclusive('\n').collect();
     let at = lines.iter().position(|line| line.contains("clear_failcount"))?;
     lines.remove(at);
@@ -305,7 +305,7 @@ fn take_clearing(did: &mut Did) -> Option<usize> {
 
 #[test]
 fn nobody_serves_or_nothing_can_be_read() {
-    let both = Both::new();
+    let both = SandboxPair::new();
     for place in &both.0 {
         for (line, code) in [("-L", 66), ("-L --output-as=xml", 66)] {
             let did = place.run("crm_simulate", &words(line), "");
@@ -322,7 +322,7 @@ fn nobody_serves_or_nothing_can_be_read() {
 
 #[test]
 fn a_folder_is_profiled() {
-    let both = Both::new();
+    let both = SandboxPair::new();
     for place in &both.0 {
         let directory = place.path().join("cases");
         std::fs::create_dir(&directory).expect("made");
@@ -361,7 +361,7 @@ fn number(text: &str) -> i32 {
 
 #[test]
 fn contributions_add_up_to_the_scores_that_are_printed() {
-    let both = Both::new();
+    let both = SandboxPair::new();
     let place = &both.0[0];
     place.put("in.xml", CIB);
     let args = words("-x in.xml -s --explain-all --output-as=xml -d n2 -i p2_monitor_0@n1=5");
@@ -416,7 +416,7 @@ fn contributions_add_up_to_the_scores_that_are_printed() {
 #[test]
 fn why_points_to_explain_only_on_a_terminal_and_without_a_reason() {
     const HINT: &str = "Add --explain to see the scheduler's reasons and the next step.";
-    let mut place = Place::new(crate::beside::Side::Ours);
+    let mut place = Sandbox::new(crate::beside::Side::Ours);
     let disabled = "name=\"target-role\" value=\"Stopped\"";
     place.put("in.xml", &CIB.replace("name=\"migration-threshold\" value=\"2\"", disabled));
     let file = place.path().join("in.xml");
@@ -441,7 +441,7 @@ fn why_points_to_explain_only_on_a_terminal_and_without_a_reason() {
 
 #[test]
 fn failures_are_counted_as_in_a_cluster() {
-    let place = Place::new(crate::beside::Side::Ours);
+    let place = Sandbox::new(crate::beside::Side::Ours);
     place.put("in.xml", CIB);
     place.put("retried.xml", &with_retried_starts());
     for (line, count) in [
@@ -461,7 +461,7 @@ fn failures_are_counted_as_in_a_cluster() {
 
 #[test]
 fn node_names_are_case_insensitive() {
-    let place = Place::new(crate::beside::Side::Ours);
+    let place = Sandbox::new(crate::beside::Side::Ours);
     place.put("in.xml", CIB);
     let saved = |change: &str| {
         let did =
@@ -477,7 +477,7 @@ fn node_names_are_case_insensitive() {
 #[test]
 fn in_place_writes_to_the_shadow_copy_or_cib_file() {
     for (variable, value) in [("CIB_shadow", "s"), ("CIB_file", "shadow.s")] {
-        let mut place = Place::new(crate::beside::Side::Ours);
+        let mut place = Sandbox::new(crate::beside::Side::Ours);
         place.set("CIB_shadow_dir", ".");
         place.set(variable, value);
         place.put("shadow.s", CIB);
@@ -490,7 +490,7 @@ fn in_place_writes_to_the_shadow_copy_or_cib_file() {
 
 #[test]
 fn an_invalid_cib_that_names_no_schema_is_simulated_unchecked() {
-    let place = Place::new(crate::beside::Side::Ours);
+    let place = Sandbox::new(crate::beside::Side::Ours);
     let cib = CIB.replace(" validate-with=\"pacemaker-3.7\"", "");
     place.put("in.xml", &cib.replace("<nodes>", "<nonsense/><nodes>"));
     let did = place.run("crm_simulate", &words("-x in.xml -S"), "");
@@ -500,7 +500,7 @@ fn an_invalid_cib_that_names_no_schema_is_simulated_unchecked() {
 
 #[test]
 fn every_tool_that_reads_constraints_matches_patterns() {
-    let mut place = Place::new(crate::beside::Side::Ours);
+    let mut place = Sandbox::new(crate::beside::Side::Ours);
     let ban = r#"<rsc_location id="by-pattern" rsc-pattern="^\w$" node="n1" score="-INFINITY"/>"#;
     place.put("in.xml", &CIB.replace("</constraints>", &format!("{ban}</constraints>")));
     place.set("CIB_file", "in.xml");

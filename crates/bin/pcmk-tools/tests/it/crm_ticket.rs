@@ -2,7 +2,7 @@
 
 use compare::xml::random::Rng;
 
-use crate::beside::{Both, words};
+use crate::beside::{SandboxPair, words};
 use crate::crm_attribute::on_fresh_files;
 
 const CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="5" num_updates="0" admin_epoch="0">
@@ -123,8 +123,8 @@ const LINES: &[&str] = &[
     "-x cib.xml -w",
 ];
 
-fn both() -> Both {
-    let mut both = Both::new();
+fn both() -> SandboxPair {
+    let mut both = SandboxPair::new();
     both.put("cib.xml", CIB);
     both.set("CIB_file", "cib.xml");
     both

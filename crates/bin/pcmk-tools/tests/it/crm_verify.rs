@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::beside::{Both, words};
+use crate::beside::{SandboxPair, words};
 
 const CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="5" num_updates="0" admin_epoch="0">
   <configuration>
@@ -54,7 +54,7 @@ const LINES: &[&str] = &[
 
 #[test]
 fn every_option() {
-    let both = Both::new();
+    let both = SandboxPair::new();
     both.put("good.xml", CIB);
     both.put("old.xml", &CIB.replace("pacemaker-3.9", "pacemaker-2.10"));
     both.put("older.xml", &CIB.replace("pacemaker-3.9", "pacemaker-1.2"));
@@ -73,7 +73,7 @@ fn every_option() {
 /// As in 2.1.9. Debian's tool has the same exit status, but prints its findings on stderr.
 #[test]
 fn xml_has_the_findings() {
-    let both = Both::new();
+    let both = SandboxPair::new();
     both.put("wrong.xml", &CIB.replace("uname=", "unname="));
     both.put("unfenced.xml", &CIB.replace("stonith-enabled", "maintenance-mode"));
     for (line, parts) in [
@@ -99,7 +99,7 @@ fn xml_has_the_findings() {
 /// crmsh 4.4 writes `<master>` for `ms`, and commits nothing that crm_verify refuses.
 #[test]
 fn what_will_go_one_day_is_told_and_no_failure() {
-    let both = Both::new();
+    let both = SandboxPair::new();
     let primitive = "<primitive id=\"S\" class=\"ocf\" provider=\"pacemaker\" type=\"Stateful\"/>";
     let master = format!("<resources><master id=\"M\">{primitive}</master></resources>");
     both.put("master.xml", &CIB.replace("<resources/>", &master));
@@ -162,7 +162,7 @@ fn log_messages(errors: &str) -> BTreeSet<String> {
 }
 
 /// Describes the messages about a file that only one side prints.
-fn differ(both: &Both, name: &str) -> Option<String> {
+fn differ(both: &SandboxPair, name: &str) -> Option<String> {
     let words = words(&format!("-VV -x {name}"));
     let [ours, theirs] = both.each(|place| place.run("crm_verify", &words, ""));
     let (our, their) = (log_messages(&ours.err), log_messages(&theirs.err));
@@ -180,7 +180,7 @@ fn differ(both: &Both, name: &str) -> Option<String> {
 fn recorded_clusters() {
     let files = testkit::scheduler_inputs();
     let step = if std::env::var_os("VERIFY_ALL").is_some() { 1 } else { 15 };
-    let both = Both::new();
+    let both = SandboxPair::new();
     let mut different = Vec::new();
     for file in files.iter().step_by(step) {
         let name = file.file_name().expect("a name").to_string_lossy().into_owned();
@@ -305,7 +305,7 @@ const VALID_CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemake
 
 #[test]
 fn mistakes_in_a_configuration() {
-    let both = Both::new();
+    let both = SandboxPair::new();
     let mut different = Vec::new();
     both.put("whole.xml", VALID_CIB);
     different.extend(differ(&both, "whole.xml"));
@@ -363,7 +363,7 @@ fn working_configurations() -> Vec<(String, &'static str)> {
 
 #[test]
 fn a_working_configuration_passes_with_a_warning() {
-    let both = Both::new();
+    let both = SandboxPair::new();
     for (cib, warning) in working_configurations() {
         both.put("cib.xml", &cib);
         let [ours, theirs] = both.each(|place| place.run("crm_verify", &words("-x cib.xml"), ""));
@@ -376,7 +376,7 @@ fn a_working_configuration_passes_with_a_warning() {
 
 #[test]
 fn deprecations_that_2_1_5_refused_pass_too() {
-    let place = crate::beside::Place::new(crate::beside::Side::Ours);
+    let place = crate::beside::Sandbox::new(crate::beside::Side::Ours);
     place.put("cib.xml", &VALID_CIB.replace("kind=\"Optional\"", "score=\"0\""));
     let did = place.run("crm_verify", &words("-x cib.xml"), "");
     assert_eq!((did.code, did.err.contains("'score' in rsc_order")), (Some(0), true), "{did:?}");
@@ -386,7 +386,7 @@ fn deprecations_that_2_1_5_refused_pass_too() {
 
 #[test]
 fn pcmk_stderr_shows_log_lines_but_not_findings() {
-    let mut place = crate::beside::Place::new(crate::beside::Side::Ours);
+    let mut place = crate::beside::Sandbox::new(crate::beside::Side::Ours);
     place.set("PCMK_stderr", "1");
     place.put("cib.xml", &CIB.replace("stonith-enabled", "maintenance-mode"));
     let did = place.run("crm_verify", &words("--quiet -x cib.xml"), "");

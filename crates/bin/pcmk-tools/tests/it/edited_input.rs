@@ -4,17 +4,17 @@ use std::io::Write;
 
 use compare::based::{Mode, Setup};
 
-use crate::beside::{Did, Place, Side, words};
+use crate::beside::{RunResult, Sandbox, Side, words};
 use crate::crm_attribute::CIB;
 
-pub(crate) fn place(cib: &str) -> Place {
-    let mut place = Place::new(Side::Ours);
+pub(crate) fn place(cib: &str) -> Sandbox {
+    let mut place = Sandbox::new(Side::Ours);
     place.put("cib.xml", cib);
     place.set("CIB_file", "cib.xml");
     place
 }
 
-pub(crate) fn run(place: &Place, line: &str, input: &str) -> Did {
+pub(crate) fn run(place: &Sandbox, line: &str, input: &str) -> RunResult {
     let words = words(line);
     place.run(&words[0], &words[1..], input)
 }
@@ -53,7 +53,7 @@ fn a_file_that_is_truncated_or_too_large_is_refused_with_the_cause() {
     assert!(did.code == Some(78) && did.err.contains("<resources> of line 27"), "{did:?}");
     assert_eq!(did.files["cib.xml"], CIB);
     // The file is sparse, and lies outside the directory whose files `run` reads.
-    let elsewhere = Place::new(Side::Ours);
+    let elsewhere = Sandbox::new(Side::Ours);
     let large = elsewhere.path().join("large.xml");
     std::fs::File::create(&large).and_then(|file| file.set_len(1 << 30)).expect("created");
     let did = run(&place, &format!("cibadmin -R -x {}", large.display()), "");
@@ -114,7 +114,7 @@ fn a_cib_without_a_schema_is_simulated_without_validation() {
 
 #[test]
 fn an_empty_variable_counts_as_unset() {
-    let mut place = Place::live(Side::Ours, |files| Setup::reference(Mode::Cluster, files));
+    let mut place = Sandbox::live(Side::Ours, |files| Setup::reference(Mode::Cluster, files));
     for name in ["CIB_file", "CIB_shadow", "CIB_port", "CIB_user"] {
         place.set(name, "");
     }

@@ -57,7 +57,7 @@ fn html_is_a_format_only_where_the_tool_renders_it() {
 #[test]
 fn a_hint_follows_an_error_only_on_a_terminal() {
     const HINT: &str = "--update requires --name";
-    let folder = crate::beside::Place::new(crate::beside::Side::Ours);
+    let folder = crate::beside::Sandbox::new(crate::beside::Side::Ours);
     let empty = String::from_utf8(run(OURS, "cibadmin", &["--empty"]).stdout).expect("UTF-8");
     folder.put("in.xml", &empty);
     let on_terminal = |line: &str| {

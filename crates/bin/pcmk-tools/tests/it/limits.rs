@@ -1,7 +1,7 @@
 //! `crm_verify` reports a configuration that exceeds a limit in SECURITY.md, and formats its
 //! warnings for crmsh.
 
-use crate::beside::{Place, Side, words};
+use crate::beside::{Sandbox, Side, words};
 
 const DUMMY: &str = "<primitive id='a' class='ocf' provider='pacemaker' type='Dummy'/>";
 
@@ -49,7 +49,7 @@ fn each_exceeded_limit_is_named() {
         (cib("", bundle, ""), "maximum of 200", false),
         (cib("", &names, ""), "names", true),
     ] {
-        let place = Place::new(Side::Ours);
+        let place = Sandbox::new(Side::Ours);
         place.put("cib.xml", &cib);
         let did = place.run("crm_verify", &words("-V -x cib.xml"), "");
         let found = (did.code != Some(0), did.err.contains(message));
@@ -59,7 +59,7 @@ fn each_exceeded_limit_is_named() {
 
 #[test]
 fn a_rule_within_the_limits_passes() {
-    let place = Place::new(Side::Ours);
+    let place = Sandbox::new(Side::Ours);
     place.put("cib.xml", &cib("", DUMMY, &ban(150, 1)));
     let did = place.run("crm_verify", &words("-V -x cib.xml"), "");
     assert_eq!((did.code, did.err.as_str()), (Some(0), ""));
@@ -69,7 +69,7 @@ fn a_rule_within_the_limits_passes() {
 fn warnings_about_a_piped_cib_share_one_line() {
     let options = "<nvpair id='o-2' name='crmd-transition-delay' value='2s'/>\
                    <nvpair id='o-3' name='dc-deadtime' value='soon'/>";
-    let did = Place::new(Side::Ours).run("crm_verify", &words("-V -p"), &cib(options, DUMMY, ""));
+    let did = Sandbox::new(Side::Ours).run("crm_verify", &words("-V -p"), &cib(options, DUMMY, ""));
     let lines = Vec::from_iter(did.err.lines());
     assert_eq!((did.code, lines.len()), (Some(0), 1), "{did:?}");
     assert!(lines[0].contains("crmd-transition-delay") && lines[0].contains("'soon'"), "{did:?}");

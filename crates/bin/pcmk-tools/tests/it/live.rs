@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 
 use compare::based::{Mode, Setup};
 
-use crate::beside::{Both, Place, words};
+use crate::beside::{Sandbox, SandboxPair, words};
 use crate::cibadmin::CIB;
 
 #[test]
 fn nobody_serves() {
-    let mut both = Both::new();
+    let mut both = SandboxPair::new();
     both.set("CIB_shadow_dir", ".");
     both.put("shadow.x", CIB);
     for line in [
@@ -30,7 +30,7 @@ fn nobody_serves() {
 
 /// The files in the CIB manager's directory, with their owners and modes. For a digest, only
 /// whether it matches its file.
-fn files(both: &Both) -> [Vec<String>; 2] {
+fn files(both: &SandboxPair) -> [Vec<String>; 2] {
     both.each(|place| {
         let mut files: Vec<String> = std::fs::read_dir(place.cib_files())
             .expect("there")
@@ -46,7 +46,7 @@ fn files(both: &Both) -> [Vec<String>; 2] {
                             place.run("cibadmin", &words(&format!("-5 -x {}", file.display())), "");
                         format!("digest matches: {}", sum.out.trim_end() == text)
                     }
-                    None => crate::beside::known(&text),
+                    None => crate::beside::normalize_xml(&text),
                 };
                 format!("{name} {:o} {} {} {text}", meta.mode() & 0o7777, meta.uid(), meta.gid())
             })
@@ -58,7 +58,7 @@ fn files(both: &Both) -> [Vec<String>; 2] {
 
 /// A CIB manager accepts clients while a child process is still writing the initial CIB. The digest
 /// is the last file to be renamed into place.
-fn wait_for_the_first_write(place: &Place) {
+fn wait_for_the_first_write(place: &Sandbox) {
     let end = Instant::now() + Duration::from_secs(60);
     while !place.cib_files().join("cib.xml.sig").exists() {
         assert!(Instant::now() < end, "the daemon writes no CIB: {}", place.based().said());
@@ -68,7 +68,7 @@ fn wait_for_the_first_write(place: &Place) {
 
 #[test]
 fn the_file_of_the_live_cib_keeps_its_digest_and_archives() {
-    let mut both = Both::live(|files| {
+    let mut both = SandboxPair::live(|files| {
         std::fs::write(files.join("cib.xml"), CIB).expect("written");
         Setup::reference(Mode::StandAlone, files)
     });

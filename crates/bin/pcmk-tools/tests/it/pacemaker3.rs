@@ -1,6 +1,6 @@
 //! The tools at the feature sets of Pacemaker 3. The lab compares them with Debian 13's tools.
 
-use crate::beside::judge;
+use crate::beside::assert_valid_xml;
 use crate::edited_input::{place, run};
 
 fn cib(feature_set: &str, options: &str) -> String {
@@ -72,7 +72,7 @@ fn cibadmin_and_crm_diff_print_xml_results() {
         let did = run(&place(&cib("3.20.5", "")), &format!("{line} --output-as=xml"), "");
         assert_eq!((did.code, did.err.as_str()), (Some(code), ""), "{line}");
         assert!(did.out.contains(expected) && did.out.contains("\"2.42\""), "{line}: {did:?}");
-        judge(line, schema, &did.out);
+        assert_valid_xml(line, schema, &did.out);
     }
 }
 

@@ -3,9 +3,9 @@
 //! With a CIB file no resource ever stops, so each restart times out. It then cleans up in the same
 //! way as after a success.
 
-use crate::beside::{Place, Side, words};
+use crate::beside::{Sandbox, Side, words};
 
-fn place() -> Place {
+fn place() -> Sandbox {
     let role = |id: &str, role: &str| {
         format!(
             "<meta_attributes id='{id}-m'><nvpair id='{id}-r' name='target-role' value='{role}'/></meta_attributes>"
@@ -32,7 +32,7 @@ fn place() -> Place {
          <rsc_location id='cli-prefer-k' rsc='k' role='Started' node='n1' score='INFINITY'/>\
          </constraints></configuration><status/></cib>"
     );
-    let mut place = Place::new(Side::Ours);
+    let mut place = Sandbox::new(Side::Ours);
     place.put("down.xml", &cib);
     let did = place.run("crm_simulate", &words("-x down.xml -u n1 -u n2 -S -O cib.xml"), "");
     assert_eq!(did.code, Some(0), "{did:?}");

@@ -3,7 +3,9 @@
 //!
 //! `cargo xtask beside` does the comparison on the recorded scheduler inputs.
 
-use crate::beside::{Both, Did, Place, Side, judge, known, words};
+use crate::beside::{
+    RunResult, Sandbox, SandboxPair, Side, assert_valid_xml, normalize_xml, words,
+};
 
 const CIB: &str = include_str!("simulate.xml");
 const UPSTREAM_SCHEMA: &str = "/usr/share/pacemaker/api/api-result.rng";
@@ -87,8 +89,8 @@ const CHANGES: &[&str] = &[
     "crm_resource -C -r nobody",
 ];
 
-fn both() -> Both {
-    let mut both = Both::new();
+fn both() -> SandboxPair {
+    let mut both = SandboxPair::new();
     both.put("cib.xml", CIB);
     both.set("CIB_file", "cib.xml");
     both.set("LC_ALL", "C");
@@ -104,17 +106,17 @@ fn normalize(text: &str) -> String {
     };
     let lines = text.lines().filter(|line| is_compared(line));
     // Systole formats tickets as 2.1.9 does.
-    let lines = lines.map(|line| known(line).replace("t\trevoked", "t: revoked"));
+    let lines = lines.map(|line| normalize_xml(line).replace("t\trevoked", "t: revoked"));
     // 2.1.9 ends this sentence of the warning about a ban with a period.
     lines.map(|line| line.replace("appropriate tool.", "appropriate tool") + "\n").collect()
 }
 
-fn comparable(did: Did) -> Did {
+fn comparable(did: RunResult) -> RunResult {
     let files = did.files.into_iter().map(|(name, text)| (name, normalize(&text))).collect();
-    Did { out: normalize(&did.out), err: normalize(&did.err), files, ..did }
+    RunResult { out: normalize(&did.out), err: normalize(&did.err), files, ..did }
 }
 
-fn compare(both: &Both, lines: &[&str], suffix: &str) {
+fn compare(both: &SandboxPair, lines: &[&str], suffix: &str) {
     let mut different = String::new();
     for line in lines {
         let all = words(&format!("{line}{suffix}"));
@@ -195,7 +197,7 @@ fn xml_is_as_the_schemas_say() {
         let is_new = NEWER.contains(line);
         assert!(!is_new || xml.starts_with("<pacemaker-result"), "{line}: {xml}");
         if !is_new && xml.starts_with("<pacemaker-result") {
-            judge(line, UPSTREAM_SCHEMA, &xml);
+            assert_valid_xml(line, UPSTREAM_SCHEMA, &xml);
         }
     }
 }
@@ -205,7 +207,7 @@ fn saved_cibs_are_private_and_pages_are_not() {
     use std::os::unix::fs::MetadataExt;
 
     for side in crate::beside::SIDES {
-        let mut place = Place::new(side);
+        let mut place = Sandbox::new(side);
         place.put("cib.xml", crate::cibadmin::CIB);
         place.set("CIB_file", "cib.xml");
         place.run("crm_verify", &words("-L -S saved"), "");
@@ -217,7 +219,7 @@ fn saved_cibs_are_private_and_pages_are_not() {
 
 #[test]
 fn this_cluster_is_not_shown_for_another_machines() {
-    let mut place = Place::new(Side::Ours);
+    let mut place = Sandbox::new(Side::Ours);
     place.set("CIB_port", "1234");
     let did = place.run("crm_mon", &words("-1"), "");
     assert!(

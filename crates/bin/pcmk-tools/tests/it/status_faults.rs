@@ -1,19 +1,19 @@
 //! Where `crm_mon`, `crm_resource` and `crm_ticket` must do better than upstream: they report no
 //! success for work that was not done, and they hide no active resource.
 
-use crate::beside::{Did, Place, Side, words};
+use crate::beside::{RunResult, Sandbox, Side, words};
 
 const CIB: &str = include_str!("simulate.xml");
 
-fn place(cib: &str) -> Place {
-    let mut place = Place::new(Side::Ours);
+fn place(cib: &str) -> Sandbox {
+    let mut place = Sandbox::new(Side::Ours);
     place.put("cib.xml", cib);
     place.set("CIB_file", "cib.xml");
     place.set("LC_ALL", "C");
     place
 }
 
-fn run(place: &Place, line: &str) -> Did {
+fn run(place: &Sandbox, line: &str) -> RunResult {
     let all = words(line);
     place.run(&all[0], &all[1..], "")
 }
@@ -110,7 +110,7 @@ fn xml_file_can_be_standard_input() {
 }
 
 /// The cluster in maintenance mode, with a resource that was last seen on `n2`, which is offline.
-fn left_on_offline_node(rsc: &str) -> Place {
+fn left_on_offline_node(rsc: &str) -> Sandbox {
     let key = "1:1:0:xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
     let online =
         "uname=\"n2\" in_ccm=\"true\" crmd=\"online\" join=\"member\" expected=\"member\"/>";

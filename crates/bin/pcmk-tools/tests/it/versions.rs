@@ -1,11 +1,11 @@
 //! Where the output of Pacemaker 2.1.9 differs from that of 2.1.5, Systole follows 2.1.9. Each test
 //! names the upstream commits. `cargo xtask beside` excludes the same changes from its comparison.
 
-use crate::beside::{Place, Side, words};
+use crate::beside::{Sandbox, Side, words};
 
 /// The cluster of `simulate.xml`, extended with everything that the two versions print differently.
-fn place() -> Place {
-    let place = Place::new(Side::Ours);
+fn place() -> Sandbox {
+    let place = Sandbox::new(Side::Ours);
     let rule = "<rsc_location id=\"l3\" rsc=\"p1\"><rule id=\"r\" score=\"-5\" boolean-op=\"or\">\
                 <expression id=\"e\" attribute=\"#uname\" operation=\"defined\"/></rule></rsc_location>";
     let maintenance = "<nvpair id=\"p2-ma-2\" name=\"maintenance\" value=\"true\"/>";
@@ -105,7 +105,7 @@ fn status_with(state: &str, more: &[(&str, (&str, &str))]) -> String {
         assert!(cib.contains(at), "{at}");
         cib = cib.replace(at, &option);
     }
-    let mut place = Place::new(Side::Ours);
+    let mut place = Sandbox::new(Side::Ours);
     place.put("cib.xml", &cib);
     place.set("CIB_file", "cib.xml");
     place.set("LC_ALL", "C");

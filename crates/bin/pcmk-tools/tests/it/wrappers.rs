@@ -1,6 +1,6 @@
 //! Compares `crm_failcount`, `crm_master` and `crm_standby` with Debian's scripts.
 
-use crate::beside::{Both, words};
+use crate::beside::{SandboxPair, words};
 use crate::crm_attribute::CIB;
 
 const LINES: &[&str] = &[
@@ -49,14 +49,14 @@ fn without_usage(text: &str) -> String {
 
 #[test]
 fn lines_of_the_scripts() {
-    let mut both = Both::new();
+    let mut both = SandboxPair::new();
     both.set("CIB_file", "cib.xml");
     let mut different = String::new();
     for line in LINES {
         let mut line = words(line);
         let tool = line.remove(0);
         both.put("cib.xml", CIB);
-        different.extend(both.differ_but(&tool, &line, without_usage));
+        different.extend(both.differ_filtered(&tool, &line, without_usage));
     }
     assert!(different.is_empty(), "{different}");
 }
@@ -64,7 +64,7 @@ fn lines_of_the_scripts() {
 /// Debian's script exits with 0 here.
 #[test]
 fn a_failed_standby_deletion_is_an_error() {
-    let mut both = Both::new();
+    let mut both = SandboxPair::new();
     both.set("CIB_file", "cib.xml");
     both.put("cib.xml", CIB);
     let did = both.0[0].run("crm_standby", &words("-N nobody -D"), "");

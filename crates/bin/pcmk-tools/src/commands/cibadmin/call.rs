@@ -11,7 +11,7 @@ use super::options::Modifiers;
 use crate::cib_source::CibSource;
 use crate::errno::{EINVAL, ENXIO};
 use crate::output::Output;
-use crate::schemas::{self, Verdict};
+use crate::schemas::{self, Validation};
 
 /// Returns the exit status for the CIB's reply, which may be a refusal.
 pub(super) fn execute(
@@ -135,7 +135,7 @@ fn report_sync_result(
         explain_failed_upgrade(cib.call(query), output);
     } else if code == ReturnCode::SCHEMA_VALIDATION
         && let Some(refused) = reply.output()
-        && let Verdict::Invalid(violations) = schemas::judge(&Document::from_node(refused))
+        && let Validation::Invalid(violations) = schemas::validate(&Document::from_node(refused))
     {
         violations.iter().for_each(|violation| output.error(&violation.to_string()));
     }

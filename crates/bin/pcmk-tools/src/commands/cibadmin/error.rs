@@ -3,7 +3,7 @@
 use ha_xml::EditError;
 use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 
-use crate::input::{InputError, Origin};
+use crate::input::{InputError, XmlSource};
 use crate::output::Output;
 
 #[derive(Debug, thiserror::Error)]
@@ -19,7 +19,7 @@ pub(super) enum CibadminError {
     NoDigestInput,
     /// The exit status depends on the release that the tool follows.
     #[error("Couldn't parse input from {}.", input_name(.input))]
-    Unreadable { input: Origin, cause: InputError, code: ExitCode },
+    Unreadable { input: XmlSource, cause: InputError, code: ExitCode },
     #[error("Could not connect to the CIB: {}", .0.text())]
     Connect(LegacyCode),
     #[error(transparent)]
@@ -62,10 +62,10 @@ impl CibadminError {
     }
 }
 
-fn input_name(input: &Origin) -> &str {
+fn input_name(input: &XmlSource) -> &str {
     match input {
-        Origin::File(name) => name,
-        Origin::Standard => "STDIN",
-        Origin::Text(_) => "input string",
+        XmlSource::File(name) => name,
+        XmlSource::Stdin => "STDIN",
+        XmlSource::Text(_) => "input string",
     }
 }

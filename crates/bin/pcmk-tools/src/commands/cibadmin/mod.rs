@@ -26,10 +26,11 @@ pub(crate) fn run(argv0: &str, arguments: &[String]) -> ExitCode {
         Ok(args) => args,
         Err(code) => return code,
     };
-    let mut output = match tool::open_output(TOOL, &args.output, tool::request(argv0, arguments)) {
-        Ok(output) => output,
-        Err(code) => return code,
-    };
+    let mut output =
+        match tool::open_output(TOOL, &args.output, tool::command_line(argv0, arguments)) {
+            Ok(output) => output,
+            Err(code) => return code,
+        };
     output.use_newest_api();
     let code = execute(&args, &mut output).unwrap_or_else(|error| error.report(&mut output));
     output.finish(code)

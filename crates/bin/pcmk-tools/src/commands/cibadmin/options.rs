@@ -7,7 +7,7 @@ use pcmk_proto::cib::{CallOptions, Operation};
 use pcmk_types::codes::ExitCode;
 
 use super::access::AccessStyle;
-use crate::input::Origin;
+use crate::input::XmlSource;
 use crate::print::{print, print_error};
 use crate::tool::{OUTPUT_AS, OUTPUT_TO, OutputOptions};
 
@@ -166,7 +166,7 @@ pub(super) struct Modifiers {
     /// A section's name, or with [`CallOptions::XPATH`] an expression.
     pub(super) section: Option<String>,
     pub(super) user: Option<String>,
-    pub(super) input: Option<Origin>,
+    pub(super) input: Option<XmlSource>,
     pub(super) show_access: Option<AccessStyle>,
     timeout_s: Option<u32>,
     /// Whether any option requires `--force`, even one that a later command has overridden.
@@ -338,9 +338,9 @@ impl RequestBuilder {
         if action == Action::Cib(Operation::Modify) {
             modifiers.call_options |= CallOptions::SCORE_UPDATE;
         }
-        modifiers.input = (self.xml_file.map(Origin::File))
-            .or(self.xml_text.map(Origin::Text))
-            .or(self.xml_pipe.then_some(Origin::Standard));
+        modifiers.input = (self.xml_file.map(XmlSource::File))
+            .or(self.xml_text.map(XmlSource::Text))
+            .or(self.xml_pipe.then_some(XmlSource::Stdin));
         Some(Command::Request(action, Box::new(modifiers)))
     }
 }

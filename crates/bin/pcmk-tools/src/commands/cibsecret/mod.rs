@@ -42,7 +42,7 @@ pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     }
     // `get` writes a secret to the output file.
     umask(Mode::from_bits_truncate(0o077));
-    let command_line = tool::request(argv0, &args.masked);
+    let command_line = tool::command_line(argv0, &args.masked);
     let mut output = match tool::open_output(TOOL, &args.output, command_line) {
         Ok(output) => output,
         Err(code) => return code,

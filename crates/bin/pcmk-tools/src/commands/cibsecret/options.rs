@@ -94,7 +94,7 @@ impl<'a> CibsecretArgs<'a> {
     /// Options go before the command or after its operands. The operands are taken by position,
     /// because a secret may begin with a dash.
     pub(super) fn parse(args: &'a [String]) -> Self {
-        let only_options = |args| parse(args, &[OPTIONS]).is_ok_and(|it| it.rest.is_empty());
+        let only_options = |args| parse(args, &[OPTIONS]).is_ok_and(|it| it.operands.is_empty());
         let found = args.iter().enumerate().find_map(|(index, word)| {
             let command = Command::ALL.into_iter().find(|command| command.name() == word)?;
             only_options(&args[..index]).then_some((command, index))
@@ -109,7 +109,7 @@ impl<'a> CibsecretArgs<'a> {
         let command = found.map(|(command, _)| command);
         let options = parse(&[before, after].concat(), &[OPTIONS]);
         let is_valid = command.is_some_and(|command| operands.len() >= command.operand_counts().0)
-            && options.as_ref().is_ok_and(|it| it.rest.is_empty());
+            && options.as_ref().is_ok_and(|it| it.operands.is_empty());
         let operand = |index: usize| operands.get(index).map(String::as_str);
         let value = operand(2);
         // In an invalid command line, the secret could be anywhere.

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 use super::console::Console;
 use super::error::SecretError;
-use crate::cib_source::Place;
+use crate::cib_source::CibLocation;
 
 const SSH_OPTION: &str = "StrictHostKeyChecking=no";
 
@@ -145,7 +145,7 @@ fn space_terminated(nodes: &[String]) -> String {
 /// The other nodes that are up, or `None` if there is nothing to update. Warns of nodes that are
 /// down.
 fn live_peers(console: &Console) -> Result<Option<LivePeers>, SecretError> {
-    if !console.is_script && Place::of_environment() != Place::Live {
+    if !console.is_script && CibLocation::from_environment() != CibLocation::Live {
         console.info("the CIB is a file, so no other node is updated");
         return Ok(None);
     }

@@ -15,10 +15,10 @@ use pcmk_types::options::resolve_names;
 
 use crate::cib_source::{self, CibSource};
 use crate::daemons::attrd::SyncPoint;
-use crate::option_lists::{self, Topic};
+use crate::option_lists::{self, OptionTable};
 use crate::output::Output;
 use crate::print::{hint, print_error};
-use crate::tool::{Started, Tool, VERBOSE_IGNORED};
+use crate::tool::{Invocation, Tool, VERBOSE_IGNORED};
 use error::CrmAttributeError;
 use options::{Command, CrmAttributeArgs};
 use target::TargetNode;
@@ -27,15 +27,15 @@ const TOOL: &str = "crm_attribute";
 
 pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
-        called: argv0,
+        argv0,
         name: TOOL,
-        arguments: "",
+        operands: "",
         summary: "query and change cluster options and node attributes",
         verbose_help: VERBOSE_IGNORED,
         groups: options::GROUPS,
         options: options::OPTIONS,
     };
-    let Started { given: parsed, mut output } = match tool.start(args) {
+    let Invocation { parsed, mut output } = match tool.start(args) {
         Ok(started) => started,
         Err(code) => return code,
     };
@@ -61,11 +61,11 @@ fn execute(args: &CrmAttributeArgs, output: &mut Output) -> Result<ExitCode, Crm
         if table != "cluster" {
             return Err(CrmAttributeError::InvalidOptionTable(table.clone()));
         }
-        option_lists::show(Topic::Cluster, cib_source::feature_set(TOOL), args.all, output);
+        option_lists::show(OptionTable::Cluster, cib_source::feature_set(TOOL), args.all, output);
         return Ok(ExitCode::OK);
     }
     let cib = CibSource::open(TOOL).map_err(|code| CrmAttributeError::Connect(code.modern()))?;
-    let mut cib = cib.looking();
+    let mut cib = cib.quiet_if_missing();
     let target = args.needs_node().then(|| TargetNode::resolve(args.node.as_deref(), &mut cib));
     let target = target.transpose()?;
     if args.command == Command::Delete && args.name.is_none() && args.pattern.is_none() {

@@ -2,12 +2,13 @@
 
 use pcmk_proto::cib::CallOptions;
 
-use crate::arguments::{Opt, Parsed};
-use crate::tool::{Group, OUTPUT_GROUP};
+use crate::arguments::{Opt, ParsedArgs};
+use crate::tool::{OUTPUT_GROUP, OptionGroup};
 
-pub(super) const GROUPS: &[Group] = &[OUTPUT_GROUP, SELECTIONS, COMMANDS, ADDITIONAL, DEPRECATED];
+pub(super) const GROUPS: &[OptionGroup] =
+    &[OUTPUT_GROUP, SELECTIONS, COMMANDS, ADDITIONAL, DEPRECATED];
 
-const SELECTIONS: Group = Group {
+const SELECTIONS: OptionGroup = OptionGroup {
     help: "help-selections",
     title: "Attribute Selection",
     options: &[
@@ -34,7 +35,7 @@ const SELECTIONS: Group = Group {
     ],
 };
 
-const COMMANDS: Group = Group {
+const COMMANDS: OptionGroup = OptionGroup {
     help: "help-command",
     title: "Commands",
     options: &[
@@ -55,7 +56,7 @@ const COMMANDS: Group = Group {
     ],
 };
 
-const ADDITIONAL: Group = Group {
+const ADDITIONAL: OptionGroup = OptionGroup {
     help: "help-additional",
     title: "Command Modifiers",
     options: &[
@@ -89,7 +90,7 @@ const ADDITIONAL: Group = Group {
     ],
 };
 
-const DEPRECATED: Group = Group {
+const DEPRECATED: OptionGroup = OptionGroup {
     help: "help-deprecated",
     title: "Deprecated Options",
     options: &[
@@ -138,7 +139,7 @@ pub(super) struct CrmAttributeArgs {
 
 impl CrmAttributeArgs {
     /// If several options set the same thing, the last one is used.
-    pub(super) fn parse(parsed: &Parsed) -> Self {
+    pub(super) fn parse(parsed: &ParsedArgs) -> Self {
         let mut args = Self { call_options: CallOptions::SYNC_CALL, ..Self::default() };
         for (name, text) in &parsed.options {
             let value = || Some(text.clone());

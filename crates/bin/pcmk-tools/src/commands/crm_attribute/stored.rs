@@ -8,7 +8,7 @@ use system_libs::regex::Regex;
 
 use super::options::{Command, CrmAttributeArgs};
 use super::target::TargetNode;
-use crate::attributes::{self, Matches, NvPair, Trouble, Wanted};
+use crate::attributes::{self, AttributeError, AttributeSelector, Matches, NvPair};
 use crate::cib_source::CibSource;
 use crate::errno::{EINVAL, ENOTUNIQ, ENXIO};
 use crate::output::Output;
@@ -19,7 +19,7 @@ pub(super) fn execute(
     cib: &mut CibSource,
     output: &mut Output,
 ) -> Result<(), ReturnCode> {
-    let selector = Wanted {
+    let selector = AttributeSelector {
         section: args.section(),
         node: target.map(|target| target.node.id.as_str()),
         is_remote: target.is_some_and(|target| target.node.is_remote),
@@ -35,13 +35,24 @@ pub(super) fn execute(
             // There is nothing to delete, which is a success.
             Err(ENXIO) => Ok(()),
             pairs => pairs?.iter().try_for_each(|pair| {
-                delete(args, Wanted { name: pair.name.as_deref(), ..selector }, cib, output)
+                delete(
+                    args,
+                    AttributeSelector { name: pair.name.as_deref(), ..selector },
+                    cib,
+                    output,
+                )
             }),
         },
         (Command::Update(value), None) => update(args, selector, value, cib, output),
         (Command::Update(value), Some(pattern)) => {
             find_matching(cib, selector, pattern)?.iter().try_for_each(|pair| {
-                update(args, Wanted { name: pair.name.as_deref(), ..selector }, value, cib, output)
+                update(
+                    args,
+                    AttributeSelector { name: pair.name.as_deref(), ..selector },
+                    value,
+                    cib,
+                    output,
+                )
             })
         }
     }
@@ -50,10 +61,10 @@ pub(super) fn execute(
 /// The pairs in the selected sets whose names match the pattern.
 fn find_matching(
     cib: &mut CibSource,
-    selector: Wanted<'_>,
+    selector: AttributeSelector<'_>,
     pattern: &str,
 ) -> Result<Vec<NvPair>, ReturnCode> {
-    let found = attributes::find(cib, Wanted { id: None, name: None, ..selector })?;
+    let found = attributes::find(cib, AttributeSelector { id: None, name: None, ..selector })?;
     Ok(filter_by_name(found.pairs(), pattern))
 }
 
@@ -66,13 +77,13 @@ fn filter_by_name(pairs: &[NvPair], pattern: &str) -> Vec<NvPair> {
 
 fn query(
     args: &CrmAttributeArgs,
-    selector: Wanted<'_>,
+    selector: AttributeSelector<'_>,
     target: Option<&TargetNode>,
     cib: &mut CibSource,
     output: &mut Output,
 ) -> Result<(), ReturnCode> {
     let is_compact = !args.quiet && cib.feature_set().is_some_and(FeatureSet::has_tools_of_3_0_0);
-    let all = Wanted { id: None, name: None, ..selector };
+    let all = AttributeSelector { id: None, name: None, ..selector };
     let found = match attributes::find(cib, if args.pattern.is_some() { all } else { selector }) {
         Err(ENXIO) if args.default.is_some() => {
             let name = args.pattern.clone().or_else(|| args.name.clone());
@@ -133,7 +144,7 @@ fn print_pair(
 }
 
 /// Lists the pairs that match a selector, so that the user can choose one by its ID.
-fn print_ambiguous(selector: Wanted<'_>, pairs: &[NvPair], output: &mut Output) {
+fn print_ambiguous(selector: AttributeSelector<'_>, pairs: &[NvPair], output: &mut Output) {
     let or_null = |text: Option<&str>| text.unwrap_or("(null)").to_owned();
     output.info(&format!("Multiple attributes match name={}", or_null(selector.name)));
     for pair in pairs {
@@ -144,19 +155,19 @@ fn print_ambiguous(selector: Wanted<'_>, pairs: &[NvPair], output: &mut Output) 
 
 fn delete(
     args: &CrmAttributeArgs,
-    selector: Wanted<'_>,
+    selector: AttributeSelector<'_>,
     cib: &mut CibSource,
     output: &mut Output,
 ) -> Result<(), ReturnCode> {
     let id = match attributes::delete(cib, selector, args.call_options) {
         Ok(id) => id,
         // There is nothing to delete, which is a success.
-        Err(Trouble::Code(ENXIO)) => return Ok(()),
-        Err(Trouble::Several(pairs)) => {
+        Err(AttributeError::Code(ENXIO)) => return Ok(()),
+        Err(AttributeError::Several(pairs)) => {
             print_ambiguous(selector, &pairs, output);
             return Ok(());
         }
-        Err(Trouble::Code(code) | Trouble::Refused(code, ..)) => return Err(code),
+        Err(AttributeError::Code(code) | AttributeError::Refused(code, ..)) => return Err(code),
     };
     let kind = if selector.node.is_some() { "attribute" } else { "option" };
     let part = |label: &str, text: Option<&str>| {
@@ -174,7 +185,7 @@ fn delete(
 
 fn update(
     args: &CrmAttributeArgs,
-    selector: Wanted<'_>,
+    selector: AttributeSelector<'_>,
     value: &str,
     cib: &mut CibSource,
     output: &mut Output,
@@ -184,12 +195,12 @@ fn update(
     }
     match attributes::update(cib, selector, value, args.call_options | CallOptions::SCORE_UPDATE) {
         Ok(()) => Ok(()),
-        Err(Trouble::Several(pairs)) => {
+        Err(AttributeError::Several(pairs)) => {
             print_ambiguous(selector, &pairs, output);
             Err(ENOTUNIQ)
         }
-        Err(Trouble::Code(code)) => Err(code),
-        Err(Trouble::Refused(code, section, set)) => {
+        Err(AttributeError::Code(code)) => Err(code),
+        Err(AttributeError::Refused(code, section, set)) => {
             output.error(&format!(
                 "Error setting {}={value} (section={section}, set={}): {}",
                 selector.name.or(selector.id).unwrap_or("(null)"),

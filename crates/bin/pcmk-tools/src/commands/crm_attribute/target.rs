@@ -1,7 +1,7 @@
 //! Resolves the node whose attributes a command works on.
 
 use super::error::CrmAttributeError;
-use crate::cib_source::{CibSource, Place};
+use crate::cib_source::{CibLocation, CibSource};
 use crate::daemons::controller;
 use crate::nodes::{self, Node};
 
@@ -26,7 +26,7 @@ impl TargetNode {
         let name = match name {
             Some(name) => name,
             // With `CIB_file`, there may be no controller to ask.
-            None if Place::without_shadow() != Place::Live => host_name(),
+            None if CibLocation::without_shadow() != CibLocation::Live => host_name(),
             None => controller::node_name("crm_attribute")?,
         };
         match nodes::find(cib, &name) {

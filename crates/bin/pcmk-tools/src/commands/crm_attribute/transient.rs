@@ -5,7 +5,7 @@ use pcmk_proto::attrd::Update;
 use super::error::CrmAttributeError;
 use super::options::{Command, CrmAttributeArgs};
 use super::target::TargetNode;
-use crate::cib_source::Place;
+use crate::cib_source::CibLocation;
 use crate::daemons::attrd::{self, AttrdError, SyncPoint};
 use crate::output::Output;
 
@@ -19,7 +19,7 @@ pub(super) fn send(
     wait: Option<SyncPoint>,
     output: &mut Output,
 ) -> Result<bool, CrmAttributeError> {
-    let is_live = Place::of_environment() == Place::Live;
+    let is_live = CibLocation::from_environment() == CibLocation::Live;
     let value = match &args.command {
         Command::Query | Command::ListOptions(_) => return Ok(false),
         Command::Delete => None,
@@ -70,10 +70,10 @@ mod tests {
     use pcmk_types::codes::{ExitCode, ReturnCode};
 
     use super::*;
-    use crate::output::{Format, Target};
+    use crate::output::{Destination, Format};
 
     fn status(error: AttrdError) -> Result<(), ExitCode> {
-        let mut output = Output::new(Format::None, Target::Standard, String::new());
+        let mut output = Output::new(Format::None, Destination::Stdout, String::new());
         report(error, "a", Some("1"), &mut output).map_err(|error| error.exit_code())
     }
 

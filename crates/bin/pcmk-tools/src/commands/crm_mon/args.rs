@@ -2,7 +2,7 @@
 
 use status::{Sections, ShowOptions};
 
-use crate::arguments::Parsed;
+use crate::arguments::ParsedArgs;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Format {
@@ -99,7 +99,7 @@ pub(super) struct Args<'a> {
 }
 
 impl<'a> Args<'a> {
-    pub(super) fn parse(parsed: &'a Parsed) -> Self {
+    pub(super) fn parse(parsed: &'a ParsedArgs) -> Self {
         let mut args = Self::default();
         for (name, value) in &parsed.options {
             args.parse_output_option(name, value);

@@ -5,8 +5,8 @@ use sched_model::FeatureSetTooNew;
 use status::PacemakerdState;
 use system_libs::terminal::UnknownTerminal;
 
-use crate::cib_source::remote::RemoteFailure;
 use crate::cib_source::QueryError;
+use crate::cib_source::remote::RemoteError;
 use crate::commands::crm_simulate::InvalidCib;
 use crate::explain::ExplainError;
 
@@ -79,7 +79,7 @@ pub(super) enum ConnectError {
     Local { code: ReturnCode, launcher: Option<PacemakerdState> },
     /// The connection to the CIB of another machine has failed.
     #[error("{0}")]
-    Remote(RemoteFailure),
+    Remote(RemoteError),
 }
 
 fn describe_unavailable(code: ReturnCode, launcher: Option<PacemakerdState>) -> String {

@@ -28,16 +28,16 @@ use self::html::PageHeader;
 use self::printer::Printer;
 use self::render::Snapshot;
 use self::settings::{Context, Settings};
-use crate::cib_source::{self, CibSource, Place};
-use crate::tool::{Tool, request};
-use crate::output::{self, Output, Target};
+use crate::cib_source::{self, CibLocation, CibSource};
+use crate::output::{self, Destination, Output};
 use crate::print::{print, print_error};
+use crate::tool::{Tool, command_line};
 
 pub(crate) fn run(called: &str, argv: &[String]) -> ExitCode {
     let tool = Tool {
-        called,
+        argv0: called,
         name: "crm_mon",
-        arguments: "",
+        operands: "",
         summary: "show the status of the cluster's nodes and resources",
         verbose_help: "Print errors found in the CIB, except in the console; repeat for more",
         groups: options::GROUPS,
@@ -47,10 +47,12 @@ pub(crate) fn run(called: &str, argv: &[String]) -> ExitCode {
         Ok(parsed) => parsed,
         Err(code) => return code,
     };
-    let (args, command_line) = (Args::parse(&parsed), request(called, argv));
-    let source = args.xml_file.map_or_else(Place::of_environment, |file| Place::File(file.into()));
+    let (args, command_line) = (Args::parse(&parsed), command_line(called, argv));
+    let source = args
+        .xml_file
+        .map_or_else(CibLocation::from_environment, |file| CibLocation::File(file.into()));
     let context = Context {
-        reads_file: matches!(source, Place::File(_)),
+        reads_file: matches!(source, CibLocation::File(_)),
         is_cgi_program: called.ends_with(".cgi"),
         has_terminal: system_libs::terminal::supports_cursor_addressing(),
     };
@@ -58,7 +60,7 @@ pub(crate) fn run(called: &str, argv: &[String]) -> ExitCode {
         Ok(settings) => settings,
         Err(error) => return print_usage_error(&tool, &args, &error, command_line),
     };
-    if let Err(code) = source.check(tool.name) {
+    if let Err(code) = source.prepare_remote_login(tool.name) {
         return code.modern().exit();
     }
     if settings.format == Format::Html {
@@ -69,7 +71,7 @@ pub(crate) fn run(called: &str, argv: &[String]) -> ExitCode {
     if let Some(file) = &settings.output_file
         && let Err(error) = output_file::check_writable(file)
     {
-        let message = format!("cannot write to {file}: {}", crate::errno::of_system(&error));
+        let message = format!("cannot write to {file}: {}", crate::errno::strerror(&error));
         return tool.fail(ExitCode::ERROR, &message);
     }
     let mut header = PageHeader::from_args(&args);
@@ -77,8 +79,8 @@ pub(crate) fn run(called: &str, argv: &[String]) -> ExitCode {
     header.is_cgi |= context.is_cgi_program;
     let printer = Printer::new(&settings, header, command_line);
     match (settings.mode, &source) {
-        (Mode::OneShot, Place::Live) => print_live_status(&settings, &printer),
-        (Mode::OneShot, Place::File(_)) => match read_file(&source) {
+        (Mode::OneShot, CibLocation::Live) => print_live_status(&settings, &printer),
+        (Mode::OneShot, CibLocation::File(_)) => match read_file(&source) {
             Ok(snapshot) => printer.print_status(&settings, snapshot),
             Err(error) => printer.print_no_status(&error),
         },
@@ -104,7 +106,7 @@ fn print_usage_error(
             code
         }
         Some("xml") => {
-            let mut output = Output::new(output::Format::Xml, Target::Standard, command_line);
+            let mut output = Output::new(output::Format::Xml, Destination::Stdout, command_line);
             output.error(&message);
             output.finish(code)
         }
@@ -118,11 +120,10 @@ fn print_usage_error(
 
 /// Reads the CIB of a file. Upstream prints these messages too, but exits with 0; the statuses
 /// are those that its other tools use for the same causes.
-fn read_file(file: &Place) -> Result<Snapshot, StatusError> {
+fn read_file(file: &CibLocation) -> Result<Snapshot, StatusError> {
     let source =
-        CibSource::at(file, "crm_mon").map_err(|code| StatusError::OpenFile(code.modern()))?;
-    let cib = cib_source::whole_of(source)
-        .map_err(StatusError::QueryFile)?;
+        CibSource::open_at(file, "crm_mon").map_err(|code| StatusError::OpenFile(code.modern()))?;
+    let cib = cib_source::read_cib_from(source).map_err(StatusError::QueryFile)?;
     Ok(Snapshot { cib, is_live: false, launcher: None, local_node: None, fence_history: None })
 }
 

@@ -139,7 +139,7 @@ impl<'a> Monitor<'a> {
                 false => NOTIFY_HISTORY,
             };
             // If this fails, the history is still updated with each change of the CIB.
-            let _ = fencer.follow(topic);
+            let _ = fencer.subscribe(topic);
         }
     }
 

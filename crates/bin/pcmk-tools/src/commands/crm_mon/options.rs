@@ -1,7 +1,7 @@
 //! The option tables of `crm_mon`.
 
 use crate::arguments::Opt;
-use crate::tool::Group;
+use crate::tool::OptionGroup;
 
 const OUTPUT: &[Opt] = &[
     Opt::long_only(
@@ -105,11 +105,11 @@ const DEPRECATED: &[Opt] = &[
     Opt::new("web-cgi", 'w', "Same as --output-as=html --html-cgi --one-shot"),
 ];
 
-pub(super) const GROUPS: &[Group] = &[
-    Group { help: "help-output", title: "Output Options", options: OUTPUT },
-    Group { help: "help-display", title: "Display Options", options: DISPLAY },
-    Group { help: "help-additional", title: "Monitoring Options", options: ADDITIONAL },
-    Group { help: "help-deprecated", title: "Deprecated Options", options: DEPRECATED },
+pub(super) const GROUPS: &[OptionGroup] = &[
+    OptionGroup { help: "help-output", title: "Output Options", options: OUTPUT },
+    OptionGroup { help: "help-display", title: "Display Options", options: DISPLAY },
+    OptionGroup { help: "help-additional", title: "Monitoring Options", options: ADDITIONAL },
+    OptionGroup { help: "help-deprecated", title: "Deprecated Options", options: DEPRECATED },
 ];
 
 pub(super) const MAIN: &[Opt] =

@@ -5,7 +5,7 @@ use std::fs::{File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{MetadataExt, fchown};
 
-use crate::output::Target;
+use crate::output::Destination;
 
 /// A replacement of a file's content that has not been committed yet.
 struct Replacement<'a> {
@@ -26,7 +26,7 @@ pub(super) fn check_writable(name: &str) -> io::Result<()> {
 /// The file cannot be opened, written or replaced.
 pub(super) fn replace(name: &str, text: &str) -> io::Result<()> {
     let (replacement, file) = Replacement::open(name)?;
-    if let Err(error) = Target::File(file).write(text) {
+    if let Err(error) = Destination::File(file).write(text) {
         if let Some(temporary) = &replacement.temporary {
             let _ = std::fs::remove_file(temporary);
         }

@@ -12,10 +12,10 @@ use super::html::{self, PageHeader};
 use super::output_file;
 use super::render::{Rendered, Snapshot, render};
 use super::settings::Settings;
-use crate::tool::release;
-use crate::output::{self, Output, Target};
+use crate::output::{self, Destination, Output};
 use crate::print::print_error;
-use crate::times::with_offset;
+use crate::times::format_with_offset;
+use crate::tool::release;
 
 /// The Nagios status for a cluster without a DC or with an offline node.
 const NAGIOS_WARNING: ExitCode = ExitCode(1);
@@ -90,7 +90,7 @@ impl Printer {
         errors: &[String],
         code: ExitCode,
     ) -> ExitCode {
-        let now = with_offset(crate::times::here().epoch_s);
+        let now = format_with_offset(crate::times::local_now().epoch_s);
         let name =
             if launcher == PacemakerdState::Remote { "pacemaker-remoted" } else { "pacemakerd" };
         let text = format!("Status of {name}: '{}' (last updated {now})", launcher.description());
@@ -136,7 +136,7 @@ impl Printer {
             return self.write(&legacy_xml(elements), code);
         }
         let command_line = self.command_line.clone();
-        let mut output = Output::new(output::Format::Xml, Target::Standard, command_line);
+        let mut output = Output::new(output::Format::Xml, Destination::Stdout, command_line);
         elements.into_iter().for_each(|element| output.element(element));
         errors.iter().for_each(|error| output.error(error));
         self.write(&output.document(code), code)
@@ -146,12 +146,12 @@ impl Printer {
     /// fails.
     fn write(&self, text: &str, code: ExitCode) -> ExitCode {
         let written = match &self.file {
-            None => Target::Standard.write(text),
+            None => Destination::Stdout.write(text),
             Some(name) => output_file::replace(name, text),
         };
         let Err(error) = written else { return code };
         let name = self.file.as_deref().unwrap_or("standard output");
-        print_error(&format!("crm_mon: {name}: {}\n", crate::errno::of_system(&error)));
+        print_error(&format!("crm_mon: {name}: {}\n", crate::errno::strerror(&error)));
         if code == ExitCode::OK { ExitCode::IOERR } else { code }
     }
 }

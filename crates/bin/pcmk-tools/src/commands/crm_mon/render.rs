@@ -14,7 +14,7 @@ use super::error::StatusError;
 use super::html::{PageHeader, page};
 use super::settings::Settings;
 use crate::commands::crm_simulate::upgrade_and_validate;
-use crate::reports::tell;
+use crate::reports::print_reports;
 use crate::times::CLOCK;
 use crate::{explain, resources};
 
@@ -45,27 +45,29 @@ pub(super) fn render(
     header: &PageHeader,
     snapshot: Snapshot,
 ) -> Result<Rendered, StatusError> {
-    let clock = crate::times::here();
+    let clock = crate::times::local_now();
     let cib = upgrade_and_validate("crm_mon", snapshot.cib, None)?;
     let view = UnpackOptions {
         now: clock.epoch_s,
         utc_offset_s: clock.utc_offset_s,
-        ..crate::planning::base()
+        ..crate::planning::unpack_options()
     };
     let observed = snapshot.is_live.then(|| planner::observed(&cib, view));
     let cluster = Cluster::unpack_with_options(observed.as_ref().unwrap_or(&cib), view)?;
     if settings.format != Format::Console {
-        tell(&cluster.reports, settings.verbosity);
+        print_reports(&cluster.reports, settings.verbosity);
     }
     if settings.format == Format::SimpleStatus {
         let (line, is_healthy) = health_line(&cluster);
         return Ok(Rendered::SimpleStatus { line, is_healthy });
     }
-    let explained = settings.explain.then(|| explain::of_cib(&cib, view, &explain::Asked::Idle));
+    let explained = settings
+        .explain
+        .then(|| explain::explain_cib(&cib, view, &explain::ExplainScope::Inactive));
     let explained = explained.transpose().map_err(StatusError::Explain)?;
     let (explanation, explanation_xml) = explained.flatten().unzip();
     let shows_holds = snapshot.is_live && settings.sections.intersects(Sections::RESOURCES);
-    let holds = || shows_holds.then(|| explain::holds(&cib, view))?;
+    let holds = || shows_holds.then(|| explain::held_actions(&cib, view))?;
     let instances = cluster.count_instances();
     let (mut cluster, bans) = apply_constraints(cluster, settings.sections);
     status::include_offline_members(&mut cluster);
@@ -77,7 +79,11 @@ pub(super) fn render(
     }
     let report = StatusReport {
         sections: settings.sections,
-        filter: resources::only(&cluster, settings.node.as_deref(), settings.resource.as_deref()),
+        filter: resources::status_filter(
+            &cluster,
+            settings.node.as_deref(),
+            settings.resource.as_deref(),
+        ),
         show: settings.show,
         timing: settings.timing,
         details: settings.show.node_ids,
@@ -103,9 +109,8 @@ pub(super) fn render(
         _ => {
             let mut text = String::new();
             let mut entries = report.text(&mut cluster);
-            entries.extend(
-                holds().into_iter().chain(explanation).flat_map(|list| [OutputItem::Blank, list]),
-            );
+            let lists = holds().into_iter().chain(explanation);
+            entries.extend(lists.flat_map(|list| [OutputItem::Blank, list]));
             entries.iter().for_each(|entry| entry.write(0, &mut text));
             Rendered::Text(text)
         }

@@ -75,7 +75,7 @@ impl Settings {
             show: ShowOptions {
                 inactive: args.show.inactive || format.is_xml(),
                 pending: true,
-                newer_api: format.is_xml() && crate::output::api_is_newer(),
+                newer_api: format.is_xml() && crate::output::has_newer_api_schema(),
                 ..args.show
             },
             timing: args.timing || format.is_xml(),

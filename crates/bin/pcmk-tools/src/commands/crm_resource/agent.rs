@@ -192,7 +192,7 @@ fn print_result(invocation: &AgentInvocation<'_>, result: &AgentResult, output: 
     };
     let label = action.label();
     let operation = rsc.map_or(label.to_owned(), |rsc| format!("{label} for {rsc}"));
-    output.operation(&summary(&operation, &agent_name, &result.outcome), result.outcome.status);
+    output.action_result(&summary(&operation, &agent_name, &result.outcome), result.outcome.status);
     // Upstream handles the output as a C string, which ends at the first NUL.
     let text = |bytes: &[u8]| {
         let bytes = bytes.split(|byte| *byte == 0).next().unwrap_or_default();

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::command::{AgentAction, ClusterCommand, Command};
 use super::error::UsageError;
-use crate::arguments::Parsed;
-use crate::option_lists::Topic;
+use crate::arguments::ParsedArgs;
+use crate::option_lists::OptionTable;
 
 /// Names and values in the order in which they were set.
 pub(super) type Parameters = Vec<(String, String)>;
@@ -85,7 +85,7 @@ impl Args {
     ///
     /// A mandatory resource that is missing is left empty here. [`super::validate`] rejects that
     /// later, because upstream reports other errors first.
-    pub(super) fn parse(parsed: &Parsed) -> Result<Self, UsageError> {
+    pub(super) fn parse(parsed: &ParsedArgs) -> Result<Self, UsageError> {
         // `--resource` may follow the command that it belongs to.
         let resource = parsed.value("resource");
         let mut args = Self { has_resource: resource.is_some(), ..Self::default() };
@@ -228,10 +228,10 @@ impl Args {
     }
 }
 
-fn parse_topic(value: &str) -> Result<Topic, UsageError> {
+fn parse_topic(value: &str) -> Result<OptionTable, UsageError> {
     match value {
-        "fencing" => Ok(Topic::Fencing),
-        "primitive" => Ok(Topic::Primitive),
+        "fencing" => Ok(OptionTable::Fencing),
+        "primitive" => Ok(OptionTable::Primitive),
         _ => Err(UsageError::InvalidOptionType),
     }
 }
@@ -263,7 +263,7 @@ mod tests {
 
     fn parse(options: &[(&'static str, &str)]) -> Result<Args, UsageError> {
         let options = options.iter().map(|(name, value)| (*name, (*value).to_owned())).collect();
-        Args::parse(&Parsed { options, ..Parsed::default() })
+        Args::parse(&ParsedArgs { options, ..ParsedArgs::default() })
     }
 
     #[test]

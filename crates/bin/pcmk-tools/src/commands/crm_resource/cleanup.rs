@@ -13,11 +13,11 @@ use super::args::Args;
 use super::error::{CommandError, EINVAL, ENODEV, ENOTCONN, ENXIO, EOPNOTSUPP};
 use super::session::{Session, TOOL};
 use super::why::print_checks;
-use crate::cib_source::Place;
-use crate::daemons::controller::{Controller, Wanted};
+use crate::cib_source::CibLocation;
 use crate::daemons::attrd::clear_failures;
+use crate::daemons::controller::{Controller, ResourceOperation};
 use crate::output::Output;
-use crate::resources::{BaseName, find};
+use crate::resources::{BaseNameMatch, find};
 use status::tables::GlibHashTable;
 
 /// How long to wait for all replies of the controller.
@@ -63,9 +63,9 @@ impl<'a> Cleaner<'a> {
         args: &'a Args,
         output: &'a mut Output,
     ) -> Result<Self, CommandError> {
-        let controller = match Place::without_shadow() {
-            Place::File(_) => None,
-            Place::Live => {
+        let controller = match CibLocation::without_shadow() {
+            CibLocation::File(_) => None,
+            CibLocation::Live => {
                 Some(Controller::connect(TOOL).map_err(CommandError::ConnectController)?)
             }
         };
@@ -75,16 +75,18 @@ impl<'a> Cleaner<'a> {
     /// Waits until the controller has replied to all requests.
     fn wait_for_replies(&mut self) -> Result<(), CommandError> {
         let Some(controller) = &mut self.controller else { return Ok(()) };
-        let count = controller.expected;
+        let count = controller.pending_replies;
         if count == 0 {
             return Ok(());
         }
         let replies = if count == 1 { "reply" } else { "replies" };
         self.output.info(&format!("Waiting for {count} {replies} from the controller"));
         let deadline = Instant::now() + REPLY_TIMEOUT;
-        while controller.expected > 0 {
-            match controller.answer(deadline) {
-                Ok(()) if controller.expected == 0 => self.output.info("... got reply (done)"),
+        while controller.pending_replies > 0 {
+            match controller.wait_for_reply(deadline) {
+                Ok(()) if controller.pending_replies == 0 => {
+                    self.output.info("... got reply (done)")
+                }
                 Ok(()) => self.output.info("... got reply"),
                 Err(ExitCode::TIMEOUT) => {
                     return Err(CommandError::ControllerTimeout {
@@ -112,7 +114,7 @@ impl<'a> Cleaner<'a> {
     /// history is deleted only from the CIB.
     fn send(&mut self, request: Request, id: &str, node: NodeIdx) -> Result<(), ReturnCode> {
         let cluster = self.cluster;
-        let Some(rsc) = find(cluster, id, BaseName::Nothing) else {
+        let Some(rsc) = find(cluster, id, BaseNameMatch::Never) else {
             self.output.error(&format!("Resource {id} not found"));
             return Err(ENXIO);
         };
@@ -139,7 +141,7 @@ impl<'a> Cleaner<'a> {
         };
         let Some(controller) = &mut self.controller else { return Ok(()) };
         let long_id = resource.history_name.as_ref().map(|_| &*resource.id);
-        controller.operate(Wanted {
+        controller.request_operation(ResourceOperation {
             task: request.task(),
             node: host,
             router: &cluster[router].name,
@@ -260,8 +262,9 @@ impl<'a> Cleaner<'a> {
         let interval_ms = pcmk_types::interval::interval_ms_or_zero(self.args.interval.as_deref());
         let failed = cluster.failed_ops.iter().filter(|failed| {
             let entry = &failed.entry;
-            let is_rsc =
-                rsc.is_none_or(|rsc| find(cluster, &failed.rsc, BaseName::Anonymous) == Some(rsc));
+            let is_rsc = rsc.is_none_or(|rsc| {
+                find(cluster, &failed.rsc, BaseNameMatch::Anonymous) == Some(rsc)
+            });
             let is_operation = self.args.operation.as_ref().is_none_or(|operation| {
                 entry
                     .task

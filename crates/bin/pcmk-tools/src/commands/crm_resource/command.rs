@@ -2,12 +2,12 @@
 
 use pcmk_types::Task;
 
-use crate::option_lists::Topic;
-use crate::resources::BaseName;
+use crate::option_lists::OptionTable;
+use crate::resources::BaseNameMatch;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Command {
-    ListOptions(Topic),
+    ListOptions(OptionTable),
     ListStandards,
     /// Lists all OCF providers, or those that have `agent`.
     ListProviders {
@@ -130,9 +130,11 @@ impl From<ClusterCommand> for Command {
 impl Command {
     /// The resource to look up before the command runs, and the clone instances that its name
     /// matches if it has no instance number.
-    pub(super) fn resource_lookup(&self) -> Option<(&str, BaseName)> {
+    pub(super) fn resource_lookup(&self) -> Option<(&str, BaseNameMatch)> {
         match self {
-            Self::Execute { resource, .. } => Some((resource.as_deref()?, BaseName::Anonymous)),
+            Self::Execute { resource, .. } => {
+                Some((resource.as_deref()?, BaseNameMatch::Anonymous))
+            }
             Self::Cluster(command) => command.resource_lookup(),
             Self::ListOptions(_)
             | Self::ListStandards
@@ -174,7 +176,7 @@ impl Command {
 }
 
 impl ClusterCommand {
-    fn resource_lookup(&self) -> Option<(&str, BaseName)> {
+    fn resource_lookup(&self) -> Option<(&str, BaseNameMatch)> {
         match self {
             // The instances of an anonymous clone are interchangeable.
             Self::Ban { resource }
@@ -182,11 +184,11 @@ impl ClusterCommand {
             | Self::Digests { resource }
             | Self::Locate { resource }
             | Self::Move { resource }
-            | Self::Restart { resource } => Some((resource, BaseName::Anonymous)),
+            | Self::Restart { resource } => Some((resource, BaseNameMatch::Anonymous)),
             Self::Cleanup { resource }
             | Self::Clear { resource }
             | Self::Refresh { resource }
-            | Self::Why { resource } => Some((resource.as_deref()?, BaseName::Anonymous)),
+            | Self::Why { resource } => Some((resource.as_deref()?, BaseNameMatch::Anonymous)),
             // The instances of any clone share their configuration.
             Self::Delete { resource }
             | Self::DeleteParameter { resource, .. }
@@ -194,7 +196,7 @@ impl ClusterCommand {
             | Self::GetProperty { resource, .. }
             | Self::QueryXml { resource, .. }
             | Self::SetParameter { resource, .. }
-            | Self::SetProperty { resource, .. } => Some((resource, BaseName::Every)),
+            | Self::SetProperty { resource, .. } => Some((resource, BaseNameMatch::Always)),
             // These use no resource, or compare its name themselves.
             Self::List
             | Self::ListRaw

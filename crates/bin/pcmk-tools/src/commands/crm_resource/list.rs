@@ -33,7 +33,7 @@ pub(super) fn list(session: &mut Session, output: &mut Output) -> Result<(), Com
 pub(super) fn with_pending() -> ShowOptions {
     ShowOptions {
         pending: true,
-        newer_api: crate::output::api_is_newer(),
+        newer_api: crate::output::has_newer_api_schema(),
         ..ShowOptions::default()
     }
 }

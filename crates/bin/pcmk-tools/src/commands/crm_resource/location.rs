@@ -247,7 +247,7 @@ fn expiry_time(
         ));
         return Err(CommandError::InvalidLifetime);
     };
-    let end = Time::at(crate::times::here()).plus(duration).format(TimeFormat::LOCAL);
+    let end = Time::at(crate::times::local_now()).plus(duration).format(TimeFormat::LOCAL);
     output.info(&format!("Migration will take effect until: {end}"));
     Ok(Some(end))
 }
@@ -448,7 +448,7 @@ fn clear_expired(
     resource: Option<&str>,
     args: &Args,
 ) -> Result<(), ReturnCode> {
-    let now = crate::times::here();
+    let now = crate::times::local_now();
     let document = std::sync::Arc::clone(&session.cluster.document);
     let section = document.root().child("configuration").and_then(|all| all.child(CONSTRAINTS));
     let locations = section.into_iter().flat_map(NodeRef::elements);

@@ -38,22 +38,22 @@ use self::args::Args;
 use self::command::{ClusterCommand, Command};
 use self::error::CommandError;
 use self::session::Session;
-use crate::tool::{Started, Tool};
 use crate::output::Output;
 use crate::print::print_error;
+use crate::tool::{Invocation, Tool};
 
 pub(crate) fn run(called: &str, argv: &[String]) -> ExitCode {
     let tool = Tool {
-        called,
+        argv0: called,
         name: "crm_resource",
-        arguments: "",
+        operands: "",
         summary: "query, configure, move and clean up cluster resources",
         verbose_help: "Print errors found in the CIB, and run agents with debug output; repeat \
                        for more",
         groups: options::GROUPS,
         options: options::MAIN,
     };
-    let Started { given: parsed, mut output } = match tool.start(argv) {
+    let Invocation { parsed, mut output } = match tool.start(argv) {
         Ok(started) => started,
         Err(code) => {
             if code == ExitCode::ERROR {
@@ -71,7 +71,7 @@ pub(crate) fn run(called: &str, argv: &[String]) -> ExitCode {
         print_error("crm_resource: --explain has no effect with a command other than --why\n");
     }
     output.set_quiet(args.quiet);
-    let result = validate::validate(&args, &parsed.rest, argv)
+    let result = validate::validate(&args, &parsed.operands, argv)
         .map_err(CommandError::from)
         .and_then(|overrides| run_command(&args, &overrides, &mut output));
     match result {

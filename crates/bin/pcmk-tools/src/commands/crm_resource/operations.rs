@@ -8,8 +8,8 @@ use sched_model::history::EntryId;
 use super::args::Args;
 use super::session::Session;
 use crate::output::Output;
-use crate::resources::{BaseName, find};
-use crate::times::like_ctime;
+use crate::resources::{BaseNameMatch, find};
+use crate::times::format_ctime;
 
 /// Lists the operation history, for `resource` and `--node` only if they are given.
 pub(super) fn list(
@@ -82,14 +82,14 @@ fn status_text(cluster: &Cluster, entry: NodeRef<'_>) -> &'static str {
 
 fn operation_line(cluster: &Cluster, id: &str, node: &str, entry: NodeRef<'_>) -> String {
     let text = |name: &str| entry.attr(name).unwrap_or("(null)");
-    let what = match find(cluster, id, BaseName::Nothing) {
+    let what = match find(cluster, id, BaseNameMatch::Never) {
         Some(rsc) => status::resource_line(cluster, rsc),
         None => format!("Unknown resource {id}"),
     };
     let key = entry.attr("operation_key").unwrap_or(text("id"));
     let when = entry.attr("last-rc-change").and_then(pcmk_types::number::integer);
     let when = when.map_or(String::new(), |when| {
-        format!(", last-rc-change='{}', exec={}ms", like_ctime(when), text("exec-time"))
+        format!(", last-rc-change='{}', exec={}ms", format_ctime(when), text("exec-time"))
     });
     let (call, rc, status) = (text("call-id"), text("rc-code"), status_text(cluster, entry));
     format!("{what}: {key} (node={node}, call={call}, rc={rc}{when}): {status}")
@@ -103,7 +103,7 @@ fn operation_xml(cluster: &Cluster, id: &str, node: &str, entry: NodeRef<'_>) ->
         .with_opt("call", entry.attr("call-id"))
         .with_opt("rc", entry.attr("rc-code"))
         .with("status", status_text(cluster, entry));
-    let element = match find(cluster, id, BaseName::Nothing) {
+    let element = match find(cluster, id, BaseNameMatch::Never) {
         Some(rsc) => {
             let resource = &cluster[rsc];
             let (class, provider, kind) = resource.def.agent().unwrap_or(("", None, ""));
@@ -116,7 +116,7 @@ fn operation_xml(cluster: &Cluster, id: &str, node: &str, entry: NodeRef<'_>) ->
     let when = entry.attr("last-rc-change").and_then(pcmk_types::number::integer);
     match when {
         Some(when) => {
-            let element = element.with("last-rc-change", like_ctime(when));
+            let element = element.with("last-rc-change", format_ctime(when));
             element.with_opt("exec-time", entry.attr("exec-time"))
         }
         None => element,

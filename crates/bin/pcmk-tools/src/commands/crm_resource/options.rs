@@ -1,7 +1,7 @@
 //! The option tables of `crm_resource`.
 
 use crate::arguments::Opt;
-use crate::tool::{Group, OUTPUT_GROUP};
+use crate::tool::{OUTPUT_GROUP, OptionGroup};
 
 const QUERIES: &[Opt] = &[
     Opt::new("list", 'L', "List all resources with their status (the default command)"),
@@ -246,11 +246,11 @@ pub(super) const MAIN: &[Opt] = &[
     Opt::new("resource", 'r', "ID of the resource that the command applies to").takes("ID"),
 ];
 
-pub(super) const GROUPS: &[Group] = &[
+pub(super) const GROUPS: &[OptionGroup] = &[
     OUTPUT_GROUP,
-    Group { help: "help-queries", title: "Queries", options: QUERIES },
-    Group { help: "help-commands", title: "Resource Commands", options: COMMANDS },
-    Group { help: "help-locations", title: "Placement Commands", options: LOCATIONS },
-    Group { help: "help-advanced", title: "Advanced Commands", options: ADVANCED },
-    Group { help: "help-additional", title: "Command Modifiers", options: ADDITIONAL },
+    OptionGroup { help: "help-queries", title: "Queries", options: QUERIES },
+    OptionGroup { help: "help-commands", title: "Resource Commands", options: COMMANDS },
+    OptionGroup { help: "help-locations", title: "Placement Commands", options: LOCATIONS },
+    OptionGroup { help: "help-advanced", title: "Advanced Commands", options: ADVANCED },
+    OptionGroup { help: "help-additional", title: "Command Modifiers", options: ADDITIONAL },
 ];

@@ -15,9 +15,9 @@ use super::args::{Args, AttributeKind};
 use super::definition::new_element;
 use super::error::{CommandError, EINVAL, ENXIO, UsageError};
 use super::session::Session;
-use crate::cib_source::search;
+use crate::cib_source::query_xpath;
 use crate::errno::ENOTUNIQ;
-use crate::output::{Format, Output, Target};
+use crate::output::{Destination, Format, Output};
 
 const RESOURCES: &str = "resources";
 
@@ -88,14 +88,14 @@ pub(super) fn own_meta_values(
     name: &str,
     force: bool,
 ) -> Vec<(String, Option<String>)> {
-    let output = &mut Output::new(Format::None, Target::Standard, String::new());
+    let output = &mut Output::new(Format::None, Destination::Stdout, String::new());
     let mut editor = Editor { session, output, force };
     let targets = editor.choose_targets(rsc, resource, Selector::meta(name), "update");
     let with_value = |rsc: RscIdx| {
         let id = clone_strip(&session.cluster[rsc].id).to_owned();
         let pair = format!("meta_attributes/nvpair[@name='{name}']");
         let xpath = format!("/cib/configuration/resources//*[@id=\"{id}\"]/{pair}");
-        let found = search(&mut session.cib, &xpath).ok();
+        let found = query_xpath(&mut session.cib, &xpath).ok();
         (id, found.and_then(|found| found.root().attr("value").map(str::to_owned)))
     };
     targets.into_iter().map(with_value).collect()
@@ -245,7 +245,7 @@ impl<'a> Update<'a> {
                 "Set '{resource_id}' option: id={nvpair_id}{set} name={name} value={value}"
             ));
         }
-        if self.settings.is_empty() || !crate::output::api_is_newer() {
+        if self.settings.is_empty() || !crate::output::has_newer_api_schema() {
             return;
         }
         let elements = self.settings.iter().map(|setting| {
@@ -459,7 +459,7 @@ impl Editor<'_> {
             Some(id) => format!("[@id='{id}' and @name='{name}']"),
             None => format!("[@name='{name}']"),
         });
-        let found = match search(&mut self.session.cib, &xpath) {
+        let found = match query_xpath(&mut self.session.cib, &xpath) {
             Ok(found) => found,
             Err(ENXIO) => return Lookup::Missing,
             Err(code) => return Lookup::Failed(code),

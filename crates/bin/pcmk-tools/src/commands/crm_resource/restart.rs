@@ -22,7 +22,7 @@ use super::poller::Poller;
 use super::session::{Session, unpack};
 use super::{location, parameters};
 use crate::output::Output;
-use crate::resources::{BaseName, find};
+use crate::resources::{BaseNameMatch, find};
 
 const TARGET_ROLE: &str = "target-role";
 /// The delay before the first check of the starts, which is the same as upstream's.
@@ -139,7 +139,7 @@ impl Restart<'_> {
         // Each resource is forced back to its own value, so that a member that was disabled stays
         // disabled while its group starts.
         roles.iter().try_for_each(|(id, role)| {
-            let rsc = find(&self.session.cluster, id, BaseName::Every).ok_or(ENXIO)?;
+            let rsc = find(&self.session.cluster, id, BaseNameMatch::Always).ok_or(ENXIO)?;
             let attribute = (TARGET_ROLE, role.as_deref());
             parameters::set_meta(self.session, (rsc, id), attribute, true, self.output)
         })
@@ -217,7 +217,7 @@ impl Restart<'_> {
     /// How long it may take until at least one of these resources has stopped.
     fn round_timeout(&self, ids: &[String]) -> Duration {
         let cluster = &self.session.cluster;
-        let found = ids.iter().filter_map(|id| find(cluster, id, BaseName::Nothing));
+        let found = ids.iter().filter_map(|id| find(cluster, id, BaseNameMatch::Never));
         let longest_ms = found.map(|rsc| stop_timeout_ms(cluster, rsc)).max().unwrap_or(0);
         Duration::from_millis(longest_ms) + TIMEOUT_MARGIN
     }
@@ -232,7 +232,7 @@ impl Restart<'_> {
             self.output.error(&format!("Could not determine which resources {purpose}"));
         })?;
         // The resource may have another index in the new cluster.
-        if let Some(rsc) = find(&self.session.cluster, &self.id, BaseName::Anonymous) {
+        if let Some(rsc) = find(&self.session.cluster, &self.id, BaseNameMatch::Anonymous) {
             self.rsc = rsc;
         }
         Ok(())
@@ -245,7 +245,7 @@ impl Restart<'_> {
         let is_cloned_group = |rsc: RscIdx| {
             cluster[rsc].kind() == ResourceKind::Group && cluster[rsc].parent.is_some()
         };
-        if let Some(rsc) = find(cluster, &self.config_id, BaseName::Anonymous)
+        if let Some(rsc) = find(cluster, &self.config_id, BaseNameMatch::Anonymous)
             && cluster[rsc].parent.is_some_and(is_cloned_group)
             && find_active(cluster, rsc, host).is_some()
         {

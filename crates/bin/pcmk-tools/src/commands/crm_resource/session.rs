@@ -34,13 +34,13 @@ impl Session {
         let mut cib = open_cib()?;
         let document = match &args.xml_file {
             None => query_cib(&mut cib)?,
-            Some(file) => input::Origin::File(file.clone())
-                .read()
-                .map_err(CommandError::ReadXmlFile)?,
+            Some(file) => {
+                input::XmlSource::File(file.clone()).read().map_err(CommandError::ReadXmlFile)?
+            }
         };
         let stored = document.snapshot();
         let cluster = unpack(document)?;
-        crate::reports::tell(&cluster.reports, args.verbosity);
+        crate::reports::print_reports(&cluster.reports, args.verbosity);
         let rsc = find_resource(&cluster, &args.command)?;
         let node = args.node.as_ref().map(|name| {
             cluster
@@ -127,7 +127,7 @@ fn check_reply(reply: &Reply) -> Result<(), ReturnCode> {
 
 /// Opens the CIB that the environment selects.
 pub(super) fn open_cib() -> Result<CibSource, CommandError> {
-    let opened = CibSource::open(TOOL).map(CibSource::looking);
+    let opened = CibSource::open(TOOL).map(CibSource::quiet_if_missing);
     opened.map_err(|code| CommandError::ConnectCib(code.modern()))
 }
 
@@ -141,11 +141,11 @@ pub(super) fn query_cib(cib: &mut CibSource) -> Result<Document, ReturnCode> {
 
 /// The settings for unpacking a CIB at the current time.
 pub(super) fn current_view() -> UnpackOptions {
-    let clock = crate::times::here();
+    let clock = crate::times::local_now();
     UnpackOptions {
         now: clock.epoch_s,
         utc_offset_s: clock.utc_offset_s,
-        ..crate::planning::base()
+        ..crate::planning::unpack_options()
     }
 }
 

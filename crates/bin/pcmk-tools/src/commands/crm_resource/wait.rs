@@ -9,7 +9,7 @@ use super::args::Args;
 use super::error::{CommandError, ETIME};
 use super::poller::Poller;
 use super::session::{current_view, open_cib, query_cib, unpack};
-use crate::cib_source::Place;
+use crate::cib_source::CibLocation;
 use crate::output::Output;
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(3600);
@@ -20,7 +20,7 @@ pub(super) fn wait(args: &Args, output: &mut Output) -> Result<(), CommandError>
     let mut warned = args.quiet;
     let mut poller = Poller::new(args.quiet);
     // The change that the previous command has requested may not have reached the live CIB yet.
-    let mut was_busy = matches!(Place::of_environment(), Place::Live);
+    let mut was_busy = matches!(CibLocation::from_environment(), CibLocation::Live);
     loop {
         let document = query_cib(&mut cib).inspect_err(|code| {
             let (text, number) = (code.text(), code.0);

@@ -99,11 +99,11 @@ fn explain(
     // Without an instance number, the name of a cloned resource means all of its instances.
     let is_instance = resource.is_some_and(|name| name.contains(':'));
     let selection = match session.rsc {
-        Some(rsc) if is_instance => explain::Asked::Only(vec![cluster[rsc].id.to_string()]),
-        Some(rsc) => explain::Asked::Only(vec![cluster[rsc].display_id().to_owned()]),
-        None => explain::Asked::All,
+        Some(rsc) if is_instance => explain::ExplainScope::Only(vec![cluster[rsc].id.to_string()]),
+        Some(rsc) => explain::ExplainScope::Only(vec![cluster[rsc].display_id().to_owned()]),
+        None => explain::ExplainScope::All,
     };
-    let explanation = explain::of_cib(&cluster.document, current_view(), &selection)
+    let explanation = explain::explain_cib(&cluster.document, current_view(), &selection)
         .map_err(CommandError::Explain)?;
     if let Some((entry, element)) = explanation {
         let mut text = String::new();

@@ -16,7 +16,7 @@ use ha_xml::{Document, Element, Form};
 use pcmk_proto::cib::{Call, Operation};
 use pcmk_types::codes::{ExitCode, LegacyCode};
 
-use crate::cib_source::{CibSource, Place, SHADOW_VARIABLE, shadow_path};
+use crate::cib_source::{CibLocation, CibSource, SHADOW_VARIABLE, shadow_path};
 use crate::output::{Format, Output};
 use crate::{errno, input, schemas, tool};
 use error::{NameMismatch, ShadowError};
@@ -30,10 +30,11 @@ pub(crate) fn run(argv0: &str, arguments: &[String]) -> ExitCode {
         Ok(args) => args,
         Err(code) => return code,
     };
-    let mut output = match tool::open_output(TOOL, &args.output, tool::request(argv0, arguments)) {
-        Ok(output) => output,
-        Err(code) => return code,
-    };
+    let mut output =
+        match tool::open_output(TOOL, &args.output, tool::command_line(argv0, arguments)) {
+            Ok(output) => output,
+            Err(code) => return code,
+        };
     let code = execute(&args, &mut output).unwrap_or_else(|error| {
         output.error(&format!("{TOOL}: {error}"));
         error.exit_code()
@@ -72,7 +73,7 @@ fn execute(args: &CrmShadowArgs, output: &mut Output) -> Result<ExitCode, Shadow
 
 /// Opens the CIB that the other tools would use without a shadow: the cluster's, or `CIB_file`.
 fn open_cluster_cib() -> Result<CibSource, ShadowError> {
-    CibSource::at(&Place::without_shadow(), TOOL).map_err(ShadowError::Connect)
+    CibSource::open_at(&CibLocation::without_shadow(), TOOL).map_err(ShadowError::Connect)
 }
 
 /// A command in progress on one shadow CIB.
@@ -164,7 +165,7 @@ impl Shadow<'_> {
 
     fn read(&self) -> Result<Document, ShadowError> {
         self.check_file()?;
-        input::file(&self.file)
+        input::read_file(&self.file)
             .map_err(|source| ShadowError::Parse { file: self.file.clone(), source })
     }
 

@@ -5,8 +5,8 @@ use planner::simulation::{NodeChange, TicketChange};
 use scheduler::ScoreLogOptions;
 
 use super::error::UsageError;
-use crate::arguments::Parsed;
-use crate::cib_source::Place;
+use crate::arguments::ParsedArgs;
+use crate::cib_source::CibLocation;
 use crate::explain;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -82,7 +82,7 @@ pub(super) struct Args<'a> {
     pub(super) show_scores: bool,
     pub(super) show_utilization: bool,
     /// The resources whose placement is explained.
-    pub(super) explain: Option<explain::Asked>,
+    pub(super) explain: Option<explain::ExplainScope>,
     pub(super) in_place: bool,
     pub(super) save_input: Option<&'a str>,
     pub(super) save_output: Option<&'a str>,
@@ -95,7 +95,7 @@ pub(super) struct Args<'a> {
 impl<'a> Args<'a> {
     /// Interprets the options. Of a repeated option with a single value, only the last one is
     /// used and validated.
-    pub(super) fn parse(parsed: &'a Parsed) -> Result<Self, UsageError> {
+    pub(super) fn parse(parsed: &'a ParsedArgs) -> Result<Self, UsageError> {
         let mut args = Self::default();
         let (mut feature_set, mut repeat) = (None, None);
         let (mut explained, mut explain_all) = (Vec::new(), false);
@@ -143,8 +143,8 @@ impl<'a> Args<'a> {
         args.injections.nodes.sort_by_key(|(change, _)| *change);
         args.injections.tickets.sort_by_key(|(change, _)| *change);
         args.explain = match explain_all {
-            true => Some(explain::Asked::All),
-            false => (!explained.is_empty()).then_some(explain::Asked::Only(explained)),
+            true => Some(explain::ExplainScope::All),
+            false => (!explained.is_empty()).then_some(explain::ExplainScope::Only(explained)),
         };
         args.last_stage = args.last_stage.max(args.implied_stage());
         args.feature_set = feature_set.map(FeatureSet::parse_supported).transpose()?;
@@ -179,9 +179,9 @@ impl<'a> Args<'a> {
         match &self.source {
             _ if !self.in_place => None,
             Source::File(file) => Some(file.clone()),
-            Source::Live => match Place::of_environment() {
-                Place::File(path) => Some(path.to_string_lossy().into_owned()),
-                Place::Live => None,
+            Source::Live => match CibLocation::from_environment() {
+                CibLocation::File(path) => Some(path.to_string_lossy().into_owned()),
+                CibLocation::Live => None,
             },
             Source::Stdin => None,
         }

@@ -55,7 +55,7 @@ impl SimulationClock {
             utc_offset_s: self.utc_offset_s,
             sanitized: args.source != Source::Live,
             feature_set: args.feature_set,
-            ..crate::planning::base()
+            ..crate::planning::unpack_options()
         }
     }
 }

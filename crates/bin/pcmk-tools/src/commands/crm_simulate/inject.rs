@@ -8,7 +8,7 @@ use sched_model::Cluster;
 use super::args::Injections;
 use super::error::CommandError;
 use super::transcript::Transcript;
-use crate::attributes::{self, Trouble, Wanted};
+use crate::attributes::{self, AttributeError, AttributeSelector};
 use crate::cib_source::CibSource;
 
 /// Injects the events in upstream's order. Each is described before it is applied, so that after
@@ -67,11 +67,17 @@ pub(super) fn inject(
 /// set, validate the result and update the version.
 fn set_have_watchdog(cib: &mut SimulatedCib, value: &str) -> Result<(), CommandError> {
     let mut copy = CibSource::in_memory("crm_simulate", cib.document().snapshot());
-    let option = Wanted { section: "crm_config", name: Some("have-watchdog"), ..Wanted::default() };
+    let option = AttributeSelector {
+        section: "crm_config",
+        name: Some("have-watchdog"),
+        ..AttributeSelector::default()
+    };
     let call_options = CallOptions::SYNC_CALL.union(CallOptions::SCOPE_LOCAL);
     attributes::update(&mut copy, option, value, call_options).map_err(|error| match error {
-        Trouble::Code(code) | Trouble::Refused(code, ..) => CommandError::SetWatchdog(code),
-        Trouble::Several(_) => CommandError::AmbiguousWatchdog,
+        AttributeError::Code(code) | AttributeError::Refused(code, ..) => {
+            CommandError::SetWatchdog(code)
+        }
+        AttributeError::Several(_) => CommandError::AmbiguousWatchdog,
     })?;
     if let Some(document) = copy.into_document() {
         cib.replace_document(document);

@@ -8,7 +8,7 @@ use super::args::Source;
 use super::error::CommandError;
 use super::validate::upgrade_and_validate;
 use crate::cib_source;
-use crate::input::Origin;
+use crate::input::XmlSource;
 use crate::print::print_error;
 
 const TOOL: &str = "crm_simulate";
@@ -20,12 +20,12 @@ pub(super) fn read(
 ) -> Result<Document, CommandError> {
     let (origin, file) = match source {
         Source::Live => {
-            let live = cib_source::whole(TOOL);
+            let live = cib_source::read_cib(TOOL);
             let live = live.map_err(CommandError::QueryCib)?;
             return Ok(upgrade_and_validate(TOOL, live, None)?);
         }
-        Source::Stdin => (Origin::Standard, None),
-        Source::File(file) => (Origin::File(file.clone()), Some(file.as_str())),
+        Source::Stdin => (XmlSource::Stdin, None),
+        Source::File(file) => (XmlSource::File(file.clone()), Some(file.as_str())),
     };
     let mut document = origin.read().map_err(CommandError::ReadInput)?;
     let stated = FeatureSet::parse_or_zero(document.root().attr("crm_feature_set"));

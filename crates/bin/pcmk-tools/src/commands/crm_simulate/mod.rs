@@ -21,21 +21,21 @@ use pcmk_types::codes::ExitCode;
 use self::args::{Args, Command, Source};
 use self::printer::Printer;
 pub(crate) use self::validate::{InvalidCib, upgrade_and_validate};
-use crate::tool::{Started, Tool};
 use crate::print::print_error;
+use crate::tool::{Invocation, Tool};
 
 pub(crate) fn run(called: &str, argv: &[String]) -> ExitCode {
     let tool = Tool {
-        called,
+        argv0: called,
         name: "crm_simulate",
-        arguments: "",
+        operands: "",
         summary: "predict the cluster's actions without executing them",
         verbose_help: "Print errors found in the CIB, and number the actions in the DOT graph; \
                        repeat for more",
         groups: options::GROUPS,
         options: options::OPTIONS,
     };
-    let Started { given: parsed, mut output } = match tool.start(argv) {
+    let Invocation { parsed, mut output } = match tool.start(argv) {
         Ok(started) => started,
         Err(code) => return code,
     };

@@ -1,7 +1,7 @@
 //! The option tables of `crm_simulate`.
 
 use crate::arguments::Opt;
-use crate::tool::{Group, OUTPUT_GROUP};
+use crate::tool::{OUTPUT_GROUP, OptionGroup};
 
 const OPERATIONS: &[Opt] = &[
     Opt::new("run", 'R', "Run the scheduler and show the actions that the cluster would take"),
@@ -131,12 +131,16 @@ const SOURCES: &[Opt] = &[
     Opt::new("xml-pipe", 'p', "Read the CIB from standard input (the default)"),
 ];
 
-pub(super) const GROUPS: &[Group] = &[
+pub(super) const GROUPS: &[OptionGroup] = &[
     OUTPUT_GROUP,
-    Group { help: "help-operations", title: "Scheduling and Display Options", options: OPERATIONS },
-    Group { help: "help-synthetic", title: "Simulated Events", options: SYNTHETIC },
-    Group { help: "help-artifact", title: "Output Files", options: ARTIFACTS },
-    Group { help: "help-source", title: "CIB Source", options: SOURCES },
+    OptionGroup {
+        help: "help-operations",
+        title: "Scheduling and Display Options",
+        options: OPERATIONS,
+    },
+    OptionGroup { help: "help-synthetic", title: "Simulated Events", options: SYNTHETIC },
+    OptionGroup { help: "help-artifact", title: "Output Files", options: ARTIFACTS },
+    OptionGroup { help: "help-source", title: "CIB Source", options: SOURCES },
 ];
 
 /// The options that are in no group.

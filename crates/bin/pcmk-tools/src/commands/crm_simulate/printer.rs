@@ -7,7 +7,7 @@ use status::OutputItem;
 use super::args::Args;
 use super::transcript::{Line, Transcript};
 use crate::output::Output;
-use crate::reports::tell_from;
+use crate::reports::print_reports_from;
 
 pub(super) struct Printer<'a> {
     pub(super) output: &'a mut Output,
@@ -41,7 +41,7 @@ impl<'a> Printer<'a> {
     /// Logs the scheduler's reports to stderr, as far as `-V` requests, except the first `skip`.
     pub(super) fn log_reports(&mut self, reports: &Reports, skip: usize) {
         self.logged_warnings = reports.warned_once();
-        tell_from(reports, skip, self.verbosity);
+        print_reports_from(reports, skip, self.verbosity);
     }
 
     /// Prints a line outside of any list, except with `--quiet`.

@@ -59,7 +59,7 @@ fn profile_file(
     printer: &mut Printer<'_>,
     elements: &mut Vec<Element>,
 ) -> Option<Duration> {
-    let document = crate::input::file(file.as_ref())
+    let document = crate::input::read_file(file.as_ref())
         .inspect_err(|error| print_error(&format!("crm_simulate: {error}\n")))
         .ok()?;
     let start = cpu_time();

@@ -8,7 +8,7 @@ use sched_model::Cluster;
 use scheduler::{Plan, ScoreLogEntry};
 use status::{OutputItem, PlannedChange, ShowOptions, StatusFilter};
 
-use crate::times::{like_ctime, with_offset};
+use crate::times::{format_ctime, format_with_offset};
 
 /// The optional parts of the cluster status.
 #[derive(Debug, Clone, Copy)]
@@ -28,7 +28,7 @@ pub(super) fn cluster_status(
     sections: StatusSections,
 ) -> (Vec<OutputItem>, Element) {
     let only = StatusFilter::default();
-    let newer_api = crate::output::api_is_newer();
+    let newer_api = crate::output::has_newer_api_schema();
     let show = ShowOptions { pending: sections.pending, newer_api, ..ShowOptions::SIMULATION };
     let mut entries = status::cluster_status(cluster, &only, show);
     let mut elements = status::cluster_status_xml(cluster, &only, show);
@@ -37,10 +37,10 @@ pub(super) fn cluster_status(
         elements.extend(status::attribute_list_xml(cluster, &only));
     }
     if sections.failures {
-        append_section(&mut entries, status::fail_count_list(cluster, &only, show, &like_ctime));
-        append_section(&mut entries, status::failed_action_list(cluster, &only, &like_ctime));
-        elements.extend(status::fail_count_list_xml(cluster, &only, &like_ctime));
-        elements.extend(status::failed_action_list_xml(cluster, &only, &with_offset));
+        append_section(&mut entries, status::fail_count_list(cluster, &only, show, &format_ctime));
+        append_section(&mut entries, status::failed_action_list(cluster, &only, &format_ctime));
+        elements.extend(status::fail_count_list_xml(cluster, &only, &format_ctime));
+        elements.extend(status::failed_action_list_xml(cluster, &only, &format_with_offset));
     }
     (entries, Element::new(name).with_children(elements))
 }

@@ -17,7 +17,7 @@ use super::printer::Printer;
 use super::sections::{self, StatusSections};
 use super::transcript::Transcript;
 use super::{inject, input};
-use crate::cib_source::{self, Place};
+use crate::cib_source::{self, CibLocation};
 use crate::print::print_error;
 
 pub(super) fn run(args: &Args<'_>, printer: Printer<'_>) -> Result<(), CommandError> {
@@ -91,7 +91,8 @@ impl Simulation<'_, '_> {
             ..self.clock.view(self.args)
         };
         // The planner corrects the input as the DC would. A file is read as upstream reads it.
-        let is_live = self.args.source == Source::Live && Place::of_environment() == Place::Live;
+        let is_live = self.args.source == Source::Live
+            && CibLocation::from_environment() == CibLocation::Live;
         let corrected = is_live.then(|| planner::predicted(self.cib.document(), view));
         let document = corrected.as_ref().unwrap_or(self.cib.document());
         let cluster = match self.args.explain {
@@ -128,7 +129,7 @@ impl Simulation<'_, '_> {
             self.printer.section("Transition Summary", entries, element);
         }
         if let (Some(selection), Some(explanation)) = (&self.args.explain, plan.explanation()) {
-            let (entries, element) = crate::explain::explained(&plan, &explanation, selection)
+            let (entries, element) = crate::explain::explain_plan(&plan, &explanation, selection)
                 .map_err(CommandError::UnknownResource)?;
             self.printer.section("Explanation", entries, element);
         }

@@ -5,7 +5,7 @@ use pcmk_types::codes::{ExitCode, ReturnCode};
 use schema::{UpgradeError, Version, Violation};
 
 use crate::print::print_error;
-use crate::schemas::{self, Verdict};
+use crate::schemas::{self, Validation};
 
 const NOT_VALIDATED_WARNING: &str = "Schema validation of configuration is disabled (support for \
      validate-with set to \"none\" is deprecated and will be removed in a future release)\n";
@@ -79,13 +79,13 @@ pub(crate) fn upgrade_and_validate(
         upgrade(tool, &mut document, schema)?;
     }
     // The CIB may come from a cluster whose schema is newer than those installed here.
-    match schemas::judge_up_to(&document, Version::V4_0) {
-        Verdict::Valid | Verdict::Unchecked => Ok(document),
-        Verdict::UnknownSchema(name) => Err(match cib::too_new(document.root()) {
+    match schemas::validate_up_to(&document, Version::V4_0) {
+        Validation::Valid | Validation::Unchecked => Ok(document),
+        Validation::UnknownSchema(name) => Err(match cib::too_new(document.root()) {
             Some(description) => InvalidCib::TooNew { tool, description },
             None => InvalidCib::UnknownSchema { tool, name },
         }),
-        Verdict::Invalid(violations) => {
+        Validation::Invalid(violations) => {
             let file = file.unwrap_or("the input").to_owned();
             Err(InvalidCib::Violations { tool, file, violations })
         }

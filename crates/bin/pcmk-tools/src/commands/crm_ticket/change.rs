@@ -127,7 +127,7 @@ fn set_attributes(
     for (name, value) in args.set.iter() {
         doc.set_attr(state, name, value)?;
         if name.eq_ignore_ascii_case("granted") && !was_granted && is_true(value.as_str()) {
-            let now = crate::times::here().epoch_s;
+            let now = crate::times::local_now().epoch_s;
             doc.set_attr(state, "last-granted", &now.to_string())?;
         }
     }

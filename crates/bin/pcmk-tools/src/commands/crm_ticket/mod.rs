@@ -16,9 +16,9 @@ use pcmk_types::codes::ExitCode;
 
 use crate::cib_source::CibSource;
 use crate::errno::ENXIO;
-use crate::input::Origin;
+use crate::input::XmlSource;
 use crate::output::Output;
-use crate::tool::{Started, Tool, VERBOSE_IGNORED};
+use crate::tool::{Invocation, Tool, VERBOSE_IGNORED};
 use error::TicketError;
 use options::{Command, CrmTicketArgs};
 use tickets::Tickets;
@@ -27,15 +27,15 @@ const TOOL: &str = "crm_ticket";
 
 pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
-        called: argv0,
+        argv0,
         name: TOOL,
-        arguments: "",
+        operands: "",
         summary: "show and change the tickets of a multi-site cluster",
         verbose_help: VERBOSE_IGNORED,
         groups: options::GROUPS,
         options: &[],
     };
-    let Started { given: parsed, mut output } = match tool.start(args) {
+    let Invocation { parsed, mut output } = match tool.start(args) {
         Ok(started) => started,
         Err(code) => return code,
     };
@@ -52,9 +52,11 @@ pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
 
 fn execute(args: &CrmTicketArgs, output: &mut Output) -> Result<(), TicketError> {
     let cib = CibSource::open(TOOL).map_err(|code| TicketError::Connect(code.modern()))?;
-    let mut cib = cib.looking();
+    let mut cib = cib.quiet_if_missing();
     let document = match &args.xml_file {
-        Some(file) => Origin::File(file.clone()).read().map_err(|_| TicketError::UnreadableFile)?,
+        Some(file) => {
+            XmlSource::File(file.clone()).read().map_err(|_| TicketError::UnreadableFile)?
+        }
         None => read_cib(&mut cib)?,
     };
     let tickets = Tickets::from_cib(&document);

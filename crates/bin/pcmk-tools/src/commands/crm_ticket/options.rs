@@ -3,13 +3,13 @@
 use status::tables::GlibHashTable;
 
 use super::error::TicketError;
-use crate::arguments::{Opt, Parsed};
-use crate::tool::{Group, OUTPUT_GROUP};
+use crate::arguments::{Opt, ParsedArgs};
+use crate::tool::{OUTPUT_GROUP, OptionGroup};
 
-pub(super) const GROUPS: &[Group] =
+pub(super) const GROUPS: &[OptionGroup] =
     &[OUTPUT_GROUP, QUERIES, COMMANDS, ADVANCED, ADDITIONAL, DEPRECATED];
 
-const QUERIES: Group = Group {
+const QUERIES: OptionGroup = OptionGroup {
     help: "help-queries",
     title: "Queries",
     options: &[
@@ -21,7 +21,7 @@ const QUERIES: Group = Group {
     ],
 };
 
-const COMMANDS: Group = Group {
+const COMMANDS: OptionGroup = OptionGroup {
     help: "help-commands",
     title: "Ticket Commands",
     options: &[
@@ -41,7 +41,7 @@ const COMMANDS: Group = Group {
     ],
 };
 
-const ADVANCED: Group = Group {
+const ADVANCED: OptionGroup = OptionGroup {
     help: "help-advanced",
     title: "Advanced Commands",
     options: &[
@@ -58,7 +58,7 @@ const ADVANCED: Group = Group {
     ],
 };
 
-const ADDITIONAL: Group = Group {
+const ADDITIONAL: OptionGroup = OptionGroup {
     help: "help-additional",
     title: "Command Modifiers",
     options: &[
@@ -72,7 +72,7 @@ const ADDITIONAL: Group = Group {
     ],
 };
 
-const DEPRECATED: Group = Group {
+const DEPRECATED: OptionGroup = OptionGroup {
     help: "help-deprecated",
     title: "Deprecated Options",
     options: &[
@@ -121,7 +121,7 @@ pub(super) struct CrmTicketArgs {
 }
 
 impl CrmTicketArgs {
-    pub(super) fn parse(parsed: &Parsed) -> Self {
+    pub(super) fn parse(parsed: &ParsedArgs) -> Self {
         let mut args = Self::default();
         for (name, text) in &parsed.options {
             let value = || Some(text.clone());

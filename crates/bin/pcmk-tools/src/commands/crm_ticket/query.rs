@@ -6,7 +6,7 @@ use pcmk_types::codes::ReturnCode;
 use super::error::TicketError;
 use super::options::{CrmTicketArgs, ListStyle};
 use super::tickets::{Ticket, Tickets};
-use crate::cib_source::{CibSource, search};
+use crate::cib_source::{CibSource, query_xpath};
 use crate::errno::ENXIO;
 use crate::output::Output;
 
@@ -69,7 +69,7 @@ pub(super) fn print_constraints(
     output: &mut Output,
 ) -> Result<(), TicketError> {
     let predicate = ticket.map(|id| format!("[@ticket=\"{id}\"]")).unwrap_or_default();
-    let found = search(cib, &format!("//cib/configuration/constraints/rsc_ticket{predicate}"));
+    let found = query_xpath(cib, &format!("//cib/configuration/constraints/rsc_ticket{predicate}"));
     let found = found.map_err(TicketError::QueryConstraints)?;
     output.text(&format!("Constraints XML:\n\n{}", found.to_text(Form::FORMATTED)));
     let attr = |node: NodeRef<'_>, name| node.attr(name).unwrap_or_default().to_owned();
@@ -93,7 +93,7 @@ pub(super) fn find_state(
     output: &mut Output,
 ) -> Result<Document, ReturnCode> {
     let step = ticket.map(|id| format!("/ticket_state[@id=\"{id}\"]")).unwrap_or_default();
-    let found = search(cib, &format!("/cib/status/tickets{step}"))?;
+    let found = query_xpath(cib, &format!("/cib/status/tickets{step}"))?;
     if let Some(id) = ticket.filter(|_| found.root().first_child().is_some()) {
         output.line(&format!("Multiple ticket_states match ticket_id={id}"));
     }

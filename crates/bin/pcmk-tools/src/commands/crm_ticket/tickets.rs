@@ -6,7 +6,7 @@ use pcmk_types::number::integer;
 use status::tables::GlibHashTable;
 
 use super::error::TicketError;
-use crate::times::like_ctime;
+use crate::times::format_ctime;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Ticket {
@@ -79,7 +79,7 @@ impl Ticket {
         if details && !self.attributes.is_empty() {
             let format_attribute = |(name, value): (&str, &String)| match name {
                 "last-granted" | "expires" => {
-                    format!("{name}='{}'", like_ctime(number_or_zero(value)))
+                    format!("{name}='{}'", format_ctime(number_or_zero(value)))
                 }
                 _ => format!("{name}={value}"),
             };
@@ -109,7 +109,7 @@ impl Ticket {
 
     /// A negative time means that the ticket has never been granted.
     fn last_granted_text(&self) -> Option<String> {
-        self.last_granted.filter(|time| *time > -1).map(like_ctime)
+        self.last_granted.filter(|time| *time > -1).map(format_ctime)
     }
 }
 

@@ -23,12 +23,12 @@ use schema::Version;
 
 use crate::cib_source::{self, QueryError};
 use crate::errno::{EBADMSG, ENODATA};
-use crate::input::{InputError, Origin};
+use crate::input::{InputError, XmlSource};
 use crate::output::Output;
 use crate::planning;
 use crate::print::print_error;
-use crate::schemas::{self, Verdict};
-use crate::tool::{Started, Tool};
+use crate::schemas::{self, Validation};
+use crate::tool::{Invocation, Tool};
 use findings::FindingPrinter;
 use options::{CrmVerifyArgs, Input};
 
@@ -39,15 +39,15 @@ const OLDEST_USABLE: Version = Version::new(3, 0);
 
 pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
-        called: argv0,
+        argv0,
         name: TOOL,
-        arguments: "",
+        operands: "",
         summary: "check a cluster configuration for errors",
         verbose_help: "Print the errors found; repeat to add warnings and notices",
         groups: options::GROUPS,
         options: options::OPTIONS,
     };
-    let Started { given: parsed, mut output } = match tool.start(args) {
+    let Invocation { parsed, mut output } = match tool.start(args) {
         Ok(started) => started,
         Err(code) => return code,
     };
@@ -79,7 +79,7 @@ enum VerifyError {
     #[error(transparent)]
     Query(#[from] QueryError),
     #[error("Couldn't parse input {}\ncrm_verify: {cause}", describe_input(.input))]
-    Unreadable { input: Origin, cause: InputError, code: ReturnCode },
+    Unreadable { input: XmlSource, cause: InputError, code: ReturnCode },
     #[error("This tool can only check complete configurations (i.e. those starting with <cib>).")]
     NotACib(ReturnCode),
     /// The verdict of Pacemaker 2.
@@ -109,11 +109,11 @@ impl VerifyError {
     }
 }
 
-fn describe_input(input: &Origin) -> String {
+fn describe_input(input: &XmlSource) -> String {
     match input {
-        Origin::File(file) => format!("file: {file}"),
-        Origin::Text(text) => format!("string: {text}"),
-        Origin::Standard => "from STDIN.".to_owned(),
+        XmlSource::File(file) => format!("file: {file}"),
+        XmlSource::Text(text) => format!("string: {text}"),
+        XmlSource::Stdin => "from STDIN.".to_owned(),
     }
 }
 
@@ -163,7 +163,7 @@ fn verify(args: &CrmVerifyArgs, output: &mut Output) -> Result<(), VerifyError> 
 /// Reads the input, which must be a whole CIB.
 fn read_input(args: &CrmVerifyArgs) -> Result<Document, VerifyError> {
     let document = match args.input.as_ref().ok_or(VerifyError::NoInput)? {
-        Input::Live => cib_source::whole(TOOL)?,
+        Input::Live => cib_source::read_cib(TOOL)?,
         Input::Xml(input) => input.read().map_err(|cause| VerifyError::Unreadable {
             input: input.clone(),
             cause,
@@ -184,16 +184,16 @@ fn bad_input_code(legacy: ReturnCode) -> ReturnCode {
 
 /// Validates the CIB against its own schema, prints the violations, and returns whether it passed.
 fn check_schema(cib: &Document, file: Option<&str>, printer: &mut FindingPrinter<'_>) -> bool {
-    match schemas::judge(cib) {
-        Verdict::Valid => return true,
-        Verdict::Unchecked => {
+    match schemas::validate(cib) {
+        Validation::Valid => return true,
+        Validation::Unchecked => {
             printer.message(
                 "Schema validation of configuration is disabled (enabling is encouraged and \
                  prevents common misconfigurations)",
             );
             return true;
         }
-        Verdict::UnknownSchema(name) => {
+        Validation::UnknownSchema(name) => {
             let newest = schemas::newest_for(cib.root()).name();
             let reason = cib::too_new(cib.root()).unwrap_or_else(|| {
                 format!(
@@ -202,7 +202,7 @@ fn check_schema(cib: &Document, file: Option<&str>, printer: &mut FindingPrinter
             });
             printer.message(&format!("{TOOL}: {reason}"));
         }
-        Verdict::Invalid(violations) => {
+        Validation::Invalid(violations) => {
             violations.iter().for_each(|violation| printer.violation(violation, file));
         }
     }
@@ -241,12 +241,12 @@ fn run_scheduler(
     without_status: bool,
     printer: &mut FindingPrinter<'_>,
 ) -> Option<Severity> {
-    let now = crate::times::here();
+    let now = crate::times::local_now();
     let options = UnpackOptions {
         now: now.epoch_s,
         utc_offset_s: now.utc_offset_s,
         without_status,
-        ..planning::base()
+        ..planning::unpack_options()
     };
     let cluster = match Cluster::unpack_with_options(cib, options) {
         Ok(cluster) => cluster,

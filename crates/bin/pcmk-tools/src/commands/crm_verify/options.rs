@@ -1,8 +1,8 @@
 //! The command line of `crm_verify`.
 
-use crate::arguments::{Opt, Parsed};
-use crate::input::Origin;
-use crate::tool::{Group, OUTPUT_GROUP};
+use crate::arguments::{Opt, ParsedArgs};
+use crate::input::XmlSource;
+use crate::tool::{OUTPUT_GROUP, OptionGroup};
 
 const DATA: &[Opt] = &[
     Opt::new(
@@ -19,10 +19,10 @@ const DATA: &[Opt] = &[
 const ADDITIONAL: &[Opt] =
     &[Opt::new("save-xml", 'S', "Also write the CIB that is checked to FILE").takes("FILE")];
 
-pub(super) const GROUPS: &[Group] = &[
+pub(super) const GROUPS: &[OptionGroup] = &[
     OUTPUT_GROUP,
-    Group { help: "help-data", title: "CIB Source", options: DATA },
-    Group { help: "help-additional", title: "Output Files", options: ADDITIONAL },
+    OptionGroup { help: "help-data", title: "CIB Source", options: DATA },
+    OptionGroup { help: "help-additional", title: "Output Files", options: ADDITIONAL },
 ];
 
 pub(super) const OPTIONS: &[Opt] = &[Opt::new(
@@ -35,7 +35,7 @@ pub(super) const OPTIONS: &[Opt] = &[Opt::new(
 pub(super) enum Input {
     /// The CIB that the environment selects.
     Live,
-    Xml(Origin),
+    Xml(XmlSource),
 }
 
 pub(super) struct CrmVerifyArgs {
@@ -48,13 +48,13 @@ pub(super) struct CrmVerifyArgs {
 }
 
 impl CrmVerifyArgs {
-    pub(super) fn parse(parsed: &Parsed) -> Self {
+    pub(super) fn parse(parsed: &ParsedArgs) -> Self {
         let value_of = |name: &str| parsed.value(name).map(str::to_owned);
         let has_pipe = parsed.has("xml-pipe");
         let xml = value_of("xml-file")
-            .map(Origin::File)
-            .or_else(|| value_of("xml-text").map(Origin::Text))
-            .or(has_pipe.then_some(Origin::Standard));
+            .map(XmlSource::File)
+            .or_else(|| value_of("xml-text").map(XmlSource::Text))
+            .or(has_pipe.then_some(XmlSource::Stdin));
         Self {
             input: if parsed.has("live-check") { Some(Input::Live) } else { xml.map(Input::Xml) },
             has_pipe,
@@ -67,7 +67,7 @@ impl CrmVerifyArgs {
     /// The name of the file that is checked, for messages.
     pub(super) fn file(&self) -> Option<&str> {
         match &self.input {
-            Some(Input::Xml(Origin::File(name))) => Some(name),
+            Some(Input::Xml(XmlSource::File(name))) => Some(name),
             _ => None,
         }
     }

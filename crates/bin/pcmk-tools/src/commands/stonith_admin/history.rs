@@ -106,7 +106,7 @@ fn last_success(history: &[Event]) -> Option<&Event> {
 
 /// The time with the current UTC offset, even if another offset applied then.
 fn local_time(epoch_s: i64) -> Time {
-    Time::at(LocalClock { epoch_s, ..crate::times::here() })
+    Time::at(LocalClock { epoch_s, ..crate::times::local_now() })
 }
 
 /// One fencing operation in the history.

@@ -13,7 +13,7 @@ use ha_xml::Element;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use crate::output::Output;
-use crate::tool::Started;
+use crate::tool::Invocation;
 use client::{Client, FenceError, FenceRequest};
 use options::{Command, FenceAction, FencerCommand, StonithAdminArgs};
 
@@ -22,7 +22,7 @@ const MAX_TIMEOUT_S: u32 = u32::MAX / 1000;
 
 pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
     let tool = options::tool(argv0);
-    let Started { given: parsed, mut output } = match tool.start_with_html(args, Some(html::page)) {
+    let Invocation { parsed, mut output } = match tool.start_with_html(args, Some(html::page)) {
         Ok(started) => started,
         Err(code) => return code,
     };

@@ -1,13 +1,13 @@
 //! The command line of `stonith_admin`.
 
-use crate::arguments::{Opt, Parsed};
-use crate::tool::{Group, Tool};
+use crate::arguments::{Opt, ParsedArgs};
+use crate::tool::{OptionGroup, Tool};
 
 /// The default of `--timeout`.
 pub(super) const DEFAULT_TIMEOUT_S: i64 = 120;
 
 /// Differs from the other tools' group in offering HTML.
-const OUTPUT: Group = Group {
+const OUTPUT: OptionGroup = OptionGroup {
     help: "help-output",
     title: "Output Options",
     options: &[
@@ -22,7 +22,7 @@ const OUTPUT: Group = Group {
     ],
 };
 
-const DEFINITION: Group = Group {
+const DEFINITION: OptionGroup = OptionGroup {
     help: "help-definition",
     title: "Device and Topology Commands",
     options: &[
@@ -46,7 +46,7 @@ const DEFINITION: Group = Group {
     ],
 };
 
-const QUERIES: Group = Group {
+const QUERIES: OptionGroup = OptionGroup {
     help: "help-queries",
     title: "Queries",
     options: &[
@@ -77,7 +77,7 @@ const QUERIES: Group = Group {
     ],
 };
 
-const FENCING: Group = Group {
+const FENCING: OptionGroup = OptionGroup {
     help: "help-fence",
     title: "Fencing Commands",
     options: &[
@@ -97,7 +97,7 @@ const FENCING: Group = Group {
     ],
 };
 
-const ADDITIONAL: Group = Group {
+const ADDITIONAL: OptionGroup = OptionGroup {
     help: "help-additional",
     title: "Command Modifiers",
     options: &[
@@ -162,9 +162,9 @@ const OPTIONS: &[Opt] =
 
 pub(super) fn tool(argv0: &str) -> Tool<'_> {
     Tool {
-        called: argv0,
+        argv0,
         name: "stonith_admin",
-        arguments: "",
+        operands: "",
         summary: "fence nodes, manage fence devices and show the fencing history",
         verbose_help: "With --history, print all events",
         groups: &[OUTPUT, DEFINITION, QUERIES, FENCING, ADDITIONAL],
@@ -279,7 +279,7 @@ pub(super) enum UsageError {
 }
 
 impl StonithAdminArgs {
-    pub(super) fn parse(parsed: &Parsed) -> Result<Self, UsageError> {
+    pub(super) fn parse(parsed: &ParsedArgs) -> Result<Self, UsageError> {
         let command = parse_command(parsed).ok_or(UsageError::NoCommand)?;
         let needs_agent = matches!(
             command,
@@ -320,7 +320,7 @@ impl StonithAdminArgs {
 
 /// If several commands are given, their order on the command line does not matter. They have this
 /// fixed precedence, as in Pacemaker.
-fn parse_command(parsed: &Parsed) -> Option<Command> {
+fn parse_command(parsed: &ParsedArgs) -> Option<Command> {
     use FencerCommand::{
         Confirm, Deregister, DeregisterLevel, History, Last, ListRegistered, ListTargets, Query,
         Register, RegisterLevel,
@@ -350,7 +350,7 @@ fn parse_command(parsed: &Parsed) -> Option<Command> {
 }
 
 /// The device parameters of `--option` and `--env-option`, in order.
-fn parse_params(parsed: &Parsed) -> Result<Vec<(String, String)>, UsageError> {
+fn parse_params(parsed: &ParsedArgs) -> Result<Vec<(String, String)>, UsageError> {
     let mut params = Vec::new();
     for (option, text) in &parsed.options {
         match *option {

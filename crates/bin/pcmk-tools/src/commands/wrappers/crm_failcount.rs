@@ -10,8 +10,8 @@ use super::script::{
     DELETE_ATTR, GET_VALUE, HELP, NODE, OLD_QUIET, QUIET, Script, ScriptOption, UNAME, VERBOSE,
     VERSION, local_node_name,
 };
-use crate::attributes::{self, Wanted};
-use crate::cib_source::{CibSource, search};
+use crate::attributes::{self, AttributeSelector};
+use crate::cib_source::{CibSource, query_xpath};
 use crate::errno::ENXIO;
 use crate::nodes;
 use crate::print::{print, print_error};
@@ -144,7 +144,7 @@ fn query(args: &CrmFailcountArgs) -> ExitCode {
         ReturnCode::exit(code)
     };
     let mut cib = match CibSource::open("crm_failcount") {
-        Ok(cib) => cib.looking(),
+        Ok(cib) => cib.quiet_if_missing(),
         Err(code) => return query_failed(code.modern()),
     };
     let base_name = format!("fail-count-{}", args.resource);
@@ -180,7 +180,8 @@ fn read_attribute(cib: &mut CibSource, node: &str, name: &str) -> String {
         return String::new();
     };
     let (section, node) = ("status", Some(node.id.as_str()));
-    let selector = Wanted { section, node, name: Some(name), ..Wanted::default() };
+    let selector =
+        AttributeSelector { section, node, name: Some(name), ..AttributeSelector::default() };
     let Ok(found) = attributes::find(cib, selector) else { return "0".to_owned() };
     let values = found.pairs().iter().filter_map(|pair| pair.value.clone());
     values.collect::<Vec<_>>().join("\n")
@@ -193,7 +194,7 @@ fn sum_attributes(cib: &mut CibSource, node: &str, prefix: &str) -> Result<Strin
          /nvpair[starts-with(@name,'{prefix}')]",
         nodes::name_predicate("uname", node)
     );
-    let found = match search(cib, &xpath) {
+    let found = match query_xpath(cib, &xpath) {
         Err(ENXIO) => return Ok("0".to_owned()),
         found => found?,
     };

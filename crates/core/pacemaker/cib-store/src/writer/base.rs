@@ -355,19 +355,16 @@ fn replacement_steps(
     let link = |from: &str, to: &str| FileStep::Link { from: from.into(), to: to.into() };
     let create =
         |name: &str, mode, bytes: Vec<u8>| FileStep::Create { name: name.into(), mode, bytes };
-    let expect = |name: &str, is: &[Fingerprint]| FileStep::Expect {
-        name: name.into(),
-        any_of: is.to_vec(),
-    };
+    let expect = |name: &str, any_of| FileStep::Expect { name: name.into(), any_of };
 
     let has_xml = !disk.xml.is_empty() && !disk.cannot_link;
     let has_sig = has_xml && !disk.sig.is_empty();
     let mut steps = Vec::new();
     // [STO-9] Do not overwrite files that another process has modified.
     if !mutant::active("STO-9/remove") {
-        steps.push(expect(names::XML, &disk.xml));
+        steps.push(expect(names::XML, disk.xml.clone()));
         if !mutant::active("STO-9/weaken") {
-            steps.push(expect(names::SIG, &disk.sig));
+            steps.push(expect(names::SIG, disk.sig.clone()));
         }
     }
     // Create the new files, and link the old ones for the archive, under temporary names.

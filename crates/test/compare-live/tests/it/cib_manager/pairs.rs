@@ -5,13 +5,13 @@ use std::path::Path;
 use compare::based::{Mode, Setup};
 
 use crate::OUR_BASED;
-use crate::beside::{Did, Place, Side, difference};
+use crate::beside::{RunResult, Sandbox, Side, difference};
 
 /// A kind of tools and a kind of manager.
 pub(crate) struct Pair {
     pub(crate) tools: Side,
     pub(crate) based: Side,
-    pub(crate) place: Place,
+    pub(crate) place: Sandbox,
 }
 
 impl Pair {
@@ -20,7 +20,7 @@ impl Pair {
             prepare(files);
             setup(based, mode, files)
         };
-        Self { tools, based, place: Place::live(tools, setup) }
+        Self { tools, based, place: Sandbox::live(tools, setup) }
     }
 
     fn name(&self) -> String {
@@ -34,7 +34,7 @@ pub(crate) fn setup(side: Side, mode: Mode, files: &Path) -> Setup {
     let reference = Setup::reference(mode, files);
     match side {
         Side::Ours => Setup { program: OUR_BASED.into(), ..reference },
-        Side::Theirs => reference,
+        Side::Reference => reference,
     }
 }
 
@@ -49,8 +49,8 @@ impl Pairs {
 
     /// The same, each on files that are prepared like this.
     pub(crate) fn prepared(mode: Mode, prepare: fn(&Path)) -> Self {
-        use Side::{Ours, Theirs};
-        let kinds = [(Ours, Ours), (Ours, Theirs), (Theirs, Ours), (Theirs, Theirs)];
+        use Side::{Ours, Reference};
+        let kinds = [(Ours, Ours), (Ours, Reference), (Reference, Ours), (Reference, Reference)];
         Self(kinds.into_iter().map(|kinds| Pair::start(kinds, mode, prepare)).collect())
     }
 
@@ -80,10 +80,10 @@ impl Pairs {
     pub(crate) fn differences(
         &self,
         lines: &[&str],
-        run: impl Fn(&Pair, &str) -> Did + Sync,
+        run: impl Fn(&Pair, &str) -> RunResult + Sync,
     ) -> Vec<String> {
-        let all =
-            self.each(|pair| -> Vec<Did> { lines.iter().map(|line| run(pair, line)).collect() });
+        let all = self
+            .each(|pair| -> Vec<RunResult> { lines.iter().map(|line| run(pair, line)).collect() });
         let (theirs, others) = all.split_last().expect("there are four");
         let mut told = Vec::new();
         for (pair, dids) in self.0.iter().zip(others) {

@@ -12,7 +12,7 @@ use pcmk_proto::cib::{Call, CallOptions};
 use sansio::Rng;
 
 use super::pairs::setup;
-use crate::beside::{Place, Side};
+use crate::beside::{Sandbox, Side};
 use crate::documents::{documents, with_scheduler_cases};
 use crate::requests::{Request, request};
 
@@ -28,7 +28,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// A manager, a client that changes and one that listens.
 struct Talk {
     /// It runs as long as this is there.
-    _place: Place,
+    _place: Sandbox,
     changes: Client,
     listens: Client,
 }
@@ -48,7 +48,7 @@ struct Came {
 
 impl Talk {
     fn new(side: Side) -> Self {
-        let place = Place::live(side, |files| setup(side, Mode::Cluster, files));
+        let place = Sandbox::live(side, |files| setup(side, Mode::Cluster, files));
         let connect = || Client::connect(Channel::Command, "compare");
         let [changes, mut listens] = [0, 1].map(|_| {
             let client = place.based().within(connect).expect("its namespaces");
@@ -123,7 +123,7 @@ fn masked(notice: &Document, before: &Document) -> String {
         notice.remove_attr(root, name);
     }
     plain(&mut notice, before);
-    crate::beside::without(&stamped(&text(notice.root())), " digest=\"")
+    crate::beside::without_attribute(&stamped(&text(notice.root())), " digest=\"")
 }
 
 /// Takes out of a patch: the digest, which it has once a minute; of a refused
@@ -193,19 +193,19 @@ fn compare_seeds(texts: &[String]) {
         .filter_map(|text| Document::parse(text.as_bytes()).ok())
         .filter(|document| cib::Cib::new(document.snapshot()).validate(NEWEST).is_ok())
         .collect();
-    let mut both = [Side::Ours, Side::Theirs].map(Talk::new);
+    let mut both = [Side::Ours, Side::Reference].map(Talk::new);
     let (mut changed, mut ended, mut different) = (0, 0, Vec::new());
     for seed in from..from + seeds {
         match run(seed, &documents, &mut both) {
             Ok(more) => changed += more,
             Err(Why::Differs(what)) => {
                 different.push(what);
-                both = [Side::Ours, Side::Theirs].map(Talk::new);
+                both = [Side::Ours, Side::Reference].map(Talk::new);
             }
             Err(Why::TheirEnd(what)) => {
                 eprintln!("Debian's manager ends: {what}");
                 ended += 1;
-                both = [Side::Ours, Side::Theirs].map(Talk::new);
+                both = [Side::Ours, Side::Reference].map(Talk::new);
             }
         }
     }

@@ -7,13 +7,13 @@ use compare::based::Mode;
 use super::lines::{ALL_SHELLS, SHELLS};
 use super::pairs::{Pair, Pairs, none};
 use crate::OURS;
-use crate::beside::{Did, Side, comparable, words};
+use crate::beside::{RunResult, Side, normalize_loosely, words};
 
 /// What pcs and crmsh call.
 const TOOLS: &[&str] = &["cibadmin", "crm_diff", "crm_shadow", "crm_verify"];
 
 /// Runs a program of the system beside the manager, in the pair's folder.
-fn shell(pair: &Pair, line: &str) -> Did {
+fn shell(pair: &Pair, line: &str) -> RunResult {
     let (place, line) = (&pair.place, words(line));
     let mut command = place.based().command("env");
     command.arg("-C").arg(place.path()).args(line).env("HOME", place.path());
@@ -21,7 +21,7 @@ fn shell(pair: &Pair, line: &str) -> Did {
     let output = command.stdin(Stdio::null()).output().expect("it runs");
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let (out, err) = (text(&output.stdout), text(&output.stderr));
-    Did { code: output.status.code(), out, err, files: Default::default() }
+    RunResult { code: output.status.code(), out, err, files: Default::default() }
 }
 
 /// Puts our tools in the place of Debian's, for what runs beside this manager.
@@ -33,8 +33,8 @@ fn take_their_place(pair: &Pair) {
 }
 
 /// Without what changes from call to call.
-fn settled(did: Did) -> Did {
-    let mut did = comparable("none", did);
+fn settled(did: RunResult) -> RunResult {
+    let mut did = normalize_loosely("none", did);
     // What the scheduler says in crm_verify, and the words of the schema.
     let theirs_alone = ["validity error", "(unpack_config)", "(cluster_status)"];
     let settle = |text: &str| -> String {

@@ -4,16 +4,16 @@ use compare::based::Mode;
 
 use super::lines::{CIB, CIB_OF_VALUES, CIBADMIN, VALUES};
 use super::pairs::{Pair, Pairs, none};
-use crate::beside::{Did, comparable, exactly, words};
+use crate::beside::{RunResult, normalize_loosely, normalize_strictly, words};
 
 /// Runs a line with this pair's tool.
-fn run(pair: &Pair, line: &str) -> Did {
+fn run(pair: &Pair, line: &str) -> RunResult {
     let mut line = words(line);
     let tool = line.remove(0);
     let did = pair.place.run(&tool, &line, "");
     match tool.as_str() {
-        "cibadmin" | "crm_shadow" => comparable(&tool, did),
-        _ => exactly(did),
+        "cibadmin" | "crm_shadow" => normalize_loosely(&tool, did),
+        _ => normalize_strictly(did),
     }
 }
 
