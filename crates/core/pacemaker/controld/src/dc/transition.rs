@@ -9,7 +9,6 @@ mod placeholders;
 mod reconnects;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::time::Duration;
 
 use ha_xml::{Document, NodeId, NodeRef};
@@ -70,19 +69,12 @@ pub(crate) struct PassResult {
     report: Vec<String>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 enum GraphError {
+    #[error("it has no transition graph")]
     Missing,
+    #[error(transparent)]
     Invalid(ReadError),
-}
-
-impl fmt::Display for GraphError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Missing => f.write_str("it has no transition graph"),
-            Self::Invalid(error) => error.fmt(f),
-        }
-    }
 }
 
 /// A graph, and the progress of its execution.
