@@ -24,7 +24,7 @@ pub(crate) enum XmlSource {
 /// Why an input could not be read. `name` is a path, "standard input" or "XML argument".
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum InputError {
-    #[error("{name}: {}", errno::of_system(.source))]
+    #[error("{name}: {}", errno::strerror(.source))]
     Io { name: String, source: io::Error },
     #[error("{name}, {source}")]
     Malformed { name: String, source: ParseError },

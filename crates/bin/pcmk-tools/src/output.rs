@@ -100,7 +100,7 @@ impl Destination {
 pub(crate) enum OutputError {
     #[error("Error creating output format {format}: Unknown output format")]
     UnknownFormat { format: String },
-    #[error("Error creating output format {format}: {}", of_system(.source))]
+    #[error("Error creating output format {format}: {}", strerror(.source))]
     CreateFile { format: String, source: std::io::Error },
 }
 

@@ -47,11 +47,8 @@ pub(super) fn render(
 ) -> Result<Rendered, StatusError> {
     let clock = crate::times::local_now();
     let cib = upgrade_and_validate("crm_mon", snapshot.cib, None)?;
-    let view = UnpackOptions {
-        now: clock.epoch_s,
-        utc_offset_s: clock.utc_offset_s,
-        ..crate::planning::unpack_options()
-    };
+    let (now, utc_offset_s) = (clock.epoch_s, clock.utc_offset_s);
+    let view = UnpackOptions { now, utc_offset_s, ..crate::planning::unpack_options() };
     let observed = snapshot.is_live.then(|| planner::observed(&cib, view));
     let cluster = Cluster::unpack_with_options(observed.as_ref().unwrap_or(&cib), view)?;
     if settings.format != Format::Console {
@@ -61,9 +58,8 @@ pub(super) fn render(
         let (line, is_healthy) = health_line(&cluster);
         return Ok(Rendered::SimpleStatus { line, is_healthy });
     }
-    let explained = settings
-        .explain
-        .then(|| explain::explain_cib(&cib, view, &explain::ExplainScope::Inactive));
+    let scope = &explain::ExplainScope::Inactive;
+    let explained = settings.explain.then(|| explain::explain_cib(&cib, view, scope));
     let explained = explained.transpose().map_err(StatusError::Explain)?;
     let (explanation, explanation_xml) = explained.flatten().unzip();
     let shows_holds = snapshot.is_live && settings.sections.intersects(Sections::RESOURCES);
@@ -93,7 +89,7 @@ pub(super) fn render(
         fencing,
         pacemakerd_state: snapshot.launcher,
         local_node: snapshot.local_node.as_deref(),
-        now: clock.epoch_s,
+        now,
         formatters: CLOCK,
     };
     Ok(match settings.format {
@@ -107,8 +103,7 @@ pub(super) fn render(
             Rendered::Html(page(header, &entries, &[]))
         }
         _ => {
-            let mut text = String::new();
-            let mut entries = report.text(&mut cluster);
+            let (mut text, mut entries) = (String::new(), report.text(&mut cluster));
             let lists = holds().into_iter().chain(explanation);
             entries.extend(lists.flat_map(|list| [OutputItem::Blank, list]));
             entries.iter().for_each(|entry| entry.write(0, &mut text));
