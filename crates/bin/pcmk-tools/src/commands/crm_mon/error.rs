@@ -109,7 +109,7 @@ pub(super) enum StatusError {
     #[error("crm_mon: {0}")]
     Unpack(#[from] FeatureSetTooNew),
     #[error("{0}")]
-    Explain(ExplainError),
+    Explain(#[from] ExplainError),
     #[error("crm_mon: cannot set up signal handling: {0}")]
     Signals(nix::Error),
     #[error(

@@ -60,8 +60,7 @@ pub(super) fn render(
     }
     let scope = &explain::ExplainScope::Inactive;
     let explained = settings.explain.then(|| explain::explain_cib(&cib, view, scope));
-    let explained = explained.transpose().map_err(StatusError::Explain)?;
-    let (explanation, explanation_xml) = explained.flatten().unzip();
+    let (explanation, explanation_xml) = explained.transpose()?.flatten().unzip();
     let shows_holds = snapshot.is_live && settings.sections.intersects(Sections::RESOURCES);
     let holds = || shows_holds.then(|| explain::held_actions(&cib, view))?;
     let instances = cluster.count_instances();
