@@ -1,4 +1,4 @@
-//! Our fencer, as a program that this package's tests find.
+//! Systole's fencer, built here so that this package's tests can find the executable.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! Our tools in one program, which this package's tests find.
+//! Systole's tools in one executable, built here so that this package's tests can find it.
 
 use std::process::ExitCode;
 

@@ -16,7 +16,7 @@ mod reference;
 #[path = "../../../../core/pacemaker/cib/tests/it/requests.rs"]
 mod requests;
 
-/// All our tools in one program.
+/// Systole's tools in one executable.
 pub(crate) const OURS: &str = env!("CARGO_BIN_EXE_live-tools");
-/// Our CIB manager.
+/// Systole's CIB manager.
 pub(crate) const OUR_BASED: &str = env!("CARGO_BIN_EXE_live-based");

@@ -1,29 +1,29 @@
-//! Agents, played case by case: what an action ends with, which programs it
-//! calls with which arguments, and which files it leaves.
+//! Runs scripted test cases on resource agents. The transcript has each action's exit status, the
+//! programs that it calls with their arguments, and the files that it leaves.
 //!
-//! A case is a text, a line each:
+//! A case has one command per line:
 //!
 //! ```text
-//! agent NAME                      whom the following lines are about
-//! parameters [NAME=VALUE...]      the resource's, from here on
-//! answer PROGRAM [EXITS] [TEXT]   there is such a program; it prints the text and
-//!                                 ends with each of 0,1,... in turn, then the last
-//! file PATH [TEXT]                a file is there; below a folder of the room
-//! link PATH TARGET
-//! remove PATH
-//! mask WORD                       calls that contain it are shown as that word
-//! run ACTION [NAME=VALUE...]      with these variables in the environment
-//! alert NAME [NAME=VALUE...]      a sample is run so
+//! agent NAME                      selects the agent for the following lines
+//! parameters [NAME=VALUE...]      sets the resource's parameters
+//! answer PROGRAM [EXITS] [TEXT]   installs a fake program that prints TEXT and exits with
+//!                                 each status of the list EXITS in turn, repeating the last
+//! file PATH [TEXT]                creates a file in the sandbox
+//! link PATH TARGET                creates a symbolic link
+//! remove PATH                     removes a file
+//! mask WORD                       logs calls that contain WORD as just that word
+//! run ACTION [NAME=VALUE...]      runs the agent with these environment variables
+//! alert NAME [NAME=VALUE...]      runs a sample alert agent with these variables
 //! ```
 //!
-//! Words may be quoted; `\n` in them is a line end. Files are below
-//! [`PLACE`]`/run`, where agents keep their state, or in `/sys` and `/run`, which
-//! are the room's own.
+//! Words may be quoted, and a backslash followed by `n` is a newline. Files belong in
+//! [`SANDBOX_DIR`]`/run`, where agents keep their state, or in the sandbox's private `/sys` and
+//! `/run`.
 
 mod room;
 mod words;
 
-pub use room::{PLACE, furnish};
+pub use room::{SANDBOX_DIR, set_up_sandbox};
 
 use std::fmt::Write as _;
 use std::os::unix::fs::PermissionsExt;
@@ -32,22 +32,22 @@ use std::process::{Command, Stdio};
 
 use words::{pairs, words};
 
-/// Whose agents.
+/// Selects Systole's agents or Debian's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Side {
-    /// Those of `agents/`.
+    /// The agents in this repository's `agents/`.
     Ours,
-    /// Those that Debian's packages have installed.
+    /// The agents that Debian's packages have installed.
     Theirs,
 }
 
 impl Side {
-    /// By its name on a command line.
+    /// Parses a command-line argument. Anything but "ours" selects Debian's agents.
     pub fn named(name: &str) -> Self {
         if name == "ours" { Self::Ours } else { Self::Theirs }
     }
 
-    /// The folder of the agents `ocf:pacemaker:*`.
+    /// The directory of the `ocf:pacemaker` agents.
     pub fn agents(self) -> PathBuf {
         match self {
             Self::Ours => repository().join("agents/ocf/pacemaker"),
@@ -55,7 +55,7 @@ impl Side {
         }
     }
 
-    /// The folder of the alert samples.
+    /// The directory of the sample alert agents.
     pub fn alerts(self) -> PathBuf {
         match self {
             Self::Ours => repository().join("agents/alerts"),
@@ -68,9 +68,9 @@ fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..")
 }
 
-/// What every program of the room is: it writes down its call. How often one that
-/// changes nothing is asked is nobody's business.
-const FAKE: &str = r#"#!/bin/sh
+/// The script behind every fake program. It logs its arguments, and replies as the `answer` command
+/// specified. Read-only programs are not logged, because their call count is irrelevant.
+const FAKE_PROGRAM: &str = r#"#!/bin/sh
 name=${0##*/}
 case $name in
 df | ip | top | uname) ;;
@@ -91,41 +91,41 @@ esac
 exit "${exits%%,*}"
 "#;
 
-/// A case that is being played.
-pub struct Play {
+/// Runs one test case, and collects its transcript.
+pub struct CaseRunner {
     side: Side,
     agent: String,
     parameters: Vec<(String, String)>,
     masks: Vec<String>,
-    told: String,
+    transcript: String,
 }
 
-impl Play {
-    /// In a room that is furnished.
+impl CaseRunner {
+    /// Requires a sandbox that [`set_up_sandbox`] has prepared.
     pub fn new(side: Side) -> Self {
-        let play = Self {
+        let runner = Self {
             side,
             agent: String::new(),
             parameters: Vec::new(),
             masks: Vec::new(),
-            told: String::new(),
+            transcript: String::new(),
         };
         for program in ["attrd_updater", "crm_attribute"] {
-            fake(program);
+            install_fake(program);
         }
-        play
+        runner
     }
 
-    /// Plays all lines; returns what happened.
-    pub fn play(mut self, case: &str) -> String {
+    /// Runs all lines of a case, and returns the transcript.
+    pub fn run_case(mut self, case: &str) -> String {
         for line in case.lines().map(str::trim) {
             if line.is_empty() || line.starts_with('#') {
                 continue;
             }
-            let _ = writeln!(self.told, "> {line}");
+            let _ = writeln!(self.transcript, "> {line}");
             self.line(&words(line));
         }
-        self.told
+        self.transcript
     }
 
     fn line(&mut self, words: &[String]) {
@@ -158,48 +158,48 @@ impl Play {
         let parameters =
             self.parameters.iter().map(|(name, value)| (format!("OCF_RESKEY_{name}"), value));
         command.env_clear().envs(own).envs(parameters);
-        self.end(command, variables);
+        self.run_and_log(command, variables);
     }
 
     fn alert(&mut self, name: &str, variables: &[(String, String)]) {
         let mut command = Command::new(self.side.alerts().join(format!("alert_{name}.sh.sample")));
         command.env_clear();
-        self.end(command, variables);
+        self.run_and_log(command, variables);
     }
 
-    /// Runs it and writes down what came of it.
-    fn end(&mut self, mut command: Command, variables: &[(String, String)]) {
-        let bin = format!("{PLACE}/bin");
+    /// Runs an agent, and logs its exit status, calls and files.
+    fn run_and_log(&mut self, mut command: Command, variables: &[(String, String)]) {
+        let bin = format!("{SANDBOX_DIR}/bin");
         command
             .env("PATH", format!("{bin}:/usr/sbin:/usr/bin:/sbin:/bin"))
             .env("HA_SBIN_DIR", bin)
-            .env("HA_VARRUN", format!("{PLACE}/run"))
-            .env("HA_RSCTMP", format!("{PLACE}/run"))
-            .env("HA_LOGFILE", format!("{PLACE}/log"))
+            .env("HA_VARRUN", format!("{SANDBOX_DIR}/run"))
+            .env("HA_RSCTMP", format!("{SANDBOX_DIR}/run"))
+            .env("HA_LOGFILE", format!("{SANDBOX_DIR}/log"))
             .envs(variables.iter().map(|(name, value)| (name, value)))
-            .current_dir(format!("{PLACE}/run"))
+            .current_dir(format!("{SANDBOX_DIR}/run"))
             .stdin(Stdio::null());
         let output = command.output().expect("the agent can be run");
         let code = output.status.code().map_or("a signal".to_owned(), |code| code.to_string());
-        let _ = writeln!(self.told, "ends with {code}");
-        let calls = std::fs::read_to_string(format!("{PLACE}/calls")).unwrap_or_default();
-        let _ = std::fs::remove_file(format!("{PLACE}/calls"));
+        let _ = writeln!(self.transcript, "ends with {code}");
+        let calls = std::fs::read_to_string(format!("{SANDBOX_DIR}/calls")).unwrap_or_default();
+        let _ = std::fs::remove_file(format!("{SANDBOX_DIR}/calls"));
         for call in calls.lines() {
             let mask = self.masks.iter().find(|mask| call.contains(mask.as_str()));
-            let _ = writeln!(self.told, "calls {}", mask.map_or(call, String::as_str));
+            let _ = writeln!(self.transcript, "calls {}", mask.map_or(call, String::as_str));
         }
-        files(Path::new(&format!("{PLACE}/run")), &mut self.told);
+        log_files(Path::new(&format!("{SANDBOX_DIR}/run")), &mut self.transcript);
     }
 }
 
-/// Lines about all files below a folder.
-fn files(folder: &Path, told: &mut String) {
-    let entries = std::fs::read_dir(folder).expect("a folder");
+/// Appends a line for each file below a directory.
+fn log_files(directory: &Path, transcript: &mut String) {
+    let entries = std::fs::read_dir(directory).expect("a folder");
     let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
     paths.sort();
     for path in paths {
         if path.is_dir() {
-            files(&path, told);
+            log_files(&path, transcript);
             continue;
         }
         let text = std::fs::read_to_string(&path).unwrap_or_default();
@@ -207,25 +207,25 @@ fn files(folder: &Path, told: &mut String) {
         if text.contains("CRM_alert") {
             lines.sort_unstable(); // The environment has no order.
         }
-        let _ = writeln!(told, "has {} {lines:?}", path.display());
+        let _ = writeln!(transcript, "has {} {lines:?}", path.display());
     }
 }
 
-fn fake(program: &str) {
-    let path = format!("{PLACE}/bin/{program}");
-    put(Path::new(&path), FAKE);
+fn install_fake(program: &str) {
+    let path = format!("{SANDBOX_DIR}/bin/{program}");
+    put(Path::new(&path), FAKE_PROGRAM);
     std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755)).expect("its mode");
 }
 
-/// `answer PROGRAM [EXITS] [TEXT]`
+/// Implements `answer PROGRAM [EXITS] [TEXT]`.
 fn answer(program: &str, words: &[String]) {
-    fake(program);
+    install_fake(program);
     let is_exits = |word: &&String| word.chars().all(|c| c.is_ascii_digit() || c == ',');
     let exits = words.first().filter(is_exits);
     let text = words[usize::from(exits.is_some())..].join(" ");
-    put(Path::new(&format!("{PLACE}/answers/{program}")), &text);
+    put(Path::new(&format!("{SANDBOX_DIR}/answers/{program}")), &text);
     let exits = exits.map_or("0", String::as_str);
-    put(Path::new(&format!("{PLACE}/answers/{program}.exits")), &format!("{exits}\n"));
+    put(Path::new(&format!("{SANDBOX_DIR}/answers/{program}.exits")), &format!("{exits}\n"));
 }
 
 fn put(path: &Path, text: &str) {

@@ -1,15 +1,15 @@
 //! Private `/sys`, `/run` and `/tmp` directories for agents under test.
 
-/// Where the room's own things are.
-pub const PLACE: &str = "/tmp/room";
+/// The directory for the fake programs, their replies and the agents' state.
+pub const SANDBOX_DIR: &str = "/tmp/room";
 
 /// Hides the host's directories. Call it only in a subprocess that has its own namespaces.
 ///
 /// # Panics
 /// When something cannot be mounted.
-pub fn furnish() {
+pub fn set_up_sandbox() {
     testkit::hide(&["/sys", "/run", "/tmp"]);
-    for folder in ["bin", "run", "answers"] {
-        std::fs::create_dir_all(format!("{PLACE}/{folder}")).expect("a folder");
+    for directory in ["bin", "run", "answers"] {
+        std::fs::create_dir_all(format!("{SANDBOX_DIR}/{directory}")).expect("a folder");
     }
 }

@@ -1,7 +1,6 @@
-//! The words of a line.
+//! Splits a line of a test case into words.
 
-/// Words with blanks between them; quoted ones may have blanks in them, and `\n`
-/// for a line end.
+/// Splits at spaces outside of quotes. A backslash followed by `n` becomes a newline.
 pub(crate) fn words(line: &str) -> Vec<String> {
     let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
     for c in line.chars() {
@@ -19,7 +18,7 @@ pub(crate) fn words(line: &str) -> Vec<String> {
     words.into_iter().map(|word| word.replace("\\n", "\n")).collect()
 }
 
-/// Words of the form `NAME=VALUE`.
+/// Parses words of the form `NAME=VALUE`.
 pub(crate) fn pairs(words: &[String]) -> Vec<(String, String)> {
     let pair = |word: &String| {
         let (name, value) = word.split_once('=').expect("NAME=VALUE");

@@ -1,13 +1,11 @@
-//! One `pacemaker-based` of either kind, as the cluster's user, in namespaces of
-//! its own, on a folder of CIB files that the test gives; stand-alone, or as the
-//! only node of a cluster of Debian's corosync.
+//! Runs Debian's or Systole's `pacemaker-based` as the cluster user, in private namespaces, on a
+//! directory of CIB files. It runs either stand-alone or on a one-node ring of Debian's corosync.
 //!
-//! Stand-alone, Debian's answers queries and what has `cib_scope_local`; other
-//! changes wait for a cluster that never comes.
+//! In stand-alone mode, Debian's daemon answers only queries and requests with `cib_scope_local`.
+//! Other changes wait forever for a cluster.
 //!
-//! Nothing of the machine is touched: sockets, shared memory, logs and
-//! `/var/lib/pacemaker` are the namespaces' own, and all of it goes with the
-//! process, which goes with whoever started it.
+//! The host is not modified. Sockets, shared memory, logs and `/var/lib/pacemaker` are private to
+//! the namespaces. They disappear with the daemon, which exits with the process that started it.
 
 use std::ffi::OsStr;
 use std::io;
@@ -21,61 +19,60 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tempfile::{NamedTempFile, TempDir};
 
-/// Debian's.
+/// The path of Debian's daemon.
 pub const REFERENCE: &str = "/usr/lib/pacemaker/pacemaker-based";
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/based/start.sh");
-/// The last of its sockets to be opened.
+/// The IPC sockets, which must all be open before the daemon counts as started.
 const SOCKETS: [&str; 3] = ["@cib_ro", "@cib_rw", "@cib_shm"];
-/// A daemon that is not there by then will not come.
-const START: Duration = Duration::from_secs(20);
-const STOP: Duration = Duration::from_secs(10);
+const START_TIMEOUT: Duration = Duration::from_secs(20);
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// What is below the daemon.
+/// The cluster layer below the daemon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {
-    /// Nothing (`-s -w`).
+    /// No cluster layer (`-s -w`).
     StandAlone,
-    /// Debian's corosync, in a ring of one.
+    /// A one-node ring of Debian's corosync.
     Cluster,
 }
 
-/// How one is started.
+/// How to start a daemon.
 #[derive(Clone, Debug)]
 pub struct Setup {
     /// The daemon's path.
     pub program: PathBuf,
-    /// The folder that it sees as `/var/lib/pacemaker/cib`. Everything in it
-    /// becomes the cluster user's.
+    /// The directory that is mounted at `/var/lib/pacemaker/cib`. Its contents are given to the
+    /// cluster user.
     pub files: PathBuf,
-    /// What is below it.
     pub mode: Mode,
-    /// More of its environment.
+    /// Additional environment variables.
     pub environment: Vec<(String, String)>,
 }
 
 impl Setup {
-    /// Debian's.
+    /// The setup for Debian's daemon.
     pub fn reference(mode: Mode, files: impl Into<PathBuf>) -> Self {
         Self { program: REFERENCE.into(), files: files.into(), mode, environment: Vec::new() }
     }
 }
 
-/// A running daemon; dropping it ends it.
+/// A running daemon, which is killed on drop.
 pub struct Based {
     child: Child,
     errors: NamedTempFile,
-    /// Its network namespace, as links in /proc name it.
+    /// The daemon's network namespace, as the links in /proc name it.
     namespace: Option<PathBuf>,
-    /// Keeps that name from going to a neighbour's namespace when the daemon has ended.
+    /// Holds the namespace open, so that another test's namespace cannot reuse its name after the
+    /// daemon has exited.
     pin: Option<std::fs::File>,
 }
 
 impl Based {
-    /// Starts one, and waits until it serves.
+    /// Starts a daemon, and waits until it accepts connections. Needs root and Debian's packages.
     ///
     /// # Errors
-    /// It does not start, with what it said; needs root and the packages.
+    /// The daemon exits or times out during startup. The error includes its stderr.
     pub fn start(setup: &Setup) -> io::Result<Self> {
         let errors = NamedTempFile::new()?;
         let mut command = Command::new("unshare");
@@ -85,26 +82,26 @@ impl Based {
         };
         command.args(["--net", "--mount", "bash", SCRIPT, mode]);
         command.arg(&setup.files).arg(&setup.program).args(flags);
-        // What the machine is set to is not part of the test.
+        // The host's settings must not affect the test.
         command.env("PCMK_logfile", "none").env("PCMK_logfacility", "none");
         command.env_remove("PCMK_ipc_type").env_remove("PCMK_ipc_buffer");
         command.envs(setup.environment.iter().map(|(name, value)| (name, value)));
         command.stdin(Stdio::null()).stdout(Stdio::null());
         let child = command.stderr(errors.reopen()?).spawn()?;
         let mut based = Self { child, errors, namespace: None, pin: None };
-        based.wait_until_it_serves().map(|()| based)
+        based.wait_until_ready().map(|()| based)
     }
 
-    fn wait_until_it_serves(&mut self) -> io::Result<()> {
-        let end = Instant::now() + START;
+    fn wait_until_ready(&mut self) -> io::Result<()> {
+        let deadline = Instant::now() + START_TIMEOUT;
         loop {
             let namespace = namespace_of(&self.pid().to_string());
             self.namespace = namespace.or(self.namespace.take());
             let pin = std::fs::File::open(format!("/proc/{}/ns/net", self.pid()));
             self.pin = pin.ok().or(self.pin.take());
-            let said = || std::fs::read_to_string(&self.errors).unwrap_or_default();
+            let read_stderr = || std::fs::read_to_string(&self.errors).unwrap_or_default();
             if let Some(status) = self.child.try_wait()? {
-                return Err(io::Error::other(format!("based ended, {status}: {}", said())));
+                return Err(io::Error::other(format!("based ended, {status}: {}", read_stderr())));
             }
             let sockets = format!("/proc/{}/net/unix", self.child.id());
             let sockets = std::fs::read_to_string(sockets).unwrap_or_default();
@@ -115,34 +112,34 @@ impl Based {
             {
                 return Ok(());
             }
-            if Instant::now() > end {
-                return Err(io::Error::other(format!("based does not serve: {}", said())));
+            if Instant::now() > deadline {
+                return Err(io::Error::other(format!("based does not serve: {}", read_stderr())));
             }
             std::thread::sleep(Duration::from_millis(5));
         }
     }
 
-    /// Its process, and the one whose namespaces are the daemon's.
+    /// The daemon's process ID, which also identifies its namespaces.
     pub fn pid(&self) -> u32 {
         self.child.id()
     }
 
-    /// A command that will run beside it and reach it, as root.
+    /// A command that runs as root in the daemon's namespaces, and can therefore connect to it.
     pub fn command(&self, program: impl AsRef<OsStr>) -> Command {
         let mut command = Command::new("nsenter");
         let pid = self.pid().to_string();
         let here = std::env::current_dir().unwrap_or_else(|_| "/".into());
-        let mut folder = std::ffi::OsString::from("--wd=");
-        folder.push(here);
-        command.args(["--target", &pid, "--net", "--mount"]).arg(folder).arg("--").arg(program);
+        let mut directory = std::ffi::OsString::from("--wd=");
+        directory.push(here);
+        command.args(["--target", &pid, "--net", "--mount"]).arg(directory).arg("--").arg(program);
         command
     }
 
-    /// Runs something of this process where it reaches the daemon: on a thread
-    /// of its own.
+    /// Runs a closure on a new thread in the daemon's namespaces.
     ///
     /// # Errors
     /// The namespaces cannot be entered.
+    #[deprecated = "later:within=in_namespaces"]
     pub fn within<T: Send>(&self, run: impl FnOnce() -> T + Send) -> io::Result<T> {
         let open = |kind: &str| std::fs::File::open(format!("/proc/{}/ns/{kind}", self.pid()));
         let (net, mount) = (open("net")?, open("mnt")?);
@@ -157,22 +154,23 @@ impl Based {
         })
     }
 
-    /// What it said on its error output so far.
+    /// What the daemon has written to stderr so far.
+    #[deprecated = "later:said=stderr"]
     pub fn said(&self) -> String {
         std::fs::read_to_string(&self.errors).unwrap_or_default()
     }
 
-    /// Sends it a signal.
+    /// Sends a signal to the daemon.
     ///
     /// # Errors
-    /// It is gone.
+    /// The process no longer exists.
     pub fn signal(&self, signal: Signal) -> io::Result<()> {
         let pid = i32::try_from(self.pid()).map_err(io::Error::other)?;
         Ok(kill(Pid::from_raw(pid), signal)?)
     }
 
-    /// Corosync, and whatever else is left in the namespaces that were made for it.
-    fn end_the_others(&self) {
+    /// Kills corosync and every other process that remains in the daemon's network namespace.
+    fn kill_remaining_processes(&self) {
         let own = namespace_of("self");
         let Some(namespace) = self.namespace.as_ref().filter(|name| own.as_ref() != Some(name))
         else {
@@ -183,28 +181,29 @@ impl Based {
             if let Ok(pid) = name.parse()
                 && namespace_of(&name).as_ref() == Some(namespace)
             {
-                // Who has ended meanwhile is fine.
+                // The process may have exited meanwhile.
                 let _ = kill(Pid::from_raw(pid), Signal::SIGKILL);
             }
         }
     }
 
-    /// Ends it in order (SIGTERM) and waits for it.
+    /// Sends SIGTERM, and waits for the daemon to exit.
     ///
     /// # Errors
-    /// It does not end within some seconds.
+    /// The daemon does not exit within ten seconds.
     pub fn stop(self) -> io::Result<ExitStatus> {
         self.signal(Signal::SIGTERM)?;
         self.wait()
     }
 
-    /// Waits for one that has been told to end; a second signal would cut that short.
+    /// Waits for a daemon that is already shutting down. A second signal would cut its shutdown
+    /// short.
     ///
     /// # Errors
-    /// It does not end within some seconds.
+    /// The daemon does not exit within ten seconds.
     pub fn wait(mut self) -> io::Result<ExitStatus> {
-        let end = Instant::now() + STOP;
-        while Instant::now() < end {
+        let deadline = Instant::now() + STOP_TIMEOUT;
+        while Instant::now() < deadline {
             if let Some(status) = self.child.try_wait()? {
                 return Ok(status);
             }
@@ -216,10 +215,10 @@ impl Based {
 
 impl Drop for Based {
     fn drop(&mut self) {
-        // A child that has ended already is fine.
+        // The child may have exited already.
         let _ = self.child.kill();
         let _ = self.child.wait();
-        self.end_the_others();
+        self.kill_remaining_processes();
     }
 }
 
@@ -229,18 +228,18 @@ fn namespace_of(process: &str) -> Option<PathBuf> {
 }
 
 /// A temporary directory for a test's files, which is removed on drop.
+#[deprecated = "later:Folder=ScratchDir"]
 pub struct Folder(TempDir);
 
 impl Folder {
-    /// A new empty one.
+    /// Creates an empty directory.
     ///
     /// # Errors
-    /// It cannot be made.
+    /// The directory cannot be created.
     pub fn new() -> io::Result<Self> {
         TempDir::new().map(Self)
     }
 
-    /// Where it is.
     pub fn path(&self) -> &Path {
         self.0.path()
     }

@@ -1,5 +1,5 @@
-//! Clients of the executor: what tests and measurements ask of ours and of
-//! Pacemaker's in the same words.
+//! A scripted client and a sandbox, with which tests and benchmarks send the same requests to
+//! Systole's executor and to Pacemaker's.
 
 pub mod room;
 mod talk;

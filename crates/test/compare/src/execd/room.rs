@@ -1,8 +1,7 @@
-//! A place of its own for an executor: network, processes, shared memory and
-//! what is below `/run`, `/tmp` and `/var`; the machine's own is not touched.
+//! A sandbox for an executor, with a private network, process table and shared memory, and private
+//! directories in `/run`, `/tmp` and `/var`.
 //!
-//! A program runs itself again in it: [`command`] starts a program there, and that
-//! one calls [`furnish`] before it does anything else.
+//! A test re-executes itself through [`command`], and the child first calls [`set_up`].
 
 use std::path::Path;
 use std::process::Command;
@@ -11,26 +10,27 @@ use nix::mount::{MsFlags, mount};
 
 /// Debian's executor.
 pub const REFERENCE: &str = "/usr/lib/pacemaker/pacemaker-execd";
-/// Agents of the tests are `ocf:testing:NAME`.
+/// The test agents are installed here as `ocf:testing:NAME`.
 const AGENTS: &str = "/usr/lib/ocf/resource.d";
-/// Scripts are here.
+/// The test agents are also installed here, for use as plain scripts.
 const SCRIPTS: &str = "/run/scripts";
 
-/// A program in namespaces of its own, which end with it.
+/// A command that runs a program in new namespaces, which are destroyed when it exits.
 pub fn command(program: &Path) -> Command {
     let mut command = testkit::unshare();
     command.arg(program);
     command
 }
 
-/// Furnishes the place with the agents in this folder; only what [`command`] has
-/// started may call this.
+/// Hides the host's directories, and installs the agents from the directory `agents`. Only a
+/// process that [`command`] has started may call this.
 ///
 /// # Panics
-/// When something cannot be put in place: root is needed.
+/// If a mount or a copy fails, for example without root.
+#[deprecated = "later:furnish=set_up"]
 pub fn furnish(agents: &Path) {
     // The agents may be in a directory that is about to be hidden.
-    let kept: Vec<(String, Vec<u8>)> = std::fs::read_dir(agents)
+    let agent_files: Vec<(String, Vec<u8>)> = std::fs::read_dir(agents)
         .expect("agents")
         .flatten()
         .map(|agent| {
@@ -39,15 +39,15 @@ pub fn furnish(agents: &Path) {
         })
         .collect();
     testkit::hide(&["/dev/shm", "/run", "/tmp", "/var/log/pacemaker", "/var/lib/pacemaker"]);
-    for folder in ["/tmp/upper", "/tmp/work", SCRIPTS, "/var/lib/pacemaker/cores"] {
-        std::fs::create_dir_all(folder).expect("a folder");
+    for directory in ["/tmp/upper", "/tmp/work", SCRIPTS, "/var/lib/pacemaker/cores"] {
+        std::fs::create_dir_all(directory).expect("a folder");
     }
     let layers = format!("lowerdir={AGENTS},upperdir=/tmp/upper,workdir=/tmp/work");
     mount(Some("room"), AGENTS, Some("overlay"), MsFlags::empty(), Some(layers.as_str()))
         .expect("an overlay");
     let provider = Path::new(AGENTS).join("testing");
     std::fs::create_dir_all(provider.join("folder")).expect("a folder");
-    for (name, content) in kept {
+    for (name, content) in agent_files {
         for to in [&provider, Path::new(SCRIPTS)] {
             let to = to.join(&name);
             std::fs::write(&to, &content).expect("copied");

@@ -1,5 +1,5 @@
-//! A client of the executor that says what a script says and writes down what
-//! it hears.
+//! An executor client that runs a script, and logs the replies and events in a transcript. The
+//! script has one command per line:
 //!
 //! ```text
 //! register ID CLASS[:PROVIDER]:TYPE [opt=N]    exec ID ACTION [interval= timeout= delay= opt= data=] [K=V...]
@@ -9,7 +9,7 @@
 //! file PATH LINES     there COMMAND LINE     gone COMMAND LINE     do SHELL COMMAND
 //! ```
 //!
-//! Times are not written down, only whether there are any.
+//! The transcript shows only whether a timestamp is set, not its value.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -19,9 +19,10 @@ use std::time::{Duration, Instant};
 use ha_xml::{Document, NodeRef};
 use messaging::ipc::{Flags, IpcMessage};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// An executor with its clients.
+/// A running executor and its client connections.
+#[deprecated = "later:Talk=ExecdSession"]
 pub struct Talk {
     execd: Child,
     clients: Vec<(String, pcmk_client::ipc::Client)>,
@@ -48,17 +49,17 @@ impl Talk {
             .stdin(Stdio::null())
             .spawn()
             .expect("the executor starts");
-        let mut talk = Self { execd, clients: Vec::new(), current: 0, log: String::new() };
-        talk.connect("first");
-        talk
+        let mut session = Self { execd, clients: Vec::new(), current: 0, log: String::new() };
+        session.connect("first");
+        session
     }
 
     fn connect(&mut self, name: &str) {
-        let end = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         let client = loop {
             match pcmk_client::ipc::Client::connect("lrmd") {
                 Ok(client) => break client,
-                Err(why) if Instant::now() > end => panic!("no connection: {why}"),
+                Err(error) if Instant::now() > deadline => panic!("no connection: {error}"),
                 Err(_) => std::thread::sleep(Duration::from_millis(20)),
             }
         };
@@ -68,10 +69,10 @@ impl Talk {
             "<lrmd_command t='lrmd' lrmd_op='register' lrmd_clientname='{name}' \
              lrmd_protocol_version='1.1'/>"
         );
-        self.ask(&text);
+        self.request(&text);
     }
 
-    /// Says what the script says; returns what was heard.
+    /// Runs a script, and returns its transcript.
     pub fn run(&mut self, script: &str) -> String {
         for line in script.lines().map(str::trim) {
             if line.is_empty() || line.starts_with('#') {
@@ -79,12 +80,12 @@ impl Talk {
                 continue;
             }
             let _ = writeln!(self.log, "> {line}");
-            self.say(line);
+            self.run_line(line);
         }
         std::mem::take(&mut self.log)
     }
 
-    fn say(&mut self, line: &str) {
+    fn run_line(&mut self, line: &str) {
         let words: Vec<&str> = line.split_whitespace().collect();
         let options = Options(&words);
         let id = words.get(1).copied().unwrap_or_default();
@@ -125,22 +126,22 @@ impl Talk {
                     format!("lrmd_rsc_action='{}' lrmd_rsc_interval='{}'", words[2], words[3]);
                 self.command("lrmd_rsc_cancel", None, id, &data, "");
             }
-            "poke" => self.ask("<lrmd_command t='lrmd' lrmd_op='lrmd_rsc_poke'/>"),
+            "poke" => self.request("<lrmd_command t='lrmd' lrmd_op='lrmd_rsc_poke'/>"),
             "alert" => self.alert(&words, &options),
-            "raw" => self.ask(line[4..].trim()),
+            "raw" => self.request(line[4..].trim()),
             "leave" => self.clients.retain(|(name, _)| name != id),
             "gone" => self.wait_for(&words[1..].join(" "), false),
             "there" => self.wait_for(&words[1..].join(" "), true),
-            "secret" => secret(&words),
+            "secret" => store_secret(&words),
             "file" => self.show_file(id, words.get(2).copied()),
-            "do" => self.perform(line[2..].trim()),
-            "await" => self.hear(id),
-            // Ends of what was killed have no place in the order of the others.
+            "do" => self.run_shell(line[2..].trim()),
+            "await" => self.read_events(id),
+            // The results of killed operations arrive in no fixed order, so they are sorted.
             "together" => {
                 let before = std::mem::take(&mut self.log);
-                self.hear(id);
-                let heard = std::mem::replace(&mut self.log, before);
-                let mut lines: Vec<&str> = heard.lines().collect();
+                self.read_events(id);
+                let events = std::mem::replace(&mut self.log, before);
+                let mut lines: Vec<&str> = events.lines().collect();
                 lines.sort_unstable();
                 lines.iter().for_each(|line| self.log.push_str(&format!("{line}\n")));
             }
@@ -152,7 +153,7 @@ impl Talk {
         let id = words[1];
         let timeout = options.get("timeout").unwrap_or("5000");
         let inner = options.parameters(3);
-        self.ask(&format!(
+        self.request(&format!(
             "<lrmd_command t='lrmd' lrmd_op='lrmd_alert_exec'><lrmd_calldata><lrmd_alert \
                  lrmd_alert_id='{id}' lrmd_alert_path='{}' lrmd_timeout='{timeout}'>{inner}\
                  </lrmd_alert></lrmd_calldata></lrmd_command>",
@@ -165,7 +166,7 @@ impl Talk {
         let gid = nix::unistd::Group::from_name("haclient").ok().flatten().map(|group| group.gid);
         if let Some(uid) = number("uid") {
             let gid = gid.expect("haclient");
-            // The kernel tells servers the real ones.
+            // The server sees the real user and group IDs, so they are changed too.
             nix::unistd::setresgid(gid, gid, 0.into()).expect("the group");
             nix::unistd::setresuid(uid.into(), uid.into(), 0.into()).expect("the user");
         }
@@ -183,27 +184,27 @@ impl Talk {
             )
         };
         let options = options.unwrap_or("0");
-        self.ask(&format!(
+        self.request(&format!(
             "<lrmd_command t='lrmd' lrmd_op='{op}' lrmd_callopt='{options}'>{rsc}</lrmd_command>"
         ));
     }
 
-    fn ask(&mut self, text: &str) {
+    fn request(&mut self, text: &str) {
         let client = &mut self.clients[self.current].1;
-        match client.request(text.as_bytes(), Some(PATIENCE)) {
+        match client.request(text.as_bytes(), Some(TIMEOUT)) {
             Ok(answer) => self.write("<", &answer),
-            Err(why) => {
-                let _ = writeln!(self.log, "< nothing: {why}");
+            Err(error) => {
+                let _ = writeln!(self.log, "< nothing: {error}");
             }
         }
     }
 
-    fn hear(&mut self, count: &str) {
+    fn read_events(&mut self, count: &str) {
         for _ in 0..count.parse::<u32>().expect("a count") {
-            match self.clients[self.current].1.next_event(Some(PATIENCE)) {
+            match self.clients[self.current].1.next_event(Some(TIMEOUT)) {
                 Ok(event) => self.write("*", &event),
-                Err(why) => {
-                    let _ = writeln!(self.log, "* nothing: {why}");
+                Err(error) => {
+                    let _ = writeln!(self.log, "* nothing: {error}");
                 }
             }
         }
@@ -213,15 +214,15 @@ impl Talk {
         assert!(!text.flags.contains(Flags::CLIENT_RESPONSE));
         let doc = Document::parse(&text.text).expect("XML");
         let _ = write!(self.log, "{mark} ");
-        element(doc.root(), &mut self.log);
+        log_element(doc.root(), &mut self.log);
         self.log.push('\n');
     }
 
-    /// Waits until a process with this command line is there, or none.
-    fn wait_for(&mut self, line: &str, there: bool) {
-        let end = Instant::now() + PATIENCE;
-        while runs(line) != there {
-            if Instant::now() > end {
+    /// Waits until a process with this command line exists or, if `should_run` is false, none does.
+    fn wait_for(&mut self, line: &str, should_run: bool) {
+        let deadline = Instant::now() + TIMEOUT;
+        while runs(line) != should_run {
+            if Instant::now() > deadline {
                 let _ = writeln!(self.log, "! it is not so");
                 return;
             }
@@ -229,8 +230,8 @@ impl Talk {
         }
     }
 
-    /// Runs a command, and shows what it says.
-    fn perform(&mut self, command: &str) {
+    /// Runs a shell command, and logs its output.
+    fn run_shell(&mut self, command: &str) {
         let output = Command::new("sh").args(["-c", command]).output().expect("a shell");
         let text = [output.stdout, output.stderr].concat();
         for line in String::from_utf8_lossy(&text).lines() {
@@ -238,13 +239,13 @@ impl Talk {
         }
     }
 
-    /// Waits until a file is there, and shows it.
+    /// Waits until a file has the given number of lines, by default one, and logs them.
     fn show_file(&mut self, path: &str, lines: Option<&str>) {
         let wanted = lines.and_then(|text| text.parse::<usize>().ok()).unwrap_or(1);
-        let end = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         let text = loop {
             let text = std::fs::read_to_string(path).unwrap_or_default();
-            if text.lines().count() >= wanted || Instant::now() > end {
+            if text.lines().count() >= wanted || Instant::now() > deadline {
                 break text;
             }
             std::thread::sleep(Duration::from_millis(10));
@@ -255,7 +256,7 @@ impl Talk {
     }
 }
 
-/// Words of a line as options and parameters.
+/// The words of a script line, read as options and agent parameters.
 struct Options<'a>(&'a [&'a str]);
 
 const OPTIONS: [&str; 7] = ["interval", "timeout", "delay", "opt", "data", "uid", "gid"];
@@ -280,40 +281,41 @@ impl<'a> Options<'a> {
     }
 }
 
-/// Whether a process with this command line runs.
+/// Whether a process with this command line is running.
+#[deprecated = "later:runs=is_process_running"]
 pub fn runs(line: &str) -> bool {
-    let folder = std::fs::read_dir("/proc").expect("processes");
-    folder.flatten().any(|entry| {
+    let directory = std::fs::read_dir("/proc").expect("processes");
+    directory.flatten().any(|entry| {
         let text = std::fs::read(entry.path().join("cmdline")).unwrap_or_default();
         let words: Vec<_> = text.split(|byte| *byte == 0).map(String::from_utf8_lossy).collect();
         words.join(" ").trim() == line
     })
 }
 
-/// Of root, as `cibsecret` leaves it.
-fn secret(words: &[&str]) {
-    let folder = format!("/var/lib/pacemaker/lrm/secrets/{}", words[1]);
-    std::fs::create_dir_all(&folder).expect("a folder");
-    let file = format!("{folder}/{}", words[2]);
+/// Stores a secret and its signature as root, like `cibsecret`.
+fn store_secret(words: &[&str]) {
+    let directory = format!("/var/lib/pacemaker/lrm/secrets/{}", words[1]);
+    std::fs::create_dir_all(&directory).expect("a folder");
+    let file = format!("{directory}/{}", words[2]);
     std::fs::write(&file, format!("{}\n", words[3])).expect("written");
     let digest = ha_xml::digest::md5_hex(words[3].as_bytes());
     let digest = if words.len() > 4 { "broken".to_owned() } else { digest.to_string() };
     std::fs::write(format!("{file}.sign"), digest).expect("written");
 }
 
-/// An element in one line: attributes in the order of their names, without
-/// what differs from run to run.
-fn element(node: NodeRef<'_>, log: &mut String) {
+/// Logs an element on one line, with sorted attributes and without the values that vary between
+/// runs.
+fn log_element(node: NodeRef<'_>, log: &mut String) {
     log.push_str(node.name());
     let mut attrs: Vec<(String, String)> = node
         .attrs()
         .map(|attr| (attr.name.to_owned(), attr.value.to_owned()))
-        .filter(|(name, _)| !MOVING.contains(&name.as_str()))
+        .filter(|(name, _)| !IGNORED_ATTRS.contains(&name.as_str()))
         .collect();
     attrs.sort();
     for (name, value) in attrs {
         let name = name.strip_prefix("lrmd_").unwrap_or(&name);
-        // 2.1.5 escapes line ends in a way of its own.
+        // 2.1.5 escapes newlines differently.
         let value = value.replace("\\n", "\n");
         let value = match name {
             "run_time" | "rcchange_time" if value != "0" => "some".to_owned(),
@@ -323,10 +325,10 @@ fn element(node: NodeRef<'_>, log: &mut String) {
         };
         let _ = write!(log, " {name}={value:?}");
     }
-    // Debian's are in the order of a hash table.
+    // Debian's executor sends child elements in hash table order.
     let one = |child| {
         let mut text = String::new();
-        element(child, &mut text);
+        log_element(child, &mut text);
         format!(" [{text}]")
     };
     let mut children: Vec<String> = node.elements().map(one).collect();
@@ -334,11 +336,12 @@ fn element(node: NodeRef<'_>, log: &mut String) {
     log.push_str(&children.concat());
 }
 
-/// `uptime` is not told by 2.1.5.
-const MOVING: [&str; 5] =
+/// Attributes that are not logged. They vary between runs, and 2.1.5 does not send `uptime`.
+const IGNORED_ATTRS: [&str; 5] =
     ["lrmd_origin", "lrmd_clientid", "lrmd_exec_time", "lrmd_queue_time", "uptime"];
 
-/// Lines at the same place that differ: the first text's behind `-`.
+/// Compares two texts line by line. Each difference has the line of `one` after `-`, and that of
+/// `other` after `+`.
 pub fn differences(one: &str, other: &str) -> String {
     let lines = one.lines().count().max(other.lines().count());
     let line = |text: &str, at| text.lines().nth(at).unwrap_or_default().to_owned();
@@ -349,15 +352,17 @@ pub fn differences(one: &str, other: &str) -> String {
 const BEGIN: &str = "--- heard\n";
 const END: &str = "--- end";
 
-/// Says the script in this file to this executor, and prints what was heard so
-/// that [`heard`] finds it.
+/// Runs a script file against an executor, and prints the transcript between markers for
+/// [`extract_transcript`].
+#[deprecated = "later:play=print_transcript"]
 pub fn play(execd: &str, script: &Path) {
     let text = std::fs::read_to_string(script).expect("a script");
-    let heard = Talk::start(execd).run(&text);
-    println!("{BEGIN}{heard}{END}");
+    let transcript = Talk::start(execd).run(&text);
+    println!("{BEGIN}{transcript}{END}");
 }
 
-/// What [`play`] has printed.
+/// Extracts the transcript from the output of [`print_transcript`].
+#[deprecated = "later:heard=extract_transcript"]
 pub fn heard(output: &str) -> Option<&str> {
-    output.split_once(BEGIN)?.1.split_once(END).map(|(heard, _)| heard)
+    output.split_once(BEGIN)?.1.split_once(END).map(|(transcript, _)| transcript)
 }

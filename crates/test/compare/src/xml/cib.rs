@@ -1,8 +1,8 @@
-//! A CIB of a wanted size: nodes, resources, and the history of each on each node.
+//! Generates a CIB of a given size, with nodes, resources and resource history.
 
 use std::fmt::Write;
 
-/// About `bytes` of a CIB, formatted as Pacemaker writes it.
+/// A CIB of about `bytes` bytes, formatted as Pacemaker writes it.
 pub fn sized(bytes: usize) -> String {
     let nodes = 32;
     // A resource is about 700 bytes, and its history 500 on each node that has it.

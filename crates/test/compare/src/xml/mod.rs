@@ -1,5 +1,5 @@
-//! Documents from seeds, for tests and benchmarks that compare our XML with
-//! Debian's libxml2 and Pacemaker.
+//! Generated documents, for tests and benchmarks that compare Systole's XML handling with libxml2
+//! and Pacemaker.
 
 pub mod cib;
 pub mod random;

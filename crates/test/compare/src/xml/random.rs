@@ -1,18 +1,17 @@
-//! Documents, changes and expressions from a seed.
+//! Generates random documents, changes and XPath expressions from a seed.
 
 use ha_xml::{Document, Kind, NodeId, NodeRef};
 
-/// Numbers from a seed (SplitMix64), the same everywhere.
+/// A SplitMix64 generator, which gives the same sequence on every platform.
 #[derive(Debug, Clone)]
 pub struct Rng(u64);
 
 impl Rng {
-    /// From a seed.
     pub fn new(seed: u64) -> Self {
         Self(seed.wrapping_mul(0x2545_F491_4F6C_DD1D))
     }
 
-    /// Below `n`, which is not 0.
+    /// A number below `n`, which must not be 0.
     pub fn below(&mut self, n: usize) -> usize {
         self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
         let mut z = self.0;
@@ -21,25 +20,27 @@ impl Rng {
         usize::try_from((z ^ (z >> 31)) >> 1).unwrap_or(0) % n
     }
 
-    /// One of them.
+    /// Picks one element of a non-empty slice.
     pub fn one<T: Copy>(&mut self, of: &[T]) -> T {
         of[self.below(of.len())]
     }
 
-    /// True once in `n`.
+    /// True with a probability of 1 in `n`.
     pub fn once_in(&mut self, n: usize) -> bool {
         self.below(n) == 0
     }
 }
 
-/// What a generated document may hold.
+/// The optional features that a generated document may contain.
 #[derive(Debug, Clone, Copy)]
+#[deprecated = "later:Taste=DocumentFeatures"]
 pub struct Taste {
-    /// Values with characters that are escaped.
+    /// Attribute values with characters that need escaping.
     pub specials: bool,
     /// Comments among the elements.
     pub comments: bool,
-    /// Elements without an id beside others of their name.
+    /// Elements without an ID, which only their position distinguishes from siblings of the same
+    /// name.
     pub twins: bool,
 }
 
@@ -55,14 +56,15 @@ const INNER: [&str; 6] =
 const NAMES: [&str; 9] =
     ["name", "value", "class", "type", "score", "node", "crm-debug-origin", "description", "rsc"];
 const WORDS: [&str; 8] = ["a", "INFINITY", "ocf", "Dummy", "10s", "node-1", "", "true"];
-const ODD: [&str; 10] = ["<", ">", "&", "\"", "'", "\n", "\t", "\u{e9}", "\u{20ac}<'", "\u{7f}"];
+const SPECIALS: [&str; 10] =
+    ["<", ">", "&", "\"", "'", "\n", "\t", "\u{e9}", "\u{20ac}<'", "\u{7f}"];
 
-/// A value, odd now and then.
-pub fn value(rng: &mut Rng, taste: Taste) -> String {
+/// A random attribute value, which sometimes has special characters if `features` allows them.
+pub fn value(rng: &mut Rng, features: Taste) -> String {
     let mut value = rng.one(&WORDS).to_owned();
-    if taste.specials && rng.once_in(4) {
+    if features.specials && rng.once_in(4) {
         for _ in 0..=rng.below(3) {
-            value.push_str(rng.one(&ODD));
+            value.push_str(rng.one(&SPECIALS));
             value.push_str(rng.one(&WORDS));
         }
     }
@@ -70,7 +72,7 @@ pub fn value(rng: &mut Rng, taste: Taste) -> String {
 }
 
 /// A document shaped like a CIB.
-pub fn cib(rng: &mut Rng, taste: Taste) -> Document {
+pub fn cib(rng: &mut Rng, features: Taste) -> Document {
     let mut doc = Document::new("cib").expect("a name");
     let root = doc.root().id();
     for (name, value) in [
@@ -88,42 +90,42 @@ pub fn cib(rng: &mut Rng, taste: Taste) -> Document {
     for (section, member) in SECTIONS {
         let section = doc.add_element(configuration, section).expect("a name");
         for _ in 0..rng.below(5) {
-            element(&mut doc, rng, taste, section, member, 0);
+            element(&mut doc, rng, features, section, member, 0);
         }
     }
     let status = doc.add_element(root, "status").expect("a name");
     for _ in 0..rng.below(3) {
-        element(&mut doc, rng, taste, status, "node_state", 0);
+        element(&mut doc, rng, features, status, "node_state", 0);
     }
     doc
 }
 
-/// Adds an element with what may be in it.
+/// Adds an element with random attributes and children.
 pub fn element(
     doc: &mut Document,
     rng: &mut Rng,
-    taste: Taste,
+    features: Taste,
     parent: NodeId,
     name: &str,
     depth: usize,
 ) -> NodeId {
-    if taste.comments && rng.once_in(6) {
+    if features.comments && rng.once_in(6) {
         comment(doc, rng, parent);
     }
     let node = doc.add_element(parent, name).expect("a name");
-    let is_twin = taste.twins && rng.once_in(8);
+    let is_twin = features.twins && rng.once_in(8);
     if !is_twin {
         let id = format!("id{}", rng.below(100_000));
         doc.set_attr(node, "id", &id).expect("a value");
     }
     for _ in 0..rng.below(4) {
         let name = rng.one(&NAMES);
-        doc.set_attr(node, name, &value(rng, taste)).expect("a value");
+        doc.set_attr(node, name, &value(rng, features)).expect("a value");
     }
     if depth < 3 {
         for _ in 0..rng.below(4) {
             let name = rng.one(&INNER);
-            element(doc, rng, taste, node, name, depth + 1);
+            element(doc, rng, features, node, name, depth + 1);
         }
     }
     node
@@ -134,14 +136,14 @@ fn comment(doc: &mut Document, rng: &mut Rng, parent: NodeId) {
     doc.insert_content(parent, None, Kind::Comment, &text).expect("a comment");
 }
 
-/// Changes the document in up to `most` places, without the sections and root.
-pub fn change(doc: &mut Document, rng: &mut Rng, taste: Taste, most: usize) {
-    for _ in 0..=rng.below(most) {
-        change_once(doc, rng, taste);
+/// Makes between 1 and `max_changes` changes. The root and the sections are never removed or moved.
+pub fn change(doc: &mut Document, rng: &mut Rng, features: Taste, max_changes: usize) {
+    for _ in 0..=rng.below(max_changes) {
+        change_once(doc, rng, features);
     }
 }
 
-fn change_once(doc: &mut Document, rng: &mut Rng, taste: Taste) {
+fn change_once(doc: &mut Document, rng: &mut Rng, features: Taste) {
     let members: Vec<NodeId> = doc
         .root()
         .descendants()
@@ -152,14 +154,14 @@ fn change_once(doc: &mut Document, rng: &mut Rng, taste: Taste) {
         doc.root().child("configuration").expect("generated").elements().map(NodeRef::id).collect();
     let section = rng.one(&sections);
     if members.is_empty() || rng.once_in(6) {
-        element(doc, rng, taste, section, "primitive", 2);
+        element(doc, rng, features, section, "primitive", 2);
         return;
     }
     let node = rng.one(&members);
     match rng.below(8) {
         0 | 1 => {
             let name = rng.one(&NAMES);
-            doc.set_attr(node, name, &value(rng, taste)).expect("a value");
+            doc.set_attr(node, name, &value(rng, features)).expect("a value");
         }
         2 => {
             let name = rng.one(&NAMES);
@@ -172,15 +174,15 @@ fn change_once(doc: &mut Document, rng: &mut Rng, taste: Taste) {
             let before = (!rng.once_in(3)).then(|| rng.one(&others));
             doc.reorder(node, before).expect("a sibling");
         }
-        6 if taste.comments => comment(doc, rng, node),
+        6 if features.comments => comment(doc, rng, node),
         _ => {
             let name = rng.one(&INNER);
-            element(doc, rng, taste, node, name, 2);
+            element(doc, rng, features, node, name, 2);
         }
     }
 }
 
-/// An expression of the kind that the field uses, and some that it does not.
+/// A random XPath expression. It covers the forms that clusters use, and some rarer ones.
 pub fn xpath(rng: &mut Rng) -> String {
     let mut text = path(rng, 0);
     if rng.once_in(8) {

@@ -1,6 +1,6 @@
-//! The CIB on real nodes: Debian's Pacemaker on our CIB manager, and the
-//! configuration under changes from all nodes, while nodes die, freeze and are
-//! cut off: all copies agree at the end, and nothing acknowledged is lost.
+//! Runs Debian's Pacemaker with Systole's CIB manager. All nodes change the configuration while
+//! nodes are killed, frozen and partitioned. All copies must agree at the end, and no acknowledged
+//! write may be lost.
 
 use std::time::Duration;
 
@@ -38,7 +38,7 @@ fn clients_write(file: &str, mix: &str) {
     assert!(outcome.writes.acknowledged > 20, "{}", outcome.writes);
 }
 
-/// A node has the schemas that our packages bring: libxml2 and crmsh read them.
+/// libxml2 and crmsh can read the schemas that Systole's packages install.
 #[test]
 fn installed_schemas_are_read_by_xmllint_and_crmsh() {
     let mut spec = Spec::new(1);
@@ -47,11 +47,12 @@ fn installed_schemas_are_read_by_xmllint_and_crmsh() {
     spec.cib.fencing = false;
     let (lab, _machine) = light(spec);
     let run = |script: &str| {
-        let said = lab.run_in(1, &["sh", "-c", script]);
-        said.unwrap_or_else(|why| panic!("{script}: {why}"))
+        let output = lab.run_in(1, &["sh", "-c", script]);
+        output.unwrap_or_else(|error| panic!("{script}: {error}"))
     };
     lab.start_stack(&[1]).unwrap();
-    let online = || lab.run_in(1, &["crm_mon", "-1"]).is_ok_and(|said| said.contains("Online:"));
+    let online =
+        || lab.run_in(1, &["crm_mon", "-1"]).is_ok_and(|output| output.contains("Online:"));
     wait_for("the node is online", Duration::from_secs(90), online);
     run(
         "crm configure primitive one ocf:heartbeat:Dummy op monitor interval=10s meta target-role=Stopped",
@@ -61,21 +62,21 @@ fn installed_schemas_are_read_by_xmllint_and_crmsh() {
     assert!(run("crm configure show").contains("location here all 100: n1"));
     run("crm configure verify");
     assert!(run("crm configure schema").contains("pacemaker-3.9"));
-    // 3 says that the document is not valid, 5 that the schema is none.
-    let judged = run(
+    // xmllint exits with 3 for an invalid document, and with 5 for a schema that does not compile.
+    let results = run(
         "cibadmin -Q >/tmp/cib.xml; cd /usr/share/pacemaker; for schema in pacemaker-[123].*.rng; do \
          xmllint --noout --relaxng $schema /tmp/cib.xml 2>/dev/null; echo $schema $?; done",
     );
-    let lines: Vec<&str> = judged.lines().collect();
-    assert!(lines.len() >= 25, "{judged}");
-    assert!(lines.iter().all(|line| line.ends_with(" 0") || line.ends_with(" 3")), "{judged}");
+    let lines: Vec<&str> = results.lines().collect();
+    assert!(lines.len() >= 25, "{results}");
+    assert!(lines.iter().all(|line| line.ends_with(" 0") || line.ends_with(" 3")), "{results}");
     for valid in ["pacemaker-3.0.rng 0", "pacemaker-3.9.rng 0", "pacemaker-3.10.rng 0"] {
-        assert!(lines.contains(&valid), "{judged}");
+        assert!(lines.contains(&valid), "{results}");
     }
 }
 
-/// The cluster goes on, the node stays in it, its clients are refused before the
-/// others hear of their wish, and when the disk has room it has everything.
+/// The cluster keeps working and the node remains a member. Writes by the node's own clients are
+/// refused before they reach its peers. Once the disk has space again, all changes are persisted.
 #[test]
 fn a_node_with_a_full_disk_stays_in_the_cluster() {
     let mut spec = Spec::new(3);
@@ -83,7 +84,7 @@ fn a_node_with_a_full_disk_stays_in_the_cluster() {
     spec.dist = Some(tree());
     let (lab, _machine) = light(spec);
     let run = |node, script: &str| lab.run_in(node, &["sh", "-c", script]);
-    let becomes = |what: &str, node, script: &str| {
+    let wait_until = |what: &str, node, script: &str| {
         wait_for(what, Duration::from_secs(180), || run(node, script).is_ok());
     };
     let cib = "/var/lib/pacemaker/cib";
@@ -95,24 +96,25 @@ fn a_node_with_a_full_disk_stays_in_the_cluster() {
     lab.start_stack(&[1, 2, 3]).unwrap();
     let online = "test $(crm_mon -1 | grep -c 'Online: .* n1 .*n2 .*n3 ') = 1 && \
                   crm_mon -1 | grep -q 'partition with quorum'";
-    becomes("all are online", 2, online);
+    wait_until("all are online", 2, online);
     run(1, &format!("dd if=/dev/zero of={cib}/ballast bs=4k 2>/dev/null || true")).unwrap();
     let refused = run(1, "crm_attribute -n mine -v 1 2>&1; true").unwrap();
     assert!(refused.contains("No space left on device"), "{refused}");
-    let asked = run(2, "crm_attribute -n mine -G 2>&1; true").unwrap();
-    assert!(!asked.contains("value=1"), "{asked}");
+    let queried = run(2, "crm_attribute -n mine -G 2>&1; true").unwrap();
+    assert!(!queried.contains("value=1"), "{queried}");
     run(2, "crm_attribute -n theirs -v 2").unwrap();
-    becomes("n1 has it in memory", 1, "cibadmin -Q -l -A \"//nvpair[@name='theirs']\"");
-    // A daemon starts again and joins: what the controller writes is not refused.
+    wait_until("n1 has it in memory", 1, "cibadmin -Q -l -A \"//nvpair[@name='theirs']\"");
+    // Respawn the peers' CIB managers. The node must not refuse the controller's writes during the
+    // joins that follow.
     run(2, "pkill -9 -x pacemaker-based").unwrap();
     run(3, "pkill -9 -x pacemaker-based").unwrap();
-    becomes("all are online again", 1, online);
+    wait_until("all are online again", 1, online);
     run(1, &format!("rm {cib}/ballast")).unwrap();
-    becomes("n1 takes changes again", 1, "crm_attribute -n mine -v 3");
+    wait_until("n1 takes changes again", 1, "crm_attribute -n mine -v 3");
     run(1, "pkill -9 -x pacemaker-based").unwrap();
     for (name, value) in [("theirs", "2"), ("mine", "3")] {
         let script = format!("crm_attribute -n {name} -G -q 2>/dev/null | grep -qx {value}");
-        becomes("n1 has it after a kill", 1, &script);
+        wait_until("n1 has it after a kill", 1, &script);
     }
-    becomes("all are online at the end", 2, online);
+    wait_until("all are online at the end", 2, online);
 }

@@ -1,4 +1,4 @@
-//! Nothing of a lab is left, whichever of its processes is killed.
+//! A lab leaves nothing behind on the host, whichever of its processes is killed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -14,18 +14,19 @@ use nix::unistd::Pid;
 
 use crate::support::{program, require, wait_for};
 
-const KINDS: [&str; 5] = ["pid", "net", "mnt", "ipc", "uts"];
-const SOON: Duration = Duration::from_secs(60);
+const NAMESPACE_KINDS: [&str; 5] = ["pid", "net", "mnt", "ipc", "uts"];
+const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// What a running lab has, seen from the host.
-struct Traces {
+/// The host resources that a running lab uses.
+struct LabFootprint {
     dir: RunDir,
-    /// Each is held open: the number of one that has ended goes to the next, of any lab.
+    /// Each namespace is held open, because the kernel reuses the inode number of a destroyed
+    /// namespace, possibly for another lab.
     namespaces: BTreeMap<PathBuf, File>,
 }
 
-impl Traces {
-    /// All namespaces of the hub's descendants that are not the host's own.
+impl LabFootprint {
+    /// Collects the namespaces of the hub and its descendants, except the host's own.
     fn of(dir: RunDir) -> Self {
         let hub: i32 = fs::read_to_string(dir.path().join("hub.pid")).unwrap().parse().unwrap();
         let own: BTreeSet<PathBuf> = namespaces_of(std::process::id().cast_signed());
@@ -35,18 +36,18 @@ impl Traces {
             processes.flat_map(held_namespaces_of).filter(|(ns, _)| !own.contains(ns)).collect();
         // Two nodes and the hub, each with all five kinds.
         assert!(namespaces.len() >= 15, "{namespaces:?}");
-        Traces { dir, namespaces }
+        LabFootprint { dir, namespaces }
     }
 
-    /// What there still is of it.
-    fn left(&self) -> Vec<String> {
+    /// Describes the lab's processes, namespaces, mounts, cgroups and directory that still exist.
+    fn leftovers(&self) -> Vec<String> {
         let path = self.dir.path().display().to_string();
-        let mut left = Vec::new();
+        let mut leftovers = Vec::new();
         for pid in procs::all() {
             if procs::cmdline(pid).contains(&path) {
-                left.push(format!("process {pid} {:?}", procs::cmdline(pid)));
+                leftovers.push(format!("process {pid} {:?}", procs::cmdline(pid)));
             }
-            left.extend(
+            leftovers.extend(
                 namespaces_of(pid)
                     .iter()
                     .filter(|ns| self.namespaces.contains_key(*ns))
@@ -54,23 +55,23 @@ impl Traces {
             );
         }
         let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap();
-        left.extend(mounts.lines().filter(|l| l.contains(&path)).map(String::from));
+        leftovers.extend(mounts.lines().filter(|l| l.contains(&path)).map(String::from));
         for group in ["", "unified", "systemd"] {
             let groups = fs::read_dir(PathBuf::from("/sys/fs/cgroup").join(group));
             let groups = groups.into_iter().flatten().filter_map(Result::ok);
             let names = groups.map(|g| g.file_name().to_string_lossy().into_owned());
-            left.extend(
+            leftovers.extend(
                 names.filter(|n| n.starts_with(&format!("systole-lab-{}-", self.dir.name()))),
             );
         }
         if self.dir.path().exists() {
-            left.push(path);
+            leftovers.push(path);
         }
-        left
+        leftovers
     }
 
     fn assert_gone(&self) {
-        wait_for("the end of everything", SOON, || self.left().is_empty());
+        wait_for("the end of everything", TIMEOUT, || self.leftovers().is_empty());
         for link in fs::read_dir("/sys/class/net").unwrap().filter_map(Result::ok) {
             let name = link.file_name().to_string_lossy().into_owned();
             assert!(!name.starts_with("n1e") && !name.starts_with("n2e"), "{name} is on the host");
@@ -79,11 +80,11 @@ impl Traces {
 }
 
 fn namespaces_of(pid: i32) -> BTreeSet<PathBuf> {
-    KINDS.iter().filter_map(|kind| procs::namespace(pid, kind)).collect()
+    NAMESPACE_KINDS.iter().filter_map(|kind| procs::namespace(pid, kind)).collect()
 }
 
 fn held_namespaces_of(pid: i32) -> impl Iterator<Item = (PathBuf, File)> {
-    KINDS.iter().filter_map(move |kind| {
+    NAMESPACE_KINDS.iter().filter_map(move |kind| {
         let file = File::open(format!("/proc/{pid}/ns/{kind}")).ok()?;
         Some((fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd())).ok()?, file))
     })
@@ -93,13 +94,13 @@ fn kill_9(pid: i32) {
     kill(Pid::from_raw(pid), Signal::SIGKILL).unwrap();
 }
 
-/// A lab that runs on its own, with a started cluster.
-fn detached(name: &str, kind: Kind) -> (Traces, Lab) {
+/// Starts a lab with a running cluster, detached from the test process.
+fn start_detached(name: &str, kind: Kind) -> (LabFootprint, Lab) {
     let mut up = Command::new(program());
     up.args(["up", "2", "--name", name, "--kind", &kind.to_string()]).stdout(Stdio::null());
     assert!(up.status().unwrap().success());
     let lab = Lab::open(name).unwrap();
-    (Traces::of(lab.dir().clone()), lab)
+    (LabFootprint::of(lab.dir().clone()), lab)
 }
 
 fn unique(name: &str) -> String {
@@ -116,7 +117,7 @@ fn the_owner_is_killed() {
     let _machine = MachineLock::acquire().unwrap();
     let name = unique("owner");
     let mut owner = Command::new(program());
-    // Its nodes boot, and it waits for its order that never ends.
+    // The owner is killed while it is still waiting for the cluster to come up.
     owner.args(["up", "2", "--name", &name]).stdout(Stdio::null());
     let mut owner = owner.spawn().unwrap();
     let dir = RunDir::named(&name).unwrap();
@@ -130,65 +131,65 @@ fn the_owner_is_killed() {
             corosyncs.count() == 2
         })
     };
-    wait_for("corosync on both nodes", SOON, node_processes);
-    let traces = Traces::of(dir);
+    wait_for("corosync on both nodes", TIMEOUT, node_processes);
+    let footprint = LabFootprint::of(dir);
     owner.kill().unwrap();
     owner.wait().unwrap();
-    traces.assert_gone();
+    footprint.assert_gone();
 }
 
 #[test]
 fn the_hub_is_killed() {
     require(Kind::Light);
     let _machine = MachineLock::acquire().unwrap();
-    let (traces, lab) = detached(&unique("hub"), Kind::Light);
+    let (footprint, lab) = start_detached(&unique("hub"), Kind::Light);
     kill_9(lab.hub_pid().unwrap());
-    traces.assert_gone();
+    footprint.assert_gone();
 }
 
 #[test]
 fn the_keeper_is_killed_and_the_next_start_cleans() {
     require(Kind::Light);
     let _machine = MachineLock::acquire().unwrap();
-    let (traces, lab) = detached(&unique("keeper"), Kind::Light);
+    let (footprint, lab) = start_detached(&unique("keeper"), Kind::Light);
     kill_9(parent_of_hub(&lab));
-    // Its processes go at once; nobody is left to remove its directory.
-    wait_for("the end of its processes", SOON, || !traces.dir.is_alive());
+    // The lab's processes exit at once, so none remains to remove its directory.
+    wait_for("the end of its processes", TIMEOUT, || !footprint.dir.is_alive());
     let next = Lab::start(program(), None, Spec::new(1)).unwrap();
-    assert!(!traces.dir.path().exists());
+    assert!(!footprint.dir.path().exists());
     drop(next);
-    traces.assert_gone();
+    footprint.assert_gone();
 }
 
 #[test]
 fn all_of_a_lab_is_killed_at_once_and_clean_removes_it() {
     require(Kind::Light);
     let _machine = MachineLock::acquire().unwrap();
-    let (traces, lab) = detached(&unique("all"), Kind::Light);
+    let (footprint, lab) = start_detached(&unique("all"), Kind::Light);
     let keeper = parent_of_hub(&lab);
     kill_9(keeper);
     let _ = kill(Pid::from_raw(lab.hub_pid().unwrap()), Signal::SIGKILL);
-    wait_for("the keeper's end", SOON, || !traces.dir.is_alive());
+    wait_for("the keeper's end", TIMEOUT, || !footprint.dir.is_alive());
     let clean = Command::new(program()).arg("clean").status().unwrap();
     assert!(clean.success());
-    traces.assert_gone();
+    footprint.assert_gone();
 }
 
 #[test]
 fn a_lab_that_is_taken_down_leaves_nothing() {
     require(Kind::Light);
     let _machine = MachineLock::acquire().unwrap();
-    let (traces, lab) = detached(&unique("down"), Kind::Light);
+    let (footprint, lab) = start_detached(&unique("down"), Kind::Light);
     lab.down().unwrap();
-    traces.assert_gone();
-    assert!(layout::labs().unwrap().iter().all(|l| l.name() != traces.dir.name()));
+    footprint.assert_gone();
+    assert!(layout::labs().unwrap().iter().all(|l| l.name() != footprint.dir.name()));
 }
 
 #[test]
 fn full_nodes_leave_nothing_either() {
     require(Kind::Full);
     let _machine = MachineLock::acquire().unwrap();
-    let (traces, lab) = detached(&unique("full"), Kind::Full);
+    let (footprint, lab) = start_detached(&unique("full"), Kind::Full);
     kill_9(lab.hub_pid().unwrap());
-    traces.assert_gone();
+    footprint.assert_gone();
 }

@@ -1,5 +1,5 @@
-//! What Debian's tools print on our daemons and on the reference's is the same,
-//! and so is what ours print: on one node and on three, with members lost.
+//! Debian's Corosync tools and Systole's must print the same on either daemon. The tests use one
+//! node, and three nodes of which two are lost.
 
 use std::fs;
 use std::time::Duration;
@@ -8,8 +8,8 @@ use lab::{Lab, Mix, NODE_SHARE, Spec};
 
 use crate::support::{light, tree, wait_for};
 
-/// What shows state and changes nothing; `-V` tells of the tools alone.
-const SHOWING: &[&str] = &[
+/// Commands that only show state. `-V` is omitted because it prints the tool's own version.
+const READ_COMMANDS: &[&str] = &[
     "corosync-quorumtool",
     "corosync-quorumtool -s",
     "corosync-quorumtool -l",
@@ -32,8 +32,8 @@ const SHOWING: &[&str] = &[
     "corosync-cmapctl -g no.such.key",
 ];
 
-/// What acts on the ring, after which all is shown again.
-const ACTING: &[&str] = &[
+/// Commands that change the ring's state.
+const WRITE_COMMANDS: &[&str] = &[
     "corosync-cmapctl -s test.number u32 7",
     "corosync-cmapctl -D test.number",
     "corosync-quorumtool -e 4",
@@ -43,30 +43,32 @@ const ACTING: &[&str] = &[
     "corosync-cfgtool -L",
 ];
 
-/// What the reference shows of each connection: its number, process and address.
-const DIFFERENT: &[&str] = &["stats.ipcs.service"];
+/// Key prefixes that are dropped: upstream lists each IPC connection with its number, process ID
+/// and address.
+const DROPPED_KEYS: &[&str] = &["stats.ipcs.service"];
 
-/// Keys whose value tells how a ring came about, or counts what is always under way.
-const COUNTED: &[&str] =
+/// Key prefixes whose values are masked, because they depend on how the ring formed or count
+/// ongoing traffic.
+const MASKED_KEYS: &[&str] =
     &["stats.", "runtime.services.", "runtime.config.", "config.reload_in_progress"];
 
-/// Everything that the tools below `folder` print on these nodes.
-fn shown(lab: &Lab, nodes: &[u32], folder: &str, commands: &[&str]) -> Vec<String> {
-    let mut said = Vec::new();
+/// Runs each command from `directory` on each node, and returns the masked outputs.
+fn run_commands(lab: &Lab, nodes: &[u32], directory: &str, commands: &[&str]) -> Vec<String> {
+    let mut outputs = Vec::new();
     for node in nodes {
         for command in commands {
-            let line = format!("{folder}/{command} 2>&1; echo \"status $?\"");
+            let line = format!("{directory}/{command} 2>&1; echo \"status $?\"");
             let text = lab.run_in(*node, &["sh", "-c", &line]).unwrap();
-            said.push(format!("## n{node}: {command}\n{}", masked(&text)));
+            outputs.push(format!("## n{node}: {command}\n{}", masked(&text)));
         }
     }
-    said
+    outputs
 }
 
-/// Without what differs between two runs of the same daemon.
+/// Masks what differs between two runs of the same daemon.
 fn masked(text: &str) -> String {
     let mut lines: Vec<String> = text.lines().filter_map(masked_line).collect();
-    // Members of a group stand in the order in which they joined.
+    // The members of a CPG group are listed in join order, which varies.
     let group = |line: &String| line.starts_with("\t\t") || line.starts_with("systole-probe:");
     if let (Some(first), Some(last)) = (lines.iter().position(group), lines.iter().rposition(group))
     {
@@ -76,7 +78,7 @@ fn masked(text: &str) -> String {
 }
 
 fn masked_line(line: &str) -> Option<String> {
-    if DIFFERENT.iter().any(|start| line.starts_with(start)) {
+    if DROPPED_KEYS.iter().any(|start| line.starts_with(start)) {
         return None;
     }
     for word in ["Date:", "Ring ID:"] {
@@ -85,13 +87,13 @@ fn masked_line(line: &str) -> Option<String> {
         }
     }
     let Some((key, value)) = line.split_once(" = ") else { return Some(line.into()) };
-    let counted = COUNTED.iter().any(|start| key.starts_with(start));
+    let counted = MASKED_KEYS.iter().any(|start| key.starts_with(start));
     let joins = key.ends_with(".join_count (u32)");
     Some(if counted || joins { format!("{key} = ...") } else { format!("{key} = {value}") })
 }
 
-/// One line for each stage: what Debian's tools and ours print at it.
-fn walk(nodes: u32, mix: &str) -> (Vec<String>, Vec<String>) {
+/// Takes a cluster through all stages. Returns the outputs of Debian's tools and of Systole's.
+fn collect_outputs(nodes: u32, mix: &str) -> (Vec<String>, Vec<String>) {
     let mut spec = Spec::new(nodes);
     spec.pacemaker = false;
     spec.mix = Mix::parse(mix).unwrap();
@@ -110,7 +112,7 @@ fn walk(nodes: u32, mix: &str) -> (Vec<String>, Vec<String>) {
     let mut all: Vec<u32> = (1..=nodes).collect();
     lab.start_stack(&all).unwrap();
     let (mut theirs, mut ours) = (Vec::new(), Vec::new());
-    let ours_at = format!("{NODE_SHARE}/tools");
+    let our_tools_dir = format!("{NODE_SHARE}/tools");
     for stage in ["whole", "changed", "one killed", "one stopped"] {
         match stage {
             "changed" => {}
@@ -125,21 +127,23 @@ fn walk(nodes: u32, mix: &str) -> (Vec<String>, Vec<String>) {
             _ => all.len(),
         });
         settle(&lab, &all);
-        let commands = if stage == "changed" { ACTING } else { SHOWING };
-        // Acting tools act on one node.
+        let commands = if stage == "changed" { WRITE_COMMANDS } else { READ_COMMANDS };
+        // Commands that change state run on one node only.
         let at = if stage == "changed" { &all[..1] } else { &all[..] };
-        for (folder, said) in [("/usr/sbin", &mut theirs), (ours_at.as_str(), &mut ours)] {
-            said.extend(shown(&lab, at, folder, commands));
+        for (directory, outputs) in
+            [("/usr/sbin", &mut theirs), (our_tools_dir.as_str(), &mut ours)]
+        {
+            outputs.extend(run_commands(&lab, at, directory, commands));
         }
     }
     (theirs, ours)
 }
 
-/// Waits until every node has just these members, their probes among them.
+/// Waits until each of these nodes counts exactly this many ring members and probe clients.
 fn settle(lab: &Lab, nodes: &[u32]) {
     let probes = |node: &u32| {
-        let said = lab.run_in(*node, &["corosync-cpgtool", "-e", "-d:"]).unwrap_or_default();
-        said.matches("systole-probe:").count() == nodes.len()
+        let outputs = lab.run_in(*node, &["corosync-cpgtool", "-e", "-d:"]).unwrap_or_default();
+        outputs.matches("systole-probe:").count() == nodes.len()
     };
     let members = |node: &u32| {
         let text = match lab.run_in(*node, &["corosync-quorumtool", "-s"]) {
@@ -161,10 +165,10 @@ fn compare(what: &str, one: &[String], other: &[String]) {
     }
 }
 
-fn alike(nodes: u32) {
-    let (reference, reference_ours) = walk(nodes, "reference");
-    let (ours, ours_ours) = walk(nodes, "all:corosync=ours");
-    assert!(reference.iter().any(|said| said.contains("runtime.members.1.ip")));
+fn assert_tools_match(nodes: u32) {
+    let (reference, reference_ours) = collect_outputs(nodes, "reference");
+    let (ours, ours_ours) = collect_outputs(nodes, "all:corosync=ours");
+    assert!(reference.iter().any(|outputs| outputs.contains("runtime.members.1.ip")));
     compare("Debian's tools and ours on Debian's daemon", &reference, &reference_ours);
     compare("Debian's tools on Debian's daemon and on ours", &reference, &ours);
     compare("Debian's tools and ours on our daemon", &ours, &ours_ours);
@@ -172,10 +176,10 @@ fn alike(nodes: u32) {
 
 #[test]
 fn tools_print_alike_on_one_node() {
-    alike(1);
+    assert_tools_match(1);
 }
 
 #[test]
 fn tools_print_alike_on_three_nodes_with_members_lost() {
-    alike(3);
+    assert_tools_match(3);
 }

@@ -1,5 +1,5 @@
-//! `crm_mon` as somebody sees it who sits at a terminal: Debian's and ours on the same running
-//! cluster, each in a terminal of its own (tmux), whose screen is read.
+//! Compares the interactive console mode of Debian's `crm_mon` and Systole's on one cluster. Each
+//! runs in its own tmux session, whose screen the test reads.
 
 use std::time::Duration;
 
@@ -7,17 +7,18 @@ use lab::{Lab, Spec};
 
 use crate::support::{light, tree_in_nodes, wait_for};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const SIZE: (u32, u32) = (80, 24);
 
-/// A terminal on a node.
+/// A tmux session on n1.
 struct Terminal<'a> {
     lab: &'a Lab,
     name: &'a str,
 }
 
 impl<'a> Terminal<'a> {
-    /// With a program in it; how that ended stands there afterwards.
+    /// Runs `program` in a new session, and prints its exit status there afterwards. The terminal
+    /// settings before and after the run are saved in `/tmp`.
     fn open(lab: &'a Lab, name: &'a str, program: &str) -> Self {
         let terminal = Self { lab, name };
         let (columns, rows) = SIZE;
@@ -31,7 +32,7 @@ impl<'a> Terminal<'a> {
 
     fn tmux(&self, command: &str) -> String {
         let line = format!("LC_ALL=C.UTF-8 tmux -L {} {command}", self.name);
-        self.lab.run_in(1, &["sh", "-c", &line]).unwrap_or_else(|why| panic!("{line}: {why}"))
+        self.lab.run_in(1, &["sh", "-c", &line]).unwrap_or_else(|error| panic!("{line}: {error}"))
     }
 
     fn press(&self, keys: &str) {
@@ -42,25 +43,24 @@ impl<'a> Terminal<'a> {
         self.tmux(&format!("resize-window -x {columns} -y {rows}"));
     }
 
-    /// The rows that have something in them, without what changes from one moment to the next,
-    /// and what 2.1.9 shows more than 2.1.5.
+    /// The non-empty rows, without the update time and the text that 2.1.9 adds to 2.1.5's output.
     fn screen(&self) -> Vec<String> {
         let text = self.tmux("capture-pane -p");
-        let known = |line: &str| match line.split_once("* Last updated:") {
+        let normalize = |line: &str| match line.split_once("* Last updated:") {
             Some((indent, _)) => format!("{indent}* Last updated:"),
             None => line.trim_end().replace(" (Pacemaker is running)", ""),
         };
-        text.lines().map(known).filter(|line| !line.is_empty()).collect()
+        text.lines().map(normalize).filter(|line| !line.is_empty()).collect()
     }
 
     #[track_caller]
-    fn shows(&self, what: &str) {
+    fn wait_for_text(&self, what: &str) {
         let shown = || self.screen().iter().any(|line| line.contains(what));
-        let end = std::time::Instant::now() + PATIENCE;
+        let end = std::time::Instant::now() + TIMEOUT;
         while !shown() {
-            let is_over = std::time::Instant::now() > end;
+            let is_expired = std::time::Instant::now() > end;
             assert!(
-                !is_over,
+                !is_expired,
                 "{} does not show {what:?}:\n{}",
                 self.name,
                 self.screen().join("\n")
@@ -70,22 +70,22 @@ impl<'a> Terminal<'a> {
     }
 
     #[track_caller]
-    fn hides(&self, what: &str) {
+    fn wait_for_no_text(&self, what: &str) {
         let hidden = || !self.screen().iter().any(|line| line.contains(what));
-        wait_for(&format!("{} without {what:?}", self.name), PATIENCE, hidden);
+        wait_for(&format!("{} without {what:?}", self.name), TIMEOUT, hidden);
     }
 }
 
 fn run(lab: &Lab, script: &str) -> String {
-    lab.run_in(1, &["sh", "-c", script]).unwrap_or_else(|why| panic!("{script}: {why}"))
+    lab.run_in(1, &["sh", "-c", script]).unwrap_or_else(|error| panic!("{script}: {error}"))
 }
 
-/// A cluster of one node with a resource, one that must not run, an attribute and a ticket.
-fn fill(lab: &Lab) {
+/// Starts a one-node cluster with a running resource, a banned resource, an attribute and a ticket.
+fn start_cluster(lab: &Lab) {
     lab.start_stack(&[1]).unwrap();
     let online =
-        || lab.run_in(1, &["crm_mon", "-1"]).is_ok_and(|said| said.contains("Online: [ n1"));
-    wait_for("a node that is online", PATIENCE, online);
+        || lab.run_in(1, &["crm_mon", "-1"]).is_ok_and(|output| output.contains("Online: [ n1"));
+    wait_for("a node that is online", TIMEOUT, online);
     run(
         lab,
         "for id in db idle; do cibadmin -C -o resources -X \"<primitive id='$id' class='ocf' \
@@ -96,7 +96,7 @@ fn fill(lab: &Lab) {
     );
 }
 
-/// Keys, and what appears when they are pressed; pressed again, it goes.
+/// Each key, with the text that it toggles.
 const KEYS: &[(&str, &str)] = &[
     ("n", "* Resources:"),
     ("b", "Active n1"),
@@ -115,43 +115,43 @@ fn a_person_sees_the_same_in_our_crm_mon_as_in_debians() {
     let mut spec = Spec::new(1);
     spec.cib.fencing = false;
     let (lab, _machine) = light(spec);
-    fill(&lab);
+    start_cluster(&lab);
     let program = format!("{}/usr/sbin/crm_mon", tree_in_nodes(&lab));
     let theirs = Terminal::open(&lab, "theirs", "crm_mon");
     let ours = Terminal::open(&lab, "ours", &program);
     let both = [&theirs, &ours];
     for terminal in both {
-        terminal.shows("* db");
+        terminal.wait_for_text("* db");
     }
-    every_key(both);
-    list_of_keys(both);
-    scrolls(&ours);
-    the_cluster_ends(&lab, &ours);
+    check_toggle_keys(both);
+    check_help_screen(both);
+    check_scrolling(&ours);
+    check_cib_loss_and_quit(&lab, &ours);
     theirs.tmux("kill-server");
-    unusual_terminals(&lab, &program);
+    check_unusual_terminals(&lab, &program);
     ours.tmux("kill-server");
 }
 
-fn every_key(both @ [theirs, ours]: [&Terminal; 2]) {
+fn check_toggle_keys(both @ [theirs, ours]: [&Terminal; 2]) {
     for (key, what) in KEYS {
         for terminal in both {
             terminal.press(key);
-            terminal.shows(what);
+            terminal.wait_for_text(what);
         }
-        // The tickets of 2.1.5 have another form, and its failures another order.
+        // 2.1.5 formats tickets differently, and lists failures in another order.
         if !["c", "R", "o", "t"].contains(key) {
             let same = || theirs.screen() == ours.screen();
-            let end = std::time::Instant::now() + PATIENCE;
+            let end = std::time::Instant::now() + TIMEOUT;
             while !same() {
-                let told = format!("{:#?}\n{:#?}", theirs.screen(), ours.screen());
-                assert!(std::time::Instant::now() < end, "after {key}: theirs, ours\n{told}");
+                let screens = format!("{:#?}\n{:#?}", theirs.screen(), ours.screen());
+                assert!(std::time::Instant::now() < end, "after {key}: theirs, ours\n{screens}");
                 std::thread::sleep(Duration::from_millis(20));
             }
         }
         for terminal in both {
             terminal.press(key);
-            terminal.hides(what);
-            // What was done stands there without times, too.
+            terminal.wait_for_no_text(what);
+            // "t" also turned on the operation history, which stays when the timings are hidden.
             if *key == "t" {
                 terminal.press("o");
             }
@@ -159,82 +159,83 @@ fn every_key(both @ [theirs, ours]: [&Terminal; 2]) {
     }
 }
 
-fn list_of_keys(both: [&Terminal; 2]) {
+fn check_help_screen(both: [&Terminal; 2]) {
     for terminal in both {
         terminal.press("D");
-        terminal.hides("Cluster Summary");
-        // The list of keys stays while they are pressed, and any other one ends it.
+        terminal.wait_for_no_text("Cluster Summary");
+        // The help screen stays open while its keys are pressed. Any other key closes it.
         terminal.press("?");
-        terminal.shows("* D:");
+        terminal.wait_for_text("* D:");
         terminal.press("c");
-        terminal.shows("* c:");
+        terminal.wait_for_text("* c:");
         terminal.press("D");
-        terminal.hides("* D:");
+        terminal.wait_for_no_text("* D:");
         terminal.press("x");
-        terminal.shows("Tickets:");
+        terminal.wait_for_text("Tickets:");
         terminal.press("c");
-        terminal.hides("Tickets:");
+        terminal.wait_for_no_text("Tickets:");
     }
 }
 
-/// More than fits can be scrolled to, and a larger terminal shows all of it.
-fn scrolls(ours: &Terminal) {
+/// Output that exceeds the terminal can be scrolled, and a larger terminal shows all of it.
+fn check_scrolling(ours: &Terminal) {
     ours.press("A");
-    ours.shows("colour");
+    ours.wait_for_text("colour");
     ours.resize(60, 8);
-    ours.shows("lines 1-7 of");
+    ours.wait_for_text("lines 1-7 of");
     ours.press("End");
-    ours.shows("colour");
-    ours.hides("Cluster Summary");
+    ours.wait_for_text("colour");
+    ours.wait_for_no_text("Cluster Summary");
     ours.press("Up PageUp PageUp");
-    ours.shows("Cluster Summary");
+    ours.wait_for_text("Cluster Summary");
     ours.resize(5, 2);
-    ours.shows("Clust");
+    ours.wait_for_text("Clust");
     ours.resize(120, 50);
-    ours.shows("Cluster Summary");
-    ours.shows("colour");
-    ours.hides("lines 1-");
+    ours.wait_for_text("Cluster Summary");
+    ours.wait_for_text("colour");
+    ours.wait_for_no_text("lines 1-");
 }
 
-/// And comes back while somebody looks, who then leaves.
-fn the_cluster_ends(lab: &Lab, ours: &Terminal) {
+/// Kills the CIB manager under a running `crm_mon`, which must keep showing the cluster. Quitting
+/// must then restore the terminal settings.
+fn check_cib_loss_and_quit(lab: &Lab, ours: &Terminal) {
     lab.run_in(1, &["sh", "-c", "kill -9 $(pidof pacemaker-based)"]).unwrap();
-    ours.shows("* db");
+    ours.wait_for_text("* db");
     ours.press("q");
-    ours.shows("ended with 0");
+    ours.wait_for_text("ended with 0");
     let unchanged = "cmp /tmp/ours.before /tmp/ours.after && echo same";
-    wait_for("the end", PATIENCE, || !run(lab, "cat /tmp/ours.after 2>/dev/null; true").is_empty());
+    wait_for("the end", TIMEOUT, || !run(lab, "cat /tmp/ours.after 2>/dev/null; true").is_empty());
     assert!(run(lab, &format!("{unchanged}; true")).contains("same"), "its keys are as before");
 }
 
-/// No terminal, one that cannot be steered, one that nobody knows, and one that goes away.
-fn unusual_terminals(lab: &Lab, program: &str) {
-    let is_back = || lab.run_in(1, &["crm_mon", "-1"]).is_ok_and(|said| said.contains("* db"));
-    wait_for("the cluster to be back", PATIENCE, is_back);
+/// Covers a pipe, a dumb terminal, an unknown terminal type and a terminal that hangs up.
+fn check_unusual_terminals(lab: &Lab, program: &str) {
+    let is_back = || lab.run_in(1, &["crm_mon", "-1"]).is_ok_and(|output| output.contains("* db"));
+    wait_for("the cluster to be back", TIMEOUT, is_back);
     let piped = run(lab, &format!("TERM=xterm {program} | cat"));
     assert!(piped.contains("* db") && !piped.contains('\x1b'), "{piped}");
     let simple = Terminal::open(lab, "simple", &format!("env TERM=dumb {program}"));
-    simple.shows("ended with 0");
-    simple.shows("* db");
+    simple.wait_for_text("ended with 0");
+    simple.wait_for_text("* db");
     simple.tmux("kill-server");
     let strange = Terminal::open(lab, "strange", &format!("env TERM=nonsense {program}"));
-    strange.shows("Error opening terminal: nonsense.");
-    strange.shows("ended with 1");
+    strange.wait_for_text("Error opening terminal: nonsense.");
+    strange.wait_for_text("ended with 1");
     strange.tmux("kill-server");
-    terminals_go(lab, program);
+    check_hangups(lab, program);
 }
 
-/// Who shows the cluster ends with his terminal, also where the signal of that is ignored; who
-/// waits for it ends by the signal, or sees to the end what he waits for.
-fn terminals_go(lab: &Lab, program: &str) {
+/// `crm_mon` exits when its terminal hangs up, even if SIGHUP is ignored. A waiting `crm_resource`
+/// is either killed by the signal or runs until its wait is over.
+fn check_hangups(lab: &Lab, program: &str) {
     for name in ["gone", "deaf"] {
-        let deaf = if name == "deaf" { "trap \"\" HUP; " } else { "" };
-        let gone = Terminal::open(lab, name, &format!("sh -c \"{deaf}exec {program}\""));
-        gone.shows("* db");
+        let ignore_sighup = if name == "deaf" { "trap \"\" HUP; " } else { "" };
+        let gone = Terminal::open(lab, name, &format!("sh -c \"{ignore_sighup}exec {program}\""));
+        gone.wait_for_text("* db");
         gone.tmux("kill-server");
-        // Only what this test started on the node bears the name.
+        // The only processes of this name on the node are the ones that this test started.
         let ended = || lab.run_in(1, &["pidof", "crm_mon"]).is_err();
-        wait_for(&format!("no crm_mon whose terminal is {name}"), PATIENCE, ended);
+        wait_for(&format!("no crm_mon whose terminal is {name}"), TIMEOUT, ended);
     }
     run(lab, "crm_resource -r db -p op_sleep -v 3 && crm_resource --wait -t 60");
     let tool = program.replace("crm_mon", "crm_resource");
@@ -244,9 +245,9 @@ fn terminals_go(lab: &Lab, program: &str) {
     {
         run(lab, "crm_resource -r db -p state -v /run/db-$(date +%N)");
         let gone = Terminal::open(lab, "waits", &format!("{tool} {line}"));
-        wait_for("somebody who waits", PATIENCE, waits);
+        wait_for("somebody who waits", TIMEOUT, waits);
         if tool != "crm_resource" {
-            gone.shows("s: waiting for db");
+            gone.wait_for_text("s: waiting for db");
         }
         gone.tmux("kill-server");
         wait_for(&format!("the end of {tool} {line}"), Duration::from_secs(3), || !waits());

@@ -103,7 +103,7 @@ fn full_node_with_an_empty_cib_does_not_lower_the_feature_set() {
 #[test]
 fn full_node_refuses_to_start_dlm_with_fencing_enabled_false() {
     let node = boot(Spec::new(1), Suite::Trixie, "ours");
-    // The directory stands for the kernel's module, which a container cannot load.
+    // The directory simulates the DLM kernel module, which a container cannot load.
     let script = format!(
         "export CIB_file=cib.xml OCF_ROOT=/usr/lib/ocf OCF_RESOURCE_INSTANCE=dlm OCF_RESKEY_daemon=false
          cibadmin --empty >cib.xml

@@ -1,4 +1,4 @@
-//! Faults do what they say.
+//! Each fault that the lab injects has its documented effect.
 
 use std::time::Duration;
 
@@ -6,10 +6,10 @@ use lab::{Lab, Spec};
 
 use crate::support::{assert_passed, light, run, wait_for};
 
-/// Milliseconds of the shortest of three round trips between two nodes.
+/// The shortest of three round trips from n1 to n2, in milliseconds.
 fn round_trip_ms(lab: &Lab) -> f64 {
-    let said = lab.run_in(1, &["ping", "-n", "-c", "3", "-i", "0.2", "10.77.0.2"]).unwrap();
-    let times = said.lines().filter_map(|l| l.split("time=").nth(1)?.split(' ').next());
+    let output = lab.run_in(1, &["ping", "-n", "-c", "3", "-i", "0.2", "10.77.0.2"]).unwrap();
+    let times = output.lines().filter_map(|l| l.split("time=").nth(1)?.split(' ').next());
     times.filter_map(|t| t.parse().ok()).fold(f64::INFINITY, f64::min)
 }
 
@@ -25,7 +25,7 @@ fn a_slow_network_delays_each_direction_once() {
     lab.order(&["slow", "40"]).unwrap();
     let slow = round_trip_ms(&lab);
     assert!((80.0..160.0).contains(&slow), "{slow} ms for two delays of 40 ms");
-    // What was cut stays cut behind the delay lines, and a rebooted node is slow, too.
+    // A partition still applies on delayed links, and the delay survives a node's reboot.
     lab.order(&["cut", "1", "2"]).unwrap();
     assert!(!reaches(&lab, 1, 2));
     lab.order(&["cut"]).unwrap();
@@ -38,7 +38,7 @@ fn a_slow_network_delays_each_direction_once() {
 
 #[test]
 fn a_cluster_comes_through_a_slow_and_lossy_time() {
-    // Who is lost meanwhile is fenced and comes back; nobody may break a rule.
+    // A node that is lost meanwhile is fenced and rejoins. No checker may report a violation.
     let outcome = run("title t\nnodes 3\nresource dummy ocf:heartbeat:Dummy\nstart all\n\
                        within 180s view all\nwithin 180s active dummy\nslow 5ms\nloss 1%\npass 4s\n\
                        heal\nwithin 180s view all\nwithin 180s quorate all\nwithin 180s active dummy\n\
@@ -108,7 +108,7 @@ fn every_transport_forms_a_cluster() {
 fn a_node_that_reboots_itself_comes_back() {
     let (lab, _machine) = light(Spec::new(1));
     lab.run_in(1, &["touch", "/run/before"]).unwrap();
-    // The kernel takes the node's processes, not the host's.
+    // The reboot kills only the node's processes, not the host's.
     let _ = lab.run_in(1, &["systemctl", "reboot", "-ff"]);
     let back = || lab.run_in(1, &["test", "!", "-e", "/run/before"]).is_ok();
     wait_for("the node's return", Duration::from_secs(20), back);
@@ -118,7 +118,7 @@ fn a_node_that_reboots_itself_comes_back() {
 fn a_node_cannot_harm_its_host() {
     let (lab, _machine) = light(Spec::new(1));
     let write = |path: &str| lab.run_in(1, &["sh", "-c", &format!("echo b > {path}")]);
-    // Into the void, where the kernel has it: the host still stands to see it.
+    // The lab masks this file in a node, so the write succeeds without rebooting the host.
     if std::path::Path::new("/proc/sysrq-trigger").exists() {
         write("/proc/sysrq-trigger").unwrap();
     }

@@ -1,5 +1,5 @@
-//! Debian's Pacemaker on our fencer: nodes that die, freeze or are cut off, switches that fail,
-//! races, levels, and peers of either kind that fence for each other.
+//! Runs Debian's Pacemaker with Systole's fencer. Covers dead, frozen and partitioned nodes,
+//! failing devices, fencing races, topology levels, and fencing requests between the two stacks.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -11,7 +11,7 @@ use lab::{Lab, Mix, NODE_SHARE, Spec};
 use crate::support::{compiled, light, matrix, on_ours, tests, tree, wait_for};
 
 const ALL: &str = "all:pacemaker-fenced=ours";
-/// Two of the other kind ask it, and it asks them.
+/// One Systole fencer and two of Debian's, which exchange requests in both directions.
 const ONE: &str = "n1:pacemaker-fenced=ours";
 
 matrix! {
@@ -34,16 +34,16 @@ matrix! {
     files { node_killed: "03-node-killed.scn", minority_cut: "04-minority-cut.scn", }
 }
 
-/// A program on Debian's libstonithd fences n3 as the lock manager does; what it was told.
-fn calls(mix: Option<&str>) -> String {
-    let (lab, _machine) = fencers(mix);
-    let told = lab.run_in(1, &[&format!("{NODE_SHARE}/fence_calls"), "kick", "3", "n3"]).unwrap();
-    same_history(&lab);
-    told
+/// Fences n3 through Debian's libstonithd, as DLM does. Returns the calling program's output.
+fn fence_through_library(mix: Option<&str>) -> String {
+    let (lab, _machine) = start_fencers(mix);
+    let output = lab.run_in(1, &[&format!("{NODE_SHARE}/fence_calls"), "kick", "3", "n3"]).unwrap();
+    assert_same_history(&lab);
+    output
 }
 
-/// Debian's `stonith_admin` and ours tell the same of what has happened.
-fn same_history(lab: &Lab) {
+/// Debian's `stonith_admin` and Systole's must print the same fencing history.
+fn assert_same_history(lab: &Lab) {
     let share = lab.dir().path().join("share/tool");
     fs::create_dir_all(&share).unwrap();
     fs::copy(tree().join("usr/sbin/stonith_admin"), share.join("stonith_admin")).unwrap();
@@ -56,14 +56,14 @@ fn same_history(lab: &Lab) {
         "--history * --output-as=xml",
         "--last n3",
     ] {
-        let said = |tool: &str| {
+        let run_tool = |tool: &str| {
             let words: Vec<&str> = std::iter::once(tool).chain(words.split(' ')).collect();
-            let said = lab.run_in(1, &words).unwrap_or_else(|why| why.replace(tool, "TOOL"));
-            // The head of an answer names the tool as it was called, and its version.
-            let lines = said.lines().filter(|line| !line.starts_with("<pacemaker-result"));
+            let output = lab.run_in(1, &words).unwrap_or_else(|error| error.replace(tool, "TOOL"));
+            // The root element of XML output contains the command line and the tool's version.
+            let lines = output.lines().filter(|line| !line.starts_with("<pacemaker-result"));
             lines.map(without_microseconds).collect::<Vec<_>>()
         };
-        assert_eq!(said("stonith_admin"), said(&ours), "{words}: Debian's, then ours");
+        assert_eq!(run_tool("stonith_admin"), run_tool(&ours), "{words}: Debian's, then ours");
     }
 }
 
@@ -79,8 +79,8 @@ fn without_microseconds(line: &str) -> String {
     })
 }
 
-/// Three nodes whose fencers know the power switch.
-fn fencers(mix: Option<&str>) -> (Lab, lab::layout::MachineLock) {
+/// Starts three nodes, and waits until each fencer has the power switch registered.
+fn start_fencers(mix: Option<&str>) -> (Lab, lab::layout::MachineLock) {
     let mut spec = Spec::new(3);
     if let Some(mix) = mix {
         spec.mix = Mix::parse(mix).unwrap();
@@ -89,11 +89,11 @@ fn fencers(mix: Option<&str>) -> (Lab, lab::layout::MachineLock) {
     let (lab, machine) = light(spec);
     fs::copy(compiled("fence_calls", &[]), lab.dir().path().join("share/fence_calls")).unwrap();
     lab.start_stack(&[1, 2, 3]).unwrap();
-    let knows = |node| {
+    let has_device = |node| {
         lab.run_in(node, &["stonith_admin", "--list", "n3"])
-            .is_ok_and(|said| said.contains("1 fence device found"))
+            .is_ok_and(|output| output.contains("1 fence device found"))
     };
-    wait_for("fencers with a device", Duration::from_secs(180), || (1..=3).all(knows));
+    wait_for("fencers with a device", Duration::from_secs(180), || (1..=3).all(has_device));
     (lab, machine)
 }
 
@@ -106,8 +106,8 @@ fn the_lock_managers_calls_have_a_node_fenced() {
         told: reboot of n3 for stonith-api gives 0\n\
         history: 0\n\
         reboot of n3 for stonith-api: state 2, at that time 1\n";
-    assert_eq!(calls(Some(ALL)), expected);
-    assert_eq!(calls(None), expected);
+    assert_eq!(fence_through_library(Some(ALL)), expected);
+    assert_eq!(fence_through_library(None), expected);
 }
 
 /// A device that uses cluster-glue's `null` plugin for a host outside the cluster.
@@ -123,7 +123,7 @@ tests! {
 
 /// The plugin's device is started, monitored and used to fence.
 fn plugin_runs(mix: Option<&str>) {
-    let (lab, _machine) = fencers(mix);
+    let (lab, _machine) = start_fencers(mix);
     let timeout = Duration::from_secs(120);
     let create = ["cibadmin", "-C", "-o", "resources", "--xml-text", PLUGIN];
     wait_for("a configuration", timeout, || lab.run_in(1, &create).is_ok());
@@ -137,7 +137,7 @@ fn plugin_runs(mix: Option<&str>) {
     assert!(metadata.contains("<parameter name=\"hostlist\""), "{metadata}");
 }
 
-/// What is configured for keys on a shared disk, and a service that needs one.
+/// A device that fences by revoking keys on a shared disk, and a service that needs a key.
 const KEYS: &str = "<resources>\
     <primitive id='keys' class='stonith' type='fence_keys'>\
     <meta_attributes id='k-m'><nvpair id='k-m-p' name='provides' value='unfencing'/>\
@@ -146,13 +146,13 @@ const KEYS: &str = "<resources>\
     <nvpair id='k-i-r' name='pcmk_reboot_action' value='off'/></instance_attributes></primitive>\
     <primitive id='writer' class='lsb' type='keyed'/></resources>";
 
-/// Nodes join a cluster whose nodes need keys, one is killed and comes back; what has become
-/// of the keys, each thing once.
-fn keys(mix: &str) -> BTreeSet<String> {
+/// Starts a cluster that needs unfencing, and kills and reboots n3. Returns the distinct lines of
+/// the agents' key log.
+fn key_events(mix: &str) -> BTreeSet<String> {
     let mut spec = Spec::new(3);
     spec.mix = Mix::parse(mix).unwrap();
     spec.dist = mix.contains("ours").then(tree);
-    // Power cannot be cut here: who has lost its key cannot write.
+    // There is no power fencing here. A node is fenced by revoking its key, which stops its writes.
     spec.cib.fencing = false;
     spec.cib.properties = vec![("stonith-enabled".into(), "true".into())];
     let (lab, _machine) = light(spec);
@@ -163,7 +163,7 @@ fn keys(mix: &str) -> BTreeSet<String> {
         fs::write(&path, text).unwrap();
         fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
     };
-    // What lies below a node's files is read when it boots.
+    // A node's overlay layers are read at boot, so they are changed while it is off.
     lab.order(&["kill", "1,2,3"]).unwrap();
     put("layer/usr/sbin/fence_keys", include_str!("../agents/fence_keys"));
     for node in 1..=3 {
@@ -171,23 +171,27 @@ fn keys(mix: &str) -> BTreeSet<String> {
     }
     lab.order(&["boot", "1,2,3"]).unwrap();
     lab.start_stack(&[1, 2, 3]).unwrap();
-    let said = || fs::read_to_string(base.join("share/keys.log")).unwrap_or_default();
-    let times = |line: &str| said().lines().filter(|known| *known == line).count();
+    let key_log = || fs::read_to_string(base.join("share/keys.log")).unwrap_or_default();
+    let times = |line: &str| key_log().lines().filter(|known| *known == line).count();
     let write = ["cibadmin", "-R", "-o", "resources", "--xml-text", KEYS];
     let timeout = Duration::from_secs(120);
     wait_for("a configuration", timeout, || lab.run_in(1, &write).is_ok());
     for node in 1..=3 {
-        wait_for(&format!("n{node} to have its key; {}", said()), timeout, || {
+        wait_for(&format!("n{node} to have its key; {}", key_log()), timeout, || {
             times(&format!("n{node} registers n{node}")) > 0
         });
     }
-    wait_for("the service", timeout, || said().contains("writes"));
+    wait_for("the service", timeout, || key_log().contains("writes"));
     let before = times("n3 registers n3");
     lab.order(&["kill", "3"]).unwrap();
     wait_for("n3 to lose its key", timeout, || times("n3 loses its key") > 0);
     lab.order(&["boot", "3"]).unwrap();
     wait_for("n3 to have its key again", timeout, || times("n3 registers n3") > before);
-    said().lines().filter(|line| !line.ends_with("writes with a key")).map(str::to_owned).collect()
+    key_log()
+        .lines()
+        .filter(|line| !line.ends_with("writes with a key"))
+        .map(str::to_owned)
+        .collect()
 }
 
 tests! {
@@ -198,7 +202,7 @@ tests! {
 
 fn unfences(mix: &str) {
     let expected = ["n1 registers n1", "n2 registers n2", "n3 loses its key", "n3 registers n3"];
-    assert_eq!(keys(mix), BTreeSet::from(expected.map(str::to_owned)));
+    assert_eq!(key_events(mix), BTreeSet::from(expected.map(str::to_owned)));
 }
 
 /// Prints how long requests take on both fencers, and their memory with 100 devices.
@@ -206,11 +210,11 @@ fn unfences(mix: &str) {
 #[ignore = "manual: a benchmark that needs a quiet machine; see docs/BENCHMARKS.md"]
 fn benchmark_requests() {
     for mix in [None, Some(ALL)] {
-        let (lab, _machine) = fencers(mix);
+        let (lab, _machine) = start_fencers(mix);
         let agent = lab.dir().path().join("share/fence_null");
         fs::write(&agent, include_str!("../agents/fence_null")).unwrap();
         for node in 1..=3 {
-            // It takes the place of an agent that is there already.
+            // The agent is mounted over one that is already installed.
             let make = format!(
                 "chmod 755 {NODE_SHARE}/fence_null && \
                  mount --bind {NODE_SHARE}/fence_null /usr/sbin/fence_dummy && \
@@ -219,11 +223,12 @@ fn benchmark_requests() {
             );
             lab.run_in(node, &["sh", "-c", &make]).unwrap();
         }
-        let told = lab.run_in(1, &[&format!("{NODE_SHARE}/fence_calls"), "bench", "100"]).unwrap();
+        let output =
+            lab.run_in(1, &[&format!("{NODE_SHARE}/fence_calls"), "bench", "100"]).unwrap();
         let devices = "for n in $(seq 100); do stonith_admin -R d$n -a fence_dummy -o \
                        pcmk_host_list=y$n || exit 1; done; \
                        grep ^Pss: /proc/$(pidof pacemaker-fenced)/smaps_rollup";
         let memory = lab.run_in(2, &["sh", "-c", devices]).unwrap();
-        println!("{}: {} {}", mix.unwrap_or("reference"), told.trim(), memory.trim());
+        println!("{}: {} {}", mix.unwrap_or("reference"), output.trim(), memory.trim());
     }
 }

@@ -1,5 +1,4 @@
-//! Rings whose datagrams are protected, on our corosync, and who stands beside
-//! them on the same network without the key.
+//! Tests Systole's encrypted rings against hosts on the same network that lack the key.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -10,9 +9,9 @@ use crate::support::{light, program, tree, wait_for};
 
 const MEMBERS: [u32; 3] = [1, 2, 3];
 const OUTSIDER: u32 = 4;
-const PATIENCE: Duration = Duration::from_secs(20);
-/// Datagrams of one node that the intruder takes; some of each kind are among them.
-const TAKEN: &str = "80";
+const TIMEOUT: Duration = Duration::from_secs(20);
+/// How many of one node's datagrams the intruder captures. This is enough to include every type.
+const CAPTURE_COUNT: &str = "80";
 
 fn sh(lab: &Lab, node: u32, script: &str) -> String {
     lab.run_in(node, &["sh", "-c", script]).unwrap_or_default()
@@ -22,13 +21,13 @@ fn start(lab: &Lab, node: u32) {
     lab.run_in(node, &["corosync"]).unwrap();
 }
 
-fn end(lab: &Lab, node: u32) {
+fn kill_corosync(lab: &Lab, node: u32) {
     sh(lab, node, "kill -9 $(cat /run/corosync.pid)");
-    wait_for("the daemon's end", PATIENCE, || sh(lab, node, "pidof corosync").is_empty());
+    wait_for("the daemon's end", TIMEOUT, || sh(lab, node, "pidof corosync").is_empty());
 }
 
-/// What must not change: the ring, its members, its quorum, how often it formed.
-fn picture(lab: &Lab, node: u32) -> String {
+/// The state that must not change: ring ID, member count, quorum and the number of rings formed.
+fn ring_state(lab: &Lab, node: u32) -> String {
     let quorum = "corosync-quorumtool -s | grep -E '^(Ring ID|Nodes|Quorate):'";
     let formed = "grep -c 'A new membership' /var/log/corosync/corosync.log";
     sh(lab, node, quorum) + &sh(lab, node, formed)
@@ -36,28 +35,28 @@ fn picture(lab: &Lab, node: u32) -> String {
 
 fn counter(lab: &Lab, node: u32, name: &str) -> u64 {
     let key = format!("stats.crypto.{name}");
-    let said = lab.run_in(node, &["corosync-cmapctl", "-m", "stats", "-g", &key]);
-    let said = said.unwrap_or_default();
-    said.rsplit(' ').next().and_then(|number| number.trim().parse().ok()).unwrap_or(0)
+    let output = lab.run_in(node, &["corosync-cmapctl", "-m", "stats", "-g", &key]);
+    let output = output.unwrap_or_default();
+    output.rsplit(' ').next().and_then(|number| number.trim().parse().ok()).unwrap_or(0)
 }
 
-/// Waits until each of these nodes has refused something for this reason.
+/// Waits until each of these nodes has dropped a datagram for this reason.
 #[track_caller]
-fn refused(lab: &Lab, nodes: &[u32], why: &str) {
+fn wait_for_drops(lab: &Lab, nodes: &[u32], reason: &str) {
     for node in nodes {
-        let counted = || counter(lab, *node, why) > 0;
-        wait_for(&format!("{why} on n{node}"), PATIENCE, counted);
+        let counted = || counter(lab, *node, reason) > 0;
+        wait_for(&format!("{reason} on n{node}"), TIMEOUT, counted);
     }
 }
 
-/// The addresses in the lines about dropped datagrams, one for each line.
+/// The source address of each log line about dropped datagrams.
 fn reported(lab: &Lab, node: u32) -> Vec<String> {
     let log = sh(lab, node, "grep -h 'TOTEM.*Dropped' /var/log/corosync/corosync.log");
     let address = |line: &str| line.split(" from ").nth(1)?.split(':').next().map(str::to_owned);
     log.lines().filter_map(address).collect()
 }
 
-fn protect(lab: &Lab) {
+fn enable_encryption(lab: &Lab) {
     for node in MEMBERS.into_iter().chain([OUTSIDER]) {
         sh(lab, node, "sed -i 's/version: 2/&\\n    secauth: on/' /etc/corosync/corosync.conf");
     }
@@ -67,44 +66,44 @@ fn form(lab: &Lab) {
     MEMBERS.iter().for_each(|node| start(lab, *node));
     for node in MEMBERS {
         let formed = || {
-            let said = sh(lab, node, "corosync-quorumtool -s");
-            said.contains("Quorate:          Yes") && said.contains("Nodes:            3")
+            let output = sh(lab, node, "corosync-quorumtool -s");
+            output.contains("Quorate:          Yes") && output.contains("Nodes:            3")
         };
-        wait_for(&format!("n{node} in a quorate ring of three"), PATIENCE, formed);
+        wait_for(&format!("n{node} in a quorate ring of three"), TIMEOUT, formed);
     }
 }
 
-/// A node of the nodelist with another key, then one without any.
-fn a_wrong_configuration(lab: &Lab) {
+/// Starts a node from the nodelist with a wrong key, and then without encryption.
+fn check_misconfigured_node(lab: &Lab) {
     sh(lab, OUTSIDER, "rm /etc/corosync/authkey; head -c 256 /dev/urandom >/etc/corosync/authkey");
     start(lab, OUTSIDER);
-    refused(lab, &MEMBERS, "invalid_digest");
-    end(lab, OUTSIDER);
+    wait_for_drops(lab, &MEMBERS, "invalid_digest");
+    kill_corosync(lab, OUTSIDER);
     sh(lab, OUTSIDER, "sed -i '/secauth/d' /etc/corosync/corosync.conf");
     start(lab, OUTSIDER);
-    refused(lab, &MEMBERS, "not_authenticated");
-    end(lab, OUTSIDER);
+    wait_for_drops(lab, &MEMBERS, "not_authenticated");
+    kill_corosync(lab, OUTSIDER);
 }
 
-/// Somebody on the switch.
+/// Starts a process on the lab's switch that captures n1's datagrams and replays or alters them.
 fn intruder(lab: &Lab) -> std::process::Child {
     let program = program().display().to_string();
-    let words = [&program, "__intruder", "1", "1,2,3", TAKEN];
+    let words = [&program, "__intruder", "1", "1,2,3", CAPTURE_COUNT];
     lab.command_on_switch(&words).unwrap().spawn().unwrap()
 }
 
-/// While he is busy, the ring has work to do.
-fn an_intruder(lab: &Lab) {
+/// The ring must keep ordering messages while the intruder runs.
+fn check_intruder(lab: &Lab) {
     let mut intruder = intruder(lab);
-    let end = loop {
+    let status = loop {
         lab.run_in(2, &["corosync-cfgtool", "-R"]).expect("messages are ordered meanwhile");
-        if let Some(end) = intruder.try_wait().unwrap() {
-            break end;
+        if let Some(status) = intruder.try_wait().unwrap() {
+            break status;
         }
     };
-    assert!(end.success(), "{end}");
-    refused(lab, &[2, 3], "repeated");
-    refused(lab, &[1], "own");
+    assert!(status.success(), "{status}");
+    wait_for_drops(lab, &[2, 3], "repeated");
+    wait_for_drops(lab, &[1], "own");
 }
 
 fn spec(transport: &str) -> Spec {
@@ -115,21 +114,21 @@ fn spec(transport: &str) -> Spec {
     spec
 }
 
-fn stands(transport: &str) {
+fn assert_ring_is_undisturbed(transport: &str) {
     let (lab, _machine) = light(spec(transport));
-    protect(&lab);
+    enable_encryption(&lab);
     form(&lab);
-    let before = MEMBERS.map(|node| picture(&lab, node));
-    a_wrong_configuration(&lab);
+    let before = MEMBERS.map(|node| ring_state(&lab, node));
+    check_misconfigured_node(&lab);
     let digests = MEMBERS.map(|node| counter(&lab, node, "invalid_digest"));
-    an_intruder(&lab);
-    // Node 1 passes its token to 2; what was for 2 alone is not for 3.
-    refused(&lab, &[3], "misdirected");
+    check_intruder(&lab);
+    // Node 1 sends its token to node 2, so node 3 must reject a replayed copy.
+    wait_for_drops(&lab, &[3], "misdirected");
     for node in [2, 3] {
         let more = || counter(&lab, node, "invalid_digest") > digests[node as usize - 1];
-        wait_for("tampering is seen", PATIENCE, more);
+        wait_for("tampering is seen", TIMEOUT, more);
     }
-    assert_eq!(MEMBERS.map(|node| picture(&lab, node)), before);
+    assert_eq!(MEMBERS.map(|node| ring_state(&lab, node)), before);
     for node in MEMBERS {
         let reported = reported(&lab, node);
         let different: BTreeSet<&String> = reported.iter().collect();
@@ -140,21 +139,21 @@ fn stands(transport: &str) {
 
 #[test]
 fn a_protected_ring_over_udpu_stands() {
-    stands("udpu");
+    assert_ring_is_undisturbed("udpu");
 }
 
 #[test]
 fn a_protected_ring_over_udp_stands() {
-    stands("udp");
+    assert_ring_is_undisturbed("udp");
 }
 
-/// The intruder is none to be laughed at.
+/// A control test, which shows that the intruder does disrupt an unencrypted ring.
 #[test]
 fn in_the_clear_the_same_intruder_breaks_a_ring() {
     let (lab, _machine) = light(spec("udpu"));
     form(&lab);
-    let before = picture(&lab, 3);
+    let before = ring_state(&lab, 3);
     let mut intruder = intruder(&lab);
     assert!(intruder.wait().unwrap().success());
-    wait_for("the ring's end", PATIENCE, || picture(&lab, 3) != before);
+    wait_for("the ring's end", TIMEOUT, || ring_state(&lab, 3) != before);
 }

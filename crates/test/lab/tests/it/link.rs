@@ -1,5 +1,5 @@
-//! The link of Pacemaker's daemons and their local sockets, beside the
-//! reference's daemons on real nodes: `cluster-probe` and `ipc-probe` run inside.
+//! Tests the cluster messaging and IPC code of Systole's Pacemaker daemons against upstream's
+//! daemons, by running `cluster-probe` and `ipc-probe` on lab nodes.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -8,9 +8,9 @@ use lab::{Lab, Mix, Spec};
 
 use crate::support::{light, program, tree, wait_for};
 
-const LONG: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Copies a program of `cluster-probe` to where nodes see it, and returns its path there.
+/// Copies a probe program to the shared directory, and returns its path in a node.
 fn probe(lab: &Lab, name: &str) -> PathBuf {
     let path = program().with_file_name(name);
     assert!(path.exists(), "{} is missing: cargo build -p lab", path.display());
@@ -18,7 +18,8 @@ fn probe(lab: &Lab, name: &str) -> PathBuf {
     Path::new(lab::NODE_SHARE).join(name)
 }
 
-/// Starts a probe in a node; its lines go to `/var/tmp/FILE` there.
+/// Starts a probe on a node, with its output in `/var/tmp/FILE` and its exit status in
+/// `/var/tmp/FILE.exit`.
 fn start(lab: &Lab, node: u32, file: &str, probe: &Path, words: &str) {
     let script = format!(
         "setsid {} {words} out=/var/tmp/{file} </dev/null >/var/tmp/{file}.log 2>&1; \
@@ -34,17 +35,17 @@ fn lines(lab: &Lab, node: u32, file: &str) -> Vec<String> {
     text.expect("the node runs").lines().map(str::to_string).collect()
 }
 
-fn has(lab: &Lab, node: u32, file: &str, start: &str) -> bool {
+fn has_line(lab: &Lab, node: u32, file: &str, start: &str) -> bool {
     lines(lab, node, file).iter().any(|line| line.starts_with(start))
 }
 
-/// Sends a signal to a program of a node by its exact name and arguments.
+/// Sends a signal to the processes on a node whose whole command line matches `pattern`.
 fn signal(lab: &Lab, node: u32, signal: &str, pattern: &str) {
     let script = format!("kill -{signal} $(pgrep -x -f '{pattern}')");
     lab.run_in(node, &["sh", "-c", &script]).expect("it runs");
 }
 
-fn corosync_of(ours: bool) -> Spec {
+fn three_nodes(ours: bool) -> Spec {
     let mut spec = Spec::new(3);
     if ours {
         spec.dist = Some(tree());
@@ -53,9 +54,10 @@ fn corosync_of(ours: bool) -> Spec {
     spec
 }
 
-/// Members as hacluster, 3000 messages in one order, a leave, a lost daemon.
-fn takes_part(ours: bool) {
-    let (lab, _machine) = light(corosync_of(ours));
+/// Joins groups as hacluster, and checks the order of 3000 messages, multipart messages, a clean
+/// leave and the loss of corosync.
+fn check_group_messaging(ours: bool) {
+    let (lab, _machine) = light(three_nodes(ours));
     lab.start_stack(&[1, 2, 3]).expect("the stack starts");
     let probe = probe(&lab, "cluster-probe");
     let words = "group=lrmd user=hacluster start=3 send=1000 size=300";
@@ -64,7 +66,7 @@ fn takes_part(ours: bool) {
     }
     let last =
         |node| lines(&lab, node, "lrmd").iter().rfind(|l| l.starts_with("message 3000 ")).cloned();
-    wait_for("3000 messages on all nodes", LONG, || (1..=3).all(|node| last(node).is_some()));
+    wait_for("3000 messages on all nodes", TIMEOUT, || (1..=3).all(|node| last(node).is_some()));
     assert!(last(1) == last(2) && last(2) == last(3), "{:?} {:?} {:?}", last(1), last(2), last(3));
     let long = "group=pengine user=hacluster start=2 send=4 size=2500000 noise=yes";
     for node in 1..=2 {
@@ -72,26 +74,26 @@ fn takes_part(ours: bool) {
     }
     let last =
         |node| lines(&lab, node, "long").iter().rfind(|l| l.starts_with("message 8 ")).cloned();
-    wait_for("8 messages in parts", LONG, || (1..=2).all(|node| last(node).is_some()));
+    wait_for("8 messages in parts", TIMEOUT, || (1..=2).all(|node| last(node).is_some()));
     assert_eq!(last(1), last(2));
     signal(&lab, 2, "TERM", &format!("{} {words} .*", probe.display()));
-    wait_for("it has left", LONG, || has(&lab, 2, "lrmd", "left"));
-    wait_for("the others see it", LONG, || has(&lab, 1, "lrmd", "group 2 left 1"));
-    wait_for("it ended well", LONG, || lines(&lab, 2, "lrmd.exit") == ["0"]);
+    wait_for("it has left", TIMEOUT, || has_line(&lab, 2, "lrmd", "left"));
+    wait_for("the others see it", TIMEOUT, || has_line(&lab, 1, "lrmd", "group 2 left 1"));
+    wait_for("it ended well", TIMEOUT, || lines(&lab, 2, "lrmd.exit") == ["0"]);
     signal(&lab, 3, "KILL", "(/usr/sbin/)?corosync.*");
-    wait_for("it is told", LONG, || has(&lab, 3, "lrmd", "lost "));
-    wait_for("it ended so", LONG, || lines(&lab, 3, "lrmd.exit") == ["102"]);
+    wait_for("it is told", TIMEOUT, || has_line(&lab, 3, "lrmd", "lost "));
+    wait_for("it ended so", TIMEOUT, || lines(&lab, 3, "lrmd.exit") == ["102"]);
     lab.down().expect("it goes");
 }
 
 #[test]
 fn a_link_takes_part_over_the_references_corosync() {
-    takes_part(false);
+    check_group_messaging(false);
 }
 
 #[test]
 fn a_link_takes_part_in_a_mixed_ring() {
-    takes_part(true);
+    check_group_messaging(true);
 }
 
 #[test]
@@ -107,14 +109,15 @@ fn our_client_asks_the_references_daemon_and_its_tool_our_server() {
     for user in ["root", "hacluster"] {
         let command = format!("setpriv --reuid={user} --regid=haclient --clear-groups {ask}");
         let answer = || lab.run_in(1, &["sh", "-c", &command]);
-        wait_for("the CIB is answered", LONG, || {
+        wait_for("the CIB is answered", TIMEOUT, || {
             answer()
                 .is_ok_and(|text| text.contains("cib_rc=\"0\"") && text.contains("<configuration>"))
         });
     }
-    let stranger = format!("setpriv --reuid=nobody --regid=nogroup --clear-groups {ask}");
-    assert!(lab.run_in(1, &["sh", "-c", &stranger]).is_err());
-    // The other way round, where none of the reference's daemons run.
+    let unauthorized = format!("setpriv --reuid=nobody --regid=nogroup --clear-groups {ask}");
+    assert!(lab.run_in(1, &["sh", "-c", &unauthorized]).is_err());
+    // The reverse direction: Debian's cibadmin queries Systole's IPC server on n2, where no daemons
+    // run.
     let cib =
         "<cib epoch=\"7\" num_updates=\"0\" admin_epoch=\"0\"><configuration/><status/></cib>";
     let serve = format!(
@@ -123,10 +126,10 @@ fn our_client_asks_the_references_daemon_and_its_tool_our_server() {
     );
     lab.run_in(2, &["sh", "-c", &serve]).expect("the node runs");
     let query = || lab.run_in(2, &["cibadmin", "-Q"]);
-    wait_for("cibadmin has its answer", LONG, || {
+    wait_for("cibadmin has its answer", TIMEOUT, || {
         query().is_ok_and(|text| text.contains("epoch=\"7\""))
     });
-    assert!(has(&lab, 2, "served", "accepted root true"));
+    assert!(has_line(&lab, 2, "served", "accepted root true"));
     let as_nobody = "setpriv --reuid=nobody --regid=nogroup --clear-groups cibadmin -Q";
     assert!(lab.run_in(2, &["sh", "-c", as_nobody]).is_err());
     lab.down().expect("it goes");

@@ -1,12 +1,13 @@
-//! Corosync alone, without Pacemaker: the scenarios of membership on the
-//! reference, on ours, and on rings of both. All files on all mixes and both
-//! transports take half an hour; `lab run` does that by hand (docs/TESTING.md).
+//! Runs the membership scenarios without Pacemaker: on upstream's corosync, on Systole's, and on
+//! mixed rings. Only a selection runs here, because every file on every mix and transport takes
+//! half an hour. Use `lab run` for that (docs/TESTING.md).
 
 use lab::Mix;
 
 use crate::support::{assert_passed, options, scenario, tree};
 
-/// Runs a file of `tests/scenarios/membership`; the table must name so many of ours.
+/// Runs a file of `tests/scenarios/membership`, and checks that Systole's corosync ran unless the
+/// mix is `REFERENCE`.
 fn passes(file: &str, mix: &str, transport: &str) {
     let mut options = options();
     options.mix = Mix::parse(mix).unwrap();
@@ -21,9 +22,9 @@ fn passes(file: &str, mix: &str, transport: &str) {
 
 const REFERENCE: &str = "reference";
 const OURS: &str = "all:corosync=ours";
-/// The lowest node, which represents the ring, is ours.
+/// Systole runs on the lowest node, which is the ring's representative.
 const ONE_OF_OURS: &str = "n1:corosync=ours";
-/// It is the reference's.
+/// Upstream runs on the representative.
 const TWO_OF_OURS: &str = "n2:corosync=ours,n3:corosync=ours";
 
 #[test]
@@ -106,7 +107,7 @@ fn mixed_rings_take_a_node_by_reload() {
 
 #[test]
 fn mixed_rings_of_five_are_cut() {
-    // Over udp a node of the reference that comes back may need most of a minute.
+    // This uses udpu, because over udp an upstream node can take most of a minute to rejoin.
     passes("10-five", "n2:corosync=ours,n4:corosync=ours", "udpu");
 }
 

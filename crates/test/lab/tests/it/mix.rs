@@ -1,5 +1,5 @@
-//! Which program runs where: a copy of a daemon with another build id plays the
-//! part of ours.
+//! Tests how the lab installs and audits a mix. A copy of Debian's attrd with another build ID
+//! stands in for Systole's.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -12,7 +12,7 @@ use crate::support::{assert_passed, light, options, scenario, wait_for};
 
 const ATTRD: &str = "usr/lib/pacemaker/pacemaker-attrd";
 
-/// A tree as `cargo xtask dist` makes it, with one daemon; removed at the end.
+/// A temporary tree with the layout of `cargo xtask dist`, which holds only attrd.
 struct Dist {
     directory: tempfile::TempDir,
     build_id: String,
@@ -66,14 +66,14 @@ fn a_wrong_program_in_place_fails_the_audit() {
     let (lab, _machine) = started(2);
     lab.audit().unwrap();
     lab.order(&["kill", "1"]).unwrap();
-    let place = lab.dir().path().join("n1/layer").join(ATTRD);
-    fs::create_dir_all(place.parent().unwrap()).unwrap();
-    fs::copy(dist.directory.path().join(ATTRD), place).unwrap();
+    let path = lab.dir().path().join("n1/layer").join(ATTRD);
+    fs::create_dir_all(path.parent().unwrap()).unwrap();
+    fs::copy(dist.directory.path().join(ATTRD), path).unwrap();
     lab.order(&["boot", "1"]).unwrap();
     lab.start_stack(&[1]).unwrap();
-    let (why, table) = lab.audit().unwrap_err();
-    assert!(why.contains("n1: pacemaker-attrd is unknown"), "{why}");
-    assert!(why.contains(&dist.build_id) && why.contains("asks for reference"), "{why}");
+    let (error, table) = lab.audit().unwrap_err();
+    assert!(error.contains("n1: pacemaker-attrd is unknown"), "{error}");
+    assert!(error.contains(&dist.build_id) && error.contains("asks for reference"), "{error}");
     assert!(line(&table, "n2", "pacemaker-attrd").contains(" reference "), "{table}");
 }
 
@@ -88,19 +88,19 @@ fn the_reference_where_ours_was_asked_for_fails_the_audit() {
     fs::remove_file(lab.dir().path().join("n1/layer").join(ATTRD)).unwrap();
     lab.order(&["boot", "1"]).unwrap();
     lab.start_stack(&[1]).unwrap();
-    let (why, _) = lab.audit().unwrap_err();
-    assert!(why.contains("n1: pacemaker-attrd is reference"), "{why}");
-    assert!(why.contains("the mix asks for ours"), "{why}");
+    let (error, _) = lab.audit().unwrap_err();
+    assert!(error.contains("n1: pacemaker-attrd is reference"), "{error}");
+    assert!(error.contains("the mix asks for ours"), "{error}");
 }
 
-/// What the audit complains of once a signal that is under way has arrived.
-fn complaint(lab: &Lab) -> String {
-    let mut why = None;
+/// Waits until the audit fails, since a signal takes time to arrive, and returns its error.
+fn audit_error(lab: &Lab) -> String {
+    let mut error = None;
     wait_for("a complaint", Duration::from_secs(20), || {
-        why = lab.audit().err().map(|(complaint, _)| complaint);
-        why.is_some()
+        error = lab.audit().err().map(|(audit_error, _)| audit_error);
+        error.is_some()
     });
-    why.unwrap_or_default()
+    error.unwrap_or_default()
 }
 
 #[test]
@@ -110,17 +110,17 @@ fn only_a_planned_respawn_is_accepted() {
     lab.audit().expect("this respawn was planned");
     lab.audit().expect("and it is the baseline from now on");
     lab.run_in(1, &["sh", "-c", "kill -9 $(pidof pacemaker-attrd)"]).unwrap();
-    let why = complaint(&lab);
-    assert!(why.contains("pacemaker-attrd is process"), "{why}");
-    assert!(why.contains("it was respawned, and no fault was planned"), "{why}");
+    let error = audit_error(&lab);
+    assert!(error.contains("pacemaker-attrd is process"), "{error}");
+    assert!(error.contains("it was respawned, and no fault was planned"), "{error}");
 }
 
 #[test]
 fn a_daemon_that_stays_away_fails_the_audit() {
-    // Alone: nobody else could fence it for its missing daemon.
+    // There is only one node, so no peer can fence it for the missing daemon.
     let (lab, _machine) = started(1);
     let stop = "kill -STOP $(pidof pacemakerd); kill -9 $(pidof pacemaker-attrd)";
     lab.run_in(1, &["sh", "-c", stop]).unwrap();
-    let why = complaint(&lab);
-    assert!(why.contains("n1: pacemaker-attrd does not run"), "{why}");
+    let error = audit_error(&lab);
+    assert!(error.contains("n1: pacemaker-attrd does not run"), "{error}");
 }

@@ -1,5 +1,5 @@
-//! `crm_mon` left to itself: the page that it writes in the background, and what it tells an
-//! administrator's program of operations and of fencing; Debian's and ours on one cluster.
+//! Compares Debian's `crm_mon --daemonize` and Systole's on one cluster: the HTML page, and the
+//! operation and fencing events passed to an external agent.
 
 use std::time::Duration;
 
@@ -8,18 +8,19 @@ use lab::{Lab, Spec};
 use crate::site::comparable;
 use crate::support::{light, tree_in_nodes, wait_for};
 
-const PATIENCE: Duration = Duration::from_secs(90);
-/// Writes down what it is told, a line each time.
+const TIMEOUT: Duration = Duration::from_secs(90);
+/// An external agent that logs its `CRM_notify_*` variables, one line per call.
 const AGENT: &str = "#!/bin/sh\n\
     echo $(env | grep ^CRM_notify_ | grep -v _recipient= | sort) >> /tmp/$CRM_notify_recipient\n";
 
 fn run(lab: &Lab, script: &str) -> String {
-    lab.run_in(1, &["sh", "-c", script]).unwrap_or_else(|why| panic!("{script}: {why}"))
+    lab.run_in(1, &["sh", "-c", script]).unwrap_or_else(|error| panic!("{script}: {error}"))
 }
 
-/// Starts the three of them; each must say at once whether it runs.
+/// Starts three daemonized instances: for the page, for operations and for fencing. Each must
+/// report at once whether it started.
 fn start(lab: &Lab, name: &str, program: &str) {
-    // Debian's wants a terminal where it has no file.
+    // Debian's `crm_mon` needs a terminal unless it has an output file.
     let agent = format!(
         "--output-as=text --output-to=/tmp/{name}.text --external-agent=/tmp/agent \
          --external-recipient={name}"
@@ -33,15 +34,15 @@ fn start(lab: &Lab, name: &str, program: &str) {
     }
 }
 
-/// What one of them has written, without what is another at each moment.
-fn written(lab: &Lab, name: &str, what: &str) -> String {
+/// The output of one instance, without the parts that vary over time.
+fn read_output(lab: &Lab, name: &str, what: &str) -> String {
     let text = comparable(&run(lab, &format!("cat /tmp/{name}.{what} 2>/dev/null; true")));
     if what == "page" {
-        // Only the first page of Debian's is loaded again by itself.
+        // Debian's `crm_mon` puts the refresh tag only in the first page that it writes.
         let lines = text.lines().filter(|line| !line.contains("http-equiv=\"refresh\""));
         return lines.collect::<Vec<_>>().join("\n");
     }
-    // Debian's leaves the resource of the operation before in what it tells of fencing.
+    // In a fencing event, Debian's `crm_mon` still passes the previous operation's resource.
     let word = |word: &&str| what != "fencing" || !word.starts_with("CRM_notify_rsc=");
     let lines = text.lines().map(|line| line.split(' ').filter(word).collect::<Vec<_>>().join(" "));
     let mut lines: Vec<String> = lines.collect();
@@ -50,16 +51,16 @@ fn written(lab: &Lab, name: &str, what: &str) -> String {
 }
 
 #[track_caller]
-fn both_write(lab: &Lab, what: &str, words: &[&str]) {
-    let both = || ["theirs", "ours"].map(|name| written(lab, name, what));
-    let end = std::time::Instant::now() + PATIENCE;
+fn wait_for_same_output(lab: &Lab, what: &str, words: &[&str]) {
+    let both = || ["theirs", "ours"].map(|name| read_output(lab, name, what));
+    let end = std::time::Instant::now() + TIMEOUT;
     loop {
         let [theirs, ours] = both();
         if theirs == ours && words.iter().all(|word| ours.contains(word)) {
             return;
         }
-        let is_over = std::time::Instant::now() > end;
-        assert!(!is_over, "{what} with {words:?}, Debian's:\n{theirs}\nours:\n{ours}");
+        let is_expired = std::time::Instant::now() > end;
+        assert!(!is_expired, "{what} with {words:?}, Debian's:\n{theirs}\nours:\n{ours}");
         std::thread::sleep(Duration::from_millis(200));
     }
 }
@@ -69,7 +70,7 @@ fn pages_and_agents_of_both_are_told_the_same() {
     let (lab, _machine) = light(Spec::new(2));
     lab.start_stack(&[1, 2]).unwrap();
     let online = || lab.run_in(1, &["crm_mon", "-1"]).is_ok_and(|s| s.contains("[ n1 n2 ]"));
-    wait_for("two nodes online", PATIENCE, online);
+    wait_for("two nodes online", TIMEOUT, online);
     run(&lab, "crm_resource --wait -t 60");
     std::fs::write(lab.dir().share().join("agent"), AGENT).unwrap();
     run(&lab, &format!("install -m 755 {}/agent /tmp/agent", lab::NODE_SHARE));
@@ -83,17 +84,21 @@ fn pages_and_agents_of_both_are_told_the_same() {
          -N $(crm_resource -Q -W -r db) && crm_resource --wait -t 60 && \
          crm_attribute -N n1 -n colour -v red",
     );
-    both_write(
+    wait_for_same_output(
         &lab,
         "operations",
         &["CRM_notify_rsc=db CRM_notify_status=0 CRM_notify_target_rc=0"],
     );
-    both_write(&lab, "page", &["colour", "fail-count"]);
+    wait_for_same_output(&lab, "page", &["colour", "fail-count"]);
     run(&lab, "stonith_admin --fence n2 -t 60");
-    both_write(&lab, "fencing", &["CRM_notify_node=n2", "CRM_notify_task=st_notify_fence"]);
-    both_write(&lab, "page", &["OFFLINE"]);
-    // They end when they are told to, and what they wrote stays.
+    wait_for_same_output(
+        &lab,
+        "fencing",
+        &["CRM_notify_node=n2", "CRM_notify_task=st_notify_fence"],
+    );
+    wait_for_same_output(&lab, "page", &["OFFLINE"]);
+    // They exit on SIGTERM and leave their output files in place.
     run(&lab, "kill $(cat /tmp/ours.*.pid) $(cat /tmp/theirs.*.pid)");
-    wait_for("their end", PATIENCE, || lab.run_in(1, &["pidof", "crm_mon"]).is_err());
-    both_write(&lab, "page", &["OFFLINE"]);
+    wait_for("their end", TIMEOUT, || lab.run_in(1, &["pidof", "crm_mon"]).is_err());
+    wait_for_same_output(&lab, "page", &["OFFLINE"]);
 }

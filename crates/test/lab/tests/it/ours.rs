@@ -1,4 +1,4 @@
-//! Our daemons in the reference's places, from the tree that packages are made of.
+//! Runs Systole's corosync, from the tree that is packaged, under Debian's Pacemaker.
 
 mod legacy;
 

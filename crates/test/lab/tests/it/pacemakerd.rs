@@ -1,5 +1,5 @@
-//! Our pacemakerd over Debian's daemons: what they find when they start, and what
-//! becomes of them when they are killed, hang, or lose their parent.
+//! Runs Systole's pacemakerd with Debian's subdaemons. Checks what they inherit, and what happens
+//! when they are killed, hang, or lose their parent.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,14 +10,14 @@ use lab::{Lab, Mix, Spec};
 use crate::support::{light, matrix, on_ours, tests, tree, wait_for};
 
 const OURS: &str = "all:pacemakerd=ours";
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// All that pacemakerd starts.
-fn started() -> impl Iterator<Item = &'static str> {
+/// The names of the daemons that pacemakerd starts.
+fn subdaemons() -> impl Iterator<Item = &'static str> {
     DAEMONS[MEMBERSHIP.len() + 1..].iter().map(|daemon| daemon.name)
 }
 
-fn node(mix: &str) -> (Lab, lab::layout::MachineLock) {
+fn start_node(mix: &str) -> (Lab, lab::layout::MachineLock) {
     let mut spec = Spec::new(1);
     spec.mix = Mix::parse(mix).unwrap();
     spec.dist = (mix != "reference").then(tree);
@@ -26,22 +26,22 @@ fn node(mix: &str) -> (Lab, lab::layout::MachineLock) {
     (lab, machine)
 }
 
-fn say(lab: &Lab, script: &str) -> String {
-    lab.run_in(1, &["sh", "-c", script]).unwrap_or_else(|why| why).trim().to_owned()
+fn shell(lab: &Lab, script: &str) -> String {
+    lab.run_in(1, &["sh", "-c", script]).unwrap_or_else(|message| message).trim().to_owned()
 }
 
-/// A daemon's process. While it forks, the lowest number is its own.
+/// A daemon's process ID. A forked child has the same name, so the lowest ID is taken.
 fn pid(lab: &Lab, daemon: &str) -> Option<u32> {
-    // An error is nobody, and has numbers in it.
+    // `shell` would return the error text, whose numbers could be mistaken for process IDs.
     let pids = lab.run_in(1, &["pidof", daemon]).ok()?;
     pids.split_whitespace().filter_map(|pid| pid.parse().ok()).min()
 }
 
 fn pids(lab: &Lab) -> BTreeMap<&'static str, Option<u32>> {
-    started().map(|daemon| (daemon, pid(lab, daemon))).collect()
+    subdaemons().map(|daemon| (daemon, pid(lab, daemon))).collect()
 }
 
-/// What a daemon was given: user, limits, environment, session, descriptors.
+/// What a daemon inherited: user, limits, environment, session and file descriptors.
 fn inherited(lab: &Lab, daemon: &str) -> String {
     let script = format!(
         "cd /proc/$(pidof {daemon} | tr ' ' '\\n' | sort -n | head -1) && \
@@ -50,14 +50,14 @@ fn inherited(lab: &Lab, daemon: &str) -> String {
          cat oom_score_adj limits && readlink cwd fd/0 fd/1 fd/2 && \
          awk '{{ print ($1 == $6), $19, $41 }}' stat"
     );
-    say(lab, &script)
+    shell(lab, &script)
 }
 
 #[test]
 fn daemons_find_what_debians_gives_them() {
     let all = |mix| {
-        let (lab, _machine) = node(mix);
-        started().map(|daemon| (daemon, inherited(&lab, daemon))).collect::<Vec<_>>()
+        let (lab, _machine) = start_node(mix);
+        subdaemons().map(|daemon| (daemon, inherited(&lab, daemon))).collect::<Vec<_>>()
     };
     let (debians, ours) = (all("reference"), all(OURS));
     for ((daemon, theirs), (_, ours)) in debians.iter().zip(&ours) {
@@ -68,53 +68,53 @@ fn daemons_find_what_debians_gives_them() {
 
 #[test]
 fn killed_hung_and_orphaned_daemons_are_looked_after() {
-    let (lab, _machine) = node(OURS);
-    for daemon in started() {
+    let (lab, _machine) = start_node(OURS);
+    for daemon in subdaemons() {
         let before = pid(&lab, daemon);
-        say(&lab, &format!("kill -9 {}", before.unwrap()));
-        wait_for(daemon, PATIENCE, || pid(&lab, daemon).is_some_and(|now| Some(now) != before));
+        shell(&lab, &format!("kill -9 {}", before.unwrap()));
+        wait_for(daemon, TIMEOUT, || pid(&lab, daemon).is_some_and(|now| Some(now) != before));
     }
-    // The controller ends when it loses the others; then all is calm.
-    let settled = || say(&lab, "crm_mon -1").contains("Online: [ n1 ]");
-    wait_for("the node online again", PATIENCE, settled);
+    // The controller exits when it loses the other daemons, so wait until the node has recovered.
+    let settled = || shell(&lab, "crm_mon -1").contains("Online: [ n1 ]");
+    wait_for("the node online again", TIMEOUT, settled);
 
-    // Its parent dies: nobody else notices, and the next one goes on with them.
+    // The subdaemons survive the death of pacemakerd, and the next pacemakerd adopts them.
     let before = pids(&lab);
-    say(&lab, "kill -9 $(pidof pacemakerd)");
+    shell(&lab, "kill -9 $(pidof pacemakerd)");
     assert_eq!(pids(&lab), before);
-    say(&lab, "setsid pacemakerd >/dev/null 2>&1 </dev/null &");
-    let runs = || say(&lab, "timeout 5 crmadmin -P").contains("Pacemaker is running");
-    wait_for("pacemakerd", PATIENCE, runs);
+    shell(&lab, "setsid pacemakerd >/dev/null 2>&1 </dev/null &");
+    let runs = || shell(&lab, "timeout 5 crmadmin -P").contains("Pacemaker is running");
+    wait_for("pacemakerd", TIMEOUT, runs);
     assert_eq!(pids(&lab), before);
 
-    // All hang at once: each is replaced after five questions in vain.
+    // All subdaemons hang at once. Each is replaced after five failed liveness checks.
     for hung in before.values().flatten() {
-        say(&lab, &format!("kill -STOP {hung}"));
+        shell(&lab, &format!("kill -STOP {hung}"));
     }
-    wait_for("successors of daemons that hang", 2 * PATIENCE, || {
+    wait_for("successors of daemons that hang", 2 * TIMEOUT, || {
         pids(&lab).iter().all(|(daemon, now)| now.is_some() && *now != before[daemon])
     });
-    wait_for("the node online again", PATIENCE, settled);
-    assert!(say(&lab, "corosync-cfgtool -H 2>&1").contains("Could not shutdown"));
-    say(&lab, "pacemakerd --shutdown");
+    wait_for("the node online again", TIMEOUT, settled);
+    assert!(shell(&lab, "corosync-cfgtool -H 2>&1").contains("Could not shutdown"));
+    shell(&lab, "pacemakerd --shutdown");
     assert!(pids(&lab).values().all(Option::is_none));
-    wait_for("the end of pacemakerd", PATIENCE, || pid(&lab, "pacemakerd").is_none());
+    wait_for("the end of pacemakerd", TIMEOUT, || pid(&lab, "pacemakerd").is_none());
 }
 
 #[test]
 fn an_attribute_manager_that_dies_during_a_shutdown_is_respawned() {
-    let (lab, _machine) = node(OURS);
+    let (lab, _machine) = start_node(OURS);
     let timeout = Duration::from_secs(60);
-    wait_for("the node", timeout, || say(&lab, "crm_mon -1").contains("Online: [ n1 ]"));
+    wait_for("the node", timeout, || shell(&lab, "crm_mon -1").contains("Online: [ n1 ]"));
     // The paused controller keeps the shutdown at its first step.
-    say(&lab, "kill -STOP $(pidof pacemaker-controld); kill $(pidof pacemakerd)");
-    pinged(&lab, "shutting down");
+    shell(&lab, "kill -STOP $(pidof pacemaker-controld); kill $(pidof pacemakerd)");
+    wait_for_ping_reply(&lab, "shutting down");
     let before = pid(&lab, "pacemaker-attrd");
-    say(&lab, "kill -9 $(pidof pacemaker-attrd)");
-    let is_respawned = || say(&lab, "attrd_updater -n test -U 1 && echo done") == "done";
+    shell(&lab, "kill -9 $(pidof pacemaker-attrd)");
+    let is_respawned = || shell(&lab, "attrd_updater -n test -U 1 && echo done") == "done";
     wait_for("a new attribute manager", timeout, is_respawned);
     assert_ne!(pid(&lab, "pacemaker-attrd"), before);
-    say(&lab, "kill -CONT $(pidof pacemaker-controld)");
+    shell(&lab, "kill -CONT $(pidof pacemaker-controld)");
     wait_for("the end of pacemakerd", timeout, || pid(&lab, "pacemakerd").is_none());
     // After a fatal error of the controller, pacemakerd would have stopped Corosync too.
     assert!(pid(&lab, "corosync").is_some());
@@ -122,29 +122,28 @@ fn an_attribute_manager_that_dies_during_a_shutdown_is_respawned() {
 
 #[test]
 fn a_panic_ends_the_machine() {
-    let (lab, _machine) = node(OURS);
+    let (lab, _machine) = start_node(OURS);
     let before = lab.order(&["leader", "1"]).unwrap();
-    // Whoever runs this command goes down with the node.
+    // The command fails because it is killed with the node.
     let _ = lab.run_in(1, &["sh", "-c", "kill -QUIT $(pidof pacemakerd); sleep 30"]);
-    wait_for("another life of the node", PATIENCE, || {
+    wait_for("another life of the node", TIMEOUT, || {
         lab.order(&["leader", "1"]).is_ok_and(|now| now != before)
     });
 }
 
-/// `PCMK_panic_action`. The kernel does not crash for a node of the lab, which begins
-/// another life then, too.
+/// Tests `PCMK_panic_action`. A lab node cannot crash the kernel, so `crash` also reboots it.
 #[test]
 fn the_machine_ends_as_it_was_told() {
-    let (lab, _machine) = node(OURS);
+    let (lab, _machine) = start_node(OURS);
     for (action, comes_back) in [("sync-reboot", true), ("crash", true), ("off", false)] {
-        pinged(&lab, "Pacemaker is running");
-        with_corosync_alone(&lab);
+        wait_for_ping_reply(&lab, "Pacemaker is running");
+        leave_only_corosync(&lab);
         let before = lab.order(&["leader", "1"]).unwrap();
-        say(&lab, &format!("export PCMK_panic_action={action}; {WATCHED}"));
-        pinged(&lab, "Pacemaker is running");
-        // Whoever runs this command goes down with the node.
+        shell(&lab, &format!("export PCMK_panic_action={action}; {START_RECORDING_STATUS}"));
+        wait_for_ping_reply(&lab, "Pacemaker is running");
+        // The command fails because it is killed with the node.
         let _ = lab.run_in(1, &["sh", "-c", "kill -QUIT $(pidof pacemakerd); sleep 30"]);
-        wait_for(&format!("what follows {action}"), PATIENCE, || {
+        wait_for(&format!("what follows {action}"), TIMEOUT, || {
             match lab.order(&["leader", "1"]) {
                 Ok(now) => comes_back && now != before,
                 Err(_) => !comes_back,
@@ -175,122 +174,126 @@ matrix! {
     files { node_killed: "03-node-killed.scn", }
 }
 
-/// A process that is sbd as far as anybody can see, and does nothing: there is no
-/// watchdog here. The node's programs cannot be written, so a layer goes over them.
-const SBD: &str = "mkdir -p /tmp/o/u /tmp/o/w && \
+/// Starts a process that looks like sbd but does nothing, since the lab has no watchdog.
+/// `/usr/sbin` is read-only, so an overlay is mounted on it.
+const START_FAKE_SBD: &str = "mkdir -p /tmp/o/u /tmp/o/w && \
     mount -t overlay overlay -o lowerdir=/usr/sbin,upperdir=/tmp/o/u,workdir=/tmp/o/w /usr/sbin && \
     cp /usr/bin/sleep /usr/sbin/sbd; setsid /usr/sbin/sbd 1000 >/dev/null 2>&1 </dev/null &";
-const START: &str = "SBD_SYNC_RESOURCE_STARTUP=yes setsid pacemakerd >/dev/null 2>&1 </dev/null &";
+const START_WITH_SBD: &str =
+    "SBD_SYNC_RESOURCE_STARTUP=yes setsid pacemakerd >/dev/null 2>&1 </dev/null &";
 
-/// Waits until a ping says that.
-fn pinged(lab: &Lab, wanted: &str) {
-    wait_for(wanted, PATIENCE, || say(lab, "timeout 5 crmadmin -P").contains(wanted));
+/// Waits until the reply to a pacemakerd ping contains this text.
+fn wait_for_ping_reply(lab: &Lab, wanted: &str) {
+    wait_for(wanted, TIMEOUT, || shell(lab, "timeout 5 crmadmin -P").contains(wanted));
 }
 
-/// The walk of a node with sbd: nothing before it asks, no end before it knows.
-fn sbd_comes_first_and_last(mix: &str) {
-    let (lab, _machine) = node(mix);
+/// With sbd, no subdaemon starts before sbd's first ping, and pacemakerd does not exit until sbd
+/// has seen the completed shutdown.
+fn check_sbd_sync(mix: &str) {
+    let (lab, _machine) = start_node(mix);
     let gone = || pid(&lab, "pacemakerd").is_none();
-    say(&lab, "pacemakerd --shutdown");
-    wait_for("the end of pacemakerd", PATIENCE, gone);
-    say(&lab, SBD);
-    wait_for("sbd", PATIENCE, || pid(&lab, "sbd").is_some());
-    say(&lab, START);
-    pinged(&lab, "Waiting for startup trigger from SBD");
+    shell(&lab, "pacemakerd --shutdown");
+    wait_for("the end of pacemakerd", TIMEOUT, gone);
+    shell(&lab, START_FAKE_SBD);
+    wait_for("sbd", TIMEOUT, || pid(&lab, "sbd").is_some());
+    shell(&lab, START_WITH_SBD);
+    wait_for_ping_reply(&lab, "Waiting for startup trigger from SBD");
     assert!(pids(&lab).values().all(Option::is_none));
-    say(&lab, "crmadmin -P -i sbd");
-    pinged(&lab, "Pacemaker is running");
-    wait_for("all daemons", PATIENCE, || pids(&lab).values().all(Option::is_some));
-    say(&lab, "kill $(pidof pacemakerd)");
-    pinged(&lab, "shut down (reporting to SBD)");
+    shell(&lab, "crmadmin -P -i sbd");
+    wait_for_ping_reply(&lab, "Pacemaker is running");
+    wait_for("all daemons", TIMEOUT, || pids(&lab).values().all(Option::is_some));
+    shell(&lab, "kill $(pidof pacemakerd)");
+    wait_for_ping_reply(&lab, "shut down (reporting to SBD)");
     assert!(pids(&lab).values().all(Option::is_none));
-    say(&lab, "crmadmin -P -i sbd");
-    wait_for("the end of pacemakerd", PATIENCE, gone);
+    shell(&lab, "crmadmin -P -i sbd");
+    wait_for("the end of pacemakerd", TIMEOUT, gone);
 
-    // A panic goes by sbd, whose end fires the watchdog; here is none.
-    say(&lab, START);
-    pinged(&lab, "Waiting for startup trigger from SBD");
-    say(&lab, "kill -QUIT $(pidof pacemakerd)");
-    wait_for("the end of sbd and pacemakerd", PATIENCE, || gone() && pid(&lab, "sbd").is_none());
+    // A panic is passed to sbd, whose exit would trigger a real watchdog.
+    shell(&lab, START_WITH_SBD);
+    wait_for_ping_reply(&lab, "Waiting for startup trigger from SBD");
+    shell(&lab, "kill -QUIT $(pidof pacemakerd)");
+    wait_for("the end of sbd and pacemakerd", TIMEOUT, || gone() && pid(&lab, "sbd").is_none());
 }
 
 #[test]
 fn sbd_is_heard_before_the_start_and_after_the_end() {
-    sbd_comes_first_and_last("reference");
-    sbd_comes_first_and_last(OURS);
+    check_sbd_sync("reference");
+    check_sbd_sync(OURS);
 }
 
-/// Puts a program in the place of the attribute manager that ends at once with this
-/// status, over the node's own, which cannot be written.
-fn attrd_ends_with(lab: &Lab, status: u8) {
-    let folder = "/usr/lib/pacemaker";
-    say(
+/// Replaces attrd with a script that exits at once with this status. The directory is read-only, so
+/// an overlay is mounted on it.
+fn install_failing_attrd(lab: &Lab, status: u8) {
+    let directory = "/usr/lib/pacemaker";
+    shell(
         lab,
         &format!(
             "mkdir -p /tmp/p/u /tmp/p/w && {{ test -e /tmp/p/on || mount -t overlay overlay \
-             -o lowerdir={folder},upperdir=/tmp/p/u,workdir=/tmp/p/w {folder}; }} && \
-             touch /tmp/p/on && rm {folder}/pacemaker-attrd && \
-             printf '#!/bin/sh\\nexit {status}\\n' >{folder}/pacemaker-attrd && \
-             chmod 755 {folder}/pacemaker-attrd"
+             -o lowerdir={directory},upperdir=/tmp/p/u,workdir=/tmp/p/w {directory}; }} && \
+             touch /tmp/p/on && rm {directory}/pacemaker-attrd && \
+             printf '#!/bin/sh\\nexit {status}\\n' >{directory}/pacemaker-attrd && \
+             chmod 755 {directory}/pacemaker-attrd"
         ),
     );
 }
 
-/// Stops the resource manager; the membership daemon runs, or runs again.
-fn with_corosync_alone(lab: &Lab) {
-    say(lab, "pacemakerd --shutdown");
-    wait_for("the end of pacemakerd", PATIENCE, || pid(lab, "pacemakerd").is_none());
-    say(lab, "pidof corosync || { setsid corosync -f >/dev/null 2>&1 </dev/null & }");
-    let serves = || say(lab, "corosync-cmapctl -g runtime.votequorum.this_node_id");
-    wait_for("corosync", PATIENCE, || serves().contains("= 1"));
+/// Stops Pacemaker, and starts corosync if it is not running.
+fn leave_only_corosync(lab: &Lab) {
+    shell(lab, "pacemakerd --shutdown");
+    wait_for("the end of pacemakerd", TIMEOUT, || pid(lab, "pacemakerd").is_none());
+    shell(lab, "pidof corosync || { setsid corosync -f >/dev/null 2>&1 </dev/null & }");
+    let serves = || shell(lab, "corosync-cmapctl -g runtime.votequorum.this_node_id");
+    wait_for("corosync", TIMEOUT, || serves().contains("= 1"));
 }
 
-/// Has pacemakerd write down its status when it ends.
-const WATCHED: &str = "(pacemakerd; echo ended with $? >/tmp/ended) >/dev/null 2>&1 </dev/null &";
+/// Starts pacemakerd, and writes its exit status to `/tmp/ended`.
+const START_RECORDING_STATUS: &str =
+    "(pacemakerd; echo ended with $? >/tmp/ended) >/dev/null 2>&1 </dev/null &";
 
-/// The walk of a node whose attribute manager cannot run.
-fn what_gives_up_takes_all_down(mix: &str) {
-    let (lab, _machine) = node(mix);
-    for (status, why) in [
+/// The whole stack shuts down if attrd exits with a fatal error or exceeds the respawn limit.
+fn check_fatal_subdaemon_exit(mix: &str) {
+    let (lab, _machine) = start_node(mix);
+    for (status, message) in [
         (100, "Shutting cluster down because pacemaker-attrd"),
         (1, "Child respawn count exceeded by pacemaker-attrd"),
     ] {
-        with_corosync_alone(&lab);
-        attrd_ends_with(&lab, status);
-        say(&lab, "rm -f /tmp/ended; : >/var/log/pacemaker/pacemaker.log");
-        say(&lab, WATCHED);
-        // With Debian's controller, which does not do without attributes.
-        wait_for("the end", PATIENCE, || say(&lab, "cat /tmp/ended") == "ended with 100");
-        let log = say(&lab, "cat /var/log/pacemaker/pacemaker.log");
-        assert!(log.contains(why), "{log}");
+        leave_only_corosync(&lab);
+        install_failing_attrd(&lab, status);
+        shell(&lab, "rm -f /tmp/ended; : >/var/log/pacemaker/pacemaker.log");
+        shell(&lab, START_RECORDING_STATUS);
+        // This runs Debian's controller, which cannot work without attrd.
+        wait_for("the end", TIMEOUT, || shell(&lab, "cat /tmp/ended") == "ended with 100");
+        let log = shell(&lab, "cat /var/log/pacemaker/pacemaker.log");
+        assert!(log.contains(message), "{log}");
         assert!(log.contains("Shutting down and staying down after fatal error"), "{log}");
         let respawned = log.matches("Respawning pacemaker-attrd subdaemon").count();
         assert_eq!(respawned, if status == 100 { 0 } else { 100 }, "{log}");
         assert!(pids(&lab).values().all(Option::is_none));
-        wait_for("the end of corosync", PATIENCE, || pid(&lab, "corosync").is_none());
+        wait_for("the end of corosync", TIMEOUT, || pid(&lab, "corosync").is_none());
     }
 }
 
 tests! {
-    a_daemon_that_gives_up_takes_all_down: what_gives_up_takes_all_down(OURS);
-    a_daemon_that_gives_up_takes_all_down_upstream: what_gives_up_takes_all_down("reference");
+    a_daemon_that_gives_up_takes_all_down: check_fatal_subdaemon_exit(OURS);
+    a_daemon_that_gives_up_takes_all_down_upstream: check_fatal_subdaemon_exit("reference");
 }
 
-/// A machine ends by a daemon's order, and by its failure where nothing may fail. The
-/// reference knows the kernel's emergency keys alone, which nodes of the lab have not.
+/// The node reboots when a subdaemon requests a panic, or fails with `PCMK_fail_fast` set. This is
+/// not run on upstream, which reboots only through SysRq, and lab nodes have none.
 #[test]
 fn fatal_failures_end_the_machine() {
-    let (lab, _machine) = node(OURS);
+    let (lab, _machine) = start_node(OURS);
     for (settings, status) in [("PCMK_fail_fast=no", 101), ("PCMK_fail_fast=yes", 1)] {
-        // A node that comes back starts its stack by itself.
-        pinged(&lab, "Pacemaker is running");
-        with_corosync_alone(&lab);
-        say(&lab, "rm -f /tmp/p/on");
-        attrd_ends_with(&lab, status);
+        // A rebooted node starts its stack automatically.
+        wait_for_ping_reply(&lab, "Pacemaker is running");
+        leave_only_corosync(&lab);
+        shell(&lab, "rm -f /tmp/p/on");
+        install_failing_attrd(&lab, status);
         let before = lab.order(&["leader", "1"]).unwrap();
-        // Whoever runs this command goes down with the node.
-        let _ = lab.run_in(1, &["sh", "-c", &format!("export {settings}; {WATCHED}")]);
-        wait_for("another life of the node", PATIENCE, || {
+        // The command fails because it is killed with the node.
+        let _ =
+            lab.run_in(1, &["sh", "-c", &format!("export {settings}; {START_RECORDING_STATUS}")]);
+        wait_for("another life of the node", TIMEOUT, || {
             lab.order(&["leader", "1"]).is_ok_and(|now| now != before)
         });
     }
@@ -299,13 +302,13 @@ fn fatal_failures_end_the_machine() {
 #[test]
 fn a_node_may_start_in_standby() {
     for mix in ["reference", OURS, "ours"] {
-        let (lab, _machine) = node(mix);
-        say(&lab, "pacemakerd --shutdown");
-        wait_for("the end of pacemakerd", PATIENCE, || pid(&lab, "pacemakerd").is_none());
-        say(&lab, &format!("export PCMK_node_start_state=standby; {WATCHED}"));
-        let stands_by = || say(&lab, "crm_mon -1").contains("Node n1: standby");
-        wait_for("standby", PATIENCE, stands_by);
-        say(&lab, "crm_standby --node n1 --delete");
-        wait_for("online", PATIENCE, || say(&lab, "crm_mon -1").contains("Online: [ n1 ]"));
+        let (lab, _machine) = start_node(mix);
+        shell(&lab, "pacemakerd --shutdown");
+        wait_for("the end of pacemakerd", TIMEOUT, || pid(&lab, "pacemakerd").is_none());
+        shell(&lab, &format!("export PCMK_node_start_state=standby; {START_RECORDING_STATUS}"));
+        let stands_by = || shell(&lab, "crm_mon -1").contains("Node n1: standby");
+        wait_for("standby", TIMEOUT, stands_by);
+        shell(&lab, "crm_standby --node n1 --delete");
+        wait_for("online", TIMEOUT, || shell(&lab, "crm_mon -1").contains("Online: [ n1 ]"));
     }
 }

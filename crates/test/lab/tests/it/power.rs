@@ -65,7 +65,7 @@ fn the_agent_does_what_the_cluster_and_people_ask() {
 fn who_lacks_root_is_told_so() {
     use std::os::unix::fs::PermissionsExt;
     use std::os::unix::process::CommandExt;
-    // Where anybody can reach it, whatever the build directory's mode.
+    // Copy the program to where any user can run it, whatever the build directory's mode.
     let directory = tempfile::tempdir().unwrap();
     std::fs::set_permissions(&directory, std::fs::Permissions::from_mode(0o755)).unwrap();
     let copy = directory.path().join("lab");
@@ -73,6 +73,6 @@ fn who_lacks_root_is_told_so() {
     std::fs::set_permissions(&copy, std::fs::Permissions::from_mode(0o755)).unwrap();
     let mut command = std::process::Command::new(&copy);
     let output = command.args(["up", "1"]).uid(65534).gid(65534).output().unwrap();
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(!output.status.success() && said.contains("run it as root"), "{said}");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(!output.status.success() && stderr.contains("run it as root"), "{stderr}");
 }

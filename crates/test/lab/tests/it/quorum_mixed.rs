@@ -1,6 +1,6 @@
-//! Nodes of both stacks in one ring agree on quorum: with every option, what
-//! `corosync-quorumtool` prints is the same on all of them after each step, and
-//! the same as on a ring of the reference alone.
+//! Nodes of both stacks in one ring agree on quorum. For each votequorum option,
+//! `corosync-quorumtool` must print the same on all nodes after each step, and the same as on a
+//! ring of upstream nodes.
 
 use std::time::{Duration, Instant};
 
@@ -8,22 +8,22 @@ use lab::{Lab, Mix, Spec};
 
 use crate::support::{light, tests, tree};
 
-/// Lines of corosync.conf, and what is done, step by step.
+/// Quorum options for corosync.conf, and the lab commands to run with them.
 struct Case {
     name: &'static str,
     lines: &'static [(&'static str, &'static str)],
     nodes: u32,
-    /// Whether the nodes of the reference agree with each other; else each has
-    /// to say what its counterpart says.
+    /// Whether upstream's nodes agree with each other. If not, each node only has to match the same
+    /// node of the upstream ring.
     agree: bool,
     steps: &'static [&'static [&'static str]],
 }
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// Longer than the window of `last_man_standing`.
-const QUIET: Duration = Duration::from_millis(1500);
+const STABLE_PERIOD: Duration = Duration::from_millis(1500);
 
-const LOSE: &[&[&str]] =
+const NODE_LOSS_STEPS: &[&[&str]] =
     &[&["start", "1,2,3"], &["stop", "3"], &["kill", "2"], &["boot", "2"], &["start", "3"]];
 
 const CASES: &[Case] = &[
@@ -59,22 +59,22 @@ const CASES: &[Case] = &[
         ],
         nodes: 3,
         agree: true,
-        steps: LOSE,
+        steps: NODE_LOSS_STEPS,
     },
     Case {
         name: "allow_downscale",
         lines: &[("allow_downscale", "1")],
         nodes: 3,
-        // A node that boots after the others scaled down expects all votes still.
+        // A node that boots after the others have scaled down still expects all votes.
         agree: false,
-        steps: LOSE,
+        steps: NODE_LOSS_STEPS,
     },
     Case {
         name: "expected_votes_tracking",
         lines: &[("expected_votes_tracking", "1"), ("expected_votes", "2")],
         nodes: 3,
         agree: true,
-        steps: LOSE,
+        steps: NODE_LOSS_STEPS,
     },
     Case {
         name: "reload",
@@ -85,20 +85,20 @@ const CASES: &[Case] = &[
     },
 ];
 
-/// What each running node prints when nothing changes any more.
-fn settled(lab: &Lab, running: &[u32], agree: bool) -> String {
+/// Waits until the quorum status is stable, and returns that of each running node.
+fn stable_status(lab: &Lab, running: &[u32], agree: bool) -> String {
     let mut last = Vec::new();
     let mut since = Instant::now();
-    let end = since + PATIENCE;
+    let end = since + TIMEOUT;
     loop {
         let now: Vec<String> = running.iter().map(|node| quorum(lab, *node)).collect();
         if now != last {
             last = now;
             since = Instant::now();
         }
-        let whole = |said: &String| said.contains(&format!("Nodes: {}\n", running.len()));
+        let is_complete = |output: &String| output.contains(&format!("Nodes: {}\n", running.len()));
         let agreed = !agree || last.windows(2).all(|pair| pair[0] == pair[1]);
-        if agreed && last.iter().all(whole) && since.elapsed() > QUIET {
+        if agreed && last.iter().all(is_complete) && since.elapsed() > STABLE_PERIOD {
             break;
         }
         assert!(Instant::now() < end, "no agreement: {last:#?}");
@@ -107,9 +107,9 @@ fn settled(lab: &Lab, running: &[u32], agree: bool) -> String {
     last.concat()
 }
 
-/// What a node says, without who says it and when.
+/// A node's quorum status, without the date, the ring ID and the node's own identity.
 fn quorum(lab: &Lab, node: u32) -> String {
-    let said = match lab.run_in(node, &["sh", "-c", "corosync-quorumtool -s; true"]) {
+    let output = match lab.run_in(node, &["sh", "-c", "corosync-quorumtool -s; true"]) {
         Ok(text) | Err(text) => text,
     };
     let keep = |line: &&str| {
@@ -117,11 +117,11 @@ fn quorum(lab: &Lab, node: u32) -> String {
     };
     let words =
         |line: &str| line.replace("(local)", "").split_whitespace().collect::<Vec<_>>().join(" ");
-    said.lines().filter(keep).map(|line| words(line) + "\n").collect()
+    output.lines().filter(keep).map(|line| words(line) + "\n").collect()
 }
 
-/// What all nodes say after each step.
-fn walk(case: &Case, mix: &str) -> Vec<String> {
+/// Runs a case, and returns the status of all running nodes after each step.
+fn run_case(case: &Case, mix: &str) -> Vec<String> {
     let mut spec = Spec::new(case.nodes);
     spec.pacemaker = false;
     spec.mix = Mix::parse(mix).unwrap();
@@ -130,7 +130,7 @@ fn walk(case: &Case, mix: &str) -> Vec<String> {
     spec.corosync = case.lines.iter().map(line).collect();
     let (lab, _machine) = light(spec);
     let mut running: Vec<u32> = Vec::new();
-    let mut said = Vec::new();
+    let mut outputs = Vec::new();
     for step in case.steps {
         lab.order(step).unwrap();
         let nodes = step[1].split(',').map(|node| node.parse::<u32>().unwrap());
@@ -141,14 +141,14 @@ fn walk(case: &Case, mix: &str) -> Vec<String> {
         }
         running.sort_unstable();
         running.dedup();
-        said.push(format!(
+        outputs.push(format!(
             "{}: {}\n{}",
             case.name,
             step.join(" "),
-            settled(&lab, &running, case.agree)
+            stable_status(&lab, &running, case.agree)
         ));
     }
-    said
+    outputs
 }
 
 tests! {
@@ -163,10 +163,10 @@ tests! {
 /// Each mix must print what a ring of upstream's nodes prints, after every step of the case.
 fn agrees_with_upstream(name: &str) {
     let case = CASES.iter().find(|case| case.name == name).unwrap();
-    let reference = walk(case, "reference");
-    assert!(reference.iter().all(|said| said.contains("Quorum: ")), "{reference:?}");
+    let reference = run_case(case, "reference");
+    assert!(reference.iter().all(|output| output.contains("Quorum: ")), "{reference:?}");
     for mix in ["n1:corosync=ours", "n2:corosync=ours", "all:corosync=ours"] {
-        for (reference, mixed) in reference.iter().zip(&walk(case, mix)) {
+        for (reference, mixed) in reference.iter().zip(&run_case(case, mix)) {
             assert_eq!(reference, mixed, "the reference, then {mix}");
         }
     }

@@ -1,4 +1,4 @@
-//! The scenario files on the reference stack, and each planted violation.
+//! Runs the scenario files on upstream's stack, and checks that each planted violation is caught.
 
 use sansio::observe::{Event, Observation, Step};
 
@@ -109,6 +109,6 @@ fn plant_false_fence() {
 #[test]
 fn a_scenario_for_other_stacks_is_refused_by_name() {
     let text = "title t\nnodes 1\nstacks whole\nstart all\n";
-    let why = lab::run_text(text, &options()).unwrap_err();
-    assert!(why.contains("this scenario is for whole"), "{why}");
+    let error = lab::run_text(text, &options()).unwrap_err();
+    assert!(error.contains("this scenario is for whole"), "{error}");
 }

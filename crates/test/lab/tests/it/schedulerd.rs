@@ -1,9 +1,10 @@
-//! Debian's Pacemaker on our scheduler: starts, failures, moves, standby, nodes that die.
+//! Runs Debian's Pacemaker with Systole's scheduler through starts, failures, moves, standby and
+//! node loss.
 
 use crate::support::{matrix, on_ours};
 
 const ALL: &str = "all:pacemaker-schedulerd=ours";
-/// Of the DC that may be another node each time.
+/// Systole's scheduler is used only while n1 is the DC, which varies between runs.
 const ONE: &str = "n1:pacemaker-schedulerd=ours";
 
 matrix! {

@@ -1,5 +1,5 @@
-//! The shells of administrators, pcs and crmsh, and Pacemaker itself talk to our
-//! corosync as to the reference's: under Debian's Pacemaker, on three nodes.
+//! pcs, crmsh and Debian's Pacemaker must behave the same on Systole's corosync as on upstream's,
+//! in a cluster of three nodes.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use lab::{Lab, Mix, Spec};
 
 use crate::support::{light, tree, wait_for};
 
-/// What they ask corosync, in order, and what they change.
+/// Commands that query or reconfigure corosync, in the order in which they run.
 const COMMANDS: &[&str] = &[
     "pcs quorum status",
     "pcs quorum config",
@@ -25,27 +25,27 @@ const COMMANDS: &[&str] = &[
     "crm corosync get totem.token",
     "crm corosync reload",
     "corosync-cmapctl -g runtime.config.totem.token",
-    // pacemakerd objects; then nobody is asked.
+    // pacemakerd vetoes the first shutdown. With `--force`, no client is consulted.
     "corosync-cfgtool -H",
     "crm_node -l",
     "corosync-cfgtool -H --force",
 ];
 
-fn walk(mix: &str) -> Vec<String> {
+fn run_commands(mix: &str) -> Vec<String> {
     let mut spec = Spec::new(3);
     spec.mix = Mix::parse(mix).unwrap();
-    // Or the node that is shut down would be fenced, and start again.
+    // Otherwise the node that is shut down would be fenced and rebooted.
     spec.cib.fencing = false;
     spec.dist = mix.contains("ours").then(tree);
     let (lab, _machine) = light(spec);
     lab.start_stack(&[1, 2, 3]).unwrap();
     let online = |lab: &Lab, nodes: &str| {
-        let said = lab.run_in(1, &["crm_mon", "-1"]).unwrap_or_default();
-        said.lines().any(|line| line.trim() == format!("* Online: [ {nodes} ]"))
+        let output = lab.run_in(1, &["crm_mon", "-1"]).unwrap_or_default();
+        output.lines().any(|line| line.trim() == format!("* Online: [ {nodes} ]"))
     };
-    let patience = Duration::from_secs(90);
-    wait_for("three nodes online", patience, || online(&lab, "n1 n2 n3"));
-    let mut said = Vec::new();
+    let timeout = Duration::from_secs(90);
+    wait_for("three nodes online", timeout, || online(&lab, "n1 n2 n3"));
+    let mut outputs = Vec::new();
     for command in COMMANDS {
         let text = lab.run_in(1, &["sh", "-c", &format!("{command} 2>&1; echo \"status $?\"")]);
         let lines = text.unwrap();
@@ -53,24 +53,25 @@ fn walk(mix: &str) -> Vec<String> {
             let varies = ["Date:", "Ring ID:"].iter().find(|word| line.starts_with(**word));
             varies.map_or(line, |word| word)
         });
-        said.push(format!("## {command}\n{}", lines.collect::<Vec<_>>().join("\n")));
+        outputs.push(format!("## {command}\n{}", lines.collect::<Vec<_>>().join("\n")));
     }
-    // pacemakerd goes on and waits for another corosync.
+    // pacemakerd keeps running, and waits for corosync to return.
     let gone = || lab.run_in(1, &["pidof", "corosync"]).is_err();
-    wait_for("the end of corosync", patience, gone);
+    wait_for("the end of corosync", timeout, gone);
     lab.run_in(1, &["pidof", "pacemakerd"]).expect("the node has power, and pacemakerd waits");
-    said
+    outputs
 }
 
 #[test]
 fn pcs_crmsh_and_vetoes_work_on_our_corosync() {
-    let (reference, ours) = (walk("reference"), walk("all:corosync=ours"));
+    let (reference, ours) = (run_commands("reference"), run_commands("all:corosync=ours"));
     for (reference, ours) in reference.iter().zip(&ours) {
         assert_eq!(reference, ours, "on the reference's, then on ours");
     }
-    let of =
-        |name: &str| ours.iter().find(|said| said.starts_with(&format!("## {name}\n"))).unwrap();
-    assert!(of("corosync-cfgtool -H").contains("Could not shutdown (error = 10)"));
-    assert!(!of("corosync-cfgtool -H --force").contains("Could not"));
-    assert!(of("corosync-cmapctl -g runtime.config.totem.token").contains("= 1500"));
+    let output_of = |name: &str| {
+        ours.iter().find(|output| output.starts_with(&format!("## {name}\n"))).unwrap()
+    };
+    assert!(output_of("corosync-cfgtool -H").contains("Could not shutdown (error = 10)"));
+    assert!(!output_of("corosync-cfgtool -H --force").contains("Could not"));
+    assert!(output_of("corosync-cmapctl -g runtime.config.totem.token").contains("= 1500"));
 }

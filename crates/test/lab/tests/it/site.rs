@@ -1,4 +1,5 @@
-//! A running cluster in which command lines are tried, and how their answers are compared.
+//! A live cluster for running command lines with either stack's tools, and the normalization that
+//! makes their output comparable.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -7,27 +8,28 @@ use lab::{Kind, Lab, Mix, Spec, Suite};
 
 use crate::support::{program, tree, tree_in_nodes, wait_for};
 
-pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
-/// Where a node's tools are: Debian's, unless the mix says otherwise.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);
+/// The search path of a node's installed tools, which are Debian's unless the mix selects
+/// Systole's.
 pub(crate) const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-/// What a line did: its status, what it printed and said, and the cluster afterwards.
-pub(crate) type Did = [String; 4];
+/// A command's exit status, stdout and stderr, and the cluster's state afterwards.
+pub(crate) type CommandResult = [String; 4];
 
-/// The cluster in which both are asked.
-pub(crate) struct Site {
+/// A cluster of three nodes on which both stacks' tools are available.
+pub(crate) struct ToolCluster {
     pub(crate) lab: Lab,
-    /// Where our tools are, before Debian's.
+    /// A search path with Systole's tools before Debian's.
     pub(crate) ours: String,
 }
 
-impl Site {
-    /// Three nodes with these programs, all online.
+impl ToolCluster {
+    /// Starts three nodes on this mix, and waits until all are online.
     pub(crate) fn start(mix: &str) -> Self {
         Self::start_on(mix, None)
     }
 
-    /// Like [`Site::start`]. With a suite, they are full nodes.
+    /// Like [`ToolCluster::start`]. With a suite, they are full nodes.
     pub(crate) fn start_on(mix: &str, suite: Option<Suite>) -> Self {
         let mut spec = Spec::new(3);
         spec.mix = Mix::parse(mix).unwrap();
@@ -39,12 +41,13 @@ impl Site {
         let lab = Lab::start(program(), None, spec).unwrap();
         let ours = format!("{0}/usr/sbin:{0}/usr/bin:{PATH}", tree_in_nodes(&lab));
         lab.start_stack(&[1, 2, 3]).unwrap();
-        let site = Site { lab, ours };
-        site.wait_until_online();
-        site
+        let cluster = ToolCluster { lab, ours };
+        cluster.wait_until_online();
+        cluster
     }
 
-    /// Runs a line with the tools of that path.
+    /// Runs a command on n1 with this search path. Returns its exit status, and its normalized
+    /// stdout and stderr.
     pub(crate) fn run(&self, path: &str, line: &str) -> [String; 3] {
         let words = ["env", &format!("PATH={path}"), "timeout", "60", "sh", "-c", line];
         let mut command = self.lab.command_in(1, &words.map(String::from)).unwrap();
@@ -55,25 +58,25 @@ impl Site {
 
     pub(crate) fn wait_until_online(&self) {
         let online = || {
-            let [_, printed, _] = self.run(PATH, "crm_mon -1 && crm_node -l && stonith_admin -L");
-            printed.contains("Online: [ n1 n2 n3 ]") && printed.contains("1 n1 member")
+            let [_, stdout, _] = self.run(PATH, "crm_mon -1 && crm_node -l && stonith_admin -L");
+            stdout.contains("Online: [ n1 n2 n3 ]") && stdout.contains("1 n1 member")
         };
-        wait_for("all nodes online", PATIENCE, online);
+        wait_for("all nodes online", TIMEOUT, online);
     }
 
-    pub(crate) fn print(&self, line: &str) -> String {
-        let [status, printed, said] = self.run(PATH, line);
-        assert_eq!(status, "Some(0)", "{line}: {said}");
-        printed
+    /// Runs a command that must succeed with the installed tools, and returns its stdout.
+    pub(crate) fn run_ok(&self, line: &str) -> String {
+        let [status, stdout, stderr] = self.run(PATH, line);
+        assert_eq!(status, "Some(0)", "{line}: {stderr}");
+        stdout
     }
 
-    /// Waits until the cluster has nothing more to do.
-    pub(crate) fn rest(&self) {
-        self.print("crm_resource --wait --timeout=60");
+    pub(crate) fn wait_until_idle(&self) {
+        self.run_ok("crm_resource --wait --timeout=60");
     }
 }
 
-/// Where the answers to a line differ, if they do.
+/// Describes how two results of a command differ, if they do.
 pub(crate) fn difference(line: &str, theirs: &[String], ours: &[String]) -> Option<String> {
     let parts = theirs.iter().zip(ours).filter(|(theirs, ours)| theirs != ours);
     let parts = parts.map(|(theirs, ours)| {
@@ -87,29 +90,34 @@ pub(crate) fn difference(line: &str, theirs: &[String], ours: &[String]) -> Opti
     (theirs != ours).then(|| format!("## {line}\n{}", parts.collect::<Vec<_>>().join("\n")))
 }
 
-/// Of what is said, what both say alike: without times, numbers of the moment, usage
-/// (which are our own words), and where 2.1.9 says another thing than Debian's 2.1.5.
+/// Normalizes a tool's output. Removes times, counters, usage text, and the known differences
+/// between Pacemaker 2.1.9, which Systole follows, and Debian's 2.1.5. The hashes in the comments
+/// are upstream's commits.
 pub(crate) fn comparable(text: &str) -> String {
     let mut lines = Vec::new();
     for line in text.lines() {
         let line = line.trim_end();
-        // Of the help everybody has his own words.
+        // Systole's help texts are worded differently.
         if line.starts_with("Usage:") || line.starts_with("cibadmin - ") {
             lines.push("Usage".to_owned());
             break;
         }
-        // 5cc11bb6be: `crm_node -p` ends without a blank, as above. b4121ef374: the state
-        // of pacemakerd is behind the stack, and the time has the node.
-        let is_moved = ["Status of pacemakerd:", "<li>Status of pacemakerd:", "<pacemakerd "];
-        // Replies come when they come; 2.1.9 warns of a DC of another version.
-        let is_chance = ["... got reply", "Waiting for ", "warning: wait option may not work"];
-        if is_moved.iter().chain(&is_chance).any(|start| line.trim_start().starts_with(start)) {
+        // 5cc11bb6be: `crm_node -p` has no trailing space, hence the trimming above. b4121ef374:
+        // the state of pacemakerd follows the stack's name, and the update time names the node.
+        let moved_lines = ["Status of pacemakerd:", "<li>Status of pacemakerd:", "<pacemakerd "];
+        // Progress lines depend on timing, and 2.1.9 warns about a DC of another version.
+        let volatile_lines = ["... got reply", "Waiting for ", "warning: wait option may not work"];
+        if moved_lines
+            .iter()
+            .chain(&volatile_lines)
+            .any(|start| line.trim_start().starts_with(start))
+        {
             continue;
         }
         let page = "<span> (</span><span>Pacemaker is running</span><span>)</span>";
         let line = line.replace(" (Pacemaker is running)", "").replace(page, "");
         let line = line.replace(" pacemakerd-state=\"running\"", "");
-        // 25f5eaa35a: there are patterns, too.
+        // 25f5eaa35a: the message also mentions `--pattern`.
         let line = line.replace("--name or --pattern argument", "--name argument");
         // 2.1.9 ends this sentence of the warning about a ban with a period.
         let line = line.replace("an appropriate tool.", "an appropriate tool");
@@ -118,7 +126,7 @@ pub(crate) fn comparable(text: &str) -> String {
             Some(start) => format!("{start}until the constraint is removed"),
             None => line,
         };
-        lines.push(without_moments(&as_api_2_25(line)));
+        lines.push(mask_volatile_values(&as_api_2_25(line)));
     }
     lines.join("\n").trim_end().to_owned()
 }
@@ -135,9 +143,9 @@ fn as_api_2_25(line: String) -> String {
     }
 }
 
-/// Masks what is another at each run.
-fn without_moments(line: &str) -> String {
-    // The node is new in b4121ef374.
+/// Masks the times, counters and versions that differ between runs.
+fn mask_volatile_values(line: &str) -> String {
+    // The rest of these lines is dropped, including the node name that b4121ef374 added.
     for head in ["Last updated:", "Last change:", "<last_update "] {
         if let Some(start) = line.find(head) {
             return line[..start + head.len()].to_owned();
@@ -173,13 +181,13 @@ fn without_moments(line: &str) -> String {
     {
         line = masked(&line, before, after);
     }
-    // 2.1.9 has fractions of seconds.
+    // 2.1.9 prints fractions of seconds.
     line = masked(&line, "last-failed='", "'");
     line = masked(&masked(&line, "last-granted='", "'"), "last-granted=\"", "\"");
     masked(&masked(&line, " at 20", "Z"), " until: 20", "Z")
 }
 
-/// The text without what stands between the two.
+/// Removes the text between each `before` and the next `after`.
 fn masked(line: &str, before: &str, after: &str) -> String {
     let mut parts = line.split(before);
     let mut text = parts.next().unwrap_or_default().to_owned();

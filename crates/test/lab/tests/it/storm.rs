@@ -1,7 +1,7 @@
-//! Storms of messages from several clients on every node of a mixed ring: all of
-//! them are told the same, in the same order.
+//! Several CPG clients on every node of a mixed ring send messages as fast as they can. All clients
+//! must receive the same events in the same order.
 //!
-//! The clients are on the libcpg of Debian's package (`tests/c/storm.c`).
+//! The clients (`tests/c/storm.c`) use Debian's libcpg.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -15,7 +15,7 @@ use crate::support::{compiled, light, tree, wait_for};
 /// Clients on each node.
 const CLIENTS: u32 = 2;
 const NODES: u32 = 3;
-const LARGEST: u32 = 900 * 1024;
+const MAX_MESSAGE_SIZE: u32 = 900 * 1024;
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Messages of each client.
@@ -33,8 +33,8 @@ struct Client {
 }
 
 impl Storm {
-    /// Starts `CLIENTS` on each node, which send when all have joined.
-    fn begin(lab: Lab, largest: u32) -> Self {
+    /// Starts `CLIENTS` clients on each node. They begin to send once all have joined.
+    fn begin(lab: Lab, max_size: u32) -> Self {
         let share = lab.dir().path().join("share");
         let program = share.join("storm");
         fs::copy(compiled("storm", &["-lcpg"]), &program).unwrap();
@@ -44,7 +44,7 @@ impl Storm {
                 let name = format!("storm-n{node}-{number}");
                 let (all, count, log) = (CLIENTS * NODES, MESSAGES, share.join(&name));
                 let run = format!(
-                    "setsid {NODE_SHARE}/storm {NODE_SHARE}/{name} {all} {count} 7 {largest} \
+                    "setsid {NODE_SHARE}/storm {NODE_SHARE}/{name} {all} {count} 7 {max_size} \
                      </dev/null >/dev/null 2>&1 &"
                 );
                 lab.run_in(node, &["sh", "-c", &run]).unwrap();
@@ -58,11 +58,11 @@ impl Storm {
         self.clients.iter().filter(|client| nodes.contains(&client.node)).collect()
     }
 
-    /// Waits until every client on these nodes has had every message of them all.
+    /// Waits until every client on these nodes has received every message that they send.
     fn wait_for_all_of(&self, nodes: &[u32]) {
         let wanted = self.on(nodes).len();
         let enough = |client: &&Client| {
-            let counts = client.told().counts();
+            let counts = client.events().counts();
             let full = counts
                 .iter()
                 .filter(|((node, _), count)| nodes.contains(node) && **count == MESSAGES);
@@ -70,7 +70,7 @@ impl Storm {
         };
         let missing = || {
             let behind = self.on(nodes).into_iter().filter(|client| !enough(client));
-            behind.map(|c| format!("{}: {:?}", c.log.display(), c.told().counts())).collect()
+            behind.map(|c| format!("{}: {:?}", c.log.display(), c.events().counts())).collect()
         };
         let mut behind: Vec<String> = Vec::new();
         let mut last_progress = std::time::Instant::now();
@@ -90,21 +90,22 @@ impl Storm {
 }
 
 impl Client {
-    fn told(&self) -> Told {
-        Told::read(&self.log)
+    fn events(&self) -> EventLog {
+        EventLog::read(&self.log)
     }
 }
 
-/// What a client wrote down since the group was whole for the first time.
+/// A client's log, from the first view that contains all clients. `M` lines are messages, `C` lines
+/// are group changes, and `T` lines are ring changes.
 #[derive(Debug, PartialEq, Eq)]
-struct Told {
+struct EventLog {
     lines: Vec<String>,
 }
 
-impl Told {
+impl EventLog {
     fn read(log: &Path) -> Self {
         let text = fs::read_to_string(log).unwrap_or_default();
-        // A client that lost its node wrote a part of its last line.
+        // A client whose node was killed may have written only part of its last line.
         let whole = &text[..text.rfind('\n').map_or(0, |end| end + 1)];
         let all = (CLIENTS * NODES) as usize;
         let is_whole = |line: &&str| {
@@ -116,14 +117,14 @@ impl Told {
             whole.lines().filter(|line| *line != "S").map(String::from).collect();
         let begin = lines.iter().position(|line| is_whole(&line.as_str())).unwrap_or(lines.len());
         lines.drain(..begin);
-        // Who joined last is told the ring that it came to after its own join.
+        // The last client to join also receives the current ring after its own join.
         if lines.get(1).is_some_and(|line| line.starts_with('T')) {
             lines.remove(1);
         }
-        Told { lines }
+        EventLog { lines }
     }
 
-    /// Messages of each sender: node and process.
+    /// The number of messages from each sender, by node and process ID.
     fn counts(&self) -> BTreeMap<(u32, String), u32> {
         let mut counts = BTreeMap::new();
         for line in self.lines.iter().filter_map(|line| line.strip_prefix("M ")) {
@@ -134,7 +135,7 @@ impl Told {
         counts
     }
 
-    /// Up to the last message: what follows is the end of the clients themselves.
+    /// Drops the events after the last message, which come from the clients exiting.
     fn until_last_message(mut self) -> Self {
         let last = self.lines.iter().rposition(|line| line.starts_with('M'));
         self.lines.truncate(last.map_or(0, |last| last + 1));
@@ -142,14 +143,14 @@ impl Told {
     }
 }
 
-/// All clients were told the same; returns it.
+/// Checks that all clients logged the same events, and returns that log.
 #[track_caller]
-fn same(clients: &[&Client]) -> Told {
-    let first = clients[0].told().until_last_message();
+fn assert_same_events(clients: &[&Client]) -> EventLog {
+    let first = clients[0].events().until_last_message();
     let damaged = first.lines.iter().find(|line| line.starts_with('X') || line.starts_with('E'));
     assert_eq!(damaged, None, "of {}", clients[0].log.display());
     for client in &clients[1..] {
-        let other = client.told().until_last_message();
+        let other = client.events().until_last_message();
         let pairs = first.lines.iter().zip(&other.lines).enumerate();
         if let Some((at, (one, two))) = pairs.into_iter().find(|(_, (one, two))| one != two) {
             panic!(
@@ -179,39 +180,39 @@ fn ring(mix: &str, transport: &str) -> (Lab, lab::layout::MachineLock) {
     (lab, machine)
 }
 
-/// Nobody is lost: every message of 1 byte to 900 KB arrives everywhere, once, unharmed.
+/// Without failures, every message of 1 byte to 900 KB arrives everywhere, once and intact.
 fn all_arrive(mix: &str, transport: &str) {
     let (lab, _machine) = ring(mix, transport);
-    let storm = Storm::begin(lab, LARGEST);
+    let storm = Storm::begin(lab, MAX_MESSAGE_SIZE);
     storm.wait_for_all_of(&[1, 2, 3]);
-    let told = same(&storm.on(&[1, 2, 3]));
-    let messages = told.lines.iter().filter(|line| line.starts_with('M')).count();
+    let events = assert_same_events(&storm.on(&[1, 2, 3]));
+    let messages = events.lines.iter().filter(|line| line.starts_with('M')).count();
     assert_eq!(messages, (CLIENTS * NODES * MESSAGES) as usize);
-    assert_eq!(told.lines.iter().filter(|line| line.starts_with('T')).count(), 0);
+    assert_eq!(events.lines.iter().filter(|line| line.starts_with('T')).count(), 0);
     storm.lab.audit().unwrap();
 }
 
-/// A node loses its power in the middle: those that are left were told the same,
-/// views included; the lost one's clients were told the same up to their end.
+/// A node loses power during the storm. The survivors must log the same messages and views, and the
+/// lost node's clients a prefix of them.
 fn one_is_lost(mix: &str, transport: &str, lost: u32) {
     let (lab, _machine) = ring(mix, transport);
-    let storm = Storm::begin(lab, LARGEST);
-    let rest: Vec<u32> = (1..=NODES).filter(|node| *node != lost).collect();
-    let some = |client: &&Client| client.told().lines.len() > 200;
+    let storm = Storm::begin(lab, MAX_MESSAGE_SIZE);
+    let survivors: Vec<u32> = (1..=NODES).filter(|node| *node != lost).collect();
+    let some = |client: &&Client| client.events().lines.len() > 200;
     wait_for("the storm's middle", TIMEOUT, || storm.clients.iter().all(|c| some(&c)));
     storm.lab.order(&["kill", &lost.to_string()]).unwrap();
-    storm.wait_for_all_of(&rest);
-    let told = same(&storm.on(&rest));
-    let changes: Vec<&String> = told.lines.iter().filter(|l| l.starts_with(['C', 'T'])).collect();
+    storm.wait_for_all_of(&survivors);
+    let events = assert_same_events(&storm.on(&survivors));
+    let changes: Vec<&String> = events.lines.iter().filter(|l| l.starts_with(['C', 'T'])).collect();
     assert!(changes.len() >= 3, "whole, then a new ring, then two clients less: {changes:?}");
-    let everywhere: BTreeSet<&String> = told.lines.iter().collect();
+    let everywhere: BTreeSet<&String> = events.lines.iter().collect();
     for client in storm.on(&[lost]) {
-        let own = client.told().lines;
+        let own = client.events().lines;
         let (shared, alone): (Vec<_>, Vec<_>) =
             own.iter().partition(|line| everywhere.contains(line));
-        let prefix: Vec<&String> = told.lines.iter().take(shared.len()).collect();
+        let prefix: Vec<&String> = events.lines.iter().take(shared.len()).collect();
         assert_eq!(shared, prefix, "{}", client.log.display());
-        // What only the lost node had of its own messages died with it.
+        // Only the lost node's own messages may be missing from the survivors' logs.
         let of_another = alone.iter().find(|line| !line.starts_with(&format!("M {lost}.")));
         assert_eq!(of_another, None, "{}", client.log.display());
     }

@@ -1,7 +1,6 @@
-//! A process on one of the nodes joins the daemons' groups and says what nobody should:
-//! bytes that are no message, heads that lie, requests out of state, from nodes that do not
-//! exist, and with wrong digests. No daemon of ours ends, nobody is fenced, and the cluster
-//! goes on doing what it is told.
+//! A process on one node joins the daemons' CPG groups and sends invalid input: garbage, corrupt
+//! headers, requests in the wrong state or from unknown nodes, and wrong digests. No daemon may
+//! exit, no node may be fenced, and the cluster must keep working.
 
 use std::fs;
 use std::time::Duration;
@@ -12,10 +11,10 @@ use messaging::cluster::{DaemonType, Destination, Message, Sender};
 
 use crate::support::{compiled, light, tree, wait_for};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const NODES: [u32; 3] = [1, 2, 3];
 
-/// The groups, and as whom one speaks there.
+/// The CPG groups, each with the daemon type that its messages carry.
 const GROUPS: [(&str, DaemonType); 4] = [
     ("cib", DaemonType::CIB),
     ("crmd", DaemonType::CRMD),
@@ -23,8 +22,8 @@ const GROUPS: [(&str, DaemonType); 4] = [
     ("stonith-ng", DaemonType::STONITH_NG),
 ];
 
-/// Texts that each daemon is told: out of state, of nobody, or with what does not hold.
-fn texts(group: &str) -> Vec<String> {
+/// Payloads for a group that are malformed, in the wrong state, or from an unknown node.
+fn payloads(group: &str) -> Vec<String> {
     let control = |task: &str, head: &str, data: &str| {
         format!(
             "<create_request_adv origin=\"x\" t=\"crmd\" version=\"3.16.1\" subt=\"request\" \
@@ -81,32 +80,32 @@ fn texts(group: &str) -> Vec<String> {
             })
             .to_vec(),
     };
-    let anybody = ["", "no xml", "<a", "<a/>", "<a t=\"crmd\"/><b/>"].map(str::to_owned);
-    anybody.into_iter().chain(own).collect()
+    let malformed = ["", "no xml", "<a", "<a/>", "<a t=\"crmd\"/><b/>"].map(str::to_owned);
+    malformed.into_iter().chain(own).collect()
 }
 
-/// All that is said to a group: each text, and the first of them with heads that lie.
-fn said(group: &str, kind: DaemonType) -> Vec<Vec<u8>> {
+/// All encoded messages for a group: each payload, and corrupt copies of the last one.
+fn encoded_messages(group: &str, kind: DaemonType) -> Vec<Vec<u8>> {
     let message = |number, text: &String| {
         let from = Sender { kind, pid: 4, name: "n9".into() };
         let text = text.clone().into_bytes();
         Message { number, from, to: Destination::All, kind, text }.encode().unwrap()
     };
-    let texts = texts(group);
-    let mut all: Vec<Vec<u8>> = (1..).zip(&texts).map(|(at, text)| message(at, text)).collect();
-    let honest = message(99, texts.last().unwrap());
-    // Class, length, error, compression, the sender's node, and the length of the text.
+    let payloads = payloads(group);
+    let mut all: Vec<Vec<u8>> = (1..).zip(&payloads).map(|(at, text)| message(at, text)).collect();
+    let valid = message(99, payloads.last().unwrap());
+    // The offsets of the class, length, error, compression flag, sender's node and payload length.
     for at in [0, 8, 16, 28, 308, 584, 588] {
-        let mut lies = honest.clone();
-        lies[at..at + 4].copy_from_slice(&0x7fff_fff0_u32.to_le_bytes());
-        all.push(lies);
+        let mut corrupt = valid.clone();
+        corrupt[at..at + 4].copy_from_slice(&0x7fff_fff0_u32.to_le_bytes());
+        all.push(corrupt);
     }
-    all.extend([honest[..100].to_vec(), honest[..honest.len() - 3].to_vec(), vec![0xff; 3000]]);
+    all.extend([valid[..100].to_vec(), valid[..valid.len() - 3].to_vec(), vec![0xff; 3000]]);
     all
 }
 
-/// The processes of all daemons.
-fn daemons(lab: &Lab) -> Vec<String> {
+/// The process IDs of all daemons on all nodes.
+fn daemon_pids(lab: &Lab) -> Vec<String> {
     let named = |node: u32| {
         DAEMONS.iter().map(move |daemon| {
             let pid = lab.run_in(node, &["pidof", daemon.name]).unwrap_or_default();
@@ -122,37 +121,37 @@ fn a_stranger_among_the_daemons_does_no_harm() {
     spec.mix = Mix::parse("ours").unwrap();
     spec.dist = Some(tree());
     let (lab, _machine) = light(spec);
-    let say = |node: u32, line: &str| lab.run_in(node, &["sh", "-c", line]);
+    let shell = |node: u32, line: &str| lab.run_in(node, &["sh", "-c", line]);
     lab.start_stack(&NODES).unwrap();
-    let online = || say(1, "crm_mon -1").is_ok_and(|text| text.contains("Online: [ n1 n2 n3 ]"));
-    wait_for("three nodes online", PATIENCE, online);
-    say(1, "crm_resource --wait --timeout=60").unwrap();
-    let before = daemons(&lab);
-    // Whoever speaks for the node that decides is believed; so the stranger is elsewhere.
-    let dc = say(1, "crmadmin -D").unwrap();
+    let online = || shell(1, "crm_mon -1").is_ok_and(|text| text.contains("Online: [ n1 n2 n3 ]"));
+    wait_for("three nodes online", TIMEOUT, online);
+    shell(1, "crm_resource --wait --timeout=60").unwrap();
+    let before = daemon_pids(&lab);
+    // Messages from the DC's node are trusted, so the sender runs on the other nodes.
+    let dc = shell(1, "crmadmin -D").unwrap();
     let others = NODES.into_iter().filter(|node| !dc.contains(&format!("n{node}")));
     let others: Vec<u32> = others.collect();
 
     let share = lab.dir().path().join("share");
     fs::copy(compiled("stranger", &["-lcpg"]), share.join("stranger")).unwrap();
     for (group, kind) in GROUPS {
-        let messages = said(group, kind);
+        let messages = encoded_messages(group, kind);
         for (number, message) in messages.iter().enumerate() {
             fs::write(share.join(format!("{group}-{number:02}")), message).unwrap();
         }
         for node in others.iter().copied() {
-            say(node, &format!("{NODE_SHARE}/stranger {group} {NODE_SHARE}/{group}-??")).unwrap();
+            shell(node, &format!("{NODE_SHARE}/stranger {group} {NODE_SHARE}/{group}-??")).unwrap();
         }
     }
 
     let dummy = "<primitive id=\"dummy\" class=\"ocf\" provider=\"heartbeat\" type=\"Dummy\"/>";
-    say(2, &format!("cibadmin --create --scope resources --xml-text '{dummy}'")).unwrap();
-    say(2, "crm_resource --wait --timeout=60").unwrap();
-    let runs = || say(3, "crm_resource --locate -r dummy").is_ok_and(|at| at.contains(" on: n"));
-    wait_for("a resource that is new", PATIENCE, runs);
-    assert_eq!(daemons(&lab), before);
-    let fenced = say(1, "stonith_admin --history '*'").unwrap_or_else(|why| why);
+    shell(2, &format!("cibadmin --create --scope resources --xml-text '{dummy}'")).unwrap();
+    shell(2, "crm_resource --wait --timeout=60").unwrap();
+    let runs = || shell(3, "crm_resource --locate -r dummy").is_ok_and(|at| at.contains(" on: n"));
+    wait_for("a resource that is new", TIMEOUT, runs);
+    assert_eq!(daemon_pids(&lab), before);
+    let fenced = shell(1, "stonith_admin --history '*'").unwrap_or_else(|error| error);
     assert!(!fenced.contains("reboot") && !fenced.contains("turn"), "{fenced}");
-    let shown = say(1, "crm_mon -1").unwrap();
+    let shown = shell(1, "crm_mon -1").unwrap();
     assert!(shown.contains("Online: [ n1 n2 n3 ]") && !shown.contains("n9"), "{shown}");
 }

@@ -1,4 +1,4 @@
-//! What the tests share.
+//! Helpers shared by the lab's tests.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -17,7 +17,7 @@ pub(crate) fn scenario(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/scenarios").join(name)
 }
 
-/// The tree of our programs.
+/// The installation tree of Systole's programs.
 pub(crate) fn tree() -> PathBuf {
     let tree = std::env::var_os("SYSTOLE_DIST");
     let remedy = "set SYSTOLE_DIST to a tree from `cargo xtask dist --debug DIR`";
@@ -62,10 +62,10 @@ macro_rules! tests {
 }
 pub(crate) use tests;
 
-/// A program of `tests/c`, compiled with these libraries, once a process.
+/// Compiles a program of `tests/c` with these libraries. Its path is unique to this process.
 pub(crate) fn compiled(name: &str, libraries: &[&str]) -> PathBuf {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR"));
-    let program = folder.join(format!("{name}-{}", std::process::id()));
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR"));
+    let program = directory.join(format!("{name}-{}", std::process::id()));
     let source = format!("{}/tests/c/{name}.c", env!("CARGO_MANIFEST_DIR"));
     let mut gcc = Command::new("gcc");
     gcc.args(["-O2", "-Wall", "-Wextra", "-Werror", "-o"]).arg(&program).arg(source);
@@ -75,10 +75,10 @@ pub(crate) fn compiled(name: &str, libraries: &[&str]) -> PathBuf {
     program
 }
 
-/// Says what is missing before anything else can fail for that reason.
+/// Panics with the missing requirement, before a test can fail obscurely because of it.
 pub(crate) fn require(kind: Kind) {
-    if let Err(why) = lab::requirements::check(kind) {
-        panic!("{why}");
+    if let Err(error) = lab::requirements::check(kind) {
+        panic!("{error}");
     }
 }
 
@@ -87,7 +87,7 @@ pub(crate) fn options() -> RunOptions {
     RunOptions::new(program())
 }
 
-/// Runs a scenario's text on the reference.
+/// Runs a scenario, given as text, on upstream's stack.
 pub(crate) fn run(text: &str) -> Outcome {
     lab::run_text(text, &options()).unwrap()
 }
@@ -105,7 +105,7 @@ pub(crate) fn assert_passed(outcome: &Outcome) {
     );
 }
 
-/// Runs a scenario on a mix; the lab sees to it that each daemon is what the mix says.
+/// Runs a scenario file on a mix. The lab audits that each daemon comes from the right stack.
 pub(crate) fn on_mix(file: &str, mix: &str) -> Outcome {
     let mut options = options();
     options.mix = Mix::parse(mix).unwrap();
@@ -126,25 +126,25 @@ pub(crate) fn on_ours(file: &str, mix: &str) -> Outcome {
     outcome
 }
 
-/// The observations without the flood of deliveries.
+/// The observations as text, without the many message deliveries.
 pub(crate) fn trace(outcome: &Outcome) -> String {
     let lines = outcome.trace.iter().map(ToString::to_string);
     lines.filter(|line| !line.contains(" deliver ")).collect::<Vec<_>>().join("\n")
 }
 
-/// A lab of booted light nodes, alone on this machine.
+/// Boots a lab of light nodes, and holds the lock that gives it the machine to itself.
 pub(crate) fn light(spec: Spec) -> (Lab, MachineLock) {
     require(Kind::Light);
     let machine = MachineLock::acquire().unwrap();
     (Lab::start(program(), None, spec).unwrap(), machine)
 }
 
-/// Waits for a condition; fails with what was waited for.
+/// Waits for a condition. On timeout, it panics with `what`.
 #[track_caller]
-pub(crate) fn wait_for(what: &str, at_most: Duration, mut done: impl FnMut() -> bool) {
-    let end = Instant::now() + at_most;
+pub(crate) fn wait_for(what: &str, timeout: Duration, mut done: impl FnMut() -> bool) {
+    let deadline = Instant::now() + timeout;
     while !done() {
-        assert!(Instant::now() < end, "not within {at_most:?}: {what}");
+        assert!(Instant::now() < deadline, "not within {timeout:?}: {what}");
         std::thread::sleep(Duration::from_millis(20));
     }
 }

@@ -1,5 +1,5 @@
-//! Daemons of ours inside Debian's Pacemaker, on one, two and all nodes; and each of Debian's
-//! inside our stack.
+//! Runs single Systole daemons in Debian's Pacemaker on one, two and all nodes, and each of
+//! Debian's daemons in Systole's stack.
 
 use crate::support::{matrix, on_mix};
 
@@ -40,7 +40,7 @@ matrix! {
     }
 }
 
-/// These daemons are ours on the first nodes.
+/// The mix in which these daemons are Systole's on the first `nodes` nodes.
 fn ours(nodes: u32, daemons: &[&str]) -> String {
     let on = |node| daemons.iter().map(move |daemon| format!("n{node}:{daemon}=ours"));
     (1..=nodes).flat_map(on).collect::<Vec<_>>().join(",")

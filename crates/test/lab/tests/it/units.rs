@@ -1,5 +1,5 @@
-//! Units of systemd under Debian's executor and under ours: the same requests
-//! on two full nodes, and the same answers.
+//! Sends the same requests for systemd units to Debian's executor and Systole's, on two full nodes,
+//! and compares the replies.
 
 use std::path::{Path, PathBuf};
 
@@ -11,12 +11,12 @@ use crate::support::{program, require, tree};
 
 const REFERENCE: &str = "/usr/lib/pacemaker/pacemaker-execd";
 
-fn folder() -> PathBuf {
+fn units_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/units")
 }
 
-/// Two full nodes with the units, and all that their clients need.
-fn nodes() -> Lab {
+/// Boots two full nodes, and installs the test units and the clients' files.
+fn boot_nodes() -> Lab {
     let mut spec = Spec::new(2);
     spec.kind = Kind::Full;
     spec.image = Some(lab::image::ready().unwrap());
@@ -24,8 +24,8 @@ fn nodes() -> Lab {
     let share = lab.dir().share();
     let copy = |from: PathBuf, to: &str| std::fs::copy(from, share.join(to)).unwrap();
     copy(std::env::current_exe().unwrap(), "client");
-    copy(folder().join("units.talk"), "units.talk");
-    copy(folder().join("make.sh"), "make.sh");
+    copy(units_dir().join("units.talk"), "units.talk");
+    copy(units_dir().join("make.sh"), "make.sh");
     copy(tree().join(&REFERENCE[1..]), "execd");
     copy(tree().join("usr/sbin/crm_resource"), "crm_resource");
     for node in [1, 2] {
@@ -34,51 +34,51 @@ fn nodes() -> Lab {
     lab
 }
 
-/// What a client of this executor hears on a node.
-fn talk(client: &Subprocess, lab: &Lab, node: u32, execd: &str) -> String {
+/// Runs the client's script against an executor on a node, and returns the transcript.
+fn run_client(client: &Subprocess, lab: &Lab, node: u32, execd: &str) -> String {
     let words = client.command_line(&format!("{}/client", lab::NODE_SHARE), execd);
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let output = Subprocess::printed(&lab.run_in(node, &words).unwrap());
     heard(&output).unwrap_or_else(|| panic!("{output}")).to_owned()
 }
 
-/// Without start delays: after a start or stop Debian's tells of the time between
-/// its last two looks at the unit.
-fn without_delays(heard: &str) -> String {
+/// Removes start delays. After a start or stop, Debian's executor reports the time between its last
+/// two polls of the unit.
+fn without_delays(transcript: &str) -> String {
     let mut text = String::new();
-    for part in heard.split_inclusive("rsc_start_delay=\"") {
+    for part in transcript.split_inclusive("rsc_start_delay=\"") {
         text.push_str(part.trim_start_matches(|c: char| c.is_ascii_digit()));
     }
     text
 }
 
-/// Why a time ran out, in one form: both executors tell a job that systemd has not even taken
-/// from one that takes its time, and which of them it is a busy machine decides.
-fn without_lateness(heard: &str) -> String {
+/// Replaces both exit reasons of a timeout with one. The executors distinguish a job that systemd
+/// has not accepted yet from one that is still running, and which occurs depends on the load.
+fn normalize_timeouts(transcript: &str) -> String {
     let late = "did not complete in time\"";
-    let lines = heard.split_inclusive('\n').map(|line| {
+    let lines = transcript.split_inclusive('\n').map(|line| {
         let Some((head, tail)) = line.split_once(late) else { return line.to_owned() };
         let at = head.rfind("rsc_exit_reason=").unwrap_or(head.len());
-        format!("{}rsc_exit_reason=\"{OUT_OF_TIME}\"{tail}", &head[..at])
+        format!("{}rsc_exit_reason=\"{TIMEOUT_REASON}\"{tail}", &head[..at])
     });
     lines.collect()
 }
 
-/// What is said of a job that was taken and has not ended.
-const OUT_OF_TIME: &str =
+/// The exit reason for a job that systemd accepted but did not complete in time.
+const TIMEOUT_REASON: &str =
     "Investigate reason for timeout, and adjust configured operation timeout if necessary";
 
 #[test]
 fn a_time_that_ran_out_has_one_reason() {
     let late =
         "* op rsc_exit_reason=\"stop action for systemd unit a did not complete in time\" x\n";
-    let one = format!("* op rsc_exit_reason=\"{OUT_OF_TIME}\" x\n");
-    assert_eq!(without_lateness(late), one);
-    assert_eq!(without_lateness(&one), one);
+    let one = format!("* op rsc_exit_reason=\"{TIMEOUT_REASON}\" x\n");
+    assert_eq!(normalize_timeouts(late), one);
+    assert_eq!(normalize_timeouts(&one), one);
 }
 
-/// What tools say of units.
-const QUESTIONS: [&str; 13] = [
+/// `crm_resource` options that query units.
+const QUERIES: [&str; 13] = [
     "--list-standards",
     "--list-agents systemd",
     "--list-agents service",
@@ -94,14 +94,14 @@ const QUESTIONS: [&str; 13] = [
     "--validate --class systemd --agent nobody",
 ];
 
-/// What a `crm_resource` answers on a node with units.
-fn answers(lab: &Lab, tool: &str) -> String {
+/// The output of a `crm_resource` for all [`QUERIES`] on n2.
+fn run_queries(lab: &Lab, tool: &str) -> String {
     let ask = |line: &&str| {
         let script = format!("{tool} {line} 2>&1; echo \"status $?\"");
-        let said = lab.run_in(2, &["sh", "-c", &script]).unwrap();
-        format!("> {line}\n{}", said.replace(tool, "crm_resource"))
+        let output = lab.run_in(2, &["sh", "-c", &script]).unwrap();
+        format!("> {line}\n{}", output.replace(tool, "crm_resource"))
     };
-    QUESTIONS.iter().map(ask).collect()
+    QUERIES.iter().map(ask).collect()
 }
 
 #[test]
@@ -110,24 +110,24 @@ fn full_units_are_as_under_the_reference() {
         Subprocess::new(|execd| play(execd, &Path::new(lab::NODE_SHARE).join("units.talk")));
     require(Kind::Full);
     let _machine = lab::layout::MachineLock::acquire().unwrap();
-    let lab = nodes();
+    let lab = boot_nodes();
     let ours = format!("{}/execd", lab::NODE_SHARE);
     let (reference, ours) = std::thread::scope(|scope| {
-        let reference = scope.spawn(|| talk(&client, &lab, 1, REFERENCE));
-        let ours = talk(&client, &lab, 2, &ours);
+        let reference = scope.spawn(|| run_client(&client, &lab, 1, REFERENCE));
+        let ours = run_client(&client, &lab, 2, &ours);
         (reference.join().unwrap(), ours)
     });
     let tool = format!("{}/crm_resource", lab::NODE_SHARE);
-    let (theirs, own) = (answers(&lab, "crm_resource"), answers(&lab, &tool));
+    let (theirs, own) = (run_queries(&lab, "crm_resource"), run_queries(&lab, &tool));
     assert_eq!(differences(&theirs, &own), "", "Debian's crm_resource (-) and ours (+)");
-    let kept = folder().join("units.heard");
-    let alike = |heard: &str| without_lateness(&without_delays(heard));
-    let (reference, ours) = (alike(&reference), alike(&ours));
+    let expected = units_dir().join("units.heard");
+    let normalize = |transcript: &str| normalize_timeouts(&without_delays(transcript));
+    let (reference, ours) = (normalize(&reference), normalize(&ours));
     if std::env::var_os("UPDATE_TALKS").is_some() {
-        std::fs::write(&kept, &reference).unwrap();
+        std::fs::write(&expected, &reference).unwrap();
     }
-    let kept = std::fs::read_to_string(&kept).unwrap();
-    assert_eq!(differences(&reference, &kept), "", "Debian's (-) and what is kept (+)");
+    let expected = std::fs::read_to_string(&expected).unwrap();
+    assert_eq!(differences(&reference, &expected), "", "Debian's (-) and what is kept (+)");
     assert_eq!(differences(&reference, &ours), "", "Debian's (-) and ours (+)");
 }
 
@@ -139,7 +139,7 @@ fn full_units_pass_two_hundred_simultaneous_monitors() {
         Subprocess::new(|execd| play(execd, &Path::new(lab::NODE_SHARE).join("many.talk")));
     require(Kind::Full);
     let _machine = lab::layout::MachineLock::acquire().unwrap();
-    let lab = nodes();
+    let lab = boot_nodes();
     let each = |line: fn(usize) -> String| (0..COUNT).map(line).collect::<String>();
     let register = each(|n| format!("register u{n} systemd:exec-simple\nawait 1\n"));
     let monitor = each(|n| format!("exec u{n} monitor\n"));
@@ -150,8 +150,12 @@ fn full_units_pass_two_hundred_simultaneous_monitors() {
          {monitor}do kill -CONT $(cat /run/bus.pid)\nawait {COUNT}\n"
     );
     std::fs::write(lab.dir().share().join("many.talk"), script).unwrap();
-    let heard = talk(&client, &lab, 2, &format!("{}/execd", lab::NODE_SHARE));
-    assert_eq!(heard.matches("exec_op_status=\"0\" exec_rc=\"0\"").count(), COUNT, "{heard}");
+    let transcript = run_client(&client, &lab, 2, &format!("{}/execd", lab::NODE_SHARE));
+    assert_eq!(
+        transcript.matches("exec_op_status=\"0\" exec_rc=\"0\"").count(),
+        COUNT,
+        "{transcript}"
+    );
 }
 
 /// systemd gives up on the process, and calls the unit failed.
@@ -161,7 +165,7 @@ fn full_unit_whose_process_survives_its_stop_is_not_stopped() {
         Subprocess::new(|execd| play(execd, &Path::new(lab::NODE_SHARE).join("stubborn.talk")));
     require(Kind::Full);
     let _machine = lab::layout::MachineLock::acquire().unwrap();
-    let lab = nodes();
+    let lab = boot_nodes();
     let unit = "[Service]\nExecStart=/usr/bin/env --ignore-signal=TERM sleep 1000\n\
                 TimeoutStopSec=1\nSendSIGKILL=no\n";
     let script = format!(
@@ -172,7 +176,7 @@ fn full_unit_whose_process_survives_its_stop_is_not_stopped() {
     );
     std::fs::write(lab.dir().share().join("stubborn.service"), unit).unwrap();
     std::fs::write(lab.dir().share().join("stubborn.talk"), script).unwrap();
-    let heard = talk(&client, &lab, 2, &format!("{}/execd", lab::NODE_SHARE));
-    let results = heard.split("exec_op_status=\"").skip(1).map(|rest| &rest[..1]);
-    assert_eq!(Vec::from_iter(results), ["2", "0"], "a timeout, then a success: {heard}");
+    let transcript = run_client(&client, &lab, 2, &format!("{}/execd", lab::NODE_SHARE));
+    let results = transcript.split("exec_op_status=\"").skip(1).map(|rest| &rest[..1]);
+    assert_eq!(Vec::from_iter(results), ["2", "0"], "a timeout, then a success: {transcript}");
 }

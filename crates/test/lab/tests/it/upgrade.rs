@@ -1,13 +1,12 @@
-//! Rolling upgrades: the nodes of Debian's cluster get our programs while its
-//! services run, and the first ones back.
+//! Rolling upgrades from Debian's programs to Systole's while services run, and the rollbacks.
 
 use lab::mix::DAEMONS;
 use lab::{Mix, Outcome};
 
 use crate::support::{assert_passed, matrix, on_mix, options, scenario, tree};
 
-/// Runs a file of `upgrade` from one mix to another one.
-fn upgraded(file: &str, from: &str, to: &str) -> Outcome {
+/// Runs a scenario of `tests/scenarios/upgrade` that upgrades from one mix to another.
+fn run_upgrade(file: &str, from: &str, to: &str) -> Outcome {
     let mut options = options();
     options.mix = Mix::parse(from).unwrap();
     options.upgrade = Some(Mix::parse(to).unwrap());
@@ -19,19 +18,19 @@ fn upgraded(file: &str, from: &str, to: &str) -> Outcome {
 
 #[test]
 fn a_node_of_debians_cluster_is_upgraded_below_its_resources() {
-    let outcome = upgraded("01-one-node.scn", "reference", "ours");
+    let outcome = run_upgrade("01-one-node.scn", "reference", "ours");
     assert_eq!(outcome.table.matches(" ours ").count(), DAEMONS.len(), "{}", outcome.table);
 }
 
-/// Debian's node is the older one.
+/// The older node is the one that runs Debian's programs.
 #[test]
 fn the_feature_set_is_raised_and_an_older_node_is_refused() {
-    upgraded("04-feature-set.scn", "n1=ours,n2=ours", "ours");
+    run_upgrade("04-feature-set.scn", "n1=ours,n2=ours", "ours");
 }
 
 // Each scenario upgrades every node and then rolls every node back.
 matrix! {
-    run there_and_back;
+    run upgrade_and_roll_back;
     mixes { from_upstream: ("reference", "ours"), from_systole: ("ours", "reference"), }
     files { by_standby: "02-standby.scn", in_maintenance_mode: "03-maintenance.scn", }
 }
@@ -46,8 +45,8 @@ matrix! {
     }
 }
 
-fn there_and_back(file: &str, (from, to): &(&str, &str)) {
-    let outcome = upgraded(file, from, to);
+fn upgrade_and_roll_back(file: &str, (from, to): &(&str, &str)) {
+    let outcome = run_upgrade(file, from, to);
     let first = outcome.table.matches(&format!(" {from} ")).count();
     assert_eq!(first, 3 * DAEMONS.len(), "{}", outcome.table);
 }

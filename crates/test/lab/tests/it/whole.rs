@@ -1,4 +1,4 @@
-//! All of ours together: every daemon, and the commands.
+//! Runs scenarios on Systole's whole stack, including its tools.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use lab::{Mix, Spec};
 
 use crate::support::{light, on_mix, tree, wait_for};
 
-/// A test for each file, so that they run side by side and fail one by one.
+/// Defines a test for each scenario file, so that they run in parallel and fail independently.
 macro_rules! on_our_stack {
     ($($name:ident: $file:literal,)*) => {$(
         #[test]
@@ -56,7 +56,7 @@ on_our_stack! {
     pcs_moves_a_service: "tools/02-moves.scn",
 }
 
-/// The reference forgets what runs there, and starts it a second time.
+/// Upstream would erase the node's resource history, and start those resources a second time.
 #[test]
 fn a_node_is_not_removed_while_it_runs() {
     let mut spec = Spec::new(2);
@@ -64,16 +64,16 @@ fn a_node_is_not_removed_while_it_runs() {
     spec.dist = Some(tree());
     let (lab, _machine) = light(spec);
     lab.start_stack(&[1, 2]).unwrap();
-    let say = |line: &str| lab.run_in(1, &["sh", "-c", line]).unwrap();
-    let nodes = || say("crm_node --list");
-    // A controller that does not serve yet makes the tool fail.
-    let members = || say("crm_node --list || true").matches(" member").count();
+    let shell = |line: &str| lab.run_in(1, &["sh", "-c", line]).unwrap();
+    let nodes = || shell("crm_node --list");
+    // The tool fails until the controller accepts connections.
+    let members = || shell("crm_node --list || true").matches(" member").count();
     wait_for("two members", Duration::from_secs(60), || members() == 2);
-    let refused = say("crm_node --force --remove n2 2>&1; echo status $?");
+    let refused = shell("crm_node --force --remove n2 2>&1; echo status $?");
     assert!(refused.contains("is a member") && refused.ends_with("status 107\n"), "{refused}");
     assert_eq!(members(), 2);
     lab.order(&["stop", "2"]).unwrap();
-    say("crm_node --force --remove n2");
-    // The order goes round the ring.
+    shell("crm_node --force --remove n2");
+    // The removal reaches the node list asynchronously, through the ring.
     wait_for("n2 forgotten", Duration::from_secs(30), || !nodes().contains("n2"));
 }

@@ -1,14 +1,14 @@
-//! Command lines for a running daemon, in order: each finds what those before
-//! it left.
+//! Command lines for a running CIB manager. They run in order, and each depends on the earlier
+//! ones.
 
 /// The CIB that `cibadmin` works on.
 pub(crate) const CIB: &str = include_str!("../../../../../bin/pcmk-tools/tests/it/cib.xml");
 
-/// The CIB that the tools for single values work on.
+/// The CIB that `crm_attribute` and `crm_ticket` work on.
 pub(crate) const CIB_OF_VALUES: &str =
     include_str!("../../../../../bin/pcmk-tools/tests/it/values.xml");
 
-/// What `cibadmin` and `crm_shadow` are asked, on [`CIB`].
+/// Commands of `cibadmin` and `crm_shadow`, for [`CIB`].
 pub(crate) const CIBADMIN: &[&str] = &[
     "cibadmin -Q",
     "cibadmin -R -x cib.xml",
@@ -53,7 +53,7 @@ pub(crate) const CIBADMIN: &[&str] = &[
     "cibadmin -Q",
 ];
 
-/// What the tools for single values are asked, on [`CIB_OF_VALUES`].
+/// Commands of `crm_attribute` and `crm_ticket`, for [`CIB_OF_VALUES`].
 pub(crate) const VALUES: &[&str] = &[
     "cibadmin -R -x cib.xml",
     "crm_attribute",
@@ -86,8 +86,8 @@ pub(crate) const VALUES: &[&str] = &[
     "cibadmin -Q",
 ];
 
-/// What pcs and crmsh are asked in the default run. Each line starts a Python
-/// interpreter, so the full list is a long test.
+/// The pcs and crmsh commands of the default run. Each starts a Python interpreter, so the full
+/// list is a long test.
 pub(crate) const SHELLS: &[&str] = &[
     "pcs property set stonith-enabled=false",
     "pcs cluster cib now.xml",
@@ -100,7 +100,7 @@ pub(crate) const SHELLS: &[&str] = &[
     "crm configure show xml",
 ];
 
-/// The same, all of it.
+/// The full list of pcs and crmsh commands.
 pub(crate) const ALL_SHELLS: &[&str] = &[
     "pcs cluster cib whole.xml",
     "pcs property set stonith-enabled=false no-quorum-policy=ignore",

@@ -1,6 +1,5 @@
-//! Our tools and Debian's, on our CIB manager and on Debian's, each with each: the
-//! same output, messages, exit status and files; and the same requests to both
-//! managers.
+//! Runs Systole's and Debian's tools against both CIB managers. All four combinations must give the
+//! same output, exit status and files. `same` also sends identical raw requests to both managers.
 
 mod lines;
 mod pairs;

@@ -1,4 +1,4 @@
-//! Tools of either kind beside a manager of either kind.
+//! The combinations of either stack's tools with either stack's CIB manager.
 
 use std::path::Path;
 
@@ -7,11 +7,11 @@ use compare::based::{Mode, Setup};
 use crate::OUR_BASED;
 use crate::beside::{RunResult, Sandbox, Side, difference};
 
-/// A kind of tools and a kind of manager.
+/// One stack's tools with one stack's running CIB manager.
 pub(crate) struct Pair {
     pub(crate) tools: Side,
     pub(crate) based: Side,
-    pub(crate) place: Sandbox,
+    pub(crate) sandbox: Sandbox,
 }
 
 impl Pair {
@@ -20,7 +20,7 @@ impl Pair {
             prepare(files);
             setup(based, mode, files)
         };
-        Self { tools, based, place: Sandbox::live(tools, setup) }
+        Self { tools, based, sandbox: Sandbox::live(tools, setup) }
     }
 
     fn name(&self) -> String {
@@ -29,7 +29,7 @@ impl Pair {
     }
 }
 
-/// How a manager of this kind is started.
+/// The setup for this side's CIB manager.
 pub(crate) fn setup(side: Side, mode: Mode, files: &Path) -> Setup {
     let reference = Setup::reference(mode, files);
     match side {
@@ -38,16 +38,16 @@ pub(crate) fn setup(side: Side, mode: Mode, files: &Path) -> Setup {
     }
 }
 
-/// All pairs; the last is the reference's tools on the reference's manager.
+/// All four pairs. The last one, Debian's tools with Debian's manager, is the baseline.
 pub(crate) struct Pairs(Vec<Pair>);
 
 impl Pairs {
-    /// Each in a cluster of its own.
+    /// Starts each pair in its own sandbox.
     pub(crate) fn new(mode: Mode) -> Self {
         Self::prepared(mode, |_| {})
     }
 
-    /// The same, each on files that are prepared like this.
+    /// Like `new`, but first calls `prepare` on each manager's CIB directory.
     pub(crate) fn prepared(mode: Mode, prepare: fn(&Path)) -> Self {
         use Side::{Ours, Reference};
         let kinds = [(Ours, Ours), (Ours, Reference), (Reference, Ours), (Reference, Reference)];
@@ -55,14 +55,14 @@ impl Pairs {
     }
 
     pub(crate) fn put(&self, name: &str, text: &str) {
-        self.0.iter().for_each(|pair| pair.place.put(name, text));
+        self.0.iter().for_each(|pair| pair.sandbox.put(name, text));
     }
 
     pub(crate) fn set(&mut self, name: &str, value: &str) {
-        self.0.iter_mut().for_each(|pair| pair.place.set(name, value));
+        self.0.iter_mut().for_each(|pair| pair.sandbox.set(name, value));
     }
 
-    /// Has every pair do something, at the same time.
+    /// Calls `act` on all pairs in parallel.
     pub(crate) fn each<T: Send>(&self, act: impl Fn(&Pair) -> T + Sync) -> Vec<T> {
         let act = &act;
         std::thread::scope(|scope| {
@@ -75,8 +75,7 @@ impl Pairs {
         })
     }
 
-    /// Has every pair do all of it, at the same time, and tells each difference to
-    /// what the reference did.
+    /// Runs all lines on every pair in parallel, and describes each difference from the baseline.
     pub(crate) fn differences(
         &self,
         lines: &[&str],
@@ -85,19 +84,18 @@ impl Pairs {
         let all = self
             .each(|pair| -> Vec<RunResult> { lines.iter().map(|line| run(pair, line)).collect() });
         let (theirs, others) = all.split_last().expect("there are four");
-        let mut told = Vec::new();
-        for (pair, dids) in self.0.iter().zip(others) {
-            for ((line, did), their) in lines.iter().zip(dids).zip(theirs) {
-                let found = difference(did, their);
-                told.extend(found.map(|found| format!("{}: {line}\n{found}", pair.name())));
+        let mut reports = Vec::new();
+        for (pair, results) in self.0.iter().zip(others) {
+            for ((line, result), their) in lines.iter().zip(results).zip(theirs) {
+                let found = difference(result, their);
+                reports.extend(found.map(|found| format!("{}: {line}\n{found}", pair.name())));
             }
         }
-        told
+        reports
     }
 }
 
-/// Fails where something differs.
 #[track_caller]
-pub(crate) fn none(different: &[String]) {
+pub(crate) fn assert_no_differences(different: &[String]) {
     assert!(different.is_empty(), "{} differ:\n{}", different.len(), different.join("\n"));
 }

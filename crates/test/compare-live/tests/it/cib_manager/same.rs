@@ -1,7 +1,7 @@
-//! The same requests to both managers, from seeds: the same code, answer, document,
-//! and the same notification to who listens, patch and all.
+//! Sends the same random requests to both CIB managers. The return code, reply, resulting CIB and
+//! notifications, including their patchsets, must match.
 //!
-//! `CIB_LIVE_SEEDS` makes it longer, `CIB_LIVE_FROM` starts elsewhere.
+//! `CIB_LIVE_SEEDS` sets the number of seeds, and `CIB_LIVE_FROM` the first one.
 
 use std::time::Duration;
 
@@ -19,73 +19,73 @@ use crate::requests::{Request, request};
 const STEPS: usize = 8;
 /// Debian 12 knows no newer schema.
 const NEWEST: schema::Version = schema::Version::new(3, 9);
-/// In which nothing is what a seed begins with.
+/// An empty CIB, which replaces the previous seed's before the next seed's document is loaded.
 const EMPTY: &str = "<cib crm_feature_set=\"3.16.1\" validate-with=\"pacemaker-3.9\" epoch=\"0\" \
     num_updates=\"0\" admin_epoch=\"0\"><configuration><crm_config/><nodes/><resources/>\
     <constraints/></configuration><status/></cib>";
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A manager, a client that changes and one that listens.
-struct Talk {
-    /// It runs as long as this is there.
-    _place: Sandbox,
-    changes: Client,
-    listens: Client,
+/// A CIB manager with two clients: one sends requests, and one subscribes to notifications.
+struct Session {
+    /// Keeps the manager running.
+    _sandbox: Sandbox,
+    requester: Client,
+    subscriber: Client,
 }
 
-/// What came of a request.
+/// The observable effects of a request.
 #[derive(Debug, PartialEq, Eq)]
-struct Came {
+struct RequestResult {
     code: i32,
     answer: String,
-    /// What a listener got.
-    told: Vec<String>,
-    /// A patch in it does not lead to the CIB that is there now.
-    misleads: bool,
+    /// The subscriber's notifications, normalized.
+    notifications: Vec<String>,
+    /// Whether a notification's patchset fails to produce the resulting CIB.
+    has_wrong_patch: bool,
     /// The whole CIB afterwards.
     cib: String,
 }
 
-impl Talk {
+impl Session {
     fn new(side: Side) -> Self {
-        let place = Sandbox::live(side, |files| setup(side, Mode::Cluster, files));
+        let sandbox = Sandbox::live(side, |files| setup(side, Mode::Cluster, files));
         let connect = || Client::connect(Channel::Command, "compare");
-        let [changes, mut listens] = [0, 1].map(|_| {
-            let client = place.based().within(connect).expect("its namespaces");
+        let [requester, mut subscriber] = [0, 1].map(|_| {
+            let client = sandbox.based().within(connect).expect("its namespaces");
             let mut client = client.expect("it serves");
             client.set_timeout(TIMEOUT);
             client
         });
         for kind in ["cib_diff_notify", "cib_refresh_notify"] {
-            listens.set_subscription(kind, true).expect("acknowledged");
+            subscriber.set_subscription(kind, true).expect("acknowledged");
         }
-        Self { _place: place, changes, listens }
+        Self { _sandbox: sandbox, requester, subscriber }
     }
 
     /// The whole CIB.
     fn cib(&mut self) -> Document {
         let query = Call { options: CallOptions::SYNC_CALL, ..Call::new("cib_query") };
-        let reply = self.changes.call(query).expect("answered");
+        let reply = self.requester.call(query).expect("answered");
         Document::from_node(reply.output().expect("a CIB"))
     }
 
-    /// Asks, and looks at what is told and what is there.
-    fn ask(&mut self, call: Call<'_>, before: &Document) -> Result<Came, Error> {
+    /// Sends a request, and collects the reply, the notifications and the resulting CIB.
+    fn send(&mut self, call: Call<'_>, before: &Document) -> Result<RequestResult, Error> {
         let options = call.options.union(CallOptions::SYNC_CALL);
-        let reply = self.changes.call(Call { options, ..call })?;
+        let reply = self.requester.call(Call { options, ..call })?;
         let answer = reply.output().map(text).unwrap_or_default();
-        // The answer to this is an event behind all that was told before.
+        // This reply arrives as an event after all earlier notifications, so none is missed.
         let query = Call { options: CallOptions::SCOPE_LOCAL, ..Call::new("cib_query") };
-        let cib = self.listens.call(query)?;
+        let cib = self.subscriber.call(query)?;
         let after = cib.output().map(Document::from_node);
         let cib = cib.output().map(text).unwrap_or_default();
-        let notices = std::iter::from_fn(|| self.listens.next_notification(Duration::ZERO).ok());
+        let notices = std::iter::from_fn(|| self.subscriber.next_notification(Duration::ZERO).ok());
         let notices: Vec<Document> = notices.collect();
-        let misleads =
-            after.is_some_and(|after| notices.iter().any(|n| misleads(n, before, &after)));
-        let told = notices.iter().map(|notice| masked(notice, before)).collect();
-        let (answer, cib) = (stamped(&answer), stamped(&cib));
-        Ok(Came { code: reply.code.0, answer, told, misleads, cib })
+        let has_wrong_patch =
+            after.is_some_and(|after| notices.iter().any(|n| has_wrong_patch(n, before, &after)));
+        let notifications = notices.iter().map(|notice| masked(notice, before)).collect();
+        let (answer, cib) = (mask_timestamp(&answer), mask_timestamp(&cib));
+        Ok(RequestResult { code: reply.code.0, answer, notifications, has_wrong_patch, cib })
     }
 }
 
@@ -93,17 +93,17 @@ fn text(node: NodeRef<'_>) -> String {
     node.to_text(Form::FORMATTED.with_text())
 }
 
-/// Whenever it was written.
-fn stamped(text: &str) -> String {
+/// Replaces the value of `cib-last-written` with a constant.
+fn mask_timestamp(text: &str) -> String {
     let mut parts = text.split(" cib-last-written=\"");
     let first = parts.next().unwrap_or_default().to_owned();
     let rest = |part: &str| part.split_once('"').map_or(String::new(), |(_, rest)| rest.to_owned());
     parts.fold(first, |text, part| text + " cib-last-written=\"then\"" + &rest(part))
 }
 
-/// Whether the patch of a change, where there is one, leads elsewhere: the
-/// reference's do where only an id that is missing tells elements apart.
-fn misleads(notice: &Document, before: &Document, after: &Document) -> bool {
+/// Whether a notification has a patchset that does not turn `before` into `after`. Upstream sends
+/// such patchsets when elements without IDs are ambiguous.
+fn has_wrong_patch(notice: &Document, before: &Document, after: &Document) -> bool {
     let patch = notice.root().child("cib_update_result").and_then(|r| r.elements().next());
     let Some(patch) = patch.filter(|_| notice.root().attr("cib_rc") == Some("0")) else {
         return false;
@@ -114,23 +114,25 @@ fn misleads(notice: &Document, before: &Document, after: &Document) -> bool {
     outcome.is_err() || digest(&copy) != digest(after)
 }
 
-/// Without who asked for it, which is told from 2.1.7 on, and without what patches
-/// have by chance (see [`plain`]).
+/// A notification as text, without the requesting client, which is sent only from 2.1.7 on, and
+/// without the digest, which is sent only once a minute. See also [`normalize_patch`].
 fn masked(notice: &Document, before: &Document) -> String {
     let mut notice = notice.snapshot();
     let root = notice.root().id();
     for name in ["cib_clientid", "cib_clientname", "cib_callid", "src"] {
         notice.remove_attr(root, name);
     }
-    plain(&mut notice, before);
-    crate::beside::without_attribute(&stamped(&text(notice.root())), " digest=\"")
+    normalize_patch(&mut notice, before);
+    crate::beside::without_attribute(&mask_timestamp(&text(notice.root())), " digest=\"")
 }
 
-/// Takes out of a patch: the digest, which it has once a minute; of a refused
-/// change all but its versions, as it leads nowhere; values that are set to what
-/// they are already, as the reference does where it takes another order of
-/// attributes for a change, and for stamps of the change before.
-fn plain(notice: &mut Document, before: &Document) {
+/// Removes from a notification's patchset:
+/// - all changes and versions, if the request was refused;
+/// - moves, if the manager computed the patchset by comparing documents;
+/// - changes of `cib-last-written`, and attributes that are set to their current value. Upstream
+///   sends those when it takes reordered attributes for a change, and for the previous change's
+///   stamps.
+fn normalize_patch(notice: &mut Document, before: &Document) {
     let is_refused = notice.root().attr("cib_rc").is_some_and(|code| code != "0");
     let op = notice.root().attr("cib_op").unwrap_or_default().to_owned();
     let compares = ["cib_apply_diff", "cib_replace", "cib_erase", "cib_upgrade"];
@@ -193,41 +195,41 @@ fn compare_seeds(texts: &[String]) {
         .filter_map(|text| Document::parse(text.as_bytes()).ok())
         .filter(|document| cib::Cib::new(document.snapshot()).validate(NEWEST).is_ok())
         .collect();
-    let mut both = [Side::Ours, Side::Reference].map(Talk::new);
-    let (mut changed, mut ended, mut different) = (0, 0, Vec::new());
+    let mut both = [Side::Ours, Side::Reference].map(Session::new);
+    let (mut changed, mut crashes, mut different) = (0, 0, Vec::new());
     for seed in from..from + seeds {
         match run(seed, &documents, &mut both) {
             Ok(more) => changed += more,
-            Err(Why::Differs(what)) => {
+            Err(SeedFailure::Differs(what)) => {
                 different.push(what);
-                both = [Side::Ours, Side::Reference].map(Talk::new);
+                both = [Side::Ours, Side::Reference].map(Session::new);
             }
-            Err(Why::TheirEnd(what)) => {
+            Err(SeedFailure::UpstreamCrashed(what)) => {
                 eprintln!("Debian's manager ends: {what}");
-                ended += 1;
-                both = [Side::Ours, Side::Reference].map(Talk::new);
+                crashes += 1;
+                both = [Side::Ours, Side::Reference].map(Session::new);
             }
         }
     }
     assert!(different.is_empty(), "{} differ:\n{}", different.len(), different.join("\n"));
     assert!(changed * 2 > seeds, "of {seeds} seeds only {changed} requests changed something");
-    assert!(ended * 10 <= seeds, "Debian's ended {ended} times");
+    assert!(crashes * 10 <= seeds, "Debian's ended {crashes} times");
 }
 
-/// Why a seed does not go on.
-enum Why {
+/// Why a seed was abandoned.
+enum SeedFailure {
     Differs(String),
-    /// The reference does not live through this one; ours does.
-    TheirEnd(String),
+    /// Upstream's manager crashed on a request that Systole's handled.
+    UpstreamCrashed(String),
 }
 
-fn run(seed: u64, documents: &[Document], both: &mut [Talk; 2]) -> Result<u64, Why> {
+fn run(seed: u64, documents: &[Document], both: &mut [Session; 2]) -> Result<u64, SeedFailure> {
     let mut rng = Rng::new(seed);
     let mut document = rng.pick(documents).expect("there are some").snapshot();
     let mut empty = Document::parse(EMPTY.as_bytes()).expect("it is XML");
     let mut before = both[0].cib();
     for (version, document) in [(100 * seed + 1, &mut empty), (100 * seed + 50, &mut document)] {
-        // It must not be older than what the seed before left, which may have raised it.
+        // The version must not be older than the CIB that the previous seed left.
         let root = document.root().id();
         document.set_attr(root, "admin_epoch", &version.to_string()).expect("short");
         document.set_attr(root, "crm_feature_set", "3.16.1").expect("short");
@@ -236,9 +238,9 @@ fn run(seed: u64, documents: &[Document], both: &mut [Talk; 2]) -> Result<u64, W
     }
     let mut changed = 0;
     for step in 0..STEPS {
-        // That hides all sections from the reference, and none from us.
+        // A nested `cib` element hides all sections from upstream, but not from Systole.
         let hides = before.root().descendants().any(|node| node.is("cib"));
-        if hides || is_old(&before) {
+        if hides || uses_v1_patches(&before) {
             return Ok(changed);
         }
         let request = request(&before, &mut rng);
@@ -246,15 +248,15 @@ fn run(seed: u64, documents: &[Document], both: &mut [Talk; 2]) -> Result<u64, W
         if request.is_about_the_document() {
             return Ok(changed);
         }
-        // The reference reads what it has freed, and is left with a CIB of that.
+        // Upstream has a use after free here, which corrupts its CIB.
         let erases_in_place = request.operation == cib::Operation::Erase
             && request.section.as_ref().is_some_and(|name| name.eq_ignore_ascii_case("status"));
         if erases_in_place {
             continue;
         }
-        // It is answered before it is carried out.
+        // An upgrade is acknowledged before it is executed.
         let is_upgrade = request.operation == cib::Operation::Upgrade;
-        // Listeners of the reference are told of the section in it alone.
+        // If the input is a whole CIB, upstream's notification has only the named section.
         let is_part =
             request.section.is_some() && request.input.as_ref().is_some_and(|i| i.root().is("cib"));
         if is_upgrade || is_part {
@@ -263,7 +265,7 @@ fn run(seed: u64, documents: &[Document], both: &mut [Talk; 2]) -> Result<u64, W
         let after = compare(both, call(&request), &before, what)?;
         changed += u64::from(!after.same_as(&before));
         before = after;
-        // The reference keeps marks of such a change, which the next one has then.
+        // Upstream keeps the change flags of such a request, and they leak into the next patchset.
         if matches!(request.operation, cib::Operation::ApplyPatch | cib::Operation::Replace) {
             return Ok(changed);
         }
@@ -271,41 +273,43 @@ fn run(seed: u64, documents: &[Document], both: &mut [Talk; 2]) -> Result<u64, W
     Ok(changed)
 }
 
-/// Of such a one the reference makes patches of format 1.
-fn is_old(document: &Document) -> bool {
+/// Whether upstream creates patchsets in format 1 for this CIB.
+fn uses_v1_patches(document: &Document) -> bool {
     document.root().attr("crm_feature_set").is_none_or(|set| set < "3.1")
 }
 
-/// Asks both; the CIB afterwards.
+/// Sends a request to both managers, compares the effects, and returns the resulting CIB.
 fn compare(
-    both: &mut [Talk; 2],
+    both: &mut [Session; 2],
     call: Call<'_>,
     before: &Document,
     what: impl Fn() -> String,
-) -> Result<Document, Why> {
+) -> Result<Document, SeedFailure> {
     let [ours, theirs] = both;
-    let our = ours.ask(call, before);
-    let mut our = our.map_err(|why| Why::Differs(format!("{}\nours: {why}", what())))?;
-    let their = theirs.ask(call, before);
-    let mut their = their.map_err(|why| Why::TheirEnd(format!("{}: {why}", what())))?;
-    if is_old(before) || their.misleads {
-        our.told.clear();
-        their.told.clear();
+    let our = ours.send(call, before);
+    let mut our =
+        our.map_err(|error| SeedFailure::Differs(format!("{}\nours: {error}", what())))?;
+    let their = theirs.send(call, before);
+    let mut their =
+        their.map_err(|error| SeedFailure::UpstreamCrashed(format!("{}: {error}", what())))?;
+    if uses_v1_patches(before) || their.has_wrong_patch {
+        our.notifications.clear();
+        their.notifications.clear();
     }
-    (our.misleads, their.misleads) = (false, false);
+    (our.has_wrong_patch, their.has_wrong_patch) = (false, false);
     if our == their {
         return Ok(Document::parse(our.cib.as_bytes()).expect("it was XML"));
     }
-    Err(Why::Differs(format!("{}\n{}", what(), difference(&our, &their))))
+    Err(SeedFailure::Differs(format!("{}\n{}", what(), difference(&our, &their))))
 }
 
-/// What one of both has.
-fn difference(ours: &Came, theirs: &Came) -> String {
-    let mut told = String::new();
+/// Describes the lines that only one of the results has.
+fn difference(ours: &RequestResult, theirs: &RequestResult) -> String {
+    let mut report = String::new();
     if ours.code != theirs.code {
-        told += &format!("code: ours {}, theirs {}\n", ours.code, theirs.code);
+        report += &format!("code: ours {}, theirs {}\n", ours.code, theirs.code);
     }
-    let (our, their) = (ours.told.join(""), theirs.told.join(""));
+    let (our, their) = (ours.notifications.join(""), theirs.notifications.join(""));
     for (part, ours, theirs) in [
         ("answer", &ours.answer, &theirs.answer),
         ("told", &our, &their),
@@ -320,12 +324,12 @@ fn difference(ours: &Came, theirs: &Came) -> String {
             only.map(|line| format!("  {mark} {line}\n")).collect()
         };
         let (our, their) = (only(&ours, &theirs, '+'), only(&theirs, &ours, '-'));
-        told += &format!("{part}:\n{our}{their}");
-        // Few seeds: somebody looks at one of them.
+        report += &format!("{part}:\n{our}{their}");
+        // With few seeds, a developer is probably debugging one, so print both texts in full.
         if our.is_empty() && their.is_empty() || number("CIB_LIVE_SEEDS", 40) < 5 {
             let all = |lines: &[&str]| lines.join("\n  ");
-            told += &format!("  ours\n  {}\n  theirs\n  {}\n", all(&ours), all(&theirs));
+            report += &format!("  ours\n  {}\n  theirs\n  {}\n", all(&ours), all(&theirs));
         }
     }
-    told
+    report
 }

@@ -1,22 +1,22 @@
-//! pcs and crmsh, with either kind of tools in their place.
+//! Runs pcs and crmsh with either stack's tools installed.
 
 use std::process::Stdio;
 
 use compare::based::Mode;
 
 use super::lines::{ALL_SHELLS, SHELLS};
-use super::pairs::{Pair, Pairs, none};
+use super::pairs::{Pair, Pairs, assert_no_differences};
 use crate::OURS;
 use crate::beside::{RunResult, Side, normalize_loosely, words};
 
-/// What pcs and crmsh call.
+/// The tools that pcs and crmsh call.
 const TOOLS: &[&str] = &["cibadmin", "crm_diff", "crm_shadow", "crm_verify"];
 
-/// Runs a program of the system beside the manager, in the pair's folder.
+/// Runs an installed program in the manager's namespaces and the pair's directory.
 fn shell(pair: &Pair, line: &str) -> RunResult {
-    let (place, line) = (&pair.place, words(line));
-    let mut command = place.based().command("env");
-    command.arg("-C").arg(place.path()).args(line).env("HOME", place.path());
+    let (sandbox, line) = (&pair.sandbox, words(line));
+    let mut command = sandbox.based().command("env");
+    command.arg("-C").arg(sandbox.path()).args(line).env("HOME", sandbox.path());
     command.env("LC_ALL", "C.UTF-8").env("TERM", "dumb");
     let output = command.stdin(Stdio::null()).output().expect("it runs");
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
@@ -24,25 +24,25 @@ fn shell(pair: &Pair, line: &str) -> RunResult {
     RunResult { code: output.status.code(), out, err, files: Default::default() }
 }
 
-/// Puts our tools in the place of Debian's, for what runs beside this manager.
-fn take_their_place(pair: &Pair) {
+/// If the pair uses Systole's tools, mounts them over Debian's in the manager's namespace.
+fn install_tools(pair: &Pair) {
     for tool in TOOLS.iter().filter(|_| pair.tools == Side::Ours) {
-        let did = shell(pair, &format!("mount --bind {OURS} /usr/sbin/{tool}"));
-        assert_eq!(did.code, Some(0), "{did:?}");
+        let result = shell(pair, &format!("mount --bind {OURS} /usr/sbin/{tool}"));
+        assert_eq!(result.code, Some(0), "{result:?}");
     }
 }
 
-/// Without what changes from call to call.
-fn settled(did: RunResult) -> RunResult {
-    let mut did = normalize_loosely("none", did);
-    // What the scheduler says in crm_verify, and the words of the schema.
-    let theirs_alone = ["validity error", "(unpack_config)", "(cluster_status)"];
-    let settle = |text: &str| -> String {
-        let lines = text.lines().filter(|line| !theirs_alone.iter().any(|it| line.contains(it)));
+/// Removes the output that varies between calls or stacks.
+fn normalize(result: RunResult) -> RunResult {
+    let mut result = normalize_loosely("none", result);
+    // Only Debian's tools print these scheduler messages and libxml2's validation errors.
+    let upstream_only = ["validity error", "(unpack_config)", "(cluster_status)"];
+    let filter_lines = |text: &str| -> String {
+        let lines = text.lines().filter(|line| !upstream_only.iter().any(|it| line.contains(it)));
         lines.map(|line| format!("{line}\n")).collect()
     };
-    (did.out, did.err) = (settle(&did.out), settle(&did.err));
-    did
+    (result.out, result.err) = (filter_lines(&result.out), filter_lines(&result.err));
+    result
 }
 
 #[test]
@@ -58,6 +58,6 @@ fn all_lines_of_pcs_and_crmsh() {
 
 fn compare(lines: &[&str]) {
     let pairs = Pairs::new(Mode::Cluster);
-    pairs.each(take_their_place);
-    none(&pairs.differences(lines, |pair, line| settled(shell(pair, line))));
+    pairs.each(install_tools);
+    assert_no_differences(&pairs.differences(lines, |pair, line| normalize(shell(pair, line))));
 }

@@ -11,8 +11,8 @@ const AGENTS: [&str; 2] = [
 pub(crate) const LEGACY: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/../../../agents/fence/fence_legacy");
 
-/// What an agent prints, and its exit status.
-fn said(agent: &str, args: &[&str], input: &str) -> (String, Option<i32>) {
+/// Runs an agent, and returns its stdout and exit status.
+fn run_agent(agent: &str, args: &[&str], input: &str) -> (String, Option<i32>) {
     let mut child = Command::new(agent)
         .args(args)
         .stdin(Stdio::piped())
@@ -20,7 +20,7 @@ fn said(agent: &str, args: &[&str], input: &str) -> (String, Option<i32>) {
         .stderr(Stdio::null())
         .spawn()
         .expect("it runs");
-    // One that has read enough does not wait for the rest.
+    // The agent may exit before it has read all input.
     let _ = child.stdin.take().expect("piped").write_all(input.as_bytes());
     let output = child.wait_with_output().expect("it ends");
     (String::from_utf8_lossy(&output.stdout).into_owned(), output.status.code())
@@ -39,7 +39,7 @@ fn the_watchdogs_agent_fences_nobody() {
         (&["-x"], ""),
     ];
     for (args, input) in calls {
-        let [theirs, ours] = AGENTS.map(|agent| said(agent, args, input).1);
+        let [theirs, ours] = AGENTS.map(|agent| run_agent(agent, args, input).1);
         assert_eq!(theirs, ours, "{args:?} {input:?}");
     }
 }
@@ -47,7 +47,7 @@ fn the_watchdogs_agent_fences_nobody() {
 #[test]
 fn the_watchdogs_agent_has_the_same_parameters_and_actions() {
     let names = |agent| {
-        let (text, _) = said(agent, &["-o", "metadata"], "");
+        let (text, _) = run_agent(agent, &["-o", "metadata"], "");
         let names = text
             .split(['<', '>'])
             .filter(|part| part.starts_with("parameter name=") || part.starts_with("action name="));
@@ -60,7 +60,7 @@ fn the_watchdogs_agent_has_the_same_parameters_and_actions() {
 
 /// With `echo` in the place of `stonith`, the output is the command line.
 fn legacy_command(input: &str) -> (String, Option<i32>) {
-    said(LEGACY, &[], &format!("stonith=/bin/echo\npassword=secret\n{input}\n"))
+    run_agent(LEGACY, &[], &format!("stonith=/bin/echo\npassword=secret\n{input}\n"))
 }
 
 #[test]

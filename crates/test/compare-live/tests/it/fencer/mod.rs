@@ -1,5 +1,5 @@
-//! Our fencer and Debian's, asked the same by Debian's tool and by ours, each in a place of
-//! its own: the same output, messages and exit statuses, and agents that are told the same.
+//! Runs Systole's and Debian's `stonith_admin` against both fencers, each pair in its own sandbox.
+//! The output, the exit statuses and the agents' input must match.
 
 mod agent;
 mod same;

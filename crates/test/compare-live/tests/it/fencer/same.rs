@@ -1,4 +1,4 @@
-//! Each script of `tests/talks`, on each daemon with each tool.
+//! Runs each script of `tests/talks` with each fencer and each tool.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -16,30 +16,30 @@ const DAEMONS: [(&str, &str); 2] = [
 const TOOLS: [(&str, &str); 2] =
     [("Debian's tool", "/usr/sbin/stonith_admin"), ("ours", crate::OURS)];
 
-fn folder(name: &str) -> PathBuf {
+fn test_path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests").join(name)
 }
 
-/// A client that runs a script of `tests/talks`; see [`heard`].
+/// A client that runs a script of `tests/talks`. See [`transcript`].
 fn client(name: &str) -> Subprocess {
     Subprocess::new(|programs| {
         let (fenced, tool) = programs.split_once('\n').expect("two paths");
-        play(fenced, tool, &folder("talks").join(format!("{name}.sh")));
+        run_script(fenced, tool, &test_path("talks").join(format!("{name}.sh")));
     })
 }
 
-fn play(fenced: &str, tool: &str, script: &Path) {
+fn run_script(fenced: &str, tool: &str, script: &Path) {
     let script = fs::read_to_string(script).expect("a script");
-    let agent = fs::read(folder("agents/fence_test")).expect("an agent");
+    let agent = fs::read(test_path("agents/fence_test")).expect("an agent");
     let is_ours = fenced != DAEMONS[0].1;
     let wrapper = if is_ours { super::agent::LEGACY } else { "/usr/sbin/fence_legacy" };
     let wrapper = fs::read(wrapper).expect("a wrapper for Linux-HA plugins");
-    // What lies in a folder that is about to be another one is copied first.
+    // Read the programs first, because their directory may be hidden by the mounts below.
     let (fenced, tool) = (fs::read(fenced).expect("a fencer"), fs::read(tool).expect("a tool"));
-    compare::execd::room::furnish(&folder("agents"));
+    compare::execd::room::furnish(&test_path("agents"));
     let layers = "lowerdir=/usr/sbin,upperdir=/tmp/sbin,workdir=/tmp/sbin-work";
-    for folder in ["/tmp/sbin", "/tmp/sbin-work", "/run/tools"] {
-        fs::create_dir_all(folder).expect("a folder");
+    for directory in ["/tmp/sbin", "/tmp/sbin-work", "/run/tools"] {
+        fs::create_dir_all(directory).expect("a folder");
     }
     mount(Some("room"), "/usr/sbin", Some("overlay"), MsFlags::empty(), Some(layers))
         .expect("an overlay");
@@ -85,17 +85,17 @@ fn await_daemon() {
     }
 }
 
-/// What the client's script prints with this fencer and this `stonith_admin`.
-fn heard(client: &Subprocess, fenced: &str, tool: &str) -> String {
+/// The output of the client's script with this fencer and this `stonith_admin`.
+fn transcript(client: &Subprocess, fenced: &str, tool: &str) -> String {
     let mut launcher = testkit::unshare();
     // Systole's fencer records its inputs; a script searches the recording for passwords.
     launcher.env("SYSTOLE_RECORDING", "/tmp/recording");
-    let heard = client.run(launcher, &format!("{fenced}\n{tool}"));
-    heard.lines().map(plain).collect::<Vec<_>>().join("\n")
+    let output = client.run(launcher, &format!("{fenced}\n{tool}"));
+    output.lines().map(normalize).collect::<Vec<_>>().join("\n")
 }
 
-/// Without what differs from run to run, or by the version.
-fn plain(line: &str) -> String {
+/// Removes the API version and trailing white space.
+fn normalize(line: &str) -> String {
     let line = line.replace("api-version=\"2.25\"", "api-version=\"X\"");
     line.trim_end().to_owned()
 }
@@ -107,44 +107,46 @@ fn compare(name: &str) -> String {
         let mut threads = Vec::new();
         for (daemon, fenced) in DAEMONS {
             for (by, tool) in TOOLS {
-                threads.push(
-                    scope.spawn(move || (format!("{daemon} by {by}"), heard(client, fenced, tool))),
-                );
+                threads.push(scope.spawn(move || {
+                    (format!("{daemon} by {by}"), transcript(client, fenced, tool))
+                }));
             }
         }
         threads.into_iter().map(|thread| thread.join().expect("heard")).collect()
     });
     let reference = &all[0].1;
     println!("{reference}");
-    for (who, text) in &all[1..] {
+    for (combination, text) in &all[1..] {
         assert_eq!(
             compare::execd::differences(reference, text),
             "",
-            "{name}: Debian's (-) and {who} (+)"
+            "{name}: Debian's (-) and {combination} (+)"
         );
     }
     reference.clone()
 }
 
-/// An agent that prints without measure costs neither memory nor the result; one that judges
-/// parameters has the device's secrets, which Debian's tool does not find.
+/// Unlimited output from an agent neither exhausts the fencer's memory nor loses the result. An
+/// agent that validates parameters receives the device's secrets, which Debian's tool does not
+/// find.
 #[test]
 fn torrents_and_secrets() {
-    let said = heard(&client("torrent"), DAEMONS[1].1, TOOLS[1].1);
-    println!("{said}");
-    let peak = said.lines().find_map(|line| line.strip_prefix("VmHWM:")?.split_whitespace().next());
+    let output = transcript(&client("torrent"), DAEMONS[1].1, TOOLS[1].1);
+    println!("{output}");
+    let peak =
+        output.lines().find_map(|line| line.strip_prefix("VmHWM:")?.split_whitespace().next());
     let peak_kib: u64 = peak.and_then(|kib| kib.parse().ok()).expect("the fencer's peak");
     assert!(peak_kib < 64 << 10, "{peak_kib} KiB");
-    let ends: Vec<&str> = said.lines().filter(|line| line.starts_with("status ")).collect();
-    assert!(ends.iter().all(|end| *end == "status 0"), "{ends:?}");
+    let statuses: Vec<&str> = output.lines().filter(|line| line.starts_with("status ")).collect();
+    assert!(statuses.iter().all(|end| *end == "status 0"), "{statuses:?}");
 }
 
-/// An agent at work knows its device's password; no command line, log or recording does.
+/// A running agent receives its device's password, but no command line, log or recording has it.
 #[test]
 fn passwords_are_nowhere_else() {
-    let said = heard(&client("secrets"), DAEMONS[1].1, TOOLS[1].1);
-    let lines: Vec<&str> = said.lines().filter(|line| !line.starts_with(['$', 's'])).collect();
-    assert_eq!(lines, ["0", "1"], "processes, recordings and files that know it: {said}");
+    let output = transcript(&client("secrets"), DAEMONS[1].1, TOOLS[1].1);
+    let lines: Vec<&str> = output.lines().filter(|line| !line.starts_with(['$', 's'])).collect();
+    assert_eq!(lines, ["0", "1"], "processes, recordings and files that know it: {output}");
 }
 
 #[test]
@@ -174,14 +176,14 @@ fn odd() {
 
 #[test]
 fn the_agents_library_switches_the_configured_plug_without_its_own_timeouts() {
-    let output = heard(&client("plug"), DAEMONS[1].1, TOOLS[1].1);
+    let output = transcript(&client("plug"), DAEMONS[1].1, TOOLS[1].1);
     assert!(output.contains("\nreboot vm-seven\ndisable-timeout 1\n"), "{output}");
 }
 
 #[test]
 fn parameters_whose_names_are_not_xml_names_reach_the_agent() {
     for (daemon, fenced) in DAEMONS {
-        let output = heard(&client("names"), fenced, TOOLS[1].1);
+        let output = transcript(&client("names"), fenced, TOOLS[1].1);
         assert!(output.contains("\n2nd=b action=off ip=a "), "{daemon}: {output}");
     }
 }

@@ -1,13 +1,13 @@
-//! The agents need nothing of resource-agents.
+//! Systole's agents work without the resource-agents package.
 
 use std::process::Command;
 
-use compare::agents::{PLACE, Side, furnish};
+use compare::agents::{SANDBOX_DIR, Side, set_up_sandbox};
 use nix::mount::{MsFlags, mount};
 use testkit::isolated;
 
 fn run_agents_without_resource_agents() {
-    furnish();
+    set_up_sandbox();
     let none = None::<&str>;
     mount(Some("bare"), "/usr/lib/ocf", Some("tmpfs"), MsFlags::empty(), none).expect("mounted");
     for entry in std::fs::read_dir(Side::Ours.agents()).expect("agents").flatten() {
@@ -18,7 +18,7 @@ fn run_agents_without_resource_agents() {
         let run = |action: &str| {
             let mut command = Command::new(entry.path());
             command.arg(action).env_clear().env("PATH", "/usr/bin:/bin");
-            command.env("OCF_ROOT", "/usr/lib/ocf").env("HA_VARRUN", format!("{PLACE}/run"));
+            command.env("OCF_ROOT", "/usr/lib/ocf").env("HA_VARRUN", format!("{SANDBOX_DIR}/run"));
             command.env("OCF_RA_VERSION_MAJOR", "1").env("OCF_RESOURCE_INSTANCE", "bare");
             command.output().expect("it runs")
         };
@@ -26,9 +26,9 @@ fn run_agents_without_resource_agents() {
         assert!(metadata.status.success() && metadata.stderr.is_empty(), "{name}: {metadata:?}");
         assert_eq!(run("nonsense").status.code(), Some(3), "{name}");
         if ["Dummy", "Stateful"].contains(&name.as_str()) {
-            let ends = ["monitor", "start", "monitor", "stop", "monitor"];
-            let ends = ends.map(|action| run(action).status.code());
-            assert_eq!(ends, [Some(7), Some(0), Some(0), Some(0), Some(7)], "{name}");
+            let statuses = ["monitor", "start", "monitor", "stop", "monitor"];
+            let statuses = statuses.map(|action| run(action).status.code());
+            assert_eq!(statuses, [Some(7), Some(0), Some(0), Some(0), Some(7)], "{name}");
         }
     }
 }

@@ -1,34 +1,34 @@
-//! Each case is played with Debian's agent and with ours: the same exit statuses,
-//! the same calls of other programs, the same files.
+//! Runs each case with Debian's agent and with Systole's. The exit statuses, the calls of other
+//! programs and the resulting files must match.
 
 use std::path::Path;
 
-use compare::agents::{Play, Side, furnish};
+use compare::agents::{CaseRunner, Side, set_up_sandbox};
 use testkit::{Subprocess, unshare};
 
 #[track_caller]
 fn compare(name: &str) {
     let case = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/cases/{name}.case"));
     let text = std::fs::read_to_string(case).expect("a case");
-    let player = Subprocess::new(|side| {
-        furnish();
-        print!("{}", Play::new(Side::named(side)).play(&text));
+    let runner = Subprocess::new(|side| {
+        set_up_sandbox();
+        print!("{}", CaseRunner::new(Side::named(side)).run_case(&text));
     });
-    let (theirs, ours) = (player.run(unshare(), "theirs"), player.run(unshare(), "ours"));
+    let (theirs, ours) = (runner.run(unshare(), "theirs"), runner.run(unshare(), "ours"));
     assert!(theirs.contains("ends with 0"), "{theirs}");
     if theirs == ours {
         return;
     }
-    // The line that was played last before both part.
+    // Report the first difference, with the command that caused it.
     let (mut theirs, mut ours) = (theirs.lines(), ours.lines());
-    let mut played = "";
+    let mut last_command = "";
     loop {
         let (their, our) = (theirs.next(), ours.next());
         if their != our {
-            panic!("{name}, {played}\n  theirs {their:?}\n  ours   {our:?}");
+            panic!("{name}, {last_command}\n  theirs {their:?}\n  ours   {our:?}");
         }
         if let Some(line) = our.filter(|line| line.starts_with('>')) {
-            played = line;
+            last_command = line;
         }
     }
 }

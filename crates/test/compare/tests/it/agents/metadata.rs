@@ -1,5 +1,4 @@
-//! What the agents' metadata says: the same parameters and actions as Debian's,
-//! but for what stands in [`DIFFERENT`].
+//! The agents' metadata has the same parameters and actions as Debian's, except for [`DIFFERENT`].
 
 use std::process::Command;
 
@@ -21,9 +20,8 @@ const AGENTS: [&str; 12] = [
     "remote",
 ];
 
-/// Lines that only one side has: what 2.1.9 has more, and defaults that are what
-/// the agent does. Debian's HealthCPU and HealthIOWait name files of another
-/// name than they make.
+/// Lines that only Systole's metadata has: additions of 2.1.9, and corrected defaults. Debian's
+/// HealthCPU and HealthIOWait advertise other state file names than they create.
 const DIFFERENT: &[&str] = &[
     "HealthCPU: parameter dampening reloadable=1 / content default=30s type=string",
     "HealthCPU: parameter state unique-group=state / content \
@@ -49,8 +47,8 @@ fn document(text: &str) -> Document {
     Document::parse_with(text.as_bytes(), ParseOptions::keeping_text()).expect("XML")
 }
 
-/// A name with attributes in their order.
-fn described(node: NodeRef<'_>) -> String {
+/// An element's tag and `name`, followed by its other attributes in sorted order.
+fn describe(node: NodeRef<'_>) -> String {
     let value = |name: &str| node.attrs().find(|a| a.name == name).map(|a| a.value.to_owned());
     let mut attrs: Vec<String> = node
         .attrs()
@@ -63,7 +61,7 @@ fn described(node: NodeRef<'_>) -> String {
 }
 
 /// A line for each parameter and action, sorted.
-fn facts(agent: &str, text: &str) -> Vec<String> {
+fn summary_lines(agent: &str, text: &str) -> Vec<String> {
     let doc = document(text);
     let mut lines = Vec::new();
     for list in doc.root().elements() {
@@ -72,8 +70,8 @@ fn facts(agent: &str, text: &str) -> Vec<String> {
         }
         for item in list.elements() {
             let content = item.elements().filter(|child| child.name() == "content");
-            let content: String = content.map(|child| format!(" / {}", described(child))).collect();
-            lines.push(format!("{agent}: {}{content}", described(item)));
+            let content: String = content.map(|child| format!(" / {}", describe(child))).collect();
+            lines.push(format!("{agent}: {}{content}", describe(item)));
         }
     }
     lines.sort();
@@ -85,14 +83,14 @@ fn parameters_and_actions_are_the_same() {
     let mut ours_only = Vec::new();
     let mut theirs_only = Vec::new();
     for agent in AGENTS {
-        let ours = facts(agent, &metadata(Side::Ours, agent));
-        let theirs = facts(agent, &metadata(Side::Theirs, agent));
+        let ours = summary_lines(agent, &metadata(Side::Ours, agent));
+        let theirs = summary_lines(agent, &metadata(Side::Theirs, agent));
         assert!(ours.len() > 5, "{agent}");
         ours_only.extend(ours.iter().filter(|line| !theirs.contains(line)).cloned());
         theirs_only.extend(theirs.iter().filter(|line| !ours.contains(line)).cloned());
     }
     assert_eq!(ours_only, DIFFERENT);
-    // Nothing of theirs is missing: each has a line of ours in its place.
+    // Each line that only Debian has must have a changed counterpart in Systole's metadata.
     for line in theirs_only {
         let subject: Vec<&str> = line.split(' ').take(3).collect();
         let subject = subject.join(" ");
@@ -113,7 +111,7 @@ fn every_agent_says_what_it_is_for() {
             for wanted in ["longdesc", "shortdesc"] {
                 let text = item.elements().find(|child| child.name() == wanted);
                 let text = text.map(|child| child.text().trim().to_owned()).unwrap_or_default();
-                assert!(text.len() > 2, "{agent}: {} lacks {wanted}", described(item));
+                assert!(text.len() > 2, "{agent}: {} lacks {wanted}", describe(item));
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Agents of ours beside Debian's.
+//! Compares Systole's agents with Debian's.
 
 mod alone;
 mod cases;

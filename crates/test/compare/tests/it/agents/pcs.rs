@@ -1,9 +1,9 @@
-//! pcs takes our agents for good: their metadata follow its schema of OCF 1.1,
-//! and it creates resources of them, with their parameters validated by them.
+//! pcs accepts Systole's agents. Their metadata follows its OCF 1.1 schema, and it creates
+//! resources whose parameters the agents validate.
 
 use std::process::{Command, Output};
 
-use compare::agents::{Side, furnish};
+use compare::agents::{Side, set_up_sandbox};
 use nix::mount::{MsFlags, mount};
 use testkit::isolated;
 
@@ -12,7 +12,7 @@ const CIB: &str = "<cib crm_feature_set=\"3.16.1\" validate-with=\"pacemaker-3.9
     <constraints/></configuration><status/></cib>";
 
 fn create_resources_with_pcs() {
-    furnish();
+    set_up_sandbox();
     let (ours, theirs) = (Side::Ours.agents(), Side::Theirs.agents());
     let none = None::<&str>;
     mount(Some(&ours), &theirs, none, MsFlags::MS_BIND, none).expect("mounted");
@@ -56,9 +56,9 @@ fn metadata_follow_the_schema_of_pcs() {
         let metadata = agent.arg("meta-data").env("OCF_ROOT", "/usr/lib/ocf").output();
         let file = tempfile::NamedTempFile::new().expect("a temporary file");
         std::fs::write(&file, metadata.expect("it runs").stdout).expect("written");
-        let mut judge = Command::new("xmllint");
-        judge.args(["--noout", "--relaxng", "/usr/share/pcs/data/ocf-1.1.rng"]).arg(file.path());
-        let judged = judge.output().expect("xmllint runs");
-        assert!(judged.status.success(), "{judged:?}");
+        let mut xmllint = Command::new("xmllint");
+        xmllint.args(["--noout", "--relaxng", "/usr/share/pcs/data/ocf-1.1.rng"]).arg(file.path());
+        let result = xmllint.output().expect("xmllint runs");
+        assert!(result.status.success(), "{result:?}");
     }
 }

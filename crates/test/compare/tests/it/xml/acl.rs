@@ -1,19 +1,19 @@
-//! Access control: what Debian's `cibadmin` shows a user, and which of his
-//! changes it takes.
+//! Compares ACL enforcement with Debian's `cibadmin`: what a user can read, and which changes are
+//! accepted.
 
 use cib::acl::{AccessDenied, Acl, DeniedAction};
 use compare::xml::random::{self, Rng, Taste};
 use ha_xml::patchset::{self, AttrOrder};
 use ha_xml::{Document, Escaping, Form};
 
-use super::reference::{Folder, Ran, run_with, seeds};
+use super::reference::{InputDir, ToolOutput, run_with, seeds};
 
-const TASTE: Taste = Taste { specials: false, comments: true, twins: false };
+const FEATURES: Taste = Taste { specials: false, comments: true, twins: false };
 const USER: &str = "alice";
 
-/// A document with permissions of a user.
+/// A random CIB with ACLs for [`USER`].
 fn cib(rng: &mut Rng) -> Document {
-    let mut doc = random::cib(rng, TASTE);
+    let mut doc = random::cib(rng, FEATURES);
     let configuration = doc.root().child("configuration").expect("generated");
     let (configuration, options) =
         (configuration.id(), configuration.child("crm_config").expect("generated").id());
@@ -78,7 +78,7 @@ fn permission(doc: &mut Document, rng: &mut Rng, rule: ha_xml::NodeId) {
     }
 }
 
-fn cibadmin(path: &str, args: &[&str]) -> Ran {
+fn cibadmin(path: &str, args: &[&str]) -> ToolOutput {
     let env = [("CIB_file", path), ("CIB_user", USER)];
     run_with("/usr/sbin/cibadmin", args, "", &env)
 }
@@ -89,21 +89,21 @@ fn printed(doc: &Document) -> String {
 
 #[test]
 fn a_user_sees_what_cibadmin_shows_him() {
-    let folder = Folder::new();
+    let directory = InputDir::new();
     let mut shown = 0;
     for seed in seeds(40) {
         let doc = cib(&mut Rng::new(seed));
-        let path = folder.file("cib.xml", &printed(&doc));
-        let ran = cibadmin(&path, &["-Q"]);
+        let path = directory.file("cib.xml", &printed(&doc));
+        let output = cibadmin(&path, &["-Q"]);
         assert!(cib::acl::is_required(&doc, USER), "seed {seed}");
         let view = Acl::for_user(&doc, USER, &[]).readable_view(&doc);
         let ours = view.as_ref().map(printed);
-        let theirs = match ran.code {
-            Some(0) => Some(ran.out),
+        let theirs = match output.code {
+            Some(0) => Some(output.out),
             Some(4) => None,
-            // It walks over what it has freed when one denied element lies in another.
+            // cibadmin crashes with a use after free when one denied element is inside another.
             None => continue,
-            code => panic!("seed {seed}: {code:?} {}", ran.err),
+            code => panic!("seed {seed}: {code:?} {}", output.err),
         };
         assert_eq!(ours, theirs, "seed {seed}");
         shown += usize::from(theirs.is_some());
@@ -124,10 +124,10 @@ fn change(seed: u64) -> Option<Change> {
     let old = cib(&mut rng);
     let mut new = old.snapshot();
     new.begin();
-    random::change(&mut new, &mut rng, TASTE, 2);
+    random::change(&mut new, &mut rng, FEATURES, 2);
     let changes = new.commit().expect("begun");
     let mut patch = patchset::diff(&old, &new, AttrOrder::Ignored)?;
-    // What moves over a comment is, to a patch, a comment that is gone and new.
+    // A patchset represents a move across a comment as deleting and recreating the comment.
     let is_of_comment = |node: ha_xml::NodeRef<'_>| {
         node.attr("path").is_some_and(|path| path.ends_with("/comment"))
     };
@@ -143,19 +143,19 @@ fn change(seed: u64) -> Option<Change> {
     Some(Change { old, new, patch, ours, replaced })
 }
 
-/// Whether a program took a change; nothing when it broke down over it.
-fn is_taken(ran: &Ran, context: &str) -> Option<bool> {
-    match ran.code {
+/// Whether cibadmin accepted a change, or `None` if it crashed.
+fn is_accepted(output: &ToolOutput, context: &str) -> Option<bool> {
+    match output.code {
         Some(0) => Some(true),
         Some(4) => Some(false),
         None => None,
-        code => panic!("{context}: {code:?} {}", ran.err),
+        code => panic!("{context}: {code:?} {}", output.err),
     }
 }
 
-/// Debian holds the elements of a patch or a new document against the
-/// permissions that they have afterwards: who may write what has an attribute
-/// may give it to anything. And it lets anybody move elements.
+/// Upstream checks a patch or a replacement against the permissions that apply after the change. A
+/// user who may write elements with some attribute can therefore add it to any element. Upstream
+/// also lets any user move elements.
 fn is_known_to_differ(old: &Document, ours: &Result<(), AccessDenied>) -> bool {
     let by_attribute = || {
         let rules = old.root().descendants().filter(|node| node.is("acl_permission"));
@@ -171,20 +171,25 @@ fn is_known_to_differ(old: &Document, ours: &Result<(), AccessDenied>) -> bool {
 
 #[test]
 fn a_user_may_patch_and_replace_what_cibadmin_lets_him() {
-    let folder = Folder::new();
+    let directory = InputDir::new();
     let (mut same, mut differ) = ([0, 0], 0);
     for seed in seeds(40) {
         let Some(Change { old, new, patch, ours, replaced }) = change(seed) else { continue };
-        let new = folder.file("new", &printed(&new));
-        let patch = folder.file("patch", &printed(&patch));
+        let new = directory.file("new", &printed(&new));
+        let patch = directory.file("patch", &printed(&patch));
         for (how, input, ours) in [("--patch", patch, ours), ("--replace", new, replaced)] {
-            let path = folder.file("cib.xml", &printed(&old));
-            let ran = cibadmin(&path, &[how, "-x", &input]);
-            let Some(taken) = is_taken(&ran, &format!("seed {seed}, {how}")) else { continue };
-            if ours.is_ok() == taken {
-                same[usize::from(taken)] += 1;
+            let path = directory.file("cib.xml", &printed(&old));
+            let output = cibadmin(&path, &[how, "-x", &input]);
+            let Some(accepted) = is_accepted(&output, &format!("seed {seed}, {how}")) else {
+                continue;
+            };
+            if ours.is_ok() == accepted {
+                same[usize::from(accepted)] += 1;
             } else {
-                assert!(taken && is_known_to_differ(&old, &ours), "seed {seed}, {how}: {ours:?}");
+                assert!(
+                    accepted && is_known_to_differ(&old, &ours),
+                    "seed {seed}, {how}: {ours:?}"
+                );
                 differ += 1;
             }
         }
@@ -192,7 +197,7 @@ fn a_user_may_patch_and_replace_what_cibadmin_lets_him() {
     assert!(same.iter().all(|n| *n > 10 && *n > 2 * differ), "{same:?} alike, {differ} not");
 }
 
-/// One change in place, and the arguments of `cibadmin` for it.
+/// Makes one direct change, and returns the new document and the equivalent `cibadmin` arguments.
 fn in_place(old: &Document, rng: &mut Rng) -> (Document, Vec<String>) {
     let mut new = old.snapshot();
     let elements: Vec<_> = old.root().descendants().filter(|n| n.xml_id().is_some()).collect();
@@ -232,7 +237,7 @@ fn in_place(old: &Document, rng: &mut Rng) -> (Document, Vec<String>) {
 
 #[test]
 fn a_user_may_change_in_place_what_cibadmin_lets_him() {
-    let folder = Folder::new();
+    let directory = InputDir::new();
     let mut same = [0, 0];
     for seed in seeds(60) {
         let mut rng = Rng::new(seed);
@@ -240,13 +245,15 @@ fn a_user_may_change_in_place_what_cibadmin_lets_him() {
         let (mut new, args) = in_place(&old, &mut rng);
         let changes = new.commit().expect("begun");
         let ours = Acl::for_user(&old, USER, &[]).check_changes(&new, &changes);
-        let path = folder.file("cib.xml", &printed(&old));
+        let path = directory.file("cib.xml", &printed(&old));
         let args: Vec<&str> = args.iter().map(String::as_str).collect();
-        let ran = cibadmin(&path, &args);
-        let Some(taken) = is_taken(&ran, &format!("seed {seed}, {args:?}")) else { continue };
+        let output = cibadmin(&path, &args);
+        let Some(accepted) = is_accepted(&output, &format!("seed {seed}, {args:?}")) else {
+            continue;
+        };
         let hides = matches!(ours, Err(AccessDenied { action: DeniedAction::Hide { .. }, .. }));
-        assert!(ours.is_ok() == taken || hides, "seed {seed}, {args:?}: {ours:?}");
-        same[usize::from(taken)] += 1;
+        assert!(ours.is_ok() == accepted || hides, "seed {seed}, {args:?}: {ours:?}");
+        same[usize::from(accepted)] += 1;
     }
     assert!(same.iter().all(|n| *n > 10), "{same:?}");
 }

@@ -1,16 +1,16 @@
-//! Digests equal `cibadmin`'s and the files' that it writes.
+//! Systole's digests equal those that `cibadmin` prints and writes to signature files.
 
 use compare::xml::random::{Rng, cib};
 use ha_xml::{Document, Escaping, Form, digest};
 
-use super::reference::{ALL, Folder, run, seeds};
+use super::reference::{ALL, InputDir, run, seeds};
 
 #[test]
 fn both_digests_of_cibadmin_are_ours() {
-    let folder = Folder::new();
+    let directory = InputDir::new();
     for seed in seeds(15) {
         let doc = cib(&mut Rng::new(seed), ALL);
-        let path = folder.file("cib.xml", &doc.to_text(Form::FORMATTED));
+        let path = directory.file("cib.xml", &doc.to_text(Form::FORMATTED));
         let theirs = |flag| run("cibadmin", &[flag, "-x", &path], "").out.trim().to_owned();
         let ours = digest::v1(doc.root(), Escaping::Legacy);
         assert_eq!(ours, theirs("--md5-sum"), "seed {seed}");
@@ -19,7 +19,7 @@ fn both_digests_of_cibadmin_are_ours() {
     }
 }
 
-/// Needs root: the live file lies in a mount namespace of its own.
+/// Needs root, because the live CIB file is created in a private mount namespace.
 #[test]
 fn the_signature_beside_a_live_file_is_ours() {
     let script = "set -e\n\
@@ -34,8 +34,8 @@ fn the_signature_beside_a_live_file_is_ours() {
     let cib = "<cib crm_feature_set=\"3.16.1\" validate-with=\"pacemaker-3.9\" epoch=\"1\" num_updates=\"0\" \
         admin_epoch=\"0\"><configuration><crm_config/><nodes/><resources/><constraints/></configuration>\
         <status/></cib>\n";
-    let ran = run("unshare", &["--mount", "sh", "-c", script], cib);
-    let (file, sig) = ran.out.split_once("\n--\n").unwrap_or_else(|| panic!("{ran:?}"));
+    let output = run("unshare", &["--mount", "sh", "-c", script], cib);
+    let (file, sig) = output.out.split_once("\n--\n").unwrap_or_else(|| panic!("{output:?}"));
     let doc = Document::parse(file.as_bytes()).expect("what cibadmin wrote");
     assert_eq!(doc.root().attr("epoch"), Some("2"), "cibadmin wrote the file anew");
     assert_eq!(digest::v1(doc.root(), Escaping::Legacy), sig.trim());

@@ -1,7 +1,8 @@
-//! Our XML beside Debian's Pacemaker (`cibadmin`, `crm_diff`) and libxml2 (by
-//! python3-lxml), on documents, changes and expressions from seeds.
+//! Compares Systole's XML handling with Debian's `cibadmin`, `crm_diff` and libxml2 (through
+//! python3-lxml), on random documents, changes and XPath expressions.
 //!
-//! `XML_COMPARE_SEEDS=N` compares so many of each instead of a few, `XML_COMPARE_FROM=N` others.
+//! `XML_COMPARE_SEEDS=N` sets the number of seeds per test, and `XML_COMPARE_FROM=N` the first
+//! seed.
 
 mod acl;
 mod digests;

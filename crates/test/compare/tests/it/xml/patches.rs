@@ -4,45 +4,45 @@ use compare::xml::random::{Rng, Taste, change, cib};
 use ha_xml::patchset::{self, ApplyChecks, AttrOrder};
 use ha_xml::{Document, Escaping, Form};
 
-use super::reference::{Folder, Ran, run, seeds};
+use super::reference::{InputDir, ToolOutput, run, seeds};
 
 const PLAIN: Taste = Taste { specials: false, comments: false, twins: false };
 
-/// The kinds of documents in turn.
-const TASTES: [Taste; 4] = [
+/// The seeds cycle through these feature sets.
+const FEATURE_SETS: [Taste; 4] = [
     PLAIN,
     Taste { comments: true, ..PLAIN },
     Taste { comments: true, specials: true, ..PLAIN },
     Taste { comments: true, twins: true, ..PLAIN },
 ];
 
-struct Pair {
-    taste: Taste,
+struct DocumentPair {
+    features: Taste,
     old: Document,
     new: Document,
-    /// The patchset from the log of the change.
+    /// The patchset that was built from the document's change log.
     logged: Option<Document>,
 }
 
-fn pair(seed: u64) -> Pair {
+fn pair(seed: u64) -> DocumentPair {
     let mut rng = Rng::new(seed);
-    let taste = TASTES[usize::try_from(seed % 4).expect("small")];
-    let old = cib(&mut rng, taste);
+    let features = FEATURE_SETS[usize::try_from(seed % 4).expect("small")];
+    let old = cib(&mut rng, features);
     let mut new = old.snapshot();
     new.begin();
-    change(&mut new, &mut rng, taste, 6);
+    change(&mut new, &mut rng, features, 6);
     let root = new.root().id();
     new.set_attr(root, "epoch", "6").expect("a value");
     let changes = new.commit().expect("begun");
     let logged = patchset::from_changes(&changes, &new);
-    Pair { taste, old, new, logged }
+    DocumentPair { features, old, new, logged }
 }
 
 fn printed(doc: &Document) -> String {
     doc.to_text(Form::FORMATTED.escaped(Escaping::Legacy))
 }
 
-/// What our `crm_diff` would print.
+/// What Systole's `crm_diff` would print.
 fn ours(old: &Document, new: &Document, as_cib: bool) -> String {
     let order = if as_cib { AttrOrder::Ignored } else { AttrOrder::Significant };
     let Some(mut patch) = patchset::diff(old, new, order) else { return String::new() };
@@ -56,18 +56,18 @@ fn ours(old: &Document, new: &Document, as_cib: bool) -> String {
 
 #[test]
 fn our_patchsets_are_written_as_theirs() {
-    let folder = Folder::new();
+    let directory = InputDir::new();
     for seed in seeds(24) {
-        let Pair { old, mut new, .. } = pair(seed);
-        let old_file = folder.file("old.xml", &old.to_text(Form::FORMATTED));
-        let new_file = folder.file("new.xml", &new.to_text(Form::FORMATTED));
+        let DocumentPair { old, mut new, .. } = pair(seed);
+        let old_file = directory.file("old.xml", &old.to_text(Form::FORMATTED));
+        let new_file = directory.file("new.xml", &new.to_text(Form::FORMATTED));
         for as_cib in [false, true] {
             let mut args = vec!["-o", &old_file, "-n", &new_file];
             args.extend(as_cib.then_some("-c"));
-            let ran = run("crm_diff", &args, "");
-            assert_eq!(ours(&old, &new, as_cib), ran.out, "seed {seed}: {ran:?}");
+            let output = run("crm_diff", &args, "");
+            assert_eq!(ours(&old, &new, as_cib), output.out, "seed {seed}: {output:?}");
         }
-        let ran = run("crm_diff", &["-u", "-o", &old_file, "-n", &new_file], "");
+        let output = run("crm_diff", &["-u", "-o", &old_file, "-n", &new_file], "");
         let root = new.root().id();
         new.set_attr(root, "epoch", "5").expect("a value");
         let patch = patchset::diff(&old, &new, AttrOrder::Significant).map(|mut patch| {
@@ -75,22 +75,26 @@ fn our_patchsets_are_written_as_theirs() {
             patch.remove(version).expect("not the root");
             patch
         });
-        assert_eq!(patch.as_ref().map_or(String::new(), printed), ran.out, "seed {seed}: {ran:?}");
+        assert_eq!(
+            patch.as_ref().map_or(String::new(), printed),
+            output.out,
+            "seed {seed}: {output:?}"
+        );
     }
 }
 
 #[test]
 fn each_side_applies_what_the_other_made() {
-    let folder = Folder::new();
+    let directory = InputDir::new();
     let check = ApplyChecks { version: true, digest: Some(Escaping::Legacy) };
     for seed in seeds(24) {
-        let Pair { taste, old, new, logged } = pair(seed);
-        let old_file = folder.file("old.xml", &old.to_text(Form::FORMATTED));
-        let patched_by_them = |patch: &str| -> Ran {
-            let patch = folder.file("patch.xml", patch);
+        let DocumentPair { features, old, new, logged } = pair(seed);
+        let old_file = directory.file("old.xml", &old.to_text(Form::FORMATTED));
+        let patched_by_them = |patch: &str| -> ToolOutput {
+            let patch = directory.file("patch.xml", patch);
             run("crm_diff", &["-c", "-o", &old_file, "-p", &patch], "")
         };
-        let new_file = folder.file("new.xml", &new.to_text(Form::FORMATTED));
+        let new_file = directory.file("new.xml", &new.to_text(Form::FORMATTED));
         let made = run("crm_diff", &["-c", "-o", &old_file, "-n", &new_file], "").out;
         if let Ok(patch) = Document::parse(made.as_bytes()) {
             let mut copy = old.snapshot();
@@ -100,11 +104,11 @@ fn each_side_applies_what_the_other_made() {
             assert_eq!(both.0, both.1, "seed {seed}: {outcome:?} {theirs:?}");
             assert!(!both.0 || printed(&copy) == theirs.out, "seed {seed}: {theirs:?}");
         } else {
-            // It escapes nothing behind a character beyond ASCII.
-            assert!(taste.specials && !made.is_ascii(), "seed {seed}: {made}");
+            // Upstream stops escaping a value after its first non-ASCII character.
+            assert!(features.specials && !made.is_ascii(), "seed {seed}: {made}");
         }
-        // Paths cannot tell twins apart, whoever makes them.
-        let Some(logged) = logged.filter(|_| !taste.twins) else { continue };
+        // In either implementation, a patchset's paths cannot distinguish siblings without IDs.
+        let Some(logged) = logged.filter(|_| !features.twins) else { continue };
         let mut copy = old.snapshot();
         patchset::apply(&mut copy, logged.root(), check).expect("our own");
         assert!(copy.same_as(&new), "seed {seed}");

@@ -1,12 +1,12 @@
-//! What expressions select is what libxml2 selects.
+//! XPath expressions select the same nodes as in libxml2.
 
 use compare::xml::random::{Rng, Taste, cib, xpath};
 use ha_xml::xpath::{Value, XPath, XPathNode};
 use ha_xml::{Document, Form, NodeRef};
 
-use super::reference::{Folder, run, seeds};
+use super::reference::{InputDir, run, seeds};
 
-/// Reads expressions, one a line, and prints where what they select stands.
+/// Reads one expression per line, and prints the positions of the nodes that each selects.
 const PYTHON: &str = r"
 import sys
 from lxml import etree
@@ -25,7 +25,7 @@ for line in sys.stdin.read().splitlines():
     print(' '.join(map(shown, value)) if isinstance(value, list) else '%g' % value)
 ";
 
-fn place(node: NodeRef<'_>) -> String {
+fn position_path(node: NodeRef<'_>) -> String {
     let mut steps: Vec<String> = node.ancestors().map(|n| n.position().to_string()).collect();
     steps.reverse();
     steps.push(node.position().to_string());
@@ -37,13 +37,15 @@ fn ours(doc: &Document, text: &str) -> String {
     match value.unwrap_or_else(|error| panic!("{text}: {error}")) {
         Value::Number(number) => number.to_string(),
         Value::Nodes(found) => {
-            let places = found.iter().filter_map(|found| match found {
-                // lxml does not give the document out.
+            let paths = found.iter().filter_map(|found| match found {
+                // lxml does not return the document node.
                 XPathNode::Document => None,
-                XPathNode::Node(node) => Some(place(*node)),
-                XPathNode::Attr(node, attr) => Some(format!("{}/@{}", place(*node), attr.name)),
+                XPathNode::Node(node) => Some(position_path(*node)),
+                XPathNode::Attr(node, attr) => {
+                    Some(format!("{}/@{}", position_path(*node), attr.name))
+                }
             });
-            places.collect::<Vec<_>>().join(" ")
+            paths.collect::<Vec<_>>().join(" ")
         }
         value => panic!("{text}: {value:?}"),
     }
@@ -51,16 +53,16 @@ fn ours(doc: &Document, text: &str) -> String {
 
 #[test]
 fn the_same_is_selected_with_and_without_the_index() {
-    let folder = Folder::new();
-    let taste = Taste { specials: false, comments: true, twins: true };
+    let directory = InputDir::new();
+    let features = Taste { specials: false, comments: true, twins: true };
     for seed in seeds(12) {
         let mut rng = Rng::new(seed);
-        let mut doc = cib(&mut rng, taste);
+        let mut doc = cib(&mut rng, features);
         let expressions: Vec<String> = (0..100).map(|_| xpath(&mut rng)).collect();
-        let path = folder.file("cib.xml", &doc.to_text(Form::UNFORMATTED));
-        let ran = run("/usr/bin/python3", &["-c", PYTHON, &path], &expressions.join("\n"));
-        let theirs: Vec<&str> = ran.out.lines().collect();
-        assert_eq!(theirs.len(), expressions.len(), "{}", ran.err);
+        let path = directory.file("cib.xml", &doc.to_text(Form::UNFORMATTED));
+        let output = run("/usr/bin/python3", &["-c", PYTHON, &path], &expressions.join("\n"));
+        let theirs: Vec<&str> = output.out.lines().collect();
+        assert_eq!(theirs.len(), expressions.len(), "{}", output.err);
         for indexed in [false, true] {
             if indexed {
                 doc.index_ids(seed);

@@ -1,4 +1,4 @@
-//! Debian's programs on files of a test.
+//! Runs Debian's programs on a test's files.
 
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -6,33 +6,33 @@ use std::process::{Command, Stdio};
 use compare::xml::random::Taste;
 use tempfile::TempDir;
 
-/// The seeds that a test takes.
-pub(crate) fn seeds(few: u64) -> std::ops::Range<u64> {
+/// The seeds for a test: `default_count` from 0, unless the environment overrides either.
+pub(crate) fn seeds(default_count: u64) -> std::ops::Range<u64> {
     let number = |name: &str| std::env::var(name).ok().and_then(|n| n.parse().ok());
     let from = number("XML_COMPARE_FROM").unwrap_or(0);
-    from..from + number("XML_COMPARE_SEEDS").unwrap_or(few)
+    from..from + number("XML_COMPARE_SEEDS").unwrap_or(default_count)
 }
 
-/// Everything at once.
+/// All optional document features.
 pub(crate) const ALL: Taste = Taste { specials: true, comments: true, twins: true };
 
-/// What a program printed, and its exit code; a signal gives none.
+/// A program's output and exit code. The code is `None` if a signal killed it.
 #[derive(Debug)]
-pub(crate) struct Ran {
+pub(crate) struct ToolOutput {
     pub(crate) out: String,
     pub(crate) err: String,
     pub(crate) code: Option<i32>,
 }
 
 /// A temporary directory for the input files of a test.
-pub(crate) struct Folder(TempDir);
+pub(crate) struct InputDir(TempDir);
 
-impl Folder {
+impl InputDir {
     pub(crate) fn new() -> Self {
         Self(TempDir::new().expect("a temporary directory"))
     }
 
-    /// Writes a file and gives its path.
+    /// Writes a file, and returns its path.
     pub(crate) fn file(&self, name: &str, text: &str) -> String {
         let path = self.0.path().join(name);
         std::fs::write(&path, text).expect("a file for the test");
@@ -40,13 +40,18 @@ impl Folder {
     }
 }
 
-/// Runs a program with this input.
-pub(crate) fn run(program: &str, args: &[&str], input: &str) -> Ran {
+/// Runs a program with `input` on its stdin.
+pub(crate) fn run(program: &str, args: &[&str], input: &str) -> ToolOutput {
     run_with(program, args, input, &[])
 }
 
-/// The same with more in its environment.
-pub(crate) fn run_with(program: &str, args: &[&str], input: &str, env: &[(&str, &str)]) -> Ran {
+/// Like [`run`], with additional environment variables.
+pub(crate) fn run_with(
+    program: &str,
+    args: &[&str],
+    input: &str,
+    env: &[(&str, &str)],
+) -> ToolOutput {
     let mut command = Command::new(program);
     command.envs(env.iter().copied());
     command.args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -56,5 +61,5 @@ pub(crate) fn run_with(program: &str, args: &[&str], input: &str, env: &[(&str, 
     child.stdin.take().expect("piped").write_all(input.as_bytes()).expect("it reads");
     let out = child.wait_with_output().expect("it ends");
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    Ran { out: text(&out.stdout), err: text(&out.stderr), code: out.status.code() }
+    ToolOutput { out: text(&out.stdout), err: text(&out.stderr), code: out.status.code() }
 }

@@ -1,10 +1,10 @@
-//! What holds of every document and change, from seeds.
+//! Property tests on random documents and changes.
 
 use compare::xml::random::{Rng, Taste, change, cib};
 use ha_xml::patchset::{self, ApplyChecks, AttrOrder};
 use ha_xml::{Document, Escaping, Form, ParseOptions};
 
-use super::reference::{ALL, Folder, run, seeds};
+use super::reference::{ALL, InputDir, run, seeds};
 
 #[test]
 fn what_is_written_is_read_again_in_every_form() {
@@ -27,17 +27,17 @@ fn undo_is_exact_and_snapshots_do_not_move() {
         let mut doc = cib(&mut rng, ALL);
         doc.index_ids(seed);
         let before = doc.to_text(Form::UNFORMATTED);
-        let seen = doc.snapshot();
+        let snapshot = doc.snapshot();
         doc.begin();
         change(&mut doc, &mut rng, ALL, 10);
-        let (moment, half) = (doc.savepoint(), doc.to_text(Form::UNFORMATTED));
+        let (savepoint, half) = (doc.savepoint(), doc.to_text(Form::UNFORMATTED));
         change(&mut doc, &mut rng, ALL, 10);
-        doc.rollback_to(moment);
+        doc.rollback_to(savepoint);
         assert_eq!(doc.to_text(Form::UNFORMATTED), half, "seed {seed}");
-        assert_eq!(seen.to_text(Form::UNFORMATTED), before, "seed {seed}");
+        assert_eq!(snapshot.to_text(Form::UNFORMATTED), before, "seed {seed}");
         doc.rollback();
         assert_eq!(doc.to_text(Form::UNFORMATTED), before, "seed {seed}");
-        for node in seen.root().descendants().filter(|node| node.xml_id().is_some()) {
+        for node in snapshot.root().descendants().filter(|node| node.xml_id().is_some()) {
             let id = node.xml_id().expect("filtered");
             assert!(doc.by_id(id).any(|other| other.id() == node.id()), "seed {seed}");
         }
@@ -46,13 +46,13 @@ fn undo_is_exact_and_snapshots_do_not_move() {
 
 #[test]
 fn a_patchset_turns_the_old_into_the_new() {
-    let taste = Taste { twins: false, ..ALL };
+    let features = Taste { twins: false, ..ALL };
     for seed in seeds(200) {
         let mut rng = Rng::new(seed);
-        let old = cib(&mut rng, taste);
+        let old = cib(&mut rng, features);
         let mut new = old.snapshot();
         new.begin();
-        change(&mut new, &mut rng, taste, 12);
+        change(&mut new, &mut rng, features, 12);
         let logged = patchset::from_changes(&new.commit().expect("begun"), &new);
         let compared = patchset::diff(&old, &new, AttrOrder::Significant);
         for (how, patch) in [("log", logged), ("diff", compared)] {
@@ -72,30 +72,30 @@ fn a_patchset_turns_the_old_into_the_new() {
     }
 }
 
-/// Without character data, as files are read.
+/// Files are parsed without their character data.
 #[test]
 fn files_are_read_as_crm_diff_reads_them() {
-    let folder = Folder::new();
-    let patch = folder.file("patch.xml", "<diff format=\"2\"/>");
+    let directory = InputDir::new();
+    let patch = directory.file("patch.xml", "<diff format=\"2\"/>");
     for seed in seeds(40) {
         let source = mixed(&mut Rng::new(seed));
-        let path = folder.file("mixed.xml", &source);
-        let ran = run("crm_diff", &["-o", &path, "-p", &patch], "");
-        assert_eq!(printed(&source, ParseOptions::default()), ran.out, "{source}\n{ran:?}");
+        let path = directory.file("mixed.xml", &source);
+        let output = run("crm_diff", &["-o", &path, "-p", &patch], "");
+        assert_eq!(printed(&source, ParseOptions::default()), output.out, "{source}\n{output:?}");
     }
 }
 
-/// With character data but for blanks, as strings and messages are read; it is
-/// not printed, but an element that has some is not empty.
+/// Strings and messages keep their character data, except for white space. The data is not printed,
+/// but an element that has some is not written as empty.
 #[test]
 fn strings_are_read_as_crm_diff_reads_them() {
-    let folder = Folder::new();
-    let patch = folder.file("patch.xml", "<diff format=\"2\"/>");
+    let directory = InputDir::new();
+    let patch = directory.file("patch.xml", "<diff format=\"2\"/>");
     for seed in seeds(80) {
         let source = mixed(&mut Rng::new(seed));
-        let ran = run("crm_diff", &["-O", &source, "-p", &patch], "");
+        let output = run("crm_diff", &["-O", &source, "-p", &patch], "");
         let ours = printed(&source, ParseOptions::keeping_text());
-        assert_eq!(ours, ran.out, "seed {seed}: {source:?}\n{ran:?}");
+        assert_eq!(ours, output.out, "seed {seed}: {source:?}\n{output:?}");
     }
 }
 
@@ -104,7 +104,7 @@ fn printed(source: &str, options: ParseOptions) -> String {
     doc.to_text(Form::FORMATTED.escaped(Escaping::Legacy))
 }
 
-/// Elements, blanks, texts, references, comments and sections in any order.
+/// A document with elements, white space, text, references, comments and CDATA in random order.
 fn mixed(rng: &mut Rng) -> String {
     const PIECES: [&str; 12] = [
         " ",

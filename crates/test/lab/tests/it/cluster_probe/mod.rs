@@ -1,13 +1,13 @@
-//! The probes by themselves. With these tests cargo builds both programs, which
-//! the lab's tests start on real nodes.
+//! Tests the probe programs without a cluster. These tests also make cargo build both programs,
+//! which other lab tests run on nodes.
 
 use std::process::Command;
 
 #[test]
 fn a_probe_without_a_daemon_says_so_and_ends_as_pacemakers_do() {
     let run = Command::new(env!("CARGO_BIN_EXE_cluster-probe")).output().unwrap();
-    let said = String::from_utf8_lossy(&run.stdout);
-    assert!(said.contains("CMAP service is unavailable"), "{said}");
+    let stdout = String::from_utf8_lossy(&run.stdout);
+    assert!(stdout.contains("CMAP service is unavailable"), "{stdout}");
     assert_eq!(run.status.code(), Some(100));
 }
 

@@ -16,14 +16,14 @@ fn a_change_that_one_member_lacks_or_refuses_reaches_no_member() {
     let install = format!("install -m 400 {NODE_SHARE}/key {KEY}");
     ring.sh(1, &install);
     ring.sh(2, &install);
-    for (mistake, reason) in [
+    for (fault, reason) in [
         ("true".to_owned(), "the key, cipher or hash on node 3 differs"),
         (format!("rm {KEY}"), "node 3 refuses its files: Unable to reload config file: Could not"),
         (format!("{install}; echo '}}' >>{CONF}"), "node 3 refuses its files"),
     ] {
-        ring.sh(3, &mistake);
-        let said = ring.sh(1, "! corosync-cfgtool -R 2>&1");
-        assert!(said.contains(reason) && !said.contains("Done"), "{said}");
+        ring.sh(3, &fault);
+        let output = ring.sh(1, "! corosync-cfgtool -R 2>&1");
+        assert!(output.contains(reason) && !output.contains("Done"), "{output}");
     }
     assert_eq!(NODES.map(|node| ring.logged(node, super::ROTATED)), [0; 3]);
     ring.sh(3, &format!("chown nobody {KEY}"));
@@ -34,7 +34,7 @@ fn a_change_that_one_member_lacks_or_refuses_reaches_no_member() {
     assert_eq!((ring.ring_id(), ring.logged(3, "run chown root")), (id, 1));
 }
 
-/// Node 1 restarts with the new file, and node 2 gets it later and is never told to reload.
+/// Node 1 reloads the new file. Node 2 gets it later, and never receives a reload request.
 #[test]
 fn a_stale_member_keeps_a_new_node_out_until_its_file_arrives() {
     for totem in TRANSPORTS {

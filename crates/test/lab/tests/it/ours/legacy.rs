@@ -1,5 +1,4 @@
-//! Installations of Corosync 1.x on our corosync: their files, with Debian's
-//! Pacemaker on top.
+//! Runs Systole's corosync with Corosync 1.x configuration files, under Debian's Pacemaker.
 
 use std::time::Duration;
 
@@ -7,9 +6,9 @@ use lab::{Mix, Spec};
 
 use crate::support::{assert_passed, light, options, tree, wait_for};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// What the how-tos for CentOS 6 have, `bindnetaddr` and all.
+/// The configuration from CentOS 6 how-tos, including `bindnetaddr`.
 const MULTICAST: &str = "
 # Please read the corosync.conf.5 manual page
 compatibility: whitetank
@@ -51,7 +50,7 @@ aisexec {
 }
 ";
 
-/// The plugin, in the folder for it.
+/// The Pacemaker plugin's file in `service.d`.
 const PLUGIN: &str = "service {
         # Load the Pacemaker Cluster Resource Manager
         name: pacemaker
@@ -136,8 +135,8 @@ fn a_member_list_without_a_nodelist() {
     fails_over(&[("/etc/corosync/corosync.conf", MEMBER_LIST)]);
 }
 
-/// With `ver: 0` Pacemaker goes with Corosync as it came with it, in good
-/// order: nobody has a reason to fence the node.
+/// With `ver: 0`, Corosync starts Pacemaker and also shuts it down cleanly, so the node is not
+/// fenced.
 #[test]
 fn a_stop_of_corosync_stops_pacemaker_first() {
     let file = |path: &str, text: &str| (path.to_owned(), text.to_owned());
@@ -151,12 +150,12 @@ fn a_stop_of_corosync_stops_pacemaker_first() {
     let (lab, _machine) = light(spec);
     lab.start_stack(&[1, 2, 3]).unwrap();
     let status = || lab.run_in(2, &["crm_mon", "-1"]).unwrap_or_default();
-    wait_for("all nodes online", PATIENCE, || status().contains("Online: [ n1 n2 n3 ]"));
+    wait_for("all nodes online", TIMEOUT, || status().contains("Online: [ n1 n2 n3 ]"));
     lab.run_in(1, &["sh", "-c", "kill $(pidof corosync)"]).unwrap();
     let runs = |program: &str| lab.run_in(1, &["pidof", program]).is_ok();
-    wait_for("the end of corosync", PATIENCE, || !runs("corosync"));
+    wait_for("the end of corosync", TIMEOUT, || !runs("corosync"));
     assert!(!runs("pacemakerd") && !runs("pacemaker-controld"));
-    wait_for("n1 offline", PATIENCE, || status().contains("OFFLINE: [ n1 ]"));
+    wait_for("n1 offline", TIMEOUT, || status().contains("OFFLINE: [ n1 ]"));
     let fenced = lab.run_in(2, &["stonith_admin", "--history", "n1"]).unwrap();
     assert!(!status().contains("UNCLEAN") && !fenced.contains(" of n1 "), "{fenced}");
     lab.run_in(1, &["true"]).expect("n1 has kept its power");
