@@ -20,10 +20,10 @@
 //! [`SANDBOX_DIR`]`/run`, where agents keep their state, or in the sandbox's private `/sys` and
 //! `/run`.
 
-mod room;
+mod sandbox;
 mod words;
 
-pub use room::{SANDBOX_DIR, set_up_sandbox};
+pub use sandbox::{SANDBOX_DIR, set_up_sandbox};
 
 use std::fmt::Write as _;
 use std::os::unix::fs::PermissionsExt;

@@ -1,7 +1,9 @@
 //! A scripted client and a sandbox, with which tests and benchmarks send the same requests to
 //! Systole's executor and to Pacemaker's.
 
-pub mod room;
-mod talk;
+pub mod sandbox;
+mod session;
 
-pub use talk::{Talk, differences, heard, play, runs};
+// COMPAT: compare::execd::room => compare::execd::sandbox
+pub use sandbox as room;
+pub use session::{Talk, differences, heard, play, runs};
