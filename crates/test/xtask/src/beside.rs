@@ -5,15 +5,15 @@
 //! afterwards must be equal, but for what a change of the reference since Debian's version
 //! explains ([`versions`]). `{rsc}` and `{node}` in a line stand for the first resource and
 //! the first node of the input. Each input also answers one of the many other lines that shells
-//! call ([`others`]).
+//! call ([`extra_commands`]).
 
-mod others;
+mod extra_commands;
 mod versions;
 
 use std::path::Path;
 use std::process::Command;
 
-use crate::judge::{Judge, Verdicts};
+use crate::comparison::{Judge, Verdicts};
 
 /// The comparison with Debian's tools.
 pub(crate) const JUDGE: Judge = Judge { name: "beside", artefacts: &names(), sample: 8, judge };
@@ -32,7 +32,7 @@ const LINES: [(&str, &str, &str); 10] = [
     ("ban", "crm_resource", "-r {rsc} -B -N {node}"),
 ];
 
-/// The line of [`others`].
+/// The line of [`extra_commands`].
 const OTHER: &str = "other";
 
 const fn names() -> [&'static str; LINES.len() + 1] {
@@ -80,7 +80,7 @@ fn judge(tools: &Path, folder: &Path, case: &str, worker: usize) -> Verdicts {
         };
         (*name, both_ran && (said[0] == said[1] || is_explained()))
     };
-    let (tool, args) = others::of(case);
+    let (tool, args) = extra_commands::of(case);
     let verdicts = LINES.iter().chain([&(OTHER, tool, args)]).map(equal).collect();
     let _ = std::fs::remove_file(&copy);
     verdicts

@@ -7,7 +7,7 @@
 use std::path::Path;
 use std::process::{Command, Output};
 
-use crate::judge::{Judge, Verdicts};
+use crate::comparison::{Judge, Verdicts};
 
 const ARTEFACTS: [&str; 6] = ["exit", "stderr", "graph", "dot", "scores", "summary"];
 

@@ -11,7 +11,7 @@ mod check;
 mod demo;
 mod dist;
 mod golden;
-mod judge;
+mod comparison;
 mod lab;
 mod package;
 mod ratchet;
