@@ -1,4 +1,4 @@
-//! A walk over a ring of shared memory: four bytes say where it begins.
+//! Follows the chunks of a libqb shared-memory ring. The first four bytes are the start position.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {

@@ -1,5 +1,4 @@
-//! A journal of the CIB, or its note: read up to what is whole, and what was
-//! read is written again as it was.
+//! Decodes a CIB journal or its base entry. The complete records must encode to the same bytes.
 #![no_main]
 
 use cib_store::journal::{self, HEADER_BYTES};

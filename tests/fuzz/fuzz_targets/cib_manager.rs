@@ -1,7 +1,6 @@
-//! What clients say to a CIB manager that is alone, a line each: `root`, `reader`
-//! or `member`, a blank, and the text. It goes on, whatever they say, and the
-//! version of its CIB does not go back. What peers say is for the ordinary test
-//! of the corpus.
+//! Sends client requests to a standalone CIB manager. Each line is `root`, `reader` or `member`, a
+//! space, and the request. The daemon must not panic, and the CIB's version must never decrease.
+//! Peer messages are covered by the ordinary test of the corpus.
 #![no_main]
 
 use std::collections::VecDeque;
@@ -29,7 +28,7 @@ fn now() -> Now {
     Now { mono: Mono(1), wall: Wall(0), utc_offset_s: 0 }
 }
 
-/// Feeds an input and everything that comes of it.
+/// Delivers an input, and executes the resulting file operations and jobs until none are left.
 fn feed(based: &mut Based, folder: &mut Folder, first: Option<<Based as Core>::Input>) {
     let mut inputs: VecDeque<_> = first.into_iter().collect();
     loop {

@@ -1,5 +1,5 @@
-//! A CIB and, on the next line, a request: it is carried out or refused, and a
-//! refused one leaves everything as it was.
+//! Executes a request on a CIB. The first line is the CIB, and the rest is the request. A failed
+//! request must leave the CIB unchanged.
 #![no_main]
 
 use cib::{Call, Cib, Operation};

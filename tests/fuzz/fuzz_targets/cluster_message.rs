@@ -1,4 +1,4 @@
-//! A message between Pacemaker's daemons, from node 2 to node 1.
+//! Decodes a message between Pacemaker's daemons, sent by node 2 to node 1.
 #![no_main]
 
 use messaging::cluster::{LocalAddress, Message, TEXT_MAX};

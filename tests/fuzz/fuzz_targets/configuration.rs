@@ -1,4 +1,4 @@
-//! A corosync.conf, on a machine that has the addresses of the corpus.
+//! Parses and validates a corosync.conf on a host that has the addresses used in the corpus.
 #![no_main]
 
 use corosync_conf::{Files, Host, Interface, check_startable, configure, parse};

@@ -1,4 +1,4 @@
-//! What a client says first.
+//! Decodes the connection request of a libqb client.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {

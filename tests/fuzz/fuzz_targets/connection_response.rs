@@ -1,4 +1,4 @@
-//! What a server answers.
+//! Decodes a libqb server's response to a connection request.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {

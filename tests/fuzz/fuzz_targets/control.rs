@@ -1,4 +1,4 @@
-//! The control file of a SOCKET connection.
+//! Decodes the control file of a libqb connection that uses the socket transport.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {

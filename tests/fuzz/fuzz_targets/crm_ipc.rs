@@ -1,4 +1,4 @@
-//! A request to one of Pacemaker's daemons on this machine.
+//! Decodes a local IPC request to a Pacemaker daemon.
 #![no_main]
 
 use messaging::ipc::Codec;

@@ -1,5 +1,5 @@
-//! Sealed datagrams, and what a holder of the key could make of them: the first
-//! byte chooses the suite, and whether the rest gets a MAC.
+//! Opens encrypted datagrams and passes them to the replay filter. The first byte selects the hash
+//! and cipher, and whether the rest gets a valid MAC, as it would from a sender with the key.
 #![no_main]
 
 use std::net::IpAddr;

@@ -1,4 +1,4 @@
-//! Clear knet packets from a peer's address, separated by four 0xff bytes.
+//! Receives unencrypted knet packets from a peer's address. Four 0xff bytes separate the packets.
 #![no_main]
 
 use std::net::SocketAddr;

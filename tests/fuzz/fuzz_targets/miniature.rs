@@ -1,4 +1,4 @@
-//! Datagrams from the other nodes, to a ring that has just come up: each with a
+//! Delivers datagrams to the miniature's newly started membership daemon. Each is preceded by one
 //! byte for its sender and two for its length.
 #![no_main]
 

@@ -1,4 +1,4 @@
-//! A line of observations: what is read is written and read again.
+//! Parses an observation. It must survive a round trip through its text form.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|line: &str| {

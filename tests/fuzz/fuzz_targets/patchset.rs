@@ -1,4 +1,5 @@
-//! A document and, on the next line, a patchset: all of it is applied, or nothing.
+//! Applies a patchset to a document. The first line is the document, and the rest is the patchset.
+//! A failure must leave the document unchanged.
 #![no_main]
 
 use ha_xml::patchset::{self, ApplyChecks};

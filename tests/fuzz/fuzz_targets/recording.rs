@@ -1,4 +1,4 @@
-//! A segment of the flight recorder.
+//! Decodes a segment of a flight recording. No entry may follow an error.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {

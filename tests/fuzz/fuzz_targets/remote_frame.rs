@@ -1,4 +1,5 @@
-//! The bytes of a Pacemaker Remote or remote CIB connection.
+//! Decodes the stream of a Pacemaker Remote or remote CIB connection. The result must not depend on
+//! how the stream is split into reads.
 #![no_main]
 
 use remote_frame::{Decoder, FrameError, MAX_BYTES, Message};

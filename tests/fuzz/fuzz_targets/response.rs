@@ -1,4 +1,4 @@
-//! A response or event as it arrives on either transport.
+//! Decodes a libqb response or event, which has the same format on both transports.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {

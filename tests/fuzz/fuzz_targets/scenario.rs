@@ -1,4 +1,4 @@
-//! A scenario file.
+//! Parses a scenario file.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|text: &str| {

@@ -1,4 +1,4 @@
-//! A document: what can be read is written and read again.
+//! Parses an XML document. Anything that is accepted must survive a round trip.
 #![no_main]
 
 use ha_xml::{Document, Form, ParseOptions};

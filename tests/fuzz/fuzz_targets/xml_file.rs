@@ -1,4 +1,5 @@
-//! A file as an editor left it: whatever is accepted must be well-formed when it is written.
+//! Reads an XML file with the tolerant reader. Anything that is accepted must be written as
+//! well-formed XML.
 #![no_main]
 
 use ha_xml::{Document, Form, ParseOptions};

@@ -1,4 +1,4 @@
-//! An expression, on a small document with few steps.
+//! Evaluates an XPath expression on a small document with a low step limit.
 #![no_main]
 
 use ha_xml::Document;
