@@ -1,5 +1,5 @@
-//! `cargo xtask bench`: measurements side by side in one run, with the facts of
-//! the machine that they were made on. Ratios are printed, never asserted.
+//! `cargo xtask bench`: measures Systole and upstream in the same run, and describes the machine.
+//! Ratios are printed, never asserted.
 
 use std::process::Command;
 
@@ -21,8 +21,8 @@ const USAGE: &str = "usage: cargo xtask bench [ipc|sim|xml|cib|cib-tools|execd|a
 /// The package with all benchmarks, and its only program.
 const PROGRAM: &str = "benchmarks";
 
-/// Packages whose speed ours is compared with.
-const REFERENCES: &[&str] = &["libqb100", "libqb-dev", "corosync", "pacemaker", "libxml2"];
+/// The upstream packages whose versions are printed with the results.
+const UPSTREAM_PACKAGES: &[&str] = &["libqb100", "libqb-dev", "corosync", "pacemaker", "libxml2"];
 
 /// `cargo xtask bench [ipc|sim|xml|cib|cib-tools|execd|all] [--markdown]`, and `cluster`,
 /// `attributes`, `failover`, `remote`, `scale`, `corosync` and `sched` with options of their own.
@@ -31,22 +31,22 @@ const REFERENCES: &[&str] = &["libqb100", "libqb-dev", "corosync", "pacemaker", 
 /// When a benchmark cannot be built or fails.
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
     if let Some((_, options)) = args.split_first().filter(|(name, _)| *name == "corosync") {
-        println!("{}", machine());
-        return ring_bench(workspace, options);
+        println!("{}", describe_machine());
+        return corosync_bench(workspace, options);
     }
     if let Some((_, options)) = args.split_first().filter(|(name, _)| *name == "cluster") {
-        println!("{}", machine());
+        println!("{}", describe_machine());
         return cluster_bench(workspace, options);
     }
     if args
         .first()
         .is_some_and(|name| ["attributes", "failover", "remote", "scale"].contains(&name.as_str()))
     {
-        println!("{}", machine());
+        println!("{}", describe_machine());
         return cluster_bench(workspace, args);
     }
     if let Some((_, options)) = args.split_first().filter(|(name, _)| *name == "sched") {
-        println!("{}", machine());
+        println!("{}", describe_machine());
         return sched_bench(workspace, options);
     }
     let markdown: Vec<String> = args.iter().filter(|arg| *arg == "--markdown").cloned().collect();
@@ -58,7 +58,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
         [name] if known(name) => name,
         _ => return Err(Failure::new(USAGE)),
     };
-    println!("{}", machine());
+    println!("{}", describe_machine());
     let programs = Profile::Release.directory(workspace);
     let wants = |name: &str| wanted == "all" || wanted == name;
     if wants("ipc") {
@@ -94,8 +94,8 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
     Ok(())
 }
 
-/// The membership daemon beside Corosync's, on real nodes.
-fn ring_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failure> {
+/// Compares the corosync daemon with upstream's on lab nodes.
+fn corosync_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failure> {
     let dist = dist::build_and_lay_out(workspace, Profile::Release, &[])?;
     let mut bench = benchmark(workspace, "corosync", Some("lab"))?;
     let programs = Profile::Release.directory(workspace);
@@ -104,7 +104,7 @@ fn ring_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failure> 
     run_program(&mut bench)
 }
 
-/// Whole clusters beside Debian's, on real nodes.
+/// Compares whole clusters with Debian's packages on lab nodes.
 fn cluster_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failure> {
     let dist = dist::build_and_lay_out(workspace, Profile::Release, &[])?;
     run_program(cluster_command(workspace)?.args(options).arg("--dist").arg(dist))
@@ -124,11 +124,11 @@ pub(crate) fn cluster_command(workspace: &Workspace) -> Result<Command, Failure>
     Ok(command)
 }
 
-/// The scheduler beside Pacemaker's, on generated clusters.
+/// Compares the scheduler with Pacemaker's on generated clusters.
 fn sched_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failure> {
     let mut bench = benchmark(workspace, "sched", Some("pcmk-tools"))?;
     let programs = Profile::Release.directory(workspace);
-    // The name by which it is called says which tool it is.
+    // The multi-call program selects the tool by the name under which it is invoked.
     let ours = programs.join("crm_simulate");
     let _ = std::fs::remove_file(&ours);
     std::os::unix::fs::symlink("pcmk-tools", &ours)?;
@@ -146,8 +146,8 @@ fn benchmark(workspace: &Workspace, name: &str, package: Option<&str>) -> Result
     Ok(command)
 }
 
-/// One paragraph: processor, cores, kernel, and the packages compared with.
-fn machine() -> String {
+/// Describes the processor, the kernel and the installed upstream packages in one paragraph.
+fn describe_machine() -> String {
     let read = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
     let info = read("/proc/cpuinfo");
     let model = info.lines().find_map(|line| line.strip_prefix("model name")).unwrap_or("unknown");
@@ -156,7 +156,7 @@ fn machine() -> String {
         format!("Processor: {}, {cores} cores", model.trim_matches([':', '\t', ' '])),
         format!("kernel {}", read("/proc/sys/kernel/osrelease").trim()),
     ];
-    for package in REFERENCES {
+    for package in UPSTREAM_PACKAGES {
         let mut query = Command::new("dpkg-query");
         query.args(["-W", "-f=${Version}", package]).stderr(std::process::Stdio::null());
         match query.output() {

@@ -1,11 +1,10 @@
-//! `cargo xtask beside`: what `crm_mon` and `crm_resource` say of recorded inputs of the
-//! scheduler, beside Debian's.
+//! `cargo xtask beside`: compares Systole's command-line tools with Debian's on upstream's
+//! scheduler cases.
 //!
-//! Both tools get a copy of the input as their CIB. Output, messages, exit status and the copy
-//! afterwards must be equal, but for what a change of the reference since Debian's version
-//! explains ([`versions`]). `{rsc}` and `{node}` in a line stand for the first resource and
-//! the first node of the input. Each input also answers one of the many other lines that shells
-//! call ([`extra_commands`]).
+//! Each tool gets a copy of the case's input as its CIB. Stdout, stderr, the exit status and the
+//! resulting CIB must be equal, apart from known changes in upstream since Debian's version
+//! ([`versions`]). In a command, `{rsc}` and `{node}` are replaced with the first resource and the
+//! first node of the input. Besides [`COMMANDS`], each case runs one of the [`extra_commands`].
 
 mod extra_commands;
 mod versions;
@@ -13,13 +12,14 @@ mod versions;
 use std::path::Path;
 use std::process::Command;
 
-use crate::comparison::{Judge, Verdicts};
+use crate::comparison::{Comparison, Verdicts};
 
 /// The comparison with Debian's tools.
-pub(crate) const JUDGE: Judge = Judge { name: "beside", artefacts: &names(), sample: 8, judge };
+pub(crate) const COMPARISON: Comparison =
+    Comparison { name: "beside", artefacts: &artefact_names(), sample: 8, compare_case };
 
-/// What is asked of every input: a name, a tool, its arguments.
-const LINES: [(&str, &str, &str); 10] = [
+/// The commands that run on every case: artefact name, tool and arguments.
+const COMMANDS: [(&str, &str, &str); 10] = [
     ("mon", "crm_mon", "-1"),
     ("mon-all", "crm_mon", "-1rRALctfo --include=options,failures"),
     ("mon-xml", "crm_mon", "--output-as=xml"),
@@ -32,22 +32,22 @@ const LINES: [(&str, &str, &str); 10] = [
     ("ban", "crm_resource", "-r {rsc} -B -N {node}"),
 ];
 
-/// The line of [`extra_commands`].
-const OTHER: &str = "other";
+/// The artefact name of the case's command from [`extra_commands`].
+const EXTRA_COMMAND: &str = "other";
 
-const fn names() -> [&'static str; LINES.len() + 1] {
-    let mut names = [OTHER; LINES.len() + 1];
+const fn artefact_names() -> [&'static str; COMMANDS.len() + 1] {
+    let mut artefact_names = [EXTRA_COMMAND; COMMANDS.len() + 1];
     let mut at = 0;
-    while at < LINES.len() {
-        names[at] = LINES[at].0;
+    while at < COMMANDS.len() {
+        artefact_names[at] = COMMANDS[at].0;
         at += 1;
     }
-    names
+    artefact_names
 }
 
-/// What changes from one run to the next, or says which version made something: all up to the
-/// mark at the end.
-const NOISE: [(&str, &str); 8] = [
+/// The start and end markers of text that varies between runs or versions. The text between them is
+/// removed before the comparison.
+const VOLATILE_TEXT: [(&str, &str); 8] = [
     ("Last updated: ", "\n"),
     ("<last_update ", ">"),
     (" request=\"", "\""),
@@ -58,42 +58,45 @@ const NOISE: [(&str, &str); 8] = [
     ("<b>Last updated:</b>", "</li>"),
 ];
 
-fn judge(tools: &Path, folder: &Path, case: &str, worker: usize) -> Verdicts {
-    let input = std::fs::read_to_string(folder.join("xml").join(format!("{case}.xml")));
+fn compare_case(tools: &Path, cases_dir: &Path, case: &str, worker: usize) -> Verdicts {
+    let input = std::fs::read_to_string(cases_dir.join("xml").join(format!("{case}.xml")));
     let input = input.unwrap_or_default();
-    let rsc = first(&input, "<primitive ", " id=\"");
-    let node = first(&input, "<node ", " uname=\"");
+    let rsc = first_attribute(&input, "<primitive ", " id=\"");
+    let node = first_attribute(&input, "<node ", " uname=\"");
     let copy = format!("beside-{}-{worker}.xml", std::process::id());
     let copy = std::env::temp_dir().join(copy);
-    let older = versions::older(&input);
+    let legacy_cib = versions::to_legacy_cib(&input);
     let equal = |(name, tool, args): &(&'static str, &str, &str)| {
         let args: Vec<String> =
             args.split(' ').map(|arg| arg.replace("{rsc}", rsc).replace("{node}", node)).collect();
         let mut ours = Command::new(tools);
         ours.arg(tool);
         let theirs = Command::new(format!("/usr/sbin/{tool}"));
-        let said = [said(ours, &args, &input, &copy), said(theirs, &args, &older, &copy)];
-        let both_ran = said.iter().all(Option::is_some);
+        let outputs =
+            [run_tool(ours, &args, &input, &copy), run_tool(theirs, &args, &legacy_cib, &copy)];
+        let both_ran = outputs.iter().all(Option::is_some);
         let is_explained = || {
-            versions::explain(&said, &input, case)
-                || versions::shows_offline_members(&said, &input, || status(tools, &input, &copy))
+            versions::explains_difference(&outputs, &input, case)
+                || versions::shows_offline_members(&outputs, &input, || {
+                    xml_status(tools, &input, &copy)
+                })
         };
-        (*name, both_ran && (said[0] == said[1] || is_explained()))
+        (*name, both_ran && (outputs[0] == outputs[1] || is_explained()))
     };
-    let (tool, args) = extra_commands::of(case);
-    let verdicts = LINES.iter().chain([&(OTHER, tool, args)]).map(equal).collect();
+    let (tool, args) = extra_commands::for_case(case);
+    let verdicts = COMMANDS.iter().chain([&(EXTRA_COMMAND, tool, args)]).map(equal).collect();
     let _ = std::fs::remove_file(&copy);
     verdicts
 }
 
-/// Our XML status of an input.
-fn status(tools: &Path, input: &str, copy: &Path) -> String {
+/// The XML status that Systole's `crm_mon` prints for the input.
+fn xml_status(tools: &Path, input: &str, copy: &Path) -> String {
     let args = ["crm_mon", "--output-as=xml"].map(str::to_owned);
-    said(Command::new(tools), &args, input, copy).map(|[out, ..]| out).unwrap_or_default()
+    run_tool(Command::new(tools), &args, input, copy).map(|[out, ..]| out).unwrap_or_default()
 }
 
-/// The first value of an attribute in the first element of a kind.
-fn first<'a>(input: &'a str, element: &str, attribute: &str) -> &'a str {
+/// The value of `attribute` in the first `element` of the input, or `none`.
+fn first_attribute<'a>(input: &'a str, element: &str, attribute: &str) -> &'a str {
     let found = input.split_once(element).and_then(|(_, rest)| {
         let tag = rest.split('>').next()?;
         let (_, value) = tag.split_once(attribute).or_else(|| tag.split_once(&attribute[1..]))?;
@@ -102,23 +105,24 @@ fn first<'a>(input: &'a str, element: &str, attribute: &str) -> &'a str {
     found.unwrap_or("none")
 }
 
-/// Output, messages, exit status and the CIB after a tool.
-type Said = Option<[String; 4]>;
+/// A tool's stdout, stderr, exit status and resulting CIB, which is empty if it did not change.
+/// `None` if the tool could not be run.
+type ToolOutput = Option<[String; 4]>;
 
-fn said(mut tool: Command, args: &[String], input: &str, copy: &Path) -> Said {
+fn run_tool(mut tool: Command, args: &[String], input: &str, copy: &Path) -> ToolOutput {
     std::fs::write(copy, input).ok()?;
     tool.args(args).env("CIB_file", copy).env("LC_ALL", "C");
-    let done = tool.output().ok()?;
+    let output = tool.output().ok()?;
     let after = std::fs::read_to_string(copy).ok()?;
-    let after = if after == input { String::new() } else { quiet(&after) };
-    let text = |bytes: &[u8]| quiet(&String::from_utf8_lossy(bytes));
-    Some([text(&done.stdout), text(&done.stderr), format!("{:?}", done.status.code()), after])
+    let after = if after == input { String::new() } else { strip_volatile(&after) };
+    let text = |bytes: &[u8]| strip_volatile(&String::from_utf8_lossy(bytes));
+    Some([text(&output.stdout), text(&output.stderr), format!("{:?}", output.status.code()), after])
 }
 
-/// A text without its noise.
-fn quiet(text: &str) -> String {
+/// Removes the text between the markers of [`VOLATILE_TEXT`].
+fn strip_volatile(text: &str) -> String {
     let mut text = text.to_owned();
-    for (start, end) in NOISE {
+    for (start, end) in VOLATILE_TEXT {
         let mut from = 0;
         while let Some(at) = text[from..].find(start) {
             let value = from + at + start.len();
@@ -137,16 +141,20 @@ mod tests {
     #[test]
     fn times_are_no_difference() {
         let one = "  * Last updated: now\n  * <a request=\"crm_mon\" b=\"1\"/>";
-        assert_eq!(quiet(one), "  * Last updated: \n  * <a request=\"\" b=\"1\"/>");
+        assert_eq!(strip_volatile(one), "  * Last updated: \n  * <a request=\"\" b=\"1\"/>");
     }
 
     #[test]
     fn the_first_value_is_found() {
         assert_eq!(
-            first("<node id=\"1\" uname=\"a\"/><node uname=\"b\"/>", "<node ", " uname=\""),
+            first_attribute(
+                "<node id=\"1\" uname=\"a\"/><node uname=\"b\"/>",
+                "<node ",
+                " uname=\""
+            ),
             "a"
         );
-        assert_eq!(first("<node uname=\"b\"/>", "<node ", " uname=\""), "b");
-        assert_eq!(first("", "<node ", " uname=\""), "none");
+        assert_eq!(first_attribute("<node uname=\"b\"/>", "<node ", " uname=\""), "b");
+        assert_eq!(first_attribute("", "<node ", " uname=\""), "none");
     }
 }

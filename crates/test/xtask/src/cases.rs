@@ -13,7 +13,7 @@ const DEFAULT: &str = "../shared/reference/scheduler";
 /// The directory of the cases.
 ///
 /// # Errors
-/// When they are missing; the message says how to provide them.
+/// When they are missing; the message explains how to provide them.
 pub(crate) fn directory(workspace: &Workspace) -> Result<PathBuf, Failure> {
     let named = std::env::var_os(VARIABLE).filter(|path| !path.is_empty());
     let directory = workspace.root.join(named.unwrap_or_else(|| DEFAULT.into()));

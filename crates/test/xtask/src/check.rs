@@ -1,4 +1,5 @@
-//! `cargo xtask check`: what is seen without running anything of ours.
+//! `cargo xtask check`: formatting, lints, structural rules, rustdoc and the claim model. None of
+//! these steps runs Systole's programs.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -10,15 +11,15 @@ use crate::test::selection::Selection;
 use crate::tidy;
 use crate::workspace::Workspace;
 
-/// How one step ended.
+/// The result of one step.
 enum Outcome {
     Passed,
     Failed(Failure),
-    /// Something it needs is missing; the words say how to get it.
+    /// A required tool is missing. The message explains how to install it.
     Skipped(String),
 }
 
-/// A step: its name and what runs it.
+/// The name and function of a step.
 type Step = (&'static str, fn(&Workspace) -> Outcome);
 
 const STEPS: &[Step] = &[
@@ -49,29 +50,29 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
     let mut results = Results::default();
     STEPS.iter().for_each(|step| run_step(workspace, step, &mut results));
     println!("{}", results.totals());
-    if results.totals().failed == 0 { Ok(()) } else { Err(Failure::told()) }
+    if results.totals().failed == 0 { Ok(()) } else { Err(Failure::already_reported()) }
 }
 
-/// The tier of `cargo xtask test`. A step that fails does not stop the others.
+/// The `check` tier of `cargo xtask test`. A failed step does not stop the others.
 pub(crate) fn tier(workspace: &Workspace, selection: &Selection, results: &mut Results) {
     for step in STEPS {
-        let mark = match step.0 {
+        let condition = match step.0 {
             "rustdoc" => Some("long: runs rustdoc on every crate"),
             "claim model" => Some("long: explores every state of the model"),
             _ => None,
         };
-        if selection.admits(&format!("check {}", step.0), mark, results) {
+        if selection.should_run(&format!("check {}", step.0), condition, results) {
             run_step(workspace, step, results);
         }
     }
 }
 
 fn run_step(workspace: &Workspace, (name, step): &Step, results: &mut Results) {
-    let (outcome, took) = timed(name, || step(workspace));
+    let (outcome, elapsed) = timed(name, || step(workspace));
     let name = format!("check {name}");
     match outcome {
         Outcome::Passed => {
-            println!("    passed in {:.1} s", took.as_secs_f32());
+            println!("    passed in {:.1} s", elapsed.as_secs_f32());
             results.record(&name, Ok(()));
         }
         Outcome::Skipped(why) if !is_ci() => {
@@ -112,8 +113,8 @@ fn model(workspace: &Workspace, command: &str, args: &[&str]) -> Outcome {
     outcome(run_program(cargo.args(args)))
 }
 
-/// Licences, sources and bans. Advisories need the network at every run and
-/// change without a change of ours: they are looked at by hand.
+/// Checks licences, sources and bans. Advisories are checked manually, because they need the
+/// network on every run and can change without a commit.
 fn deny(workspace: &Workspace) -> Outcome {
     if !setup::has_cargo_tool(workspace, "deny") {
         return Outcome::Skipped("cargo-deny is missing; run `cargo xtask setup`".to_owned());
@@ -167,7 +168,7 @@ fn pyflakes(workspace: &Workspace) -> Outcome {
     }
 }
 
-/// Files in git, or about to be, that a shell runs, by ending or first line.
+/// The shell scripts among the tracked and unignored files, recognized by their first line.
 fn shell_scripts(workspace: &Workspace) -> Result<Vec<PathBuf>, Failure> {
     let mut git = Command::new("git");
     git.current_dir(&workspace.root).args(["ls-files", "-co", "--exclude-standard"]);

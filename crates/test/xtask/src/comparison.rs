@@ -17,20 +17,20 @@ const WORKERS: usize = 4;
 /// Whether each artefact of a case was equal.
 pub(crate) type Verdicts = BTreeMap<&'static str, bool>;
 
-/// A comparison.
-pub(crate) struct Judge {
+/// A comparison with upstream that runs on every scheduler case.
+pub(crate) struct Comparison {
     /// The name of its command and tier. Its ratchet file is `crates/test/xtask/NAME.txt`.
     pub(crate) name: &'static str,
     /// What is compared for each case.
     pub(crate) artefacts: &'static [&'static str],
     /// The default run compares one case in this many, and `--long` compares all of them.
     pub(crate) sample: usize,
-    /// Compares a case. The arguments are our tools, the directory of the cases, the case,
-    /// and a number that is unique to the worker.
-    pub(crate) judge: fn(&Path, &Path, &str, usize) -> Verdicts,
+    /// Compares one case. The arguments are the path of `pcmk-tools`, the directory of the cases,
+    /// the case's name, and a number that is unique to the worker thread.
+    pub(crate) compare_case: fn(&Path, &Path, &str, usize) -> Verdicts,
 }
 
-impl Judge {
+impl Comparison {
     /// The command `[--update] [--failed] [CASE ...]`.
     ///
     /// # Errors
@@ -62,7 +62,7 @@ impl Judge {
         let mut results = Results::default();
         let listed = ratchet.cases().filter(|case| wanted.is_empty() || wanted.contains(case));
         self.record(&ratchet, listed, &found, &mut results);
-        if results.totals().failed == 0 { Ok(()) } else { Err(Failure::told()) }
+        if results.totals().failed == 0 { Ok(()) } else { Err(Failure::already_reported()) }
     }
 
     /// The tier of `cargo xtask test`, in which each listed case is a test.
@@ -81,12 +81,12 @@ impl Judge {
         let long = format!("long: runs each tool thousands of times, and {NEEDS_CASES}");
         let name =
             |cases: &[String]| format!("{} {} of {} cases", self.name, cases.len(), all.len());
-        let wanted = if selection.admits(&name(&sample), Some(NEEDS_CASES), results) {
+        let wanted = if selection.should_run(&name(&sample), Some(NEEDS_CASES), results) {
             sample.as_slice()
         } else {
             &[]
         };
-        let is_all = self.sample > 1 && selection.admits(&name(&all), Some(&long), results);
+        let is_all = self.sample > 1 && selection.should_run(&name(&all), Some(&long), results);
         let wanted = if is_all { &all } else { wanted };
         if !wanted.is_empty() {
             let found = self.compare(workspace, wanted)?;
@@ -107,7 +107,8 @@ impl Judge {
         workspace.root.join(format!("crates/test/xtask/{}.txt", self.name))
     }
 
-    /// The differences of those wanted cases that are present.
+    /// Compares the wanted cases in parallel and returns their differences. Missing cases are
+    /// omitted.
     fn compare(
         &self,
         workspace: &Workspace,
@@ -119,13 +120,13 @@ impl Judge {
         names.retain(|name| wanted.contains(name));
         let next = AtomicUsize::new(0);
         let work = |worker: usize| {
-            let mine = std::iter::from_fn(|| names.get(next.fetch_add(1, Ordering::Relaxed)));
+            let claimed = std::iter::from_fn(|| names.get(next.fetch_add(1, Ordering::Relaxed)));
             let compare = |case: &String| {
-                let verdicts = (self.judge)(&tools, &directory, case, worker);
+                let verdicts = (self.compare_case)(&tools, &directory, case, worker);
                 let differs = |name: &&str| verdicts.get(name) != Some(&true);
                 (case.clone(), self.artefacts.iter().copied().filter(differs).collect())
             };
-            mine.map(compare).collect::<Vec<_>>()
+            claimed.map(compare).collect::<Vec<_>>()
         };
         std::thread::scope(|scope| {
             let workers: Vec<_> = (0..WORKERS).map(|n| scope.spawn(move || work(n))).collect();

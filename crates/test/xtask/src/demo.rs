@@ -1,14 +1,14 @@
 //! `cargo xtask demo`: installs what is missing, builds once, and shows a failover in the lab.
 
 use crate::dist::{self, Profile};
-use crate::run::{Failure, hand_over, run as run_program};
+use crate::run::{Failure, run as run_program, run_and_forward_status};
 use crate::setup::{self, Purpose};
 use crate::workspace::Workspace;
 
-/// `cargo xtask demo [--reference]`: on our daemons, or on Debian's.
+/// `cargo xtask demo [--reference]`: runs Systole's daemons, or Debian's with `--reference`.
 ///
 /// # Errors
-/// When this machine lacks something that cannot be installed, or the lab fails.
+/// When a required package cannot be installed, or the lab fails.
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
     let is_reference = match args {
         [] => false,
@@ -28,5 +28,5 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
         lab.args(["demo", "--mix", "ours", "--dist"]).arg(tree);
     }
     println!("\n=== 3/3: run the failover");
-    hand_over(&mut lab)
+    run_and_forward_status(&mut lab)
 }

@@ -1,17 +1,18 @@
-//! `cargo xtask golden`: our `crm_simulate` on recorded cases of the reference.
+//! `cargo xtask golden`: compares Systole's `crm_simulate` with the expected results of upstream's
+//! scheduler cases.
 //!
-//! Each case is run twice, and the exit status, stderr, graph, drawing, scores and summary are
-//! compared separately. White space and empty lines do not count. `crates/test/xtask/golden.txt`
+//! Each case is run twice, and the exit status, stderr, graph, dot file, scores and summary are
+//! compared separately. White space and empty lines are ignored. `crates/test/xtask/golden.txt`
 //! lists the cases that must be equal.
 
 use std::path::Path;
 use std::process::{Command, Output};
 
-use crate::comparison::{Judge, Verdicts};
+use crate::comparison::{Comparison, Verdicts};
 
 const ARTEFACTS: [&str; 6] = ["exit", "stderr", "graph", "dot", "scores", "summary"];
 
-/// The times that some cases are worked out at.
+/// The cases that must be run at a specific time.
 const TIMES: [(&str, &str); 4] = [
     ("date-1", "2005-020"),
     ("date-2", "2005-020T12:30"),
@@ -19,15 +20,16 @@ const TIMES: [(&str, &str); 4] = [
     ("origin", "2014-05-07 00:28:00"),
 ];
 
-/// Old words of recorded summaries, and those of today.
-const OLD_WORDS: [(&str, &str); 3] =
+/// Legacy terms in the expected summaries, and their replacements.
+const LEGACY_TERMS: [(&str, &str); 3] =
     [("ocf::", "ocf:"), ("Masters:", "Promoted:"), ("Slaves:", "Unpromoted:")];
 
 /// The comparison with the results that upstream recorded.
-pub(crate) const JUDGE: Judge = Judge { name: "golden", artefacts: &ARTEFACTS, sample: 1, judge };
+pub(crate) const COMPARISON: Comparison =
+    Comparison { name: "golden", artefacts: &ARTEFACTS, sample: 1, compare_case };
 
-fn judge(tools: &Path, folder: &Path, case: &str, worker: usize) -> Verdicts {
-    let input = folder.join("xml").join(format!("{case}.xml"));
+fn compare_case(tools: &Path, cases_dir: &Path, case: &str, worker: usize) -> Verdicts {
+    let input = cases_dir.join("xml").join(format!("{case}.xml"));
     let scratch = |name: &str| {
         let unique = format!("golden-{}-{worker}.{name}", std::process::id());
         std::env::temp_dir().join(unique)
@@ -45,16 +47,16 @@ fn judge(tools: &Path, folder: &Path, case: &str, worker: usize) -> Verdicts {
         args.extend(["-t", time]);
     }
     let second = simulate(&args);
-    let stored = |kind: &str, suffix: &str| {
-        let path = folder.join(kind).join(format!("{case}.{suffix}"));
+    let expected = |kind: &str, suffix: &str| {
+        let path = cases_dir.join(kind).join(format!("{case}.{suffix}"));
         String::from_utf8_lossy(&std::fs::read(path).unwrap_or_default()).into_owned()
     };
-    let made = |path: &Path| {
+    let take_file = |path: &Path| {
         let text = std::fs::read(path).unwrap_or_default();
         let _ = std::fs::remove_file(path);
         String::from_utf8_lossy(&text).into_owned()
     };
-    let (dot, graph) = (made(&dot), made(&graph));
+    let (dot, graph) = (take_file(&dot), take_file(&graph));
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let whole = summary.map_or(String::new(), |out| text(&out.stderr) + &text(&out.stdout));
     let (exit, scores, stderr) = second.map_or((false, String::new(), String::new()), |out| {
@@ -62,46 +64,50 @@ fn judge(tools: &Path, folder: &Path, case: &str, worker: usize) -> Verdicts {
     });
     Verdicts::from([
         ("exit", exit),
-        ("stderr", squeezed(stderr.lines()) == squeezed(stored("stderr", "stderr").lines())),
-        ("graph", graph_lines(&graph) == graph_lines(&stored("exp", "exp"))),
-        ("dot", sorted(&dot, true) == sorted(&stored("dot", "dot"), true)),
-        ("scores", sorted(&scores, false) == sorted(&stored("scores", "scores"), false)),
-        ("summary", summary_lines(&whole) == summary_lines(&stored("summary", "summary"))),
+        (
+            "stderr",
+            strip_whitespace(stderr.lines())
+                == strip_whitespace(expected("stderr", "stderr").lines()),
+        ),
+        ("graph", graph_lines(&graph) == graph_lines(&expected("exp", "exp"))),
+        ("dot", sorted(&dot, true) == sorted(&expected("dot", "dot"), true)),
+        ("scores", sorted(&scores, false) == sorted(&expected("scores", "scores"), false)),
+        ("summary", summary_lines(&whole) == summary_lines(&expected("summary", "summary"))),
     ])
 }
 
-/// Lines without white space, and no empty ones.
-fn squeezed<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<String> {
+/// Removes all white space and drops empty lines.
+fn strip_whitespace<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<String> {
     let line = |line: &str| line.chars().filter(|c| !c.is_whitespace()).collect::<String>();
     lines.map(line).filter(|line| !line.is_empty()).collect()
 }
 
-fn sorted(text: &str, once: bool) -> Vec<String> {
+fn sorted(text: &str, dedup: bool) -> Vec<String> {
     let mut lines: Vec<&str> = text.lines().collect();
     lines.sort_unstable();
-    if once {
+    if dedup {
         lines.dedup();
     }
-    squeezed(lines.into_iter())
+    strip_whitespace(lines.into_iter())
 }
 
-/// A graph's lines without the attributes that say who made it.
+/// The lines of a graph, without the attributes that depend on the scheduler's version.
 fn graph_lines(text: &str) -> Vec<String> {
     let mut text = text.to_owned();
-    for noise in ["crm_feature_set=\"", "batch-limit=\""] {
-        while let Some(at) = text.find(noise) {
-            let rest = at + noise.len();
+    for attribute in ["crm_feature_set=\"", "batch-limit=\""] {
+        while let Some(at) = text.find(attribute) {
+            let rest = at + attribute.len();
             let end = text[rest..].find('"').map_or(text.len(), |end| rest + end + 1);
             text.replace_range(at..end, "");
         }
     }
-    squeezed(text.lines())
+    strip_whitespace(text.lines())
 }
 
 fn summary_lines(text: &str) -> Vec<String> {
-    let today = |line: &str| {
+    let modernize = |line: &str| {
         let mut line = line.to_owned();
-        for (old, new) in OLD_WORDS {
+        for (old, new) in LEGACY_TERMS {
             line = line.replace(old, new);
         }
         for end in [" ", "["] {
@@ -112,8 +118,8 @@ fn summary_lines(text: &str) -> Vec<String> {
         }
         line.replacen(" Slave ", " Unpromoted ", 1)
     };
-    let lines: Vec<String> = text.lines().map(today).collect();
-    squeezed(lines.iter().map(String::as_str))
+    let lines: Vec<String> = text.lines().map(modernize).collect();
+    strip_whitespace(lines.iter().map(String::as_str))
 }
 
 #[cfg(test)]

@@ -1,17 +1,16 @@
-//! The project's own commands: `cargo xtask COMMAND`.
+//! The project's development commands: `cargo xtask COMMAND`.
 //!
-//! One file or folder per command. This crate builds in seconds and depends on
-//! no other crate of the workspace, so that it can judge a tree that does not
-//! compile.
+//! Each command has one module. This crate builds in seconds and depends on no other crate of the
+//! workspace, so it can check a tree that does not compile.
 
 mod bench;
 mod beside;
 mod cases;
 mod check;
+mod comparison;
 mod demo;
 mod dist;
 mod golden;
-mod comparison;
 mod lab;
 mod package;
 mod ratchet;
@@ -94,13 +93,13 @@ const COMMANDS: &[Command] = &[
         name: "golden",
         arguments: "[--update] [--failed] [CASE ...]",
         help: "Compare the scheduler's results with upstream's regression cases",
-        run: |workspace, args| golden::JUDGE.run(workspace, args),
+        run: |workspace, args| golden::COMPARISON.run(workspace, args),
     },
     Command {
         name: "beside",
         arguments: "[--update] [--failed] [CASE ...]",
         help: "Compare crm_mon and crm_resource with Debian's on upstream's regression cases",
-        run: |workspace, args| beside::JUDGE.run(workspace, args),
+        run: |workspace, args| beside::COMPARISON.run(workspace, args),
     },
     Command {
         name: "dist",

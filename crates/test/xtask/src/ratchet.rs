@@ -1,8 +1,8 @@
 //! The list of cases that a comparison must keep passing.
 //!
 //! Each line names a case, followed by the artefacts in which it is known to differ. Any other
-//! difference fails. So does a known difference that has gone, until the list is updated:
-//! otherwise it could come back unnoticed.
+//! difference fails. A known difference that disappears also fails until the list is updated,
+//! because it could otherwise return unnoticed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Running other programs, and saying what went wrong in one line.
+//! Runs other programs and reports their failures in one line.
 
 use std::fmt;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -6,18 +6,17 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-/// Why a command of ours failed, in words for the person who typed it.
+/// The error message of a failed command. It is empty if the error has already been printed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Failure(pub(crate) String);
 
 impl Failure {
-    /// A failure in the given words.
-    pub(crate) fn new(words: impl Into<String>) -> Self {
-        Self(words.into())
+    pub(crate) fn new(message: impl Into<String>) -> Self {
+        Self(message.into())
     }
 
-    /// A failure of which everything has been said already.
-    pub(crate) fn told() -> Self {
+    /// A failure whose details have already been printed.
+    pub(crate) fn already_reported() -> Self {
         Self(String::new())
     }
 }
@@ -34,95 +33,93 @@ impl From<std::io::Error> for Failure {
     }
 }
 
-/// Runs a program with our own stdin, stdout and stderr.
+/// Runs a program that inherits stdin, stdout and stderr.
 ///
 /// # Errors
 /// When it cannot be started or does not exit with 0.
 pub(crate) fn run(command: &mut Command) -> Result<(), Failure> {
-    let words = describe(command);
-    let status = command.status().map_err(|error| cannot_start(&words, &error))?;
+    let command_line = describe(command);
+    let status = command.status().map_err(|error| cannot_start(&command_line, &error))?;
     if status.success() {
         return Ok(());
     }
-    Err(Failure(format!("`{words}` failed ({status})")))
+    Err(Failure(format!("`{command_line}` failed ({status})")))
 }
 
-/// Runs a program of ours as if it had been typed itself: it has said what is
-/// wrong, and its exit status becomes ours.
+/// Runs a program that prints its own errors. If it fails, this process exits with the same status.
 ///
 /// # Errors
-/// When it cannot be started or a signal ended it.
-pub(crate) fn hand_over(command: &mut Command) -> Result<(), Failure> {
-    let words = describe(command);
-    let status = command.status().map_err(|error| cannot_start(&words, &error))?;
+/// When it cannot be started or is killed by a signal.
+pub(crate) fn run_and_forward_status(command: &mut Command) -> Result<(), Failure> {
+    let command_line = describe(command);
+    let status = command.status().map_err(|error| cannot_start(&command_line, &error))?;
     match status.code() {
         Some(0) => Ok(()),
         Some(code) => std::process::exit(code),
-        None => Err(Failure(format!("`{words}` failed ({status})"))),
+        None => Err(Failure(format!("`{command_line}` failed ({status})"))),
     }
 }
 
-/// Runs a program and takes its stdout as text; stderr is ours.
+/// Runs a program and returns its stdout. It inherits stderr.
 ///
 /// # Errors
 /// When it cannot be started, does not exit with 0, or prints no UTF-8.
 pub(crate) fn capture(command: &mut Command) -> Result<String, Failure> {
-    let words = describe(command);
+    let command_line = describe(command);
     let output = command
         .stderr(Stdio::inherit())
         .stdin(Stdio::null())
         .output()
-        .map_err(|error| cannot_start(&words, &error))?;
+        .map_err(|error| cannot_start(&command_line, &error))?;
     if !output.status.success() {
-        return Err(Failure(format!("`{words}` failed ({})", output.status)));
+        return Err(Failure(format!("`{command_line}` failed ({})", output.status)));
     }
     String::from_utf8(output.stdout)
-        .map_err(|_| Failure(format!("`{words}` printed invalid UTF-8")))
+        .map_err(|_| Failure(format!("`{command_line}` printed invalid UTF-8")))
 }
 
-/// How a program ended whose output was watched.
+/// The result of [`stream`].
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct End {
-    /// Its status.
+pub(crate) struct StreamOutcome {
     pub(crate) status: ExitStatus,
-    /// Whether it was silent for too long and was killed.
-    pub(crate) hung: bool,
+    /// Whether the program was killed because it printed nothing within the idle timeout.
+    pub(crate) timed_out: bool,
 }
 
-/// Runs a program and hands on each line of its stdout as it comes. One that is
-/// silent for longer than `silence` is killed.
+/// Runs a program and passes each line of its stdout to `on_line`. Kills the program if it prints
+/// no line for `idle_timeout`.
 ///
 /// # Errors
 /// When it cannot be started.
 pub(crate) fn stream(
     command: &mut Command,
-    silence: Duration,
-    mut each: impl FnMut(&str),
-) -> Result<End, Failure> {
-    let words = describe(command);
+    idle_timeout: Duration,
+    mut on_line: impl FnMut(&str),
+) -> Result<StreamOutcome, Failure> {
+    let command_line = describe(command);
     let spawned = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn();
-    let mut child = spawned.map_err(|error| cannot_start(&words, &error))?;
-    let lines = lines_of(&mut child)?;
-    let mut hung = false;
+    let mut child = spawned.map_err(|error| cannot_start(&command_line, &error))?;
+    let lines = spawn_line_reader(&mut child)?;
+    let mut timed_out = false;
     loop {
-        match lines.recv_timeout(silence) {
+        match lines.recv_timeout(idle_timeout) {
             Ok(line) => {
-                each(&line);
+                on_line(&line);
                 std::io::stdout().flush()?;
             }
             Err(RecvTimeoutError::Disconnected) => break,
             Err(RecvTimeoutError::Timeout) => {
-                hung = true;
+                timed_out = true;
                 child.kill()?;
                 break;
             }
         }
     }
-    Ok(End { status: child.wait()?, hung })
+    Ok(StreamOutcome { status: child.wait()?, timed_out })
 }
 
-/// The lines of a child's stdout, as they come.
-fn lines_of(child: &mut Child) -> Result<mpsc::Receiver<String>, Failure> {
+/// Reads a child's stdout on a thread, so that the caller can wait for lines with a timeout.
+fn spawn_line_reader(child: &mut Child) -> Result<mpsc::Receiver<String>, Failure> {
     let stdout = child.stdout.take().ok_or_else(|| Failure::new("the child has no stdout"))?;
     let (sender, receiver) = mpsc::channel();
     std::thread::spawn(move || forward(stdout, &sender));
@@ -137,18 +134,18 @@ fn forward(stdout: impl Read, sender: &mpsc::Sender<String>) {
     }
 }
 
-/// The path of a program that a shell would find under this name.
+/// Searches `PATH` for a program.
 pub(crate) fn find_program(name: &str) -> Option<std::path::PathBuf> {
     let paths = std::env::var_os("PATH")?;
-    std::env::split_paths(&paths).map(|folder| folder.join(name)).find(|path| path.is_file())
+    std::env::split_paths(&paths).map(|directory| directory.join(name)).find(|path| path.is_file())
 }
 
-/// Whether this run is CI's, where nothing may be skipped silently.
+/// Whether this is a CI run, in which no test may be skipped silently.
 pub(crate) fn is_ci() -> bool {
     std::env::var("CI").is_ok_and(|value| value == "true" || value == "1")
 }
 
-/// Runs a step under a heading and says how long it took.
+/// Prints a heading, runs a step, and returns its result and duration.
 pub(crate) fn timed<T>(heading: &str, step: impl FnOnce() -> T) -> (T, Duration) {
     println!("--- {heading}");
     let start = Instant::now();
@@ -166,8 +163,8 @@ fn describe(command: &Command) -> String {
     words.join(" ")
 }
 
-fn cannot_start(words: &str, error: &std::io::Error) -> Failure {
-    Failure(format!("cannot start `{words}`: {error}"))
+fn cannot_start(command_line: &str, error: &std::io::Error) -> Failure {
+    Failure(format!("cannot start `{command_line}`: {error}"))
 }
 
 #[cfg(test)]
@@ -183,18 +180,20 @@ mod tests {
     #[test]
     fn lines_come_in_order_and_with_the_status() {
         let mut lines = Vec::new();
-        let end = stream(&mut shell("echo a; printf b; exit 3"), Duration::from_secs(60), |line| {
-            lines.push(line.to_owned());
-        });
-        assert_eq!(end.unwrap().status.code(), Some(3));
+        let outcome =
+            stream(&mut shell("echo a; printf b; exit 3"), Duration::from_secs(60), |line| {
+                lines.push(line.to_owned());
+            });
+        assert_eq!(outcome.unwrap().status.code(), Some(3));
         assert_eq!(lines, ["a", "b"]);
     }
 
     #[test]
     fn a_silent_program_is_killed() {
-        let end = stream(&mut shell("exec sleep 60"), Duration::from_millis(50), |_| {}).unwrap();
-        assert!(end.hung);
-        assert!(!end.status.success());
+        let outcome =
+            stream(&mut shell("exec sleep 60"), Duration::from_millis(50), |_| {}).unwrap();
+        assert!(outcome.timed_out);
+        assert!(!outcome.status.success());
     }
 
     #[test]

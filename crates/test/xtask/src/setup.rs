@@ -1,7 +1,8 @@
-//! `cargo xtask setup`: what tests, lab and demo need and a fresh Debian lacks.
+//! `cargo xtask setup`: installs what the tests, the lab and the demo need on a fresh Debian
+//! system.
 //!
-//! Packages come from apt, with nothing started on this machine; cargo-deny and
-//! cargo-nextest come from crates.io. What is there already is left alone, and a second run does nothing.
+//! Packages come from apt, and their services are not started. cargo-deny and cargo-nextest come
+//! from crates.io. Anything that is already installed is left alone, so a second run does nothing.
 
 use std::collections::BTreeSet;
 use std::process::{Command, Stdio};
@@ -97,13 +98,13 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
 /// Cargo subcommands from crates.io, in the versions that their configuration is written for.
 const CARGO_TOOLS: &[(&str, &str)] = &[("deny", "0.20.2"), ("nextest", "0.9.143")];
 
-/// What still runs on a machine that cannot be set up.
-const WITHOUT: &str = "`cargo xtask check` and `cargo xtask sim` need none of them";
+/// The hint for a machine on which the packages cannot be installed.
+const NO_PACKAGES_HINT: &str = "`cargo xtask check` and `cargo xtask sim` need none of them";
 
 /// `cargo xtask setup [--long]`
 ///
 /// # Errors
-/// When something is missing and cannot be installed; the words say what and how.
+/// When something is missing and cannot be installed. The message explains how to fix that.
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
     match args {
         [] => for_tests(workspace, false),
@@ -130,7 +131,7 @@ pub(crate) fn packages(purpose: Purpose) -> Result<(), Failure> {
         return Err(Failure::new(format!(
             "this is not Debian (there is no dpkg-query): the lab and the interop tests use the \
              packages of Debian 12: {}. Run the tests on Debian 12, or in a container of it; \
-             {WITHOUT}",
+             {NO_PACKAGES_HINT}",
             names(missing_from("", purpose).into_iter())
         )));
     }
@@ -146,7 +147,7 @@ pub(crate) fn packages(purpose: Purpose) -> Result<(), Failure> {
     if !is_root() {
         return Err(Failure::new(format!(
             "packages are missing and only root can install them: {wanted}. Run \
-             `sudo apt-get install --no-install-recommends {wanted}`, or this command as root; {WITHOUT}"
+             `sudo apt-get install --no-install-recommends {wanted}`, or this command as root; {NO_PACKAGES_HINT}"
         )));
     }
     install(&missing)
@@ -160,7 +161,6 @@ pub(crate) fn require_root(why: &str, command: &str) -> Result<(), Failure> {
     Err(Failure(format!("{why}, which needs root: `sudo -E env PATH=\"$PATH\" {command}`")))
 }
 
-/// Whether we run as root.
 pub(crate) fn is_root() -> bool {
     use std::os::unix::fs::MetadataExt;
     std::fs::metadata("/proc/self").is_ok_and(|metadata| metadata.uid() == 0)
@@ -172,7 +172,7 @@ fn missing_packages(purpose: Purpose) -> Result<BTreeSet<&'static str>, Failure>
     Ok(missing_from(&listed, purpose))
 }
 
-/// The packages that dpkg's list does not have as installed.
+/// The required packages that `listed`, the output of `dpkg-query`, does not show as installed.
 fn missing_from(listed: &str, purpose: Purpose) -> BTreeSet<&'static str> {
     let installed: BTreeSet<&str> =
         listed.lines().filter_map(|line| line.strip_suffix(" installed")).collect();

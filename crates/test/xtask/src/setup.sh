@@ -1,11 +1,11 @@
 #!/bin/sh
-# Installs Debian packages without letting anything start on this machine.
+# Installs Debian packages without starting their services.
 # usage: setup.sh PACKAGE...
 #
-# A policy-rc.d that refuses everything stands while dpkg works; what was there
-# before comes back, also after an interruption. Units of packages that were not
-# there before, dependencies included, are disabled, so that the next boot starts
-# no cluster.
+# A policy-rc.d that denies every action is in place while dpkg runs. The previous
+# one is restored afterwards, even after an interruption. The units of newly
+# installed packages, including dependencies, are disabled so that the next boot
+# does not start a cluster.
 set -eu
 policy=/usr/sbin/policy-rc.d
 mark='# systole: nothing starts while packages for tests are installed'
@@ -22,7 +22,7 @@ restore() {
     fi
 }
 
-# A run that was killed may have left its own behind.
+# A killed run may have left its policy file behind.
 restore
 trap restore EXIT
 trap 'exit 130' INT TERM HUP
@@ -43,7 +43,7 @@ installed() {
 
 before=$(mktemp)
 installed >"$before"
-# Lists that are old name packages that the mirror has no more: try, then update.
+# Stale package lists may name versions that the mirror has removed, so update and retry.
 if ! apt install --no-install-recommends "$@"; then
     apt update
     apt install --no-install-recommends "$@"

@@ -1,19 +1,20 @@
-//! `cargo xtask sim`: builds the simulator and hands its arguments on.
+//! `cargo xtask sim`: builds the simulator and runs it with the given arguments.
 
 use std::process::Command;
 
-use crate::run::{Failure, hand_over};
+use crate::run::{Failure, run_and_forward_status};
 use crate::workspace::Workspace;
 
-/// `cargo xtask sim ARGUMENTS`; ends with the simulator's exit status.
+/// `cargo xtask sim ARGUMENTS`. Exits with the simulator's status.
 ///
 /// # Errors
 /// When it cannot be started.
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
-    hand_over(command(workspace, args).args(args))
+    run_and_forward_status(command(workspace, args).args(args))
 }
 
-/// Cargo, about to run the simulator; its arguments are to follow.
+/// The `cargo run` command for the simulator. `args` only select the profile, and the caller
+/// appends them.
 fn command(workspace: &Workspace, args: &[String]) -> Command {
     // Both profiles have debug assertions. Only campaigns are long enough to repay an optimized
     // build.

@@ -1,4 +1,4 @@
-//! Where the workspace lies, and what cargo knows of it.
+//! Locates the workspace and runs cargo in it.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -7,10 +7,10 @@ use serde_json::Value;
 
 use crate::run::{Failure, capture, is_ci};
 
-/// The root folder and the tools that work on it.
+/// The Cargo workspace that the commands operate on.
 #[derive(Clone, Debug)]
 pub(crate) struct Workspace {
-    /// The folder of the root manifest.
+    /// The directory of the root manifest.
     pub(crate) root: PathBuf,
 }
 
@@ -18,7 +18,7 @@ impl Workspace {
     /// The workspace that this program was built from.
     ///
     /// # Errors
-    /// When the folder is gone, as after a move without a rebuild.
+    /// When the directory does not exist, for example after it was moved without a rebuild.
     pub(crate) fn find() -> Result<Self, Failure> {
         let here = std::env::var_os("CARGO_MANIFEST_DIR")
             .map_or_else(|| PathBuf::from(env!("CARGO_MANIFEST_DIR")), PathBuf::from);
@@ -29,7 +29,7 @@ impl Workspace {
         Ok(Self { root })
     }
 
-    /// Cargo, started in the root folder.
+    /// A cargo command that runs in the root directory.
     pub(crate) fn cargo(&self) -> Command {
         let program = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
         let mut cargo = self.program(Path::new(&program));
@@ -43,27 +43,26 @@ impl Workspace {
             cargo.env_remove(name);
         }
         if is_ci() {
-            // What is built once has no use for what would speed up the next build, and
-            // it takes a third of the disk.
+            // CI builds only once, and incremental data would take a third of the disk.
             cargo.env("CARGO_INCREMENTAL", "0");
         }
         cargo
     }
 
-    /// Any program, started in the root folder.
+    /// A command that runs in the root directory.
     pub(crate) fn program(&self, program: &Path) -> Command {
         let mut command = Command::new(program);
         command.current_dir(&self.root);
         command
     }
 
-    /// Cargo's folder of build results.
+    /// Cargo's target directory.
     pub(crate) fn target(&self) -> PathBuf {
         std::env::var_os("CARGO_TARGET_DIR")
-            .map_or_else(|| self.root.join("target"), |folder| self.root.join(folder))
+            .map_or_else(|| self.root.join("target"), |directory| self.root.join(directory))
     }
 
-    /// What cargo knows of all packages, resolved for the target that is built.
+    /// The output of `cargo metadata`, resolved for the build target.
     ///
     /// # Errors
     /// When cargo or rustc fails, as with a manifest that does not parse.
@@ -80,7 +79,7 @@ impl Workspace {
             .map_err(|error| Failure::new(format!("cargo metadata printed invalid JSON: {error}")))
     }
 
-    /// The target that cargo builds for: the one asked for, else the host's.
+    /// The target triple: `CARGO_BUILD_TARGET` if it is set, and the host's otherwise.
     fn build_target(&self) -> Result<String, Failure> {
         if let Ok(target) = std::env::var("CARGO_BUILD_TARGET") {
             return Ok(target);

@@ -1,14 +1,15 @@
-//! Command lines of which each input answers one: what pcs, crmsh and agents call.
+//! Commands that pcs, crmsh and resource agents run. Each case is tested with one of them.
 
-/// The line of an input: always the same, whichever other inputs there are.
-pub(super) fn of(case: &str) -> (&'static str, &'static str) {
+/// The tool and arguments for a case. They are chosen by a hash of its name, so adding or removing
+/// other cases does not change them.
+pub(super) fn for_case(case: &str) -> (&'static str, &'static str) {
     let sum = |sum: usize, byte: u8| sum.wrapping_mul(31).wrapping_add(byte.into());
-    let line = LINES[case.bytes().fold(0, sum) % LINES.len()];
+    let line = COMMANDS[case.bytes().fold(0, sum) % COMMANDS.len()];
     line.split_once(' ').unwrap_or((line, ""))
 }
 
-/// A tool and its arguments; `{rsc}` and `{node}` as in the other lines.
-const LINES: &[&str] = &[
+/// `{rsc}` and `{node}` are replaced as in [`super::COMMANDS`].
+const COMMANDS: &[&str] = &[
     "crm_mon --one-shot --inactive --output-as xml",
     "crm_mon --one-shot --show-detail --show-node-attributes --failcounts",
     "crm_mon --one-shot --inactive --include none,resources --resource {rsc}",
@@ -80,9 +81,9 @@ mod tests {
 
     #[test]
     fn inputs_have_lines_of_their_own() {
-        let lines = (0..2000).map(|number| of(&format!("case-{number}")));
+        let lines = (0..2000).map(|number| for_case(&format!("case-{number}")));
         let lines = lines.collect::<std::collections::BTreeSet<_>>();
-        assert_eq!(lines.len(), LINES.len());
+        assert_eq!(lines.len(), COMMANDS.len());
         assert!(lines.iter().all(|(tool, args)| !tool.is_empty() && !args.is_empty()));
     }
 }

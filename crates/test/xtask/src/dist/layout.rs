@@ -122,8 +122,8 @@ impl Layout {
     /// Converts a path of the table, or a text that mentions such paths.
     pub(crate) fn convert(&self, text: &str) -> String {
         let text = self.moves().fold(text.to_owned(), |text, (from, to)| text.replace(from, to));
-        let [apart, installed] = SCHEMA_4;
-        let text = if self.is_for_pacemaker_3 { text.replace(apart, installed) } else { text };
+        let [staged, installed] = SCHEMA_4;
+        let text = if self.is_for_pacemaker_3 { text.replace(staged, installed) } else { text };
         // systemd creates a log directory only below /var/log.
         let logs = self.directories[2].strip_prefix("/var/log/").unwrap_or_default();
         text.replace("\nLogsDirectory=corosync\n", &format!("\nLogsDirectory={logs}\n"))
@@ -152,9 +152,9 @@ impl Layout {
             fs::remove_dir(from)?;
         }
         if self.is_for_pacemaker_3 {
-            let [apart, installed] = SCHEMA_4.map(|path| within(tree, path));
-            fs::copy(&apart, installed.with_file_name("pacemaker.rng"))?;
-            fs::rename(apart, installed)?;
+            let [staged, installed] = SCHEMA_4.map(|path| within(tree, path));
+            fs::copy(&staged, installed.with_file_name("pacemaker.rng"))?;
+            fs::rename(staged, installed)?;
         }
         Ok(())
     }

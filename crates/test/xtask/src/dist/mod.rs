@@ -1,9 +1,9 @@
-//! `cargo xtask dist DIR`: the files as the packages will hold them.
+//! `cargo xtask dist DIR`: builds the installation tree.
 //!
-//! Lab, swap tests, demo and packages take programs from such a tree and from
-//! nowhere else, so the layout that is tested is the one that ships. It is driven by
-//! [`table::TABLE`]; `dist --check DIR` compares a tree with it: nothing missing,
-//! nothing more, modes and owners right, and each program with a build id.
+//! The lab, the swap tests, the demo and the packages all take their programs from such a tree, so
+//! the tested layout is the one that ships. [`table::TABLE`] defines its contents. `dist --check
+//! DIR` compares a tree with the table: no file may be missing or extra, modes and owners must
+//! match, and every program must have a build ID.
 
 mod elf;
 mod layout;
@@ -44,9 +44,9 @@ pub(crate) const SMALL_PROFILE: &str = "small";
 /// A cargo profile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Profile {
-    /// What tests, lab and demo share. It has debug assertions, and mutants that are switched off.
+    /// Used by the tests, the lab and the demo. It has debug assertions and inactive mutants.
     Dev,
-    /// What ships and what benchmarks measure.
+    /// Used for packages and benchmarks.
     Release,
 }
 
@@ -108,9 +108,6 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
 }
 
 /// [`build`], then [`lay_out_built`].
-///
-/// # Errors
-/// As these.
 pub(crate) fn build_and_lay_out(
     workspace: &Workspace,
     profile: Profile,
@@ -205,7 +202,11 @@ pub(crate) fn lay_out(workspace: &Workspace, profile: Profile, tree: &Path) -> R
     let generated = write_schemas(workspace, profile)?;
     let built = profile.directory(workspace);
     strip(workspace, profile, &generated)?;
-    fill(&TABLE, tree, &Inputs { root: &workspace.root, built: &built, generated: &generated })?;
+    write_tree(
+        &TABLE,
+        tree,
+        &Inputs { root: &workspace.root, built: &built, generated: &generated },
+    )?;
     check(tree, &generated, profile)
 }
 
@@ -228,12 +229,12 @@ fn write_schemas(workspace: &Workspace, profile: Profile) -> Result<PathBuf, Fai
     Ok(generated)
 }
 
-/// Copies the programs without the lines of their source: four fifths of their size,
-/// which only a debugger reads. The names of functions stay.
+/// Copies the programs without their line tables, which are four fifths of their size and are only
+/// read by debuggers. Function names are kept.
 fn strip(workspace: &Workspace, profile: Profile, stripped: &Path) -> Result<(), Failure> {
     let name = |entry: &Entry| match entry.source {
         Source::Program { binary, .. } => Some(binary),
-        Source::Folder | Source::File(_) | Source::Schema(_) | Source::Manual(_) => None,
+        Source::Directory | Source::File(_) | Source::Schema(_) | Source::Manual(_) => None,
     };
     for binary in TABLE.iter().filter_map(name).collect::<BTreeSet<_>>() {
         let built = if profile.is_small(binary) {
@@ -264,50 +265,52 @@ fn check(tree: &Path, generated: &Path, profile: Profile) -> Result<(), Failure>
 fn packages(table: &[Entry]) -> BTreeSet<&'static str> {
     let package = |entry: &Entry| match entry.source {
         Source::Program { package, .. } => Some(package),
-        Source::Folder | Source::File(_) | Source::Schema(_) | Source::Manual(_) => None,
+        Source::Directory | Source::File(_) | Source::Schema(_) | Source::Manual(_) => None,
     };
     table.iter().filter_map(package).collect()
 }
 
-/// Makes the tree beside its place and puts it there whole.
-fn fill(table: &[Entry], tree: &Path, inputs: &Inputs<'_>) -> Result<(), Failure> {
-    refuse_foreign(table, tree)?;
+/// Builds the tree in a sibling directory and then renames it, so that a failure leaves no partial
+/// tree.
+fn write_tree(table: &[Entry], tree: &Path, inputs: &Inputs<'_>) -> Result<(), Failure> {
+    check_replaceable(table, tree)?;
     let name = tree
         .file_name()
         .ok_or_else(|| Failure::new("the destination must end in a directory name"))?;
-    let fresh = tree.with_file_name(format!("{}.new", name.to_string_lossy()));
-    remove(&fresh)?;
-    fs::create_dir_all(&fresh)?;
-    let mut placed: Placed = BTreeMap::new();
+    let staging = tree.with_file_name(format!("{}.new", name.to_string_lossy()));
+    remove(&staging)?;
+    fs::create_dir_all(&staging)?;
+    let mut installed: InstalledPrograms = BTreeMap::new();
     // The manual comes last, because generating it runs the programs of the new tree.
     let mut entries: Vec<&Entry> = table.iter().collect();
     entries.sort_by_key(|entry| matches!(entry.source, Source::Manual(_)));
     for entry in entries {
-        place(entry, &fresh, inputs, &mut placed)?;
+        install_entry(entry, &staging, inputs, &mut installed)?;
     }
     remove(tree)?;
-    fs::rename(&fresh, tree).map_err(Failure::from)
+    fs::rename(&staging, tree).map_err(Failure::from)
 }
 
-/// Programs that have a file already, by name, mode and owner.
-type Placed = BTreeMap<(&'static str, u32, (u32, u32)), PathBuf>;
+/// The first installed path of each program, by name, mode and owner. Further entries with the same
+/// key become hard links to it.
+type InstalledPrograms = BTreeMap<(&'static str, u32, (u32, u32)), PathBuf>;
 
-fn place(
+fn install_entry(
     entry: &Entry,
     tree: &Path,
     inputs: &Inputs<'_>,
-    placed: &mut Placed,
+    installed: &mut InstalledPrograms,
 ) -> Result<(), Failure> {
     let destination = within(tree, entry.path);
     let path = destination.as_path();
     match entry.source {
-        Source::Folder => fs::create_dir(path)?,
+        Source::Directory => fs::create_dir(path)?,
         Source::Program { binary, .. } => {
-            if let Some(first) = placed.get(&(binary, entry.mode, entry.owner)) {
+            if let Some(first) = installed.get(&(binary, entry.mode, entry.owner)) {
                 return fs::hard_link(first, path).map_err(Failure::from);
             }
             copy(&inputs.generated.join(binary), path)?;
-            placed.insert((binary, entry.mode, entry.owner), path.to_owned());
+            installed.insert((binary, entry.mode, entry.owner), path.to_owned());
         }
         Source::File(file) => copy(&inputs.root.join(file), path)?,
         Source::Schema(name) => copy(&inputs.generated.join(name), path)?,
@@ -329,14 +332,14 @@ fn copy(from: &Path, to: &Path) -> Result<(), Failure> {
     copied.map(drop).map_err(|error| Failure(format!("{}: {error}", from.display())))
 }
 
-/// Refuses to replace a folder that holds what we never laid out.
-fn refuse_foreign(table: &[Entry], tree: &Path) -> Result<(), Failure> {
+/// Refuses to replace `/`, or a directory with a top-level entry that is not in the table.
+fn check_replaceable(table: &[Entry], tree: &Path) -> Result<(), Failure> {
     let Ok(entries) = fs::read_dir(tree) else { return Ok(()) };
-    let tops: BTreeSet<&str> =
+    let top_level: BTreeSet<&str> =
         table.iter().filter_map(|entry| entry.path.split('/').nth(1)).collect();
     for entry in entries {
         let name = entry?.file_name();
-        if !tops.contains(&*name.to_string_lossy()) {
+        if !top_level.contains(&*name.to_string_lossy()) {
             return Err(Failure(format!(
                 "{} contains {}, which dist did not create; use an empty or new directory",
                 tree.display(),
@@ -359,43 +362,44 @@ pub(crate) fn remove(tree: &Path) -> Result<(), Failure> {
     }
 }
 
-/// Where a path of the table lies in a tree.
+/// Resolves an absolute path of the table inside a tree.
 pub(crate) fn within(tree: &Path, path: &str) -> PathBuf {
     tree.join(path.trim_start_matches('/'))
 }
 
-/// How a tree differs from the table, a line each.
+/// The differences between a tree and the table, one per line.
 fn differences(table: &[Entry], tree: &Path, generated: &Path, profile: Profile) -> Vec<String> {
-    let names = |of: &Entry| {
-        let is_one = |other: &&Entry| {
+    let links = |of: &Entry| {
+        let shares_file = |other: &&Entry| {
             matches!(of.source, Source::Program { .. })
                 && (other.source, other.mode, other.owner) == (of.source, of.mode, of.owner)
         };
-        table.iter().filter(is_one).count().max(1) as u64
+        table.iter().filter(shares_file).count().max(1) as u64
     };
     let difference = |entry: &Entry| {
-        let content = || wrong_content(entry, &within(tree, entry.path), generated, profile);
-        let what =
-            wrong_metadata(entry, names(entry), tree).or_else(|| Some(content().err()?.0))?;
-        Some(format!("{}: {what}", entry.path))
+        let content = || check_content(entry, &within(tree, entry.path), generated, profile);
+        let problem =
+            metadata_difference(entry, links(entry), tree).or_else(|| Some(content().err()?.0))?;
+        Some(format!("{}: {problem}", entry.path))
     };
     let mut found: Vec<String> = table.iter().filter_map(difference).collect();
     let known: BTreeSet<&str> = table.iter().map(|entry| entry.path).collect();
-    let strays = paths(tree).into_iter().filter(|path| !known.contains(path.as_str()));
-    found.extend(strays.map(|path| format!("{path}: is not in the table")));
+    let unlisted = paths(tree).into_iter().filter(|path| !known.contains(path.as_str()));
+    found.extend(unlisted.map(|path| format!("{path}: is not in the table")));
     found
 }
 
-/// How the type, links, mode or owner of a path differ; its file has `names` names in the table.
-fn wrong_metadata(entry: &Entry, names: u64, tree: &Path) -> Option<String> {
+/// Checks the type, link count, mode and owner of an entry. `links` is the number of table entries
+/// that share its file.
+fn metadata_difference(entry: &Entry, links: u64, tree: &Path) -> Option<String> {
     let metadata = match within(tree, entry.path).symlink_metadata() {
         Ok(metadata) => metadata,
         Err(error) => return Some(error.to_string()),
     };
-    if metadata.is_dir() != (entry.source == Source::Folder) || metadata.is_symlink() {
+    if metadata.is_dir() != (entry.source == Source::Directory) || metadata.is_symlink() {
         return Some("has the wrong file type".to_owned());
     }
-    if metadata.is_file() && metadata.nlink() != names {
+    if metadata.is_file() && metadata.nlink() != links {
         return Some("has the wrong number of hard links".to_owned());
     }
     if metadata.mode() & 0o7777 != entry.mode {
@@ -407,7 +411,7 @@ fn wrong_metadata(entry: &Entry, names: u64, tree: &Path) -> Option<String> {
 
 /// Refuses an altered schema file, a program without the build ID by which the lab identifies
 /// it, and a release program that contains a mutant.
-fn wrong_content(
+fn check_content(
     entry: &Entry,
     path: &Path,
     generated: &Path,
@@ -420,18 +424,18 @@ fn wrong_content(
         Source::Program { .. } => {
             let bytes = fs::read(path)?;
             elf::build_id(&bytes)?;
-            match (profile == Profile::Release).then(|| planted_mistake(&bytes)).flatten() {
+            match (profile == Profile::Release).then(|| find_mutant(&bytes)).flatten() {
                 Some(name) => Err(Failure(format!("was built with the mutant {name}"))),
                 None => Ok(()),
             }
         }
-        Source::Schema(_) | Source::Folder | Source::File(_) | Source::Manual(_) => Ok(()),
+        Source::Schema(_) | Source::Directory | Source::File(_) | Source::Manual(_) => Ok(()),
     }
 }
 
-/// The name of a mutant (`ID/weaken`) in a program. Where mutants are not
-/// compiled in, the optimiser leaves none of their names.
-fn planted_mistake(bytes: &[u8]) -> Option<String> {
+/// The name of a mutant, such as `ID/weaken`, if the program contains one. In a build without
+/// mutants, the optimizer removes all their names.
+fn find_mutant(bytes: &[u8]) -> Option<String> {
     let is_id = |byte: &&u8| byte.is_ascii_uppercase() || byte.is_ascii_digit() || **byte == b'-';
     let windows = bytes.windows(7).enumerate();
     let kinds = windows.filter(|(_, window)| *window == b"/weaken" || *window == b"/remove");
@@ -446,18 +450,18 @@ fn build_id(path: &Path) -> Result<String, Failure> {
     elf::build_id(&fs::read(path)?)
 }
 
-/// All paths below a tree, as the table writes them, sorted.
+/// All paths in a tree, sorted, in the absolute form that the table uses.
 pub(crate) fn paths(tree: &Path) -> Vec<String> {
     let mut found = Vec::new();
-    let mut folders = vec![tree.to_owned()];
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(&folder).into_iter().flatten().flatten() {
+    let mut pending = vec![tree.to_owned()];
+    while let Some(directory) = pending.pop() {
+        for entry in fs::read_dir(&directory).into_iter().flatten().flatten() {
             let path = entry.path();
             if let Ok(inside) = path.strip_prefix(tree) {
                 found.push(format!("/{}", inside.display()));
             }
             if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-                folders.push(path);
+                pending.push(path);
             }
         }
     }
@@ -465,7 +469,7 @@ pub(crate) fn paths(tree: &Path) -> Vec<String> {
     found
 }
 
-/// A line for each path of a tree: mode, owner, size, build id.
+/// Lists the mode, owner, size, path and build ID of each file in a tree.
 fn contents(tree: &Path) -> Result<String, Failure> {
     let mut text = String::new();
     for path in paths(tree) {

@@ -1,34 +1,32 @@
-//! What the packages hold, as data: the one place that names a file we ship.
+//! The table of installed files. It is the only place that lists what Systole ships.
 
 use std::sync::LazyLock;
 
-/// Something that the packages lay out.
+/// A file or directory of the installation tree.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Entry {
-    /// Where it goes, from `/`.
+    /// The absolute path after installation.
     pub(crate) path: &'static str,
-    /// Its permission bits.
     pub(crate) mode: u32,
-    /// Owner and group, by number, as packages have them.
+    /// The numeric user and group IDs.
     pub(crate) owner: (u32, u32),
-    /// Where it comes from.
     pub(crate) source: Source,
 }
 
-/// Where an entry comes from.
+/// Where the content of an entry comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Source {
-    /// A folder.
-    Folder,
-    /// A program that a package of the workspace builds, without the lines of its
-    /// source. Several names of one program with equal owner and mode are links to
-    /// one file; no two programs share one, as who runs it, which capabilities it
-    /// gets and what `ps` shows depend on the file.
-    Program { package: &'static str, binary: &'static str },
+    Directory,
+    /// A program of the workspace, stripped of debug information. Entries with the same program,
+    /// owner and mode are hard links to one file. Different programs never share a file, because
+    /// the file determines the user, the capabilities and the name in `ps`.
+    Program {
+        package: &'static str,
+        binary: &'static str,
+    },
     /// A file of the repository.
     File(&'static str),
-    /// A file of the CIB's schema, by its name, written from the description of
-    /// the language.
+    /// A CIB schema file with this name, generated from the schema description.
     Schema(&'static str),
     /// A man page or a completion script.
     Manual(Document),
@@ -57,8 +55,8 @@ pub(crate) struct Help {
     pub(crate) flag: &'static str,
 }
 
-const fn folder(path: &'static str) -> Entry {
-    Entry { path, mode: 0o755, owner: (0, 0), source: Source::Folder }
+const fn directory(path: &'static str) -> Entry {
+    Entry { path, mode: 0o755, owner: (0, 0), source: Source::Directory }
 }
 
 const fn file(path: &'static str, source: &'static str) -> Entry {
@@ -229,69 +227,69 @@ const AGENTS: &[[Entry; 2]] = &[
 
 /// The directories, and the files that do not belong to a single program.
 const FILES: &[Entry] = &[
-    folder("/etc"),
-    folder("/etc/corosync"),
+    directory("/etc"),
+    directory("/etc/corosync"),
     file("/etc/corosync/corosync.conf.example", "packaging/corosync.conf.example"),
-    folder("/etc/corosync/uidgid.d"),
-    folder("/etc/default"),
+    directory("/etc/corosync/uidgid.d"),
+    directory("/etc/default"),
     file("/etc/default/corosync", "systemd/corosync.default"),
     file("/etc/default/crm_mon", "systemd/crm_mon.default"),
     file("/etc/default/pacemaker", "systemd/pacemaker.default"),
-    folder("/etc/init.d"),
+    directory("/etc/init.d"),
     script("/etc/init.d/corosync", "systemd/corosync.init"),
     script("/etc/init.d/pacemaker", "systemd/pacemaker.init"),
     script("/etc/init.d/pacemaker_remote", "systemd/pacemaker_remote.init"),
-    folder("/etc/logrotate.d"),
+    directory("/etc/logrotate.d"),
     file("/etc/logrotate.d/corosync", "packaging/corosync.logrotate"),
     file("/etc/logrotate.d/pacemaker", "packaging/pacemaker.logrotate"),
-    folder("/usr"),
-    folder("/usr/bin"),
-    folder("/usr/lib"),
-    folder("/usr/lib/ocf"),
-    folder("/usr/lib/ocf/resource.d"),
-    folder("/usr/lib/ocf/resource.d/pacemaker"),
+    directory("/usr"),
+    directory("/usr/bin"),
+    directory("/usr/lib"),
+    directory("/usr/lib/ocf"),
+    directory("/usr/lib/ocf/resource.d"),
+    directory("/usr/lib/ocf/resource.d/pacemaker"),
     file("/usr/lib/ocf/resource.d/pacemaker/.functions", "agents/ocf/pacemaker/.functions"),
-    folder("/usr/lib/pacemaker"),
-    folder("/usr/lib/systemd"),
-    folder("/usr/lib/systemd/system"),
+    directory("/usr/lib/pacemaker"),
+    directory("/usr/lib/systemd"),
+    directory("/usr/lib/systemd/system"),
     file("/usr/lib/systemd/system/corosync.service", "systemd/corosync.service"),
     file("/usr/lib/systemd/system/crm_mon.service", "systemd/crm_mon.service"),
     file("/usr/lib/systemd/system/pacemaker.service", "systemd/pacemaker.service"),
     file("/usr/lib/systemd/system/pacemaker_remote.service", "systemd/pacemaker_remote.service"),
     file("/usr/lib/systemd/system/systole-web.service", "systemd/systole-web.service"),
-    folder("/usr/lib/systemd/system-preset"),
+    directory("/usr/lib/systemd/system-preset"),
     file("/usr/lib/systemd/system-preset/90-systole-web.preset", "systemd/systole-web.preset"),
-    folder("/usr/lib/systole"),
-    folder("/usr/lib/sysusers.d"),
+    directory("/usr/lib/systole"),
+    directory("/usr/lib/sysusers.d"),
     file("/usr/lib/sysusers.d/pacemaker.conf", "systemd/pacemaker.sysusers"),
-    folder("/usr/lib/tmpfiles.d"),
+    directory("/usr/lib/tmpfiles.d"),
     file("/usr/lib/tmpfiles.d/pacemaker.conf", "systemd/pacemaker.tmpfiles"),
-    folder("/usr/sbin"),
-    folder("/usr/share"),
-    folder("/usr/share/bash-completion"),
-    folder("/usr/share/bash-completion/completions"),
-    folder("/usr/share/man"),
-    folder("/usr/share/man/man5"),
+    directory("/usr/sbin"),
+    directory("/usr/share"),
+    directory("/usr/share/bash-completion"),
+    directory("/usr/share/bash-completion/completions"),
+    directory("/usr/share/man"),
+    directory("/usr/share/man/man5"),
     page!("corosync.conf", 5, Document::Page),
     page!("corosync.default", 5, Document::Page),
     page!("pacemaker.default", 5, Document::Page),
     page!("votequorum", 5, Document::Page),
-    folder("/usr/share/man/man7"),
+    directory("/usr/share/man/man7"),
     page!("cmap_keys", 7, Document::Page),
     page!("pacemaker-alerts", 7, Document::Page),
     parameter_page!("pacemaker-based"),
     parameter_page!("pacemaker-controld"),
     parameter_page!("pacemaker-fenced"),
     parameter_page!("pacemaker-schedulerd"),
-    folder("/usr/share/man/man8"),
-    folder("/usr/share/pacemaker"),
-    folder("/usr/share/pacemaker/alerts"),
+    directory("/usr/share/man/man8"),
+    directory("/usr/share/pacemaker"),
+    directory("/usr/share/pacemaker/alerts"),
     alert!("alert_file.sh.sample"),
     alert!("alert_smtp.sh.sample"),
     alert!("alert_snmp.sh.sample"),
-    folder("/usr/share/pacemaker/api"),
+    directory("/usr/share/pacemaker/api"),
     file("/usr/share/pacemaker/api/api-result.rng", "packaging/api/api-result.rng"),
-    // Its name says which version of the language the tools speak.
+    // The file name gives the API version that the tools implement.
     file("/usr/share/pacemaker/api/api-result-2.38.rng", "packaging/api/api-result.rng"),
     schema("/usr/share/pacemaker/pacemaker.rng", "pacemaker.rng"),
     schema("/usr/share/pacemaker/pacemaker-1.0.rng", "pacemaker-1.0.rng"),
@@ -320,21 +318,21 @@ const FILES: &[Entry] = &[
     schema("/usr/share/pacemaker/pacemaker-3.9.rng", "pacemaker-3.9.rng"),
     schema("/usr/share/pacemaker/pacemaker-3.10.rng", "pacemaker-3.10.rng"),
     schema("/usr/share/pacemaker/versions.rng", "versions.rng"),
-    folder("/usr/share/snmp"),
-    folder("/usr/share/snmp/mibs"),
+    directory("/usr/share/snmp"),
+    directory("/usr/share/snmp/mibs"),
     file("/usr/share/snmp/mibs/PCMK-MIB.txt", "packaging/PCMK-MIB.txt"),
-    // Packages and `systole install` move these to /usr/share/pacemaker. In the tree they are
-    // apart, because a copy of it must not overwrite upstream's complete stylesheets.
-    folder("/usr/share/systole"),
+    // Packages and `systole install` move these to /usr/share/pacemaker. The tree keeps them
+    // separate, because a copy of it must not overwrite upstream's complete stylesheets.
+    directory("/usr/share/systole"),
     // Only a layout for Pacemaker 3 moves this. Pacemaker 2's libraries would require it of a CIB.
     schema("/usr/share/systole/pacemaker-4.0.rng", "pacemaker-4.0.rng"),
     file("/usr/share/systole/systole-alerts.yml", "packaging/prometheus/systole-alerts.yml"),
     file("/usr/share/systole/upgrade-1.3.xsl", "packaging/upgrade.xsl"),
     file("/usr/share/systole/upgrade-2.10.xsl", "packaging/upgrade.xsl"),
     file("/usr/share/systole/upgrade-3.10-0.xsl", "packaging/upgrade-3.10.xsl"),
-    folder("/var"),
-    folder("/var/lib"),
-    folder("/var/lib/corosync"),
-    folder("/var/log"),
-    folder("/var/log/corosync"),
+    directory("/var"),
+    directory("/var/lib"),
+    directory("/var/lib/corosync"),
+    directory("/var/log"),
+    directory("/var/log/corosync"),
 ];

@@ -1,10 +1,10 @@
 use tempfile::TempDir;
 
-use super::elf::tests::planted;
+use super::elf::tests::minimal_elf;
 use super::*;
 
 const SAMPLE: &[Entry] = &[
-    Entry { path: "/usr", mode: 0o755, owner: (0, 0), source: Source::Folder },
+    Entry { path: "/usr", mode: 0o755, owner: (0, 0), source: Source::Directory },
     Entry {
         path: "/usr/daemon",
         mode: 0o755,
@@ -16,14 +16,14 @@ const SAMPLE: &[Entry] = &[
 ];
 
 /// A temporary directory with the programs and sources of [`SAMPLE`].
-struct Place(TempDir);
+struct Fixture(TempDir);
 
-impl Place {
+impl Fixture {
     fn new() -> Self {
         let directory = TempDir::new().unwrap();
         let root = directory.path();
         fs::create_dir_all(root.join("systemd")).unwrap();
-        fs::write(root.join("daemond"), planted(&[0xab; 20])).unwrap();
+        fs::write(root.join("daemond"), minimal_elf(&[0xab; 20])).unwrap();
         fs::write(root.join("systemd/unit"), "[Unit]\n").unwrap();
         fs::write(root.join("versions.rng"), "<grammar>versions</grammar>").unwrap();
         Self(directory)
@@ -33,18 +33,19 @@ impl Place {
         self.0.path().join("tree")
     }
 
-    fn fill(&self) -> Result<(), Failure> {
+    fn write_tree(&self) -> Result<(), Failure> {
         let root = self.0.path();
-        fill(SAMPLE, &self.tree(), &Inputs { root, built: root, generated: root })
+        write_tree(SAMPLE, &self.tree(), &Inputs { root, built: root, generated: root })
     }
 }
 
 #[test]
 fn what_is_laid_out_is_what_the_table_says() {
-    let place = Place::new();
-    place.fill().unwrap();
-    assert_eq!(differences(SAMPLE, &place.tree(), place.0.path(), Profile::Release), [""; 0]);
-    let lines: Vec<String> = contents(&place.tree()).unwrap().lines().map(str::to_owned).collect();
+    let fixture = Fixture::new();
+    fixture.write_tree().unwrap();
+    assert_eq!(differences(SAMPLE, &fixture.tree(), fixture.0.path(), Profile::Release), [""; 0]);
+    let lines: Vec<String> =
+        contents(&fixture.tree()).unwrap().lines().map(str::to_owned).collect();
     assert_eq!(lines.len(), 4);
     assert!(lines[1].starts_with("0755 ") && lines[1].ends_with(&"ab".repeat(20)), "{}", lines[1]);
     assert!(lines[2].starts_with("0644 ") && lines[2].ends_with("/usr/rng"), "{}", lines[2]);
@@ -53,20 +54,20 @@ fn what_is_laid_out_is_what_the_table_says() {
 
 #[test]
 fn laying_out_again_replaces_and_is_the_same() {
-    let place = Place::new();
-    place.fill().unwrap();
-    let before = contents(&place.tree()).unwrap();
-    fs::write(place.tree().join("usr/stray"), "left over").unwrap();
-    place.fill().unwrap();
-    assert_eq!(contents(&place.tree()).unwrap(), before);
+    let fixture = Fixture::new();
+    fixture.write_tree().unwrap();
+    let before = contents(&fixture.tree()).unwrap();
+    fs::write(fixture.tree().join("usr/stray"), "left over").unwrap();
+    fixture.write_tree().unwrap();
+    assert_eq!(contents(&fixture.tree()).unwrap(), before);
 }
 
-/// A change to a tree, and what the check must say of it.
-type Spoiled = (&'static str, fn(&Path), &'static str);
+/// A test case: its name, a change to the tree, and the start of the expected message.
+type Corruption = (&'static str, fn(&Path), &'static str);
 
 #[test]
 fn every_difference_is_named() {
-    let spoiled: &[Spoiled] = &[
+    let corruptions: &[Corruption] = &[
         (
             "missing",
             |tree| fs::remove_file(tree.join("usr/unit")).unwrap(),
@@ -82,13 +83,14 @@ fn every_difference_is_named() {
         ),
         (
             "no-id",
-            |tree| fs::write(tree.join("usr/daemon"), &planted(&[])[..64]).unwrap(),
+            |tree| fs::write(tree.join("usr/daemon"), &minimal_elf(&[])[..64]).unwrap(),
             "/usr/daemon: no GNU build id",
         ),
         (
             "mutant",
             |tree| {
-                let program = [planted(&[1]), b"no /remove here MIN-2/weaken".to_vec()].concat();
+                let program =
+                    [minimal_elf(&[1]), b"no /remove here MIN-2/weaken".to_vec()].concat();
                 fs::write(tree.join("usr/daemon"), program).unwrap();
             },
             "/usr/daemon: was built with the mutant MIN-2/weaken",
@@ -112,40 +114,40 @@ fn every_difference_is_named() {
             "/usr/unit: has the wrong number of hard links",
         ),
     ];
-    for (name, spoil, expected) in spoiled {
-        let place = Place::new();
-        place.fill().unwrap();
-        spoil(&place.tree());
-        let found = differences(SAMPLE, &place.tree(), place.0.path(), Profile::Release);
+    for (name, corrupt, expected) in corruptions {
+        let fixture = Fixture::new();
+        fixture.write_tree().unwrap();
+        corrupt(&fixture.tree());
+        let found = differences(SAMPLE, &fixture.tree(), fixture.0.path(), Profile::Release);
         assert!(found.iter().any(|line| line.starts_with(expected)), "{name}: {found:?}");
     }
 }
 
 #[test]
 fn a_program_that_was_not_built_is_named() {
-    let place = Place::new();
-    fs::remove_file(place.0.path().join("daemond")).unwrap();
-    let why = place.fill().unwrap_err();
+    let fixture = Fixture::new();
+    fs::remove_file(fixture.0.path().join("daemond")).unwrap();
+    let why = fixture.write_tree().unwrap_err();
     assert!(why.0.contains("daemond"), "{why}");
-    assert!(!place.tree().exists(), "half a tree is left");
+    assert!(!fixture.tree().exists(), "half a tree is left");
 }
 
 #[test]
 fn a_folder_with_other_things_is_refused() {
-    let place = Place::new();
-    fs::create_dir_all(place.tree()).unwrap();
-    fs::write(place.tree().join("letters"), "mine").unwrap();
-    let why = place.fill().unwrap_err();
+    let fixture = Fixture::new();
+    fs::create_dir_all(fixture.tree()).unwrap();
+    fs::write(fixture.tree().join("letters"), "mine").unwrap();
+    let why = fixture.write_tree().unwrap_err();
     assert!(why.0.contains("letters"), "{why}");
-    assert!(place.tree().join("letters").exists());
+    assert!(fixture.tree().join("letters").exists());
 }
 
 #[test]
 fn the_table_names_folders_first_and_every_path_once() {
     let mut seen = BTreeSet::from([""]);
     for entry in TABLE.iter() {
-        let (folder, name) = entry.path.rsplit_once('/').unwrap();
-        assert!(seen.contains(folder) && !name.is_empty(), "{}: folder first", entry.path);
+        let (directory, name) = entry.path.rsplit_once('/').unwrap();
+        assert!(seen.contains(directory) && !name.is_empty(), "{}: folder first", entry.path);
         assert!(seen.insert(entry.path), "{} stands twice", entry.path);
     }
     assert!(packages(&TABLE).contains("systole-replay"));

@@ -10,7 +10,7 @@ use crate::run::{Failure, capture, run as run_program};
 /// Writes the packages into the job's work directory.
 pub(super) fn pack(job: &Job<'_>) -> Result<(), Failure> {
     let is_debian_13 = job.layout.is_for_pacemaker_3();
-    let contents = split::stage(job, |package, path| place(package, path, is_debian_13))?;
+    let contents = split::stage(job, |package, path| debian_location(package, path, is_debian_13))?;
     let source = job.work.join("source");
     fs::create_dir(&source)?;
     fs::rename(job.work.join("stage"), source.join("stage"))?;
@@ -41,8 +41,12 @@ pub(super) fn pack(job: &Job<'_>) -> Result<(), Failure> {
     capture(&mut build).map(drop)
 }
 
-/// Where Debian's packages differ from the table.
-fn place(package: &'static str, path: &str, is_debian_13: bool) -> (&'static str, String) {
+/// Maps a file to its Debian package and path, where these differ from the table.
+fn debian_location(
+    package: &'static str,
+    path: &str,
+    is_debian_13: bool,
+) -> (&'static str, String) {
     let package = if package == split::SCHEMAS { split::CLI } else { package };
     let path = if path.ends_with(".example") {
         format!("/usr/share/doc/{package}/examples/corosync.conf")

@@ -14,11 +14,11 @@ pub(super) const CLI: &str = "systole-cli";
 /// The paths in each package. A directory is listed only if it is empty.
 pub(super) type Contents = BTreeMap<&'static str, Vec<String>>;
 
-/// Moves the tree's files to `stage/PACKAGE` in the work directory. `place` can give a file
-/// another package and path than it has in the table and the layout.
+/// Moves the tree's files to `stage/PACKAGE` in the work directory. `remap` can override a file's
+/// package and path.
 pub(super) fn stage(
     job: &Job<'_>,
-    place: impl Fn(&'static str, &str) -> (&'static str, String),
+    remap: impl Fn(&'static str, &str) -> (&'static str, String),
 ) -> Result<Contents, Failure> {
     let is_leaf = |path: &String| {
         fs::read_dir(within(&job.tree, path)).map_or(true, |mut entries| entries.next().is_none())
@@ -29,7 +29,7 @@ pub(super) fn stage(
     for (package, path) in leaves.iter().filter_map(|path| Some((package_of(path)?, path))) {
         let path = job.layout.convert(path);
         let (package, installed) =
-            place(package, &path.replace("/systole/upgrade-", "/pacemaker/upgrade-"));
+            remap(package, &path.replace("/systole/upgrade-", "/pacemaker/upgrade-"));
         let staged = within(&job.work.join("stage").join(package), &installed);
         fs::create_dir_all(staged.parent().unwrap_or(&job.work))?;
         fs::rename(within(&job.tree, &path), staged)?;

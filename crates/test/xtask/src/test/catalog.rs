@@ -68,8 +68,8 @@ fn tests_of(suite: &Value) -> Result<Vec<TestCase>, Failure> {
     Ok(cases.map(test).collect())
 }
 
-/// No listing has the reasons. The test harness prints them when it is asked to run ignored
-/// tests without `--ignored`, and then it runs nothing.
+/// Returns the `#[ignore]` reason of each test. No listing includes the reasons, but the test
+/// harness prints them when it is given ignored tests without `--ignored`. It runs none of them.
 fn ignore_reasons(binary: &str, ignored: &[&String]) -> Result<BTreeMap<String, String>, Failure> {
     if ignored.is_empty() {
         return Ok(BTreeMap::new());

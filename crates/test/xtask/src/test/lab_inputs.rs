@@ -12,7 +12,7 @@ use crate::workspace::Workspace;
 
 type Builder = fn(&Workspace) -> Result<PathBuf, Failure>;
 
-/// The variable that names an input, parts of the names of its tests, and its builder.
+/// For each input: its environment variable, patterns for the tests that need it, and its builder.
 const INPUTS: &[(&str, &[&str], Builder)] = &[
     ("SYSTOLE_DIST_D29B48D", &["released::release_d29b48d::"], |workspace| {
         released::tree(workspace, "d29b48d")

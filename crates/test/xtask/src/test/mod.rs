@@ -1,8 +1,8 @@
 //! `cargo xtask test`: the one command that runs the tests.
 //!
-//! It installs what is missing, builds the workspace once, and runs the tiers one after the
-//! other, so that nothing compiles beside a timing-sensitive test. [`selection`] decides which
-//! tests belong to the run. Each runs once: nothing is retried.
+//! It installs what is missing, builds the workspace once, and runs the tiers in sequence, so that
+//! nothing compiles during a timing-sensitive test. [`selection`] decides which tests belong to the
+//! run. Each test runs once, without retries.
 
 mod areas;
 mod catalog;
@@ -42,7 +42,7 @@ struct Context<'a> {
 /// A tier of tests.
 struct Tier {
     name: &'static str,
-    what: &'static str,
+    description: &'static str,
     /// Whether it runs programs or tests of the workspace build.
     needs_build: bool,
     run: fn(&Context<'_>, &mut Results) -> Result<(), Failure>,
@@ -51,45 +51,59 @@ struct Tier {
 const TIERS: &[Tier] = &[
     Tier {
         name: "check",
-        what: "formatting, lints, structure, licences",
+        description: "formatting, lints, structure, licences",
         needs_build: false,
         run: |context, results| {
             check::tier(context.workspace, &context.selection, results);
             Ok(())
         },
     },
-    Tier { name: "unit", what: "tests inside the crates", needs_build: true, run: suites::unit },
+    Tier {
+        name: "unit",
+        description: "tests inside the crates",
+        needs_build: true,
+        run: suites::unit,
+    },
     Tier {
         name: "interop",
-        what: "integration tests, most of them against Debian's programs",
+        description: "integration tests, most of them against Debian's programs",
         needs_build: true,
         run: suites::interop,
     },
     Tier {
         name: "golden",
-        what: "the scheduler on upstream's cases",
+        description: "the scheduler on upstream's cases",
         needs_build: true,
-        run: |context, results| golden::JUDGE.tier(context.workspace, &context.selection, results),
+        run: |context, results| {
+            golden::COMPARISON.tier(context.workspace, &context.selection, results)
+        },
     },
     Tier {
         name: "beside",
-        what: "crm_mon and crm_resource compared with Debian's, on the same cases",
+        description: "crm_mon and crm_resource compared with Debian's, on the same cases",
         needs_build: true,
-        run: |context, results| beside::JUDGE.tier(context.workspace, &context.selection, results),
+        run: |context, results| {
+            beside::COMPARISON.tier(context.workspace, &context.selection, results)
+        },
     },
     Tier {
         name: "dist",
-        what: "the installation tree, man pages and completions",
+        description: "the installation tree, man pages and completions",
         needs_build: true,
         run: packaging::tier,
     },
     Tier {
         name: "simulation",
-        what: "seeds, scenario files, mutants",
+        description: "seeds, scenario files, mutants",
         needs_build: true,
         run: simulation::tier,
     },
-    Tier { name: "lab", what: "clusters of real nodes", needs_build: true, run: suites::lab },
+    Tier {
+        name: "lab",
+        description: "clusters of real nodes",
+        needs_build: true,
+        run: suites::lab,
+    },
 ];
 
 /// `cargo xtask test [--long [AREA]] [--only TIER] [--list] [--no-setup]`
@@ -99,7 +113,9 @@ const TIERS: &[Tier] = &[
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
     let options = Options::parse(args, &TIERS.iter().map(|tier| tier.name).collect::<Vec<_>>())?;
     if options.list {
-        TIERS.iter().for_each(|Tier { name, what, .. }| println!("{name:<11} {what}"));
+        TIERS
+            .iter()
+            .for_each(|Tier { name, description, .. }| println!("{name:<11} {description}"));
         println!("\nAreas for --long: {}", areas::names().join(", "));
         return Ok(());
     }
@@ -126,7 +142,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
             context.catalog.get_or_init(|| catalog);
             report.add("build", Results::default(), start.elapsed());
         }
-        println!("\n=== {}: {}", tier.name, tier.what);
+        println!("\n=== {}: {}", tier.name, tier.description);
         let start = Instant::now();
         let results = run_tier(tier, &context);
         println!("=== {}: {} in {} s", tier.name, results.totals(), start.elapsed().as_secs());
@@ -134,7 +150,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
     }
     println!("\n{report}");
     match report.totals() {
-        totals if totals.failed > 0 => Err(Failure::told()),
+        totals if totals.failed > 0 => Err(Failure::already_reported()),
         totals if totals.count() == 0 => {
             Err(Failure::new("no test matches; `cargo xtask test --list` shows tiers and areas"))
         }
@@ -142,7 +158,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
     }
 }
 
-/// Runs a tier. It fails if it breaks off, or if it is empty in the default run.
+/// Runs a tier. Records a failure if it returns an error, or if it has no tests in the default run.
 fn run_tier(tier: &Tier, context: &Context<'_>) -> Results {
     let mut results = Results::default();
     if let Err(failure) = (tier.run)(context, &mut results) {
@@ -169,7 +185,7 @@ mod tests {
         let selection = Selection::default();
         let context = Context { workspace: &workspace, selection, catalog: OnceCell::new() };
         let failed = |run| {
-            let tier = Tier { name: "empty", what: "", needs_build: false, run };
+            let tier = Tier { name: "empty", description: "", needs_build: false, run };
             run_tier(&tier, &context).totals().failed
         };
         assert_eq!(failed(|_, _| Ok(())), 1);

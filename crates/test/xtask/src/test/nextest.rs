@@ -42,7 +42,7 @@ pub(super) fn run(
     for test in tests {
         let result = match outcomes.get(&(test.binary_id.as_str(), test.path.as_str())) {
             Some(true) => Ok(()),
-            Some(false) => Err(Failure::told()),
+            Some(false) => Err(Failure::already_reported()),
             None => Err(Failure::new("nextest did not run it")),
         };
         results.record(&test.name(), result);

@@ -7,7 +7,7 @@ use crate::run::Failure;
 const USAGE: &str =
     "usage: cargo xtask test [--long [AREA]] [--only TIER[,TIER]] [--list] [--no-setup]";
 
-/// What the command line asks for.
+/// The parsed options.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Options {
     pub(super) scope: Scope,

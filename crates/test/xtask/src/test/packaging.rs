@@ -24,8 +24,8 @@ const CHECKS: &[(&str, Option<&str>, Check)] = &[
 ];
 
 pub(super) fn tier(context: &Context<'_>, results: &mut Results) -> Result<(), Failure> {
-    for (name, mark, check) in CHECKS {
-        if context.selection.admits(name, *mark, results) {
+    for (name, condition, check) in CHECKS {
+        if context.selection.should_run(name, *condition, results) {
             println!("--- {name}");
             results.record(name, check(context.workspace));
         }

@@ -1,4 +1,4 @@
-//! The results of tests, and the report that a run ends with.
+//! Collects test results and formats the final report.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -9,16 +9,14 @@ use crate::run::Failure;
 /// How many tests passed, failed and did not run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Totals {
-    /// Tests that ran and passed.
     pub(crate) passed: usize,
-    /// Tests that ran and failed, or did not run though they had to.
+    /// Tests that failed, including required tests that could not run.
     pub(crate) failed: usize,
     /// Tests that did not run.
     pub(crate) skipped: usize,
 }
 
 impl Totals {
-    /// How many tests there are.
     pub(crate) fn count(self) -> usize {
         self.passed + self.failed + self.skipped
     }
@@ -63,16 +61,15 @@ impl Results {
     }
 }
 
-/// What each tier did.
+/// The results and duration of each tier.
 #[derive(Debug, Default)]
 pub(crate) struct Report {
     rows: Vec<(&'static str, Results, Duration)>,
 }
 
 impl Report {
-    /// Adds a tier.
-    pub(crate) fn add(&mut self, tier: &'static str, results: Results, took: Duration) {
-        self.rows.push((tier, results, took));
+    pub(crate) fn add(&mut self, tier: &'static str, results: Results, elapsed: Duration) {
+        self.rows.push((tier, results, elapsed));
     }
 
     /// The totals of all tiers.
@@ -108,10 +105,11 @@ impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.write_names(f)?;
         writeln!(f, "tier          passed  failed  skipped     time")?;
-        let all = ("all", self.totals(), self.rows.iter().map(|(.., took)| *took).sum());
-        let rows = self.rows.iter().map(|(tier, results, took)| (*tier, results.totals(), *took));
-        for (tier, Totals { passed, failed, skipped }, took) in rows.chain([all]) {
-            let time = format!("{}:{:02}", took.as_secs() / 60, took.as_secs() % 60);
+        let all = ("all", self.totals(), self.rows.iter().map(|(.., elapsed)| *elapsed).sum());
+        let rows =
+            self.rows.iter().map(|(tier, results, elapsed)| (*tier, results.totals(), *elapsed));
+        for (tier, Totals { passed, failed, skipped }, elapsed) in rows.chain([all]) {
+            let time = format!("{}:{:02}", elapsed.as_secs() / 60, elapsed.as_secs() % 60);
             writeln!(f, "{tier:<12} {passed:>7} {failed:>7} {skipped:>8} {time:>8}")?;
         }
         write!(f, "{}", self.totals())
@@ -127,7 +125,7 @@ mod tests {
         let (mut check, mut unit) = (Results::default(), Results::default());
         check.record("check tidy", Ok(()));
         check.skip("check rustdoc", "long: slow");
-        unit.record("wire a", Err(Failure::told()));
+        unit.record("wire a", Err(Failure::already_reported()));
         unit.skip("wire b", "long: slow");
         let mut report = Report::default();
         report.add("check", check, Duration::from_secs(61));

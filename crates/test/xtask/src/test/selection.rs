@@ -20,7 +20,7 @@ pub(crate) const NEEDS_CASES: &str = "needs upstream's scheduler cases";
 
 const LONG: &str = "long: ";
 
-/// Which of the two runs this is.
+/// Whether this is the default run or a `--long` run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Scope {
     /// The default run.
@@ -47,25 +47,31 @@ pub(crate) struct Selection {
 }
 
 impl Selection {
-    /// Whether to run a test. If it belongs in this run's report but does not run, this
-    /// records it in `results`, as skipped or, where CI requires it, as failed.
-    pub(crate) fn admits(&self, name: &str, mark: Option<&str>, results: &mut Results) -> bool {
-        let is_long = mark.is_some_and(|mark| mark.starts_with(LONG));
+    /// Whether to run a test. `condition` is the reason of its `#[ignore]` attribute. If the test
+    /// belongs in this run's report but does not run, it is recorded in `results` as skipped, or as
+    /// failed if CI requires it.
+    pub(crate) fn should_run(
+        &self,
+        name: &str,
+        condition: Option<&str>,
+        results: &mut Results,
+    ) -> bool {
+        let is_long = condition.is_some_and(|condition| condition.starts_with(LONG));
         if let Scope::Long(patterns) = &self.scope
             && !(is_long && patterns.iter().any(|pattern| name.contains(pattern)))
         {
             return false;
         }
-        let Some(mark) = mark else { return true };
+        let Some(condition) = condition else { return true };
         if is_long && !self.scope.is_long() {
-            results.skip(name, &format!("{mark}; run `cargo xtask test --long`"));
+            results.skip(name, &format!("{condition}; run `cargo xtask test --long`"));
             return false;
         }
         let (reason, is_required) = match &self.missing_cases {
-            Some(remedy) if mark.contains(NEEDS_CASES) => (remedy.clone(), true),
-            _ if is_long || mark.contains(NEEDS_CASES) => return true,
-            _ if self.allowed.allows(name) => (mark.to_owned(), false),
-            _ => (format!("ignored ({mark}) and not listed in {ALLOWED_SKIPS}"), true),
+            Some(remedy) if condition.contains(NEEDS_CASES) => (remedy.clone(), true),
+            _ if is_long || condition.contains(NEEDS_CASES) => return true,
+            _ if self.allowed.allows(name) => (condition.to_owned(), false),
+            _ => (format!("ignored ({condition}) and not listed in {ALLOWED_SKIPS}"), true),
         };
         if is_required && self.is_ci {
             results.record(name, Err(Failure(format!("CI requires this test: {reason}"))));
@@ -83,9 +89,9 @@ mod tests {
     const SLOW: Option<&str> = Some("long: slow");
     const CASES: Option<&str> = Some(NEEDS_CASES);
 
-    fn verdict(selection: &Selection, mark: Option<&str>) -> &'static str {
+    fn verdict(selection: &Selection, condition: Option<&str>) -> &'static str {
         let mut results = Results::default();
-        let runs = selection.admits("lab cib::a", mark, &mut results);
+        let runs = selection.should_run("lab cib::a", condition, &mut results);
         match (runs, results.totals().failed, results.totals().skipped) {
             (true, 0, 0) => "runs",
             (false, 1, 0) => "fails",
@@ -103,8 +109,11 @@ mod tests {
     fn every_test_runs_in_exactly_one_of_the_two_runs() {
         let marks = [None, CASES, SLOW];
         let quick = Selection::default();
-        assert_eq!(marks.map(|mark| verdict(&quick, mark)), ["runs", "runs", "skipped"]);
-        assert_eq!(marks.map(|mark| verdict(&long(""), mark)), ["other run", "other run", "runs"]);
+        assert_eq!(marks.map(|condition| verdict(&quick, condition)), ["runs", "runs", "skipped"]);
+        assert_eq!(
+            marks.map(|condition| verdict(&long(""), condition)),
+            ["other run", "other run", "runs"]
+        );
     }
 
     #[test]
@@ -116,13 +125,13 @@ mod tests {
     #[test]
     fn missing_cases_skip_a_test_but_fail_it_in_ci() {
         let long_with_cases = format!("long: slow, and {NEEDS_CASES}");
-        for (mut selection, mark) in
+        for (mut selection, condition) in
             [(Selection::default(), CASES), (long(""), Some(long_with_cases.as_str()))]
         {
             selection.missing_cases = Some("set the variable".to_owned());
-            assert_eq!(verdict(&selection, mark), "skipped");
+            assert_eq!(verdict(&selection, condition), "skipped");
             selection.is_ci = true;
-            assert_eq!(verdict(&selection, mark), "fails");
+            assert_eq!(verdict(&selection, condition), "fails");
         }
     }
 

@@ -11,7 +11,7 @@ use crate::run::{Failure, stream};
 use crate::workspace::Workspace;
 
 /// A simulator that prints nothing for this long is killed.
-const SILENCE: Duration = Duration::from_secs(1200);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(1200);
 
 const LONG: Option<&str> = Some("long: a full campaign");
 
@@ -42,7 +42,7 @@ const CAMPAIGNS: &[(&str, Option<&str>)] = &[
     ("--stack remote --mutants", LONG),
 ];
 
-/// The folder of scenario files.
+/// The directory of the scenario files.
 const SCENARIOS: &str = "tests/scenarios";
 
 /// Each stack that runs scenarios, and the names in a file's `stacks` line that select it.
@@ -55,7 +55,7 @@ const LAB_STEPS: &[&str] = &["run", "ambush", "upgrade", "downgrade"];
 pub(super) fn tier(context: &Context<'_>, results: &mut Results) -> Result<(), Failure> {
     let workspace = context.workspace;
     let mut runs: Vec<_> =
-        CAMPAIGNS.iter().map(|(args, mark)| ((*args).to_owned(), *mark)).collect();
+        CAMPAIGNS.iter().map(|(args, condition)| ((*args).to_owned(), *condition)).collect();
     for file in scenario_files(&workspace.root.join(SCENARIOS))? {
         let stacks = simulated_stacks(&std::fs::read_to_string(&file)?);
         let file = file.strip_prefix(&workspace.root).unwrap_or(&file);
@@ -63,9 +63,9 @@ pub(super) fn tier(context: &Context<'_>, results: &mut Results) -> Result<(), F
             runs.push((format!("--stack {stack} --scenario {}", file.display()), None));
         }
     }
-    for (args, mark) in runs {
+    for (args, condition) in runs {
         let name = format!("sim {args}");
-        if context.selection.admits(&name, mark, results) {
+        if context.selection.should_run(&name, condition, results) {
             results.record(&name, simulate(workspace, &args));
         }
     }
@@ -76,16 +76,20 @@ pub(super) fn tier(context: &Context<'_>, results: &mut Results) -> Result<(), F
 fn simulate(workspace: &Workspace, args: &str) -> Result<(), Failure> {
     let mut command = workspace.program(&Profile::Dev.directory(workspace).join("sim"));
     let (start, mut lines) = (Instant::now(), Vec::new());
-    let end = stream(command.args(args.split(' ')), SILENCE, |line| lines.push(line.to_owned()))?;
-    if let Some(summary) = lines.last().filter(|_| end.status.success()) {
+    let outcome =
+        stream(command.args(args.split(' ')), IDLE_TIMEOUT, |line| lines.push(line.to_owned()))?;
+    if let Some(summary) = lines.last().filter(|_| outcome.status.success()) {
         println!("{:>5} s  sim {args}\n         {summary}", start.elapsed().as_secs());
         return Ok(());
     }
     lines.iter().for_each(|line| println!("    {line}"));
-    if end.hung {
-        return Err(Failure(format!("the simulator printed nothing for {} s", SILENCE.as_secs())));
+    if outcome.timed_out {
+        return Err(Failure(format!(
+            "the simulator printed nothing for {} s",
+            IDLE_TIMEOUT.as_secs()
+        )));
     }
-    Err(Failure(format!("the simulator failed ({})", end.status)))
+    Err(Failure(format!("the simulator failed ({})", outcome.status)))
 }
 
 fn scenario_files(directory: &Path) -> Result<Vec<PathBuf>, Failure> {
@@ -94,7 +98,7 @@ fn scenario_files(directory: &Path) -> Result<Vec<PathBuf>, Failure> {
         let path = entry?.path();
         if path.is_dir() {
             found.extend(scenario_files(&path)?);
-        } else if path.extension().is_some_and(|ending| ending == "scn") {
+        } else if path.extension().is_some_and(|extension| extension == "scn") {
             found.push(path);
         }
     }

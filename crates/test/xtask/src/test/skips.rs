@@ -13,7 +13,7 @@ impl AllowedSkips {
     /// Reads the list.
     ///
     /// # Errors
-    /// When it is not there.
+    /// When the file cannot be read.
     pub(super) fn read(path: &Path) -> Result<Self, Failure> {
         let text = std::fs::read_to_string(path)
             .map_err(|error| Failure(format!("{}: {error}", path.display())))?;
@@ -25,7 +25,8 @@ impl AllowedSkips {
         self.0.contains(name)
     }
 
-    /// Takes `PACKAGE TEST: reason` lines; tidy refuses those without a reason.
+    /// Parses `PACKAGE TEST: reason` lines. It ignores lines without a reason, which `tidy`
+    /// reports.
     pub(super) fn parse(text: &str) -> Self {
         let lines = text.lines().map(str::trim).filter(|line| !line.starts_with('#'));
         let names = lines.filter_map(|line| line.split_once(": ")).map(|(name, _)| name.to_owned());

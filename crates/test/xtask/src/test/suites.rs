@@ -21,8 +21,8 @@ const LABS_SHARE: &str = "SYSTOLE_LABS_SHARE";
 pub(super) fn unit(context: &Context<'_>, results: &mut Results) -> Result<(), Failure> {
     run_matching(context, results, |test| !test.is_integration)?;
     // nextest cannot run the examples in doc comments.
-    let (name, mark) = ("rustdoc examples", Some("long: runs rustdoc on every crate"));
-    if context.selection.admits(name, mark, results) {
+    let (name, condition) = ("rustdoc examples", Some("long: runs rustdoc on every crate"));
+    if context.selection.should_run(name, condition, results) {
         let mut cargo = context.workspace.cargo();
         cargo.args(["test", "--quiet", "--locked", "--workspace", "--doc", "--no-fail-fast"]);
         results.record(name, run_program(&mut cargo));
@@ -41,7 +41,7 @@ fn run_matching(
 ) -> Result<(), Failure> {
     let tests: Vec<&TestCase> = (context.catalog()?.tests.iter())
         .filter(|test| is_in_tier(test))
-        .filter(|test| context.selection.admits(&test.name(), test.ignored.as_deref(), results))
+        .filter(|test| context.selection.should_run(&test.name(), test.ignored.as_deref(), results))
         .collect();
     nextest::run(context.workspace, "xtask", &tests, &[], results)
 }
@@ -55,7 +55,7 @@ pub(super) fn lab(context: &Context<'_>, results: &mut Results) -> Result<(), Fa
     let quick = quick_labs(&list, &tests)?;
     tests.retain(|test| {
         let long = (!quick.contains(test.path.as_str())).then_some(LONG_LAB);
-        context.selection.admits(&test.name(), test.ignored.as_deref().or(long), results)
+        context.selection.should_run(&test.name(), test.ignored.as_deref().or(long), results)
     });
     if tests.is_empty() {
         return Ok(());

@@ -32,9 +32,9 @@ struct Layer {
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     let Some(layers) = read_table(tree) else {
-        let what = format!("there is no section \"{HEADING}\"");
+        let problem = format!("there is no section \"{HEADING}\"");
         let remedy = "add the heading and a table | group | layer | crates |";
-        return vec![Finding::new(ARCHITECTURE, RULE, what, remedy)];
+        return vec![Finding::new(ARCHITECTURE, RULE, problem, remedy)];
     };
     let mut findings = wrong_entries(tree, &layers);
     for package in &tree.packages {
@@ -49,8 +49,8 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
             Some(layer) if layer.name == DAEMONS => findings.extend(missing_files(tree, package)),
             Some(_) => {}
         }
-        let ours = package.dependencies.iter().filter(|dependency| dependency.ours);
-        findings.extend(ours.filter_map(|to| wrong_edge(tree, &layers, package, to)));
+        let internal = package.dependencies.iter().filter(|dependency| dependency.is_internal);
+        findings.extend(internal.filter_map(|to| wrong_edge(tree, &layers, package, to)));
     }
     findings
 }
@@ -76,7 +76,7 @@ fn wrong_entries(tree: &Tree, layers: &[Layer]) -> Vec<Finding> {
         for name in &layer.crates {
             let is_repeated = listed.contains(&name);
             listed.push(name);
-            let (what, remedy) = match tree.package(name).and_then(group_of) {
+            let (problem, remedy) = match tree.package(name).and_then(group_of) {
                 None => (format!("{name} is not a crate of the core or io tier"), "delete it"),
                 Some(_) if is_repeated => (format!("{name} is listed twice"), "keep one entry"),
                 Some(group) if group != layer.group => (
@@ -88,7 +88,7 @@ fn wrong_entries(tree: &Tree, layers: &[Layer]) -> Vec<Finding> {
             findings.push(Finding::new(
                 format!("{ARCHITECTURE}:{}", layer.line),
                 RULE,
-                what,
+                problem,
                 remedy,
             ));
         }
@@ -97,10 +97,10 @@ fn wrong_entries(tree: &Tree, layers: &[Layer]) -> Vec<Finding> {
 }
 
 fn missing_files(tree: &Tree, daemon: &Package) -> Vec<Finding> {
-    let paths = DAEMON_FILES.iter().map(|file| format!("{}src/{file}", daemon.folder()));
+    let paths = DAEMON_FILES.iter().map(|file| format!("{}src/{file}", daemon.directory()));
     let finding = |path| {
-        let what = format!("the daemon {} lacks this file", daemon.name);
-        Finding::new(path, RULE, what, format!("every daemon has {}", DAEMON_FILES.join(", ")))
+        let problem = format!("the daemon {} lacks this file", daemon.name);
+        Finding::new(path, RULE, problem, format!("every daemon has {}", DAEMON_FILES.join(", ")))
     };
     paths.filter(|path| !tree.files.contains_key(path)).map(finding).collect()
 }
@@ -109,8 +109,8 @@ fn missing_files(tree: &Tree, daemon: &Package) -> Vec<Finding> {
 fn wrong_edge(tree: &Tree, layers: &[Layer], from: &Package, to: &Dependency) -> Option<Finding> {
     let target = tree.package(&to.name).filter(|target| target.tier == from.tier)?;
     let finding = |own: &str, other: &str, remedy: String| {
-        let what = format!("{} ({own}) depends on {} ({other})", from.name, to.name);
-        Finding::new(&from.manifest, RULE, what, remedy)
+        let problem = format!("{} ({own}) depends on {} ({other})", from.name, to.name);
+        Finding::new(&from.manifest, RULE, problem, remedy)
     };
     let (own, other) = (group_of(from)?, group_of(target)?);
     if own != other {

@@ -1,8 +1,7 @@
-//! Functions fit a screen or two, files tell one story.
+//! Limits the length of functions and files.
 //!
-//! What is longer stands in `overlong.txt` with its length. The list only
-//! shrinks: a new entry, or one that grew, is a finding, and one that shrank is
-//! written anew by `cargo xtask tidy --update`.
+//! `overlong.txt` lists the known violations with their lengths, and may only shrink. A new or
+//! longer violation is a finding. `cargo xtask tidy --update` records one that became shorter.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -14,16 +13,15 @@ use crate::run::Failure;
 
 const RULE: &str = "length";
 
-/// The list: `path function lines`, the function of a whole file being `-`.
+/// The known violations, as `path function lines`. The function is `-` for a whole file.
 const LIST: &str = "crates/test/xtask/overlong.txt";
 
-/// The longest function, from `fn` to its brace.
-const FUNCTION_LINES: usize = 70;
+/// Counted from `fn` to the closing brace.
+const MAX_FUNCTION_LINES: usize = 70;
 
-/// The longest file.
-const FILE_LINES: usize = 600;
+const MAX_FILE_LINES: usize = 600;
 
-/// What is too long: path and function, to its length and where it starts.
+/// Maps the path and function of each violation to its length and first line.
 type Overlong = BTreeMap<(String, String), (usize, usize)>;
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
@@ -31,27 +29,27 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     let listed = listed(tree);
     let mut findings = Vec::new();
     for (key, (lines, at)) in &found {
-        let place = format!("{}:{at}", key.0);
+        let location = format!("{}:{at}", key.0);
         match listed.get(key) {
             Some(known) if lines == known => {}
             Some(known) if lines < known => findings.push(Finding::new(
-                place,
+                location,
                 RULE,
-                format!("{} shrank from {known} to {lines} lines", words_for(&key.1)),
+                format!("{} shrank from {known} to {lines} lines", describe(&key.1)),
                 "cargo xtask tidy --update",
             )),
             Some(known) => findings.push(Finding::new(
-                place,
+                location,
                 RULE,
-                format!("{} grew from {known} to {lines} lines", words_for(&key.1)),
+                format!("{} grew from {known} to {lines} lines", describe(&key.1)),
                 "split it; it already exceeds the limit",
             )),
             None => findings.push(Finding::new(
-                place,
+                location,
                 RULE,
-                format!("{} has {lines} lines", words_for(&key.1)),
+                format!("{} has {lines} lines", describe(&key.1)),
                 format!(
-                    "split it: functions up to {FUNCTION_LINES} lines, files up to {FILE_LINES}"
+                    "split it: functions up to {MAX_FUNCTION_LINES} lines, files up to {MAX_FILE_LINES}"
                 ),
             )),
         }
@@ -60,14 +58,14 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
         findings.push(Finding::new(
             LIST,
             RULE,
-            format!("{path}: {} is now within the limit", words_for(function)),
+            format!("{path}: {} is now within the limit", describe(function)),
             "cargo xtask tidy --update",
         ));
     }
     findings
 }
 
-/// Rewrites the list with what shrank or is gone; nothing is ever added.
+/// Lowers or removes the entries of the list that became shorter. It never adds one.
 ///
 /// # Errors
 /// When the list cannot be written.
@@ -78,8 +76,8 @@ pub(super) fn shrink(root: &Path, tree: &Tree) -> Result<(), Failure> {
 fn shrunk(tree: &Tree) -> String {
     let found = overlong(tree);
     let text = tree.files.get(LIST).map_or("", String::as_str);
-    let head: Vec<&str> = text.lines().take_while(|line| !is_entry(line)).collect();
-    let mut lines: Vec<String> = head.into_iter().map(str::to_owned).collect();
+    let header: Vec<&str> = text.lines().take_while(|line| !is_entry(line)).collect();
+    let mut lines: Vec<String> = header.into_iter().map(str::to_owned).collect();
     for (key, known) in listed(tree) {
         if let Some((now, _)) = found.get(&key) {
             lines.push(format!("{} {} {}", key.0, key.1, known.min(*now)));
@@ -92,10 +90,10 @@ fn overlong(tree: &Tree) -> Overlong {
     let mut found = Overlong::new();
     for (path, source) in &tree.sources {
         let lines = source.code.lines().count();
-        if lines > FILE_LINES {
+        if lines > MAX_FILE_LINES {
             found.insert((path.clone(), "-".to_owned()), (lines, 1));
         }
-        for function in source.functions.iter().filter(|f| f.lines > FUNCTION_LINES) {
+        for function in source.functions.iter().filter(|f| f.lines > MAX_FUNCTION_LINES) {
             let key = (path.clone(), function.path.join("::"));
             let at = line_of(&source.code, function.start);
             let longest = found.get(&key).map_or(0, |(lines, _)| *lines);
@@ -116,7 +114,7 @@ fn listed(tree: &Tree) -> BTreeMap<(String, String), usize> {
     text.lines().filter(|line| is_entry(line)).filter_map(entry).collect()
 }
 
-fn words_for(function: &str) -> String {
+fn describe(function: &str) -> String {
     if function == "-" { "the file".to_owned() } else { format!("fn {function}") }
 }
 

@@ -1,8 +1,7 @@
-//! The lists of exceptions, each with its reason.
+//! Parses `exceptions.txt` and Markdown tables.
 
 use super::{Finding, Tree};
 
-/// The list of exceptions.
 pub(super) const EXCEPTIONS: &str = "crates/test/xtask/exceptions.txt";
 
 /// The page with the table of layers.
@@ -11,11 +10,11 @@ pub(super) const ARCHITECTURE: &str = "docs/ARCHITECTURE.md";
 /// An exception: `kind | subject | reason`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Exception {
-    /// The line that it stands on.
+    /// The line number in `exceptions.txt`.
     pub(super) line: usize,
-    /// Which rule it is from.
+    /// The kind of check that it applies to, such as `clippy`.
     pub(super) kind: String,
-    /// What is excepted; each rule says what it means by it.
+    /// What is exempt: a file or a dependency, depending on the kind.
     pub(super) subject: String,
     reason: String,
 }
@@ -25,26 +24,26 @@ pub(super) fn exceptions(tree: &Tree, kind: &str) -> Vec<Exception> {
     all(tree).into_iter().filter(|exception| exception.kind == kind).collect()
 }
 
-/// Findings for entries without a reason and for those that nothing needs.
-pub(super) fn judge(
+/// Reports exceptions that have no reason or are unused.
+pub(super) fn check_exceptions(
     rule: &'static str,
     entries: &[Exception],
     is_needed: impl Fn(&Exception) -> bool,
 ) -> Vec<Finding> {
     let mut findings = Vec::new();
     for entry in entries {
-        let place = format!("{EXCEPTIONS}:{}", entry.line);
+        let location = format!("{EXCEPTIONS}:{}", entry.line);
         let subject = &entry.subject;
         if entry.reason.is_empty() {
             findings.push(Finding::new(
-                place,
+                location,
                 rule,
                 format!("the exception for {subject} has no reason"),
                 "add the reason after a second `|`",
             ));
         } else if !is_needed(entry) {
             findings.push(Finding::new(
-                place,
+                location,
                 rule,
                 format!("the exception for {subject} is unused"),
                 "delete the line",
@@ -72,8 +71,8 @@ pub(super) fn is_entry(line: &str) -> bool {
     !line.is_empty() && !line.starts_with('#')
 }
 
-/// The rows of the first table under a heading, as cells; the lines counted
-/// from 1. The two rows that make the table's head are left out.
+/// The rows of the first table under a heading, each with its 1-based line number and its cells.
+/// The header and separator rows are omitted.
 pub(super) fn table(markdown: &str, heading: &str) -> Option<Vec<(usize, Vec<String>)>> {
     let mut lines = markdown.lines().enumerate();
     lines.find(|(_, line)| {

@@ -1,5 +1,5 @@
-//! Manifests: licence, description, the workspace's lints, and a line
-//! in docs/dependencies.md for each crate of others.
+//! Checks that each manifest has the licence, a description and the workspace's lints, and that
+//! each third-party crate has a row in docs/dependencies.md.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,25 +8,28 @@ use super::{Finding, Tree};
 
 const RULE: &str = "manifests";
 
-/// Where each third-party crate has its row: why, cost, what else there is.
+/// The page that gives the purpose, cost and alternatives of each third-party crate.
 const DEPENDENCIES: &str = "docs/dependencies.md";
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for package in &tree.packages {
-        let mut say = |what: String, remedy: &str| {
-            findings.push(Finding::new(&package.manifest, RULE, what, remedy));
+        let mut report = |problem: String, remedy: &str| {
+            findings.push(Finding::new(&package.manifest, RULE, problem, remedy));
         };
         if package.license.as_deref() != Some("GPL-2.0-or-later") {
             let license = package.license.as_deref().unwrap_or("none");
-            say(format!("the licence is {license:?}"), "license.workspace = true");
+            report(format!("the licence is {license:?}"), "license.workspace = true");
         }
         if package.description.as_deref().is_none_or(|text| text.trim().is_empty()) {
-            say("there is no description".to_owned(), "description = \"what the crate is for\"");
+            report("there is no description".to_owned(), "description = \"what the crate is for\"");
         }
         let manifest = tree.files.get(&package.manifest).map_or("", String::as_str);
         if !inherits_lints(manifest) {
-            say("the workspace's lints are not inherited".to_owned(), "[lints]\nworkspace = true");
+            report(
+                "the workspace's lints are not inherited".to_owned(),
+                "[lints]\nworkspace = true",
+            );
         }
     }
     findings.extend(documented_dependencies(tree));
@@ -42,7 +45,7 @@ fn inherits_lints(manifest: &str) -> bool {
 fn documented_dependencies(tree: &Tree) -> Vec<Finding> {
     let mut users: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for package in &tree.packages {
-        for dep in package.dependencies.iter().filter(|dep| !dep.ours) {
+        for dep in package.dependencies.iter().filter(|dep| !dep.is_internal) {
             users.entry(&dep.name).or_default().push(&package.name);
         }
     }
@@ -58,8 +61,8 @@ fn documented_dependencies(tree: &Tree) -> Vec<Finding> {
         ));
     }
     for row in rows.iter().filter(|row| !users.contains_key(row.as_str())) {
-        let what = format!("{row} is not a dependency of any crate");
-        findings.push(Finding::new(DEPENDENCIES, RULE, what, "delete its row"));
+        let problem = format!("{row} is not a dependency of any crate");
+        findings.push(Finding::new(DEPENDENCIES, RULE, problem, "delete its row"));
     }
     findings
 }
@@ -67,15 +70,15 @@ fn documented_dependencies(tree: &Tree) -> Vec<Finding> {
 /// The first cells of the tables whose first column is headed `crate`.
 fn crate_rows(markdown: &str) -> BTreeSet<String> {
     let mut rows = BTreeSet::new();
-    let mut is_ours = None;
+    let mut is_crate_table = None;
     for line in markdown.lines() {
         if !line.starts_with('|') {
-            is_ours = None;
+            is_crate_table = None;
             continue;
         }
         let first = cells(line).into_iter().next().unwrap_or_default();
-        match is_ours {
-            None => is_ours = Some(first == "crate"),
+        match is_crate_table {
+            None => is_crate_table = Some(first == "crate"),
             Some(true) if !first.starts_with(['-', ':']) => {
                 rows.insert(first);
             }

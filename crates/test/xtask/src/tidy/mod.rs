@@ -1,9 +1,8 @@
 //! The project's structural rules, checked from text and from `cargo metadata`.
 //!
-//! Each rule is a function from a [`Tree`] to findings, and has tests that plant
-//! what it must find. Exceptions stand in lists with a reason each
-//! (`exceptions.txt`, `overlong.txt`); an entry that nothing needs any more is a
-//! finding too, so the lists shrink.
+//! Each rule is a function from a [`Tree`] to findings, and is tested on small trees that violate
+//! it. Exceptions are listed in `exceptions.txt` and `overlong.txt`. An unused entry is a finding
+//! too, so the lists shrink.
 
 mod layers;
 mod length;
@@ -24,38 +23,35 @@ use crate::run::Failure;
 use crate::workspace::Workspace;
 use tree::Tree;
 
-/// A place that breaks a rule, and what to do about it.
+/// A violation of a rule.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Finding {
-    /// The file, from the root, with a line where there is one.
-    place: String,
-    /// The rule's name.
+    /// The path relative to the repository's root, with a line number if there is one.
+    location: String,
     rule: &'static str,
-    /// What is wrong.
-    what: String,
-    /// What mends it.
+    problem: String,
+    /// How to fix the problem.
     remedy: String,
 }
 
 impl Finding {
     fn new(
-        place: impl Into<String>,
+        location: impl Into<String>,
         rule: &'static str,
-        what: impl Into<String>,
+        problem: impl Into<String>,
         remedy: impl Into<String>,
     ) -> Self {
-        Self { place: place.into(), rule, what: what.into(), remedy: remedy.into() }
+        Self { location: location.into(), rule, problem: problem.into(), remedy: remedy.into() }
     }
 }
 
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { place, rule, what, remedy } = self;
-        write!(f, "{place}: {rule}: {what}\n    remedy: {remedy}")
+        let Self { location, rule, problem, remedy } = self;
+        write!(f, "{location}: {rule}: {problem}\n    remedy: {remedy}")
     }
 }
 
-/// The rules, each by the name under which its findings appear.
 const RULES: &[fn(&Tree) -> Vec<Finding>] = &[
     tiers::check,
     layers::check,
@@ -71,7 +67,7 @@ const RULES: &[fn(&Tree) -> Vec<Finding>] = &[
 /// `cargo xtask tidy [--update]`
 ///
 /// # Errors
-/// When a rule is broken; the findings have been printed by then.
+/// When a rule is violated. The findings are printed first.
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
     let update = match args {
         [] => false,
@@ -95,7 +91,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
     Err(Failure(format!("{} findings", findings.len())))
 }
 
-/// All findings of all rules, in the order of their places.
+/// The findings of all rules, sorted by location.
 fn check(tree: &Tree) -> Vec<Finding> {
     let mut findings: Vec<Finding> = RULES.iter().flat_map(|rule| rule(tree)).collect();
     findings.sort();

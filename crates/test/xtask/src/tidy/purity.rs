@@ -3,9 +3,11 @@
 //! They also depend on no proc-macro crate, because those dominate the build on two cores. The
 //! derives of serde and thiserror are allowed: those crates re-export them, and share one syn.
 //!
-//! Three nets: direct dependencies by name and kind, clippy's disallowed lists
-//! (whose configuration must be there, be alike, and not be switched off
-//! unseen), and the modules of std that reach the system, by text.
+//! There are three checks:
+//! - Direct dependencies, by name and kind.
+//! - Clippy's disallowed lists. Both tiers must have the same configuration, and an override needs
+//!   an exception.
+//! - Uses of the modules of std that access the system, by text search.
 
 use super::lists::{self, EXCEPTIONS};
 use super::scan::{line_of, words};
@@ -14,7 +16,7 @@ use super::{Finding, Tree};
 
 const RULE: &str = "purity";
 
-/// Crates that reach the operating system.
+/// Crates that make system calls.
 const SYSTEM_CRATES: &[&str] = &[
     "async-io",
     "async-std",
@@ -34,13 +36,13 @@ const SYSTEM_CRATES: &[&str] = &[
     "zbus",
 ];
 
-/// Modules of std that reach the operating system.
+/// Modules of std that make system calls.
 const SYSTEM_MODULES: &[&str] = &["env", "fs", "os", "process", "thread"];
 
-/// The clippy configurations, which are one text.
+/// The clippy configurations, which must be identical.
 const CLIPPY: [&str; 2] = ["crates/base/clippy.toml", "crates/core/clippy.toml"];
 
-/// What the clippy configurations must name at least.
+/// The entries that each clippy configuration must contain.
 const DISALLOWED: &[&str] = &[
     "disallowed-methods",
     "disallowed-types",
@@ -54,7 +56,7 @@ const DISALLOWED: &[&str] = &[
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     let mut findings = dependencies(tree);
     findings.extend(clippy_configuration(tree));
-    findings.extend(switched_off(tree));
+    findings.extend(lint_overrides(tree));
     findings.extend(std_modules(tree));
     findings
 }
@@ -71,7 +73,7 @@ fn dependencies(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut needed = Vec::new();
     for package in pure() {
-        for dep in package.dependencies.iter().filter(|dep| !dep.ours) {
+        for dep in package.dependencies.iter().filter(|dep| !dep.is_internal) {
             let kind = match dep {
                 dep if dep.proc_macro => "a proc-macro crate",
                 dep if SYSTEM_CRATES.contains(&dep.name.as_str()) => {
@@ -93,17 +95,18 @@ fn dependencies(tree: &Tree) -> Vec<Finding> {
             }
         }
     }
-    findings.extend(lists::judge(RULE, &entries, |entry| needed.contains(&entry.subject)));
+    findings
+        .extend(lists::check_exceptions(RULE, &entries, |entry| needed.contains(&entry.subject)));
     findings
 }
 
-/// The disallowed lists of both tiers: there, alike, and the only ones.
+/// Checks that both tiers have the same complete configuration, and that no other one hides it.
 fn clippy_configuration(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     let texts = CLIPPY.map(|path| tree.files.get(path));
     for (path, text) in CLIPPY.iter().zip(texts) {
-        let has = |name: &&&str| text.is_none_or(|text| !text.contains(**name));
-        let missing: Vec<&str> = DISALLOWED.iter().filter(has).copied().collect();
+        let is_missing = |name: &&&str| text.is_none_or(|text| !text.contains(**name));
+        let missing: Vec<&str> = DISALLOWED.iter().filter(is_missing).copied().collect();
         if !missing.is_empty() {
             findings.push(Finding::new(
                 *path,
@@ -114,23 +117,23 @@ fn clippy_configuration(tree: &Tree) -> Vec<Finding> {
         }
     }
     if texts[0] != texts[1] {
-        let what = format!("differs from {}", CLIPPY[0]);
-        findings.push(Finding::new(CLIPPY[1], RULE, what, "copy one over the other"));
+        let problem = format!("differs from {}", CLIPPY[0]);
+        findings.push(Finding::new(CLIPPY[1], RULE, problem, "copy one over the other"));
     }
     // Clippy takes the nearest file, so one in a group's directory would also hide the tier's.
     let is_below_core = |path: &str| path.starts_with("crates/core/") && !CLIPPY.contains(&path);
     for path in tree.files.keys().filter(|path| is_pure(tree.tier_of(path)) || is_below_core(path))
     {
         if path.ends_with("/clippy.toml") || path.ends_with("/.clippy.toml") {
-            let what = "hides the tier's own clippy configuration";
-            findings.push(Finding::new(path, RULE, what, "delete it"));
+            let problem = "hides the tier's own clippy configuration";
+            findings.push(Finding::new(path, RULE, problem, "delete it"));
         }
     }
     findings
 }
 
-/// Places in pure crates where a disallowed list is switched off.
-fn switched_off(tree: &Tree) -> Vec<Finding> {
+/// Finds overrides of clippy's disallowed lists in pure crates.
+fn lint_overrides(tree: &Tree) -> Vec<Finding> {
     let entries = lists::exceptions(tree, "clippy");
     let mut findings = Vec::new();
     let mut needed = Vec::new();
@@ -147,7 +150,8 @@ fn switched_off(tree: &Tree) -> Vec<Finding> {
             }
         }
     }
-    findings.extend(lists::judge(RULE, &entries, |entry| needed.contains(&entry.subject)));
+    findings
+        .extend(lists::check_exceptions(RULE, &entries, |entry| needed.contains(&entry.subject)));
     findings
 }
 
@@ -173,11 +177,12 @@ fn std_modules(tree: &Tree) -> Vec<Finding> {
             }
         }
     }
-    findings.extend(lists::judge(RULE, &entries, |entry| needed.contains(&entry.subject)));
+    findings
+        .extend(lists::check_exceptions(RULE, &entries, |entry| needed.contains(&entry.subject)));
     findings
 }
 
-/// Where code names `std::MODULE` or `std::{.. MODULE ..}` of a system module.
+/// The offset and module name of each `std::MODULE` or `std::{.. MODULE ..}` with a system module.
 fn system_modules(code: &str) -> Vec<(usize, &str)> {
     let mut found = Vec::new();
     for (at, _) in code.match_indices("std::") {

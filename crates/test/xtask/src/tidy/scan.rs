@@ -1,16 +1,14 @@
-//! A scanner of Rust source that knows comments, strings and braces, and no more.
+//! A scanner for Rust source that recognizes only comments, literals and braces.
 //!
-//! It is not a parser: it must work on a tree that does not compile, and fast.
-//! What it makes of a file is the same text with comments and the insides of
-//! strings blanked (so that a search finds code alone, at the same offsets), the
-//! comments alone, and every function with the scopes around it.
+//! It is not a parser, because it must be fast and work on code that does not compile. It blanks
+//! text instead of removing it, so an offset in its results is also valid in the original file.
 
 /// A scanned source file.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Source {
-    /// The text, with comments and the insides of literals as spaces.
+    /// The text with comments and string and character literals replaced by spaces.
     pub(crate) code: String,
-    /// The text, with everything but comments as spaces.
+    /// The text with everything except comments replaced by spaces.
     pub(crate) comments: String,
     /// The functions with a body, in the order in which they end.
     pub(crate) functions: Vec<Function>,
@@ -19,18 +17,17 @@ pub(crate) struct Source {
 /// A function that has a body.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Function {
-    /// Modules and types around it, outermost first, and its own name.
+    /// The enclosing modules and types, outermost first, followed by the function's name.
     pub(crate) path: Vec<String>,
     /// Offset of the keyword `fn`.
     pub(crate) start: usize,
-    /// Offset behind the closing brace.
+    /// Offset after the closing brace.
     pub(crate) end: usize,
     /// Lines from `fn` to the closing brace.
     pub(crate) lines: usize,
 }
 
 impl Source {
-    /// Scans a file.
     pub(crate) fn new(text: &str) -> Self {
         let (code, comments) = split(text);
         let functions = functions(&code);
@@ -38,7 +35,7 @@ impl Source {
     }
 }
 
-/// The words of code, with their offsets: identifiers and keywords.
+/// The identifiers and keywords in `code`, with their offsets.
 pub(crate) fn words(code: &str) -> impl Iterator<Item = (usize, &str)> {
     let mut at = 0;
     std::iter::from_fn(move || {
@@ -49,7 +46,7 @@ pub(crate) fn words(code: &str) -> impl Iterator<Item = (usize, &str)> {
     })
 }
 
-/// The number of the line, from 1, that an offset lies on.
+/// The 1-based line number of an offset.
 pub(crate) fn line_of(text: &str, offset: usize) -> usize {
     text.as_bytes()[..offset].iter().filter(|byte| **byte == b'\n').count() + 1
 }
@@ -59,9 +56,9 @@ pub(crate) fn is_word(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
 
-/// What a stretch of text is.
+/// The kind of a token.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
+enum TokenKind {
     Code,
     Comment,
     Literal,
@@ -77,43 +74,43 @@ fn split(text: &str) -> (String, String) {
         for c in text[at..at + len].chars() {
             let blank = if c == '\n' { "\n" } else { &"    "[..c.len_utf8()] };
             let own = &text[at..at + c.len_utf8()];
-            code.push_str(if kind == Kind::Code { own } else { blank });
-            comments.push_str(if kind == Kind::Comment { own } else { blank });
+            code.push_str(if kind == TokenKind::Code { own } else { blank });
+            comments.push_str(if kind == TokenKind::Comment { own } else { blank });
             at += c.len_utf8();
         }
     }
     (code, comments)
 }
 
-/// The kind and length of what starts at an offset: a comment, the inside and
-/// quotes of a literal, a whole word, or one character of code.
-fn token(text: &str, at: usize) -> (Kind, usize) {
+/// The kind and length of the token at an offset: a comment, a literal with its quotes, a word, or
+/// one other character.
+fn token(text: &str, at: usize) -> (TokenKind, usize) {
     let rest = &text[at..];
     if rest.starts_with("//") {
-        return (Kind::Comment, rest.find('\n').unwrap_or(rest.len()));
+        return (TokenKind::Comment, rest.find('\n').unwrap_or(rest.len()));
     }
     if rest.starts_with("/*") {
-        return (Kind::Comment, block_comment(rest));
+        return (TokenKind::Comment, block_comment(rest));
     }
     let first = rest.chars().next().unwrap_or(' ');
     if first == '"' {
-        return (Kind::Literal, quoted(rest, '"'));
+        return (TokenKind::Literal, quoted(rest, '"'));
     }
     if first == '\'' {
         return char_or_lifetime(rest);
     }
     if !is_word(first) {
-        return (Kind::Code, first.len_utf8());
+        return (TokenKind::Code, first.len_utf8());
     }
     let word = rest.find(|c| !is_word(c)).unwrap_or(rest.len());
     let raw = matches!(&rest[..word], "r" | "br" | "cr");
     match raw.then(|| raw_string(&rest[word..])).flatten() {
-        Some(len) => (Kind::Literal, word + len),
-        None => (Kind::Code, word),
+        Some(len) => (TokenKind::Literal, word + len),
+        None => (TokenKind::Code, word),
     }
 }
 
-/// The length of a block comment; they nest.
+/// The length of a block comment, which may be nested.
 fn block_comment(rest: &str) -> usize {
     let mut depth = 0usize;
     let mut at = 0;
@@ -130,7 +127,7 @@ fn block_comment(rest: &str) -> usize {
     rest.len()
 }
 
-/// The length of a literal in quotes in which a backslash escapes.
+/// The length of a quoted literal with backslash escapes.
 fn quoted(rest: &str, quote: char) -> usize {
     let mut escaped = false;
     for (at, c) in rest.char_indices().skip(1) {
@@ -143,34 +140,36 @@ fn quoted(rest: &str, quote: char) -> usize {
 }
 
 /// A character literal, or the apostrophe of a lifetime.
-fn char_or_lifetime(rest: &str) -> (Kind, usize) {
+fn char_or_lifetime(rest: &str) -> (TokenKind, usize) {
     let mut chars = rest.char_indices().skip(1);
     let (Some((_, inside)), Some((end, after))) = (chars.next(), chars.next()) else {
-        return (Kind::Code, 1);
+        return (TokenKind::Code, 1);
     };
     if inside == '\\' {
-        return (Kind::Literal, quoted(rest, '\''));
+        return (TokenKind::Literal, quoted(rest, '\''));
     }
-    if after == '\'' { (Kind::Literal, end + 1) } else { (Kind::Code, 1) }
+    if after == '\'' { (TokenKind::Literal, end + 1) } else { (TokenKind::Code, 1) }
 }
 
-/// The length of `#"..."#` with any number of hashes, behind its prefix.
+/// The length of a raw string such as `#"..."#`. `rest` starts after the `r`.
 fn raw_string(rest: &str) -> Option<usize> {
     let hashes = rest.find(|c| c != '#').unwrap_or(rest.len());
     rest[hashes..].strip_prefix('"')?;
-    let close = format!("\"{}", "#".repeat(hashes));
+    let close_scope = format!("\"{}", "#".repeat(hashes));
     let inside = hashes + 1;
-    let end = rest[inside..].find(&close).map_or(rest.len(), |at| inside + at + close.len());
+    let end =
+        rest[inside..].find(&close_scope).map_or(rest.len(), |at| inside + at + close_scope.len());
     Some(end)
 }
 
-/// A pair of braces that is open.
+/// A block whose closing brace has not been reached yet.
 struct Scope {
-    /// The name that it adds to the path of what is inside.
+    /// The name of the module, type or function, if the block is the body of one.
     name: Option<String>,
-    /// Offset of `fn`, where it is a function's body.
+    /// The offset of `fn`, if the block is a function's body.
     function: Option<usize>,
-    /// Parentheses and brackets open around it, within the scope outside.
+    /// The depth of parentheses and brackets in the enclosing scope, restored when the block
+    /// closes.
     nesting: usize,
 }
 
@@ -185,13 +184,13 @@ fn functions(code: &str) -> Vec<Function> {
             b'(' | b'[' => nesting += 1,
             b')' | b']' => nesting = nesting.saturating_sub(1),
             b'{' => {
-                scopes.push(open(&code[header..at], header, nesting));
+                scopes.push(open_scope(&code[header..at], header, nesting));
                 (header, nesting) = (at + 1, 0);
             }
             b'}' => {
                 if let Some(scope) = scopes.pop() {
                     nesting = scope.nesting;
-                    found.extend(close(code, &scopes, &scope, at + 1));
+                    found.extend(close_scope(code, &scopes, &scope, at + 1));
                 }
                 header = at + 1;
             }
@@ -202,8 +201,8 @@ fn functions(code: &str) -> Vec<Function> {
     found
 }
 
-/// What a pair of braces is, from the code between the statement before and `{`.
-fn open(header: &str, offset: usize, nesting: usize) -> Scope {
+/// Classifies a block by its header, which is the code between the previous statement and `{`.
+fn open_scope(header: &str, offset: usize, nesting: usize) -> Scope {
     let plain = Scope { name: None, function: None, nesting };
     let mut words = words(header).peekable();
     while let Some((at, word)) = words.next() {
@@ -214,7 +213,7 @@ fn open(header: &str, offset: usize, nesting: usize) -> Scope {
             }
             "mod" | "trait" if next.is_some() => return Scope { name: next, ..plain },
             "impl" if nesting == 0 => {
-                return Scope { name: implemented(&header[at + 4..]), ..plain };
+                return Scope { name: impl_type_name(&header[at + 4..]), ..plain };
             }
             _ => {}
         }
@@ -223,7 +222,7 @@ fn open(header: &str, offset: usize, nesting: usize) -> Scope {
 }
 
 /// The type of `impl<..> Trait for path::Type<..>`, without path and arguments.
-fn implemented(header: &str) -> Option<String> {
+fn impl_type_name(header: &str) -> Option<String> {
     let mut depth = 0i32;
     let mut name = None;
     let mut previous = ' ';
@@ -248,10 +247,10 @@ fn implemented(header: &str) -> Option<String> {
     name
 }
 
-/// The function that ends with a scope, if it is one.
-fn close(code: &str, outside: &[Scope], scope: &Scope, end: usize) -> Option<Function> {
+/// The function whose body is the closed scope, if any.
+fn close_scope(code: &str, enclosing: &[Scope], scope: &Scope, end: usize) -> Option<Function> {
     let start = scope.function?;
-    let path = outside.iter().filter_map(|outer| outer.name.clone());
+    let path = enclosing.iter().filter_map(|outer| outer.name.clone());
     let lines = code[start..end].lines().count();
     Some(Function { path: path.chain(scope.name.clone()).collect(), start, end, lines })
 }

@@ -1,9 +1,10 @@
-//! Requirements: docs/spec/*.md name them, code and tests cite them, and each
-//! one marked *safety* names the function that enforces it, which has two mutants
-//! in it or beside it in its file: one removes the rule, one weakens it.
+//! Checks the requirements that docs/spec/*.md define and that code and tests cite.
 //!
-//! A requirement is a paragraph that begins with `**ID**`, an id being capitals
-//! and a number (`MIN-2`); a safety requirement goes on with
+//! A *safety* requirement names the function that enforces it. That function's file must contain
+//! two mutants: one removes the rule, and one weakens it.
+//!
+//! A requirement is a paragraph that begins with `**ID**`, where an ID consists of capitals and a
+//! number (`MIN-2`). A safety requirement continues with
 //! `` (safety; enforced by `module::function`) ``.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,15 +14,15 @@ use super::{Finding, Tree};
 
 const RULE: &str = "requirements";
 
-/// The mutants that a safety requirement has.
+/// The kinds of mutants that every safety requirement must have.
 const MUTANTS: &[&str] = &["remove", "weaken"];
 
 /// A requirement as its document states it.
 #[derive(Debug)]
 struct Requirement {
     id: String,
-    place: String,
-    /// The functions that enforce it; none where it is no safety requirement.
+    location: String,
+    /// The functions that enforce it, or `None` if it is not a safety requirement.
     enforcers: Option<Vec<String>>,
 }
 
@@ -36,9 +37,9 @@ struct Mutant {
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     let requirements = requirements(tree);
     let mutants = mutants(tree);
-    let mut findings = repeated(&requirements);
+    let mut findings = duplicate_ids(&requirements);
     for requirement in &requirements {
-        findings.extend(unguarded(tree, requirement, &mutants));
+        findings.extend(check_enforcement(tree, requirement, &mutants));
     }
     findings.extend(mutants.iter().filter_map(|m| orphan(tree, m, &requirements)));
     findings.extend(unknown_citations(tree, &requirements));
@@ -49,17 +50,17 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
 fn requirements(tree: &Tree) -> Vec<Requirement> {
     let mut found = Vec::new();
     for (path, text) in tree.files.iter().filter(|(path, _)| is_spec(path)) {
-        let mut is_new = true;
+        let mut starts_paragraph = true;
         for (at, line) in text.lines().enumerate() {
-            // The bold marker goes with the list's: look at it where it was.
+            // The `**` is trimmed together with any list marker, so look for it in the prefix.
             let start = line.trim_start_matches(['-', '*', ' ']);
             let marker = &line[..line.len() - start.len()];
-            if marker.ends_with("**") && (is_new || marker.contains('-')) {
+            if marker.ends_with("**") && (starts_paragraph || marker.contains('-')) {
                 let rest = text.lines().skip(at + 1).take_while(|line| !line.trim().is_empty());
                 let paragraph: Vec<&str> = std::iter::once(start).chain(rest).collect();
                 found.extend(requirement(&paragraph.join(" "), format!("{path}:{}", at + 1)));
             }
-            is_new = line.trim().is_empty() || line.starts_with('#');
+            starts_paragraph = line.trim().is_empty() || line.starts_with('#');
         }
     }
     found
@@ -69,23 +70,23 @@ fn is_spec(path: &str) -> bool {
     path.starts_with("docs/spec/") && path.ends_with(".md")
 }
 
-/// A requirement from its paragraph, which begins behind the bold marker.
-fn requirement(paragraph: &str, place: String) -> Option<Requirement> {
+/// Parses a requirement from its paragraph, which starts after the opening `**`.
+fn requirement(paragraph: &str, location: String) -> Option<Requirement> {
     let (id, rest) = paragraph.split_once("**")?;
     if !is_id(id) {
         return None;
     }
-    let note = note(rest.trim_start());
-    let is_safety = words(note).next().is_some_and(|(_, word)| word == "safety");
-    let quoted = note.split('`').skip(1).step_by(2);
+    let annotation = annotation(rest.trim_start());
+    let is_safety = words(annotation).next().is_some_and(|(_, word)| word == "safety");
+    let quoted = annotation.split('`').skip(1).step_by(2);
     let enforcers: Vec<String> =
         quoted.map(|name| name.trim_end_matches("()").to_owned()).collect();
-    Some(Requirement { id: id.to_owned(), place, enforcers: is_safety.then_some(enforcers) })
+    Some(Requirement { id: id.to_owned(), location, enforcers: is_safety.then_some(enforcers) })
 }
 
-/// What stands in the parentheses that a text begins with, if it does; those
-/// inside backticks do not count.
-fn note(text: &str) -> &str {
+/// The content of the parentheses at the start of `text`, or nothing. A parenthesis inside
+/// backticks does not close them.
+fn annotation(text: &str) -> &str {
     let Some(inside) = text.strip_prefix('(') else { return "" };
     let mut is_quoted = false;
     let end = inside.find(|c| {
@@ -95,7 +96,7 @@ fn note(text: &str) -> &str {
     &inside[..end.unwrap_or(0)]
 }
 
-/// Whether a text is an id: capitals, a dash, digits.
+/// Whether `text` is a requirement ID: capitals, a dash and digits.
 fn is_id(text: &str) -> bool {
     text.split_once('-').is_some_and(|(word, number)| {
         word.len() > 1
@@ -105,29 +106,29 @@ fn is_id(text: &str) -> bool {
     })
 }
 
-fn repeated(requirements: &[Requirement]) -> Vec<Finding> {
+fn duplicate_ids(requirements: &[Requirement]) -> Vec<Finding> {
     let mut seen: BTreeMap<&str, &str> = BTreeMap::new();
     let mut findings = Vec::new();
-    for Requirement { id, place, .. } in requirements {
-        if let Some(first) = seen.insert(id, place) {
-            let what = format!("{id} is already defined at {first}");
-            findings.push(Finding::new(place, RULE, what, "give it the next free number"));
+    for Requirement { id, location, .. } in requirements {
+        if let Some(first) = seen.insert(id, location) {
+            let problem = format!("{id} is already defined at {first}");
+            findings.push(Finding::new(location, RULE, problem, "give it the next free number"));
         }
     }
     findings
 }
 
-/// What a safety requirement lacks: its function, or a mutant in it.
-fn unguarded(tree: &Tree, requirement: &Requirement, mutants: &[Mutant]) -> Vec<Finding> {
-    let Requirement { id, place, enforcers: Some(enforcers) } = requirement else {
+/// Checks that a safety requirement's functions exist, and that their files contain both mutants.
+fn check_enforcement(tree: &Tree, requirement: &Requirement, mutants: &[Mutant]) -> Vec<Finding> {
+    let Requirement { id, location, enforcers: Some(enforcers) } = requirement else {
         return Vec::new();
     };
     let mut findings = Vec::new();
-    let mut say = |what: String, remedy: &str| {
-        findings.push(Finding::new(place, RULE, what, remedy));
+    let mut report = |problem: String, remedy: &str| {
+        findings.push(Finding::new(location, RULE, problem, remedy));
     };
     if enforcers.is_empty() {
-        say(
+        report(
             format!("{id} is a safety requirement and names no function that enforces it"),
             "(safety; enforced by `module::function`)",
         );
@@ -135,20 +136,20 @@ fn unguarded(tree: &Tree, requirement: &Requirement, mutants: &[Mutant]) -> Vec<
     }
     let mut files = BTreeSet::new();
     for name in enforcers {
-        let places = files_with(tree, name);
-        if places.is_empty() {
-            say(
+        let defining_files = files_with(tree, name);
+        if defining_files.is_empty() {
+            report(
                 format!("{id} names {name}, which no crate defines"),
                 "use the function's current name",
             );
         }
-        files.extend(places);
+        files.extend(defining_files);
     }
     for kind in MUTANTS {
         let name = format!("{id}/{kind}");
-        let mut planted = mutants.iter().filter(|mutant| mutant.name == name);
-        if !planted.any(|mutant| files.contains(&mutant.path)) {
-            say(
+        let mut candidates = mutants.iter().filter(|mutant| mutant.name == name);
+        if !candidates.any(|mutant| files.contains(&mutant.path)) {
+            report(
                 format!("{id} has no mutant {name:?} beside {}", enforcers.join(", ")),
                 "call `mutant::active` with this name where the function enforces the rule",
             );
@@ -157,7 +158,7 @@ fn unguarded(tree: &Tree, requirement: &Requirement, mutants: &[Mutant]) -> Vec<
     findings
 }
 
-/// The files that have a function whose path ends like this.
+/// The files that define a function whose path ends with `name`.
 fn files_with(tree: &Tree, name: &str) -> BTreeSet<String> {
     let wanted: Vec<&str> = name.split("::").collect();
     let mut found = BTreeSet::new();
@@ -174,10 +175,10 @@ fn files_with(tree: &Tree, name: &str) -> BTreeSet<String> {
     found
 }
 
-/// The crate and modules that a file is, as a path in code would name them.
+/// The module path of a file, starting with its crate's name.
 fn module_path(tree: &Tree, path: &str) -> Vec<String> {
     let Some(package) = tree.owner(path) else { return Vec::new() };
-    let inside = path.strip_prefix(package.folder()).unwrap_or(path);
+    let inside = path.strip_prefix(package.directory()).unwrap_or(path);
     let inside = inside.strip_prefix("src/").unwrap_or(inside).trim_end_matches(".rs");
     let modules = inside.split('/').filter(|part| !matches!(*part, "lib" | "main" | "mod"));
     std::iter::once(package.name.replace('-', "_")).chain(modules.map(str::to_owned)).collect()
@@ -218,8 +219,8 @@ fn orphan(tree: &Tree, mutant: &Mutant, requirements: &[Requirement]) -> Option<
     ))
 }
 
-/// Ids that comments cite as `[ID]` and no document has; only ids of families
-/// that docs/spec begins, as `[UTF-8]` is none of ours.
+/// Finds IDs that a comment cites as `[ID]` but no document defines. Only prefixes that occur in
+/// docs/spec are checked, so that `[UTF-8]` is not reported.
 fn unknown_citations(tree: &Tree, requirements: &[Requirement]) -> Vec<Finding> {
     let family = |id: &str| id.split('-').next().unwrap_or_default().to_owned();
     let families: BTreeSet<String> = requirements.iter().map(|r| family(&r.id)).collect();
@@ -229,9 +230,14 @@ fn unknown_citations(tree: &Tree, requirements: &[Requirement]) -> Vec<Finding> 
         for (at, _) in source.comments.match_indices('[') {
             let Some((id, _)) = source.comments[at + 1..].split_once(']') else { continue };
             if is_id(id) && families.contains(&family(id)) && !known.contains(id) {
-                let place = format!("{path}:{}", line_of(&source.comments, at));
-                let what = format!("cites {id}, which no document defines");
-                findings.push(Finding::new(place, RULE, what, "cite a requirement of docs/spec"));
+                let location = format!("{path}:{}", line_of(&source.comments, at));
+                let problem = format!("cites {id}, which no document defines");
+                findings.push(Finding::new(
+                    location,
+                    RULE,
+                    problem,
+                    "cite a requirement of docs/spec",
+                ));
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Planted trees for the tests of the rules.
+//! Builders of in-memory trees for the tests of the rules.
 
 use super::tree::{Dependency, Package, Tree};
 use super::*;
@@ -29,19 +29,19 @@ pub(super) fn core_package(group: &str, name: &str) -> Package {
     Package { manifest: format!("crates/core/{group}/{name}/Cargo.toml"), ..package("core", name) }
 }
 
-/// A dependency on a crate of others.
-pub(super) fn foreign(name: &str) -> Dependency {
+/// A dependency on a third-party crate.
+pub(super) fn third_party(name: &str) -> Dependency {
     Dependency { name: name.to_owned(), ..Dependency::default() }
 }
 
 /// A dependency on a crate of the workspace.
-pub(super) fn ours(name: &str) -> Dependency {
-    Dependency { ours: true, ..foreign(name) }
+pub(super) fn internal(name: &str) -> Dependency {
+    Dependency { is_internal: true, ..third_party(name) }
 }
 
-/// What findings say, as `place: what`.
-pub(super) fn said(findings: &[Finding]) -> Vec<String> {
-    findings.iter().map(|finding| format!("{}: {}", finding.place, finding.what)).collect()
+/// Formats findings as `location: problem`.
+pub(super) fn messages(findings: &[Finding]) -> Vec<String> {
+    findings.iter().map(|finding| format!("{}: {}", finding.location, finding.problem)).collect()
 }
 
 #[test]

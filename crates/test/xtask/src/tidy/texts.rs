@@ -1,22 +1,22 @@
-//! What any text file of the project must not hold, and links that lead nowhere.
+//! Finds unfinished code, leftover markers, machine-specific paths and broken links.
 
 use super::scan::{is_word, line_of, words};
 use super::{Finding, Tree};
 
 const RULE: &str = "texts";
 
-/// Macros that stand for code that is still to be written.
-const UNWRITTEN: &[&str] = &["todo", "unimplemented"];
+/// Macros that are placeholders for unwritten code.
+const PLACEHOLDER_MACROS: &[&str] = &["todo", "unimplemented"];
 
-/// Marks of work left over. Written in parts, as this file is checked as well.
-const LEFT_OVER: [&str; 2] = [concat!("FIX", "ME"), concat!("XX", "X")];
+/// Markers of unfinished work. They are split because this file is checked too.
+const WORK_MARKERS: [&str; 2] = [concat!("FIX", "ME"), concat!("XX", "X")];
 
-/// Where only the author's own machine has something.
+/// The prefix of paths that exist only on the development machine.
 const MACHINE_PATH: &str = concat!("/wo", "rk/");
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
-    let mut findings = unwritten(tree);
-    findings.extend(left_over(tree));
+    let mut findings = placeholder_macros(tree);
+    findings.extend(work_markers(tree));
     findings.extend(machine_paths(tree));
     for (path, text) in tree.files.iter().filter(|(path, _)| is_document(path)) {
         findings.extend(dead_links(tree, path, text));
@@ -28,28 +28,29 @@ fn is_document(path: &str) -> bool {
     path.ends_with(".md") && (path.starts_with("docs/") || !path.contains('/'))
 }
 
-fn unwritten(tree: &Tree) -> Vec<Finding> {
+fn placeholder_macros(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, source) in &tree.sources {
-        for (at, word) in words(&source.code).filter(|(_, word)| UNWRITTEN.contains(word)) {
+        for (at, word) in words(&source.code).filter(|(_, word)| PLACEHOLDER_MACROS.contains(word))
+        {
             if source.code[at + word.len()..].starts_with('!') {
-                let place = format!("{path}:{}", line_of(&source.code, at));
-                findings.push(Finding::new(place, RULE, format!("{word}!"), "write the code"));
+                let location = format!("{path}:{}", line_of(&source.code, at));
+                findings.push(Finding::new(location, RULE, format!("{word}!"), "write the code"));
             }
         }
     }
     findings
 }
 
-/// Marks in comments of Rust, and anywhere in other files.
-fn left_over(tree: &Tree) -> Vec<Finding> {
+/// Finds markers in the comments of Rust files, and anywhere in other files.
+fn work_markers(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, text) in &tree.files {
         let text = tree.sources.get(path).map_or(text, |source| &source.comments);
-        for (at, word) in words(text).filter(|(_, word)| LEFT_OVER.contains(word)) {
-            let place = format!("{path}:{}", line_of(text, at));
+        for (at, word) in words(text).filter(|(_, word)| WORK_MARKERS.contains(word)) {
+            let location = format!("{path}:{}", line_of(text, at));
             let remedy = "finish the work, or open an issue and describe the limitation here";
-            findings.push(Finding::new(place, RULE, format!("the mark {word}"), remedy));
+            findings.push(Finding::new(location, RULE, format!("the mark {word}"), remedy));
         }
     }
     findings
@@ -74,7 +75,7 @@ fn machine_paths(tree: &Tree) -> Vec<Finding> {
     findings
 }
 
-/// Links of a document to files or headings that are not there.
+/// Finds links to missing files or headings.
 fn dead_links(tree: &Tree, path: &str, text: &str) -> Vec<Finding> {
     let mut findings = Vec::new();
     let prose = without_code(text);
@@ -93,9 +94,14 @@ fn dead_links(tree: &Tree, path: &str, text: &str) -> Vec<Finding> {
             None => !tree.exists(&file),
         };
         if is_dead {
-            let place = format!("{path}:{}", line_of(&prose, at));
-            let what = format!("the link {target} is broken");
-            findings.push(Finding::new(place, RULE, what, "link to an existing file and heading"));
+            let location = format!("{path}:{}", line_of(&prose, at));
+            let problem = format!("the link {target} is broken");
+            findings.push(Finding::new(
+                location,
+                RULE,
+                problem,
+                "link to an existing file and heading",
+            ));
         }
     }
     findings
@@ -119,7 +125,7 @@ fn without_code(text: &str) -> String {
     prose
 }
 
-/// A path that is relative to a document, from the root.
+/// Converts a link that is relative to a document into a path from the repository's root.
 fn resolve(document: &str, link: &str) -> String {
     let mut parts: Vec<&str> = document.split('/').collect();
     parts.pop();

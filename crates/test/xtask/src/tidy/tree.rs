@@ -1,4 +1,4 @@
-//! What the rules look at: the text files of the project and its packages.
+//! The input of the rules: the repository's text files and the workspace's packages.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -8,33 +8,30 @@ use serde_json::Value;
 use super::scan::Source;
 use crate::run::Failure;
 
-/// The project as the rules see it.
+/// A snapshot of the repository.
 #[derive(Debug, Default)]
 pub(crate) struct Tree {
     /// Text files by their path from the root.
     pub(super) files: BTreeMap<String, String>,
     /// The Rust files among them, scanned.
     pub(super) sources: BTreeMap<String, Source>,
-    /// Paths that are there but are no text.
-    others: Vec<String>,
+    /// The paths of files that could not be read as text.
+    binary_files: Vec<String>,
     /// The packages of the workspace.
     pub(super) packages: Vec<Package>,
-    /// What the packages were made from.
+    /// The output of `cargo metadata`, from which `packages` is derived.
     pub(super) metadata: Value,
 }
 
 /// A package of the workspace.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Package {
-    /// Its name.
     pub(super) name: String,
-    /// Its manifest, from the root.
+    /// The path of the manifest, relative to the root.
     pub(super) manifest: String,
     /// The tier that it declares.
     pub(super) tier: Option<String>,
-    /// Its licence expression.
     pub(super) license: Option<String>,
-    /// Its description.
     pub(super) description: Option<String>,
     /// Its direct dependencies, resolved for the target that is built.
     pub(super) dependencies: Vec<Dependency>,
@@ -46,7 +43,7 @@ pub(super) struct Dependency {
     /// The name of the package depended on.
     pub(super) name: String,
     /// Whether it is a package of the workspace.
-    pub(super) ours: bool,
+    pub(super) is_internal: bool,
     /// Whether it is a proc-macro crate.
     pub(super) proc_macro: bool,
     /// Whether only tests, examples and benches use it.
@@ -54,26 +51,30 @@ pub(super) struct Dependency {
 }
 
 impl Package {
-    /// The folder of the package, from the root, with a slash at its end.
-    pub(super) fn folder(&self) -> &str {
+    /// The package's directory, relative to the root, with a trailing slash.
+    pub(super) fn directory(&self) -> &str {
         self.manifest.strip_suffix("Cargo.toml").unwrap_or(&self.manifest)
     }
 }
 
 impl Tree {
-    /// Reads the files below `root`, but for build results and git's own.
+    /// Reads the files below `root`, except for build results and `.git`.
     pub(super) fn read(root: &Path, metadata: Value) -> Result<Self, Failure> {
         let mut tree = Self { packages: packages(root, &metadata)?, metadata, ..Self::default() };
-        tree.read_folder(root, "")?;
+        tree.read_directory(root, "")?;
         Ok(tree)
     }
 
-    /// Whether a file or folder of this path is there.
+    /// Whether a file or directory with this path exists.
     pub(super) fn exists(&self, path: &str) -> bool {
         let path = path.trim_end_matches('/');
         let below = format!("{path}/");
         path.is_empty()
-            || self.files.keys().chain(&self.others).any(|p| p == path || p.starts_with(&below))
+            || self
+                .files
+                .keys()
+                .chain(&self.binary_files)
+                .any(|p| p == path || p.starts_with(&below))
     }
 
     /// The package of the workspace with this name.
@@ -83,7 +84,7 @@ impl Tree {
 
     /// The package that a file belongs to.
     pub(super) fn owner(&self, path: &str) -> Option<&Package> {
-        self.packages.iter().find(|package| path.starts_with(package.folder()))
+        self.packages.iter().find(|package| path.starts_with(package.directory()))
     }
 
     /// The tier of the package that a file belongs to.
@@ -91,21 +92,21 @@ impl Tree {
         self.owner(path)?.tier.as_deref()
     }
 
-    fn read_folder(&mut self, root: &Path, folder: &str) -> Result<(), Failure> {
-        for entry in std::fs::read_dir(root.join(folder))? {
+    fn read_directory(&mut self, root: &Path, directory: &str) -> Result<(), Failure> {
+        for entry in std::fs::read_dir(root.join(directory))? {
             let entry = entry?;
             let name = entry.file_name().to_string_lossy().into_owned();
-            let path = if folder.is_empty() { name } else { format!("{folder}/{name}") };
+            let path = if directory.is_empty() { name } else { format!("{directory}/{name}") };
             if is_skipped(&path) {
                 continue;
             }
             if entry.file_type()?.is_dir() {
-                self.read_folder(root, &path)?;
+                self.read_directory(root, &path)?;
                 continue;
             }
             match std::fs::read_to_string(entry.path()) {
                 Ok(text) => self.add(&path, text),
-                Err(_) => self.others.push(path),
+                Err(_) => self.binary_files.push(path),
             }
         }
         Ok(())
@@ -119,7 +120,7 @@ impl Tree {
     }
 }
 
-/// Paths that are nothing of ours; in a worktree `.git` is a file.
+/// Whether a path belongs to git or to build results. In a worktree, `.git` is a file.
 fn is_skipped(path: &str) -> bool {
     matches!(
         path,
@@ -158,19 +159,19 @@ fn dependency(edge: &Value, all: &[Value], members: &[Value]) -> Dependency {
     let kinds = list(&edge["dep_kinds"]);
     let targets = list(&target["targets"]).iter();
     Dependency {
-        ours: members.contains(&edge["pkg"]),
+        is_internal: members.contains(&edge["pkg"]),
         proc_macro: targets.flat_map(|t| list(&t["kind"])).any(|kind| kind == "proc-macro"),
         dev_only: !kinds.is_empty() && kinds.iter().all(|kind| kind["kind"] == "dev"),
         name,
     }
 }
 
-/// A JSON list; anything else is an empty one.
+/// The elements of a JSON array, or none if the value has another type.
 fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
-/// A JSON string; anything else is an empty one.
+/// The content of a JSON string, or "" if the value has another type.
 fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }

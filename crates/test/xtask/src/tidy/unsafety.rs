@@ -1,5 +1,5 @@
-//! `unsafe` lives in the io tier alone, in modules that say why, with the reason
-//! of each block beside it. The lab may have modules by exception.
+//! Allows `unsafe` only in the io tier, and in modules of the lab that have an exception. Each such
+//! module must give a reason, and each block needs a `SAFETY:` comment.
 
 use super::lists::{self, EXCEPTIONS};
 use super::scan::{Source, line_of, words};
@@ -7,8 +7,8 @@ use super::{Finding, Tree};
 
 const RULE: &str = "unsafe";
 
-/// How many lines above a block its reason may begin.
-const REASON_LINES: usize = 8;
+/// The maximum number of lines between a `SAFETY:` comment and its block.
+const MAX_COMMENT_DISTANCE: usize = 8;
 
 /// The only crate outside io that may have exceptions.
 const LAB: &str = "crates/test/lab/";
@@ -32,18 +32,19 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
             format!("use a safe call, or move it to a small module of an io crate (the lab: add `unsafe | {path} | reason` to {EXCEPTIONS})"),
         ));
     }
-    findings.extend(lists::judge(RULE, &entries, |entry| needed.contains(&entry.subject)));
+    findings
+        .extend(lists::check_exceptions(RULE, &entries, |entry| needed.contains(&entry.subject)));
     findings
 }
 
-/// The first place where code is unsafe or switches the lint off.
+/// The offset of the first `unsafe` keyword or override of the `unsafe_code` lint.
 fn first_use(code: &str) -> Option<usize> {
     let keyword = words(code).find(|(_, word)| *word == "unsafe").map(|(at, _)| at);
     let switch = ["allow(unsafe_code", "expect(unsafe_code"].iter().filter_map(|s| code.find(s));
     keyword.into_iter().chain(switch).min()
 }
 
-/// Switched-off lints and unsafe blocks that do not say why.
+/// Finds lint overrides without a reason, and unsafe blocks without a `SAFETY:` comment.
 fn without_reason(path: &str, source: &Source) -> Vec<Finding> {
     let mut findings = Vec::new();
     let comments: Vec<&str> = source.comments.lines().collect();
@@ -66,7 +67,8 @@ fn without_reason(path: &str, source: &Source) -> Vec<Finding> {
             continue;
         }
         let line = line_of(&source.code, at);
-        let near = &comments[line.saturating_sub(REASON_LINES + 1)..line.min(comments.len())];
+        let near =
+            &comments[line.saturating_sub(MAX_COMMENT_DISTANCE + 1)..line.min(comments.len())];
         if !near.iter().any(|comment| comment.contains("SAFETY:")) {
             findings.push(Finding::new(
                 format!("{path}:{line}"),

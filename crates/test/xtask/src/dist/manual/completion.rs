@@ -4,7 +4,7 @@ use super::help::{self, HelpOption, OptionGroup};
 
 const TEMPLATE: &str = include_str!("completion.bash");
 
-/// The value names that stand for a file, and those that stand for a directory.
+/// The placeholders of values that are completed as files or as directories.
 const FILES: &[&str] = &["FILE", "DEST", "PATH"];
 const DIRECTORIES: &[&str] = &["DIR", "DIRECTORY"];
 

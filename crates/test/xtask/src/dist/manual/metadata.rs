@@ -6,7 +6,7 @@ use super::roff::{bold, escape, item, paragraphs};
 
 const AGENT_TEMPLATE: &str = include_str!("agent.7.in");
 
-/// The end of an agent's example command, for what its metadata cannot tell: realistic parameter
+/// The end of an agent's example command, with what its metadata does not give: realistic parameter
 /// values, and whether the resource is normally cloned.
 const EXAMPLES: &[(&str, &str)] = &[
     ("ClusterMon", "htmlfile=/var/www/html/cluster.html"),

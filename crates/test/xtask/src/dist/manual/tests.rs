@@ -4,8 +4,8 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use super::*;
-use crate::dist::fill;
 use crate::dist::table::{Entry, Source};
+use crate::dist::write_tree;
 
 const HELP: &str = "\
 Usage:
@@ -60,12 +60,12 @@ const fn entry(path: &'static str, mode: u32, source: Source) -> Entry {
 
 /// The page precedes its program, because documents must not depend on the table's order.
 const TABLE: &[Entry] = &[
-    entry("/usr", 0o755, Source::Folder),
-    entry("/usr/sbin", 0o755, Source::Folder),
-    entry("/usr/share", 0o755, Source::Folder),
-    entry("/usr/share/bash-completion", 0o755, Source::Folder),
-    entry("/usr/share/bash-completion/completions", 0o755, Source::Folder),
-    entry("/usr/share/man", 0o755, Source::Folder),
+    entry("/usr", 0o755, Source::Directory),
+    entry("/usr/sbin", 0o755, Source::Directory),
+    entry("/usr/share", 0o755, Source::Directory),
+    entry("/usr/share/bash-completion", 0o755, Source::Directory),
+    entry("/usr/share/bash-completion/completions", 0o755, Source::Directory),
+    entry("/usr/share/man", 0o755, Source::Directory),
     entry(PAGE, 0o644, Source::Manual(Document::ProgramPage(INVOCATION))),
     entry(COMPLETION, 0o644, Source::Manual(Document::Completion(INVOCATION))),
     entry(PROGRAM, 0o755, Source::File("crm_demo")),
@@ -86,7 +86,7 @@ impl Repository {
 
     fn lay_out(&self) -> Result<PathBuf, Failure> {
         let (root, tree) = (self.0.path(), self.0.path().join("tree"));
-        fill(TABLE, &tree, &Inputs { root, built: root, generated: root })?;
+        write_tree(TABLE, &tree, &Inputs { root, built: root, generated: root })?;
         Ok(tree)
     }
 }

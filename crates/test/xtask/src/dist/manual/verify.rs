@@ -1,5 +1,6 @@
-//! Checks the manual of a tree as a user meets it: pages are rendered with `man`, and completions
-//! run in bash. The executables are found in the tree, so the table cannot hide an omission.
+//! Checks the manual of a tree the way a user would use it: pages are rendered with `man`, and
+//! completions run in bash. The executables are taken from the tree, so that an omission in the
+//! table is detected too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -163,10 +164,10 @@ fn executable_problems(
         return Ok(vec![format!("the options in {page} are not generated from its help")]);
     };
     let groups = read_help(tree, invocation)?;
-    let missing_from = |place: &str, listed: &[&str]| -> Vec<String> {
+    let missing_from = |location: &str, listed: &[&str]| -> Vec<String> {
         let names = help::options(&groups).flat_map(help::HelpOption::names);
         let missing = names.filter(|option| !listed.contains(option));
-        missing.map(|option| format!("{option} is missing from {place}")).collect()
+        missing.map(|option| format!("{option} is missing from {location}")).collect()
     };
     let mut found = missing_from(&page, &documented_options(text));
     if matches!(directory, "/usr/bin" | "/usr/sbin") {

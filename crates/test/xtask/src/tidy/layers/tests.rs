@@ -1,4 +1,4 @@
-use super::super::tests::{core_package, ours, package, said, tree};
+use super::super::tests::{core_package, internal, messages, package, tree};
 use super::*;
 
 const TABLE: &str = "## Layers
@@ -36,12 +36,12 @@ fn with_edge(edge: &str, dev_only: bool) -> Vec<String> {
     let (from, to) = edge.split_once(' ').unwrap();
     let mut tree = workspace(TABLE);
     let package = tree.packages.iter_mut().find(|package| package.name == from).unwrap();
-    package.dependencies.push(Dependency { dev_only, ..ours(to) });
-    check(&tree).into_iter().map(|finding| finding.what).collect()
+    package.dependencies.push(Dependency { dev_only, ..internal(to) });
+    check(&tree).into_iter().map(|finding| finding.problem).collect()
 }
 
 fn with_table(old: &str, new: &str) -> Vec<String> {
-    said(&check(&workspace(&TABLE.replace(old, new))))
+    messages(&check(&workspace(&TABLE.replace(old, new))))
 }
 
 #[test]
@@ -121,6 +121,6 @@ fn a_daemon_has_all_entry_files() {
         let path = format!("crates/core/pacemaker/attrd/src/{file}");
         let mut tree = workspace(TABLE);
         tree.files.remove(&path);
-        assert_eq!(said(&check(&tree)), [format!("{path}: the daemon attrd lacks this file")]);
+        assert_eq!(messages(&check(&tree)), [format!("{path}: the daemon attrd lacks this file")]);
     }
 }

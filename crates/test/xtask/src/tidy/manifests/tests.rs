@@ -1,4 +1,4 @@
-use super::super::tests::{foreign, ours, package, said, tree};
+use super::super::tests::{internal, messages, package, third_party, tree};
 use super::*;
 
 const MANIFEST: &str = "crates/io/host/Cargo.toml";
@@ -23,7 +23,7 @@ fn licence_description_and_lints_are_missed() {
     tree.packages[0].license = Some("MIT".to_owned());
     tree.packages[0].description = Some(" ".to_owned());
     assert_eq!(
-        said(&check(&tree)),
+        messages(&check(&tree)),
         [
             "crates/io/host/Cargo.toml: the licence is \"MIT\"",
             "crates/io/host/Cargo.toml: there is no description",
@@ -36,9 +36,10 @@ fn licence_description_and_lints_are_missed() {
 fn each_foreign_crate_has_a_row_and_each_row_a_crate() {
     let text = "| crate | why |\n|---|---|\n| `tokio` | the loop |\n| mio | gone |\n\n| tool | why |\n|---|---|\n| cargo-deny | licences |\n";
     let mut tree = with_host(LINTS, text);
-    tree.packages[0].dependencies = vec![foreign("tokio"), foreign("libc"), ours("wire")];
+    tree.packages[0].dependencies =
+        vec![third_party("tokio"), third_party("libc"), internal("wire")];
     assert_eq!(
-        said(&check(&tree)),
+        messages(&check(&tree)),
         [
             "docs/dependencies.md: libc, which host uses, has no row",
             "docs/dependencies.md: mio is not a dependency of any crate"

@@ -1,7 +1,7 @@
-use super::super::tests::{foreign, package, said, tree};
+use super::super::tests::{messages, package, third_party, tree};
 use super::*;
 
-/// A clippy configuration that names all it must.
+/// A clippy configuration with all required entries.
 fn clippy() -> String {
     DISALLOWED.join("\n")
 }
@@ -23,11 +23,12 @@ fn with_core(source: &str, more: &[(&str, &str)]) -> Tree {
 #[test]
 fn system_and_macro_crates_are_found() {
     let mut tree = with_core("", &[]);
-    let derive = Dependency { proc_macro: true, ..foreign("derive-more") };
-    let tests_only = Dependency { dev_only: true, ..foreign("libc") };
-    tree.packages[0].dependencies = vec![foreign("tokio"), derive, tests_only, foreign("smallvec")];
+    let derive = Dependency { proc_macro: true, ..third_party("derive-more") };
+    let tests_only = Dependency { dev_only: true, ..third_party("libc") };
+    tree.packages[0].dependencies =
+        vec![third_party("tokio"), derive, tests_only, third_party("smallvec")];
     assert_eq!(
-        said(&check(&tree)),
+        messages(&check(&tree)),
         [
             "crates/core/ring/Cargo.toml: depends on tokio, a crate that makes system calls",
             "crates/core/ring/Cargo.toml: depends on derive-more, a proc-macro crate",
@@ -35,7 +36,7 @@ fn system_and_macro_crates_are_found() {
         ]
     );
     tree.packages = vec![package("io", "host")];
-    tree.packages[0].dependencies = vec![foreign("tokio")];
+    tree.packages[0].dependencies = vec![third_party("tokio")];
     assert_eq!(check(&tree), []);
 }
 
@@ -43,9 +44,9 @@ fn system_and_macro_crates_are_found() {
 fn an_exception_needs_a_reason_and_a_use() {
     let list = "dependency | ring -> tokio | an example\ndependency | ring -> nix | gone\ndependency | ring -> libc |";
     let mut tree = with_core("", &[(EXCEPTIONS, list)]);
-    tree.packages[0].dependencies = vec![foreign("tokio"), foreign("libc")];
+    tree.packages[0].dependencies = vec![third_party("tokio"), third_party("libc")];
     assert_eq!(
-        said(&check(&tree)),
+        messages(&check(&tree)),
         [
             "crates/test/xtask/exceptions.txt:2: the exception for ring -> nix is unused",
             "crates/test/xtask/exceptions.txt:3: the exception for ring -> libc has no reason"
@@ -60,7 +61,7 @@ fn the_clippy_lists_are_there_and_alike() {
     let shorter = clippy().replace("std::collections::HashMap\n", "");
     tree.files.insert(CLIPPY[1].to_owned(), shorter);
     assert_eq!(
-        said(&check(&tree)),
+        messages(&check(&tree)),
         [
             "crates/core/clippy.toml: clippy's lists do not name std::collections::HashMap",
             "crates/core/clippy.toml: differs from crates/base/clippy.toml"
@@ -74,13 +75,13 @@ fn the_clippy_lists_are_there_and_alike() {
 fn a_crate_has_no_clippy_configuration_of_its_own() {
     let tree = with_core("", &[("crates/core/ring/clippy.toml", "")]);
     let expected = "crates/core/ring/clippy.toml: hides the tier's own clippy configuration";
-    assert_eq!(said(&check(&tree)), [expected]);
+    assert_eq!(messages(&check(&tree)), [expected]);
 }
 
 #[test]
 fn switching_a_list_off_needs_an_exception() {
     let source = "// fine: clippy::disallowed_types\n#[allow(clippy::disallowed_types)]\nfn f() {}";
-    let found = said(&check(&with_core(source, &[])));
+    let found = messages(&check(&with_core(source, &[])));
     assert_eq!(
         found,
         ["crates/core/ring/src/lib.rs:2: switches one of clippy's disallowed lists off"]
@@ -99,7 +100,7 @@ fn f() { std::thread::yield_now(); }
 #[cfg(test)]
 mod tests { use std::env; }
 ";
-    let found = said(&check(&with_core(source, &[])));
+    let found = messages(&check(&with_core(source, &[])));
     assert_eq!(
         found,
         [
@@ -115,5 +116,5 @@ mod tests { use std::env; }
 fn a_clippy_configuration_of_a_group_is_found() {
     let tree = with_core("", &[("crates/core/pacemaker/clippy.toml", "")]);
     let expected = "crates/core/pacemaker/clippy.toml: hides the tier's own clippy configuration";
-    assert_eq!(said(&check(&tree)), [expected]);
+    assert_eq!(messages(&check(&tree)), [expected]);
 }

@@ -1,4 +1,4 @@
-use super::super::tests::{package, said, tree};
+use super::super::tests::{messages, package, tree};
 use super::*;
 
 /// The crate `lab` with one test, and a list.
@@ -13,7 +13,9 @@ fn with_list(list: &str) -> Tree {
 fn an_entry_names_a_test_and_a_reason() {
     assert_eq!(check(&with_list("# heading\n\nlab full::boots: needs a cgroup2 tree\n")), []);
     assert_eq!(
-        said(&check(&with_list("lab full::boots:\nboots: why\nlab gone: why\nhost boots: why\n"))),
+        messages(&check(&with_list(
+            "lab full::boots:\nboots: why\nlab gone: why\nhost boots: why\n"
+        ))),
         [
             "tests/allowed-skips:1: the entry has no reason",
             "tests/allowed-skips:2: the entry names no test",
@@ -26,7 +28,7 @@ fn an_entry_names_a_test_and_a_reason() {
 #[test]
 fn some_tests_are_never_skipped() {
     let expected = ["tests/allowed-skips:1: a swap test may never be skipped"];
-    assert_eq!(said(&check(&with_list("lab full::swap_boots: slow\n"))), expected);
+    assert_eq!(messages(&check(&with_list("lab full::swap_boots: slow\n"))), expected);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-use super::super::tests::{package, said, tree};
+use super::super::tests::{messages, package, tree};
 use super::*;
 
 const SPEC: &str = "docs/spec/ring.md";
@@ -25,7 +25,7 @@ fn with(spec: &str, code: &str) -> Tree {
 }
 
 fn found(spec: &str, code: &str) -> Vec<String> {
-    said(&check(&with(spec, code)))
+    messages(&check(&with(spec, code)))
 }
 
 #[test]
@@ -77,7 +77,7 @@ fn a_missing_mutant_is_found_also_when_it_stands_elsewhere_or_in_a_comment() {
         "crates/core/ring/src/vote.rs",
         "fn f() { mutant::active(\"RING-1/weaken\"); }".into(),
     );
-    assert_eq!(said(&check(&tree)), expected);
+    assert_eq!(messages(&check(&tree)), expected);
     assert_eq!(found(spec, &format!("{half}\n// mutant::active(\"RING-1/weaken\")")), expected);
     assert_eq!(
         found(spec, &format!("{half}\nfn f() {{ mutant::active(\"RING-1/weaken\") }}")),

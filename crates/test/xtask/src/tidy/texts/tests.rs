@@ -1,8 +1,8 @@
-use super::super::tests::{said, tree};
+use super::super::tests::{messages, tree};
 use super::*;
 
 fn found(path: &str, text: &str) -> Vec<String> {
-    said(&check(&tree(&[(path, text)])))
+    messages(&check(&tree(&[(path, text)])))
 }
 
 #[test]
@@ -16,7 +16,7 @@ fn code_to_be_written_is_found() {
 
 #[test]
 fn marks_are_found_in_comments_and_other_files() {
-    for mark in LEFT_OVER {
+    for mark in WORK_MARKERS {
         let code = format!("let a = \"{mark}\";\n// {mark}: later");
         assert_eq!(found("src/lib.rs", &code), [format!("src/lib.rs:2: the mark {mark}")]);
         assert_eq!(found("a.sh", &format!("# {mark}")), [format!("a.sh:1: the mark {mark}")]);
@@ -39,14 +39,14 @@ fn links_lead_to_files_and_headings() {
         ),
         ("docs/a.md", "# The one, way in\n[up](../README.md) [self](#the-one-way-in)\n"),
     ];
-    assert_eq!(said(&check(&tree(&files))), [""; 0]);
+    assert_eq!(messages(&check(&tree(&files))), [""; 0]);
     let files = [
         ("README.md", "[a](docs/b.md)\n[b](docs/a.md#gone)"),
         ("docs/a.md", "[up](README.md)\n\n[self](#gone)"),
         ("crates/x/notes.md", "[not a document](gone)"),
     ];
     assert_eq!(
-        said(&check(&tree(&files))),
+        messages(&check(&tree(&files))),
         [
             "README.md:1: the link docs/b.md is broken",
             "README.md:2: the link docs/a.md#gone is broken",

@@ -2,8 +2,8 @@ use serde_json::json;
 
 use super::*;
 
-/// What cargo prints, for a workspace of `ring`, with a build script that uses
-/// `cc`, `tokio` in its tests alone, and a derive macro.
+/// Cargo's metadata for a workspace with the package `ring`. It has the build dependency `cc`, the
+/// dev-dependency `tokio`, and a derive macro.
 fn metadata() -> Value {
     json!({
         "workspace_members": ["ring"],
@@ -36,7 +36,7 @@ fn packages_carry_what_is_resolved_for_the_target() {
     let [ring] = packages.as_slice() else { panic!("one package, not {packages:?}") };
     assert_eq!(ring.manifest, "crates/core/ring/Cargo.toml");
     assert_eq!(ring.tier.as_deref(), Some("core"));
-    assert_eq!(ring.folder(), "crates/core/ring/");
+    assert_eq!(ring.directory(), "crates/core/ring/");
     let edges: Vec<(&str, bool, bool)> = ring
         .dependencies
         .iter()
@@ -56,8 +56,8 @@ fn metadata_without_a_resolution_is_refused() {
 fn a_tree_is_read_without_build_results() {
     let directory = tempfile::tempdir().unwrap();
     let root = directory.path();
-    for folder in ["docs", "target/debug", ".ci"] {
-        std::fs::create_dir_all(root.join(folder)).unwrap();
+    for directory in ["docs", "target/debug", ".ci"] {
+        std::fs::create_dir_all(root.join(directory)).unwrap();
     }
     let files = ["docs/a.md", "target/debug/b.rs", ".ci/run", "lib.rs", ".git"];
     files.iter().for_each(|file| std::fs::write(root.join(file), "fn f() {}").unwrap());

@@ -1,4 +1,4 @@
-use super::super::tests::{package, said, tree};
+use super::super::tests::{messages, package, tree};
 use super::*;
 
 const MODULE: &str = "#![allow(unsafe_code, reason = \"maps the ring\")]\n";
@@ -16,7 +16,7 @@ fn unsafe_belongs_to_io() {
     assert_eq!(check(&with_file("crates/io/ipc/src/map.rs", &text, "")), []);
     let elsewhere = check(&with_file("crates/core/ring/src/map.rs", &text, ""));
     assert_eq!(
-        said(&elsewhere),
+        messages(&elsewhere),
         ["crates/core/ring/src/map.rs:1: unsafe code outside the io tier"]
     );
 }
@@ -47,7 +47,7 @@ fn a_block_and_a_module_say_why() {
     let silent =
         "#![allow(unsafe_code)]\n\nfn f() {\n    unsafe { g() }\n}\nunsafe impl Send for A {}";
     assert_eq!(
-        said(&check(&with_file(path, silent, ""))),
+        messages(&check(&with_file(path, silent, ""))),
         [
             "crates/io/ipc/src/map.rs:1: the module does not say why it is unsafe",
             "crates/io/ipc/src/map.rs:4: an unsafe block without a SAFETY comment",
