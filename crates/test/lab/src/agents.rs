@@ -1,7 +1,7 @@
-//! Wrappers around OCF agents that journal what the cluster asks of them.
+//! Wrappers around OCF agents that journal the operations that the cluster runs.
 //!
-//! A wrapper stands at the agent's own path and calls the original, which keeps
-//! its file name; a call that neither starts nor stops anything is handed on.
+//! A wrapper replaces the agent at its usual path and calls a copy of the original, which keeps its
+//! file name. Calls that neither start nor stop anything are passed through.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -10,27 +10,27 @@ use std::path::{Path, PathBuf};
 use crate::vm::libvirt::MARKER;
 use crate::{NODE_PROGRAM, NODE_SHARE};
 
-/// Below the share: nodes whose stops do nothing and say that they did.
-pub(crate) const DEAF: &str = "deaf";
+/// A directory in the share with a file for each node whose stops do nothing and report success.
+pub(crate) const IGNORE_STOPS_DIR: &str = "deaf";
 
-/// Where the originals are in a node.
-const ORIGINALS: &str = "/usr/lib/systole-lab/agents";
+/// The directory in a node that holds the original agents.
+const ORIGINALS_DIR: &str = "/usr/lib/systole-lab/agents";
 
 /// The path of an agent `ocf:provider:type` in a node.
 pub fn path(agent: &str) -> Result<PathBuf, String> {
-    let (provider, kind) = split(agent)?;
+    let (provider, kind) = parse_agent_name(agent)?;
     Ok(Path::new("/usr/lib/ocf/resource.d").join(provider).join(kind))
 }
 
-/// Puts the wrapper and the original into `layer`; the original comes from the
-/// layer itself, where our own programs lie, or from the system below `base`.
+/// Installs the wrapper and the original into `layer`. The original is Systole's agent if the layer
+/// has one, and otherwise that of the system below `base`.
 pub(crate) fn install(agent: &str, base: &Path, layer: &Path) -> Result<(), String> {
-    let (provider, kind) = split(agent)?;
+    let (provider, kind) = parse_agent_name(agent)?;
     let path = path(agent)?;
     let inside = |root: &Path, path: &Path| root.join(path.strip_prefix("/").unwrap_or(path));
-    let original = Path::new(ORIGINALS).join(provider).join(kind);
-    let places = [inside(layer, &path), inside(base, &path)];
-    let from = places.iter().find(|place| place.is_file());
+    let original = Path::new(ORIGINALS_DIR).join(provider).join(kind);
+    let candidates = [inside(layer, &path), inside(base, &path)];
+    let from = candidates.iter().find(|candidate| candidate.is_file());
     let from = from
         .ok_or_else(|| format!("there is no agent {agent}: {} does not exist", path.display()))?;
     let copy = inside(layer, &original);
@@ -41,17 +41,21 @@ pub(crate) fn install(agent: &str, base: &Path, layer: &Path) -> Result<(), Stri
     }
     fs::copy(from, &copy).map_err(failed)?;
     copy_functions(from, &copy).map_err(failed)?;
-    fs::write(&wrapper, script(&original)).map_err(failed)?;
+    fs::write(&wrapper, wrapper_script(&original)).map_err(failed)?;
     fs::set_permissions(&wrapper, fs::Permissions::from_mode(0o755)).map_err(failed)
 }
 
 /// Wraps an agent on this machine, unless it is wrapped already.
 pub(crate) fn wrap_in_place(agent: &str) -> Result<(), String> {
     let text = fs::read_to_string(path(agent)?).unwrap_or_default();
-    if text.contains(ORIGINALS) { Ok(()) } else { install(agent, Path::new("/"), Path::new("/")) }
+    if text.contains(ORIGINALS_DIR) {
+        Ok(())
+    } else {
+        install(agent, Path::new("/"), Path::new("/"))
+    }
 }
 
-/// What agents read from their own folder begins with a dot there.
+/// Copies the dotfiles next to an agent, which hold the shell functions that it sources.
 fn copy_functions(from: &Path, copy: &Path) -> std::io::Result<()> {
     let (Some(from), Some(to)) = (from.parent(), copy.parent()) else { return Ok(()) };
     for entry in fs::read_dir(from)? {
@@ -64,7 +68,7 @@ fn copy_functions(from: &Path, copy: &Path) -> std::io::Result<()> {
     Ok(())
 }
 
-fn split(agent: &str) -> Result<(&str, &str), String> {
+fn parse_agent_name(agent: &str) -> Result<(&str, &str), String> {
     let parts: Vec<&str> = agent.split(':').collect();
     let plain = |part: &str| !part.is_empty() && !part.contains('/') && part != "..";
     match parts[..] {
@@ -73,11 +77,13 @@ fn split(agent: &str) -> Result<(&str, &str), String> {
     }
 }
 
-/// A promotion is journalled as the start of `ID@promoted`: that role, unlike
-/// the instance that plays it, is active once. Instances of an anonymous clone are
-/// alike and have the node's name. What a start or stop has done that was killed, the next
-/// monitor tells.
-fn script(original: &Path) -> String {
+/// Returns the wrapper's shell script.
+///
+/// A promotion is journalled as the start of `ID@promoted`, because the promoted role must be
+/// active only once, whichever instance has it. Instances of an anonymous clone are
+/// interchangeable, so they are named after their node. If a start or stop is killed, the next
+/// monitor journals the state that it left.
+fn wrapper_script(original: &Path) -> String {
     format!(
         r#"#!/bin/sh
 # Journals starts and stops for the lab, then does what {original} does.
@@ -91,7 +97,7 @@ demote) event=stop role=@promoted ;;
 *) exec {original} "$@" ;;
 esac
 read -r node < /etc/hostname
-if [ "$event" = stop ] && [ -e {NODE_SHARE}/{DEAF}/$node ]; then exit 0; fi
+if [ "$event" = stop ] && [ -e {NODE_SHARE}/{IGNORE_STOPS_DIR}/$node ]; then exit 0; fi
 rsc=${{OCF_RESOURCE_INSTANCE:-unnamed}}
 if [ -n "$role" ]; then
     rsc=${{rsc%%:*}}$role
@@ -133,9 +139,9 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let dir = directory.path();
         let inside = |root: &str, path: &str| dir.join(root).join(path);
-        let place = "usr/lib/ocf/resource.d/heartbeat/Dummy";
+        let agent_path = "usr/lib/ocf/resource.d/heartbeat/Dummy";
         for root in ["base", "layer"] {
-            let file = inside(root, place);
+            let file = inside(root, agent_path);
             fs::create_dir_all(file.parent().unwrap()).unwrap();
             fs::write(file, root).unwrap();
         }
@@ -143,7 +149,7 @@ mod tests {
         install("ocf:heartbeat:Dummy", &dir.join("base"), &layer).unwrap();
         let original = inside("layer", "usr/lib/systole-lab/agents/heartbeat/Dummy");
         assert_eq!(fs::read_to_string(original).unwrap(), "layer");
-        assert!(fs::read_to_string(inside("layer", place)).unwrap().contains("note begin"));
+        assert!(fs::read_to_string(inside("layer", agent_path)).unwrap().contains("note begin"));
         let why = install("ocf:heartbeat:Nothing", &dir.join("base"), &layer).unwrap_err();
         assert!(why.contains("there is no agent ocf:heartbeat:Nothing"), "{why}");
     }

@@ -1,4 +1,4 @@
-//! The command `lab` and the modes in which it runs itself.
+//! The `lab` command line, and the hidden commands with which the program starts its own helpers.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -47,16 +47,16 @@ options
   --verbose                   print every observation (run)
 ";
 
-/// Runs the command; by the name `fence_lab` it is the fence agent.
+/// Runs the command. If the program is invoked as `fence_lab`, it runs the fence agent.
 pub fn main() -> ExitCode {
     let mut words: Vec<String> = std::env::args().collect();
-    let called = words.first().map(|w| Path::new(w).file_name().unwrap_or_default().to_owned());
+    let invoked_as = words.first().map(|w| Path::new(w).file_name().unwrap_or_default().to_owned());
     words.remove(0);
-    if called.is_some_and(|name| name == "fence_lab") {
+    if invoked_as.is_some_and(|name| name == "fence_lab") {
         return ExitCode::from(fence::main(&words));
     }
     let (command, args) = words.split_first().map_or(("", &[][..]), |(c, a)| (c.as_str(), a));
-    match mode(command, args).unwrap_or_else(|| public(command, args)) {
+    match run_hidden_command(command, args).unwrap_or_else(|| run_user_command(command, args)) {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(why) => {
@@ -66,8 +66,8 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// The modes by which a lab's processes are made.
-fn mode(command: &str, args: &[String]) -> Option<Result<bool, String>> {
+/// Runs a hidden command, such as `__hub`. Returns `None` for any other command.
+fn run_hidden_command(command: &str, args: &[String]) -> Option<Result<bool, String>> {
     let dir = || RunDir::at(args.first().map_or("", String::as_str));
     let number = || args.get(1).and_then(|n| n.parse().ok()).unwrap_or(0);
     let done = match command {
@@ -81,7 +81,7 @@ fn mode(command: &str, args: &[String]) -> Option<Result<bool, String>> {
         "__stack" => node::stack_command(args.first().map_or("", String::as_str)),
         _ => return None,
     };
-    // A monitor's only listener is the hub, which reads the reason from its stdout.
+    // The hub reads a node's startup error from the monitor's stdout.
     if let (Err(why), "__node" | "__init") = (&done, command) {
         println!("{why}");
     }
@@ -103,9 +103,9 @@ struct Options {
     words: Vec<String>,
 }
 
-/// The words of a command; an option that it does not know is refused, and so are
-/// more than `most` words: `lab down b` must not end the lab "lab".
-fn options(args: &[String], known: &[&str], most: usize) -> Result<Options, String> {
+/// Parses a command's arguments. Rejects options that are not in `known`, and more than `max_words`
+/// positional arguments: `lab down b` must not stop the default lab.
+fn parse_options(args: &[String], known: &[&str], max_words: usize) -> Result<Options, String> {
     let mut options = Options {
         name: None,
         kind: Kind::Light,
@@ -129,14 +129,14 @@ fn options(args: &[String], known: &[&str], most: usize) -> Result<Options, Stri
             "--name" => options.name = Some(value()?),
             "--kind" => options.kind = value()?.parse()?,
             "--suite" => options.suites = value()?,
-            "--transport" => options.transports.push(transport(value()?)?),
+            "--transport" => options.transports.push(parse_transport(value()?)?),
             "--mix" => options.mixes.push(Mix::parse(&value()?)?),
             "--upgrade" => options.upgrade = Some(Mix::parse(&value()?)?),
             "--dist" => options.dist = Some(absolute(&value()?)?),
             "--packages" => options.packages = Some(absolute(&value()?)?),
             "--keep" => options.keep = true,
             "--verbose" => options.verbose = true,
-            word if options.words.len() == most => {
+            word if options.words.len() == max_words => {
                 return Err(format!("\"{word}\" is one word too many; lab help says what fits"));
             }
             word => options.words.push(word.to_string()),
@@ -145,24 +145,24 @@ fn options(args: &[String], known: &[&str], most: usize) -> Result<Options, Stri
     Ok(options)
 }
 
-fn transport(word: String) -> Result<String, String> {
+fn parse_transport(word: String) -> Result<String, String> {
     match word.as_str() {
         "udpu" | "udp" | "knet" => Ok(word),
         _ => Err(format!("\"{word}\": a transport is udpu, udp or knet")),
     }
 }
 
-/// The one value of an option that a command takes once.
-fn single<T: Clone>(name: &str, given: &[T]) -> Result<Option<T>, String> {
+/// Returns the value of an option that may be given at most once.
+fn at_most_one<T: Clone>(name: &str, given: &[T]) -> Result<Option<T>, String> {
     match given {
         [_, _, ..] => Err(format!("{name} makes sense once here")),
         other => Ok(other.first().cloned()),
     }
 }
 
-/// What a command takes that has no options.
-fn words(args: &[String], most: usize) -> Result<Vec<String>, String> {
-    options(args, &[], most).map(|options| options.words)
+/// Parses the arguments of a command that has no options.
+fn parse_positional(args: &[String], max_words: usize) -> Result<Vec<String>, String> {
+    parse_options(args, &[], max_words).map(|options| options.words)
 }
 
 fn absolute(path: &str) -> Result<PathBuf, String> {
@@ -170,11 +170,11 @@ fn absolute(path: &str) -> Result<PathBuf, String> {
 }
 
 /// The options of `up`.
-const UP: &[&str] =
+const UP_OPTIONS: &[&str] =
     &["--name", "--kind", "--suite", "--transport", "--mix", "--dist", "--packages"];
 
 /// The options of `run`.
-const RUN: &[&str] = &[
+const RUN_OPTIONS: &[&str] = &[
     "--name",
     "--kind",
     "--suite",
@@ -187,37 +187,38 @@ const RUN: &[&str] = &[
     "--verbose",
 ];
 
-fn public(command: &str, args: &[String]) -> Result<bool, String> {
+/// Runs a documented command. Returns whether it succeeded.
+fn run_user_command(command: &str, args: &[String]) -> Result<bool, String> {
     match command {
         "exec" => exec(args),
-        "up" => up(&options(args, UP, 1)?),
-        "status" => status(&options(args, &["--name"], 0)?),
-        "down" => down(&options(args, &["--name"], 0)?),
-        "run" => run(&options(args, RUN, usize::MAX)?),
+        "up" => up(&parse_options(args, UP_OPTIONS, 1)?),
+        "status" => status(&parse_options(args, &["--name"], 0)?),
+        "down" => down(&parse_options(args, &["--name"], 0)?),
+        "run" => run(&parse_options(args, RUN_OPTIONS, usize::MAX)?),
         "dlm" => {
-            let options = options(args, &["--mix", "--dist", "--suite"], 0)?;
-            let mix = single("--mix", &options.mixes)?.unwrap_or_default();
+            let options = parse_options(args, &["--mix", "--dist", "--suite"], 0)?;
+            let mix = at_most_one("--mix", &options.mixes)?.unwrap_or_default();
             let passed =
                 dlm::run(&mix, options.dist.as_deref(), &suite::assign(&options.suites, 2)?)?;
             println!("{}", if passed { "passed" } else { "FAILED" });
             Ok(passed)
         }
         "sbd" => {
-            let options = options(args, &["--mix", "--dist"], 0)?;
-            let mix = single("--mix", &options.mixes)?.unwrap_or_default();
+            let options = parse_options(args, &["--mix", "--dist"], 0)?;
+            let mix = at_most_one("--mix", &options.mixes)?.unwrap_or_default();
             let passed = sbd::run(&client::own_program()?, &mix, options.dist.as_deref())?;
             println!("{}", if passed { "passed" } else { "FAILED" });
             Ok(passed)
         }
         "demo" => {
-            let options = options(args, &["--mix", "--dist"], 0)?;
-            let mix = single("--mix", &options.mixes)?.unwrap_or_default();
+            let options = parse_options(args, &["--mix", "--dist"], 0)?;
+            let mix = at_most_one("--mix", &options.mixes)?.unwrap_or_default();
             demo::run(&client::own_program()?, mix, options.dist)
         }
         // xtask passes this command to the program `benchmarks`.
         "bench" => Err("run the benchmarks with `cargo xtask lab bench`".into()),
         "clean" => {
-            words(args, 0)?;
+            parse_positional(args, 0)?;
             let reaped = layout::reap()?;
             println!(
                 "removed: {}",
@@ -226,7 +227,7 @@ fn public(command: &str, args: &[String]) -> Result<bool, String> {
             Ok(true)
         }
         "image" => {
-            let suite = words(args, 1)?.first().map(|name| name.parse()).transpose()?;
+            let suite = parse_positional(args, 1)?.first().map(|name| name.parse()).transpose()?;
             requirements::check(Kind::Full)?;
             println!("{}", suite.map_or_else(image::ready, image::of_suite)?.display());
             Ok(true)
@@ -239,7 +240,7 @@ fn public(command: &str, args: &[String]) -> Result<bool, String> {
     }
 }
 
-fn name(options: &Options) -> String {
+fn lab_name(options: &Options) -> String {
     options.name.clone().unwrap_or_else(|| "lab".into())
 }
 
@@ -251,13 +252,13 @@ fn up(options: &Options) -> Result<bool, String> {
     let mut spec = Spec::new(count);
     spec.kind = options.kind;
     spec.suites = suite::assign(&options.suites, count)?;
-    spec.mix = single("--mix", &options.mixes)?.unwrap_or_default();
+    spec.mix = at_most_one("--mix", &options.mixes)?.unwrap_or_default();
     (spec.dist, spec.packages) = (options.dist.clone(), options.packages.clone());
-    if let Some(transport) = single("--transport", &options.transports)? {
+    if let Some(transport) = at_most_one("--transport", &options.transports)? {
         spec.transport = transport;
     }
     spec.provision()?;
-    let name = name(options);
+    let name = lab_name(options);
     let lab = Lab::start(&client::own_program()?, Some(&name), spec)?;
     lab.start_stack(&(1..=count).collect::<Vec<_>>())?;
     let explain = |(why, table)| format!("{why}\n{table}\n{}", crate::diagnosis::of(&lab));
@@ -269,7 +270,7 @@ fn up(options: &Options) -> Result<bool, String> {
 }
 
 fn down(options: &Options) -> Result<bool, String> {
-    let name = name(options);
+    let name = lab_name(options);
     Lab::open(&name)?.down()?;
     println!("lab {name} is gone: no process, namespace or file of it is left");
     Ok(true)
@@ -350,7 +351,7 @@ fn run(options: &Options) -> Result<bool, String> {
     run.packages.clone_from(&options.packages);
     run.upgrade.clone_from(&options.upgrade);
     run.verbose = options.verbose;
-    run.keep = options.keep.then(|| name(options));
+    run.keep = options.keep.then(|| lab_name(options));
     let mixes = or_default(&options.mixes, Mix::default());
     let given = options.transports.iter().cloned().map(Some).collect::<Vec<_>>();
     let transports = or_default(&given, None);
@@ -373,7 +374,7 @@ fn or_default<T: Clone>(given: &[T], default: T) -> Vec<T> {
     if given.is_empty() { vec![default] } else { given.to_vec() }
 }
 
-/// Runs a file and prints what came of it; false: it did not pass.
+/// Runs a scenario file and prints the outcome. Returns whether it passed.
 fn run_one(file: &str, run: &RunOptions) -> bool {
     let on = match &run.transport {
         Some(transport) => format!("{file} ({}, {transport})", run.mix),
@@ -422,22 +423,28 @@ fn print_outcome(file: &str, outcome: &Outcome) {
 mod tests {
     use super::*;
 
-    fn parsed(line: &str, known: &[&str], most: usize) -> Result<Options, String> {
-        options(&line.split_whitespace().map(String::from).collect::<Vec<_>>(), known, most)
+    fn parsed(line: &str, known: &[&str], max_words: usize) -> Result<Options, String> {
+        parse_options(
+            &line.split_whitespace().map(String::from).collect::<Vec<_>>(),
+            known,
+            max_words,
+        )
     }
 
     #[test]
     fn a_command_takes_its_own_options_and_words_alone() {
-        let up = parsed("3 --name a --transport knet", UP, 1).unwrap();
+        let up = parsed("3 --name a --transport knet", UP_OPTIONS, 1).unwrap();
         assert_eq!((up.words, up.name.as_deref()), (vec!["3".to_string()], Some("a")));
-        let run = parsed("a.scn --mix ours --transport udp --mix n1=ours", RUN, 9).unwrap();
+        let run = parsed("a.scn --mix ours --transport udp --mix n1=ours", RUN_OPTIONS, 9).unwrap();
         assert_eq!((run.mixes.len(), run.transports.len()), (2, 1));
-        assert!(single("--mix", &run.mixes).is_err());
-        let why = |line, known, most| parsed(line, known, most).err().unwrap();
-        assert!(why("--transport rdma", RUN, 9).contains("a transport is udpu, udp or knet"));
-        assert!(why("a.scn --size 2", RUN, usize::MAX).contains("--size is no option"));
-        assert!(why("3 -v", UP, 1).contains("-v is no option"));
+        assert!(at_most_one("--mix", &run.mixes).is_err());
+        let why = |line, known, max_words| parsed(line, known, max_words).err().unwrap();
+        assert!(
+            why("--transport rdma", RUN_OPTIONS, 9).contains("a transport is udpu, udp or knet")
+        );
+        assert!(why("a.scn --size 2", RUN_OPTIONS, usize::MAX).contains("--size is no option"));
+        assert!(why("3 -v", UP_OPTIONS, 1).contains("-v is no option"));
         assert!(why("b", &["--name"], 0).contains("\"b\" is one word too many"));
-        assert!(why("3 --name", UP, 1).contains("--name wants a value"));
+        assert!(why("3 --name", UP_OPTIONS, 1).contains("--name wants a value"));
     }
 }

@@ -1,4 +1,4 @@
-//! A lab as its owner holds it.
+//! The handle with which a process starts and controls a lab.
 
 use std::fs;
 use std::io::{BufRead, BufReader, IsTerminal, Read, Write, stdin};
@@ -15,8 +15,8 @@ use crate::spec::{Kind, Spec};
 use crate::vm::libvirt::hypervisor::{Hypervisor, ssh};
 use crate::{hub, journal, keeper};
 
-/// A running lab. Dropping the owner's handle ends the lab and waits until
-/// nothing of it is left; so does the owner's death, by whatever signal.
+/// A running lab. The process that started it is its owner. Dropping the owner's handle stops the
+/// lab and waits until it is cleaned up. The lab also stops if the owner is killed by any signal.
 #[derive(Debug)]
 pub struct Lab {
     dir: RunDir,
@@ -25,8 +25,8 @@ pub struct Lab {
 }
 
 impl Lab {
-    /// Removes what dead labs left, then makes and boots the nodes. `program` is
-    /// the binary `lab`, `name` the lab's name (none: a new one).
+    /// Cleans up after dead labs, then creates and boots the nodes. `program` is the `lab` binary.
+    /// Without a `name`, a unique one is generated.
     pub fn start(program: &Path, name: Option<&str>, spec: Spec) -> Result<Self, String> {
         layout::reap()?;
         let dir = RunDir::named(name.unwrap_or(&new_name()))?;
@@ -54,8 +54,8 @@ impl Lab {
         let lifeline = stdin.ok_or("no lifeline to the keeper")?;
         let mut line = String::new();
         if let Some(stdout) = stdout {
-            // The keeper holds the pipe open as long as it lives: after anything
-            // but "ready" it ends, and what it said is whole.
+            // The keeper holds the pipe open until it exits, so read to the end only after a
+            // failure. The keeper then exits, and the error message may have several lines.
             let mut stdout = BufReader::new(stdout);
             stdout.read_line(&mut line).map_err(failed)?;
             if line != "ready\n" {
@@ -73,7 +73,7 @@ impl Lab {
         }
     }
 
-    /// A lab that was started by another process.
+    /// Connects to a lab that another process started.
     pub fn open(name: &str) -> Result<Self, String> {
         let dir = RunDir::named(name)?;
         if !dir.path().is_dir() || !dir.is_alive() {
@@ -82,7 +82,7 @@ impl Lab {
         Ok(Lab { spec: Spec::load(&dir)?, dir, keeper: None })
     }
 
-    /// Lets the lab live on without this handle.
+    /// Leaves the lab running after this handle is dropped.
     pub fn detach(mut self) -> Result<(), String> {
         let Some((_, lifeline)) = &mut self.keeper else { return Ok(()) };
         lifeline.write_all(&[keeper::DETACH]).map_err(|e| format!("keeper: {e}"))?;
@@ -90,9 +90,9 @@ impl Lab {
         Ok(())
     }
 
-    /// Ends a lab that this handle does not own, and waits until it is gone.
+    /// Stops a lab that this handle does not own, and waits until it is gone.
     pub fn down(self) -> Result<(), String> {
-        // A hub that is gone cannot answer, and what it left is removed below.
+        // A dead hub cannot reply. Its files are removed below.
         if let Err(why) = self.order(&["down"])
             && !nix::unistd::geteuid().is_root()
         {
@@ -107,7 +107,6 @@ impl Lab {
         if dir.path().exists() { dir.remove() } else { Ok(()) }
     }
 
-    /// The lab's directory.
     pub fn dir(&self) -> &RunDir {
         &self.dir
     }
@@ -117,7 +116,6 @@ impl Lab {
         hub::disk(&self.dir, self.spec.kind, node).join("var/log/pacemaker/pacemaker.log")
     }
 
-    /// What the lab was asked to be.
     pub fn spec(&self) -> &Spec {
         &self.spec
     }
@@ -133,9 +131,10 @@ impl Lab {
         text.trim().parse().map_err(|_| format!("hub: \"{text}\" is no process id"))
     }
 
-    /// Sends an order to the hub.
+    /// Sends a control request to the hub, and returns the text of its reply.
     ///
-    /// The words are those of `lab`'s own scenario actions: `kill 1`, `cut 1,2 3`.
+    /// The words resemble scenario steps, for example `kill 1` or `cut 1,2 3`.
+    #[deprecated = "later:order=request"]
     pub fn order(&self, words: &[&str]) -> Result<String, String> {
         hub::send(&self.dir, words)
     }
@@ -147,8 +146,8 @@ impl Lab {
         self.order(&order)
     }
 
-    /// A command that runs inside a node with our own stdin and stdout: through
-    /// the hub's namespaces, where the node's first process has its number.
+    /// Builds a command that runs inside a node with the caller's stdin and stdout. It enters the
+    /// hub's namespaces first, because the PID of the node's init process is valid only there.
     pub fn command_in(&self, node: u32, words: &[String]) -> Result<Command, String> {
         let leader = self.order(&["leader", &node.to_string()])?;
         if self.spec.kind == Kind::Libvirt {
@@ -183,33 +182,37 @@ impl Lab {
     pub fn command_on_switch(&self, words: &[&str]) -> Result<Command, String> {
         let hub = self.hub_pid()?.to_string();
         let mut command = Command::new("nsenter");
-        // Of the hub's pid namespace, too: it ends with the lab.
+        // Enter the hub's PID namespace too, so that the command is killed with the lab.
         command.args(["-t", &hub, "-m", "-p", "-n", "--"]).args(words);
         Ok(command)
     }
 
-    /// Starts the cluster software on nodes, together.
+    /// Starts the cluster stack on these nodes in parallel.
     pub fn start_stack(&self, nodes: &[u32]) -> Result<(), String> {
         self.order(&["start", &join(nodes)]).map(drop)
     }
 
-    /// Which program every daemon runs, as a table; an error when it is not what
-    /// the mix asks for, or when a daemon was respawned though no fault was planned.
+    /// Returns a table of the executable that each daemon runs.
+    ///
+    /// # Errors
+    /// A daemon does not match the mix, or was respawned without an injected fault. The error is a
+    /// pair of the problems and the table.
     pub fn audit(&self) -> Result<String, (String, String)> {
         let answer = self.order(&["audit"]).map_err(|why| (why, String::new()))?;
-        let (complaints, table) = answer.split_once('\n').unwrap_or((&answer, ""));
-        if complaints.is_empty() {
+        let (problems, table) = answer.split_once('\n').unwrap_or((&answer, ""));
+        if problems.is_empty() {
             return Ok(table.to_string());
         }
-        Err((complaints.to_string(), table.to_string()))
+        Err((problems.to_string(), table.to_string()))
     }
 
-    /// Everything that the power switch, the agents and the probes have journalled, by time.
+    /// Returns all that the power switch, the agents and the probes have journalled, sorted by
+    /// time.
     pub fn observations(&self) -> Result<Vec<Observation>, String> {
         journal::Reader::new(self.dir.power_journal(), self.dir.journals()).read()
     }
 
-    /// Whether the owned lab's keeper still runs.
+    /// Whether the lab's keeper is still running.
     pub(crate) fn is_running(&mut self) -> bool {
         match &mut self.keeper {
             Some((child, _)) => matches!(child.try_wait(), Ok(None)),
@@ -227,7 +230,8 @@ impl Drop for Lab {
     }
 }
 
-/// Formats nodes as the argument of an order, such as `1,2`.
+/// Formats nodes as an argument of a control request, such as `1,2`.
+#[deprecated = "later:join=format_nodes"]
 pub fn join(nodes: &[u32]) -> String {
     nodes.iter().map(u32::to_string).collect::<Vec<_>>().join(",")
 }
@@ -237,7 +241,7 @@ fn new_name() -> String {
     format!("run-{}-{}", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed))
 }
 
-/// Where the running program `lab` is, when it is what runs.
+/// The path of the current executable, for callers that run inside the `lab` binary.
 pub(crate) fn own_program() -> Result<PathBuf, String> {
     std::env::current_exe().map_err(|e| format!("cannot find the program lab: {e}"))
 }

@@ -1,4 +1,4 @@
-//! A lab as scenarios see it.
+//! Implements the scenario runner's [`Cluster`] trait for a lab.
 
 use std::time::Duration;
 
@@ -9,27 +9,26 @@ use scenario::{Action, Cluster, NodeSet, PowerMode, Resource};
 use crate::client::{Lab, join};
 use crate::{journal, plants, probe, procs};
 
-/// How long the loss of a daemon may keep its node from acting.
+/// How long a node may be unable to act after one of its daemons is killed.
 const RESPAWN_NS: u64 = 30_000_000_000;
 
-/// Sees every observation as it comes.
-pub(crate) type Watch = Box<dyn FnMut(&Observation)>;
+/// A callback for each observation.
+pub(crate) type Observer = Box<dyn FnMut(&Observation)>;
 
-/// A lab and what has been read of its journals.
+/// A lab that runs a scenario, and the facts about the run that the checkers need.
 pub struct LabCluster {
     pub lab: Lab,
     pub(crate) resources: Vec<Resource>,
     reader: journal::Reader,
-    /// The last table of the audit.
-    pub(crate) table: String,
-    /// Stretches in which a node could not act, because of what was done to it.
+    /// The table from the latest audit.
+    pub(crate) audit_table: String,
+    /// The intervals in which an injected fault kept a node from acting.
     pub(crate) unable: Vec<Interval>,
-    /// When a reload was ordered, and of how many nodes.
+    /// The time and the new node count of each nodelist reload.
     pub(crate) nodelists: Vec<(u64, usize)>,
     /// When the scenario killed the CIB manager of a node.
     pub(crate) cib_restarts: Vec<(u64, Node)>,
-    /// Called with each batch of observations, for who watches.
-    pub(crate) watch: Option<Watch>,
+    pub(crate) observer: Option<Observer>,
 }
 
 impl LabCluster {
@@ -39,35 +38,38 @@ impl LabCluster {
             lab,
             resources,
             reader,
-            table: String::new(),
+            audit_table: String::new(),
             unable: Vec::new(),
             nodelists: Vec::new(),
             cib_restarts: Vec::new(),
-            watch: None,
+            observer: None,
         }
     }
 
-    /// The audit at the end: nodes that still start are waited for.
-    pub(crate) fn verify_whole(&mut self) -> Result<(), String> {
+    /// Runs the final audit, waiting for nodes that are still starting.
+    pub(crate) fn final_audit(&mut self) -> Result<(), String> {
         let mut outcome = Ok(());
-        let whole = procs::wait_until(self.lab.spec().kind.scale(Duration::from_secs(60)), || {
-            outcome = self.verify();
-            outcome.is_err() || !self.table.lines().any(|line| line.ends_with(" starting"))
-        });
-        if whole { outcome } else { Err("a node does not finish its start".into()) }
+        let settled =
+            procs::wait_until(self.lab.spec().kind.scale(Duration::from_secs(60)), || {
+                outcome = self.verify();
+                outcome.is_err()
+                    || !self.audit_table.lines().any(|line| line.ends_with(" starting"))
+            });
+        if settled { outcome } else { Err("a node does not finish its start".into()) }
     }
 
-    fn cannot_act(&mut self, nodes: &NodeSet, to: u64) {
+    /// Records that the nodes may be unable to act from now until `to`.
+    fn mark_unable(&mut self, nodes: &NodeSet, to: u64) {
         let from = journal::now();
         self.unable.extend(nodes.iter().map(|node| Interval { node: *node, from, to }));
     }
 
-    fn order(&self, words: &[&str]) -> Result<(), String> {
+    fn request(&self, words: &[&str]) -> Result<(), String> {
         self.lab.order(words).map(drop)
     }
 }
 
-fn text(nodes: &NodeSet) -> String {
+fn node_list(nodes: &NodeSet) -> String {
     join(&nodes.iter().map(|Node(n)| *n).collect::<Vec<_>>())
 }
 
@@ -78,48 +80,52 @@ impl Cluster for LabCluster {
 
     fn apply(&mut self, action: &Action<NodeSet>) -> Result<(), String> {
         match action {
-            Action::Start(n) => self.order(&["start", &text(n)]),
-            Action::Stop(n) => self.order(&["stop", &text(n)]),
-            Action::Kill(n) => self.order(&["kill", &text(n)]),
-            Action::Boot(n) => self.order(&["boot", &text(n)]),
+            Action::Start(n) => self.request(&["start", &node_list(n)]),
+            Action::Stop(n) => self.request(&["stop", &node_list(n)]),
+            Action::Kill(n) => self.request(&["kill", &node_list(n)]),
+            Action::Boot(n) => self.request(&["boot", &node_list(n)]),
             Action::Freeze(n) => {
-                self.cannot_act(n, u64::MAX);
-                self.order(&["freeze", &text(n)])
+                self.mark_unable(n, u64::MAX);
+                self.request(&["freeze", &node_list(n)])
             }
             Action::Thaw(n) => {
                 let now = journal::now();
                 let frozen = |i: &&mut Interval| n.contains(&i.node) && i.to == u64::MAX;
                 self.unable.iter_mut().filter(frozen).for_each(|i| i.to = now);
-                self.order(&["thaw", &text(n)])
+                self.request(&["thaw", &node_list(n)])
             }
             Action::KillDaemon(n, daemon) => {
-                self.cannot_act(n, journal::now() + RESPAWN_NS);
+                self.mark_unable(n, journal::now() + RESPAWN_NS);
                 if daemon == "pacemaker-based" {
                     self.cib_restarts.extend(n.iter().map(|node| (journal::now(), *node)));
                 }
-                self.order(&["kill-daemon", &text(n), daemon])
+                self.request(&["kill-daemon", &node_list(n), daemon])
             }
-            Action::Ambush(n, victim, text_of_log) => {
-                self.cannot_act(n, journal::now() + 2 * RESPAWN_NS);
-                self.order(&["ambush", &text(n), victim, text_of_log])
+            Action::Ambush(n, victim, log_text) => {
+                self.mark_unable(n, journal::now() + 2 * RESPAWN_NS);
+                self.request(&["ambush", &node_list(n), victim, log_text])
             }
             Action::Cut(sides) => {
-                let sides: Vec<String> = sides.iter().map(text).collect();
+                let sides: Vec<String> = sides.iter().map(node_list).collect();
                 let words = std::iter::once("cut").chain(sides.iter().map(String::as_str));
-                self.order(&words.collect::<Vec<_>>())
+                self.request(&words.collect::<Vec<_>>())
             }
-            Action::OneWay(from, to) => self.order(&["one-way", &text(from), &text(to)]),
+            Action::OneWay(from, to) => {
+                self.request(&["one-way", &node_list(from), &node_list(to)])
+            }
             Action::Reload(n) => {
                 self.nodelists.push((journal::now(), n.len()));
-                self.order(&["reload", &text(n)])
+                self.request(&["reload", &node_list(n)])
             }
-            Action::Heal => self.order(&["heal"]),
-            Action::Loss(per_mille) => self.order(&["loss", &per_mille.to_string()]),
-            Action::Slow(ms) => self.order(&["slow", &ms.to_string()]),
-            Action::Power(mode, n) => self.order(&["power", mode_word(*mode), &text(n)]),
+            Action::Heal => self.request(&["heal"]),
+            Action::Loss(per_mille) => self.request(&["loss", &per_mille.to_string()]),
+            Action::Slow(ms) => self.request(&["slow", &ms.to_string()]),
+            Action::Power(mode, n) => {
+                self.request(&["power", power_mode_name(*mode), &node_list(n)])
+            }
             Action::Write(n) => probe::choose_writers(self.lab.dir(), n),
-            Action::Upgrade(n) => self.order(&["upgrade", &text(n)]),
-            Action::Downgrade(n) => self.order(&["downgrade", &text(n)]),
+            Action::Upgrade(n) => self.request(&["upgrade", &node_list(n)]),
+            Action::Downgrade(n) => self.request(&["downgrade", &node_list(n)]),
             Action::Run(n, words) => n.iter().try_for_each(|Node(node)| {
                 let words: Vec<&str> = words.iter().map(String::as_str).collect();
                 self.lab.run_in(*node, &words).map(drop)
@@ -132,35 +138,35 @@ impl Cluster for LabCluster {
 
     fn advance(&mut self, deadline: u64) -> Result<Vec<Observation>, String> {
         loop {
-            let seen = self.reader.read()?;
-            if let Some(watch) = &mut self.watch {
-                seen.iter().for_each(watch);
+            let observations = self.reader.read()?;
+            if let Some(observer) = &mut self.observer {
+                observations.iter().for_each(observer);
             }
-            if !seen.is_empty() || journal::now() >= deadline {
-                return Ok(seen);
+            if !observations.is_empty() || journal::now() >= deadline {
+                return Ok(observations);
             }
             if !self.lab.is_running() {
                 return Err("the lab ended".into());
             }
-            std::thread::sleep(procs::PAUSE);
+            std::thread::sleep(procs::POLL_INTERVAL);
         }
     }
 
     fn verify(&mut self) -> Result<(), String> {
         match self.lab.audit() {
             Ok(table) => {
-                self.table = table;
+                self.audit_table = table;
                 Ok(())
             }
             Err((why, table)) => {
-                self.table = table;
+                self.audit_table = table;
                 Err(why)
             }
         }
     }
 }
 
-fn mode_word(mode: PowerMode) -> &'static str {
+fn power_mode_name(mode: PowerMode) -> &'static str {
     match mode {
         PowerMode::Ok => "ok",
         PowerMode::Fail => "fail",

@@ -1,4 +1,4 @@
-//! The files that make a node a member: corosync.conf, hosts, cib.xml.
+//! Generates a node's corosync.conf, /etc/hosts and initial cib.xml.
 
 use std::fmt::{self, Write};
 use std::time::Duration;
@@ -9,10 +9,10 @@ use crate::NET;
 use crate::spec::Spec;
 use crate::suite::Suite;
 
-/// The token timeout: short, so that a lost node is seen in seconds.
-const TOKEN: Duration = Duration::from_secs(1);
+/// The token timeout. It is short so that a lost node is detected within seconds.
+const TOKEN_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A node's address.
+/// A node's IP address on the cluster network.
 pub(crate) fn address(node: u32) -> String {
     format!("10.{NET}.0.{node}")
 }
@@ -23,12 +23,12 @@ pub(crate) fn mac(node: u32) -> [u8; 6] {
     [2, 0, 10, 0, high, low]
 }
 
-/// The switch's own address, from which a floating address can be tried.
+/// The bridge's own address, from which tests can reach a floating IP address.
 pub(crate) fn switch_address() -> String {
     format!("10.{NET}.0.254")
 }
 
-/// /etc/corosync/corosync.conf.
+/// Returns corosync.conf. A setting in the spec overrides the default, and an empty one removes it.
 pub(crate) fn corosync_conf(spec: &Spec) -> String {
     let mut lines = defaults(spec);
     for (name, value) in &spec.corosync {
@@ -38,7 +38,7 @@ pub(crate) fn corosync_conf(spec: &Spec) -> String {
         }
     }
     let mut text = String::new();
-    section(&mut text, &lines, "totem");
+    write_section(&mut text, &lines, "totem");
     text += "nodelist {\n";
     for node in &spec.members {
         let address = address(*node);
@@ -49,14 +49,14 @@ pub(crate) fn corosync_conf(spec: &Spec) -> String {
     }
     text += "}\n";
     for name in ["quorum", "logging", "system"] {
-        section(&mut text, &lines, name);
+        write_section(&mut text, &lines, name);
     }
     text
 }
 
-/// What the lab says where nobody says otherwise: `section.name` and value.
+/// The default settings, as pairs of `section.name` and value.
 fn defaults(spec: &Spec) -> Vec<(String, String)> {
-    let token = spec.kind.scale(TOKEN).as_millis().to_string();
+    let token = spec.kind.scale(TOKEN_TIMEOUT).as_millis().to_string();
     let (network, group) = (format!("10.{NET}.0.0"), format!("239.255.{NET}.1"));
     let mut lines = vec![
         ("totem.version", "2"),
@@ -99,8 +99,8 @@ fn would_starve_other_labs(spec: &Spec) -> bool {
     std::env::var_os(crate::layout::SHARED_VARIABLE).is_some() && (1..=spec.nodes).any(is_upstream)
 }
 
-/// Writes a section with the sections in it; nothing where it has no line.
-fn section(text: &mut String, lines: &[(String, String)], path: &str) {
+/// Writes a section and its subsections. An empty section is omitted.
+fn write_section(text: &mut String, lines: &[(String, String)], path: &str) {
     let below = format!("{path}.");
     let inside = || lines.iter().filter_map(|(n, v)| Some((n.strip_prefix(&below)?, v)));
     if inside().next().is_none() {
@@ -115,7 +115,7 @@ fn section(text: &mut String, lines: &[(String, String)], path: &str) {
     let mut inner: Vec<&str> = inside().filter_map(|(n, _)| Some(n.split_once('.')?.0)).collect();
     inner.dedup();
     for name in inner {
-        section(text, lines, &format!("{below}{name}"));
+        write_section(text, lines, &format!("{below}{name}"));
     }
     let _ = writeln!(text, "{indent}}}");
 }
@@ -126,8 +126,8 @@ pub(crate) fn hosts(nodes: u32) -> String {
     format!("127.0.0.1 localhost\n{}", lines.collect::<String>())
 }
 
-/// The cluster state that every node begins with: with it the nodes need not be
-/// configured one command at a time, and a DC is elected within seconds.
+/// The initial CIB of every node. It saves configuring the cluster one command at a time, and its
+/// short `dc-deadtime` gets a DC elected within seconds.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Cib {
     /// How many nodes can be fenced.
@@ -188,11 +188,11 @@ impl fmt::Display for Cib {
             }
             writeln!(f, "</clone>")?;
         }
-        let elsewhere = |id: &String| {
+        let has_parent = |id: &String| {
             let grouped = self.groups.iter().any(|(_, members)| members.contains(id));
             grouped || self.clones.iter().any(|clone| clone.resource == *id)
         };
-        for resource in self.resources.iter().filter(|r| !elsewhere(&r.id)) {
+        for resource in self.resources.iter().filter(|r| !has_parent(&r.id)) {
             primitive(f, resource)?;
         }
         writeln!(f, "</resources><constraints/></configuration><status/></cib>")

@@ -1,5 +1,5 @@
-//! The demonstration: a service with a floating address survives the death of
-//! its node, told as it happens.
+//! `lab demo`: kills the node that runs a service with a floating IP address, and prints a live
+//! timeline of the failover.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -39,7 +39,7 @@ within 60s agree all
 hold 1s active service on rest($victim)
 ";
 
-/// Runs it on these stacks; false when it did not go as it should.
+/// Runs the demo on this mix. Returns whether the scenario passed.
 pub fn run(program: &Path, mix: Mix, dist: Option<PathBuf>) -> Result<bool, String> {
     requirements::check_for(Kind::Light, &mix)?;
     println!("This demo starts three nodes on this machine, each with its own processes, network");
@@ -48,33 +48,34 @@ pub fn run(program: &Path, mix: Mix, dist: Option<PathBuf>) -> Result<bool, Stri
     );
     println!("of a Dummy resource (app) and the floating IP address {} (vip).", address());
     println!("The demo kills the node that runs the group, and pings the address throughout.");
-    println!("{}\n", whose(&mix));
+    println!("{}\n", describe_mix(&mix));
     let scenario = scenario::parse(SCENARIO).map_err(|e| e.to_string())?;
-    let story = Arc::new(Story::new());
-    let teller = Arc::clone(&story);
-    let mut narrator = Narrator::default();
-    let watch = Box::new(move |seen: &Observation| {
-        if let Some(text) = narrator.tell(seen) {
-            teller.say(seen.at, &text);
+    let timeline = Arc::new(Timeline::new());
+    let shared_timeline = Arc::clone(&timeline);
+    let mut formatter = EventFormatter::default();
+    let observer = Box::new(move |observation: &Observation| {
+        if let Some(text) = formatter.describe(observation) {
+            shared_timeline.add(observation.at, &text);
         }
     });
     let (mut ping, mut dir) = (None, None);
     let ready = |lab: &Lab| {
         dir = Some(lab.dir().clone());
-        ping = Some(Pinger::start(lab, &story)?);
-        follow_logs(lab.dir().clone(), Arc::clone(&story));
+        ping = Some(Pinger::start(lab, &timeline)?);
+        follow_logs(lab.dir().clone(), Arc::clone(&timeline));
         Ok(())
     };
     let options = RunOptions { mix, dist, ..RunOptions::new(program) };
     let mut explanations = None;
     let finish = |lab: &Lab| explanations = lab.spec().mix.is_all_ours().then(|| explain(lab));
-    let outcome = runner::run_scenario(&scenario, &options, Some(watch), ready, finish);
-    story.over.store(true, Ordering::Relaxed);
+    let outcome = runner::run_scenario(&scenario, &options, Some(observer), ready, finish);
+    timeline.is_finished.store(true, Ordering::Relaxed);
     drop(ping);
-    story.print(u64::MAX);
+    timeline.print(u64::MAX);
     let outcome = outcome?;
-    conclude(&outcome, &story);
-    let logged = std::mem::take(&mut *story.said.lock().unwrap_or_else(PoisonError::into_inner));
+    print_summary(&outcome, &timeline);
+    let logged =
+        std::mem::take(&mut *timeline.log_entries.lock().unwrap_or_else(PoisonError::into_inner));
     let from_logs = || {
         inspect::failover::last_failover(logged).map(|last| format!("\n{last}")).unwrap_or_default()
     };
@@ -97,8 +98,8 @@ fn explain(lab: &Lab) -> Result<String, String> {
     ["systole why app", "systole timeline"].into_iter().map(run).collect()
 }
 
-/// Says whose daemons are seen at work.
-fn whose(mix: &Mix) -> &'static str {
+/// A sentence that states which stack the nodes run.
+fn describe_mix(mix: &Mix) -> &'static str {
     let ours = (1..=3).map(|node| mix.ours(node).len()).sum::<usize>();
     match ours {
         0 => "The nodes run Debian's Corosync and Pacemaker.",
@@ -111,77 +112,77 @@ fn address() -> String {
     format!("10.{NET}.0.100")
 }
 
-/// A line is kept so long before it is printed: what comes from another source
-/// and happened earlier still gets its place.
+/// How long a line is held before it is printed, so that earlier events from other sources can be
+/// sorted in front of it.
 const SETTLE_NS: u64 = 400_000_000;
 
-/// The timeline on the screen, in order of time; several threads tell it.
-struct Story {
-    began: u64,
-    over: AtomicBool,
-    /// What is told and not printed yet.
-    waiting: Mutex<Vec<(u64, String)>>,
-    /// When the address answered, and when it did not: first time of each stretch.
-    answers: Mutex<Vec<(u64, bool)>>,
-    /// What the nodes' own logs say.
-    said: Mutex<Vec<inspect::failover::LogEntry>>,
+/// The timeline that the demo prints. Several threads add lines to it.
+struct Timeline {
+    started_at: u64,
+    is_finished: AtomicBool,
+    /// The lines that are not printed yet, with their timestamps.
+    pending: Mutex<Vec<(u64, String)>>,
+    /// Each time at which the address became reachable or unreachable.
+    reachability: Mutex<Vec<(u64, bool)>>,
+    /// The parsed entries of the nodes' logs.
+    log_entries: Mutex<Vec<inspect::failover::LogEntry>>,
 }
 
-impl Story {
+impl Timeline {
     fn new() -> Self {
-        Story {
-            began: journal::now(),
-            over: AtomicBool::new(false),
-            waiting: Mutex::default(),
-            answers: Mutex::default(),
-            said: Mutex::default(),
+        Timeline {
+            started_at: journal::now(),
+            is_finished: AtomicBool::new(false),
+            pending: Mutex::default(),
+            reachability: Mutex::default(),
+            log_entries: Mutex::default(),
         }
     }
 
-    fn say(&self, at: u64, text: &str) {
-        let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
-        waiting.push((at, text.to_string()));
+    fn add(&self, at: u64, text: &str) {
+        let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
+        pending.push((at, text.to_string()));
     }
 
-    /// Prints what happened up to that time, the earliest first.
+    /// Prints the lines up to the time `until`, oldest first.
     fn print(&self, until: u64) {
-        for (at, text) in settled(&self.waiting, until) {
-            let ms = at.saturating_sub(self.began) / 1_000_000;
+        for (at, text) in take_until(&self.pending, until) {
+            let ms = at.saturating_sub(self.started_at) / 1_000_000;
             println!("{:4}.{:02} s  {text}", ms / 1000, ms % 1000 / 10);
         }
     }
 
-    fn answer(&self, at: u64, reachable: bool) {
-        let mut answers = self.answers.lock().unwrap_or_else(PoisonError::into_inner);
-        if answers.last().is_none_or(|(_, last)| *last != reachable) {
-            if reachable || !answers.is_empty() {
+    fn record_ping(&self, at: u64, reachable: bool) {
+        let mut reachability = self.reachability.lock().unwrap_or_else(PoisonError::into_inner);
+        if reachability.last().is_none_or(|(_, last)| *last != reachable) {
+            if reachable || !reachability.is_empty() {
                 let word = if reachable { "reachable" } else { "UNREACHABLE" };
-                self.say(at, &format!("ping    {} is {word}", address()));
+                self.add(at, &format!("ping    {} is {word}", address()));
             }
-            answers.push((at, reachable));
+            reachability.push((at, reachable));
         }
     }
 }
 
-/// Takes out what happened up to that time, the earliest first.
-fn settled(waiting: &Mutex<Vec<(u64, String)>>, until: u64) -> Vec<(u64, String)> {
-    let mut waiting = waiting.lock().unwrap_or_else(PoisonError::into_inner);
-    waiting.sort_by_key(|(at, _)| *at);
-    let count = waiting.partition_point(|(at, _)| *at <= until);
-    waiting.drain(..count).collect()
+/// Removes and returns the lines up to the time `until`, oldest first.
+fn take_until(pending: &Mutex<Vec<(u64, String)>>, until: u64) -> Vec<(u64, String)> {
+    let mut pending = pending.lock().unwrap_or_else(PoisonError::into_inner);
+    pending.sort_by_key(|(at, _)| *at);
+    let count = pending.partition_point(|(at, _)| *at <= until);
+    pending.drain(..count).collect()
 }
 
-/// Says in words what was observed; repetitions and background are left out.
+/// Turns observations into timeline text, omitting repeated and uninteresting ones.
 #[derive(Default)]
-struct Narrator {
+struct EventFormatter {
     views: BTreeMap<Node, RingId>,
     quorate: BTreeMap<Node, bool>,
 }
 
-impl Narrator {
-    fn tell(&mut self, seen: &Observation) -> Option<String> {
-        let node = seen.node;
-        match &seen.event {
+impl EventFormatter {
+    fn describe(&mut self, observation: &Observation) -> Option<String> {
+        let node = observation.node;
+        match &observation.event {
             Event::View { ring, members } => {
                 let known = self.views.insert(node, *ring) == Some(*ring);
                 let list: Vec<String> = members.iter().map(Node::to_string).collect();
@@ -222,29 +223,29 @@ impl Narrator {
     }
 }
 
-/// Tries the floating address from the switch all the time.
+/// Pings the floating address continuously from the bridge.
 struct Pinger {
     child: Child,
 }
 
 impl Pinger {
-    fn start(lab: &Lab, story: &Arc<Story>) -> Result<Self, String> {
+    fn start(lab: &Lab, timeline: &Arc<Timeline>) -> Result<Self, String> {
         let address = address();
         let words = ["ping", "-n", "-O", "-i", "0.1", "-W", "1", address.as_str()];
         let mut command = lab.command_on_switch(&words)?;
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut child = command.spawn().map_err(|e| format!("ping: {e}"))?;
         let lines = child.stdout.take().map(|out| BufReader::new(out).lines());
-        let story = Arc::clone(story);
+        let timeline = Arc::clone(timeline);
         thread::spawn(move || {
             for line in lines.into_iter().flatten().map_while(Result::ok) {
-                if story.over.load(Ordering::Relaxed) {
+                if timeline.is_finished.load(Ordering::Relaxed) {
                     return;
                 }
                 if line.contains("bytes from") && line.contains("time=") {
-                    story.answer(journal::now(), true);
+                    timeline.record_ping(journal::now(), true);
                 } else if line.contains("no answer yet") || line.contains("Unreachable") {
-                    story.answer(journal::now(), false);
+                    timeline.record_ping(journal::now(), false);
                 }
             }
         });
@@ -259,7 +260,7 @@ impl Drop for Pinger {
     }
 }
 
-/// Words by which the reference's log says why something is done.
+/// Phrases that mark the lines in upstream's log that explain a decision.
 const REASONS: &[&str] = &[
     "will be fenced:",
     "Actions: Fence",
@@ -270,57 +271,59 @@ const REASONS: &[&str] = &[
     "state is now lost",
 ];
 
-/// Tells what the nodes' own logs give as reasons, and prints the story.
-fn follow_logs(dir: RunDir, story: Arc<Story>) {
+/// Starts a thread that adds explanations from the nodes' logs to the timeline, and prints it.
+fn follow_logs(dir: RunDir, timeline: Arc<Timeline>) {
     thread::spawn(move || {
         let mut offsets: BTreeMap<PathBuf, u64> = BTreeMap::new();
-        let mut told = Vec::new();
-        while !story.over.load(Ordering::Relaxed) {
-            story.print(journal::now().saturating_sub(SETTLE_NS));
-            let places = ["pacemaker/pacemaker.log", "corosync/corosync.log"];
-            for (node, place) in (1..=3).flat_map(|node| places.map(|place| (node, place))) {
-                let log = dir.node(node).join("disk/var/log").join(place);
+        let mut reported = Vec::new();
+        while !timeline.is_finished.load(Ordering::Relaxed) {
+            timeline.print(journal::now().saturating_sub(SETTLE_NS));
+            let log_files = ["pacemaker/pacemaker.log", "corosync/corosync.log"];
+            for (node, log_file) in
+                (1..=3).flat_map(|node| log_files.map(|log_file| (node, log_file)))
+            {
+                let log = dir.node(node).join("disk/var/log").join(log_file);
                 for line in new_lines(&log, offsets.entry(log.clone()).or_default()) {
-                    story
-                        .said
+                    timeline
+                        .log_entries
                         .lock()
                         .unwrap_or_else(PoisonError::into_inner)
                         .extend(inspect::failover::parse_log(&line));
-                    if let Some(reason) = reason(&line).filter(|r| !told.contains(r)) {
-                        story.say(journal::now(), &format!("n{node} log  {reason}"));
-                        told.push(reason);
+                    if let Some(reason) = reason(&line).filter(|r| !reported.contains(r)) {
+                        timeline.add(journal::now(), &format!("n{node} log  {reason}"));
+                        reported.push(reason);
                     }
                 }
             }
-            // The log's own times are whole seconds: a line is as old as its reading.
+            // Poll often: the logs have only whole seconds, so lines are timestamped when read.
             thread::sleep(Duration::from_millis(5));
         }
     });
 }
 
-/// What was added to a log since the offset, in whole lines.
+/// Returns the complete lines after `offset` in a log, and advances the offset.
 pub(crate) fn new_lines(path: &Path, offset: &mut u64) -> Vec<String> {
     let Ok(mut file) = File::open(path) else { return Vec::new() };
     let mut text = Vec::new();
     if file.seek(SeekFrom::Start(*offset)).and_then(|_| file.read_to_end(&mut text)).is_err() {
         return Vec::new();
     }
-    let whole = text.iter().rposition(|b| *b == b'\n').map_or(0, |end| end + 1);
-    *offset += whole as u64;
-    String::from_utf8_lossy(&text[..whole]).lines().map(String::from).collect()
+    let complete_len = text.iter().rposition(|b| *b == b'\n').map_or(0, |end| end + 1);
+    *offset += complete_len as u64;
+    String::from_utf8_lossy(&text[..complete_len]).lines().map(String::from).collect()
 }
 
-/// The message of a log line that gives a reason, without its origin.
+/// Returns the message of a log line that explains a decision, without the line's prefix.
 fn reason(line: &str) -> Option<String> {
-    let told = ["notice: ", "warning: "].iter().find_map(|level| line.split_once(level));
-    let (origin, message) = told?;
-    let by_one = !message.contains("state is now lost") || origin.contains("controld");
-    let wanted = REASONS.iter().any(|word| message.contains(word)) && by_one;
+    let reported = ["notice: ", "warning: "].iter().find_map(|level| line.split_once(level));
+    let (origin, message) = reported?;
+    let is_not_duplicate = !message.contains("state is now lost") || origin.contains("controld");
+    let wanted = REASONS.iter().any(|word| message.contains(word)) && is_not_duplicate;
     let message = message.split(" | ").next().unwrap_or(message);
     wanted.then(|| message.split_whitespace().collect::<Vec<_>>().join(" "))
 }
 
-fn conclude(outcome: &Outcome, story: &Story) {
+fn print_summary(outcome: &Outcome, timeline: &Timeline) {
     println!();
     if let Some(failure) = &outcome.failure {
         println!("The demo FAILED: {failure}");
@@ -328,10 +331,10 @@ fn conclude(outcome: &Outcome, story: &Story) {
     for violation in &outcome.violations {
         println!("A safety check failed: {violation}");
     }
-    let killed = outcome.trace.iter().find(|seen| {
-        matches!(seen.event, Event::Power { on: false, cause: PowerCause::Fault, .. })
+    let killed = outcome.trace.iter().find(|observation| {
+        matches!(observation.event, Event::Power { on: false, cause: PowerCause::Fault, .. })
     });
-    let answers = story.answers.lock().unwrap_or_else(PoisonError::into_inner);
+    let reachability = timeline.reachability.lock().unwrap_or_else(PoisonError::into_inner);
     let Some(killed) = killed else { return };
     let seconds = |ns: u64| format!("{}.{:02} s", ns / 1_000_000_000, ns / 10_000_000 % 100);
     let after = |pick: &dyn Fn(&Event) -> bool| {
@@ -348,7 +351,7 @@ fn conclude(outcome: &Outcome, story: &Story) {
         "  the group started elsewhere       {}",
         after(&|e| matches!(e, Event::Start { rsc, step: Step::Ok } if rsc == "vip"))
     );
-    let back = answers.iter().find(|(at, reachable)| *at > killed.at && *reachable);
+    let back = reachability.iter().find(|(at, reachable)| *at > killed.at && *reachable);
     match back {
         Some((at, _)) => println!(
             "  the address was reachable again   {}  <- the outage that clients saw",
@@ -371,11 +374,11 @@ mod tests {
 
     #[test]
     fn the_story_is_told_in_order_of_time() {
-        let told = |at: u64| (at, at.to_string());
-        let waiting = Mutex::new(vec![told(30), told(10), told(40), told(20)]);
-        assert_eq!(settled(&waiting, 30), [told(10), told(20), told(30)]);
-        waiting.lock().unwrap().push(told(35));
-        assert_eq!(settled(&waiting, u64::MAX), [told(35), told(40)]);
+        let line_at = |at: u64| (at, at.to_string());
+        let pending = Mutex::new(vec![line_at(30), line_at(10), line_at(40), line_at(20)]);
+        assert_eq!(take_until(&pending, 30), [line_at(10), line_at(20), line_at(30)]);
+        pending.lock().unwrap().push(line_at(35));
+        assert_eq!(take_until(&pending, u64::MAX), [line_at(35), line_at(40)]);
     }
 
     #[test]

@@ -1,5 +1,5 @@
-//! What the nodes of a failed run looked like. Nothing is retried, so the first failure must
-//! carry its own evidence.
+//! Collects the state of the nodes after a failed run. Runs are never retried, so the first failure
+//! must provide enough evidence.
 
 use std::fmt::Write;
 
@@ -10,6 +10,7 @@ const SCRIPT: &str = "ps -eo pid,ppid,stat,etimes,args | cut -c1-120; \
     grep -hE '(notice|warning|error|crit):' /var/log/pacemaker/pacemaker.log | tail -n 80";
 
 /// The processes of each running node, and the last messages of its logs.
+#[deprecated = "later:of=collect"]
 pub fn of(lab: &Lab) -> String {
     let mut text = String::new();
     for node in 1..=lab.spec().nodes {

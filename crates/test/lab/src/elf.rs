@@ -1,11 +1,11 @@
-//! The build id of an ELF program: the note `.note.gnu.build-id`, found by the
-//! program headers, which no strip removes.
+//! Reads the build ID (`.note.gnu.build-id`) of an ELF executable. It uses the program headers,
+//! which `strip` never removes.
 
 const PT_NOTE: u32 = 4;
 const NT_GNU_BUILD_ID: u32 = 3;
 
-/// Where the build id's bytes stand in the file; none when this is no 64-bit
-/// little-endian ELF file or it has no such note.
+/// Returns the position of the build ID in the file, or `None` if it has none or is not a 64-bit
+/// little-endian ELF file.
 pub fn build_id_range(file: &[u8]) -> Option<std::ops::Range<usize>> {
     if file.get(..6)? != [0x7f, b'E', b'L', b'F', 2, 1] {
         return None;
@@ -48,7 +48,7 @@ pub fn build_id(file: &[u8]) -> Option<String> {
     Some(bytes.iter().map(|b| format!("{b:02x}")).collect())
 }
 
-/// Notes are padded to words.
+/// The fields of a note are padded to four bytes.
 fn round_up(size: usize) -> Option<usize> {
     size.checked_next_multiple_of(4)
 }
@@ -69,7 +69,8 @@ fn u64_at(file: &[u8], at: usize) -> Option<u64> {
 mod tests {
     use super::*;
 
-    /// A header, one PT_NOTE entry at 64 and at 120 two notes, the second a build id.
+    /// An ELF header, one PT_NOTE entry at offset 64, and two notes at 120. The second is a build
+    /// ID.
     fn sample() -> Vec<u8> {
         let mut file = vec![0; 120];
         file[..6].copy_from_slice(&[0x7f, b'E', b'L', b'F', 2, 1]);
@@ -102,9 +103,9 @@ mod tests {
             let _ = build_id(&whole[..end]);
         }
         for at in 0..whole.len() {
-            let mut twisted = whole.clone();
-            twisted[at] = 0xff;
-            let _ = build_id(&twisted);
+            let mut corrupted = whole.clone();
+            corrupted[at] = 0xff;
+            let _ = build_id(&corrupted);
         }
         assert_eq!(build_id(b"#!/bin/sh"), None);
     }

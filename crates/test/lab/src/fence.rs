@@ -1,7 +1,7 @@
-//! The fence agent `fence_lab`: asks the lab's power switch over a unix socket.
+//! The fence agent `fence_lab`, a client of the lab's power switch.
 //!
-//! Options come as `name=value` lines on stdin, as the cluster calls an agent,
-//! or as arguments, as people do.
+//! It accepts options as `name=value` lines on stdin, which is how the fencer passes them, or as
+//! arguments for manual use.
 
 use std::io::{self, BufRead, IsTerminal, Read, Write};
 use std::os::unix::net::UnixStream;
@@ -35,7 +35,7 @@ const METADATA: &str = r#"<?xml version="1.0" ?>
 </resource-agent>
 "#;
 
-/// What the agent was asked.
+/// The agent's options.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Request {
     action: String,
@@ -49,7 +49,7 @@ impl Request {
             "action" | "option" => self.action = value.to_string(),
             "plug" | "port" => self.plug = value.to_string(),
             "nodename" => self.nodename = value.to_string(),
-            // The cluster hands over what concerns itself, too.
+            // The fencer also passes its own parameters, such as `pcmk_host_list`.
             _ => {}
         }
     }
@@ -95,14 +95,14 @@ pub(crate) fn main(args: &[String]) -> u8 {
             0
         }
         "validate-all" => 0,
-        _ => ask(&request).unwrap_or_else(|why| {
+        _ => send_request(&request).unwrap_or_else(|why| {
             eprintln!("fence_lab: {why}");
             1
         }),
     }
 }
 
-fn ask(request: &Request) -> Result<u8, String> {
+fn send_request(request: &Request) -> Result<u8, String> {
     if guest::is_this_machine() {
         return exchange(request, guest::connect(libvirt::POWER_PORT), "the lab's power switch");
     }

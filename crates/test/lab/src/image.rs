@@ -1,6 +1,5 @@
-//! The system of full nodes: made once by debootstrap from this machine's own
-//! apt sources, cached outside the repository under a name that changes with
-//! its recipe.
+//! The root file system of full nodes. debootstrap builds it once from this machine's apt sources.
+//! It is cached outside the repository, under a name that includes a hash of the recipe.
 
 use std::ffi::OsStr;
 use std::fs::{self, File};
@@ -11,10 +10,10 @@ use std::process::Command;
 use crate::suite::Suite;
 use crate::tool;
 
-/// What debootstrap puts in, beside the minimal system.
-const BASE: &str = "systemd,systemd-sysv,dbus,libpam-systemd,iproute2,iputils-ping,procps,psmisc,ca-certificates,openssh-server,nftables,less";
+/// The packages that debootstrap adds to the minimal system.
+const BASE_PACKAGES: &str = "systemd,systemd-sysv,dbus,libpam-systemd,iproute2,iputils-ping,procps,psmisc,ca-certificates,openssh-server,nftables,less";
 
-/// What apt installs then.
+/// The packages that apt installs afterwards.
 const PACKAGES: &[&str] = &[
     "rsyslog-",
     "corosync",
@@ -35,8 +34,8 @@ const PACKAGES: &[&str] = &[
 const SUITE_PACKAGES: &str = "corosync pacemaker pacemaker-cli-utils resource-agents \
     fence-agents-common crmsh pcs sbd dlm-controld socat gnutls-bin libxml2-utils";
 
-/// Services that a container has no use for, or that hold its boot up.
-const MASKED: &[&str] = &[
+/// Units that are useless in a container or delay its boot.
+const MASKED_UNITS: &[&str] = &[
     "systemd-networkd",
     "systemd-networkd.socket",
     "systemd-networkd-wait-online",
@@ -47,27 +46,31 @@ const MASKED: &[&str] = &[
 ];
 
 /// Services that a scenario starts itself.
-const DISABLED: &[&str] = &["corosync", "pacemaker", "corosync-qdevice", "logd"];
+const DISABLED_UNITS: &[&str] = &["corosync", "pacemaker", "corosync-qdevice", "logd"];
 
 /// Disabled in a [`Suite`] too. While it is enabled, sbd is a requirement of the cluster. pcsd
 /// needs more CPU time to start than most tests need altogether.
-const SUITE_DISABLED: &[&str] = &["sbd", "sbd_remote", "dlm", "pcsd", "pcsd-ruby"];
+const SUITE_DISABLED_UNITS: &[&str] = &["sbd", "sbd_remote", "dlm", "pcsd", "pcsd-ruby"];
 
-/// Raised whenever the steps below change in what they make.
+/// Increment this whenever a change to the build steps changes the image.
 const REVISION: u32 = 1;
 
-/// The root of the image; it is made if it is not there, which takes minutes.
+/// Returns the root of the image. If it is not cached, this builds it, which takes minutes.
+#[deprecated = "later:ready=ensure_built"]
 pub fn ready() -> Result<PathBuf, String> {
-    cached(path()?, "full nodes", |root| build(root, &Sources::find()?))
+    cached(path()?, "full nodes", |root| build(root, &AptSources::find()?))
 }
 
-/// Like [`ready`], for another suite from the same mirror.
+/// Like [`ensure_built`], for another suite from the same mirror.
+#[deprecated = "later:of_suite=ensure_suite_built"]
 pub fn of_suite(suite: Suite) -> Result<PathBuf, String> {
     let name = suite.codename();
-    let recipe = format!("{REVISION} {BASE} {SUITE_PACKAGES} {MASKED:?} {SUITE_DISABLED:?}");
+    let recipe = format!(
+        "{REVISION} {BASE_PACKAGES} {SUITE_PACKAGES} {MASKED_UNITS:?} {SUITE_DISABLED_UNITS:?}"
+    );
     let image = cache()?.join(format!("lab-image-{name}-{:016x}", hash(&recipe)));
     cached(image, &format!("{name} nodes"), |root| {
-        bootstrap(root, name, &Sources::find()?.mirror)?;
+        bootstrap(root, name, &AptSources::find()?.mirror)?;
         if suite != Suite::Trixie {
             // The index of testing and unstable expires within days, and the mirror may be a
             // snapshot. apt still checks its signature.
@@ -76,7 +79,7 @@ pub fn of_suite(suite: Suite) -> Result<PathBuf, String> {
             written.map_err(|e| format!("{}: {e}", setting.display()))?;
         }
         with_apt(root, INSTALL, &SUITE_PACKAGES.split_whitespace().collect::<Vec<_>>())?;
-        configure(root, &[DISABLED, SUITE_DISABLED].concat())
+        configure(root, &[DISABLED_UNITS, SUITE_DISABLED_UNITS].concat())
     })
 }
 
@@ -92,7 +95,7 @@ pub(crate) fn cached(
     let parent = image.parent().unwrap_or(Path::new("/"));
     let failed = |e: std::io::Error| format!("{}: {e}", parent.display());
     fs::create_dir_all(parent).map_err(failed)?;
-    // Several tests may want it at once; one makes it.
+    // Several tests may need the image at once. The lock lets only one build it.
     let lock = File::open(parent).map_err(failed)?;
     lock.lock().map_err(failed)?;
     if image.is_dir() {
@@ -109,10 +112,13 @@ pub(crate) fn cached(
     Ok(image)
 }
 
-/// Where the image is or will be: below `SYSTOLE_LAB_CACHE`, else /var/cache/systole.
+/// The path of the image in the cache, whether or not it exists.
 pub(crate) fn path() -> Result<PathBuf, String> {
     let cache = cache()?;
-    let recipe = format!("{REVISION} {BASE} {PACKAGES:?} {MASKED:?} {DISABLED:?} {}", codename()?);
+    let recipe = format!(
+        "{REVISION} {BASE_PACKAGES} {PACKAGES:?} {MASKED_UNITS:?} {DISABLED_UNITS:?} {}",
+        codename()?
+    );
     Ok(cache.join(format!("lab-image-{:016x}", hash(&recipe))))
 }
 
@@ -123,7 +129,7 @@ pub(crate) fn hash(recipe: &str) -> u64 {
     })
 }
 
-/// What labs keep between runs: `SYSTOLE_LAB_CACHE`, else /var/cache/systole.
+/// The directory that persists between runs: `SYSTOLE_LAB_CACHE`, or /var/cache/systole.
 pub(crate) fn cache() -> Result<PathBuf, String> {
     let cache = std::env::var_os("SYSTOLE_LAB_CACHE").map(PathBuf::from);
     let cache = cache.unwrap_or_else(|| PathBuf::from("/var/cache/systole"));
@@ -150,17 +156,17 @@ fn codename() -> Result<String, String> {
         .ok_or_else(|| "no VERSION_CODENAME in os-release".into())
 }
 
-/// This machine's own sources of its release.
+/// This machine's apt sources for its own release.
 #[derive(Debug)]
-struct Sources {
+struct AptSources {
     codename: String,
-    /// The address of the release itself.
+    /// The URL that serves the release itself.
     mirror: String,
-    /// The files that name it, to be used in the image as they are.
+    /// The source files that list the release. They are copied into the image unchanged.
     files: Vec<PathBuf>,
 }
 
-impl Sources {
+impl AptSources {
     fn find() -> Result<Self, String> {
         let codename = codename()?;
         let listed = fs::read_dir("/etc/apt/sources.list.d").into_iter().flatten();
@@ -180,12 +186,12 @@ impl Sources {
             }
         }
         let mirror = mirror.ok_or_else(|| format!("/etc/apt names no source of {codename}"))?;
-        Ok(Sources { codename, mirror, files: chosen })
+        Ok(AptSources { codename, mirror, files: chosen })
     }
 }
 
-/// The first address in a sources file, of either format, that serves the
-/// release itself (not its updates).
+/// Returns the first URL that serves the release itself rather than its updates, from a sources
+/// file in one-line or deb822 format.
 fn address(text: &str, codename: &str) -> Option<String> {
     for line in text.lines().filter(|l| l.trim_start().starts_with("deb ")) {
         let words: Vec<&str> =
@@ -208,13 +214,13 @@ const INSTALL: &str =
 
 fn bootstrap(root: &Path, codename: &str, mirror: &str) -> Result<(), String> {
     let mut command = Command::new("debootstrap");
-    command.args(["--variant=minbase", &format!("--include={BASE}"), codename]);
+    command.args(["--variant=minbase", &format!("--include={BASE_PACKAGES}"), codename]);
     // All suites share this script, and debootstrap has no link to it for those newer than itself.
     command.arg(root).args([mirror, "sid"]);
-    tool::finish(command).map(drop)
+    tool::run_command(command).map(drop)
 }
 
-fn build(root: &Path, sources: &Sources) -> Result<(), String> {
+fn build(root: &Path, sources: &AptSources) -> Result<(), String> {
     bootstrap(root, &sources.codename, &sources.mirror)?;
     let failed = |e: std::io::Error| format!("{}: {e}", root.display());
     let _ = fs::remove_file(root.join("etc/apt/sources.list"));
@@ -222,7 +228,7 @@ fn build(root: &Path, sources: &Sources) -> Result<(), String> {
         fs::copy(file, root.join(file.strip_prefix("/").unwrap_or(file))).map_err(failed)?;
     }
     with_apt(root, INSTALL, PACKAGES)?;
-    configure(root, DISABLED)
+    configure(root, DISABLED_UNITS)
 }
 
 /// Runs a shell script inside `root`, with this machine's apt proxy and without starting services.
@@ -251,20 +257,20 @@ pub(crate) fn chroot<S: AsRef<OsStr>>(root: &Path, words: &[S]) -> Result<(), St
     command.args(["/bin/sh", "-c", "mount -t proc proc /proc && \"$@\"", "sh"]).args(words);
     command.env_clear().env("DEBIAN_FRONTEND", "noninteractive").env("LANG", "C.UTF-8");
     command.env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin");
-    tool::finish(command).map(drop)
+    tool::run_command(command).map(drop)
 }
 
 fn configure(root: &Path, disabled: &[&str]) -> Result<(), String> {
     let systemctl = |verb: &str, units: &[&str]| {
         let mut command = Command::new("systemctl");
         command.arg(format!("--root={}", root.display())).arg(verb).args(units);
-        tool::finish(command).map(drop)
+        tool::run_command(command).map(drop)
     };
     for unit in disabled {
         // Not every version of the packages has every unit.
         let _ = systemctl("disable", &[unit]);
     }
-    systemctl("mask", MASKED)?;
+    systemctl("mask", MASKED_UNITS)?;
     let chroot = |words: &[&str]| chroot(root, words);
     // pcs authenticates nodes to each other by this password.
     chroot(&["sh", "-c", "echo hacluster:hacluster | chpasswd"])?;

@@ -1,8 +1,8 @@
-//! `lab __intruder FROM NODES COUNT`: somebody on the network, without a key.
+//! `lab __intruder FROM NODES COUNT` tests that nodes reject traffic from a host without the key.
 //!
-//! On the switch it takes down what node FROM sends on totem's port and sends it
-//! on in every way that it can think of: again, later, changed, in the clear, to
-//! nodes that it was not sent to, and back to its sender in a peer's name.
+//! It runs on the lab's bridge and captures the totem datagrams of node FROM. It then injects
+//! variations: immediate and delayed replays, copies with a flipped bit, an unencrypted join,
+//! copies for other nodes, and reflections to the sender with a peer's source address.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -11,20 +11,21 @@ use crate::config;
 use crate::hub::PacketSocket;
 use crate::hub::port;
 
-/// The offload header before each frame, all zero: nothing is left to hardware.
-const OFFLOAD: usize = 10;
+/// The length of the offload header before each frame. Injected frames have it zeroed, which
+/// disables offloading.
+const OFFLOAD_LEN: usize = 10;
 const GSO_TYPE: usize = 1;
 const GSO_SIZE: usize = 4;
-const ETHERNET: usize = 14;
-const UDP: usize = 8;
+const ETHERNET_LEN: usize = 14;
+const UDP_LEN: usize = 8;
 const TOTEM_PORT: u16 = 5405;
-const PATIENCE: Duration = Duration::from_secs(20);
-/// How many datagrams later one is sent again.
-const LATER: usize = 25;
-/// The sequence of a ring beyond those of a young cluster.
-const LATER_RING: u32 = 4000;
+const CAPTURE_TIMEOUT: Duration = Duration::from_secs(20);
+/// A datagram is replayed after this many further datagrams.
+const REPLAY_DISTANCE: usize = 25;
+/// A ring sequence number that is higher than any in a newly started cluster.
+const HIGH_RING_SEQ: u32 = 4000;
 
-/// One datagram in its frame.
+/// An Ethernet frame with one UDP datagram, preceded by the offload header.
 #[derive(Clone)]
 struct Frame {
     bytes: Vec<u8>,
@@ -32,136 +33,136 @@ struct Frame {
     udp: usize,
 }
 
-/// The intruder's arguments: the node that it listens to, all nodes, and how
-/// many datagrams it takes.
+/// The arguments are the node to capture from, the target nodes, and the number of datagrams to
+/// capture.
 pub(crate) fn main(words: &[String]) -> Result<(), String> {
     let number = |text: &str| text.parse::<u32>().map_err(|_| format!("\"{text}\": no number"));
     let [from, nodes, count] = words else { return Err("__intruder FROM NODES COUNT".into()) };
     let nodes = nodes.split(',').map(number).collect::<Result<Vec<_>, _>>()?;
     let (from, count) = (number(from)?, number(count)?);
     let open = |node: u32| PacketSocket::open(&port(node)).map_err(|e| format!("n{node}: {e}"));
-    let listening = open(from)?;
-    let doors = nodes.iter().map(|n| Ok((*n, open(*n)?))).collect::<Result<Vec<_>, String>>()?;
-    let end = Instant::now() + PATIENCE;
-    let (mut seen, mut earlier) = (0, VecDeque::new());
-    while seen < count {
+    let capture = open(from)?;
+    let ports = nodes.iter().map(|n| Ok((*n, open(*n)?))).collect::<Result<Vec<_>, String>>()?;
+    let end = Instant::now() + CAPTURE_TIMEOUT;
+    let (mut captured, mut earlier) = (0, VecDeque::new());
+    while captured < count {
         if Instant::now() > end {
-            return Err(format!("only {seen} datagrams of n{from} in {PATIENCE:?}"));
+            return Err(format!("only {captured} datagrams of n{from} in {CAPTURE_TIMEOUT:?}"));
         }
-        let received = listening.receive().map_err(|e| e.to_string())?;
-        for frame in received.map(Frame::all_of).unwrap_or_default() {
-            seen += 1;
-            for (node, door) in &doors {
-                let later = earlier.front().filter(|_| earlier.len() >= LATER);
-                for forged in forgeries(&frame, later, from, *node, seen as usize) {
-                    door.send(&forged.bytes).map_err(|e| format!("to n{node}: {e}"))?;
+        let received = capture.receive().map_err(|e| e.to_string())?;
+        for frame in received.map(Frame::split_datagrams).unwrap_or_default() {
+            captured += 1;
+            for (node, socket) in &ports {
+                let replay = earlier.front().filter(|_| earlier.len() >= REPLAY_DISTANCE);
+                for forged in forgeries(&frame, replay, from, *node, captured as usize) {
+                    socket.send(&forged.bytes).map_err(|e| format!("to n{node}: {e}"))?;
                 }
             }
             earlier.push_back(frame);
-            if earlier.len() > LATER {
+            if earlier.len() > REPLAY_DISTANCE {
                 earlier.pop_front();
             }
         }
     }
-    println!("{seen}");
+    println!("{captured}");
     Ok(())
 }
 
-/// All that is done to `node` because of one datagram.
+/// Returns the frames to send to `node` for one captured datagram.
 fn forgeries(
     frame: &Frame,
-    later: Option<&Frame>,
+    replay: Option<&Frame>,
     from: u32,
     node: u32,
-    seen: usize,
+    captured: usize,
 ) -> Vec<Frame> {
-    let mut all = vec![frame.to(node)];
-    all.extend(later.map(|earlier| earlier.to(node)));
+    let mut all = vec![frame.addressed_to(node)];
+    all.extend(replay.map(|earlier| earlier.addressed_to(node)));
     if node == from {
-        // A peer is said to have sent it.
+        // Reflect it to the sender as if a peer had sent it.
         let peer = if from == 1 { 2 } else { 1 };
-        all.iter_mut().for_each(|forged| forged.say_from(peer));
+        all.iter_mut().for_each(|forged| forged.set_source(peer));
         return all;
     }
-    all.push(frame.to(node).changed(seen));
-    all.push(frame.to(node).clear(from));
+    all.push(frame.addressed_to(node).with_flipped_bit(captured));
+    all.push(frame.addressed_to(node).with_plaintext_join(from));
     all
 }
 
 impl Frame {
-    /// The datagrams of totem's in what was received: one, several in a row that
-    /// a sender left to its hardware to cut, or none.
-    fn all_of(bytes: Vec<u8>) -> Vec<Self> {
-        let Some(udp) = Self::udp_of(&bytes) else { return Vec::new() };
-        let is_row = bytes[GSO_TYPE] != 0;
-        let cut = usize::from(u16::from_le_bytes([bytes[GSO_SIZE], bytes[GSO_SIZE + 1]]));
-        let payload = bytes[udp + UDP..].to_vec();
-        let len = if is_row { cut.max(1) } else { payload.len() };
+    /// Extracts the totem datagrams from a captured frame. There are several if the sender used
+    /// segmentation offload, and none if it is other traffic.
+    fn split_datagrams(bytes: Vec<u8>) -> Vec<Self> {
+        let Some(udp) = Self::udp_offset(&bytes) else { return Vec::new() };
+        let is_segmented = bytes[GSO_TYPE] != 0;
+        let segment_len = usize::from(u16::from_le_bytes([bytes[GSO_SIZE], bytes[GSO_SIZE + 1]]));
+        let payload = bytes[udp + UDP_LEN..].to_vec();
+        let len = if is_segmented { segment_len.max(1) } else { payload.len() };
         let frame = Frame { bytes, udp };
         payload.chunks(len).map(|datagram| frame.with_payload(datagram)).collect()
     }
 
-    /// Where the UDP header of a whole datagram for totem's port begins.
-    fn udp_of(bytes: &[u8]) -> Option<usize> {
-        let ip = OFFLOAD + ETHERNET;
+    /// The offset of the UDP header, if this is an unfragmented datagram for totem's port.
+    fn udp_offset(bytes: &[u8]) -> Option<usize> {
+        let ip = OFFLOAD_LEN + ETHERNET_LEN;
         let header = bytes.get(ip..ip + 20)?;
         let is_udp = bytes[ip - 2..ip] == [8, 0] && header[0] >> 4 == 4 && header[9] == 17;
-        let is_whole = header[6] & 0x3f == 0 && header[7] == 0;
+        let is_unfragmented = header[6] & 0x3f == 0 && header[7] == 0;
         let udp = ip + usize::from(header[0] & 15) * 4;
         let port = bytes.get(udp + 2..udp + 4)?;
         let is_totem = u16::from_be_bytes([port[0], port[1]]) == TOTEM_PORT;
-        (is_udp && is_whole && is_totem && bytes.len() > udp + UDP).then_some(udp)
+        (is_udp && is_unfragmented && is_totem && bytes.len() > udp + UDP_LEN).then_some(udp)
     }
 
     fn with_payload(&self, payload: &[u8]) -> Self {
         let mut frame = self.clone();
-        let (ip, udp) = (OFFLOAD + ETHERNET, self.udp);
+        let (ip, udp) = (OFFLOAD_LEN + ETHERNET_LEN, self.udp);
         let length = |bytes: usize| u16::try_from(bytes).unwrap_or(u16::MAX).to_be_bytes();
-        frame.bytes.truncate(udp + UDP);
+        frame.bytes.truncate(udp + UDP_LEN);
         frame.bytes.extend(payload);
-        frame.bytes[ip + 2..ip + 4].copy_from_slice(&length(udp - ip + UDP + payload.len()));
-        frame.bytes[udp + 4..udp + 6].copy_from_slice(&length(UDP + payload.len()));
-        frame.finish();
+        frame.bytes[ip + 2..ip + 4].copy_from_slice(&length(udp - ip + UDP_LEN + payload.len()));
+        frame.bytes[udp + 4..udp + 6].copy_from_slice(&length(UDP_LEN + payload.len()));
+        frame.update_checksums();
         frame
     }
 
-    /// The same with another addressee, unless it is for a group.
-    fn to(&self, node: u32) -> Self {
+    /// Returns a copy that is addressed to `node`. Multicast and broadcast destinations are kept.
+    fn addressed_to(&self, node: u32) -> Self {
         let mut frame = self.clone();
-        let ip = OFFLOAD + ETHERNET;
+        let ip = OFFLOAD_LEN + ETHERNET_LEN;
         if frame.bytes[ip + 16] < 224 && frame.bytes[ip + 16] != 255 {
-            frame.bytes[OFFLOAD..OFFLOAD + 6].copy_from_slice(&config::mac(node));
+            frame.bytes[OFFLOAD_LEN..OFFLOAD_LEN + 6].copy_from_slice(&config::mac(node));
             frame.bytes[ip + 16..ip + 20].copy_from_slice(&octets(node));
         }
-        frame.finish();
+        frame.update_checksums();
         frame
     }
 
-    fn say_from(&mut self, node: u32) {
-        let ip = OFFLOAD + ETHERNET;
-        self.bytes[OFFLOAD + 6..OFFLOAD + 12].copy_from_slice(&config::mac(node));
+    fn set_source(&mut self, node: u32) {
+        let ip = OFFLOAD_LEN + ETHERNET_LEN;
+        self.bytes[OFFLOAD_LEN + 6..OFFLOAD_LEN + 12].copy_from_slice(&config::mac(node));
         self.bytes[ip + 12..ip + 16].copy_from_slice(&octets(node));
-        self.finish();
+        self.update_checksums();
     }
 
-    /// One bit of the payload is another.
-    fn changed(mut self, seen: usize) -> Self {
-        let payload = &mut self.bytes[self.udp + UDP..];
-        let at = seen * 7 % payload.len();
-        payload[at] ^= 1 << (seen % 8);
+    /// Flips one bit of the payload.
+    fn with_flipped_bit(mut self, captured: usize) -> Self {
+        let payload = &mut self.bytes[self.udp + UDP_LEN..];
+        let at = captured * 7 % payload.len();
+        payload[at] ^= 1 << (captured % 8);
         self
     }
 
-    /// In the clear, a message that would have the ring form anew.
-    fn clear(&self, from: u32) -> Self {
-        self.with_payload(&join(from))
+    /// Returns a copy with an unencrypted join message, which would start a new ring if accepted.
+    fn with_plaintext_join(&self, from: u32) -> Self {
+        self.with_payload(&join_message(from))
     }
 
-    /// Checksums: that of IP is computed, that of UDP may be none.
-    fn finish(&mut self) {
-        self.bytes[..OFFLOAD].fill(0);
+    /// Computes the IP checksum, and clears the offload header and the optional UDP checksum.
+    fn update_checksums(&mut self) {
+        self.bytes[..OFFLOAD_LEN].fill(0);
         self.bytes[self.udp + 6..self.udp + 8].fill(0);
-        let header = &mut self.bytes[OFFLOAD + ETHERNET..self.udp];
+        let header = &mut self.bytes[OFFLOAD_LEN + ETHERNET_LEN..self.udp];
         header[10..12].fill(0);
         let words = header.chunks(2).map(|pair| u32::from(u16::from_be_bytes([pair[0], pair[1]])));
         let sum: u32 = words.sum();
@@ -171,11 +172,11 @@ impl Frame {
     }
 }
 
-/// Totem's join of a node that knows of a later ring and misses nobody: header,
-/// sender, counts of both lists, sequence of the ring, the nodes.
-fn join(from: u32) -> Vec<u8> {
+/// A totem join message with a high ring sequence number and no failed nodes. The fields are the
+/// header, the sender, the lengths of both lists, the ring sequence number and the nodes.
+fn join_message(from: u32) -> Vec<u8> {
     let mut bytes = vec![0x70, 0xc0, 3, 3, 0];
-    let words = [from, 0, from, 3, 0, LATER_RING, 0, 1, 2, 3];
+    let words = [from, 0, from, 3, 0, HIGH_RING_SEQ, 0, 1, 2, 3];
     bytes.extend(words.iter().flat_map(|word| word.to_le_bytes()));
     bytes
 }

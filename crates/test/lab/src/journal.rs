@@ -1,4 +1,4 @@
-//! Journals of observations: files to which lines are appended, and their reading.
+//! Journals are append-only files with one observation on each line.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
@@ -23,43 +23,50 @@ pub(crate) fn append(path: &Path, node: u32, event: Event) {
     }
 }
 
-/// Reads what is added to a set of journals.
+/// Reads new observations from a lab's journals.
 #[derive(Debug, Default)]
 pub(crate) struct Reader {
-    first: PathBuf,
-    rest: PathBuf,
+    power_journal: PathBuf,
+    node_journals: PathBuf,
     offsets: BTreeMap<PathBuf, u64>,
 }
 
 impl Reader {
-    /// `first` is the power switch's journal: a line in it is written after all
-    /// that the node it switched off ever wrote, and so it is read before them.
-    pub(crate) fn new(first: PathBuf, rest: PathBuf) -> Self {
-        Reader { first, rest, offsets: BTreeMap::new() }
+    /// `power_journal` is always read before the journals in `node_journals`. A power-off is
+    /// journalled after the node's last write, so a read that returns it also returns all earlier
+    /// events of that node.
+    pub(crate) fn new(power_journal: PathBuf, node_journals: PathBuf) -> Self {
+        Reader { power_journal, node_journals, offsets: BTreeMap::new() }
     }
 
-    /// All whole lines since the last call, in order of time.
+    /// Returns the observations that were appended since the last call, sorted by time. An
+    /// incomplete last line is left for the next call.
     pub(crate) fn read(&mut self) -> Result<Vec<Observation>, String> {
-        let mut seen = Vec::new();
-        self.read_file(&self.first.clone(), &mut seen)?;
-        let entries = fs::read_dir(&self.rest).into_iter().flatten().filter_map(Result::ok);
+        let mut observations = Vec::new();
+        self.read_file(&self.power_journal.clone(), &mut observations)?;
+        let entries =
+            fs::read_dir(&self.node_journals).into_iter().flatten().filter_map(Result::ok);
         for entry in entries {
-            self.read_file(&entry.path(), &mut seen)?;
+            self.read_file(&entry.path(), &mut observations)?;
         }
-        seen.sort_by_key(|s| s.at);
-        Ok(seen)
+        observations.sort_by_key(|s| s.at);
+        Ok(observations)
     }
 
-    fn read_file(&mut self, path: &Path, seen: &mut Vec<Observation>) -> Result<(), String> {
+    fn read_file(
+        &mut self,
+        path: &Path,
+        observations: &mut Vec<Observation>,
+    ) -> Result<(), String> {
         let Ok(mut file) = File::open(path) else { return Ok(()) };
         let offset = self.offsets.entry(path.to_path_buf()).or_default();
         let mut text = String::new();
         let read = file.seek(SeekFrom::Start(*offset)).and_then(|_| file.read_to_string(&mut text));
         read.map_err(|e| format!("cannot read {}: {e}", path.display()))?;
-        let whole = text.rfind('\n').map_or(0, |end| end + 1);
-        *offset += whole as u64;
-        for line in text[..whole].lines() {
-            seen.push(line.parse().map_err(|e| format!("{}: {e}", path.display()))?);
+        let complete_len = text.rfind('\n').map_or(0, |end| end + 1);
+        *offset += complete_len as u64;
+        for line in text[..complete_len].lines() {
+            observations.push(line.parse().map_err(|e| format!("{}: {e}", path.display()))?);
         }
         Ok(())
     }
@@ -77,7 +84,8 @@ mod tests {
         let mut reader = Reader::new(dir.join("power"), dir.join("obs"));
         fs::write(dir.join("obs/n1"), "30 n1 left\n50 n1 le").unwrap();
         fs::write(dir.join("power"), "20 n0 mark x\n").unwrap();
-        let times = |seen: Vec<Observation>| seen.iter().map(|s| s.at).collect::<Vec<_>>();
+        let times =
+            |observations: Vec<Observation>| observations.iter().map(|s| s.at).collect::<Vec<_>>();
         assert_eq!(times(reader.read().unwrap()), [20, 30]);
         fs::write(dir.join("obs/n1"), "30 n1 left\n50 n1 left\n").unwrap();
         assert_eq!(times(reader.read().unwrap()), [50]);

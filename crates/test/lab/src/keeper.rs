@@ -1,6 +1,5 @@
-//! The keeper: the one process of a lab that lives on the host. It starts the
-//! hub in a pid namespace of its own, kills it when the lab's owner dies, and
-//! removes what a dead hub leaves.
+//! The keeper is the only process of a lab in the host's namespaces. It starts the hub in a new PID
+//! namespace, kills it when the lab's owner dies, and cleans up after it.
 
 use std::fs::{self, File};
 use std::io::Read;
@@ -14,17 +13,17 @@ use nix::unistd::{Pid, setsid};
 
 use crate::layout::RunDir;
 
-/// The byte by which the owner says that the lab is to live on without it.
+/// The byte that the owner sends to leave the lab running after it exits.
 pub(crate) const DETACH: u8 = b'd';
 
-/// Runs until the hub has ended; stdin is the owner's lifeline, stdout takes
-/// the hub's first line.
+/// Runs until the hub exits. stdin is the lifeline from the owner. The hub inherits stdout for its
+/// status line.
 pub(crate) fn main(dir: &RunDir) -> Result<(), String> {
-    // A terminal's Ctrl-C is for the owner; its death is what ends the lab.
+    // Leave the terminal's session. Ctrl-C must reach only the owner, whose exit stops the lab.
     let _ = setsid();
-    let _lock = hold(dir).map_err(|e| format!("{}: {e}", dir.lock().display()))?;
+    let _lock = acquire_lock(dir).map_err(|e| format!("{}: {e}", dir.lock().display()))?;
     let hub = mpsc::channel();
-    // Before unshare: afterwards a process can start no thread.
+    // This must precede unshare, after which the process cannot create threads.
     thread::spawn(move || watch_owner(&hub.1));
     unshare(CloneFlags::CLONE_NEWPID).map_err(|e| format!("pid namespace: {e}"))?;
     let program = std::env::current_exe().map_err(|e| e.to_string())?;
@@ -41,9 +40,9 @@ pub(crate) fn main(dir: &RunDir) -> Result<(), String> {
     dir.remove()
 }
 
-/// Takes the lab's lock. It gets its name when it is held: whoever finds it free
-/// may remove the lab.
-fn hold(dir: &RunDir) -> std::io::Result<File> {
+/// Takes the lab's lock. The file is locked before it gets its final name, because any process that
+/// finds it unlocked may remove the lab.
+fn acquire_lock(dir: &RunDir) -> std::io::Result<File> {
     let unnamed = dir.path().join("lock.new");
     let lock = File::create(&unnamed)?;
     lock.lock()?;
@@ -51,11 +50,11 @@ fn hold(dir: &RunDir) -> std::io::Result<File> {
     Ok(lock)
 }
 
-/// Ends the hub when the owner is gone, unless it said that it would go.
+/// Kills the hub when the owner exits, unless the owner has detached.
 fn watch_owner(hub: &mpsc::Receiver<i32>) {
     let mut byte = [0];
-    let said = std::io::stdin().read(&mut byte);
-    if matches!(said, Ok(1)) && byte[0] == DETACH {
+    let read_result = std::io::stdin().read(&mut byte);
+    if matches!(read_result, Ok(1)) && byte[0] == DETACH {
         return;
     }
     if let Ok(pid) = hub.recv() {

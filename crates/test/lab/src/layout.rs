@@ -1,8 +1,7 @@
-//! Where a lab's files are, who owns them, and how those of dead labs go away.
+//! The files of a lab, their locks, and the cleanup after dead labs.
 //!
-//! A lab has one directory, `<root>/<name>`; its keeper holds a lock on the file
-//! `lock` in it as long as it lives, so a directory whose lock is free belongs
-//! to a dead lab.
+//! Each lab has one directory, `<root>/<name>`. Its keeper holds a lock on the file `lock` there
+//! for as long as it runs, so an unlocked directory belongs to a dead lab.
 
 use std::fs::{self, File, TryLockError};
 use std::io;
@@ -15,18 +14,18 @@ use nix::unistd::Pid;
 
 use crate::procs;
 
-/// Directories that a node hides behind its own, so that no lab can live there.
-const HIDDEN: &[&str] = &["/tmp", "/run", "/var", "/root", "/dev", "/proc", "/sys", "/etc", "/usr"];
+/// Nodes mount over these directories, so the labs' root cannot be below them.
+const HIDDEN_DIRS: &[&str] =
+    &["/tmp", "/run", "/var", "/root", "/dev", "/proc", "/sys", "/etc", "/usr"];
 
-/// A new lab's directory may stand without a lock for as long as it takes to
-/// start its keeper.
-const STARTING: Duration = Duration::from_secs(60);
+/// A new lab's directory counts as alive for this long while its keeper has not yet locked it.
+const STARTUP_GRACE_PERIOD: Duration = Duration::from_secs(60);
 
 /// The directory that holds the labs: `SYSTOLE_LAB_ROOT`, else `/srv/systole-lab`.
 pub fn root() -> Result<PathBuf, String> {
     let root = std::env::var_os("SYSTOLE_LAB_ROOT").map(PathBuf::from);
     let root = root.unwrap_or_else(|| PathBuf::from("/srv/systole-lab"));
-    let hidden = HIDDEN.iter().find(|dir| root.starts_with(dir));
+    let hidden = HIDDEN_DIRS.iter().find(|dir| root.starts_with(dir));
     match hidden {
         _ if !root.is_absolute() => {
             Err(format!("SYSTOLE_LAB_ROOT={} is not absolute", root.display()))
@@ -52,34 +51,32 @@ impl RunDir {
 
     /// The directory of the lab of this name.
     pub fn named(name: &str) -> Result<Self, String> {
-        let good = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
-        if name.is_empty() || name.len() > 40 || !name.chars().all(good) {
+        let is_valid = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
+        if name.is_empty() || name.len() > 40 || !name.chars().all(is_valid) {
             return Err(format!("\"{name}\" is no name for a lab (letters, digits, - and _)"));
         }
         Ok(RunDir { path: root()?.join(name) })
     }
 
-    /// The directory itself.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// The lab's name.
     pub fn name(&self) -> String {
         self.path.file_name().unwrap_or_default().to_string_lossy().into_owned()
     }
 
-    /// What the lab was asked to be.
+    /// The saved [`crate::Spec`].
     pub(crate) fn spec(&self) -> PathBuf {
         self.path.join("spec")
     }
 
-    /// What every node has instead of the lab's own files.
+    /// Files that override the generated ones on every node.
     pub(crate) fn files(&self) -> PathBuf {
         self.path.join("files")
     }
 
-    /// The cluster's configuration to begin with.
+    /// The initial CIB.
     pub(crate) fn cib(&self) -> PathBuf {
         self.path.join("cib.xml")
     }
@@ -94,12 +91,12 @@ impl RunDir {
         self.path.join("hub.pid")
     }
 
-    /// What keeper and hub say.
+    /// The stderr of the keeper and the hub.
     pub(crate) fn log(&self) -> PathBuf {
         self.path.join("hub.log")
     }
 
-    /// The hub's socket for orders.
+    /// The hub's control socket.
     pub(crate) fn hub_socket(&self) -> PathBuf {
         self.path.join("hub.sock")
     }
@@ -119,13 +116,14 @@ impl RunDir {
         self.share().join("obs")
     }
 
-    /// What lies over every node's root directory (its usr is over /usr).
+    /// The overlay layer that all nodes share. Its `usr` is mounted over /usr.
     pub(crate) fn layer(&self) -> PathBuf {
         self.path.join("layer")
     }
 
-    /// A node's own directory: `layer` (over the common layer), `upper` (what
-    /// its overlays take), `disk` (state that nothing of the host shines through).
+    /// A node's own directory. It contains `layer` (an overlay layer above the shared one), `upper`
+    /// (the overlays' writable layer) and `disk` (state directories that hide the host's
+    /// completely).
     pub(crate) fn node(&self, node: u32) -> PathBuf {
         self.path.join(format!("n{node}"))
     }
@@ -135,7 +133,7 @@ impl RunDir {
         self.node(node).join("console.log")
     }
 
-    /// Whether the lab's keeper lives.
+    /// Whether the lab's keeper is running or still starting.
     pub fn is_alive(&self) -> bool {
         let Ok(lock) = File::open(self.lock()) else { return self.is_new() };
         matches!(lock.try_lock_shared(), Err(TryLockError::WouldBlock))
@@ -143,7 +141,7 @@ impl RunDir {
 
     fn is_new(&self) -> bool {
         let made = fs::metadata(&self.path).and_then(|m| m.modified());
-        made.is_ok_and(|at| at.elapsed().unwrap_or_default() < STARTING)
+        made.is_ok_and(|at| at.elapsed().unwrap_or_default() < STARTUP_GRACE_PERIOD)
     }
 
     /// The names of the lab's cgroups begin with this.
@@ -151,11 +149,11 @@ impl RunDir {
         format!("systole-lab-{}-", self.name())
     }
 
-    /// Kills what is left of the lab's processes and removes its files.
+    /// Kills the lab's remaining processes and removes its files.
     pub(crate) fn remove(&self) -> Result<(), String> {
         self.kill_hub();
         remove_cgroups(&self.cgroup_prefix());
-        // Two starts may clean up after the same dead lab.
+        // Two starting labs may clean up after the same dead lab concurrently.
         let mut last = Ok(());
         let gone = procs::wait_until(Duration::from_secs(5), || {
             last = fs::remove_dir_all(&self.path);
@@ -170,8 +168,8 @@ impl RunDir {
         Ok(())
     }
 
-    /// A hub outlives its keeper for the moment that its signal takes; and its
-    /// namespaces must be gone before its files are.
+    /// Kills the hub and waits for it. It briefly outlives its keeper, and its namespaces must be
+    /// gone before its files are removed.
     fn kill_hub(&self) {
         let pid = fs::read_to_string(self.hub_pid()).ok().and_then(|t| t.trim().parse().ok());
         let Some(pid) = pid else { return };
@@ -197,7 +195,7 @@ pub fn labs() -> Result<Vec<RunDir>, String> {
     Ok(labs)
 }
 
-/// Removes what dead labs left; returns their names.
+/// Cleans up after dead labs, and returns their names.
 pub fn reap() -> Result<Vec<String>, String> {
     let mut reaped = Vec::new();
     for lab in labs()?.into_iter().filter(|lab| !lab.is_alive()) {
@@ -207,7 +205,7 @@ pub fn reap() -> Result<Vec<String>, String> {
     Ok(reaped)
 }
 
-/// Every directory in which a control group can be made on this machine.
+/// The cgroup hierarchies of this machine in which nodes need a group.
 pub(crate) fn cgroup_roots() -> Vec<PathBuf> {
     let base = Path::new("/sys/fs/cgroup");
     if base.join("cgroup.controllers").exists() {
@@ -217,7 +215,7 @@ pub(crate) fn cgroup_roots() -> Vec<PathBuf> {
     kinds.filter(|dir| dir.join("cgroup.procs").exists()).collect()
 }
 
-/// Removes the labs' root when it is empty and nobody holds the machine by it.
+/// Removes the labs' root if it is empty and no [`MachineLock`] is held on it.
 fn remove_unused(root: &Path) {
     if let Ok(dir) = File::open(root)
         && dir.try_lock().is_ok()
@@ -231,14 +229,14 @@ fn remove_cgroups(prefix: &str) {
         let Ok(entries) = fs::read_dir(root) else { continue };
         for entry in entries.filter_map(Result::ok) {
             if entry.file_name().to_string_lossy().starts_with(prefix) {
-                // A group can be removed a moment after its last process ended.
+                // A cgroup can be removed only shortly after its last process has exited.
                 procs::wait_until(Duration::from_secs(5), || remove_cgroup(&entry.path()));
             }
         }
     }
 }
 
-/// Removes a control group with its children; true when it is gone.
+/// Removes a cgroup and its children. Returns whether it is gone.
 pub(crate) fn remove_cgroup(group: &Path) -> bool {
     let children = fs::read_dir(group).into_iter().flatten().filter_map(Result::ok);
     for child in children.filter(|c| c.file_type().is_ok_and(|t| t.is_dir())) {
@@ -248,11 +246,11 @@ pub(crate) fn remove_cgroup(group: &Path) -> bool {
     !group.exists()
 }
 
-/// Who sets it lets labs run at the same time, and bounds their number himself.
+/// If this environment variable is set, labs may run concurrently. The caller must limit how many.
 pub const SHARED_VARIABLE: &str = "SYSTOLE_LABS_SHARE";
 
-/// Held while a lab runs: timings of many clusters on few processors disturb each
-/// other. A lab wants the machine for itself, unless [`SHARED_VARIABLE`] is set.
+/// A lock that is held while a lab runs, because several clusters on few CPUs disturb each other's
+/// timing. It is exclusive unless [`SHARED_VARIABLE`] is set.
 #[derive(Debug)]
 pub struct MachineLock {
     root: PathBuf,
@@ -261,8 +259,8 @@ pub struct MachineLock {
 
 impl Drop for MachineLock {
     fn drop(&mut self) {
-        // Still locked: whoever waits for it sees that it is gone, and makes it anew.
-        // A lock that is shared becomes one for itself here, or others are there.
+        // Remove the directory while it is locked, so that a waiter notices and recreates it.
+        // `try_lock` upgrades a shared lock, and fails if other labs still hold one.
         if self.held.try_lock().is_ok() {
             let _ = fs::remove_dir(&self.root);
         }
@@ -270,7 +268,7 @@ impl Drop for MachineLock {
 }
 
 impl MachineLock {
-    /// Waits until no other lab holds it for itself.
+    /// Blocks until the lock is available.
     pub fn acquire() -> Result<Self, String> {
         let root = root()?;
         let failed = |e: io::Error| format!("cannot lock {}: {e}", root.display());
@@ -281,7 +279,7 @@ impl MachineLock {
                 Some(_) => dir.lock_shared().map_err(failed)?,
                 None => dir.lock().map_err(failed)?,
             }
-            // The directory goes with the last lab: a lock on one that is gone is none.
+            // The last lab removes the directory, and a lock on a removed one excludes nothing.
             let same = fs::metadata(&root).is_ok_and(|now| {
                 dir.metadata().is_ok_and(|held| (held.dev(), held.ino()) == (now.dev(), now.ino()))
             });

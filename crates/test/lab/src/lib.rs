@@ -11,14 +11,15 @@
 //!    +-- monitor n2 -- ...
 //! ```
 //!
-//! Everything that a lab makes hangs on the hub: when it dies, the kernel kills
-//! every process of its pid namespace, and with the processes go their network,
-//! mount, ipc and uts namespaces, bridges and mounts, none of which has a name
-//! on the host. What remains is one directory and, for full nodes, cgroups; the
-//! keeper removes them, or the next start of any lab does ([`layout::reap`]).
+//! A lifeline is a pipe whose closing shows the child that its parent has died.
 //!
-//! All of it is one program: the command, keeper, hub, a node's init, the probe
-//! and the fence agent are modes of the binary `lab`.
+//! All resources of a lab depend on the hub. When it dies, the kernel kills every process in its
+//! PID namespace. That destroys their network, mount, IPC and UTS namespaces, bridges and mounts,
+//! none of which has a name on the host. Only one directory and the cgroups of full nodes remain.
+//! The keeper removes them, or else the next lab that starts ([`layout::reap`]).
+//!
+//! The command, the keeper, the hub, a node's init, the probe and the fence agent are all modes of
+//! the `lab` binary.
 
 pub mod agents;
 pub mod cli;
@@ -56,16 +57,16 @@ pub use runner::{Outcome, RunOptions, run_file, run_text};
 pub use spec::{Kind, Spec};
 pub use suite::Suite;
 
-/// The second octet of every lab's network: the networks are private, so all
-/// labs use the same.
+/// The second octet of the lab network, `10.NET.0.0/24`. Each lab has its own network namespace, so
+/// all use the same addresses.
 pub const NET: u8 = 77;
 
-/// Where a node finds what the lab shares with it: the power switch's socket,
-/// the journals, the orders to the probe.
+/// The mount point in a node of the share, a directory that the lab and all nodes can access. It
+/// holds the power switch's socket, the journals and the probes' control files.
 pub const NODE_SHARE: &str = "/run/systole-lab";
 
-/// A file in the share whose presence says that no Pacemaker runs.
+/// A file in the share that exists if the nodes run Corosync without Pacemaker.
 const MEMBERSHIP_ONLY: &str = "membership-only";
 
-/// The lab's own program inside a node.
+/// The path of the `lab` binary inside a node.
 pub const NODE_PROGRAM: &str = "/usr/lib/systole-lab/lab";

@@ -1,4 +1,4 @@
-//! The command `lab`; and, by the name it is called with, the fence agent.
+//! The `lab` command, which is also the fence agent when it is invoked as `fence_lab`.
 
 use std::process::ExitCode;
 

@@ -1,65 +1,66 @@
-//! Which stack runs where: the mix asked for, and the daemons it speaks of.
+//! The mix selects upstream or Systole for each daemon on each node.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
 
 use crate::remote;
 
-/// A daemon of the stack and the place where its callers expect it.
+/// A daemon of the cluster stack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Daemon {
-    /// Its name as a process.
+    /// The process name.
     pub name: &'static str,
-    /// Its path in a node.
+    /// The path of the executable in a node.
     pub path: &'static str,
-    /// Daemons that may end and come back when it is killed: its clients that
-    /// do not survive the loss of its connection.
-    pub followers: &'static [&'static str],
+    /// The daemons that may exit and respawn when this one is killed, because they cannot survive
+    /// losing their connection to it.
+    pub dependents: &'static [&'static str],
 }
 
-/// All daemons that a node runs, in order of their start.
+/// All daemons of a cluster node, in start order.
 pub const DAEMONS: &[Daemon] = &[
-    Daemon { name: "corosync", path: "/usr/sbin/corosync", followers: EVERYONE },
-    Daemon { name: "pacemakerd", path: "/usr/sbin/pacemakerd", followers: EVERYONE },
+    Daemon { name: "corosync", path: "/usr/sbin/corosync", dependents: PACEMAKER_DAEMONS },
+    Daemon { name: "pacemakerd", path: "/usr/sbin/pacemakerd", dependents: PACEMAKER_DAEMONS },
     Daemon {
         name: "pacemaker-based",
         path: "/usr/lib/pacemaker/pacemaker-based",
-        followers: &["pacemaker-fenced", "pacemaker-attrd", "pacemaker-controld"],
+        dependents: &["pacemaker-fenced", "pacemaker-attrd", "pacemaker-controld"],
     },
     Daemon {
         name: "pacemaker-fenced",
         path: "/usr/lib/pacemaker/pacemaker-fenced",
-        followers: &["pacemaker-controld"],
+        dependents: &["pacemaker-controld"],
     },
     Daemon {
         name: "pacemaker-execd",
         path: "/usr/lib/pacemaker/pacemaker-execd",
-        followers: &["pacemaker-controld"],
+        dependents: &["pacemaker-controld"],
     },
-    Daemon { name: "pacemaker-attrd", path: "/usr/lib/pacemaker/pacemaker-attrd", followers: &[] },
+    Daemon { name: "pacemaker-attrd", path: "/usr/lib/pacemaker/pacemaker-attrd", dependents: &[] },
     Daemon {
         name: "pacemaker-schedulerd",
         path: "/usr/lib/pacemaker/pacemaker-schedulerd",
-        followers: &["pacemaker-controld"],
+        dependents: &["pacemaker-controld"],
     },
     Daemon {
         name: "pacemaker-controld",
         path: "/usr/lib/pacemaker/pacemaker-controld",
-        followers: &[],
+        dependents: &[],
     },
 ];
 
 /// The only daemon of a remote node.
 pub const REMOTED: Daemon =
-    Daemon { name: "pacemaker-remoted", path: "/usr/sbin/pacemaker-remoted", followers: &[] };
+    Daemon { name: "pacemaker-remoted", path: "/usr/sbin/pacemaker-remoted", dependents: &[] };
 
-/// In a mix: all programs that are no daemons.
+/// The name in a mix for all programs that are not daemons.
 pub const TOOLS: &str = "tools";
 
 /// The one daemon of a node without Pacemaker.
+#[deprecated = "later:MEMBERSHIP=COROSYNC_ONLY"]
 pub const MEMBERSHIP: &[Daemon] = DAEMONS.split_at(1).0;
 
-const EVERYONE: &[&str] = &[
+const PACEMAKER_DAEMONS: &[&str] = &[
     "pacemakerd",
     "pacemaker-based",
     "pacemaker-fenced",
@@ -69,7 +70,7 @@ const EVERYONE: &[&str] = &[
     "pacemaker-controld",
 ];
 
-/// The daemon of this name.
+/// Looks up a daemon by name.
 pub fn daemon(name: &str) -> Option<&'static Daemon> {
     all_daemons().find(|d| d.name == name)
 }
@@ -79,12 +80,12 @@ fn all_daemons() -> impl Iterator<Item = &'static Daemon> {
     DAEMONS.iter().chain([&REMOTED])
 }
 
-/// Whose program it is.
+/// The implementation that a program comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stack {
-    /// The distribution's packages.
+    /// Upstream, from the distribution's packages.
     Reference,
-    /// A tree made by `cargo xtask dist`.
+    /// Systole, from a tree that `cargo xtask dist` made.
     Ours,
 }
 
@@ -97,8 +98,9 @@ impl fmt::Display for Stack {
     }
 }
 
-/// The mix: `reference`, `ours`, or rules with commas, where a later one wins:
-/// `n2=ours`, `n2:pacemaker-attrd=ours`, `all:pacemaker-attrd=ours`, `all:tools=ours`.
+/// A list of rules that select a stack. The text form is `reference`, `ours`, or comma-separated
+/// rules such as `n2=ours`, `n2:pacemaker-attrd=ours`, `all:pacemaker-attrd=ours` and
+/// `all:tools=ours`. The last matching rule wins.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Mix {
     rules: Vec<Rule>,
@@ -112,13 +114,12 @@ struct Rule {
 }
 
 impl Mix {
-    /// Reads the text form.
     pub fn parse(text: &str) -> Result<Self, String> {
         let words = text.split(',').map(str::trim).filter(|word| !word.is_empty());
         Ok(Mix { rules: words.map(rule).collect::<Result<_, _>>()? })
     }
 
-    /// What a daemon on a node has to be.
+    /// The stack that the mix selects for a daemon on a node.
     pub fn stack_of(&self, node: u32, daemon: &str) -> Stack {
         let applies = |rule: &&Rule| {
             rule.node.is_none_or(|n| n == node) && rule.daemon.is_none_or(|d| d == daemon)
@@ -126,12 +127,12 @@ impl Mix {
         self.rules.iter().rev().find(applies).map_or(Stack::Reference, |rule| rule.stack)
     }
 
-    /// The daemons of a node that are ours.
+    /// The daemons of a node that come from Systole.
     pub fn ours(&self, node: u32) -> Vec<&'static Daemon> {
         DAEMONS.iter().filter(|d| self.stack_of(node, d.name) == Stack::Ours).collect()
     }
 
-    /// Whether every program on every node is ours.
+    /// Whether every program on every node comes from Systole.
     pub(crate) fn is_all_ours(&self) -> bool {
         let everywhere = Rule { node: None, daemon: None, stack: Stack::Ours };
         self.rules.contains(&everywhere) && self.rules.iter().all(|rule| rule.stack == Stack::Ours)
@@ -144,13 +145,13 @@ impl Mix {
 }
 
 fn rule(word: &str) -> Result<Rule, String> {
-    let (place, stack) = word.split_once('=').unwrap_or(("all", word));
+    let (scope, stack) = word.split_once('=').unwrap_or(("all", word));
     let stack = match stack {
         "reference" => Stack::Reference,
         "ours" => Stack::Ours,
         _ => return Err(format!("\"{word}\": a stack is \"reference\" or \"ours\"")),
     };
-    let (node, name) = place.split_once(':').map_or((place, None), |(n, d)| (n, Some(d)));
+    let (node, name) = scope.split_once(':').map_or((scope, None), |(n, d)| (n, Some(d)));
     let node = match node.strip_prefix('n').map(str::parse) {
         _ if node == "all" => None,
         Some(Ok(number)) if number > 0 => Some(number),
@@ -183,8 +184,8 @@ impl fmt::Display for Mix {
     }
 }
 
-/// Where the file of `daemon` is that a node has to run, seen from the host.
-/// `base` is the root of the nodes' system: `/`, or the image.
+/// The host's path of the executable that `stack` provides for `daemon`. `base` is the root of the
+/// nodes' system: `/` or an image.
 pub fn source(daemon: &Daemon, stack: Stack, base: &Path, dist: Option<&Path>) -> Option<PathBuf> {
     let relative = daemon.path.trim_start_matches('/');
     match stack {
@@ -194,10 +195,11 @@ pub fn source(daemon: &Daemon, stack: Stack, base: &Path, dist: Option<&Path>) -
     }
 }
 
-/// Our programs that are no daemons, as paths below the tree's root.
+/// Systole's programs other than daemons, as paths relative to the dist tree.
 pub fn tools(dist: &Path) -> Vec<PathBuf> {
-    let folders = ["usr/bin", "usr/sbin"].map(|folder| dist.join(folder));
-    let files = folders.iter().flat_map(|folder| std::fs::read_dir(folder).into_iter().flatten());
+    let directories = ["usr/bin", "usr/sbin"].map(|directory| dist.join(directory));
+    let files =
+        directories.iter().flat_map(|directory| std::fs::read_dir(directory).into_iter().flatten());
     let mut found: Vec<PathBuf> = files
         .filter_map(|file| file.ok()?.path().strip_prefix(dist).ok().map(Path::to_path_buf))
         .filter(|file| !all_daemons().any(|d| Path::new(d.path) == Path::new("/").join(file)))
@@ -207,7 +209,7 @@ pub fn tools(dist: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// Refuses a mix that names a node beyond the last.
+/// Rejects a mix that names a node that does not exist.
 pub(crate) fn check_nodes(mix: &Mix, nodes: u32) -> Result<(), String> {
     if mix.highest_node() > nodes {
         return Err(format!(
@@ -218,7 +220,7 @@ pub(crate) fn check_nodes(mix: &Mix, nodes: u32) -> Result<(), String> {
     Ok(())
 }
 
-/// Refuses a mix that the tree cannot provide.
+/// Rejects a mix that needs daemons that the dist tree lacks.
 pub fn check(mix: &Mix, nodes: u32, daemons: &[Daemon], dist: Option<&Path>) -> Result<(), String> {
     check_nodes(mix, nodes)?;
     for node in 1..=nodes {

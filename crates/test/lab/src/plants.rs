@@ -1,5 +1,5 @@
-//! Violations made on purpose, so that each checker is seen to catch one on
-//! real nodes.
+//! Plants are deliberate violations. They show that each checker detects its violation on real
+//! nodes.
 
 use std::fs;
 
@@ -8,16 +8,16 @@ use scenario::Plant;
 use crate::cluster::LabCluster;
 use crate::{NODE_SHARE, agents};
 
-/// Below the share: what a node's probe has to misreport.
-pub(crate) const MISREPORT: &str = "misreport";
+/// A directory in the share with a file for each node whose probe must report something false.
+pub(crate) const MISREPORT_DIR: &str = "misreport";
 
 /// Plants a violation on one node.
 pub(crate) fn plant(cluster: &LabCluster, plant: Plant, node: u32) -> Result<(), String> {
     match plant {
         Plant::DoubleStart | Plant::UnfencedStart => start_by_hand(cluster, node),
-        Plant::KeepRunning => deaf_to_stops(cluster, node),
+        Plant::KeepRunning => ignore_stops(cluster, node),
         Plant::FalseQuorum => {
-            // A cut-off minority that is told to expect one vote is quorate alone.
+            // With one expected vote, a partitioned minority becomes quorate on its own.
             cluster.lab.run_in(node, &["corosync-quorumtool", "-e", "1"]).map(drop)
         }
         Plant::FalseView | Plant::Reorder | Plant::FalseState | Plant::FalseAck => {
@@ -27,8 +27,7 @@ pub(crate) fn plant(cluster: &LabCluster, plant: Plant, node: u32) -> Result<(),
     }
 }
 
-/// Calls the agent of the scenario's first resource as an administrator might,
-/// behind the cluster's back.
+/// Starts the scenario's first resource by calling its agent directly, bypassing the cluster.
 fn start_by_hand(cluster: &LabCluster, node: u32) -> Result<(), String> {
     let resource = cluster.resources.first().ok_or("the scenario has no resource to start")?;
     let mut words = vec!["env".to_string(), "OCF_ROOT=/usr/lib/ocf".into()];
@@ -43,19 +42,24 @@ fn start_by_hand(cluster: &LabCluster, node: u32) -> Result<(), String> {
     cluster.lab.run_in(node, &words).map(drop)
 }
 
-/// The wrapper answers a stop with success and does nothing.
-fn deaf_to_stops(cluster: &LabCluster, node: u32) -> Result<(), String> {
-    leave_word(cluster, agents::DEAF, node, "")
+/// Makes the agent wrappers report success for a stop without executing it.
+fn ignore_stops(cluster: &LabCluster, node: u32) -> Result<(), String> {
+    write_control_file(cluster, agents::IGNORE_STOPS_DIR, node, "")
 }
 
-/// The probe looks for the file before each report.
+/// Makes the probe falsify one report. It checks for the file before each report.
 fn misreport(cluster: &LabCluster, plant: Plant, node: u32) -> Result<(), String> {
-    leave_word(cluster, MISREPORT, node, &plant.to_string())
+    write_control_file(cluster, MISREPORT_DIR, node, &plant.to_string())
 }
 
-fn leave_word(cluster: &LabCluster, dir: &str, node: u32, text: &str) -> Result<(), String> {
-    let words = cluster.lab.dir().share().join(dir);
-    let written =
-        fs::create_dir_all(&words).and_then(|()| fs::write(words.join(format!("n{node}")), text));
+fn write_control_file(
+    cluster: &LabCluster,
+    dir: &str,
+    node: u32,
+    text: &str,
+) -> Result<(), String> {
+    let directory = cluster.lab.dir().share().join(dir);
+    let written = fs::create_dir_all(&directory)
+        .and_then(|()| fs::write(directory.join(format!("n{node}")), text));
     written.map_err(|e| format!("{NODE_SHARE}/{dir}: {e}"))
 }

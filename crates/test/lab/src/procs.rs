@@ -1,18 +1,17 @@
-//! What /proc tells of processes.
+//! Reads process information from /proc.
 
 use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-/// A process id.
 pub type Pid = i32;
 
-/// The pause between two looks of anything that waits.
-pub const PAUSE: Duration = Duration::from_millis(20);
+/// The interval at which all waits in the lab poll.
+pub const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Looks again and again until `done` says yes; false when time is up before.
-pub fn wait_until(at_most: Duration, mut done: impl FnMut() -> bool) -> bool {
-    let end = Instant::now() + at_most;
+/// Polls until `done` returns true. Returns `false` on timeout.
+pub fn wait_until(timeout: Duration, mut done: impl FnMut() -> bool) -> bool {
+    let end = Instant::now() + timeout;
     loop {
         if done() {
             return true;
@@ -20,7 +19,7 @@ pub fn wait_until(at_most: Duration, mut done: impl FnMut() -> bool) -> bool {
         if Instant::now() >= end {
             return false;
         }
-        std::thread::sleep(PAUSE);
+        std::thread::sleep(POLL_INTERVAL);
     }
 }
 
@@ -30,24 +29,24 @@ pub fn all() -> Vec<Pid> {
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
 }
 
-/// The words of its command line.
+/// The arguments of a process, including the program name.
 pub fn cmdline(pid: Pid) -> Vec<String> {
     let bytes = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
     let words = bytes.split(|b| *b == 0).map(|w| String::from_utf8_lossy(w).into_owned());
     words.filter(|w| !w.is_empty()).collect()
 }
 
-/// The program it runs, as its own mount namespace names it.
+/// The path of a process's executable, in its own mount namespace.
 pub fn exe(pid: Pid) -> Option<PathBuf> {
     fs::read_link(format!("/proc/{pid}/exe")).ok()
 }
 
-/// Its root directory, as its own mount namespace has it.
+/// A path that leads to a process's root directory, with the mounts of its namespace.
 pub fn root(pid: Pid) -> PathBuf {
     PathBuf::from(format!("/proc/{pid}/root"))
 }
 
-/// The identity of one of its namespaces, such as `pid:[4026531836]`.
+/// The identity of one of a process's namespaces, such as `pid:[4026531836]`.
 pub fn namespace(pid: Pid, kind: &str) -> Option<PathBuf> {
     fs::read_link(format!("/proc/{pid}/ns/{kind}")).ok()
 }
@@ -68,19 +67,17 @@ pub fn status_field(pid: Pid, name: &str) -> Option<String> {
     Some(line.trim().to_string())
 }
 
-/// Its parent.
 pub fn parent(pid: Pid) -> Option<Pid> {
     status_field(pid, "PPid")?.parse().ok()
 }
 
-/// Whether it is the first process of a pid namespace below ours.
+/// Whether a process is PID 1 of a nested PID namespace.
 pub fn is_namespace_init(pid: Pid) -> bool {
     let ids = status_field(pid, "NSpid").unwrap_or_default();
     let ids: Vec<&str> = ids.split_whitespace().collect();
     ids.len() > 1 && ids.last() == Some(&"1")
 }
 
-/// Whether `ancestor` is among its parents.
 pub fn descends_from(pid: Pid, ancestor: Pid) -> bool {
     let mut at = pid;
     while let Some(up) = parent(at).filter(|up| *up > 0) {
@@ -92,7 +89,7 @@ pub fn descends_from(pid: Pid, ancestor: Pid) -> bool {
     false
 }
 
-/// The letter of its state: R, S, D, T, Z...
+/// The letter for a process's state, such as R, S, D, T or Z.
 pub fn state(pid: Pid) -> Option<char> {
     status_field(pid, "State")?.chars().next()
 }

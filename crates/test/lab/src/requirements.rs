@@ -1,4 +1,4 @@
-//! What a lab needs of the machine, and how to get it.
+//! Checks that the machine has the packages and privileges that a lab needs.
 
 use std::path::Path;
 
@@ -46,15 +46,15 @@ pub(crate) fn check_for(kind: Kind, mix: &Mix) -> Result<(), String> {
     let wanted = EVERY_LAB.iter().chain(upstream).chain(of_kind);
     let missing = wanted.filter(|(path, _)| !Path::new(path).exists());
     let packages: Vec<&str> = missing.map(|(_, package)| *package).collect();
-    let mut wants = Vec::new();
+    let mut problems = Vec::new();
     if !nix::unistd::geteuid().is_root() {
-        wants.push("The lab makes namespaces, mounts and bridges: run it as root.".to_string());
+        problems.push("The lab makes namespaces, mounts and bridges: run it as root.".to_string());
     }
     if !packages.is_empty() {
-        wants.push(format!(
+        problems.push(format!(
             "Missing packages: {list}. Get them by \"cargo xtask setup --long\" (nothing is started on this machine), or by\n  apt-get install --no-install-recommends {list}",
             list = packages.join(" ")
         ));
     }
-    if wants.is_empty() { Ok(()) } else { Err(wants.join("\n")) }
+    if problems.is_empty() { Ok(()) } else { Err(problems.join("\n")) }
 }

@@ -1,4 +1,4 @@
-//! Runs scenario files on real nodes, with all checkers afterwards.
+//! Runs scenarios on real nodes, and then applies all checkers to the trace.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -9,25 +9,22 @@ use scenario::checkers::{Losses, Settings};
 use scenario::{Action, Failure, Fencing, Nodes, Scenario, StepKind};
 
 use crate::client::Lab;
-use crate::cluster::{LabCluster, Watch};
+use crate::cluster::{LabCluster, Observer};
 use crate::layout::MachineLock;
 use crate::mix::{self, Mix};
 use crate::spec::{Kind, Spec};
 use crate::{diagnosis, requirements, suite};
 
-/// How scenarios are to be run.
 #[derive(Clone, Debug)]
 pub struct RunOptions {
     /// The binary `lab`.
     pub program: PathBuf,
-    /// How real the nodes are.
     pub kind: Kind,
     /// Which stack runs where.
     pub mix: Mix,
-    /// Which stack runs where on nodes that the scenario upgrades; none: nothing
-    /// is exchanged there.
+    /// The mix for nodes that the scenario upgrades. With `None`, an upgrade replaces nothing.
     pub upgrade: Option<Mix>,
-    /// The tree of our programs.
+    /// The tree with Systole's programs, from `cargo xtask dist`.
     pub dist: Option<PathBuf>,
     /// See [`Spec::packages`].
     pub packages: Option<PathBuf>,
@@ -35,9 +32,9 @@ pub struct RunOptions {
     pub initial_trees: BTreeMap<u32, PathBuf>,
     /// The Debian suites of full nodes, such as `trixie` or `n3=trixie`.
     pub suites: String,
-    /// The transport, whatever the scenario says.
+    /// Overrides the scenario's transport.
     pub transport: Option<String>,
-    /// Files that every node has instead of the lab's own; see [`Spec::files`].
+    /// See [`Spec::files`].
     pub files: Vec<(String, String)>,
     /// Print each observation as it comes.
     pub verbose: bool,
@@ -46,7 +43,7 @@ pub struct RunOptions {
 }
 
 impl RunOptions {
-    /// The reference on light nodes.
+    /// The defaults: upstream on light nodes.
     pub fn new(program: impl Into<PathBuf>) -> Self {
         RunOptions {
             program: program.into(),
@@ -65,33 +62,35 @@ impl RunOptions {
     }
 }
 
-/// What a run gave.
+/// The result of a scenario run.
 #[derive(Debug)]
 pub struct Outcome {
-    /// The scenario's title.
     pub title: String,
     /// The step that failed.
     pub failure: Option<Failure>,
-    /// What the checkers found against expectation.
+    /// Unexpected violations, and plants that a checker missed.
     pub violations: Vec<String>,
-    /// What the checkers found as they were to.
+    /// The planted violations that the checkers detected.
     pub caught: Vec<String>,
-    /// Changes of the configuration by the scenario's clients.
+    /// Statistics of the CIB changes that the scenario's writers made.
     pub writes: Losses,
     /// Checkers that the scenario switched off, each with its reason.
+    #[deprecated = "later:off=disabled_checkers"]
     pub off: Vec<String>,
     /// All observations.
     pub trace: Vec<Observation>,
-    /// The last table of executables.
+    /// The table of executables from the last audit.
+    #[deprecated = "later:table=audit_table"]
     pub table: String,
     /// After a failure, the processes and the end of the logs of each node.
     pub diagnosis: String,
-    /// How long it took, without the wait for the machine.
+    /// The run time, excluding the wait for the [`MachineLock`].
+    #[deprecated = "later:took=duration"]
     pub took: Duration,
 }
 
 impl Outcome {
-    /// Whether all went as the scenario says.
+    /// Whether all steps succeeded without an unexpected violation.
     pub fn passed(&self) -> bool {
         self.failure.is_none() && self.violations.is_empty()
     }
@@ -113,17 +112,18 @@ pub fn run_text(text: &str, options: &RunOptions) -> Result<Outcome, String> {
             scenario.stacks.join(", ")
         ));
     }
-    let watch: Option<Watch> =
-        options.verbose.then(|| Box::new(|seen: &Observation| println!("    {seen}")) as Watch);
-    run_scenario(&scenario, options, watch, |_| Ok(()), |_| {})
+    let observer: Option<Observer> = options
+        .verbose
+        .then(|| Box::new(|observation: &Observation| println!("    {observation}")) as Observer);
+    run_scenario(&scenario, options, observer, |_| Ok(()), |_| {})
 }
 
-/// Runs a scenario that somebody watches; `ready` is called when its nodes have
-/// booted and nothing is started on them yet.
+/// Runs a parsed scenario with hooks. `ready` is called after the nodes have booted and before the
+/// stack starts. `finish` is called after the checks, while the lab is still up.
 pub(crate) fn run_scenario(
     scenario: &Scenario,
     options: &RunOptions,
-    watch: Option<Watch>,
+    observer: Option<Observer>,
     ready: impl FnOnce(&Lab) -> Result<(), String>,
     finish: impl FnOnce(&Lab),
 ) -> Result<Outcome, String> {
@@ -136,9 +136,9 @@ pub(crate) fn run_scenario(
     let lab = Lab::start(&options.program, options.keep.as_deref(), spec)?;
     ready(&lab)?;
     let mut cluster = LabCluster::new(lab, scenario.resources.clone());
-    cluster.watch = watch;
+    cluster.observer = observer;
     let report = scenario::run(scenario, &mut cluster);
-    let mut outcome = judge(scenario, report, &mut cluster);
+    let mut outcome = evaluate(scenario, report, &mut cluster);
     outcome.took = started.elapsed();
     if !outcome.passed() {
         outcome.diagnosis = diagnosis::of(&cluster.lab);
@@ -167,10 +167,11 @@ fn spec(scenario: &Scenario, options: &RunOptions) -> Result<Spec, String> {
     Ok(spec)
 }
 
-fn judge(scenario: &Scenario, report: scenario::Report, cluster: &mut LabCluster) -> Outcome {
+/// Runs the final audit and the checkers, and compares their findings with the plants.
+fn evaluate(scenario: &Scenario, report: scenario::Report, cluster: &mut LabCluster) -> Outcome {
     let mut failure = report.failure;
     if failure.is_none()
-        && let Err(why) = cluster.verify_whole()
+        && let Err(why) = cluster.final_audit()
     {
         failure = Some(Failure { line: 0, step: "the audit at the end".into(), why });
     }
@@ -197,17 +198,17 @@ fn judge(scenario: &Scenario, report: scenario::Report, cluster: &mut LabCluster
         writes: Losses::of(&settings, &report.trace),
         off: settings.off.iter().map(|(name, why)| format!("{name}: {why}")).collect(),
         trace: report.trace,
-        table: cluster.table.clone(),
+        table: cluster.audit_table.clone(),
         diagnosis: String::new(),
         took: Duration::ZERO,
     }
 }
 
-/// What the checkers must know of this run.
+/// Derives the checkers' settings from the scenario and the faults that were injected.
 fn settings(scenario: &Scenario, cluster: &LabCluster) -> Settings {
     let mut settings = Settings::majority(scenario.nodes);
     if scenario.nodes == 2 {
-        // corosync.conf says two_node.
+        // corosync.conf sets two_node.
         settings.quorum = 1;
     }
     if !scenario.members.is_empty() {
@@ -217,14 +218,15 @@ fn settings(scenario: &Scenario, cluster: &LabCluster) -> Settings {
         cluster.nodelists.iter().map(|(at, nodes)| (*at, majority(*nodes))).collect();
     if let Fencing::Off { because } = &scenario.fencing {
         settings = settings.without_fencing(because);
-        // Nor can the majority wait for a stop in the minority that it cannot see.
+        // Without fencing, the majority cannot wait for an unreachable minority to stop its
+        // resources.
         settings.off.insert("single-active", because.clone());
     }
     settings.unable.clone_from(&cluster.unable);
     let join = cluster.lab.spec().kind.scale(Duration::from_nanos(join_ns(scenario)));
     settings.join_ns = u64::try_from(join.as_nanos()).unwrap_or(u64::MAX);
     settings.state_restarts.clone_from(&cluster.cib_restarts);
-    // The probe comes to a corosync that already runs.
+    // The probe connects after corosync has started, so it can miss the first events.
     settings.late_observers = true;
     let spec = cluster.lab.spec();
     let runs_our_totem = |node: &Node| {
@@ -235,16 +237,16 @@ fn settings(scenario: &Scenario, cluster: &LabCluster) -> Settings {
     settings
 }
 
-/// How long a node that joins may take to be given the whole state. It begins with the
-/// state of its last life, and its daemons count on from there until one decides; in the
-/// reference that takes longer while clients change it. What is planted is seen at once.
+/// How long a joining node may take to receive the current CIB. Until a DC synchronizes it, the
+/// node keeps updating the copy from its previous run. With upstream this takes longer while
+/// clients write. Scenarios with plants get no grace period, so that the plant is detected at once.
 fn join_ns(scenario: &Scenario) -> u64 {
-    let does = |wanted: fn(&Action<Nodes>) -> bool| {
+    let has_action = |wanted: fn(&Action<Nodes>) -> bool| {
         scenario.steps.iter().any(|step| matches!(&step.kind, StepKind::Do(done) if wanted(done)))
     };
     match () {
-        () if does(|action| matches!(action, Action::Plant(..))) => 0,
-        () if does(|action| matches!(action, Action::Write(_))) => 30_000_000_000,
+        () if has_action(|action| matches!(action, Action::Plant(..))) => 0,
+        () if has_action(|action| matches!(action, Action::Write(_))) => 30_000_000_000,
         () => 10_000_000_000,
     }
 }

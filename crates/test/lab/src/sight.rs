@@ -11,35 +11,35 @@ use crate::elf;
 use crate::mix::{self, Daemon};
 use crate::procs::{self, Pid};
 
-/// One executable, by its content.
+/// Identifies an executable by its content.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Program {
+pub(crate) struct ExecutableId {
     pub(crate) build_id: String,
     content: u64,
     size: u64,
 }
 
-/// Executables that have been read, by what changes with every change of a file:
-/// an audit must not take longer than a fault that it looks at.
-static KNOWN: Mutex<BTreeMap<Version, Program>> = Mutex::new(BTreeMap::new());
+/// Caches the executables that have been read, so that an audit is quick compared with the faults
+/// that it checks.
+static CACHE: Mutex<BTreeMap<FileVersion, ExecutableId>> = Mutex::new(BTreeMap::new());
 
-/// Device, inode, size, and the time of the last change of content or inode.
-type Version = (u64, u64, u64, i64, i64);
+/// Device, inode, size and ctime. One of them changes whenever the file does.
+type FileVersion = (u64, u64, u64, i64, i64);
 
-impl Program {
+impl ExecutableId {
     pub(crate) fn read(path: &Path) -> Option<Self> {
         let meta = fs::metadata(path).ok()?;
         let version = (meta.dev(), meta.ino(), meta.size(), meta.ctime(), meta.ctime_nsec());
-        let known = || KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(program) = known().get(&version) {
+        let cache = || CACHE.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(program) = cache().get(&version) {
             return Some(program.clone());
         }
-        let program = Program::of(&fs::read(path).ok()?);
-        known().insert(version, program.clone());
+        let program = ExecutableId::of(&fs::read(path).ok()?);
+        cache().insert(version, program.clone());
         Some(program)
     }
 
-    /// A build id says what the content is; only what has none is read whole.
+    /// A build ID identifies the content, so only a file without one is hashed.
     fn of(bytes: &[u8]) -> Self {
         let build_id = elf::build_id(bytes);
         let mut hasher = DefaultHasher::new();
@@ -47,55 +47,61 @@ impl Program {
             hasher.write(bytes);
         }
         let build_id = build_id.unwrap_or_else(|| "none".into());
-        Program { build_id, content: hasher.finish(), size: bytes.len() as u64 }
+        ExecutableId { build_id, content: hasher.finish(), size: bytes.len() as u64 }
     }
 }
 
-/// A running daemon.
+/// A daemon's process, and the executable that it runs.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Sight {
+pub(crate) struct RunningDaemon {
     pub(crate) daemon: &'static Daemon,
     pub(crate) pid: Pid,
     pub(crate) path: PathBuf,
-    pub(crate) program: Program,
+    pub(crate) program: ExecutableId,
     /// Device and inode of the executable.
-    pub(crate) place: String,
+    pub(crate) file_id: String,
 }
 
-impl Sight {
-    /// The daemons of the node with this first process. One that exits meanwhile is left out.
-    pub(crate) fn of_all(leader: Pid, wanted: &'static [Daemon]) -> Vec<Self> {
+impl RunningDaemon {
+    /// Finds the daemons of the node with this init process. One that exits meanwhile is omitted.
+    pub(crate) fn find_all(leader: Pid, wanted: &'static [Daemon]) -> Vec<Self> {
         let daemons = daemons_of(leader);
-        wanted.iter().filter_map(|d| Sight::of(d, *daemons.get(d.name)?)).collect()
+        wanted.iter().filter_map(|d| RunningDaemon::of(d, *daemons.get(d.name)?)).collect()
     }
 
     fn of(daemon: &'static Daemon, pid: Pid) -> Option<Self> {
         let exe = PathBuf::from(format!("/proc/{pid}/exe"));
-        let (path, program) = (procs::exe(pid)?, Program::read(&exe)?);
+        let (path, program) = (procs::exe(pid)?, ExecutableId::read(&exe)?);
         let meta = fs::metadata(&exe).ok()?;
-        let place = format!("{:x}:{}", meta.dev(), meta.ino());
-        Some(Sight { daemon, pid, path, program, place })
+        let file_id = format!("{:x}:{}", meta.dev(), meta.ino());
+        Some(RunningDaemon { daemon, pid, path, program, file_id })
     }
 
     /// Reads the line that `Display` writes, which is how a guest reports its daemons.
     pub(crate) fn parse(line: &str) -> Option<Self> {
         let fields: Vec<&str> = line.splitn(7, ' ').collect();
-        let [name, pid, build_id, content, size, place, path] = fields[..] else { return None };
+        let [name, pid, build_id, content, size, file_id, path] = fields[..] else { return None };
         let (content, size) = (content.parse().ok()?, size.parse().ok()?);
-        Some(Sight {
+        Some(RunningDaemon {
             daemon: mix::daemon(name)?,
             pid: pid.parse().ok()?,
             path: path.into(),
-            program: Program { build_id: build_id.into(), content, size },
-            place: place.into(),
+            program: ExecutableId { build_id: build_id.into(), content, size },
+            file_id: file_id.into(),
         })
     }
 }
 
-impl fmt::Display for Sight {
+impl fmt::Display for RunningDaemon {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Sight { daemon, pid, path, program: Program { build_id, content, size }, place } = self;
-        write!(f, "{} {pid} {build_id} {content} {size} {place} {}", daemon.name, path.display())
+        let RunningDaemon {
+            daemon,
+            pid,
+            path,
+            program: ExecutableId { build_id, content, size },
+            file_id,
+        } = self;
+        write!(f, "{} {pid} {build_id} {content} {size} {file_id} {}", daemon.name, path.display())
     }
 }
 
@@ -120,8 +126,8 @@ mod tests {
     #[test]
     fn a_report_from_a_guest_is_read_back_unchanged() {
         let pid = Pid::try_from(std::process::id()).unwrap();
-        let mut sight = Sight::of(&mix::DAEMONS[0], pid).unwrap();
-        sight.path = "/usr/sbin/corosync (deleted)".into();
-        assert_eq!(Sight::parse(&sight.to_string()), Some(sight));
+        let mut process = RunningDaemon::of(&mix::DAEMONS[0], pid).unwrap();
+        process.path = "/usr/sbin/corosync (deleted)".into();
+        assert_eq!(RunningDaemon::parse(&process.to_string()), Some(process));
     }
 }

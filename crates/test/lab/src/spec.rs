@@ -1,4 +1,4 @@
-//! What a lab is asked to be.
+//! The specification of a lab: its nodes, stacks and initial configuration.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -20,12 +20,12 @@ use crate::vm::libvirt;
 /// The lab allows virtual machines this much more time, because they may be emulated.
 const EMULATION_FACTOR: u32 = 5;
 
-/// How real a node is.
+/// How nodes are virtualized.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// Namespaces over the host's own system; boots in a fraction of a second.
+    /// Namespaces on the host's own file system. It boots in a fraction of a second.
     Light,
-    /// systemd as pid 1, dbus, pcsd, over an image of its own.
+    /// A container with its own image, systemd as PID 1, D-Bus and pcsd.
     Full,
     /// A virtual machine with its own kernel, installed from Debian packages.
     Libvirt,
@@ -36,7 +36,7 @@ impl Kind {
         self != Kind::Light
     }
 
-    /// Stretches a time that suits nodes in namespaces, so that it suits this kind.
+    /// Scales a timeout that suits nodes in namespaces to this kind.
     pub(crate) fn scale(self, time: Duration) -> Duration {
         if self == Kind::Libvirt { time * EMULATION_FACTOR } else { time }
     }
@@ -65,29 +65,27 @@ impl FromStr for Kind {
     }
 }
 
-/// Everything that decides what a lab is; its text form goes to the hub.
+/// The parameters of a lab. The hub reads them from a file in the lab's directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Spec {
-    /// How many nodes.
+    /// The number of nodes, including remote nodes.
     pub nodes: u32,
-    /// How real they are.
     pub kind: Kind,
     /// Totem transport: udpu, udp or knet.
     pub transport: String,
     /// Whether Pacemaker runs, or Corosync alone.
     pub pacemaker: bool,
-    /// The nodes of the first nodelist.
+    /// The nodes in the initial nodelist.
     pub members: Vec<u32>,
     /// The nodes that run pacemaker-remoted instead of the cluster stack.
     pub remotes: Vec<u32>,
-    /// Lines of corosync.conf beside or instead of the lab's own, as
-    /// [`Scenario::corosync`] has them.
+    /// Settings that extend or override the default corosync.conf, as in [`Scenario::corosync`].
     pub corosync: Vec<(String, String)>,
     /// Which stack runs where.
     pub mix: Mix,
-    /// Which stack runs where on nodes that were upgraded; none: nothing is exchanged.
+    /// The mix for upgraded nodes. With `None`, an upgrade replaces nothing.
     pub upgrade: Option<Mix>,
-    /// The tree of our programs.
+    /// The tree with Systole's programs, from `cargo xtask dist`.
     pub dist: Option<PathBuf>,
     /// Nodes that use another tree than [`Spec::dist`] while they are not upgraded, such as
     /// that of an earlier release.
@@ -102,15 +100,15 @@ pub struct Spec {
     pub suite_images: BTreeMap<u32, PathBuf>,
     /// Agents (`ocf:provider:type`) whose calls are journalled.
     pub agents: Vec<String>,
-    /// The cluster's configuration to begin with.
+    /// The initial CIB.
     pub cib: Cib,
-    /// Files that every node has instead of the lab's own: path and text, in which
-    /// `{net}` is the lab's network.
+    /// Files that override the generated ones on every node, as path and content. `{net}` in the
+    /// content is replaced with [`crate::NET`].
     pub files: Vec<(String, String)>,
 }
 
 impl Spec {
-    /// Nodes of the reference stack with fencing and no resource.
+    /// Light nodes that run upstream, with fencing and no resources.
     pub fn new(nodes: u32) -> Self {
         Spec {
             nodes,
@@ -145,7 +143,8 @@ impl Spec {
         }
     }
 
-    /// What a scenario's head asks for.
+    /// The lab that a scenario's header describes.
+    #[deprecated = "later:of_scenario=from_scenario"]
     pub fn of_scenario(scenario: &Scenario) -> Result<Self, String> {
         let mut spec = Spec::new(scenario.nodes);
         spec.transport.clone_from(&scenario.transport);
@@ -173,15 +172,15 @@ impl Spec {
         Ok(spec)
     }
 
-    /// Checks that the programs which the mixes ask for exist, and builds the image of the nodes
-    /// if it is not cached.
+    /// Checks that the programs which the mixes select exist, and builds the nodes' image if it is
+    /// not cached.
     pub fn provision(&mut self) -> Result<(), String> {
         if self.kind != Kind::Full && !self.suites.is_empty() {
             return Err("--suite applies only to --kind full".into());
         }
         if self.kind == Kind::Libvirt {
             libvirt::check(self)?;
-            self.image = Some(libvirt::image::ready()?);
+            self.image = Some(libvirt::image::ensure_built()?);
             return Ok(());
         }
         if self.packages.is_some() {
@@ -277,7 +276,7 @@ impl Spec {
         fs::write(dir.cib(), self.cib.to_string()).map_err(failed)
     }
 
-    /// Reads what [`Spec::save`] wrote; the cluster's configuration stays in its file.
+    /// Reads what [`Spec::save`] wrote, except for the CIB and the override files.
     pub(crate) fn load(dir: &RunDir) -> Result<Self, String> {
         let text = fs::read_to_string(dir.spec());
         let text = text.map_err(|e| format!("{}: {e}", dir.spec().display()))?;
@@ -289,8 +288,8 @@ impl Spec {
                 "kind" => spec.kind = rest.parse()?,
                 "transport" => spec.transport = rest.to_string(),
                 "pacemaker" => spec.pacemaker = rest == "true",
-                "members" => spec.members = split(rest)?,
-                "remotes" => spec.remotes = split(rest)?,
+                "members" => spec.members = parse_nodes(rest)?,
+                "remotes" => spec.remotes = parse_nodes(rest)?,
                 "corosync" => {
                     let (name, value) = rest.split_once('=').unwrap_or((rest, ""));
                     spec.corosync.push((name.into(), value.into()));
@@ -315,8 +314,8 @@ fn node_and_path(text: &str) -> Result<(u32, PathBuf), String> {
     Ok((node.parse().map_err(|_| format!("\"{text}\" does not start with a node"))?, path.into()))
 }
 
-/// Numbers with commas, as [`join`] writes them.
-fn split(text: &str) -> Result<Vec<u32>, String> {
+/// Parses a comma-separated list of nodes.
+fn parse_nodes(text: &str) -> Result<Vec<u32>, String> {
     let number = |word: &str| word.parse().map_err(|_| format!("\"{word}\" is no number"));
     text.split(',').filter(|word| !word.is_empty()).map(number).collect()
 }

@@ -49,7 +49,7 @@ impl FromStr for Suite {
     }
 }
 
-/// Resolves rules with commas, such as `trixie` or `n2=trixie,n3=sid`. A later rule wins.
+/// Resolves comma-separated rules, such as `trixie` or `n2=trixie,n3=sid`. A later rule wins.
 pub(crate) fn assign(rules: &str, nodes: u32) -> Result<BTreeMap<u32, Suite>, String> {
     let mut suites = BTreeMap::new();
     for rule in rules.split(',').filter(|rule| !rule.is_empty()) {

@@ -1,25 +1,26 @@
-//! Calls of other programs, with errors that say what was called.
+//! Runs external programs. Errors include the command line.
 
 use std::ffi::OsStr;
 use std::io::Write;
 use std::process::{Command, Output, Stdio};
 
-/// Runs to the end; the error holds the command and what it said.
+/// Runs a program and returns its stdout. On failure, the error includes its stderr, or its stdout
+/// if stderr is empty.
 pub(crate) fn run<S: AsRef<OsStr>>(program: &str, args: &[S]) -> Result<String, String> {
     let mut command = Command::new(program);
     command.args(args);
-    finish(command)
+    run_command(command)
 }
 
-/// As [`run`], with a command that was prepared otherwise.
-pub(crate) fn finish(mut command: Command) -> Result<String, String> {
+/// Like [`run`], for a prepared command.
+pub(crate) fn run_command(mut command: Command) -> Result<String, String> {
     let output = command.stdin(Stdio::null()).output();
     let output = output.map_err(|e| format!("{}: {e}", describe(&command)))?;
-    judge(&command, &output)
+    check_status(&command, &output)
 }
 
-/// Runs a program that reads `input`.
-pub(crate) fn feed(program: &str, args: &[&str], input: &str) -> Result<String, String> {
+/// Like [`run`], and writes `input` to the program's stdin.
+pub(crate) fn run_with_input(program: &str, args: &[&str], input: &str) -> Result<String, String> {
     let mut command = Command::new(program);
     command.args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let failed = |e: std::io::Error| format!("{program}: {e}");
@@ -28,19 +29,19 @@ pub(crate) fn feed(program: &str, args: &[&str], input: &str) -> Result<String, 
         stdin.write_all(input.as_bytes()).map_err(failed)?;
     }
     let output = child.wait_with_output().map_err(failed)?;
-    judge(&command, &output)
+    check_status(&command, &output)
 }
 
-fn judge(command: &Command, output: &Output) -> Result<String, String> {
-    let said = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_string();
+fn check_status(command: &Command, output: &Output) -> Result<String, String> {
+    let trimmed = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_string();
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
-    let mut talk = said(&output.stderr);
-    if talk.is_empty() {
-        talk = said(&output.stdout);
+    let mut message = trimmed(&output.stderr);
+    if message.is_empty() {
+        message = trimmed(&output.stdout);
     }
-    Err(format!("{}: {}: {talk}", describe(command), output.status))
+    Err(format!("{}: {}: {message}", describe(command), output.status))
 }
 
 fn describe(command: &Command) -> String {

@@ -1,5 +1,5 @@
-//! A fault that waits for its moment: who says something in Pacemaker's log first
-//! loses a daemon, or the power, at once.
+//! The scenario step `ambush`: a fault that is triggered by a log message. The first node that logs
+//! a text in Pacemaker's log immediately loses a daemon or its power.
 
 use std::fs::{self, File};
 use std::sync::Arc;
@@ -12,17 +12,17 @@ use super::{Hub, prepare};
 use crate::demo::new_lines;
 use crate::mix;
 
-/// In the share as long as nothing has happened.
-const WAITS: &str = "ambush";
-/// The victim that is the whole node.
+/// A file in the share that exists until the fault is triggered.
+const ARMED_MARKER: &str = "ambush";
+/// The victim name that selects the whole node instead of a daemon.
 const POWER: &str = "power";
-const PAUSE: Duration = Duration::from_millis(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(1);
 const LOG: &str = "/var/log/pacemaker/pacemaker.log";
 
 type LogWatch = Box<dyn FnMut(&Hub) -> bool + Send>;
 
 impl Hub {
-    /// Waits for `text` in the logs of these nodes from now on.
+    /// Arms the fault for `text` that these nodes log from now on.
     pub(super) fn ambush(
         self: &Arc<Self>,
         nodes: &[u32],
@@ -32,17 +32,17 @@ impl Hub {
         if victim != POWER && mix::daemon(victim).is_none() {
             return Err(format!("there is no daemon {victim}"));
         }
-        let waits = self.dir.share().join(WAITS);
-        File::create_new(&waits).map_err(|e| format!("{}: {e}", waits.display()))?;
+        let marker = self.dir.share().join(ARMED_MARKER);
+        File::create_new(&marker).map_err(|e| format!("{}: {e}", marker.display()))?;
         for node in nodes.iter().copied() {
-            let mut finds = self.watch_log(node, text)?;
-            let (hub, waits) = (Arc::clone(self), waits.clone());
+            let mut has_logged = self.watch_log(node, text)?;
+            let (hub, marker) = (Arc::clone(self), marker.clone());
             let victim = victim.to_owned();
             thread::spawn(move || {
-                while waits.exists() {
-                    let said = finds(&hub);
-                    // Whoever takes the file away is the first.
-                    if said && fs::remove_file(&waits).is_ok() {
+                while marker.exists() {
+                    let is_logged = has_logged(&hub);
+                    // Only one thread can remove the file, so only one node is hit.
+                    if is_logged && fs::remove_file(&marker).is_ok() {
                         let done = match victim.as_str() {
                             POWER => hub.kill(node, PowerCause::Fault).map(drop),
                             daemon => hub.kill_daemon(node, daemon),
@@ -51,14 +51,14 @@ impl Hub {
                             eprintln!("lab: the ambush on n{node}: {why}");
                         }
                     }
-                    thread::sleep(PAUSE);
+                    thread::sleep(POLL_INTERVAL);
                 }
             });
         }
         Ok(())
     }
 
-    /// Returns a function that tells whether the node has logged `text` since this call.
+    /// Returns a function that checks whether the node has logged `text` since this call.
     fn watch_log(&self, node: u32, text: &str) -> Result<LogWatch, String> {
         let text = text.to_owned();
         if self.hypervisor.is_some() {

@@ -1,5 +1,5 @@
-//! The audit: which program every daemon on every node really runs, by its
-//! executable's content, and whether it is still the process that was started.
+//! The audit checks that every daemon runs the executable that the mix selects, and that it has not
+//! been respawned unexpectedly.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -8,38 +8,37 @@ use std::time::{Duration, Instant};
 use super::Hub;
 use crate::mix::{self, Daemon, Stack};
 use crate::procs::{self, Pid};
-use crate::sight::{Program, Sight};
+use crate::sight::{ExecutableId, RunningDaemon};
 use crate::spec::Kind;
 
-/// A daemon whose end was planned, or that the service manager restarts, may be
-/// missing so long.
-const RESPAWN: Duration = Duration::from_secs(15);
-/// So long after a planned kill, what depends on the killed daemon may follow it.
-const EXCUSE: Duration = Duration::from_secs(30);
-/// A node that boots may take so long until all its daemons run.
-const START: Duration = Duration::from_secs(60);
+/// How long a daemon may be missing while it is respawned.
+const RESPAWN_TIMEOUT: Duration = Duration::from_secs(15);
+/// How long after an injected kill the daemon and its dependents may get a new PID.
+const EXPECTED_RESPAWN_WINDOW: Duration = Duration::from_secs(30);
+/// How long a booting node may take to start all its daemons.
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The outcome: the table, and what is wrong.
+/// The result of an audit: a table of the daemons, and the problems found.
 #[derive(Debug, Default)]
 pub(super) struct Audit {
     pub(super) table: String,
-    pub(super) complaints: Vec<String>,
+    pub(super) problems: Vec<String>,
 }
 
 impl Hub {
-    /// Looks at every node that has power.
+    /// Audits every node that is powered on.
     pub(super) fn audit(&self) -> Result<Audit, String> {
         let table = format!(
             "{:5} {:21} {:7} {:10} {:12} {:17} executable\n",
             "node", "daemon", "pid", "stack", "build id", "device:inode"
         );
-        let mut audit = Audit { table, complaints: Vec::new() };
+        let mut audit = Audit { table, problems: Vec::new() };
         for node in self.nodes() {
-            let (life, complaints) = (self.leader(node).ok(), audit.complaints.len());
+            let (leader_before, problems) = (self.leader(node).ok(), audit.problems.len());
             self.audit_node(node, &mut audit)?;
-            // What is missing of a node that lost its power under our eyes is nobody's mistake.
-            if self.leader(node).ok() != life {
-                audit.complaints.truncate(complaints);
+            // Missing daemons are expected if the node lost power during its audit.
+            if self.leader(node).ok() != leader_before {
+                audit.problems.truncate(problems);
             }
         }
         Ok(audit)
@@ -47,57 +46,59 @@ impl Hub {
 
     fn audit_node(&self, node: u32, audit: &mut Audit) -> Result<(), String> {
         let note = |text: &str| format!("n{node:<4} {text}\n");
-        let (leader, booted, baseline) = match &self.slot(node)?.life {
+        let (leader, booted, baseline) = match &self.slot(node)?.incarnation {
             None => {
                 audit.table += &note("no power");
                 return Ok(());
             }
-            Some(life) if life.frozen => {
+            Some(incarnation) if incarnation.frozen => {
                 audit.table += &note("frozen");
                 return Ok(());
             }
-            Some(life) if !life.started => {
+            Some(incarnation) if !incarnation.started => {
                 audit.table += &note("not started");
                 return Ok(());
             }
-            Some(life) => (life.leader, life.booted, life.baseline.clone()),
+            Some(incarnation) => {
+                (incarnation.leader, incarnation.booted, incarnation.baseline.clone())
+            }
         };
         let wanted = self.spec.daemons_on(node);
-        let is_new = baseline.is_none() && booted.elapsed() < self.spec.kind.scale(START);
+        let is_new = baseline.is_none() && booted.elapsed() < self.spec.kind.scale(START_TIMEOUT);
         if is_new && self.daemons(node, leader).len() < wanted.len() {
             audit.table += &note("starting");
             return Ok(());
         }
-        let mut seen = Vec::new();
-        procs::wait_until(self.spec.kind.scale(RESPAWN), || {
-            seen = self.sights(node, leader);
-            seen.len() == wanted.len() || self.leader(node).ok() != Some(leader)
+        let mut running = Vec::new();
+        procs::wait_until(self.spec.kind.scale(RESPAWN_TIMEOUT), || {
+            running = self.running_daemons(node, leader);
+            running.len() == wanted.len() || self.leader(node).ok() != Some(leader)
         });
-        // Whoever fenced the node meanwhile had its reasons; the next audit sees it.
+        // The node was probably fenced meanwhile. The next audit checks it again.
         if self.leader(node).ok() != Some(leader) {
             audit.table += &note("lost its power");
             return Ok(());
         }
         for daemon in wanted {
-            match seen.iter().find(|sight| sight.daemon == daemon) {
-                Some(sight) => self.audit_daemon(node, sight, audit),
-                None => audit.complaints.push(format!("n{node}: {} does not run", daemon.name)),
+            match running.iter().find(|process| process.daemon == daemon) {
+                Some(process) => self.audit_daemon(node, process, audit),
+                None => audit.problems.push(format!("n{node}: {} does not run", daemon.name)),
             }
         }
         // A guest's tools come from the same packages as its daemons.
         if self.hypervisor.is_none() {
             self.audit_tools(node, leader, audit);
         }
-        self.compare_pids(node, &seen, audit)
+        self.compare_pids(node, &running, audit)
     }
 
-    /// Which of the programs that are no daemons are ours, where there is a tree.
+    /// Lists the tools that are Systole's and compares them with the mix, if there is a dist tree.
     fn audit_tools(&self, node: u32, leader: Pid, audit: &mut Audit) {
         let Some(dist) = self.tree_of(node) else { return };
         let root = PathBuf::from(format!("/proc/{leader}/root"));
         let is_ours = |file: &PathBuf| {
-            let there = Program::read(&root.join(file));
-            there.is_some() && there == Program::read(&dist.join(file))
+            let installed = ExecutableId::read(&root.join(file));
+            installed.is_some() && installed == ExecutableId::read(&dist.join(file))
         };
         let name =
             |file: &PathBuf| file.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -109,35 +110,35 @@ impl Hub {
         let wanted = self.stack_of(node, mix::TOOLS);
         if let (Stack::Ours, Some(other)) = (wanted, others.first()) {
             let name = name(other);
-            audit.complaints.push(format!("n{node}: {name} is not ours, and the mix asks for it"));
+            audit.problems.push(format!("n{node}: {name} is not ours, and the mix asks for it"));
         }
     }
 
-    fn audit_daemon(&self, node: u32, sight: &Sight, audit: &mut Audit) {
-        let Sight { daemon, pid, path, program, place } = sight;
+    fn audit_daemon(&self, node: u32, process: &RunningDaemon, audit: &mut Audit) {
+        let RunningDaemon { daemon, pid, path, program, file_id } = process;
         let wanted = self.stack_of(node, daemon.name);
         let is = |stack: Stack| {
             let dist = self.tree_of(node);
             let file = mix::source(daemon, stack, self.spec.base_of(node), dist);
-            file.and_then(|file| Program::read(&file)).as_ref() == Some(program)
+            file.and_then(|file| ExecutableId::read(&file)).as_ref() == Some(program)
         };
         let known = [wanted, Stack::Reference, Stack::Ours].into_iter().find(|stack| is(*stack));
         let stack = known.map_or("unknown".to_string(), |stack| stack.to_string());
         let build_id = &program.build_id;
         audit.table += &format!(
-            "n{node:<4} {:21} {pid:<7} {stack:10} {:12} {place:17} {}\n",
+            "n{node:<4} {:21} {pid:<7} {stack:10} {:12} {file_id:17} {}\n",
             daemon.name,
             build_id.get(..12).unwrap_or(build_id),
             path.display()
         );
         if known != Some(wanted) {
-            audit.complaints.push(format!(
+            audit.problems.push(format!(
                 "n{node}: {} is {stack} (build id {build_id}), the mix asks for {wanted}",
                 daemon.name
             ));
         }
-        if path != Path::new(daemon.path) && !self.same_place(path, daemon) {
-            audit.complaints.push(format!(
+        if path != Path::new(daemon.path) && !self.is_path_below_node_root(path, daemon) {
+            audit.problems.push(format!(
                 "n{node}: {} runs {}, expected at {}",
                 daemon.name,
                 path.display(),
@@ -146,29 +147,39 @@ impl Hub {
         }
     }
 
-    /// On a full node the link may name the path below the node's root.
-    fn same_place(&self, path: &Path, daemon: &Daemon) -> bool {
+    /// On a full node, `/proc/PID/exe` may have the node's root directory as a prefix.
+    fn is_path_below_node_root(&self, path: &Path, daemon: &Daemon) -> bool {
         self.spec.kind == Kind::Full && path.ends_with(daemon.path.trim_start_matches('/'))
     }
 
-    fn compare_pids(&self, node: u32, seen: &[Sight], audit: &mut Audit) -> Result<(), String> {
+    /// Reports unexpected respawns, and stores the current PIDs as the new baseline.
+    fn compare_pids(
+        &self,
+        node: u32,
+        running: &[RunningDaemon],
+        audit: &mut Audit,
+    ) -> Result<(), String> {
         let mut slot = self.slot(node)?;
-        let Some(life) = &mut slot.life else { return Ok(()) };
-        if let Some(baseline) = &life.baseline {
-            for Sight { daemon, pid, .. } in seen {
+        let Some(incarnation) = &mut slot.incarnation else { return Ok(()) };
+        if let Some(baseline) = &incarnation.baseline {
+            for RunningDaemon { daemon, pid, .. } in running {
                 let name = daemon.name;
                 let before = baseline.get(name);
-                let excuse = |since: Instant| since.elapsed() < self.spec.kind.scale(EXCUSE);
-                if before != Some(pid) && !life.excused.remove(name).is_some_and(excuse) {
-                    audit.complaints.push(format!(
+                let is_recent = |since: Instant| {
+                    since.elapsed() < self.spec.kind.scale(EXPECTED_RESPAWN_WINDOW)
+                };
+                if before != Some(pid)
+                    && !incarnation.expected_respawns.remove(name).is_some_and(is_recent)
+                {
+                    audit.problems.push(format!(
                         "n{node}: {name} is process {pid} and was {}: it was respawned, and no fault was planned",
                         before.map_or("none".into(), ToString::to_string)
                     ));
                 }
             }
         }
-        let pids = seen.iter().map(|sight| (sight.daemon.name.to_string(), sight.pid));
-        life.baseline = Some(pids.collect::<BTreeMap<_, _>>());
+        let pids = running.iter().map(|process| (process.daemon.name.to_string(), process.pid));
+        incarnation.baseline = Some(pids.collect::<BTreeMap<_, _>>());
         Ok(())
     }
 }

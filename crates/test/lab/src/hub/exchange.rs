@@ -1,5 +1,5 @@
-//! Other programs on a node, put there as a package manager does: while the node
-//! runs, below resources that may go on.
+//! The scenario steps `upgrade` and `downgrade`. Like a package manager, they replace programs
+//! while the node is up and its resources may still be running.
 
 use std::fs;
 use std::io;
@@ -15,7 +15,7 @@ use crate::{agents, procs};
 const CIB_WRITE_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Hub {
-    /// Whose program a daemon of a node has to be now.
+    /// The stack that a daemon on a node must currently come from.
     pub(super) fn stack_of(&self, node: u32, daemon: &str) -> Stack {
         let other = self.spec.upgrade.as_ref().filter(|_| self.is_upgraded(node));
         other.unwrap_or(&self.spec.mix).stack_of(node, daemon)
@@ -30,8 +30,8 @@ impl Hub {
         self.slot(node).is_ok_and(|slot| slot.upgraded)
     }
 
-    /// Gives a node the programs of the other mix, or the first ones back.
-    pub(super) fn exchange(&self, node: u32, upgraded: bool) -> Result<(), String> {
+    /// Installs the programs of the upgrade mix on a node, or restores those of the initial mix.
+    pub(super) fn replace_programs(&self, node: u32, upgraded: bool) -> Result<(), String> {
         let leader = self.leader(node)?;
         // Upstream's CIB manager writes the CIB in a child process, which may outlive it.
         procs::wait_until(CIB_WRITE_TIMEOUT, || {
@@ -57,21 +57,21 @@ impl Hub {
         if packages.exists() {
             fs::remove_dir_all(&packages).map_err(failed)?;
         }
-        prepare::programs(dist, mix, node, [&packages, &packages])?;
+        prepare::install_programs(dist, mix, node, [&packages, &packages])?;
         let base = self.spec.base_of(node);
-        let mut gone = Vec::new();
+        let mut obsolete = Vec::new();
         for file in files(dist).map_err(failed)? {
             if packages.join(&file).symlink_metadata().is_err()
                 && !copy(&base.join(&file), &packages.join(&file)).map_err(failed)?
             {
-                gone.push(file);
+                obsolete.push(file);
             }
         }
         for agent in &self.spec.agents {
             agents::install(agent, base, &packages)?;
         }
         let root = procs::root(leader);
-        for file in gone.iter().map(|file| root.join(file)) {
+        for file in obsolete.iter().map(|file| root.join(file)) {
             if file.symlink_metadata().is_ok() {
                 fs::remove_file(file).map_err(failed)?;
             }
@@ -87,21 +87,21 @@ impl Hub {
     }
 }
 
-/// Every file and link below a folder, as paths from there.
+/// The relative paths of all files and links below a directory.
 fn files(root: &Path) -> io::Result<Vec<PathBuf>> {
-    let (mut found, mut folders) = (Vec::new(), vec![PathBuf::new()]);
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(root.join(&folder))? {
+    let (mut found, mut directories) = (Vec::new(), vec![PathBuf::new()]);
+    while let Some(directory) = directories.pop() {
+        for entry in fs::read_dir(root.join(&directory))? {
             let entry = entry?;
-            let path = folder.join(entry.file_name());
-            let list = if entry.file_type()?.is_dir() { &mut folders } else { &mut found };
+            let path = directory.join(entry.file_name());
+            let list = if entry.file_type()?.is_dir() { &mut directories } else { &mut found };
             list.push(path);
         }
     }
     Ok(found)
 }
 
-/// Copies a file, or what a link leads to; false where there is none.
+/// Copies a file, following links. Returns `false` if the source does not exist.
 fn copy(from: &Path, to: &Path) -> io::Result<bool> {
     if !from.is_file() {
         return Ok(false);

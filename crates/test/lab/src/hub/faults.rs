@@ -1,4 +1,4 @@
-//! What goes wrong on purpose, other than power and network.
+//! Process faults: freezing a node and killing a daemon.
 
 use std::time::{Duration, Instant};
 
@@ -10,11 +10,11 @@ use crate::mix;
 use crate::procs::{self, Pid};
 use crate::spec::Kind;
 
-const FREEZE: Duration = Duration::from_secs(5);
-const DEATH: Duration = Duration::from_secs(5);
+const FREEZE_TIMEOUT: Duration = Duration::from_secs(5);
+const KILL_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Hub {
-    /// Stops every process of a node, its first one included.
+    /// Suspends every process of a node, including its init process.
     pub(super) fn freeze(&self, node: u32) -> Result<(), String> {
         let leader = self.leader(node)?;
         if let Some(hypervisor) = self.hypervisor {
@@ -23,8 +23,8 @@ impl Hub {
         }
         let stopped =
             |pid: &Pid| procs::state(*pid).is_none_or(|s| matches!(s, 'T' | 't' | 'Z' | 'X'));
-        // A process that was being made while we looked is stopped at the next look.
-        let all = procs::wait_until(FREEZE, || {
+        // A process that is forked during one pass is stopped in the next.
+        let all = procs::wait_until(FREEZE_TIMEOUT, || {
             let running: Vec<Pid> =
                 procs::in_namespace_of(leader).into_iter().filter(|pid| !stopped(pid)).collect();
             for pid in &running {
@@ -38,12 +38,12 @@ impl Hub {
         self.set_frozen(node, true)
     }
 
-    /// Lets a frozen node go on.
+    /// Resumes a frozen node.
     pub(super) fn thaw(&self, node: u32) -> Result<(), String> {
         let leader = self.leader(node)?;
         if let Some(hypervisor) = self.hypervisor {
             // virsh refuses to resume a guest that runs, as one does after it was fenced.
-            if self.slot(node)?.life.as_ref().is_some_and(|life| life.frozen) {
+            if self.slot(node)?.incarnation.as_ref().is_some_and(|incarnation| incarnation.frozen) {
                 hypervisor.virsh(&["resume", &format!("n{node}")])?;
             }
         } else {
@@ -55,26 +55,27 @@ impl Hub {
     }
 
     fn set_frozen(&self, node: u32, is_frozen: bool) -> Result<(), String> {
-        if let Some(life) = &mut self.slot(node)?.life {
-            life.frozen = is_frozen;
+        if let Some(incarnation) = &mut self.slot(node)?.incarnation {
+            incarnation.frozen = is_frozen;
         }
         Ok(())
     }
 
-    /// Kills one daemon. It and those that cannot live without it may be
-    /// another process at the next audit.
+    /// Kills one daemon. The next audit accepts new PIDs for it and its dependents.
     pub(super) fn kill_daemon(&self, node: u32, name: &str) -> Result<(), String> {
         let daemon = mix::daemon(name).ok_or_else(|| format!("there is no daemon {name}"))?;
         let leader = self.leader(node)?;
         let pid = self.daemons(node, leader).get(name).copied();
         let pid = pid.ok_or_else(|| format!("n{node}: {name} does not run"))?;
-        if let Some(life) = &mut self.slot(node)?.life {
-            let names = daemon.followers.iter().chain([&daemon.name]);
-            life.excused.extend(names.map(|name| (name.to_string(), Instant::now())));
-            // Corosync alone has nobody who starts it again.
-            life.started &= self.spec.pacemaker;
+        if let Some(incarnation) = &mut self.slot(node)?.incarnation {
+            let names = daemon.dependents.iter().chain([&daemon.name]);
+            incarnation
+                .expected_respawns
+                .extend(names.map(|name| (name.to_string(), Instant::now())));
+            // Without Pacemaker, nothing restarts corosync.
+            incarnation.started &= self.spec.pacemaker;
             // Only systemd restarts pacemaker-remoted.
-            life.started &= !self.spec.is_remote(node) || self.spec.kind == Kind::Full;
+            incarnation.started &= !self.spec.is_remote(node) || self.spec.kind == Kind::Full;
         }
         if self.hypervisor.is_some() {
             let script = format!("kill -9 {pid} && while [ -e /proc/{pid}/exe ]; do :; done");
@@ -82,8 +83,8 @@ impl Hub {
         }
         kill(NixPid::from_raw(pid), Signal::SIGKILL)
             .map_err(|e| format!("n{node}: {name}: {e}"))?;
-        // Whoever looks now finds it dead, or its successor.
-        if !procs::wait_until(DEATH, || procs::exe(pid).is_none()) {
+        // Wait, so that the caller cannot mistake the dying process for a running daemon.
+        if !procs::wait_until(KILL_TIMEOUT, || procs::exe(pid).is_none()) {
             return Err(format!("n{node}: {name} does not die"));
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! Power: how a node comes to life and how it loses it.
+//! Powers nodes on and off, and tracks the state of each boot.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -15,81 +15,93 @@ use sansio::observe::PowerCause;
 use scenario::PowerMode;
 
 use super::Hub;
-use crate::node::{SAYS_NETNS, SAYS_REBOOT, SAYS_UP};
+use crate::node::{HANDSHAKE_NETNS, HANDSHAKE_UP, REBOOT_EXIT_CODE};
 use crate::procs::{self, Pid};
 
-/// How long a node may take to boot.
-const BOOT: Duration = Duration::from_secs(60);
-/// How long the kernel may take to end a node's processes.
-const DEATH: Duration = Duration::from_secs(20);
+const BOOT_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long the kernel may take to kill a node's processes.
+const KILL_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// A place for a node: with power or without.
-pub(super) struct Slot {
-    /// The running node.
-    pub(super) life: Option<Life>,
-    /// How the power switch answers for it.
+/// The state of a node that persists across power cycles.
+pub(super) struct NodeSlot {
+    /// `None` while the node is powered off.
+    pub(super) incarnation: Option<Incarnation>,
+    /// How the power switch handles requests to fence this node.
     pub(super) power: PowerMode,
-    /// The power switch said that the node is off, and it was not true.
-    pub(super) told_off: bool,
-    /// It has the programs of the run's other mix.
+    /// The power switch reported the node as off without switching it off.
+    pub(super) falsely_reported_off: bool,
+    /// Whether the node has the programs of the upgrade mix.
     pub(super) upgraded: bool,
 }
 
-impl Default for Slot {
+impl Default for NodeSlot {
     fn default() -> Self {
-        Slot { life: None, power: PowerMode::Ok, told_off: false, upgraded: false }
+        NodeSlot {
+            incarnation: None,
+            power: PowerMode::Ok,
+            falsely_reported_off: false,
+            upgraded: false,
+        }
     }
 }
 
-/// A node that has power.
-pub(super) struct Life {
-    /// The process that made its namespaces and waits for its end, or a guest's domain ID.
+/// The state of a node from one power-on to the next power-off.
+pub(super) struct Incarnation {
+    /// The process that created the node's namespaces and waits for it, or a guest's domain ID.
     pub(super) monitor: Pid,
-    /// Its pid 1 in the hub's namespace. For a guest, a number that differs for each boot.
+    /// The node's init process, as a PID in the hub's namespace. For a guest, a number that differs
+    /// for each boot.
     pub(super) leader: Pid,
     pub(super) booted: Instant,
-    /// The daemons as they were when the stack had started, by name; none:
-    /// the stack has not been seen whole yet.
+    /// The daemons' last known PIDs, by name. `None` until all daemons have been seen running.
     pub(super) baseline: Option<BTreeMap<String, Pid>>,
-    /// Daemons that may be another process once, and since when.
-    pub(super) excused: BTreeMap<String, Instant>,
-    /// The cluster software was started on purpose, or comes up by itself.
+    /// The daemons that may respawn once because of an injected kill, with the time of the kill.
+    pub(super) expected_respawns: BTreeMap<String, Instant>,
+    /// Whether the cluster stack should be running, because it was started or starts at boot.
     pub(super) started: bool,
     pub(super) frozen: bool,
 }
 
-impl Life {
+impl Incarnation {
     pub(super) fn new(monitor: Pid, leader: Pid, started: bool) -> Self {
-        let (booted, excused) = (Instant::now(), BTreeMap::new());
-        Life { monitor, leader, booted, baseline: None, excused, started, frozen: false }
+        let (booted, expected_respawns) = (Instant::now(), BTreeMap::new());
+        Incarnation {
+            monitor,
+            leader,
+            booted,
+            baseline: None,
+            expected_respawns,
+            started,
+            frozen: false,
+        }
     }
 }
 
 impl Hub {
-    /// Gives a node power; nothing happens if it has it.
+    /// Powers a node on, unless it is on already.
     pub(super) fn boot(self: &Arc<Self>, node: u32, cause: PowerCause) -> Result<(), String> {
         if let Some(hypervisor) = self.hypervisor {
             return self.boot_machine(hypervisor, node, cause);
         }
         let mut slot = self.slot(node)?;
-        if slot.life.is_some() {
+        if slot.incarnation.is_some() {
             return Ok(());
         }
-        let mut child = self.monitor(node)?;
+        let mut child = self.spawn_monitor(node)?;
         let (monitor, leader) = match self.bring_up(node, &mut child, cause) {
             Ok(pids) => pids,
             Err(why) => {
                 let _ = child.kill();
                 let _ = child.wait();
                 self.net().unplug(node);
-                self.note_power(node, false, PowerCause::Fault);
-                return Err(format!("n{node} does not boot: {why}{}", self.last_words(node)));
+                self.journal_power(node, false, PowerCause::Fault);
+                return Err(format!("n{node} does not boot: {why}{}", self.console_tail(node)));
             }
         };
-        slot.told_off = false;
-        slot.life = Some(Life::new(monitor, leader, self.autostart(node).exists()));
+        slot.falsely_reported_off = false;
+        slot.incarnation = Some(Incarnation::new(monitor, leader, self.autostart(node).exists()));
         let hub = Arc::clone(self);
-        thread::spawn(move || hub.watch(node, monitor, child));
+        thread::spawn(move || hub.wait_for_exit(node, monitor, child));
         Ok(())
     }
 
@@ -98,15 +110,15 @@ impl Hub {
         self.dir.share().join("autostart").join(format!("n{node}"))
     }
 
-    /// The end of what a node said before it failed.
-    pub(super) fn last_words(&self, node: u32) -> String {
+    /// The last lines of a node's console, for error messages.
+    pub(super) fn console_tail(&self, node: u32) -> String {
         let text = std::fs::read_to_string(self.dir.console(node)).unwrap_or_default();
         let mut lines: Vec<&str> = text.lines().rev().take(10).collect();
         lines.reverse();
         lines.iter().fold(String::new(), |all, line| all + "\n  " + line)
     }
 
-    fn monitor(&self, node: u32) -> Result<Child, String> {
+    fn spawn_monitor(&self, node: u32) -> Result<Child, String> {
         let failed = |e: std::io::Error| format!("n{node}: {e}");
         let console = File::options().create(true).append(true).open(self.dir.console(node));
         let program = std::env::current_exe().map_err(failed)?;
@@ -116,7 +128,8 @@ impl Hub {
         command.spawn().map_err(failed)
     }
 
-    /// Talks with the monitor until the node is up; returns both pids.
+    /// Performs the startup handshake with the monitor. Returns the PIDs of the monitor and of the
+    /// node's init process.
     fn bring_up(
         &self,
         node: u32,
@@ -124,22 +137,22 @@ impl Hub {
         cause: PowerCause,
     ) -> Result<(Pid, Pid), String> {
         let monitor = Pid::try_from(child.id()).map_err(|e| e.to_string())?;
-        let mut said = BufReader::new(child.stdout.take().ok_or("no pipe")?).lines();
-        let mut expect = |wanted: &str| match said.next() {
+        let mut lines = BufReader::new(child.stdout.take().ok_or("no pipe")?).lines();
+        let mut expect = |wanted: &str| match lines.next() {
             Some(Ok(line)) if line == wanted => Ok(()),
             Some(Ok(line)) => Err(line),
             _ => Err("it ended".to_string()),
         };
-        expect(SAYS_NETNS)?;
+        expect(HANDSHAKE_NETNS)?;
         self.net().plug(node, monitor)?;
-        // Before anything in the node can be observed.
-        self.note_power(node, true, cause);
+        // Journal the power-on before the node can produce any observation.
+        self.journal_power(node, true, cause);
         let mut stdin = child.stdin.take().ok_or("no pipe")?;
         stdin.write_all(b"\n").map_err(|e| e.to_string())?;
         drop(stdin);
-        expect(SAYS_UP)?;
+        expect(HANDSHAKE_UP)?;
         let mut leader = None;
-        procs::wait_until(BOOT, || {
+        procs::wait_until(BOOT_TIMEOUT, || {
             leader = leader_below(monitor);
             leader.is_some() || procs::state(monitor).is_none_or(|s| s == 'Z')
         });
@@ -148,53 +161,58 @@ impl Hub {
         Ok((monitor, leader))
     }
 
-    /// Waits for the node's end; one that nobody ordered is journalled as a
-    /// fault, and a node that wanted to reboot gets power again.
-    fn watch(self: &Arc<Self>, node: u32, monitor: Pid, mut child: Child) {
+    /// Waits for the node to exit. An exit that the hub did not cause is journalled as a fault, and
+    /// a node that requested a reboot is powered on again.
+    fn wait_for_exit(self: &Arc<Self>, node: u32, monitor: Pid, mut child: Child) {
         let status = child.wait();
         let Ok(mut slot) = self.slot(node) else { return };
-        if slot.life.as_ref().is_none_or(|life| life.monitor != monitor) {
+        if slot.incarnation.as_ref().is_none_or(|incarnation| incarnation.monitor != monitor) {
             return;
         }
-        slot.life = None;
+        slot.incarnation = None;
         self.net().unplug(node);
-        self.note_power(node, false, PowerCause::Fault);
+        self.journal_power(node, false, PowerCause::Fault);
         drop(slot);
-        if status.is_ok_and(|s| s.code() == Some(SAYS_REBOOT)) {
+        if status.is_ok_and(|s| s.code() == Some(REBOOT_EXIT_CODE)) {
             let _ = self.boot(node, PowerCause::Fault);
         }
     }
 
-    /// Takes the power of a node: all its processes end at once. False: it had none.
+    /// Powers a node off by killing all its processes at once. Returns `false` if it was off.
     pub(super) fn kill(&self, node: u32, cause: PowerCause) -> Result<bool, String> {
         if let Some(hypervisor) = self.hypervisor {
             return self.switch_machine(hypervisor, node, false, cause);
         }
         let mut slot = self.slot(node)?;
-        let Some(life) = slot.life.take() else { return Ok(false) };
-        let _ = kill(NixPid::from_raw(life.leader), Signal::SIGKILL);
+        let Some(incarnation) = slot.incarnation.take() else { return Ok(false) };
+        let _ = kill(NixPid::from_raw(incarnation.leader), Signal::SIGKILL);
         let gone = |pid| procs::state(pid).is_none_or(|s| s == 'Z');
-        if !procs::wait_until(DEATH, || procs::state(life.leader).is_none() || gone(life.monitor)) {
+        if !procs::wait_until(KILL_TIMEOUT, || {
+            procs::state(incarnation.leader).is_none() || gone(incarnation.monitor)
+        }) {
             return Err(format!("n{node}: the kernel does not end its processes"));
         }
         self.net().unplug(node);
-        self.note_power(node, false, cause);
-        if !procs::wait_until(DEATH, || gone(life.monitor)) {
-            let _ = kill(NixPid::from_raw(life.monitor), Signal::SIGKILL);
+        self.journal_power(node, false, cause);
+        if !procs::wait_until(KILL_TIMEOUT, || gone(incarnation.monitor)) {
+            let _ = kill(NixPid::from_raw(incarnation.monitor), Signal::SIGKILL);
         }
         Ok(true)
     }
 
-    /// The node's pid 1.
+    /// The PID of the node's init process, in the hub's namespace.
     pub(super) fn leader(&self, node: u32) -> Result<Pid, String> {
         let slot = self.slot(node)?;
-        slot.life.as_ref().map(|life| life.leader).ok_or_else(|| format!("n{node} has no power"))
+        slot.incarnation
+            .as_ref()
+            .map(|incarnation| incarnation.leader)
+            .ok_or_else(|| format!("n{node} has no power"))
     }
 }
 
-/// The first process of the pid namespace below the monitor.
+/// Finds the init process of the PID namespace below the monitor.
 fn leader_below(monitor: Pid) -> Option<Pid> {
     let leads = |pid: &Pid| procs::is_namespace_init(*pid) && procs::descends_from(*pid, monitor);
-    // Our own pid namespace is below the host's; its first process is no node.
+    // PID 1 is the hub. It is a namespace's init process too, but not a node's.
     procs::all().into_iter().filter(|pid| *pid != 1).find(leads)
 }

@@ -1,5 +1,5 @@
-//! The power of nodes that are virtual machines. libvirt has the truth about it, because
-//! `fence_virsh`, a watchdog or the user can switch a guest without the hub.
+//! Power control for nodes that are virtual machines. libvirt is the authority on their state,
+//! because `fence_virsh`, a watchdog or the user can switch a guest without the hub.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -12,7 +12,7 @@ use std::time::Duration;
 use sansio::observe::PowerCause;
 
 use super::Hub;
-use super::life::{Life, Slot};
+use super::life::{Incarnation, NodeSlot};
 use crate::layout::RunDir;
 use crate::procs::{self, Pid};
 use crate::spec::Spec;
@@ -43,7 +43,7 @@ pub(super) fn create(dir: &RunDir, spec: &mut Spec) -> Result<Hypervisor, String
 }
 
 impl Hub {
-    /// Journals the power changes that the hub did not order.
+    /// Journals the power changes that the hub did not cause.
     pub(super) fn follow_libvirt(self: &Arc<Self>, hypervisor: Hypervisor) -> Result<(), String> {
         let mut command = hypervisor.command(&["virsh", "event", "--all", "--loop"]);
         let child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn();
@@ -77,7 +77,7 @@ impl Hub {
             state.is_ok_and(|state| ["running", "degraded"].contains(&state.trim()))
         };
         if cause == PowerCause::Operator && !procs::wait_until(BOOT_TIMEOUT, is_ready) {
-            return Err(format!("n{node} does not boot{}", self.last_words(node)));
+            return Err(format!("n{node} does not boot{}", self.console_tail(node)));
         }
         Ok(())
     }
@@ -93,7 +93,7 @@ impl Hub {
         let mut slot = self.slot(node)?;
         // libvirt's event for an earlier change may still be queued.
         self.update_power(hypervisor, node, &mut slot, false, PowerCause::Fault)?;
-        if slot.life.is_some() == is_on {
+        if slot.incarnation.is_some() == is_on {
             return Ok(false);
         }
         hypervisor.virsh(&[if is_on { "start" } else { "destroy" }, &format!("n{node}")])?;
@@ -105,22 +105,26 @@ impl Hub {
         &self,
         hypervisor: Hypervisor,
         node: u32,
-        slot: &mut Slot,
+        slot: &mut NodeSlot,
         is_reset: bool,
         cause: PowerCause,
     ) -> Result<(), String> {
         static BOOTS: AtomicI32 = AtomicI32::new(1);
         let id: Option<Pid> =
             hypervisor.virsh(&["domid", &format!("n{node}")])?.trim().parse().ok();
-        if slot.life.take_if(|life| is_reset || Some(life.monitor) != id).is_some() {
-            self.net().forget(node);
-            self.note_power(node, false, cause);
+        if slot
+            .incarnation
+            .take_if(|incarnation| is_reset || Some(incarnation.monitor) != id)
+            .is_some()
+        {
+            self.net().release_port(node);
+            self.journal_power(node, false, cause);
         }
-        if let (Some(id), None) = (id, &slot.life) {
+        if let (Some(id), None) = (id, &slot.incarnation) {
             let boot = BOOTS.fetch_add(1, Ordering::Relaxed);
-            slot.told_off = false;
-            slot.life = Some(Life::new(id, boot, self.autostart(node).exists()));
-            self.note_power(node, true, cause);
+            slot.falsely_reported_off = false;
+            slot.incarnation = Some(Incarnation::new(id, boot, self.autostart(node).exists()));
+            self.journal_power(node, true, cause);
             self.net().connect(node)?;
         }
         Ok(())

@@ -11,7 +11,7 @@ use crate::journal;
 use crate::vm::libvirt;
 
 pub(super) fn listen(hub: &Arc<Hub>) -> Result<(), String> {
-    serve(hub, libvirt::POWER_PORT, power::answer)?;
+    serve(hub, libvirt::POWER_PORT, power::handle_connection)?;
     serve(hub, libvirt::JOURNAL_PORT, |hub, stream| {
         // The connection breaks whenever a guest loses its power.
         let _ = record(hub, &stream);
@@ -42,7 +42,7 @@ fn record(hub: &Hub, mut stream: &TcpStream) -> Option<()> {
     for event in BufReader::new(stream).lines().map_while(Result::ok) {
         // The lock keeps an event from being journalled after the node's power loss.
         let slot = hub.slot(node).ok()?;
-        slot.life.as_ref().filter(|life| life.leader == boot)?;
+        slot.incarnation.as_ref().filter(|incarnation| incarnation.leader == boot)?;
         file.write_all(format!("{} n{node} {event}\n", journal::now()).as_bytes()).ok()?;
         drop(slot);
         stream.write_all(b"\n").ok()?;

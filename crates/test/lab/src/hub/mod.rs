@@ -1,6 +1,6 @@
-//! The hub: pid 1 of the lab's outer pid namespace, in a network namespace that
-//! is the switch between the nodes. It boots and kills nodes, makes faults, is
-//! the power switch, and takes orders over a socket (one line, one answer).
+//! The hub is PID 1 of the lab's outer PID namespace, and its network namespace holds the bridge
+//! between the nodes. It boots and kills nodes, injects faults, acts as the power switch, and
+//! serves a control socket.
 
 mod ambush;
 mod audit;
@@ -36,21 +36,21 @@ pub(crate) use orders::send;
 pub(crate) use prepare::{disk, state_roots};
 pub(crate) use relay::PacketSocket;
 
-use life::Slot;
-use net::Net;
+use life::NodeSlot;
+use net::NetworkSwitch;
 
-/// The lab's state, shared by the threads that serve orders and fence agents.
+/// The lab's state, shared by the threads that serve control requests and fence agents.
 pub(crate) struct Hub {
     dir: RunDir,
     spec: Spec,
-    net: Mutex<Net>,
-    slots: Vec<Mutex<Slot>>,
+    net: Mutex<NetworkSwitch>,
+    slots: Vec<Mutex<NodeSlot>>,
     /// Set if the nodes are virtual machines.
     hypervisor: Option<Hypervisor>,
 }
 
-/// Runs until the lab ends. stdin is the keeper's lifeline; stdout gets one
-/// line, `ready` or what went wrong.
+/// Runs until the lab stops. stdin is the lifeline from the keeper. The hub prints `ready` or an
+/// error to stdout, and then closes it.
 pub(crate) fn main(dir: &RunDir) -> Result<(), String> {
     let outcome = start(dir);
     let line = match &outcome {
@@ -59,23 +59,23 @@ pub(crate) fn main(dir: &RunDir) -> Result<(), String> {
     };
     let _ = io::stdout().write_all(line.as_bytes());
     close_stdout();
-    orders::serve(&outcome?)
+    orders::park_forever(&outcome?)
 }
 
 fn start(dir: &RunDir) -> Result<Arc<Hub>, String> {
     set_pdeathsig(Signal::SIGKILL).map_err(|e| format!("PDEATHSIG: {e}"))?;
     thread::spawn(|| {
         let _ = io::stdin().read_to_end(&mut Vec::new());
-        // The keeper is gone: with this process every process of the lab ends.
+        // The keeper has died. When PID 1 exits, the kernel kills every process of the lab.
         std::process::exit(1);
     });
     isolate()?;
     let mut spec = Spec::load(dir)?;
-    prepare::all(dir, &spec)?;
-    let net = Mutex::new(Net::new()?);
+    prepare::all_nodes(dir, &spec)?;
+    let net = Mutex::new(NetworkSwitch::new()?);
     let is_virtual = spec.kind == Kind::Libvirt;
     let hypervisor = is_virtual.then(|| machines::create(dir, &mut spec)).transpose()?;
-    let slots = (1..=spec.nodes).map(|_| Mutex::new(Slot::default())).collect();
+    let slots = (1..=spec.nodes).map(|_| Mutex::new(NodeSlot::default())).collect();
     let hub = Arc::new(Hub { dir: dir.clone(), spec, net, slots, hypervisor });
     if let Some(hypervisor) = hypervisor {
         management::listen(&hub)?;
@@ -96,13 +96,13 @@ fn start(dir: &RunDir) -> Result<Arc<Hub>, String> {
     Ok(hub)
 }
 
-/// From here on nothing that is mounted or plugged reaches the host.
+/// Enters new namespaces, so that later mounts and interfaces do not affect the host.
 fn isolate() -> Result<(), String> {
-    let spaces = CloneFlags::CLONE_NEWNS
+    let namespaces = CloneFlags::CLONE_NEWNS
         | CloneFlags::CLONE_NEWNET
         | CloneFlags::CLONE_NEWUTS
         | CloneFlags::CLONE_NEWIPC;
-    unshare(spaces).map_err(|e| format!("namespaces: {e}"))?;
+    unshare(namespaces).map_err(|e| format!("namespaces: {e}"))?;
     let none = None::<&Path>;
     let private = MsFlags::MS_REC | MsFlags::MS_PRIVATE;
     mount(none, "/", none, private, none).map_err(|e| format!("private mounts: {e}"))?;
@@ -110,7 +110,7 @@ fn isolate() -> Result<(), String> {
         .map_err(|e| format!("/proc: {e}"))
 }
 
-/// Whoever waits for the hub's line sees its end, as no node inherits it either.
+/// Redirects stdout to /dev/null, so that the hub and later children do not hold the pipe open.
 fn close_stdout() {
     if let Ok(null) = std::fs::OpenOptions::new().write(true).open("/dev/null") {
         let _ = nix::unistd::dup2_stdout(null);
@@ -122,22 +122,22 @@ impl Hub {
         1..=self.spec.nodes
     }
 
-    fn slot(&self, node: u32) -> Result<MutexGuard<'_, Slot>, String> {
+    fn slot(&self, node: u32) -> Result<MutexGuard<'_, NodeSlot>, String> {
         let index = node.checked_sub(1).and_then(|i| self.slots.get(i as usize));
         let slot = index.ok_or_else(|| format!("there is no node n{node}"))?;
         Ok(slot.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn net(&self) -> MutexGuard<'_, Net> {
+    fn net(&self) -> MutexGuard<'_, NetworkSwitch> {
         self.net.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Writes into the power switch's journal, for the switch or for a node.
-    fn note(&self, node: u32, event: Event) {
+    /// Appends an event to the power switch's journal. Node 0 stands for the switch itself.
+    fn journal_event(&self, node: u32, event: Event) {
         journal::append(&self.dir.power_journal(), node, event);
     }
 
-    fn note_power(&self, node: u32, on: bool, cause: PowerCause) {
-        self.note(0, Event::Power { target: Node(node), on, cause });
+    fn journal_power(&self, node: u32, on: bool, cause: PowerCause) {
+        self.journal_event(0, Event::Power { target: Node(node), on, cause });
     }
 }

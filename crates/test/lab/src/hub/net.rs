@@ -1,4 +1,4 @@
-//! The switch: a bridge in the hub's network namespace, with rules that drop
+//! The network switch: a bridge in the hub's network namespace, with nftables rules that drop
 //! frames between ports.
 
 use std::collections::BTreeSet;
@@ -8,27 +8,26 @@ use crate::config;
 use crate::procs::{self, Pid};
 use crate::tool;
 
-use super::relay::Relays;
+use super::relay::DelayLines;
 
 pub(crate) const BRIDGE: &str = "br0";
 
-/// State of the switch.
-pub(crate) struct Net {
+pub(crate) struct NetworkSwitch {
     /// Frames from the first to the second node are dropped.
     blocked: BTreeSet<(u32, u32)>,
-    /// So many of 1000 frames are lost.
+    /// The frame loss rate, per mille.
     loss: u32,
-    /// The ports that are plugged.
+    /// The nodes that are connected.
     plugged: BTreeSet<u32>,
-    relays: Relays,
+    delay_lines: DelayLines,
 }
 
-/// The switch's end of a node's cable.
+/// The name of the switch's end of a node's veth pair.
 pub(crate) fn port(node: u32) -> String {
     format!("n{node}e0")
 }
 
-/// The port of a node's delay line at the bridge.
+/// The name of the bridge port of a node's delay line.
 pub(crate) fn slow_port(node: u32) -> String {
     format!("n{node}s1")
 }
@@ -44,18 +43,18 @@ pub(super) fn add_bridge(name: &str, address: &str) -> Result<(), String> {
     ip(&format!("link set {name} up"))
 }
 
-impl Net {
+impl NetworkSwitch {
     pub(crate) fn new() -> Result<Self, String> {
         ip("link set lo up")?;
         add_bridge(BRIDGE, &config::switch_address())?;
         let (blocked, plugged) = (BTreeSet::new(), BTreeSet::new());
-        Ok(Net { blocked, loss: 0, plugged, relays: Relays::default() })
+        Ok(NetworkSwitch { blocked, loss: 0, plugged, delay_lines: DelayLines::default() })
     }
 
-    /// Plugs the cable of a node into the network namespace of `pid` as eth0.
+    /// Connects a node with a veth pair, whose other end is eth0 in the network namespace of `pid`.
     pub(crate) fn plug(&mut self, node: u32, pid: Pid) -> Result<(), String> {
         let port = port(node);
-        // What a killed node had goes away with its namespace, a moment later.
+        // A killed node's interface may still exist, because its namespace is destroyed lazily.
         self.unplug(node);
         let mac = config::mac(node).map(|byte| format!("{byte:02x}")).join(":");
         let add = format!("link add {port} type veth peer name eth0 address {mac} netns {pid}");
@@ -73,25 +72,25 @@ impl Net {
         let port = port(node);
         self.plugged.insert(node);
         ip(&format!("link set {port} up"))?;
-        match self.relays.delay() {
-            Some(_) => self.relays.insert(node),
+        match self.delay_lines.delay() {
+            Some(_) => self.delay_lines.insert(node),
             None => ip(&format!("link set {port} master {BRIDGE}")),
         }
     }
 
-    /// Pulls the cable.
+    /// Disconnects a node and deletes its veth pair.
     pub(crate) fn unplug(&mut self, node: u32) {
-        self.forget(node);
+        self.release_port(node);
         let _ = ip(&format!("link del {}", port(node)));
     }
 
-    /// Like [`Net::unplug`], for a port that libvirt creates and deletes.
-    pub(crate) fn forget(&mut self, node: u32) {
+    /// Like [`NetworkSwitch::unplug`], for a port that libvirt creates and deletes.
+    pub(crate) fn release_port(&mut self, node: u32) {
         self.plugged.remove(&node);
-        self.relays.remove(node);
+        self.delay_lines.remove(node);
     }
 
-    /// Only nodes of the same side can talk, whatever was cut before.
+    /// Partitions the network into `sides`, replacing any earlier cut.
     pub(crate) fn cut(&mut self, sides: &[Vec<u32>]) -> Result<(), String> {
         self.blocked.clear();
         for (index, side) in sides.iter().enumerate() {
@@ -100,57 +99,57 @@ impl Net {
                 self.blocked.extend(pairs);
             }
         }
-        self.render()
+        self.apply_rules()
     }
 
-    /// Nothing goes from the first to the second.
+    /// Drops all frames from the nodes in `from` to those in `to`.
     pub(crate) fn one_way(&mut self, from: &[u32], to: &[u32]) -> Result<(), String> {
         self.blocked.extend(from.iter().flat_map(|a| to.iter().map(move |b| (*a, *b))));
-        self.render()
+        self.apply_rules()
     }
 
-    /// Loses frames on every link.
-    pub(crate) fn lose(&mut self, per_mille: u32) -> Result<(), String> {
+    /// Drops a random share of the frames on every link.
+    pub(crate) fn set_loss(&mut self, per_mille: u32) -> Result<(), String> {
         self.loss = per_mille;
-        self.render()
+        self.apply_rules()
     }
 
-    /// Delays every frame that leaves a node; none: no longer.
-    pub(crate) fn slow(&mut self, delay_ms: Option<u64>) -> Result<(), String> {
+    /// Delays every frame that a node sends. `None` removes the delay.
+    pub(crate) fn set_delay(&mut self, delay_ms: Option<u64>) -> Result<(), String> {
         for node in self.plugged.clone() {
-            self.relays.remove(node);
+            self.delay_lines.remove(node);
             if delay_ms.is_none() {
                 ip(&format!("link set {} master {BRIDGE}", port(node)))?;
             }
         }
-        self.relays.set_delay(delay_ms);
+        self.delay_lines.set_delay(delay_ms);
         if delay_ms.is_some() {
             for node in self.plugged.clone() {
-                self.relays.insert(node)?;
+                self.delay_lines.insert(node)?;
             }
         }
         Ok(())
     }
 
-    /// Ends cuts, losses and delays.
+    /// Removes all cuts, loss and delay.
     pub(crate) fn heal(&mut self) -> Result<(), String> {
         self.blocked.clear();
         self.loss = 0;
-        self.render()?;
-        if self.relays.delay().is_some() { self.slow(None) } else { Ok(()) }
+        self.apply_rules()?;
+        if self.delay_lines.delay().is_some() { self.set_delay(None) } else { Ok(()) }
     }
 
-    /// Whether every node can talk to every other.
-    pub(crate) fn is_whole(&self) -> bool {
+    /// Whether there are no cuts and no loss.
+    pub(crate) fn is_fully_connected(&self) -> bool {
         self.blocked.is_empty() && self.loss == 0
     }
 
-    fn render(&self) -> Result<(), String> {
-        tool::feed("nft", &["-f", "-"], &rules(&self.blocked, self.loss)).map(drop)
+    fn apply_rules(&self) -> Result<(), String> {
+        tool::run_with_input("nft", &["-f", "-"], &rules(&self.blocked, self.loss)).map(drop)
     }
 }
 
-/// The whole table, as nft reads it; it replaces the one before in one step.
+/// Returns an nft script that replaces the whole table atomically.
 fn rules(blocked: &BTreeSet<(u32, u32)>, loss: u32) -> String {
     let mut text = "table bridge lab\ndelete table bridge lab\ntable bridge lab {\n chain forward {\n  type filter hook forward priority 0; policy accept;\n".to_string();
     let both = |node: u32| format!("{{ \"{}\", \"{}\" }}", port(node), slow_port(node));
@@ -159,7 +158,7 @@ fn rules(blocked: &BTreeSet<(u32, u32)>, loss: u32) -> String {
     }
     match loss {
         0 => {}
-        // The comparison takes no value that is always greater.
+        // nft rejects a comparison with a value outside the range of `numgen`.
         1000.. => text += "  drop\n",
         _ => {
             let _ = writeln!(text, "  numgen random mod 1000 < {loss} drop");

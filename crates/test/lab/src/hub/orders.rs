@@ -1,5 +1,5 @@
-//! Orders from outside: one line of words separated by tabs; the answer is
-//! `ok` or `error` and a text, and ends with the connection.
+//! The hub's control socket. A request is one line of tab-separated words. The reply is a line with
+//! `ok` or `error`, followed by text until the connection closes.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::os::unix::net::{UnixListener, UnixStream};
@@ -12,7 +12,7 @@ use scenario::PowerMode;
 use super::Hub;
 use crate::layout::RunDir;
 
-/// Opens the socket for orders and serves it in threads.
+/// Opens the control socket, and serves each connection in its own thread.
 pub(super) fn listen(hub: &Arc<Hub>) -> Result<(), String> {
     let path = hub.dir.hub_socket();
     let listener = UnixListener::bind(&path).map_err(|e| format!("{}: {e}", path.display()))?;
@@ -20,20 +20,20 @@ pub(super) fn listen(hub: &Arc<Hub>) -> Result<(), String> {
     thread::spawn(move || {
         for stream in listener.incoming().filter_map(Result::ok) {
             let hub = Arc::clone(&hub);
-            thread::spawn(move || answer(&hub, stream));
+            thread::spawn(move || handle_connection(&hub, stream));
         }
     });
     Ok(())
 }
 
-/// The hub's main thread has nothing to do but to be the lab's pid 1.
-pub(super) fn serve(_hub: &Arc<Hub>) -> ! {
+/// Parks the main thread, which only has to keep the lab's PID 1 alive.
+pub(super) fn park_forever(_hub: &Arc<Hub>) -> ! {
     loop {
         thread::park();
     }
 }
 
-/// Sends one order to a lab's hub.
+/// Sends one request to a lab's hub, and returns the text of the reply.
 pub(crate) fn send(dir: &RunDir, words: &[&str]) -> Result<String, String> {
     let path = dir.hub_socket();
     let failed = |e: std::io::Error| format!("lab {}: {}: {e}", dir.name(), path.display());
@@ -48,86 +48,90 @@ pub(crate) fn send(dir: &RunDir, words: &[&str]) -> Result<String, String> {
     }
 }
 
-fn answer(hub: &Arc<Hub>, stream: UnixStream) {
+fn handle_connection(hub: &Arc<Hub>, stream: UnixStream) {
     let mut line = String::new();
     let mut reader = BufReader::new(stream);
     if reader.read_line(&mut line).is_err() {
         return;
     }
     let words: Vec<&str> = line.trim_end_matches('\n').split('\t').collect();
-    let said = match obey(hub, &words) {
+    let reply = match execute(hub, &words) {
         Ok(text) => format!("ok\n{text}"),
         Err(why) => format!("error\n{why}"),
     };
-    let _ = reader.get_mut().write_all(said.as_bytes());
+    let _ = reader.get_mut().write_all(reply.as_bytes());
     if words == ["down"] {
-        // Pid 1 of the lab: with it everything ends.
+        // When PID 1 exits, the kernel kills every process of the lab.
         std::process::exit(0);
     }
 }
 
-fn obey(hub: &Arc<Hub>, words: &[&str]) -> Result<String, String> {
+fn execute(hub: &Arc<Hub>, words: &[&str]) -> Result<String, String> {
     let done = |result: Result<(), String>| result.map(|()| String::new());
     match words {
         ["down"] => Ok(String::new()),
-        ["start", nodes] => done(hub.start_stack(&list(nodes)?)),
-        ["stop", nodes] => done(hub.stop_stack(&list(nodes)?)),
-        // At once, as when a rack loses its power.
-        ["kill", nodes] => {
-            done(hub.on_each(&list(nodes)?, |hub, n| hub.kill(n, PowerCause::Fault).map(drop)))
-        }
+        ["start", nodes] => done(hub.start_stack(&parse_nodes(nodes)?)),
+        ["stop", nodes] => done(hub.stop_stack(&parse_nodes(nodes)?)),
+        // Kill them simultaneously, as when a rack loses power.
+        ["kill", nodes] => done(
+            hub.on_each(&parse_nodes(nodes)?, |hub, n| hub.kill(n, PowerCause::Fault).map(drop)),
+        ),
         ["boot", nodes] => {
-            done(hub.on_each(&list(nodes)?, |hub, n| hub.boot(n, PowerCause::Operator)))
+            done(hub.on_each(&parse_nodes(nodes)?, |hub, n| hub.boot(n, PowerCause::Operator)))
         }
-        ["upgrade", nodes] => each(nodes, |n| hub.exchange(n, true)),
-        ["downgrade", nodes] => each(nodes, |n| hub.exchange(n, false)),
-        ["freeze", nodes] => each(nodes, |n| hub.freeze(n)),
-        ["thaw", nodes] => each(nodes, |n| hub.thaw(n)),
-        ["kill-daemon", nodes, daemon] => each(nodes, |n| hub.kill_daemon(n, daemon)),
-        ["ambush", nodes, victim, text] => done(hub.ambush(&list(nodes)?, victim, text)),
+        ["upgrade", nodes] => for_each_node(nodes, |n| hub.replace_programs(n, true)),
+        ["downgrade", nodes] => for_each_node(nodes, |n| hub.replace_programs(n, false)),
+        ["freeze", nodes] => for_each_node(nodes, |n| hub.freeze(n)),
+        ["thaw", nodes] => for_each_node(nodes, |n| hub.thaw(n)),
+        ["kill-daemon", nodes, daemon] => for_each_node(nodes, |n| hub.kill_daemon(n, daemon)),
+        ["ambush", nodes, victim, text] => done(hub.ambush(&parse_nodes(nodes)?, victim, text)),
         ["cut", sides @ ..] => {
-            let sides = sides.iter().map(|side| list(side)).collect::<Result<Vec<_>, _>>()?;
+            let sides =
+                sides.iter().map(|side| parse_nodes(side)).collect::<Result<Vec<_>, _>>()?;
             done(hub.net().cut(&sides))
         }
-        ["one-way", from, to] => done(hub.net().one_way(&list(from)?, &list(to)?)),
-        ["reload", members] => done(hub.reload(&list(members)?)),
+        ["one-way", from, to] => done(hub.net().one_way(&parse_nodes(from)?, &parse_nodes(to)?)),
+        ["reload", members] => done(hub.reload(&parse_nodes(members)?)),
         ["heal"] => done(hub.net().heal()),
-        ["loss", per_mille] => done(hub.net().lose(number(per_mille)?)),
-        ["slow", ms] => done(hub.net().slow(Some(number(ms)?.into()))),
+        ["loss", per_mille] => done(hub.net().set_loss(parse_number(per_mille)?)),
+        ["slow", ms] => done(hub.net().set_delay(Some(parse_number(ms)?.into()))),
         ["power", mode, nodes] => {
-            let mode = power_mode(mode)?;
-            each(nodes, |n| hub.slot(n).map(|mut slot| slot.power = mode))
+            let mode = parse_power_mode(mode)?;
+            for_each_node(nodes, |n| hub.slot(n).map(|mut slot| slot.power = mode))
         }
-        ["run", node, command @ ..] => hub.run_in(number(node)?, command),
-        ["leader", node] => hub.leader(number(node)?).map(|pid| pid.to_string()),
+        ["run", node, command @ ..] => hub.run_in(parse_number(node)?, command),
+        ["leader", node] => hub.leader(parse_number(node)?).map(|pid| pid.to_string()),
         ["hypervisor"] => match hub.hypervisor {
             Some(hypervisor) => Ok(hypervisor.pid.to_string()),
             None => Err("only a lab of --kind libvirt has a hypervisor".into()),
         },
         ["audit"] => {
             let audit = hub.audit()?;
-            Ok(format!("{}\n{}", audit.complaints.join("; "), audit.table))
+            Ok(format!("{}\n{}", audit.problems.join("; "), audit.table))
         }
         _ => Err(format!("no such order: {}", words.join(" "))),
     }
 }
 
-fn each(nodes: &str, mut work: impl FnMut(u32) -> Result<(), String>) -> Result<String, String> {
-    for node in list(nodes)? {
+fn for_each_node(
+    nodes: &str,
+    mut work: impl FnMut(u32) -> Result<(), String>,
+) -> Result<String, String> {
+    for node in parse_nodes(nodes)? {
         work(node)?;
     }
     Ok(String::new())
 }
 
-fn list(text: &str) -> Result<Vec<u32>, String> {
-    text.split(',').filter(|word| !word.is_empty()).map(number).collect()
+fn parse_nodes(text: &str) -> Result<Vec<u32>, String> {
+    text.split(',').filter(|word| !word.is_empty()).map(parse_number).collect()
 }
 
-fn number(text: &str) -> Result<u32, String> {
+fn parse_number(text: &str) -> Result<u32, String> {
     text.parse().map_err(|_| format!("\"{text}\" is no number"))
 }
 
-fn power_mode(word: &str) -> Result<PowerMode, String> {
+fn parse_power_mode(word: &str) -> Result<PowerMode, String> {
     match word {
         "ok" => Ok(PowerMode::Ok),
         "fail" => Ok(PowerMode::Fail),

@@ -1,5 +1,5 @@
-//! The power switch: answers the nodes' fence agents. One request, `ACTION
-//! NODE`, and one answer, lines of data and `rc=CODE`.
+//! The power switch, which serves the nodes' fence agents. A connection carries one request,
+//! `ACTION NODE`, and one reply: lines of data followed by `rc=CODE`.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -15,10 +15,9 @@ use scenario::PowerMode;
 use super::Hub;
 use crate::fence;
 
-/// A longer line is no request.
-const REQUEST_MAX: u64 = 256;
+const MAX_REQUEST_LEN: u64 = 256;
 
-/// Opens the switch's socket, which every node sees.
+/// Opens the switch's socket in the share, where every node can reach it.
 pub(super) fn listen(hub: &Arc<Hub>) -> Result<(), String> {
     let path = hub.dir.share().join(fence::SOCKET);
     let failed = |e: std::io::Error| format!("{}: {e}", path.display());
@@ -28,27 +27,27 @@ pub(super) fn listen(hub: &Arc<Hub>) -> Result<(), String> {
     thread::spawn(move || {
         for stream in listener.incoming().filter_map(Result::ok) {
             let hub = Arc::clone(&hub);
-            thread::spawn(move || answer(&hub, stream));
+            thread::spawn(move || handle_connection(&hub, stream));
         }
     });
     Ok(())
 }
 
-pub(super) fn answer(hub: &Arc<Hub>, stream: impl Read + Write) {
+pub(super) fn handle_connection(hub: &Arc<Hub>, stream: impl Read + Write) {
     let mut line = String::new();
     let mut reader = BufReader::new(stream);
-    // Nodes are what is tested: one may well send without end.
-    if reader.by_ref().take(REQUEST_MAX).read_line(&mut line).is_err() {
+    // The client is under test, so limit how much is read from it.
+    if reader.by_ref().take(MAX_REQUEST_LEN).read_line(&mut line).is_err() {
         return;
     }
     let mut words = line.split_whitespace();
     let (action, target) = (words.next().unwrap_or(""), words.next().unwrap_or(""));
-    let Some(said) = decide(hub, action, target) else { return };
-    let _ = reader.get_mut().write_all(said.as_bytes());
+    let Some(reply) = execute(hub, action, target) else { return };
+    let _ = reader.get_mut().write_all(reply.as_bytes());
 }
 
-/// The answer; none: the switch does not answer this one.
-fn decide(hub: &Arc<Hub>, action: &str, target: &str) -> Option<String> {
+/// Executes a request and returns the reply, or `None` to close the connection without one.
+fn execute(hub: &Arc<Hub>, action: &str, target: &str) -> Option<String> {
     let code = |code: i32| Some(format!("rc={code}\n"));
     match action {
         "list" => {
@@ -63,7 +62,7 @@ fn decide(hub: &Arc<Hub>, action: &str, target: &str) -> Option<String> {
     match action {
         "status" => {
             let slot = hub.slot(node).ok()?;
-            code(if slot.life.is_some() && !slot.told_off { 0 } else { 2 })
+            code(if slot.incarnation.is_some() && !slot.falsely_reported_off { 0 } else { 2 })
         }
         "off" | "reboot" => fence_node(hub, node, action),
         "on" => code(i32::from(hub.boot(node, PowerCause::Fence).is_err())),
@@ -77,18 +76,18 @@ fn fence_node(hub: &Arc<Hub>, node: u32, action: &str) -> Option<String> {
         PowerMode::Ok => hub.kill(node, PowerCause::Fence).is_ok(),
         PowerMode::Fail => false,
         PowerMode::Lie => {
-            hub.slot(node).ok()?.told_off = action == "off";
+            hub.slot(node).ok()?.falsely_reported_off = action == "off";
             true
         }
         PowerMode::Hang => {
-            // Whoever asks waits until it loses patience, or the mode changes.
+            // Block until the mode changes. The fence agent usually times out first.
             while hub.slot(node).ok()?.power == PowerMode::Hang {
                 thread::sleep(Duration::from_millis(100));
             }
             return None;
         }
     };
-    hub.note(0, Event::Fenced { target: Node(node), ok });
+    hub.journal_event(0, Event::Fenced { target: Node(node), ok });
     if action == "reboot" && mode == PowerMode::Ok {
         let hub = Arc::clone(hub);
         thread::spawn(move || {

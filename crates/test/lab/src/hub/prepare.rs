@@ -1,4 +1,4 @@
-//! What lies on the nodes' disks before they boot for the first time.
+//! Populates the nodes' disks before their first boot.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -10,9 +10,9 @@ use crate::mix::{self, DAEMONS, Mix};
 use crate::spec::{Kind, Spec};
 use crate::{MEMBERSHIP_ONLY, NODE_PROGRAM, agents, config, remote, tool};
 
-/// Directories of cluster state, with owner (of the cluster or root), and mode.
-/// Nothing that the host has there may be seen in a node.
-pub(crate) const STATE: &[(&str, bool, u32)] = &[
+/// The directories with cluster state: path, whether `hacluster` owns it instead of root, and mode.
+/// A node must not see the host's content of them.
+pub(crate) const STATE_DIRS: &[(&str, bool, u32)] = &[
     ("etc/corosync", false, 0o755),
     ("etc/corosync/uidgid.d", false, 0o755),
     ("etc/pacemaker", false, 0o750),
@@ -23,16 +23,16 @@ pub(crate) const STATE: &[(&str, bool, u32)] = &[
     ("var/lib/pacemaker/blackbox", true, 0o750),
     ("var/lib/pacemaker/cores", true, 0o750),
     ("var/lib/pcsd", false, 0o700),
-    // Of the packages of Corosync 1.x; files of that time log into it.
+    // Configuration files from Corosync 1.x log to this directory.
     ("var/log/cluster", false, 0o755),
     ("var/log/corosync", false, 0o755),
     ("var/log/pacemaker", true, 0o770),
 ];
 
-/// Those of [`STATE`] that are mount points in a light node.
+/// The entries of [`STATE_DIRS`] that are mount points in a light node.
 pub(crate) fn state_roots() -> impl Iterator<Item = &'static str> {
-    let below = |dir: &str| STATE.iter().any(|(up, ..)| dir.starts_with(&format!("{up}/")));
-    STATE.iter().map(|(dir, ..)| *dir).filter(move |dir| !below(dir))
+    let below = |dir: &str| STATE_DIRS.iter().any(|(up, ..)| dir.starts_with(&format!("{up}/")));
+    STATE_DIRS.iter().map(|(dir, ..)| *dir).filter(move |dir| !below(dir))
 }
 
 /// User and group of the cluster's daemons in the nodes' system.
@@ -42,30 +42,30 @@ struct Owner {
     gid: u32,
 }
 
-/// Makes all files of all nodes.
-pub(crate) fn all(dir: &RunDir, spec: &Spec) -> Result<(), String> {
+/// Creates the files of all nodes.
+pub(crate) fn all_nodes(dir: &RunDir, spec: &Spec) -> Result<(), String> {
     let failed = |e: io::Error| format!("cannot prepare {}: {e}", dir.path().display());
     fs::create_dir_all(dir.journals()).map_err(failed)?;
     fs::create_dir_all(dir.share().join("autostart")).map_err(failed)?;
     if !spec.pacemaker {
         File::create(dir.share().join(MEMBERSHIP_ONLY)).map_err(failed)?;
     }
-    common_layer(dir, spec).map_err(failed)?;
+    write_common_layer(dir, spec).map_err(failed)?;
     let mut key = vec![0; 256];
     File::open("/dev/urandom").and_then(|mut f| f.read_exact(&mut key)).map_err(failed)?;
     for node in 1..=spec.nodes {
-        identity(dir, spec, node).map_err(failed)?;
-        state(dir, spec, node, Owner::find(spec.base_of(node))?, &key).map_err(failed)?;
+        write_identity(dir, spec, node).map_err(failed)?;
+        write_state(dir, spec, node, Owner::find(spec.base_of(node))?, &key).map_err(failed)?;
         if let Some(dist) = spec.tree_of(node, false) {
             let home = dir.node(node);
-            programs(dist, &spec.mix, node, [&home.join("layer"), &home.join("upper")])?;
+            install_programs(dist, &spec.mix, node, [&home.join("layer"), &home.join("upper")])?;
             if node > 1 && spec.tree_of(1, false) == Some(dist) {
                 share_daemons(dir, node)
                     .map_err(|e| format!("cannot link n{node}'s daemons: {e}"))?;
             }
         }
         if spec.is_remote(node) {
-            remote_node(dir, spec, node)?;
+            convert_to_remote_node(dir, spec, node)?;
         }
         for agent in &spec.agents {
             agents::install(agent, spec.base_of(node), &dir.node(node).join("layer"))?;
@@ -87,8 +87,9 @@ impl Owner {
     }
 }
 
-/// The lab's program, also under the name of the fence agent and the probe.
-fn common_layer(dir: &RunDir, spec: &Spec) -> io::Result<()> {
+/// Fills the layer that all nodes share: the `lab` binary, the `fence_lab` link, and the probe's
+/// unit.
+fn write_common_layer(dir: &RunDir, spec: &Spec) -> io::Result<()> {
     let inside = |path: &str| dir.layer().join(path.trim_start_matches('/'));
     let program = inside(NODE_PROGRAM);
     fs::create_dir_all(program.parent().unwrap_or(&program))?;
@@ -102,8 +103,8 @@ fn common_layer(dir: &RunDir, spec: &Spec) -> io::Result<()> {
     Ok(())
 }
 
-/// Name, addresses, machine id.
-fn identity(dir: &RunDir, spec: &Spec, node: u32) -> io::Result<()> {
+/// Creates a node's directories, and writes its host name, /etc/hosts and machine ID.
+fn write_identity(dir: &RunDir, spec: &Spec, node: u32) -> io::Result<()> {
     let home = dir.node(node);
     for part in ["layer/usr", "upper/etc", "upper/usr", "upper/var", "upper/root", "disk", "work"] {
         fs::create_dir_all(home.join(part))?;
@@ -115,13 +116,14 @@ fn identity(dir: &RunDir, spec: &Spec, node: u32) -> io::Result<()> {
     fs::write(etc.join("machine-id"), id.replace('-', ""))
 }
 
-fn state(dir: &RunDir, spec: &Spec, node: u32, owner: Owner, key: &[u8]) -> io::Result<()> {
+/// Creates a node's state directories, configuration, keys and initial CIB.
+fn write_state(dir: &RunDir, spec: &Spec, node: u32, owner: Owner, key: &[u8]) -> io::Result<()> {
     let disk = disk(dir, spec.kind, node);
-    for (path, clustered, mode) in STATE {
+    for (path, is_cluster_owned, mode) in STATE_DIRS {
         let path = disk.join(path);
         fs::create_dir_all(&path)?;
         fs::set_permissions(&path, fs::Permissions::from_mode(*mode))?;
-        if *clustered {
+        if *is_cluster_owned {
             chown(&path, Some(owner.uid), Some(owner.gid))?;
         }
     }
@@ -144,9 +146,9 @@ fn state(dir: &RunDir, spec: &Spec, node: u32, owner: Owner, key: &[u8]) -> io::
     put("var/lib/pacemaker/cib/cib.xml", &cib, 0o600, Some(owner.uid), Some(owner.gid))
 }
 
-/// Turns a prepared node into a remote node: it loses the files of a cluster member, and gets
-/// the pacemaker-remoted and the unit that the mix asks for.
-fn remote_node(dir: &RunDir, spec: &Spec, node: u32) -> Result<(), String> {
+/// Turns a prepared node into a remote node: removes the files of a cluster member, and installs
+/// the pacemaker-remoted and the unit that the mix selects.
+fn convert_to_remote_node(dir: &RunDir, spec: &Spec, node: u32) -> Result<(), String> {
     let failed = |e: io::Error| format!("cannot prepare the remote node n{node}: {e}");
     let disk = disk(dir, spec.kind, node);
     for file in
@@ -176,7 +178,8 @@ fn share_daemons(dir: &RunDir, node: u32) -> io::Result<()> {
     Ok(())
 }
 
-/// Where a node's state is: apart on a light node, in the overlay of a full one.
+/// The directory with a node's state: a separate one for a light node, and otherwise the overlay's
+/// upper directory.
 pub(crate) fn disk(dir: &RunDir, kind: Kind, node: u32) -> std::path::PathBuf {
     dir.node(node).join(match kind {
         Kind::Light => "disk",
@@ -184,9 +187,9 @@ pub(crate) fn disk(dir: &RunDir, kind: Kind, node: u32) -> std::path::PathBuf {
     })
 }
 
-/// Our programs on this node: the whole tree, or single daemons as real files
-/// at the reference's exact paths. `usr` and `etc` go below the two roots.
-pub(super) fn programs(
+/// Installs the Systole programs that the mix selects for a node: the whole dist tree, or single
+/// files at upstream's paths. `usr` is installed below `layer`, and `etc` below `settings`.
+pub(super) fn install_programs(
     dist: &Path,
     mix: &Mix,
     node: u32,
@@ -208,7 +211,7 @@ pub(super) fn programs(
         copied.map_err(|e| format!("cannot install {} on n{node}: {e}", file.display()))?;
     }
     if ours.iter().any(|daemon| daemon.name == "pacemaker-based") {
-        // The versions of its language are what its package has put here.
+        // The CIB manager supports the schema versions that are installed with it.
         let shared = "usr/share/pacemaker";
         let to = layer.join(shared);
         fs::create_dir_all(&to).map_err(|e| format!("{}: {e}", to.display()))?;
@@ -217,8 +220,8 @@ pub(super) fn programs(
     Ok(())
 }
 
-/// Copies all below a folder over what is there; files in use keep their old content
-/// for who has them open.
+/// Copies the content of a directory over `to`. Existing files are unlinked first, so processes
+/// that have them open keep the old content.
 pub(super) fn copy_tree(from: &Path, to: &Path) -> Result<(), String> {
     if !from.is_dir() {
         return Ok(());

@@ -1,4 +1,4 @@
-//! Start and stop of the cluster software from outside, and commands in nodes.
+//! The hub's side of starting and stopping the cluster stack, and of running commands in nodes.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -16,20 +16,20 @@ use crate::config;
 use crate::node::ENVIRONMENT;
 use crate::procs::{self, Pid};
 use crate::remote;
-use crate::sight::{Sight, daemons_of};
+use crate::sight::{RunningDaemon, daemons_of};
 use crate::spec::{Kind, Spec};
 use crate::tool;
 use crate::vm::libvirt::hypervisor::ssh;
 
-/// How long the nodes that are started together wait for each other before
-/// Pacemaker starts: a DC that does not see a node yet would fence it.
-const MEET: Duration = Duration::from_secs(20);
-const BOOT_FULL: Duration = Duration::from_secs(120);
-const WHOLE: Duration = Duration::from_secs(30);
+/// How long to wait for nodes that start together to form a membership before Pacemaker starts. A
+/// DC would fence a node that it does not see yet.
+const MEMBERSHIP_TIMEOUT: Duration = Duration::from_secs(20);
+const SYSTEMD_BOOT_TIMEOUT: Duration = Duration::from_secs(120);
+const DAEMONS_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Hub {
-    /// A command to be run inside a node.
-    pub(super) fn inside(&self, leader: Pid, words: &[&str]) -> Command {
+    /// Builds a command that runs in the namespaces of the node with this init process.
+    pub(super) fn nsenter_command(&self, leader: Pid, words: &[&str]) -> Command {
         let mut command = Command::new("nsenter");
         command.args(["-t", &leader.to_string(), "-m", "-u", "-i", "-n", "-p"]);
         if self.spec.kind == Kind::Full {
@@ -40,27 +40,27 @@ impl Hub {
         command
     }
 
-    /// Runs a command inside a node to its end.
+    /// Runs a command inside a node, and returns its stdout.
     pub(super) fn run_in(&self, node: u32, words: &[&str]) -> Result<String, String> {
         let leader = self.leader(node)?;
         let command = match self.hypervisor {
             Some(hypervisor) => hypervisor.command(&ssh(node, words, false)),
-            None => self.inside(leader, words),
+            None => self.nsenter_command(leader, words),
         };
-        tool::finish(command).map_err(|e| format!("n{node}: {e}"))
+        tool::run_command(command).map_err(|e| format!("n{node}: {e}"))
     }
 
     /// The daemons that run on a node. A guest that does not respond has none.
-    pub(super) fn sights(&self, node: u32, leader: Pid) -> Vec<Sight> {
+    pub(super) fn running_daemons(&self, node: u32, leader: Pid) -> Vec<RunningDaemon> {
         let wanted = self.spec.daemons_on(node);
         if self.hypervisor.is_none() {
-            return Sight::of_all(leader, wanted);
+            return RunningDaemon::find_all(leader, wanted);
         }
         let report = self.run_in(node, &[NODE_PROGRAM, "__guest", "daemons"]).unwrap_or_default();
         report
             .lines()
-            .filter_map(Sight::parse)
-            .filter(|seen| wanted.contains(seen.daemon))
+            .filter_map(RunningDaemon::parse)
+            .filter(|process| wanted.contains(process.daemon))
             .collect()
     }
 
@@ -69,49 +69,55 @@ impl Hub {
         if self.hypervisor.is_none() {
             return daemons_of(leader);
         }
-        self.sights(node, leader).iter().map(|seen| (seen.daemon.name.into(), seen.pid)).collect()
+        self.running_daemons(node, leader)
+            .iter()
+            .map(|process| (process.daemon.name.into(), process.pid))
+            .collect()
     }
 
-    /// Waits until a node that has just got power can be used.
+    /// Waits until systemd has finished booting a node. A light node is ready at once.
     pub(super) fn wait_ready(&self, leader: Pid) -> Result<(), String> {
         if self.spec.kind == Kind::Light {
             return Ok(());
         }
-        let mut said = String::new();
-        let ready = procs::wait_until(BOOT_FULL, || {
+        let mut output = String::new();
+        let ready = procs::wait_until(SYSTEMD_BOOT_TIMEOUT, || {
             thread::sleep(Duration::from_millis(80));
-            said = match tool::finish(self.inside(leader, &["systemctl", "is-system-running"])) {
+            output = match tool::run_command(
+                self.nsenter_command(leader, &["systemctl", "is-system-running"]),
+            ) {
                 Ok(text) | Err(text) => text,
             };
-            said.contains("running") && !said.contains("is-system-running: ")
-                || said.contains("degraded")
+            output.contains("running") && !output.contains("is-system-running: ")
+                || output.contains("degraded")
         });
-        if ready { Ok(()) } else { Err(format!("systemd does not come up: {said}")) }
+        if ready { Ok(()) } else { Err(format!("systemd does not come up: {output}")) }
     }
 
-    /// Starts the cluster software on these nodes, together.
+    /// Starts the cluster stack on these nodes in parallel: first Corosync on all, then Pacemaker.
     pub(super) fn start_stack(self: &Arc<Self>, nodes: &[u32]) -> Result<(), String> {
         for node in nodes {
             let mut slot = self.slot(*node)?;
-            let life = slot.life.as_mut().ok_or_else(|| format!("n{node} has no power"))?;
-            life.started = true;
-            life.baseline = None;
+            let incarnation =
+                slot.incarnation.as_mut().ok_or_else(|| format!("n{node} has no power"))?;
+            incarnation.started = true;
+            incarnation.baseline = None;
         }
         for node in nodes {
             File::create(self.autostart(*node)).map_err(|e| e.to_string())?;
         }
         self.on_each(nodes, |hub, node| {
             if hub.spec.kind.has_systemd() {
-                hub.enable(node, "enable")?;
+                hub.set_units_enabled(node, "enable")?;
             }
             let verb = if hub.spec.is_remote(node) { "start" } else { "start-corosync" };
             hub.run_in(node, &[NODE_PROGRAM, "__stack", verb]).map(drop)
         })?;
         let members: Vec<u32> =
             nodes.iter().copied().filter(|n| !self.spec.is_remote(*n)).collect();
-        if self.spec.pacemaker && self.net().is_whole() {
-            procs::wait_until(self.spec.kind.scale(MEET), || {
-                members.iter().all(|node| self.sees(*node, &members))
+        if self.spec.pacemaker && self.net().is_fully_connected() {
+            procs::wait_until(self.spec.kind.scale(MEMBERSHIP_TIMEOUT), || {
+                members.iter().all(|node| self.has_members(*node, &members))
             });
         }
         self.on_each(nodes, |hub, node| {
@@ -122,43 +128,43 @@ impl Hub {
         })
     }
 
-    /// Whether the node's membership holds all these.
-    fn sees(&self, node: u32, others: &[u32]) -> bool {
-        let said = match self.run_in(node, &["corosync-quorumtool", "-s"]) {
+    /// Whether the node's membership includes all of `others`.
+    fn has_members(&self, node: u32, others: &[u32]) -> bool {
+        let output = match self.run_in(node, &["corosync-quorumtool", "-s"]) {
             // It exits with an error as long as there is no quorum.
             Ok(text) | Err(text) => text,
         };
         let listed = |n: &u32| {
-            // Without a nodelist the number is made of the address; the name is not.
+            // Match by name, because without a nodelist the node ID is derived from the address.
             let is = |line: &str| {
                 let mut words = line.split_whitespace();
                 let is_node = words.next().is_some_and(|id| id.parse::<u32>().is_ok());
                 is_node && words.any(|w| w == format!("n{n}"))
             };
-            said.lines().any(is)
+            output.lines().any(is)
         };
         others.iter().all(listed)
     }
 
-    /// Stops the cluster software in good order.
+    /// Stops the cluster stack cleanly.
     pub(super) fn stop_stack(self: &Arc<Self>, nodes: &[u32]) -> Result<(), String> {
         self.on_each(nodes, |hub, node| {
-            if let Some(life) = &mut hub.slot(node)?.life {
-                life.started = false;
-                life.baseline = None;
+            if let Some(incarnation) = &mut hub.slot(node)?.incarnation {
+                incarnation.started = false;
+                incarnation.baseline = None;
             }
             let _ = fs::remove_file(hub.autostart(node));
             if hub.spec.kind.has_systemd() {
-                hub.enable(node, "disable")?;
+                hub.set_units_enabled(node, "disable")?;
             }
             hub.run_in(node, &[NODE_PROGRAM, "__stack", "stop"])?;
-            hub.note(node, Event::Left);
+            hub.journal_event(node, Event::Left);
             Ok(())
         })
     }
 
-    /// Whether the units of a full node start at boot: `enable` or `disable`.
-    fn enable(&self, node: u32, verb: &str) -> Result<(), String> {
+    /// Sets whether the stack's units start at boot. `verb` is `enable` or `disable`.
+    fn set_units_enabled(&self, node: u32, verb: &str) -> Result<(), String> {
         let units: &[&str] = if self.spec.is_remote(node) {
             &[remote::UNIT]
         } else if self.spec.pacemaker {
@@ -169,26 +175,27 @@ impl Hub {
         self.run_in(node, &[&["systemctl", verb], units].concat()).map(drop)
     }
 
-    /// Writes a nodelist of these nodes on every node's disk, and has the first
-    /// node that runs tell all others to read it.
+    /// Writes a corosync.conf with this nodelist to every node, and requests a cluster-wide reload
+    /// from the first running node.
     pub(super) fn reload(&self, members: &[u32]) -> Result<(), String> {
         let text = config::corosync_conf(&Spec { members: members.to_vec(), ..self.spec.clone() });
-        let mut asked = None;
+        let mut initiator = None;
         for node in self.nodes().filter(|node| !self.spec.is_remote(*node)) {
-            let life = self.slot(node)?.life.as_ref().map(|l| (l.leader, l.started && !l.frozen));
-            asked = asked.or(life.filter(|(_, runs)| *runs).map(|_| node));
+            let incarnation =
+                self.slot(node)?.incarnation.as_ref().map(|l| (l.leader, l.started && !l.frozen));
+            initiator = initiator.or(incarnation.filter(|(_, runs)| *runs).map(|_| node));
             if self.hypervisor.is_some() {
                 self.send_nodelist(node, &text)?;
                 continue;
             }
-            let path = match life {
+            let path = match incarnation {
                 Some((leader, _)) => PathBuf::from(format!("/proc/{leader}/root")),
                 None => prepare::disk(&self.dir, self.spec.kind, node),
             };
             let path = path.join("etc/corosync/corosync.conf");
             fs::write(&path, &text).map_err(|e| format!("{}: {e}", path.display()))?;
         }
-        let node = asked.ok_or("no node runs that could be told to reload")?;
+        let node = initiator.ok_or("no node runs that could be told to reload")?;
         self.run_in(node, &["corosync-cfgtool", "-R"]).map(drop)
     }
 
@@ -202,7 +209,7 @@ impl Hub {
         Ok(())
     }
 
-    /// Does the same on several nodes at once.
+    /// Runs `work` for several nodes in parallel, and waits for all of them.
     pub(super) fn on_each(
         self: &Arc<Self>,
         nodes: &[u32],
@@ -218,20 +225,20 @@ impl Hub {
         results.collect::<Vec<_>>().into_iter().collect()
     }
 
-    /// Remembers which processes the daemons are, once all of them run.
+    /// Waits until all daemons run, and records their PIDs for the audit.
     pub(super) fn take_baseline(&self, node: u32) -> Result<(), String> {
         let wanted = self.spec.daemons_on(node);
         let mut daemons = BTreeMap::new();
-        let whole = procs::wait_until(WHOLE, || {
+        let all_running = procs::wait_until(DAEMONS_TIMEOUT, || {
             let Ok(leader) = self.leader(node) else { return false };
             daemons = self.daemons(node, leader);
             wanted.iter().all(|d| daemons.contains_key(d.name))
         });
-        if !whole {
+        if !all_running {
             return Err(format!("n{node}: only {:?} run", daemons.keys().collect::<Vec<_>>()));
         }
-        if let Some(life) = &mut self.slot(node)?.life {
-            life.baseline = Some(daemons);
+        if let Some(incarnation) = &mut self.slot(node)?.incarnation {
+            incarnation.baseline = Some(daemons);
         }
         Ok(())
     }

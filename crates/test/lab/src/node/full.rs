@@ -9,12 +9,12 @@ use std::process::Command;
 
 use nix::mount::{MsFlags, mount};
 
-use super::{SAYS_UP, say};
+use super::{HANDSHAKE_UP, notify_hub};
 use crate::layout::{self, RunDir};
 use crate::spec::Spec;
 use crate::{NODE_PROGRAM, NODE_SHARE};
 
-/// What lies over the image on every node: the probe as a service.
+/// Adds the probe's systemd unit to the layer that all nodes share.
 pub(crate) fn layer(layer: &Path) -> io::Result<()> {
     let units = layer.join("etc/systemd/system");
     let wants = units.join("multi-user.target.wants");
@@ -28,19 +28,19 @@ pub(crate) fn layer(layer: &Path) -> io::Result<()> {
     symlink("../lab-probe.service", wants.join("lab-probe.service"))
 }
 
-/// The monitor: becomes systemd-nspawn.
+/// Mounts the node's root, and replaces the monitor process with systemd-nspawn.
 pub(super) fn run(dir: &RunDir, spec: &Spec, node: u32) -> Result<(), String> {
     let root = mount_root(dir, spec, node)?;
     let machine = format!("{}n{node}", dir.cgroup_prefix());
     for groups in layout::cgroup_roots() {
         let group = groups.join(&machine);
         layout::remove_cgroup(&group);
-        // Without a group of its own, nspawn would put all nodes into one.
+        // Without a cgroup for each node, nspawn would put all nodes into the same one.
         let joined =
             fs::create_dir_all(&group).and_then(|()| fs::write(group.join("cgroup.procs"), "0"));
         joined.map_err(|e| format!("{}: {e}", group.display()))?;
     }
-    say(SAYS_UP)?;
+    notify_hub(HANDSHAKE_UP)?;
     let mut nspawn = Command::new("systemd-nspawn");
     nspawn.env("SYSTEMD_NSPAWN_UNIFIED_HIERARCHY", "1").env("SYSTEMD_NSPAWN_LOCK", "0");
     nspawn.args(["--quiet", "--boot", "--register=no", "--keep-unit", "--capability=all"]);
@@ -50,7 +50,7 @@ pub(super) fn run(dir: &RunDir, spec: &Spec, node: u32) -> Result<(), String> {
     nspawn.arg(format!("--machine={machine}")).arg(format!("--hostname=n{node}"));
     nspawn.arg(format!("--directory={}", root.display()));
     nspawn.arg(format!("--bind={}:{NODE_SHARE}", dir.share().display()));
-    // Its console goes where its complaints go.
+    // Send the console to stderr, which is the node's console log.
     let console = io::stderr();
     nspawn.stdin(std::process::Stdio::null()).stdout(console);
     Err(format!("systemd-nspawn: {}", nspawn.exec()))

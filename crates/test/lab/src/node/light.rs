@@ -1,5 +1,5 @@
-//! A light node: the host's own system below, its own /etc, /var, /root, /run,
-//! /tmp, /dev/shm above, and /usr with what the lab replaces now and later.
+//! A light node runs on the host's file system. It has its own /etc, /var, /root, /run, /tmp and
+//! /dev/shm, and an overlay on /usr for the programs that the lab replaces.
 
 use std::fs;
 use std::io::Write;
@@ -12,55 +12,54 @@ use nix::sched::{CloneFlags, unshare};
 use nix::sys::wait::waitpid;
 use nix::unistd::Pid;
 
-use super::{SAYS_REBOOT, SAYS_UP, say};
+use super::{HANDSHAKE_UP, REBOOT_EXIT_CODE, notify_hub};
 use crate::hub::state_roots;
 use crate::layout::RunDir;
 use crate::{NODE_PROGRAM, NODE_SHARE};
 
-/// Signals by which the kernel ends a pid namespace whose process called reboot(2).
+/// The signal that a PID namespace's init process appears to die from after a reboot(2) in it.
 const REBOOT_SIGNAL: i32 = libc::SIGHUP;
 
-/// The monitor: starts the node's pid 1 and waits for its end.
+/// Runs in the monitor: starts the node's init process and waits for it to exit.
 pub(super) fn run(dir: &RunDir, node: u32) -> Result<(), String> {
-    let spaces = CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWUTS | CloneFlags::CLONE_NEWIPC;
-    unshare(spaces).map_err(|e| format!("namespaces: {e}"))?;
+    let namespaces = CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWUTS | CloneFlags::CLONE_NEWIPC;
+    unshare(namespaces).map_err(|e| format!("namespaces: {e}"))?;
     let program = std::env::current_exe().map_err(|e| e.to_string())?;
     let mut command = Command::new(program);
     command.arg("__init").arg(dir.path()).arg(node.to_string()).stdin(Stdio::null());
     let mut child = command.spawn().map_err(|e| format!("pid 1: {e}"))?;
-    // The hub reads "up" from pid 1; our own end of the pipe must not hold it open.
+    // The init process inherits stdout, and sends "up" to the hub itself.
     let status = child.wait().map_err(|e| e.to_string())?;
     if status.signal() == Some(REBOOT_SIGNAL) {
-        std::process::exit(SAYS_REBOOT);
+        std::process::exit(REBOOT_EXIT_CODE);
     }
     Ok(())
 }
 
 /// Pid 1 of the node: `lab __init DIR NODE`.
 pub(crate) fn init(dir: &RunDir, node: u32) -> Result<(), String> {
-    file_systems(dir, node)?;
+    mount_file_systems(dir, node)?;
     nix::unistd::sethostname(format!("n{node}")).map_err(|e| format!("hostname: {e}"))?;
-    let mut probe = background("/var/log/lab-probe.log")?;
+    let mut probe = background_command("/var/log/lab-probe.log")?;
     probe.arg0("lab-probe").arg("__probe");
     probe.spawn().map_err(|e| format!("probe: {e}"))?;
     if Path::new(NODE_SHARE).join("autostart").join(format!("n{node}")).exists() {
-        let mut stack = background("/var/log/lab-stack.log")?;
+        let mut stack = background_command("/var/log/lab-stack.log")?;
         stack.args(["__stack", "boot"]);
         stack.spawn().map_err(|e| format!("stack: {e}"))?;
     }
-    say(SAYS_UP)?;
+    notify_hub(HANDSHAKE_UP)?;
     release_stdout();
     loop {
-        // Orphans of all the node's programs end here; an error means that
-        // there is none now, and the next one raises no sign of itself.
+        // Reap orphans. waitpid fails at once while there are no children, so poll in that case.
         if waitpid(Pid::from_raw(-1), None).is_err() {
             std::thread::sleep(std::time::Duration::from_millis(100));
         }
     }
 }
 
-/// The lab's own program inside the node, apart from any terminal.
-fn background(log: &str) -> Result<Command, String> {
+/// Builds a command for the `lab` binary that runs in its own process group and logs to a file.
+fn background_command(log: &str) -> Result<Command, String> {
     let log = fs::File::options().create(true).append(true).open(log);
     let log = log.map_err(|e| e.to_string())?;
     let mut command = Command::new(NODE_PROGRAM);
@@ -76,7 +75,7 @@ fn release_stdout() {
     }
 }
 
-fn file_systems(dir: &RunDir, node: u32) -> Result<(), String> {
+fn mount_file_systems(dir: &RunDir, node: u32) -> Result<(), String> {
     let home = dir.node(node);
     let (own, common) = (home.join("layer/usr"), dir.layer().join("usr"));
     for part in ["etc", "var", "root", "usr"] {
@@ -86,12 +85,13 @@ fn file_systems(dir: &RunDir, node: u32) -> Result<(), String> {
         overlay(&PathBuf::from("/").join(part), above, (&upper, &work))?;
     }
     for path in state_roots() {
-        // In the node's own overlay: today's packages do not bring all of them.
+        // Current packages do not create all of these. The mount point goes into the node's
+        // overlay.
         let target = PathBuf::from("/").join(path);
         fs::create_dir_all(&target).map_err(|e| format!("{}: {e}", target.display()))?;
         bind(&home.join("disk").join(path), &target)?;
     }
-    // Taken before /run hides nothing of it: the lab's root is below neither.
+    // The share stays reachable after the mounts below, because `layout::root` is outside them.
     let share = dir.share();
     for (path, mode) in [("/run", "mode=755"), ("/tmp", "mode=1777"), ("/dev/shm", "mode=1777")] {
         new_mount("tmpfs", Path::new(path), Some(mode))?;
@@ -99,16 +99,16 @@ fn file_systems(dir: &RunDir, node: u32) -> Result<(), String> {
     for path in ["/run/lock", "/run/resource-agents", "/run/crm", NODE_SHARE] {
         fs::create_dir_all(path).map_err(|e| format!("{path}: {e}"))?;
     }
-    own_run_crm()?;
+    chown_run_crm()?;
     bind(&share, Path::new(NODE_SHARE))?;
-    super::host_mounts::make_read_only(&own_mounts())?;
+    super::host_mounts::make_read_only(&writable_mounts())?;
     new_mount("proc", Path::new("/proc"), None)?;
     new_mount("sysfs", Path::new("/sys"), None)?;
     protect_kernel()
 }
 
-/// Pacemaker's daemons keep files here as their own user.
-fn own_run_crm() -> Result<(), String> {
+/// Pacemaker's daemons write to /run/crm as `hacluster`.
+fn chown_run_crm() -> Result<(), String> {
     let failed = |e: nix::Error| format!("/run/crm: {e}");
     let user = nix::unistd::User::from_name("hacluster").map_err(failed)?;
     let user = user.ok_or("no user hacluster: is the package pacemaker installed?")?;
@@ -116,13 +116,13 @@ fn own_run_crm() -> Result<(), String> {
 }
 
 /// The directories that the lab binds into a node from the host's disk; they stay writable.
-fn own_mounts() -> Vec<PathBuf> {
+fn writable_mounts() -> Vec<PathBuf> {
     let state = state_roots().map(|path| Path::new("/").join(path));
     state.chain([PathBuf::from(NODE_SHARE)]).collect()
 }
 
-/// A node that panics must not restart the host, nor change its settings; its
-/// own network's settings stay its own.
+/// Keeps a panicking node from rebooting the host, and any node from changing the host's sysctls.
+/// The sysctls of its own network namespace stay writable.
 fn protect_kernel() -> Result<(), String> {
     if Path::new("/proc/sysrq-trigger").exists() {
         bind(Path::new("/dev/null"), Path::new("/proc/sysrq-trigger"))?;

@@ -1,5 +1,5 @@
-//! A node, seen from inside: the monitor that makes its namespaces, the first
-//! process of a light node, and the start and stop of the cluster software.
+//! The code that runs in a node: the monitor, which creates its namespaces, the init process of a
+//! light node, and the commands that start and stop the cluster stack.
 
 mod full;
 mod host_mounts;
@@ -20,20 +20,20 @@ pub(crate) use full::{layer as full_layer, mount_root as mount_full_root};
 pub(crate) use light::init;
 pub(crate) use stack::{ENVIRONMENT, command as stack_command};
 
-/// The monitor's first line: its network namespace is there to be plugged.
-pub(crate) const SAYS_NETNS: &str = "netns";
-/// Its second line: the node's first process runs.
-pub(crate) const SAYS_UP: &str = "up";
-/// The monitor's exit code when the node asked for a reboot.
-pub(crate) const SAYS_REBOOT: i32 = 87;
+/// The first handshake line to the hub: the network namespace exists and can be connected.
+pub(crate) const HANDSHAKE_NETNS: &str = "netns";
+/// The second handshake line: the node's init process is starting.
+pub(crate) const HANDSHAKE_UP: &str = "up";
+/// The monitor's exit code if the node requested a reboot.
+pub(crate) const REBOOT_EXIT_CODE: i32 = 87;
 
-/// Runs a node until it ends: `lab __node DIR NODE`.
+/// Runs a node until it exits: `lab __node DIR NODE`.
 pub(crate) fn monitor(dir: &RunDir, node: u32) -> Result<(), String> {
     let spec = Spec::load(dir)?;
-    let spaces = CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS;
-    unshare(spaces).map_err(|e| format!("namespaces: {e}"))?;
+    let namespaces = CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS;
+    unshare(namespaces).map_err(|e| format!("namespaces: {e}"))?;
     private_mounts()?;
-    say(SAYS_NETNS)?;
+    notify_hub(HANDSHAKE_NETNS)?;
     let mut go = String::new();
     io::stdin().lock().read_line(&mut go).map_err(|e| e.to_string())?;
     configure_network(node)?;
@@ -57,11 +57,11 @@ fn configure_network(node: u32) -> Result<(), String> {
     ip("link set lo up")?;
     ip(&format!("addr add {address} dev eth0"))?;
     ip("link set eth0 up")?;
-    // Some tools of the cluster refuse to work without one.
+    // Some cluster tools fail without a default route.
     ip(&format!("route add default via {}", config::switch_address()))
 }
 
-fn say(line: &str) -> Result<(), String> {
+fn notify_hub(line: &str) -> Result<(), String> {
     let mut stdout = io::stdout();
     writeln!(stdout, "{line}").and_then(|()| stdout.flush()).map_err(|e| e.to_string())
 }

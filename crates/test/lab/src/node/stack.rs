@@ -1,7 +1,7 @@
-//! Start and stop of the cluster software inside a node: `lab __stack ...`.
+//! Starts and stops the cluster stack inside a node: `lab __stack ...`.
 //!
-//! A light node has no service manager, so this stands in for the units; on a
-//! full node it asks systemd.
+//! On a full node this calls systemctl. A light node has no service manager, so this does the work
+//! of the units.
 
 use std::fs::File;
 use std::os::unix::process::CommandExt;
@@ -15,18 +15,18 @@ use nix::unistd::Pid;
 use crate::mix::{DAEMONS, REMOTED};
 use crate::{MEMBERSHIP_ONLY, NODE_SHARE, procs, remote, tool};
 
-/// What every program in a node finds in its environment.
+/// The environment of every program in a node.
 pub(crate) const ENVIRONMENT: &[(&str, &str)] = &[
     ("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"),
     ("HOME", "/root"),
     ("LANG", "C.UTF-8"),
 ];
 
-const START: Duration = Duration::from_secs(30);
-const STOP: Duration = Duration::from_secs(120);
-/// No machine is back from its fencing in 50 ms. A light node would be, in time to hear of it,
-/// and a controller of either stack that hears so ends for good.
-const BOOT: Duration = Duration::from_millis(400);
+const START_TIMEOUT: Duration = Duration::from_secs(30);
+const STOP_TIMEOUT: Duration = Duration::from_secs(120);
+/// Delays Pacemaker at boot. A light node can reboot within 50 ms, early enough to receive the
+/// notification of its own fencing. The controller of either stack then exits permanently.
+const BOOT_DELAY: Duration = Duration::from_millis(400);
 
 /// One of `start`, `boot`, `start-corosync`, `start-pacemaker`, `stop`.
 pub(crate) fn command(verb: &str) -> Result<(), String> {
@@ -39,7 +39,7 @@ pub(crate) fn command(verb: &str) -> Result<(), String> {
                 return Ok(());
             }
             if verb == "boot" {
-                std::thread::sleep(BOOT);
+                std::thread::sleep(BOOT_DELAY);
             }
             start_pacemaker()
         }
@@ -58,12 +58,14 @@ fn start_corosync() -> Result<(), String> {
     if has_systemd() {
         return tool::run("systemctl", &["start", "corosync"]).map(drop);
     }
-    if running("corosync").is_empty() {
-        daemon("/usr/sbin/corosync", &["-f"], "/var/log/corosync.out", &[])?;
+    if pids_of("corosync").is_empty() {
+        spawn_daemon("/usr/sbin/corosync", &["-f"], "/var/log/corosync.out", &[])?;
     }
-    let answers =
+    let responds =
         || tool::run("corosync-cmapctl", &["-g", "runtime.votequorum.this_node_id"]).is_ok();
-    if procs::wait_until(START, || answers() || running("corosync").is_empty()) && answers() {
+    if procs::wait_until(START_TIMEOUT, || responds() || pids_of("corosync").is_empty())
+        && responds()
+    {
         return Ok(());
     }
     Err("corosync does not start; see /var/log/corosync in the node".into())
@@ -72,22 +74,23 @@ fn start_corosync() -> Result<(), String> {
 fn start_pacemaker() -> Result<(), String> {
     if has_systemd() {
         tool::run("systemctl", &["start", "pacemaker"])?;
-    } else if running("pacemakerd").is_empty() && !corosync_starts_pacemaker() {
-        let settings = defaults();
-        daemon("/usr/sbin/pacemakerd", &[], "/var/log/pacemakerd.out", &settings)?;
+    } else if pids_of("pacemakerd").is_empty() && !corosync_starts_pacemaker() {
+        let settings = default_environment();
+        spawn_daemon("/usr/sbin/pacemakerd", &[], "/var/log/pacemakerd.out", &settings)?;
     }
-    let whole = || DAEMONS.iter().all(|d| !running(d.name).is_empty());
-    if procs::wait_until(START, whole) {
+    let all_running = || DAEMONS.iter().all(|d| !pids_of(d.name).is_empty());
+    if procs::wait_until(START_TIMEOUT, all_running) {
         return Ok(());
     }
-    let missing = DAEMONS.iter().filter(|d| running(d.name).is_empty()).map(|d| d.name);
+    let missing = DAEMONS.iter().filter(|d| pids_of(d.name).is_empty()).map(|d| d.name);
     Err(format!("not all daemons run: {} missing", missing.collect::<Vec<_>>().join(", ")))
 }
 
-/// Where a file of 1.x says so, who else started it would hide whether it does.
+/// Whether a Corosync 1.x configuration has corosync start Pacemaker. The lab must not start it
+/// then, because that would hide a failure to do so.
 fn corosync_starts_pacemaker() -> bool {
-    let beside = std::fs::read_dir("/etc/corosync/service.d").into_iter().flatten();
-    let files = beside.flatten().map(|entry| entry.path());
+    let service_dir = std::fs::read_dir("/etc/corosync/service.d").into_iter().flatten();
+    let files = service_dir.flatten().map(|entry| entry.path());
     let files = files.chain([Path::new("/etc/corosync/corosync.conf").to_path_buf()]);
     let texts = files.filter_map(|file| std::fs::read_to_string(file).ok());
     texts.into_iter().any(|text| {
@@ -99,11 +102,11 @@ fn corosync_starts_pacemaker() -> bool {
 fn start_remoted() -> Result<(), String> {
     if has_systemd() {
         tool::run("systemctl", &["start", remote::UNIT])?;
-    } else if running(REMOTED.name).is_empty() {
-        daemon(REMOTED.path, &[], "/var/log/pacemaker-remoted.out", &defaults())?;
+    } else if pids_of(REMOTED.name).is_empty() {
+        spawn_daemon(REMOTED.path, &[], "/var/log/pacemaker-remoted.out", &default_environment())?;
     }
     let listens = || tool::run("ss", &["-Hltn", "sport = :3121"]).is_ok_and(|s| !s.is_empty());
-    if procs::wait_until(START, listens) {
+    if procs::wait_until(START_TIMEOUT, listens) {
         return Ok(());
     }
     Err("pacemaker-remoted does not listen; see /var/log/pacemaker in the node".into())
@@ -114,40 +117,45 @@ fn stop(units: &[&str], daemons: &[&str]) -> Result<(), String> {
         return tool::run("systemctl", &[&["stop"], units].concat()).map(drop);
     }
     for name in daemons {
-        for pid in running(name) {
+        for pid in pids_of(name) {
             let _ = kill(Pid::from_raw(pid), Signal::SIGTERM);
         }
-        if !procs::wait_until(STOP, || running(name).is_empty()) {
+        if !procs::wait_until(STOP_TIMEOUT, || pids_of(name).is_empty()) {
             return Err(format!("{name} does not stop"));
         }
     }
     Ok(())
 }
 
-/// Pids of the processes that run the program of this name.
-fn running(name: &str) -> Vec<procs::Pid> {
+/// The PIDs of the processes that run the executable with this name.
+fn pids_of(name: &str) -> Vec<procs::Pid> {
     let runs = |pid: &procs::Pid| {
         procs::exe(*pid).is_some_and(|exe| exe.file_name().is_some_and(|f| f == name))
     };
     procs::all().into_iter().filter(runs).collect()
 }
 
-/// The settings that the unit would read.
-fn defaults() -> Vec<(String, String)> {
+/// The environment that Pacemaker's units would read from /etc/default/pacemaker.
+fn default_environment() -> Vec<(String, String)> {
     let text = std::fs::read_to_string("/etc/default/pacemaker").unwrap_or_default();
     let lines = text.lines().map(str::trim).filter(|line| !line.starts_with('#'));
     let pairs = lines.filter_map(|line| line.split_once('='));
     pairs.map(|(name, value)| (name.to_string(), value.trim_matches('"').to_string())).collect()
 }
 
-/// Starts a daemon apart from us; the node's pid 1 becomes its parent.
-fn daemon(path: &str, args: &[&str], log: &str, more: &[(String, String)]) -> Result<(), String> {
+/// Starts a daemon in the background. The node's init process adopts it when this process exits.
+fn spawn_daemon(
+    path: &str,
+    args: &[&str],
+    log: &str,
+    extra_env: &[(String, String)],
+) -> Result<(), String> {
     let failed = |e: std::io::Error| format!("{path}: {e}");
     let out = File::options().create(true).append(true).open(log).map_err(failed)?;
     let err = out.try_clone().map_err(failed)?;
     let mut command = Command::new(path);
     command.args(args).stdin(Stdio::null()).stdout(out).stderr(err).process_group(0);
     command.env_clear().envs(ENVIRONMENT.iter().copied());
-    command.envs(more.iter().map(|(name, value)| (name, value)));
+    command.envs(extra_env.iter().map(|(name, value)| (name, value)));
     command.spawn().map(drop).map_err(failed)
 }

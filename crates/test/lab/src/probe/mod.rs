@@ -1,5 +1,4 @@
-//! The probe of a node: reports what the node's cluster services say, as
-//! observations in the node's journal.
+//! The probe runs on each node, and journals the state of its cluster services as observations.
 
 mod membership;
 mod services;
@@ -18,7 +17,7 @@ use crate::spec::Kind;
 use crate::vm::libvirt::guest;
 use crate::{MEMBERSHIP_ONLY, NODE_SHARE, journal, plants, remote};
 
-/// Where and as whom a probe reports.
+/// Writes a probe's observations to its node's journal.
 #[derive(Clone, Debug)]
 struct Reporter {
     node: u32,
@@ -41,13 +40,13 @@ impl Reporter {
         thread::sleep(if self.is_guest { Kind::Libvirt.scale(time) } else { time });
     }
 
-    /// What the scenario wants this probe to say falsely.
-    fn planted(&self) -> Option<String> {
+    /// The name of the plant that the scenario wants this probe to execute, if any.
+    fn pending_plant(&self) -> Option<String> {
         std::fs::read_to_string(&self.misreport).ok()
     }
 
-    /// A planted lie is told once.
-    fn planted_is_done(&self) {
+    /// Removes the plant, so that it is executed only once.
+    fn clear_plant(&self) {
         let _ = std::fs::remove_file(&self.misreport);
     }
 }
@@ -66,7 +65,7 @@ pub(crate) fn main() -> Result<(), String> {
         node,
         is_guest: guest::is_this_machine(),
         journal: share.join("obs").join(format!("n{node}.probe")),
-        misreport: share.join(plants::MISREPORT).join(format!("n{node}")),
+        misreport: share.join(plants::MISREPORT_DIR).join(format!("n{node}")),
     };
     if !share.join(MEMBERSHIP_ONLY).exists() {
         let state = reporter.clone();

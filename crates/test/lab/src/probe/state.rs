@@ -1,5 +1,5 @@
-//! The node's copy of the cluster state: its version, and a digest of what
-//! every node must have alike.
+//! Reports the version of the node's copy of the CIB, and a digest of the content that must be the
+//! same on all nodes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,12 +9,12 @@ use sansio::observe::Event;
 use super::{Reporter, writers};
 use crate::tool;
 
-/// Between two looks. The answer comes from the local daemon alone.
-const EVERY: Duration = Duration::from_millis(400);
+/// Each poll queries only the local CIB manager.
+const POLL_INTERVAL: Duration = Duration::from_millis(400);
 
-/// Attributes that say who changed something last and how, which each node
-/// writes for itself; the reference leaves them out of its own digest too.
-const LOCAL: &[&str] =
+/// Attributes that describe the last change and differ between nodes. Upstream omits them from its
+/// own digest too.
+const NODE_LOCAL_ATTRIBUTES: &[&str] =
     &["cib-last-written", "update-origin", "update-client", "update-user", "crm-debug-origin"];
 
 pub(super) fn watch(reporter: &Reporter) {
@@ -25,11 +25,11 @@ pub(super) fn watch(reporter: &Reporter) {
             && let Some(version) = version(&text)
         {
             let mut state = (version, digest(&text));
-            if reporter.planted().as_deref() == Some("false-state") {
+            if reporter.pending_plant().as_deref() == Some("false-state") {
                 state.1.insert_str(0, "false");
-                reporter.planted_is_done();
+                reporter.clear_plant();
             }
-            for (key, number) in writers::held(&text) {
+            for (key, number) in writers::written_numbers(&text) {
                 if held.get(&key) != Some(&number) {
                     reporter.report(Event::Holds { key: key.clone(), number });
                     held.insert(key, number);
@@ -43,7 +43,7 @@ pub(super) fn watch(reporter: &Reporter) {
             last = None;
             held.clear();
         }
-        reporter.pause(EVERY);
+        reporter.pause(POLL_INTERVAL);
     }
 }
 
@@ -58,7 +58,7 @@ fn version(cib: &str) -> Option<(u64, u64, u64)> {
     Some((number("admin_epoch")?, number("epoch")?, number("num_updates")?))
 }
 
-/// FNV-1a over the text without what is [`LOCAL`].
+/// An FNV-1a hash of the CIB without [`NODE_LOCAL_ATTRIBUTES`].
 fn digest(cib: &str) -> String {
     let mut hash: u64 = 0xcbf2_9ce4_8422_2325;
     for byte in without_local(cib).bytes() {
@@ -69,7 +69,7 @@ fn digest(cib: &str) -> String {
 
 fn without_local(cib: &str) -> String {
     let mut text = cib.to_string();
-    for name in LOCAL {
+    for name in NODE_LOCAL_ATTRIBUTES {
         let wanted = format!(" {name}=\"");
         while let Some(start) = text.find(&wanted) {
             let value = start + wanted.len();

@@ -1,15 +1,16 @@
-//! A daemon that takes part in a process group and tells what it sees, one line
-//! an event, for tests and for looking at a cluster by hand:
+//! A daemon that joins a CPG group and prints one line for each event. Tests use it, and it helps
+//! to inspect a cluster by hand:
 //!
 //! ```text
 //! cluster-probe group=cib user=hacluster out=/tmp/events send=1000 size=500 quorum=yes
 //! ```
 //!
-//! `send` messages of `size` bytes follow each other as fast as the link lets
-//! them, once `start` members are in the group; with `noise=yes` they do not get
-//! shorter by compression. `only=pacemakerd` joins no group
-//! and lets the cluster's group of users in. It ends at SIGTERM with 0, and with
-//! a daemon's exit statuses when the link ends: 100 refused, 102 lost.
+//! Once the group has `start` members, it sends `send` messages of `size` bytes as fast as flow
+//! control allows. `noise=yes` fills them with random text so that they do not compress well. With
+//! `only=pacemakerd` it joins no group, and grants the group `haclient` access to Corosync.
+//!
+//! It exits with 0 on SIGTERM. Like Pacemaker's daemons, it exits with 100 if it cannot connect and
+//! with 102 if it loses the connection.
 
 mod probe;
 
@@ -18,17 +19,17 @@ use std::process::ExitCode;
 use host::privileges::Role;
 use host::{Config, InitialCore};
 
-use probe::{Probe, Setup};
+use probe::{Probe, ProbeOptions};
 
 fn main() -> ExitCode {
-    let mut setup = Setup::default();
+    let mut setup = ProbeOptions::default();
     let mut config = Config::new("cluster-probe");
     for argument in std::env::args().skip(1) {
         let Some((key, value)) = argument.split_once('=') else {
             eprintln!("cluster-probe: '{argument}' is no KEY=VALUE");
             return ExitCode::FAILURE;
         };
-        if let Err(why) = apply(&mut config, &mut setup, key, value) {
+        if let Err(why) = apply_option(&mut config, &mut setup, key, value) {
             eprintln!("cluster-probe: {argument}: {why}");
             return ExitCode::FAILURE;
         }
@@ -39,7 +40,12 @@ fn main() -> ExitCode {
     host::run(config, |_, _| Ok(InitialCore { core: Probe::new(setup), setup: Vec::new() }))
 }
 
-fn apply(config: &mut Config, setup: &mut Setup, key: &str, value: &str) -> Result<(), String> {
+fn apply_option(
+    config: &mut Config,
+    setup: &mut ProbeOptions,
+    key: &str,
+    value: &str,
+) -> Result<(), String> {
     let number = || value.parse::<usize>().map_err(|why| why.to_string());
     match key {
         "group" => setup.cluster.kind = Some(messaging::cluster::DaemonType::from_name(value)),

@@ -1,4 +1,4 @@
-//! The core: a link, and lines about what it says.
+//! The core of `cluster-probe`: a connection to Corosync whose events are printed.
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -9,8 +9,8 @@ use messaging::cpg::{Cluster, Event, Routed, SendError};
 use sansio::edge::{self, Daemon, Input, Level, Output};
 use sansio::{Core, Elided, Mono, NoJob, Now, Record, RecordError, Recorded, Rng, Secrets};
 
-/// What to do.
-pub(crate) struct Setup {
+/// The settings from the command line, which `main.rs` describes.
+pub(crate) struct ProbeOptions {
     pub(crate) cluster: messaging::cpg::Config,
     pub(crate) out: Option<File>,
     pub(crate) send: usize,
@@ -19,7 +19,7 @@ pub(crate) struct Setup {
     pub(crate) start: usize,
 }
 
-impl Default for Setup {
+impl Default for ProbeOptions {
     fn default() -> Self {
         let cluster = messaging::cpg::Config {
             kind: Some(DaemonType::CIB),
@@ -35,20 +35,19 @@ impl Default for Setup {
     }
 }
 
-/// See the module's header.
 pub(crate) struct Probe {
     link: Cluster,
-    setup: Setup,
+    setup: ProbeOptions,
     out: VecDeque<Output<NoJob>>,
     members: usize,
     sent: usize,
     received: usize,
-    /// Of all texts in their order.
+    /// An FNV-1a hash of all received messages in delivery order.
     digest: u64,
 }
 
 impl Probe {
-    pub(crate) fn new(setup: Setup) -> Self {
+    pub(crate) fn new(setup: ProbeOptions) -> Self {
         let mut link = Cluster::new(setup.cluster.clone());
         link.start();
         let (out, digest) = (VecDeque::new(), 0xcbf2_9ce4_8422_2325);
@@ -57,7 +56,7 @@ impl Probe {
         probe
     }
 
-    fn tell(&mut self, line: &str) {
+    fn print_line(&mut self, line: &str) {
         match &mut self.setup.out {
             Some(out) => {
                 let _ = writeln!(out, "{line}");
@@ -75,55 +74,55 @@ impl Probe {
             match output.route() {
                 Routed::Output(output) => {
                     if let Output::Log { level, text, .. } = &output {
-                        self.tell(&format!("log {level:?} {text}"));
+                        self.print_line(&format!("log {level:?} {text}"));
                     }
                     self.out.push_back(output);
                 }
-                Routed::Event(event) => self.event(event),
+                Routed::Event(event) => self.on_event(event),
             }
         }
     }
 
-    fn event(&mut self, event: Event) {
+    fn on_event(&mut self, event: Event) {
         match event {
             Event::NodeList { nodes, cluster_name } => {
                 let name = |n: Option<String>| n.unwrap_or_else(|| "?".into());
                 let nodes: Vec<String> =
                     nodes.into_iter().map(|(node, n)| format!("{}={}", node.0, name(n))).collect();
                 let cluster_name = name(cluster_name);
-                self.tell(&format!("nodes {cluster_name} {}", nodes.join(" ")));
+                self.print_line(&format!("nodes {cluster_name} {}", nodes.join(" ")));
             }
             Event::Joined { node, name } => {
                 self.out.push_back(Output::Ready);
-                self.tell(&format!("joined {} {name}", node.0));
+                self.print_line(&format!("joined {} {name}", node.0));
             }
-            Event::Message(message) => self.message(&message),
+            Event::Message(message) => self.on_message(&message),
             Event::GroupChanged { members, left, joined } => {
                 self.members = members.len();
                 let (left, joined) = (left.len(), joined.len());
-                self.tell(&format!("group {} left {left} joined {joined}", members.len()));
+                self.print_line(&format!("group {} left {left} joined {joined}", members.len()));
             }
-            Event::Peer(event) => self.peer(&event),
+            Event::Peer(event) => self.on_peer_event(&event),
             Event::Quorum { quorate, members, .. } => {
-                self.tell(&format!("quorum {quorate} {}", members.len()));
+                self.print_line(&format!("quorum {quorate} {}", members.len()));
             }
-            Event::Congested(many) => self.tell(&format!("congested {many}")),
+            Event::Congested(many) => self.print_line(&format!("congested {many}")),
             Event::StartFailed { why } => {
-                self.tell(&format!("refused {why}"));
+                self.print_line(&format!("refused {why}"));
                 self.exit(100);
             }
             Event::Lost { why } => {
-                self.tell(&format!("lost {why}"));
+                self.print_line(&format!("lost {why}"));
                 self.exit(102);
             }
             Event::Left => {
-                self.tell("left");
+                self.print_line("left");
                 self.exit(0);
             }
         }
     }
 
-    fn message(&mut self, message: &messaging::cluster::ReceivedMessage) {
+    fn on_message(&mut self, message: &messaging::cluster::ReceivedMessage) {
         self.received += 1;
         for byte in &message.text {
             self.digest = (self.digest ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
@@ -132,13 +131,13 @@ impl Probe {
         let (node, pid, len) = (message.node.0, message.pid, message.text.len());
         let start = String::from_utf8_lossy(&message.text[..len.min(60)]).into_owned();
         let (received, digest) = (self.received, self.digest);
-        self.tell(&format!(
+        self.print_line(&format!(
             "message {received} {digest:016x} {node} {name} {pid} {} {len} {start}",
             message.number
         ));
     }
 
-    fn peer(&mut self, event: &PeerEvent) {
+    fn on_peer_event(&mut self, event: &PeerEvent) {
         let line = match event {
             PeerEvent::Named { peer, .. } => format!("named {:?}", peer.name),
             PeerEvent::State { peer, .. } => {
@@ -150,7 +149,7 @@ impl Probe {
             PeerEvent::Removed { peer } => format!("removed {:?}", peer.name),
             PeerEvent::Log { .. } => return,
         };
-        self.tell(&line);
+        self.print_line(&line);
     }
 
     fn padding(&self, len: usize) -> Vec<u8> {
@@ -161,7 +160,7 @@ impl Probe {
         (0..len).map(|_| b'!' + u8::try_from(rng.below(90)).unwrap_or(0)).collect()
     }
 
-    /// As many as the link takes.
+    /// Sends messages until all are sent or the send queue is full.
     fn send(&mut self, now: Now) {
         while self.members >= self.setup.start && self.sent < self.setup.send {
             let from = self.setup.cluster.pid;
@@ -173,7 +172,7 @@ impl Probe {
                 Ok(_) => self.sent += 1,
                 Err(SendError::Full) => break,
                 Err(why) => {
-                    self.tell(&format!("cannot send: {why}"));
+                    self.print_line(&format!("cannot send: {why}"));
                     self.sent = self.setup.send;
                 }
             }

@@ -1,12 +1,13 @@
-//! Asks a daemon's local service, or plays one, for tests and by hand:
+//! A client and a fake server for Pacemaker's IPC, for tests and manual use:
 //!
 //! ```text
 //! ipc-probe ask cib_ro '<cib_command .../>' ...     # responses, one a line
 //! ipc-probe serve cib_rw ANSWER                      # answers of a CIB manager
 //! ```
 //!
-//! The server registers every client and answers every other request with a
-//! reply whose data is the file ANSWER; requests are printed, one a line.
+//! The client prints one line for each response. The server imitates the CIB manager: it accepts
+//! every registration, and answers every other request with the content of the file ANSWER. It
+//! prints one line for each request.
 
 mod served;
 
@@ -19,7 +20,7 @@ fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     match words.as_slice() {
-        ["ask", service, texts @ ..] => match ask(service, texts) {
+        ["ask", service, texts @ ..] => match send_requests(service, texts) {
             Ok(()) => ExitCode::SUCCESS,
             Err(why) => {
                 eprintln!("ipc-probe: {service}: {why}");
@@ -34,7 +35,7 @@ fn main() -> ExitCode {
     }
 }
 
-fn ask(service: &str, texts: &[&str]) -> Result<(), pcmk_client::ipc::Error> {
+fn send_requests(service: &str, texts: &[&str]) -> Result<(), pcmk_client::ipc::Error> {
     let mut client = pcmk_client::ipc::Client::connect(service)?;
     for text in texts {
         let answer = client.request(text.as_bytes(), Some(Duration::from_secs(10)))?;
@@ -53,7 +54,10 @@ fn serve(name: &str, answer: &str) -> ExitCode {
             config.services = vec![host::Service { config: service, rule, waits_for_ready: false }];
             host::run(config, |now, _| {
                 let seed = u64::try_from(now.wall.0).unwrap_or(0);
-                Ok(InitialCore { core: served::Served::new(&answer, seed), setup: Vec::new() })
+                Ok(InitialCore {
+                    core: served::FakeCibServer::new(&answer, seed),
+                    setup: Vec::new(),
+                })
             })
         }
         (service, answer) => {

@@ -1,4 +1,4 @@
-//! The server's core.
+//! The core of `ipc-probe serve`.
 
 use std::collections::VecDeque;
 
@@ -7,15 +7,15 @@ use pcmk_client::ipc::{ClusterUser, SystemUsers};
 use sansio::edge::{self, Conn, Daemon, Input, Output};
 use sansio::{Core, Elided, Mono, NoJob, Now, Record, RecordError, Recorded, Secrets};
 
-/// See the program's header.
-pub(crate) struct Served {
+/// Prints every request, and answers it with the same data.
+pub(crate) struct FakeCibServer {
     answer: String,
     clients: Clients,
     users: SystemUsers,
     out: VecDeque<Output<NoJob>>,
 }
 
-impl Served {
+impl FakeCibServer {
     pub(crate) fn new(answer: &str, seed: u64) -> Self {
         let codec: Codec = pcmk_client::ipc::codec();
         let user = ClusterUser::find().ok().map(|user| user.uid);
@@ -41,7 +41,7 @@ impl Served {
                 self.answer
             )
         };
-        // Who does not wait for a response hears of it by an event.
+        // A client that does not wait for a response gets the reply as an event.
         let frame = if request.flags.contains(Flags::CLIENT_RESPONSE) {
             self.clients.response(conn, request.id, request.flags, answer.as_bytes())
         } else {
@@ -54,7 +54,7 @@ impl Served {
     }
 }
 
-impl Core for Served {
+impl Core for FakeCibServer {
     type Input = Input<NoJob>;
     type Output = Output<NoJob>;
 
@@ -88,7 +88,7 @@ impl Core for Served {
     }
 }
 
-impl Recorded for Served {
+impl Recorded for FakeCibServer {
     fn redact(input: &Input<NoJob>, _: &mut Secrets) -> Record {
         edge::record(input, |never| match *never {})
     }
@@ -102,6 +102,6 @@ impl Recorded for Served {
     }
 }
 
-impl Daemon for Served {
+impl Daemon for FakeCibServer {
     type Jobs = NoJob;
 }

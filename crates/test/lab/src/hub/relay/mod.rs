@@ -1,13 +1,12 @@
-//! Delay lines: a kernel without netem delays nothing by itself, so a slow
-//! link's frames are carried by the hub.
+//! Delay lines. The kernel may lack netem, so the hub relays the frames of a slow link itself.
 //!
 //! ```text
 //! node eth0 -- n1e0 ==reader==> queue, so many ms ==writer==> n1s0 -- n1s1 in the bridge
 //!                   <========== at once ===================
 //! ```
 //!
-//! The bridge and its rules stay in the path; only what leaves a node waits, so
-//! a frame between two nodes is delayed once.
+//! The bridge and its rules stay in the path. Only outgoing frames are queued, so a frame between
+//! two nodes is delayed once.
 
 mod packet;
 
@@ -22,52 +21,52 @@ use super::net::{port, slow_port};
 use crate::tool;
 pub(crate) use packet::PacketSocket;
 
-/// All delay lines.
+/// The delay lines of all nodes.
 #[derive(Default)]
-pub(crate) struct Relays {
+pub(crate) struct DelayLines {
     delay: Option<Duration>,
     running: BTreeMap<u32, Arc<AtomicBool>>,
 }
 
-impl Relays {
-    /// How long frames wait; none: the switch is not slow.
+impl DelayLines {
+    /// The current delay, if there is one.
     pub(crate) fn delay(&self) -> Option<Duration> {
         self.delay
     }
 
-    /// For delay lines inserted from now on.
+    /// Sets the delay of the lines that are inserted from now on.
     pub(crate) fn set_delay(&mut self, delay_ms: Option<u64>) {
         self.delay = delay_ms.map(Duration::from_millis);
     }
 
-    /// Takes a node's port from the bridge and puts a delay line between.
+    /// Inserts a delay line between a node's port and the bridge.
     pub(crate) fn insert(&mut self, node: u32) -> Result<(), String> {
         let Some(delay) = self.delay else { return Ok(()) };
-        let (near, inner, outer) = (port(node), format!("n{node}s0"), slow_port(node));
+        let (node_port, inner, outer) = (port(node), format!("n{node}s0"), slow_port(node));
         let ip = |words: &[&str]| tool::run("ip", words).map(drop);
-        ip(&["link", "set", &near, "nomaster"])?;
+        ip(&["link", "set", &node_port, "nomaster"])?;
         ip(&["link", "add", &inner, "type", "veth", "peer", "name", &outer])?;
         ip(&["link", "set", &inner, "up"])?;
         ip(&["link", "set", &outer, "master", "br0", "up"])?;
-        // A port that is in no bridge drops what is not addressed to it.
-        for end in [&near, &inner] {
+        // Outside a bridge, an interface drops frames for other addresses.
+        for end in [&node_port, &inner] {
             ip(&["link", "set", end, "promisc", "on"])?;
         }
         let open = |name: &str| PacketSocket::open(name).map_err(|e| format!("{name}: {e}"));
         let stop = Arc::new(AtomicBool::new(false));
         let (sender, queue) = mpsc::channel();
-        let (from_node, to_bridge) = (open(&near)?, open(&inner)?);
-        let (from_bridge, to_node) = (open(&inner)?, open(&near)?);
+        let (from_node, to_bridge) = (open(&node_port)?, open(&inner)?);
+        let (from_bridge, to_node) = (open(&inner)?, open(&node_port)?);
         let flag = Arc::clone(&stop);
         thread::spawn(move || read_into(&from_node, &sender, &flag));
-        thread::spawn(move || write_late(&queue, delay, &to_bridge));
+        thread::spawn(move || write_delayed(&queue, delay, &to_bridge));
         let flag = Arc::clone(&stop);
-        thread::spawn(move || carry(&from_bridge, &to_node, &flag));
+        thread::spawn(move || forward(&from_bridge, &to_node, &flag));
         self.running.insert(node, stop);
         Ok(())
     }
 
-    /// Takes a node's delay line out; its frames under way are lost.
+    /// Removes a node's delay line. Frames in flight are lost.
     pub(crate) fn remove(&mut self, node: u32) {
         if let Some(stop) = self.running.remove(&node) {
             stop.store(true, Ordering::Relaxed);
@@ -90,7 +89,7 @@ fn read_into(from: &PacketSocket, queue: &Sender<(Instant, Vec<u8>)>, stop: &Ato
     }
 }
 
-fn write_late(queue: &Receiver<(Instant, Vec<u8>)>, delay: Duration, to: &PacketSocket) {
+fn write_delayed(queue: &Receiver<(Instant, Vec<u8>)>, delay: Duration, to: &PacketSocket) {
     while let Ok((arrived, frame)) = queue.recv() {
         thread::sleep((arrived + delay).saturating_duration_since(Instant::now()));
         // A frame that cannot be sent is lost, as on a cable.
@@ -98,7 +97,7 @@ fn write_late(queue: &Receiver<(Instant, Vec<u8>)>, delay: Duration, to: &Packet
     }
 }
 
-fn carry(from: &PacketSocket, to: &PacketSocket, stop: &AtomicBool) {
+fn forward(from: &PacketSocket, to: &PacketSocket, stop: &AtomicBool) {
     while !stop.load(Ordering::Relaxed) {
         match from.receive() {
             Ok(Some(frame)) => drop(to.send(&frame)),

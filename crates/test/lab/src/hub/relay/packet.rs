@@ -1,5 +1,5 @@
-//! Raw frames of one interface, with the offload header that lets a checksum
-//! which the sender left to its hardware be filled in later.
+//! Sends and receives raw frames on one interface. Each frame starts with a virtio-net offload
+//! header, so that the kernel can later compute a checksum that the sender deferred.
 #![allow(unsafe_code)] // No safe interface binds a packet socket to one interface.
 
 use std::io;
@@ -12,9 +12,9 @@ use nix::sys::time::{TimeVal, TimeValLike};
 const PACKET_IGNORE_OUTGOING: libc::c_int = 23;
 
 /// The largest offloaded frame with its header.
-const FRAME_MAX: usize = 70 * 1024;
+const MAX_FRAME_LEN: usize = 70 * 1024;
 
-/// A socket for all frames that arrive at, or are to leave by, one interface.
+/// A packet socket that is bound to one interface.
 pub(crate) struct PacketSocket {
     fd: OwnedFd,
 }
@@ -22,25 +22,25 @@ pub(crate) struct PacketSocket {
 impl PacketSocket {
     pub(crate) fn open(interface: &str) -> io::Result<Self> {
         let index = nix::net::if_::if_nametoindex(interface)?;
-        let every = u16::try_from(libc::ETH_P_ALL).map_err(io::Error::other)?.to_be();
+        let all_protocols = u16::try_from(libc::ETH_P_ALL).map_err(io::Error::other)?.to_be();
         let kind = libc::SOCK_RAW | libc::SOCK_CLOEXEC;
         // SAFETY: plain call without pointers.
-        let raw = unsafe { libc::socket(libc::AF_PACKET, kind, libc::c_int::from(every)) };
+        let raw = unsafe { libc::socket(libc::AF_PACKET, kind, libc::c_int::from(all_protocols)) };
         if raw < 0 {
             return Err(io::Error::last_os_error());
         }
         // SAFETY: the descriptor was just made and nothing else owns it.
         let fd = unsafe { OwnedFd::from_raw_fd(raw) };
         let socket = PacketSocket { fd };
-        socket.set(libc::PACKET_VNET_HDR)?;
-        socket.set(PACKET_IGNORE_OUTGOING)?;
-        let pause = TimeVal::milliseconds(200);
-        setsockopt(&socket.fd, sockopt::ReceiveTimeout, &pause)?;
-        socket.bind(index, every)?;
+        socket.enable_option(libc::PACKET_VNET_HDR)?;
+        socket.enable_option(PACKET_IGNORE_OUTGOING)?;
+        let timeout = TimeVal::milliseconds(200);
+        setsockopt(&socket.fd, sockopt::ReceiveTimeout, &timeout)?;
+        socket.bind(index, all_protocols)?;
         Ok(socket)
     }
 
-    fn set(&self, option: libc::c_int) -> io::Result<()> {
+    fn enable_option(&self, option: libc::c_int) -> io::Result<()> {
         let on: libc::c_int = 1;
         let size = socklen::<libc::c_int>()?;
         // SAFETY: `on` outlives the call and `size` is its size.
@@ -68,9 +68,9 @@ impl PacketSocket {
         if done < 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
     }
 
-    /// The next frame; none when there was none for a while.
+    /// Returns the next frame, or `None` after a short timeout.
     pub(crate) fn receive(&self) -> io::Result<Option<Vec<u8>>> {
-        let mut frame = vec![0; FRAME_MAX];
+        let mut frame = vec![0; MAX_FRAME_LEN];
         match nix::unistd::read(self.fd.as_fd(), &mut frame) {
             Ok(size) => {
                 frame.truncate(size);
@@ -81,7 +81,6 @@ impl PacketSocket {
         }
     }
 
-    /// Sends one frame.
     pub(crate) fn send(&self, frame: &[u8]) -> io::Result<()> {
         Ok(nix::unistd::write(self.fd.as_fd(), frame).map(drop)?)
     }

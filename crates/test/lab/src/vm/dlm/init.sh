@@ -7,7 +7,7 @@ say() {
 	echo "LAB $*"
 }
 
-# wait_for SECONDS WHAT COMMAND...: until the command succeeds.
+# wait_for SECONDS WHAT COMMAND...: retries the command until it succeeds, or powers off on timeout.
 wait_for() {
 	left=$1
 	what=$2
@@ -41,7 +41,7 @@ read -r line < /proc/cmdline
 node=${line##*node=}
 node=${node%% *}
 mount -t configfs config /sys/kernel/config
-# What udev would do.
+# Create the links that udev would create.
 for device in dlm-control dlm-monitor dlm_plock dlm_lab; do
 	ln -s "../$device" "/dev/misc/$device"
 done
@@ -52,7 +52,7 @@ ip addr add "10.88.1.$node/24" dev eth0
 
 corosync -f > /run/corosync.log 2>&1 &
 wait_for 90 "a ring of two" ring 2
-# Nobody fences here: the first node goes on when the second is gone.
+# Disable fencing and quorum, so that the first node continues after the second is killed.
 dlm_controld -f 0 -q 0 -D > /run/dlm.log 2>&1 &
 wait_for 60 "dlm_controld has two members" members 2
 dlm_tool join lab > /run/join.log 2>&1 || say "failed: $(cat /run/join.log)"

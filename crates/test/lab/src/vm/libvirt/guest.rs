@@ -1,4 +1,4 @@
-//! What the lab's program does inside a guest: `lab __guest ...`.
+//! The commands that the `lab` binary runs inside a guest: `lab __guest ...`.
 
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
@@ -8,7 +8,7 @@ use std::sync::{Mutex, PoisonError};
 use super::{HYPERVISOR, JOURNAL_PORT, MARKER, management_address};
 use crate::agents;
 use crate::mix::DAEMONS;
-use crate::sight::Sight;
+use crate::sight::RunningDaemon;
 
 pub(crate) fn is_this_machine() -> bool {
     Path::new(MARKER).exists()
@@ -38,7 +38,7 @@ pub(crate) fn main(args: &[String]) -> Result<(), String> {
     match args.split_first().map(|(verb, rest)| (verb.as_str(), rest)) {
         Some(("journal", [event])) => journal(event),
         Some(("daemons", [])) => {
-            Sight::of_all(1, DAEMONS).iter().for_each(|sight| println!("{sight}"));
+            RunningDaemon::find_all(1, DAEMONS).iter().for_each(|process| println!("{process}"));
             Ok(())
         }
         Some(("wrap", agents)) => agents.iter().try_for_each(|agent| agents::wrap_in_place(agent)),

@@ -44,7 +44,7 @@ impl Hypervisor {
         }
     }
 
-    /// The words that run a program on the hypervisor, from inside the hub's namespaces.
+    /// The command prefix that runs a program on the hypervisor, from inside the hub's namespaces.
     pub(crate) fn prefix(self) -> Vec<String> {
         let pid = self.pid.to_string();
         ["nsenter", "-t", &pid, "-m", "-p", "-r", "-w", "--"].map(String::from).to_vec()
@@ -58,11 +58,11 @@ impl Hypervisor {
     }
 
     pub(crate) fn virsh(self, words: &[&str]) -> Result<String, String> {
-        tool::finish(self.command(&[&["virsh", "--quiet"], words].concat()))
+        tool::run_command(self.command(&[&["virsh", "--quiet"], words].concat()))
     }
 }
 
-/// The words that run a command in a guest, from the hypervisor.
+/// The command line that runs `words` in a guest, from the hypervisor.
 pub(crate) fn ssh<S: AsRef<str>>(node: u32, words: &[S], has_terminal: bool) -> Vec<String> {
     let quote = |word: &S| format!("'{}'", word.as_ref().replace('\'', r"'\''"));
     let environment = ENVIRONMENT.iter().map(|(name, value)| format!("{name}={value}"));

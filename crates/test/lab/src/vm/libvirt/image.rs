@@ -13,7 +13,7 @@ pub(super) const KERNEL: &str = "/boot/lab-kernel";
 pub(super) const INITRAMFS: &str = "/boot/lab-initramfs";
 
 /// The root of the image. The first call builds it, which takes minutes.
-pub(crate) fn ready() -> Result<PathBuf, String> {
+pub(crate) fn ensure_built() -> Result<PathBuf, String> {
     let base = image::ready()?;
     let recipe = format!("{} {BUILD} {INITRAMFS_INIT}", base.display());
     let path = image::cache()?.join(format!("lab-vm-image-{:016x}", image::hash(&recipe)));

@@ -35,7 +35,7 @@ pub(crate) fn management_address(host: u32) -> String {
     format!("10.{NET}.250.{host}")
 }
 
-/// Refuses what cannot be installed from packages.
+/// Rejects a spec that cannot be installed from packages.
 pub(crate) fn check(spec: &Spec) -> Result<(), String> {
     if !spec.remotes.is_empty() || !spec.initial_trees.is_empty() || spec.dist.is_some() {
         return Err("a libvirt lab has only cluster nodes, and takes Systole from --packages DIR \

@@ -21,7 +21,7 @@ pub(crate) fn fetch(cache: &Path, packages: &[&str], kernel: &str) -> Result<Pat
     fs::create_dir_all(&fresh).map_err(|e| format!("{}: {e}", fresh.display()))?;
     let mut get = Command::new("apt-get");
     get.args(["-o", "DPkg::Lock::Timeout=300", "download"]).args(packages).arg(kernel);
-    tool::finish({
+    tool::run_command({
         get.current_dir(&fresh);
         get
     })?;

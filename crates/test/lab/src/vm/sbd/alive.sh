@@ -1,5 +1,5 @@
 #!/bin/sh
-# A service that does nothing but run.
+# A minimal LSB service for `lab sbd`, which does no work.
 case $1 in
 start) : > /run/alive ;;
 stop) rm -f /run/alive ;;

@@ -1,9 +1,9 @@
-//! Debian's `sbd` without disks on a real watchdog: one of three nodes is an emulated guest, as
-//! the module `softdog` needs a kernel of its own.
+//! `lab sbd` tests Debian's diskless `sbd` with a real watchdog. One of the three nodes is an
+//! emulated guest, because the `softdog` module needs its own kernel.
 //!
-//! The guest loses the others, and then its `pacemakerd`: each time its watchdog must reset it.
-//! Then it is fenced by hand, and ends itself. The others must call it fenced after its end and
-//! not before, and only then start its service.
+//! The guest first loses the network and then its `pacemakerd`, and its watchdog must reset it each
+//! time. It is then fenced manually, and must reset itself. The other nodes must report it as
+//! fenced only after the reset, and only then start its service.
 
 use std::fs::{self, File};
 use std::io::{Read, Write};
@@ -21,15 +21,15 @@ use crate::{NODE_SHARE, image, mix, procs, requirements};
 
 /// Packages that are unpacked, not installed.
 const PACKAGES: &[&str] = &["sbd", "libaio1"];
-/// The package that depends on the present kernel: the smallest that has the module.
+/// The smallest kernel metapackage that includes `softdog`.
 const KERNEL: &str = "linux-image-cloud-amd64";
 const MODULES: &[&str] = &["virtio_net", "virtio_pci", "softdog"];
 
 /// The node that is a guest.
 const GUEST: u32 = 3;
 
-/// What the units would find. Emulation is slow: a watchdog of 5 s, as is usual, would bite a
-/// guest that only waits for a processor.
+/// sbd's environment, which its units would normally read. The usual watchdog timeout of 5 s would
+/// reset an emulated guest that is only waiting for CPU time.
 const SETTINGS: &str = "SBD_PACEMAKER=yes
 SBD_STARTMODE=always
 SBD_DELAY_START=no
@@ -39,25 +39,25 @@ SBD_SYNC_RESOURCE_STARTUP=yes
 SBD_MOVE_TO_ROOT_CGROUP=no
 ";
 /// `stonith-watchdog-timeout`.
-const WAIT: &str = "35s";
+const STONITH_WATCHDOG_TIMEOUT: &str = "35s";
 
 /// A service that prefers the guest.
 const SERVICE: &str = "<primitive id=\"service\" class=\"lsb\" type=\"alive\"><operations>\
     <op id=\"service-monitor\" name=\"monitor\" interval=\"10s\"/></operations></primitive>";
-const PLACE: &str = "<rsc_location id=\"place\" rsc=\"service\" node=\"n3\" score=\"100\"/>";
+const LOCATION_CONSTRAINT: &str =
+    "<rsc_location id=\"place\" rsc=\"service\" node=\"n3\" score=\"100\"/>";
 
-/// A guest may take so long to boot and to join, with little of a processor.
-const BOOT: Duration = Duration::from_secs(400);
-/// Its shell may take so long for a line.
-const ANSWER: Duration = Duration::from_secs(60);
-/// How often it may try.
-const TRIES: usize = 4;
-/// From the loss to the reset: the loss is noticed, sbd gives up, the watchdog bites.
-const RESET: Duration = Duration::from_secs(180);
-/// From the reset to the claim, and from there to the service.
-const CLAIM: Duration = Duration::from_secs(120);
+/// How long the guest may take to boot and join on a busy machine.
+const BOOT_TIMEOUT: Duration = Duration::from_secs(400);
+/// How long the guest's shell may take to run a command.
+const SHELL_TIMEOUT: Duration = Duration::from_secs(60);
+const MAX_BOOT_ATTEMPTS: usize = 4;
+/// The limit from the fault to the reset, which covers detection, sbd's timeout and the watchdog.
+const RESET_TIMEOUT: Duration = Duration::from_secs(180);
+/// The limit from the reset until fencing is reported, and again until the service has moved.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Runs all; says whether it went as it should.
+/// Runs all three cases, and returns whether they passed.
 pub(crate) fn run(program: &Path, mix: &mix::Mix, dist: Option<&Path>) -> Result<bool, String> {
     requirements::check(Kind::Light)?;
     qemu::check()?;
@@ -67,16 +67,18 @@ pub(crate) fn run(program: &Path, mix: &mix::Mix, dist: Option<&Path>) -> Result
     (spec.mix, spec.dist) = (mix.clone(), dist.map(Path::to_path_buf));
     spec.cib.fencing = false;
     spec.cib.properties =
-        [("stonith-enabled", "true"), ("stonith-watchdog-timeout", WAIT)].map(own).to_vec();
-    spec.corosync = [("totem.token", "5000")].map(own).to_vec();
+        [("stonith-enabled", "true"), ("stonith-watchdog-timeout", STONITH_WATCHDOG_TIMEOUT)]
+            .map(owned_pair)
+            .to_vec();
+    spec.corosync = [("totem.token", "5000")].map(owned_pair).to_vec();
     let _machine = MachineLock::acquire()?;
-    let cluster = Cluster::begin(Lab::start(program, None, spec)?, &packages)?;
+    let cluster = SbdCluster::start(Lab::start(program, None, spec)?, &packages)?;
     let mut passed = true;
     for loss in [Loss::Network, Loss::Pacemakerd, Loss::Nothing] {
-        match cluster.lose(loss) {
-            Ok(told) => println!("{loss:?}: {told}"),
+        match cluster.test_loss(loss) {
+            Ok(summary) => println!("{loss:?}: {summary}"),
             Err(why) => {
-                println!("{loss:?}: FAILED: {why}\n{}", cluster.last_words());
+                println!("{loss:?}: FAILED: {why}\n{}", cluster.diagnostics());
                 passed = false;
                 break;
             }
@@ -85,29 +87,29 @@ pub(crate) fn run(program: &Path, mix: &mix::Mix, dist: Option<&Path>) -> Result
     Ok(passed)
 }
 
-fn own((name, value): (&str, &str)) -> (String, String) {
+fn owned_pair((name, value): (&str, &str)) -> (String, String) {
     (name.to_owned(), value.to_owned())
 }
 
-/// What the guest loses.
+/// What the guest loses. The variant names are printed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Loss {
-    /// The others, and with them the quorum.
+    /// The connection to the other nodes, and therefore quorum.
     Network,
-    /// The parent of its daemons, by SIGKILL.
+    /// `pacemakerd`, by SIGKILL.
     Pacemakerd,
-    /// Nothing; somebody has it restarted.
+    /// Nothing. An administrator requests a reboot with stonith_admin.
     Nothing,
 }
 
-struct Cluster {
+struct SbdCluster {
     lab: Lab,
     share: PathBuf,
 }
 
-impl Cluster {
-    /// Two nodes run; the third is ready to be a guest.
-    fn begin(lab: Lab, packages: &Path) -> Result<Self, String> {
+impl SbdCluster {
+    /// Starts the cluster on two nodes, and prepares the third to run the guest.
+    fn start(lab: Lab, packages: &Path) -> Result<Self, String> {
         let share = lab.dir().share().join("sbd");
         let failed = |e: std::io::Error| format!("{}: {e}", share.display());
         for part in ["bin", "lib", "modules"] {
@@ -128,74 +130,75 @@ impl Cluster {
         fs::copy(libraries.join("libaio.so.1"), share.join("lib/libaio.so.1")).map_err(failed)?;
         fs::copy(kernel::image(packages)?, share.join("kernel")).map_err(failed)?;
         kernel::copy_modules(packages, MODULES, &share.join("modules"))?;
-        let cluster = Cluster { lab, share };
+        let cluster = SbdCluster { lab, share };
         cluster.lab.run_in(GUEST, &["sh", &script("pack.sh")])?;
         for node in [1, 2] {
             cluster.lab.run_in(node, &["sh", &script("node.sh")])?;
         }
         let create = |section: &str, text: &str| {
             let words = ["cibadmin", "-C", "-o", section, "--xml-text", text];
-            let mut said = Err(String::new());
-            // The CIB can be written when there is a DC.
-            until(Duration::from_secs(60), || {
-                said = cluster.lab.run_in(1, &words);
-                said.is_ok()
+            let mut output = Err(String::new());
+            // Retry, because the CIB is writable only once there is a DC.
+            poll_until(Duration::from_secs(60), || {
+                output = cluster.lab.run_in(1, &words);
+                output.is_ok()
             });
-            said
+            output
         };
         create("resources", SERVICE)?;
-        create("constraints", PLACE)?;
+        create("constraints", LOCATION_CONSTRAINT)?;
         Ok(cluster)
     }
 
-    /// The guest boots, joins, has the service, and loses something.
-    fn lose(&self, loss: Loss) -> Result<String, String> {
+    /// Boots the guest, injects the fault and checks the recovery. Returns a summary of the
+    /// timings.
+    fn test_loss(&self, loss: Loss) -> Result<String, String> {
         let mut guest = self.join()?;
-        let fenced = self.fenced();
-        let begun = Instant::now();
+        let fence_count = self.fence_count();
+        let started = Instant::now();
         match loss {
             Loss::Network => self.lab.order(&["cut", "1,2", "3"]).map(drop)?,
-            Loss::Pacemakerd => self.say("kill -9 $(pidof pacemakerd)")?,
+            Loss::Pacemakerd => self.run_in_guest("kill -9 $(pidof pacemakerd)")?,
             Loss::Nothing => {
                 let fence = "stonith_admin --reboot n3 > /dev/null 2>&1 &";
                 self.lab.run_in(1, &["sh", "-c", fence]).map(drop)?;
             }
         }
-        let reset = until(RESET, || {
-            has_exited(&mut guest) || self.fenced() > fenced || self.runs_on(&[1, 2])
+        let reset = poll_until(RESET_TIMEOUT, || {
+            has_exited(&mut guest) || self.fence_count() > fence_count || self.runs_on(&[1, 2])
         });
-        let reset_s = begun.elapsed().as_secs_f32();
+        let reset_s = started.elapsed().as_secs_f32();
         if !has_exited(&mut guest) {
             return Err(match reset {
                 true => "the others call it fenced, or start its service, and it runs".into(),
-                false => format!("no watchdog has reset it for {RESET:?}"),
+                false => format!("no watchdog has reset it for {RESET_TIMEOUT:?}"),
             });
         }
         let by_watchdog = self.console().contains("softdog: Initiating system reboot");
         if !by_watchdog && loss != Loss::Nothing {
             return Err("it has ended, and not by its watchdog".into());
         }
-        if !until(CLAIM, || self.fenced() > fenced) {
+        if !poll_until(RECOVERY_TIMEOUT, || self.fence_count() > fence_count) {
             return Err("the others do not call it fenced".into());
         }
-        let claim_s = begun.elapsed().as_secs_f32();
-        if !until(CLAIM, || self.runs_on(&[1, 2])) {
+        let fenced_s = started.elapsed().as_secs_f32();
+        if !poll_until(RECOVERY_TIMEOUT, || self.runs_on(&[1, 2])) {
             return Err("its service does not start elsewhere".into());
         }
-        let service_s = begun.elapsed().as_secs_f32();
+        let service_s = started.elapsed().as_secs_f32();
         self.lab.order(&["heal"])?;
         Ok(format!(
-            "it ended after {reset_s:.1} s, was called fenced after {claim_s:.1} s, its \
+            "it ended after {reset_s:.1} s, was called fenced after {fenced_s:.1} s, its \
              service runs elsewhere after {service_s:.1} s"
         ))
     }
 
-    /// The guest boots, joins and has the service. An emulated one that gets too little of the
-    /// processor may be reset before that.
+    /// Boots the guest, and waits until it runs the service. This retries, because the watchdog may
+    /// reset a guest that gets too little CPU time.
     fn join(&self) -> Result<Child, String> {
-        for _ in 0..TRIES {
+        for _ in 0..MAX_BOOT_ATTEMPTS {
             let mut guest = self.boot()?;
-            if !until(BOOT, || has_exited(&mut guest) || self.runs_on(&[GUEST])) {
+            if !poll_until(BOOT_TIMEOUT, || has_exited(&mut guest) || self.runs_on(&[GUEST])) {
                 return Err("the guest does not join, or has no service".into());
             }
             if !has_exited(&mut guest) {
@@ -205,7 +208,7 @@ impl Cluster {
         Err("the guest ends before anything is done to it: this machine is too busy".into())
     }
 
-    /// It ends with the lab, however that ends.
+    /// Starts qemu inside the node, so that it is killed with the lab.
     fn boot(&self) -> Result<Child, String> {
         let _ = fs::remove_file(self.share.join("shell"));
         let in_node = |name: &str| Path::new(NODE_SHARE).join("sbd").join(name);
@@ -225,34 +228,34 @@ impl Cluster {
         qemu.spawn().map_err(|e| format!("qemu: {e}"))
     }
 
-    /// Has the guest's shell do something, and waits until it has: what its serial line has not
-    /// taken when we hang up is lost.
-    fn say(&self, line: &str) -> Result<(), String> {
-        let said = UnixStream::connect(self.share.join("shell")).and_then(|mut shell| {
-            shell.set_read_timeout(Some(ANSWER))?;
-            // The line comes back as it was typed, too.
+    /// Runs a command in the guest's shell and waits for it. Disconnecting earlier would lose input
+    /// that the serial port has not read yet.
+    fn run_in_guest(&self, line: &str) -> Result<(), String> {
+        let output = UnixStream::connect(self.share.join("shell")).and_then(|mut shell| {
+            shell.set_read_timeout(Some(SHELL_TIMEOUT))?;
+            // The terminal echoes the input, so the marker must not appear in it literally.
             shell.write_all(format!("{line}; echo done$((40 + 2))\n").as_bytes())?;
-            let (mut heard, mut byte) = (Vec::new(), [0]);
-            while !heard.ends_with(b"done42") {
+            let (mut received, mut byte) = (Vec::new(), [0]);
+            while !received.ends_with(b"done42") {
                 shell.read_exact(&mut byte)?;
-                heard.extend(byte);
+                received.extend(byte);
             }
             Ok(())
         });
-        said.map_err(|e| format!("the guest's shell: {e}"))
+        output.map_err(|e| format!("the guest's shell: {e}"))
     }
 
-    /// How often the third node has been fenced. Only with --verbose each time has a line.
-    fn fenced(&self) -> usize {
+    /// How often the guest has been fenced. The history lists each time only with --verbose.
+    fn fence_count(&self) -> usize {
         let words = ["stonith_admin", "--history", "n3", "--verbose"];
-        let said = self.lab.run_in(1, &words).unwrap_or_default();
-        said.lines().filter(|line| line.contains(" of n3 successful")).count()
+        let output = self.lab.run_in(1, &words).unwrap_or_default();
+        output.lines().filter(|line| line.contains(" of n3 successful")).count()
     }
 
-    /// Whether the service runs on one of these.
+    /// Whether the service runs on one of these nodes.
     fn runs_on(&self, nodes: &[u32]) -> bool {
-        let said = self.lab.run_in(1, &["crm_mon", "-1"]).unwrap_or_default();
-        let started = said.lines().find(|line| line.contains("(lsb:alive)"));
+        let output = self.lab.run_in(1, &["crm_mon", "-1"]).unwrap_or_default();
+        let started = output.lines().find(|line| line.contains("(lsb:alive)"));
         started.is_some_and(|line| {
             nodes.iter().any(|node| line.trim_end().ends_with(&format!("Started n{node}")))
         })
@@ -262,20 +265,20 @@ impl Cluster {
         qemu::read_console(&self.share.join("console"))
     }
 
-    /// What helps to see why.
-    fn last_words(&self) -> String {
+    /// The output of qemu, the guest's console and crm_mon, for a failure report.
+    fn diagnostics(&self) -> String {
         let console = self.console();
         let lines: Vec<&str> = console.lines().collect();
         let tail = lines[lines.len().saturating_sub(40)..].join("\n");
         let qemu = fs::read_to_string(self.share.join("qemu.log")).unwrap_or_default();
-        let seen = self.lab.run_in(1, &["crm_mon", "-1"]).unwrap_or_else(|why| why);
-        format!("{qemu}the guest's console:\n{tail}\nas n1 sees it:\n{seen}")
+        let status = self.lab.run_in(1, &["crm_mon", "-1"]).unwrap_or_else(|why| why);
+        format!("{qemu}the guest's console:\n{tail}\nas n1 sees it:\n{status}")
     }
 }
 
-/// Looks now and then: the guest needs the processor more.
-fn until(at_most: Duration, mut done: impl FnMut() -> bool) -> bool {
-    procs::wait_until(at_most, || {
+/// Waits with a long poll interval, to leave CPU time for the guest.
+fn poll_until(timeout: Duration, mut done: impl FnMut() -> bool) -> bool {
+    procs::wait_until(timeout, || {
         thread::sleep(Duration::from_millis(300));
         done()
     })

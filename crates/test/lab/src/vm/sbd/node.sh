@@ -1,6 +1,6 @@
 #!/bin/sh
-# Starts the cluster on a light node of `lab sbd`, with Debian's sbd beside it: without a
-# watchdog, as the machine has none. What it would do to the machine ends the node alone.
+# Starts the cluster on a light node of `lab sbd`, together with Debian's sbd. The node has no
+# watchdog. If sbd tries to reboot the machine, that affects only this node.
 set -e
 here=/run/systole-lab/sbd
 service() {
@@ -13,7 +13,7 @@ set -a
 # shellcheck source=/dev/null
 . "$here/settings"
 set +a
-# Pacemaker knows sbd by this path.
+# Pacemaker expects sbd in /usr/sbin.
 mount -t overlay overlay -o "lowerdir=$here/bin:/usr/sbin" /usr/sbin
 /usr/lib/systole-lab/lab __stack start-corosync
 LD_LIBRARY_PATH=$here/lib sbd -p /run/sbd.pid watch > /var/log/sbd.out 2>&1

@@ -1,7 +1,7 @@
 #!/bin/sh
-# Runs in a light node of `lab sbd`, and packs what that node is into the memory of a guest:
-# its programs with their libraries, its configuration and its state. Then plugs the guest
-# into the node's place in the network.
+# Runs in a light node of `lab sbd`, and packs the node's programs, libraries, configuration and
+# state into a guest's initramfs. It then bridges eth0 to a tap device, so that the guest replaces
+# the node on the network.
 set -e
 here=/run/systole-lab/sbd
 root=/tmp/guest
@@ -26,7 +26,7 @@ cp "$here/bin/sbd" usr/sbin/corosync usr/sbin/pacemakerd usr/sbin/corosync-cmapc
 for program in "$root"/usr/sbin/* "$root"/usr/lib/pacemaker/*; do
 	LD_LIBRARY_PATH=$here/lib ldd "$program" 2> /dev/null || true
 done | grep -o '/[^ ]*\.so[^ ]*' | sort -u | while read -r library; do
-	# The loader has a place of its own; all others are searched by name.
+	# The dynamic loader has a fixed path. It finds the other libraries by name.
 	case $library in
 	/lib64/*) cp "$library" "$root/lib64" ;;
 	*) cp "$library" "$root/lib/x86_64-linux-gnu" ;;
