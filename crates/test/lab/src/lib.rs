@@ -44,7 +44,7 @@ pub mod procs;
 pub mod remote;
 pub mod requirements;
 mod runner;
-mod sight;
+mod running_daemon;
 mod spec;
 mod suite;
 mod tool;

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use super::Hub;
 use crate::mix::{self, Daemon, Stack};
 use crate::procs::{self, Pid};
-use crate::sight::{ExecutableId, RunningDaemon};
+use crate::running_daemon::{ExecutableId, RunningDaemon};
 use crate::spec::Kind;
 
 /// How long a daemon may be missing while it is respawned.

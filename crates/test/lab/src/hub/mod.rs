@@ -4,17 +4,17 @@
 
 mod ambush;
 mod audit;
-mod exchange;
+mod control;
 mod faults;
-mod life;
-mod machines;
+mod guests;
+mod lifecycle;
 mod management;
 mod net;
-mod orders;
 mod power;
 mod prepare;
 mod relay;
 mod stack;
+mod upgrade;
 
 use std::io::{self, Read, Write};
 use std::path::Path;
@@ -31,12 +31,12 @@ use crate::journal;
 use crate::layout::RunDir;
 use crate::spec::{Kind, Spec};
 use crate::vm::libvirt::hypervisor::Hypervisor;
+pub(crate) use control::send;
 pub(crate) use net::{BRIDGE, port};
-pub(crate) use orders::send;
 pub(crate) use prepare::{disk, state_roots};
 pub(crate) use relay::PacketSocket;
 
-use life::NodeSlot;
+use lifecycle::NodeSlot;
 use net::NetworkSwitch;
 
 /// The lab's state, shared by the threads that serve control requests and fence agents.
@@ -59,7 +59,7 @@ pub(crate) fn main(dir: &RunDir) -> Result<(), String> {
     };
     let _ = io::stdout().write_all(line.as_bytes());
     close_stdout();
-    orders::park_forever(&outcome?)
+    control::park_forever(&outcome?)
 }
 
 fn start(dir: &RunDir) -> Result<Arc<Hub>, String> {
@@ -74,7 +74,7 @@ fn start(dir: &RunDir) -> Result<Arc<Hub>, String> {
     prepare::all_nodes(dir, &spec)?;
     let net = Mutex::new(NetworkSwitch::new()?);
     let is_virtual = spec.kind == Kind::Libvirt;
-    let hypervisor = is_virtual.then(|| machines::create(dir, &mut spec)).transpose()?;
+    let hypervisor = is_virtual.then(|| guests::create(dir, &mut spec)).transpose()?;
     let slots = (1..=spec.nodes).map(|_| Mutex::new(NodeSlot::default())).collect();
     let hub = Arc::new(Hub { dir: dir.clone(), spec, net, slots, hypervisor });
     if let Some(hypervisor) = hypervisor {
@@ -82,7 +82,7 @@ fn start(dir: &RunDir) -> Result<Arc<Hub>, String> {
         hub.follow_libvirt(hypervisor)?;
     }
     power::listen(&hub)?;
-    orders::listen(&hub)?;
+    control::listen(&hub)?;
     let boots: Vec<_> = hub
         .nodes()
         .map(|node| {

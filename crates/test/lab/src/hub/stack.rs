@@ -16,7 +16,7 @@ use crate::config;
 use crate::node::ENVIRONMENT;
 use crate::procs::{self, Pid};
 use crate::remote;
-use crate::sight::{RunningDaemon, daemons_of};
+use crate::running_daemon::{RunningDaemon, daemons_of};
 use crate::spec::{Kind, Spec};
 use crate::tool;
 use crate::vm::libvirt::hypervisor::ssh;

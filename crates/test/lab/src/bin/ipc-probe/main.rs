@@ -9,7 +9,7 @@
 //! every registration, and answers every other request with the content of the file ANSWER. It
 //! prints one line for each request.
 
-mod served;
+mod server;
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -55,7 +55,7 @@ fn serve(name: &str, answer: &str) -> ExitCode {
             host::run(config, |now, _| {
                 let seed = u64::try_from(now.wall.0).unwrap_or(0);
                 Ok(InitialCore {
-                    core: served::FakeCibServer::new(&answer, seed),
+                    core: server::FakeCibServer::new(&answer, seed),
                     setup: Vec::new(),
                 })
             })

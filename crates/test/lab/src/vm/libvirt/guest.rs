@@ -8,7 +8,7 @@ use std::sync::{Mutex, PoisonError};
 use super::{HYPERVISOR, JOURNAL_PORT, MARKER, management_address};
 use crate::agents;
 use crate::mix::DAEMONS;
-use crate::sight::RunningDaemon;
+use crate::running_daemon::RunningDaemon;
 
 pub(crate) fn is_this_machine() -> bool {
     Path::new(MARKER).exists()

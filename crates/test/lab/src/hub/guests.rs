@@ -12,7 +12,7 @@ use std::time::Duration;
 use sansio::observe::PowerCause;
 
 use super::Hub;
-use super::life::{Incarnation, NodeSlot};
+use super::lifecycle::{Incarnation, NodeSlot};
 use crate::layout::RunDir;
 use crate::procs::{self, Pid};
 use crate::spec::Spec;
