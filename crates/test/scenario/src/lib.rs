@@ -25,14 +25,14 @@
 pub mod checkers;
 #[cfg(test)]
 mod corpus;
+mod observed_state;
 mod parse;
-mod picture;
 mod run;
 
 use std::fmt;
 
+pub use observed_state::Picture;
 pub use parse::{ScenarioError, parse};
-pub use picture::Picture;
 pub use run::{Cluster, Failure, NodeSet, Report, run};
 
 /// A parsed scenario.
