@@ -1,4 +1,4 @@
-//! The fuzz corpus of scenario files, with every byte cut, left out and changed.
+//! Parses the fuzz corpus of scenario files with every truncation, deleted byte and flipped bit.
 
 const CORPUS: &[(&str, &str)] = &[
     ("empty", include_str!("../../../../tests/fuzz/corpus/scenario/empty")),

@@ -1,9 +1,9 @@
-//! The language of `tests/scenarios`: one file, run by the simulator and by the
-//! lab, on the reference stack and on ours, unchanged.
+//! The language of `tests/scenarios`, and the safety [`checkers`] that examine each run's trace.
+//! The same file runs in the simulator and in the lab, on upstream's stack and on Systole.
 //!
-//! A file has a head (what the cluster is) and steps (what happens and what must
-//! become true). `#` starts a comment. docs/TESTING.md explains it by example;
-//! [`parse()`] refuses what it does not know with line and reason.
+//! A file has a header that describes the cluster, followed by steps: actions and expected
+//! conditions. `#` starts a comment. docs/TESTING.md has examples. [`parse()`] rejects unknown
+//! input with the line number and the reason.
 //!
 //! ```text
 //! title     the node that runs a service is killed and fenced; the service moves
@@ -19,8 +19,8 @@
 //! within 60s active vip on rest($victim)
 //! ```
 //!
-//! Conditions are evaluated over a [`Picture`], which is made from observations
-//! alone, so the same words mean the same thing everywhere.
+//! Conditions are evaluated on an [`ObservedState`], which is built only from observations, so they
+//! mean the same in every environment.
 
 pub mod checkers;
 #[cfg(test)]
@@ -40,42 +40,37 @@ pub use run::{Cluster, Failure, NodeSet, Report, run};
 pub struct Scenario {
     /// One line for the table of results.
     pub title: String,
-    /// How many cluster nodes, numbered from 1.
+    /// The number of cluster nodes, which are numbered from 1.
     pub nodes: u32,
-    /// Whether fencing is configured; if not, why, as the report repeats it.
     pub fencing: Fencing,
-    /// Whether Pacemaker runs on Corosync; without it a scenario is about
-    /// membership, quorum and messages alone.
+    /// Whether Pacemaker runs. Without it, a scenario tests only membership, quorum and messaging.
     pub pacemaker: bool,
     /// Totem transport on real nodes.
     pub transport: String,
-    /// The nodes that the nodelist names at first; none: all.
+    /// The nodes in the initial nodelist. Empty means all.
     pub members: Vec<u32>,
-    /// Lines of corosync.conf: `section.name` (`totem.interface.mcastaddr`) and
-    /// the value, where an empty one takes away what would stand there.
+    /// Settings of corosync.conf as path and value, such as `totem.interface.mcastaddr`. An empty
+    /// value removes the default setting.
     pub corosync: Vec<(String, String)>,
-    /// Stacks on which the scenario makes sense; empty: all.
+    /// The stacks that the scenario applies to. Empty means all.
     pub stacks: Vec<String>,
     /// Cluster properties to set, in order.
     pub properties: Vec<(String, String)>,
-    /// The resources, in order.
     pub resources: Vec<Resource>,
     /// Groups of resources: name and members in order.
     pub groups: Vec<(String, Vec<String>)>,
-    /// Resources that run on every node.
     pub clones: Vec<Cloned>,
-    /// What happens, in order.
     pub steps: Vec<Step>,
 }
 
 /// Whether a scenario's cluster can fence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fencing {
-    /// It can; every checker applies.
+    /// Fencing is configured, and every checker applies.
     On,
-    /// It cannot, for this reason: the checker `fence-before-start` is off.
+    /// Fencing is not configured, so the checker `fence-before-start` is disabled.
     Off {
-        /// Why the variant exists.
+        /// The reason, which is printed in the report.
         because: String,
     },
 }
@@ -83,7 +78,6 @@ pub enum Fencing {
 /// A primitive resource.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Resource {
-    /// Its id.
     pub id: String,
     /// `class:provider:type`.
     pub agent: String,
@@ -91,112 +85,109 @@ pub struct Resource {
     pub params: Vec<(String, String)>,
 }
 
-/// A resource that runs on every node. In conditions its instances are called
-/// `RESOURCE:n1`, and the role of the one that is promoted `RESOURCE@promoted`.
+/// A clone, with an instance on every node. Conditions refer to an instance as `RESOURCE:n1`, and
+/// to the promoted role as `RESOURCE@promoted`.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Cloned=CloneResource"]
 pub struct Cloned {
-    /// Its id.
     pub id: String,
-    /// The resource.
+    /// The ID of the cloned primitive.
     pub resource: String,
     /// Whether one instance is promoted.
     pub promotable: bool,
 }
 
-/// A step with the line on which it stands.
+/// A step and its source line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Step {
     /// Line in the file, from 1.
     pub line: usize,
     /// The step as written.
     pub text: String,
-    /// What it means.
     pub kind: StepKind,
 }
 
 /// What a step does.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StepKind {
-    /// Do something to the cluster.
+    /// Apply an action to the cluster.
     Do(Action<Nodes>),
-    /// Give nodes a name, as they are now.
+    /// Bind a name to the nodes that the expression currently selects.
     Name(String, Nodes),
-    /// Let time pass until the condition is true, at most so many milliseconds.
+    /// Wait until the condition is true, with a timeout in milliseconds.
     Within(u64, Condition),
-    /// Try to do this until it succeeds, at most so many milliseconds.
+    /// Retry the action until it succeeds, with a timeout in milliseconds.
     Try(u64, Action<Nodes>),
-    /// The condition must be true now and stay so for so many milliseconds.
+    /// The condition must be true now and remain true for this many milliseconds.
     Hold(u64, Condition),
-    /// Let time pass.
+    /// Wait for this many milliseconds.
     Pass(u64),
-    /// From now on all that runs on these nodes, and on no others, must go on
-    /// running: the scenario fails at the first call of an agent that stops,
-    /// demotes or once more starts what is active there.
+    /// Require all active resources on these nodes to keep running. The scenario fails as soon as
+    /// an agent stops, demotes or restarts one. This replaces the previous `Keep`.
     Keep(Nodes),
     /// The named checker must report a violation in this run; others must not.
     Caught(String),
 }
 
-/// Something that is done to the cluster; `N` is how nodes are named in it.
+/// An action on the cluster. `N` is [`Nodes`] as parsed, and [`NodeSet`] once resolved.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action<N> {
     /// Start the cluster software.
     Start(N),
-    /// Stop the cluster software in good order.
+    /// Stop the cluster software cleanly.
     Stop(N),
-    /// Take the power away.
+    /// Cut the power.
     Kill(N),
-    /// Give the power back; the node starts its cluster software if it was started before.
+    /// Restore the power. The node starts its cluster software if it was started before.
     Boot(N),
     /// Stop all of the node's processes without killing them.
     Freeze(N),
-    /// Let them go on.
+    /// Resume frozen nodes.
     Thaw(N),
-    /// Write a nodelist of just these nodes everywhere, and have the running
-    /// nodes read it.
+    /// Write a nodelist of exactly these nodes on all nodes, and reload it on the running ones.
     Reload(N),
     /// Kill one daemon of a node: SIGKILL to the process of that name.
     KillDaemon(N, String),
-    /// Kill a daemon, or take the `power`, of whichever of these nodes says this text
-    /// first in Pacemaker's log from now on.
+    /// Set a trap for the first of these nodes that writes the text (third field) to Pacemaker's
+    /// log. It kills the daemon (second field) there, or cuts the power if that is `power`.
     Ambush(N, String, String),
-    /// Only nodes of the same side can talk.
+    /// Partition the network, so that only nodes in the same set can communicate.
     Cut(Vec<N>),
-    /// Nothing goes from the first to the second.
+    /// Drop all packets from the first set to the second.
     OneWay(N, N),
-    /// End cuts, losses and delays.
+    /// Remove all partitions, packet loss and delays.
     Heal,
-    /// Lose so many of 1000 packets everywhere.
+    /// Drop this many of every 1000 packets on all links.
     Loss(u32),
-    /// Delay packets everywhere by so many milliseconds.
+    /// Delay packets on all links by this many milliseconds.
     Slow(u64),
-    /// How the power switch answers from now on for these nodes.
+    /// Set how the power switch handles requests to fence these nodes.
     Power(PowerMode, N),
-    /// From now on a client on each of these nodes, and on no other, changes the
-    /// configuration again and again.
+    /// Run a client that repeatedly changes the configuration on each of these nodes, and stop the
+    /// clients on all others.
     Write(N),
-    /// Put the other programs of the run into the place of those of these nodes,
-    /// whose cluster software is stopped; nothing where the run has no others.
+    /// Install the run's upgrade programs on these nodes, whose cluster software must be stopped.
+    /// This does nothing if the run has no such programs.
     Upgrade(N),
-    /// Put the first programs back.
+    /// Restore the original programs.
     Downgrade(N),
-    /// Run an administrator's command on each of these nodes; `$name` in it stands for
-    /// the nodes of that name. It must succeed.
+    /// Run an administrative command on each of these nodes, and require it to succeed. An argument
+    /// `$name` is replaced by the nodes bound to that name.
     Run(N, Vec<String>),
     /// Plant a violation that a checker must catch.
     Plant(Plant, N),
 }
 
-/// How the power switch answers.
+/// How the power switch handles a fencing request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PowerMode {
-    /// Does as it is told.
+    /// Switches the power and reports success.
     Ok,
-    /// Does nothing and says so.
+    /// Does nothing and reports failure.
     Fail,
     /// Does not answer.
     Hang,
-    /// Does nothing and says that it did.
+    /// Does nothing and reports success.
     Lie,
 }
 
@@ -207,7 +198,7 @@ pub enum Plant {
     DoubleStart,
     /// Starts a resource of a lost node without fencing: `fence-before-start`.
     UnfencedStart,
-    /// Says quorate without a majority: `quorum`.
+    /// Reports quorum without a majority: `quorum`.
     FalseQuorum,
     /// Reports other members for the same ring: `views`.
     FalseView,
@@ -215,7 +206,7 @@ pub enum Plant {
     Reorder,
     /// Reports another digest for the same version: `state`.
     FalseState,
-    /// Reports an acknowledged change that nobody asked for: `lost-write`.
+    /// Reports an acknowledgement of a change that no client requested: `lost-write`.
     FalseAck,
     /// Keeps a resource active without quorum: `minority-stops`.
     KeepRunning,
@@ -236,14 +227,14 @@ pub const PLANTS: &[(Plant, &str, &str)] = &[
     (Plant::FalseFence, "false-fence", "fencing-truth"),
 ];
 
-/// How a scenario speaks of nodes.
+/// An expression that selects nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Nodes {
     /// Every node of the cluster.
     All,
     /// By number: `n1,n3`.
     List(Vec<u32>),
-    /// A name given before: `$victim`.
+    /// A name that an earlier step bound: `$victim`.
     Named(String),
     /// Where the resource is active now: `holder(vip)`.
     Holder(String),
@@ -251,12 +242,12 @@ pub enum Nodes {
     Rest(Box<Nodes>),
 }
 
-/// What can be true of a cluster.
+/// A condition on the observed state of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Condition {
-    /// Each of these nodes says that it is quorate.
+    /// Each of these nodes reports quorum.
     Quorate(Nodes),
-    /// None of these nodes says so, or they are down.
+    /// Each of these nodes is inquorate or down.
     Inquorate(Nodes),
     /// Each of these nodes has a membership of exactly these nodes.
     View(Nodes),
@@ -272,7 +263,7 @@ pub enum Condition {
     Up(Nodes),
     /// None of these nodes has power.
     Down(Nodes),
-    /// These nodes hold the same cluster state.
+    /// These nodes have the same CIB version and digest.
     Agree(Nodes),
 }
 

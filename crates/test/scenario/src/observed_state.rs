@@ -1,34 +1,34 @@
-//! What is true now, as far as observations tell.
+//! The current state of a cluster, as far as observations show it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use sansio::observe::{Event, Node, Observation, RingId, Step};
 
-/// A cluster's state, folded from its observations in order of time.
+/// A cluster's state, accumulated from its observations in time order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Picture=ObservedState"]
 pub struct Picture {
-    nodes: BTreeMap<Node, NodePicture>,
+    nodes: BTreeMap<Node, NodeState>,
 }
 
-/// One node's.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct NodePicture {
+struct NodeState {
     off: bool,
     fenced: bool,
     view: Option<(RingId, BTreeSet<Node>)>,
     quorate: bool,
-    /// Resources that a start has made active and no stop or power loss ended.
+    /// Resources that started successfully, with no successful stop or power loss since.
     active: BTreeSet<String>,
     state: Option<((u64, u64, u64), String)>,
 }
 
 impl Picture {
-    /// Takes the next observation.
-    pub fn apply(&mut self, seen: &Observation) {
-        let node = self.nodes.entry(seen.node).or_default();
-        match &seen.event {
+    /// Updates the state with the next observation.
+    pub fn apply(&mut self, observation: &Observation) {
+        let node = self.nodes.entry(observation.node).or_default();
+        match &observation.event {
             Event::RingUp => {
-                node.forget_membership();
+                node.clear_membership();
                 node.fenced = false;
             }
             Event::View { ring, members } => node.view = Some((*ring, members.clone())),
@@ -40,12 +40,12 @@ impl Picture {
                 node.active.remove(rsc);
             }
             Event::State { version, digest } => node.state = Some((*version, digest.clone())),
-            Event::Left => node.forget_membership(),
+            Event::Left => node.clear_membership(),
             Event::Power { target, on, .. } => {
                 let target = self.nodes.entry(*target).or_default();
                 target.off = !on;
                 if !on {
-                    target.forget_membership();
+                    target.clear_membership();
                     target.active.clear();
                 }
             }
@@ -63,11 +63,11 @@ impl Picture {
         }
     }
 
-    fn node(&self, node: Node) -> NodePicture {
+    fn node(&self, node: Node) -> NodeState {
         self.nodes.get(&node).cloned().unwrap_or_default()
     }
 
-    /// Whether the node says that it is quorate.
+    /// Whether the node's last report was that it is quorate.
     pub fn is_quorate(&self, node: Node) -> bool {
         self.node(node).quorate
     }
@@ -84,7 +84,7 @@ impl Picture {
 
     /// Where the resource is active.
     pub fn holders(&self, rsc: &str) -> BTreeSet<Node> {
-        let holds = |(_, n): &(&Node, &NodePicture)| n.active.contains(rsc);
+        let holds = |(_, n): &(&Node, &NodeState)| n.active.contains(rsc);
         self.nodes.iter().filter(holds).map(|(node, _)| *node).collect()
     }
 
@@ -104,8 +104,8 @@ impl Picture {
     }
 }
 
-impl NodePicture {
-    fn forget_membership(&mut self) {
+impl NodeState {
+    fn clear_membership(&mut self) {
         self.view = None;
         self.quorate = false;
         self.state = None;

@@ -1,4 +1,4 @@
-//! Text to [`Scenario`].
+//! Parses and validates scenario files.
 
 use std::fmt;
 
@@ -7,12 +7,12 @@ use crate::{
     StepKind,
 };
 
-/// A line that cannot be understood.
+/// A syntax or validation error in a scenario file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ScenarioError {
-    /// Line in the file, from 1; 0: the file as a whole.
+    /// The line number, starting at 1. It is 0 for an error that concerns the whole file.
     pub line: usize,
-    /// What is wrong and what would be right.
+    /// The message, which usually includes the expected syntax.
     pub why: String,
 }
 
@@ -54,7 +54,7 @@ pub fn parse(text: &str) -> Result<Scenario, ScenarioError> {
 
 fn read_line(scenario: &mut Scenario, line: usize, content: &str) -> Result<(), String> {
     let (word, rest) = split_word(content);
-    if head(scenario, word, rest)? {
+    if header_line(scenario, word, rest)? {
         if scenario.steps.is_empty() {
             return Ok(());
         }
@@ -65,8 +65,8 @@ fn read_line(scenario: &mut Scenario, line: usize, content: &str) -> Result<(), 
     Ok(())
 }
 
-/// Reads a line of the head; false when `word` is none.
-fn head(scenario: &mut Scenario, word: &str, rest: &str) -> Result<bool, String> {
+/// Parses a header line. Returns false if `word` is not a header keyword.
+fn header_line(scenario: &mut Scenario, word: &str, rest: &str) -> Result<bool, String> {
     match word {
         "title" => scenario.title = rest.to_string(),
         "nodes" => {
@@ -125,7 +125,7 @@ fn assignment(text: &str) -> Result<(String, String), String> {
     Ok((name.trim().to_string(), value.trim().to_string()))
 }
 
-/// A line of corosync.conf with the sections that it stands in.
+/// Parses a corosync.conf setting of the form `SECTION.NAME=VALUE`.
 fn setting(text: &str) -> Result<(String, String), String> {
     let (path, value) = assignment(text)?;
     let (section, name) = path.rsplit_once('.').unwrap_or_default();
@@ -136,7 +136,7 @@ fn setting(text: &str) -> Result<(String, String), String> {
     Ok((path, value))
 }
 
-/// Sections of corosync.conf that a scenario can write in.
+/// The sections of corosync.conf that a scenario may change.
 const SECTIONS: &[&str] = &["totem", "totem.interface", "quorum", "logging", "system"];
 
 fn resource(rest: &str) -> Result<Resource, String> {
@@ -178,7 +178,6 @@ fn step(word: &str, rest: &str) -> Result<StepKind, String> {
     }
 }
 
-/// What is done to the cluster.
 fn action(word: &str, rest: &str) -> Result<Action<Nodes>, String> {
     Ok(match word {
         "start" => Action::Start(nodes(rest)?),
@@ -270,30 +269,30 @@ fn condition(text: &str) -> Result<Condition, String> {
         "agree" => Condition::Agree(nodes(rest)?),
         "active" | "inactive" => {
             let (rsc, rest) = split_word(rest);
-            let place = match rest.strip_prefix("on ") {
-                Some(place) => Some(nodes(place.trim())?),
+            let location = match rest.strip_prefix("on ") {
+                Some(location) => Some(nodes(location.trim())?),
                 None if rest.is_empty() => None,
                 None => return Err(format!("{word} RESOURCE [on NODES]")),
             };
             if word == "active" {
-                Condition::Active(rsc.to_string(), place)
+                Condition::Active(rsc.to_string(), location)
             } else {
-                Condition::Inactive(rsc.to_string(), place.unwrap_or(Nodes::All))
+                Condition::Inactive(rsc.to_string(), location.unwrap_or(Nodes::All))
             }
         }
         _ => return Err(format!("\"{word}\" is no condition")),
     })
 }
 
-/// How often `rest(..)` may stand in itself.
+/// The maximum nesting depth of `rest(..)`.
 const MAX_DEPTH: usize = 8;
 
 fn nodes(text: &str) -> Result<Nodes, String> {
     nodes_within(text, MAX_DEPTH)
 }
 
-/// Reads `all`, `n1,n2`, `$name`, `holder(RSC)` or `rest(NODES)`, the latter
-/// `depth` times in itself.
+/// Parses `all`, `n1,n2`, `$name`, `holder(RSC)` or `rest(NODES)`. `rest` may be nested `depth`
+/// times.
 fn nodes_within(text: &str, depth: usize) -> Result<Nodes, String> {
     let inner = |prefix: &str| text.strip_prefix(prefix).and_then(|t| t.strip_suffix(')'));
     if text == "all" {
@@ -305,11 +304,11 @@ fn nodes_within(text: &str, depth: usize) -> Result<Nodes, String> {
     if let Some(rsc) = inner("holder(") {
         return Ok(Nodes::Holder(rsc.to_string()));
     }
-    if let Some(but) = inner("rest(") {
+    if let Some(excluded) = inner("rest(") {
         let depth = depth.checked_sub(1);
         let depth =
             depth.ok_or_else(|| format!("rest(..) is nested more than {MAX_DEPTH} times"))?;
-        return Ok(Nodes::Rest(Box::new(nodes_within(but, depth)?)));
+        return Ok(Nodes::Rest(Box::new(nodes_within(excluded, depth)?)));
     }
     let number = |word: &str| word.trim().strip_prefix('n').and_then(|d| d.parse().ok());
     let list: Option<Vec<u32>> = text.split(',').map(number).collect();
@@ -347,32 +346,32 @@ fn split_word(text: &str) -> (&str, &str) {
     (word, rest.trim())
 }
 
-/// What only the whole file shows.
+/// Validates what a single line cannot show: required header lines, and references.
 fn check(scenario: &Scenario) -> Result<(), ScenarioError> {
-    let whole = |why: &str| Err(ScenarioError { line: 0, why: why.to_string() });
+    let file_error = |why: &str| Err(ScenarioError { line: 0, why: why.to_string() });
     if scenario.title.is_empty() {
-        return whole("no title");
+        return file_error("no title");
     }
     if scenario.nodes == 0 {
-        return whole("no number of nodes");
+        return file_error("no number of nodes");
     }
-    if let Some(stranger) = scenario.members.iter().find(|n| !(1..=scenario.nodes).contains(n)) {
-        return whole(&format!("members: there is no node n{stranger}"));
+    if let Some(unknown) = scenario.members.iter().find(|n| !(1..=scenario.nodes).contains(n)) {
+        return file_error(&format!("members: there is no node n{unknown}"));
     }
     if !scenario.pacemaker && !scenario.resources.is_empty() {
-        return whole("nobody runs resources with pacemaker off");
+        return file_error("nobody runs resources with pacemaker off");
     }
     for (group, members) in &scenario.groups {
         for member in members {
             if !scenario.resources.iter().any(|r| r.id == *member) {
-                return whole(&format!("group {group} names {member}, which is no resource"));
+                return file_error(&format!("group {group} names {member}, which is no resource"));
             }
         }
     }
     for clone in &scenario.clones {
         if !scenario.resources.iter().any(|r| r.id == clone.resource) {
             let (id, resource) = (&clone.id, &clone.resource);
-            return whole(&format!("clone {id} names {resource}, which is no resource"));
+            return file_error(&format!("clone {id} names {resource}, which is no resource"));
         }
     }
     check_steps(scenario)
@@ -381,18 +380,18 @@ fn check(scenario: &Scenario) -> Result<(), ScenarioError> {
 fn check_steps(scenario: &Scenario) -> Result<(), ScenarioError> {
     let mut named: Vec<&str> = Vec::new();
     for step in &scenario.steps {
-        let refuse = |why: String| Err(ScenarioError { line: step.line, why });
+        let reject = |why: String| Err(ScenarioError { line: step.line, why });
         for used in nodes_of(&step.kind) {
-            match unknown_in(used, scenario, &named) {
+            match find_unknown_reference(used, scenario, &named) {
                 None => {}
-                Some(why) => return refuse(why),
+                Some(why) => return reject(why),
             }
         }
         if let StepKind::Within(_, c) | StepKind::Hold(_, c) = &step.kind
             && let Condition::Active(rsc, _) | Condition::Inactive(rsc, _) = c
             && !scenario.knows(rsc)
         {
-            return refuse(format!("no resource or group is called \"{rsc}\""));
+            return reject(format!("no resource or group is called \"{rsc}\""));
         }
         if let StepKind::Name(name, _) = &step.kind {
             named.push(name);
@@ -411,14 +410,14 @@ impl Scenario {
         self.resources.iter().any(|r| r.id == id) || self.groups.iter().any(|(g, _)| g == id)
     }
 
-    /// The resources behind a resource's or group's id.
+    /// The members of the group `id`, or `id` itself if it is not a group.
     pub fn members(&self, id: &str) -> Vec<String> {
         let group = self.groups.iter().find(|(name, _)| name == id);
         group.map_or_else(|| vec![id.to_string()], |(_, members)| members.clone())
     }
 }
 
-/// Every place in which a step speaks of nodes.
+/// All node expressions in a step.
 fn nodes_of(kind: &StepKind) -> Vec<&Nodes> {
     match kind {
         StepKind::Do(action) | StepKind::Try(_, action) => action.nodes(),
@@ -439,7 +438,7 @@ fn nodes_of(kind: &StepKind) -> Vec<&Nodes> {
 }
 
 impl<N> Action<N> {
-    /// The nodes that the action speaks of.
+    /// The action's node arguments.
     pub fn nodes(&self) -> Vec<&N> {
         match self {
             Action::Start(n)
@@ -464,18 +463,18 @@ impl<N> Action<N> {
     }
 }
 
-fn unknown_in(nodes: &Nodes, scenario: &Scenario, named: &[&str]) -> Option<String> {
+fn find_unknown_reference(nodes: &Nodes, scenario: &Scenario, named: &[&str]) -> Option<String> {
     match nodes {
         Nodes::All => None,
         Nodes::List(list) => {
-            let stranger = list.iter().find(|n| !(1..=scenario.nodes).contains(n))?;
-            Some(format!("there is no node n{stranger}: the cluster has {}", scenario.nodes))
+            let unknown = list.iter().find(|n| !(1..=scenario.nodes).contains(n))?;
+            Some(format!("there is no node n{unknown}: the cluster has {}", scenario.nodes))
         }
         Nodes::Named(name) if named.contains(&name.as_str()) => None,
         Nodes::Named(name) => Some(format!("${name} has not been named before")),
         Nodes::Holder(rsc) if scenario.knows(rsc) => None,
         Nodes::Holder(rsc) => Some(format!("no resource or group is called \"{rsc}\"")),
-        Nodes::Rest(but) => unknown_in(but, scenario, named),
+        Nodes::Rest(excluded) => find_unknown_reference(excluded, scenario, named),
     }
 }
 
@@ -483,17 +482,17 @@ fn unknown_in(nodes: &Nodes, scenario: &Scenario, named: &[&str]) -> Option<Stri
 mod tests {
     use super::*;
 
-    const HEAD: &str = "title t\nnodes 3\nresource vip ocf:heartbeat:IPaddr2 ip=10.{net}.0.9\n";
+    const HEADER: &str = "title t\nnodes 3\nresource vip ocf:heartbeat:IPaddr2 ip=10.{net}.0.9\n";
 
     fn why(steps: &str) -> String {
-        parse(&format!("{HEAD}{steps}")).unwrap_err().to_string()
+        parse(&format!("{HEADER}{steps}")).unwrap_err().to_string()
     }
 
     #[test]
     fn nesting_has_a_limit() {
         for depth in [1, MAX_DEPTH] {
             let nested = format!("kill {}n1{}\n", "rest(".repeat(depth), ")".repeat(depth));
-            assert!(parse(&format!("{HEAD}{nested}")).is_ok(), "{depth}");
+            assert!(parse(&format!("{HEADER}{nested}")).is_ok(), "{depth}");
         }
         for depth in [MAX_DEPTH + 1, 1_000_000] {
             let nested = format!("kill {}n1{}\n", "rest(".repeat(depth), ")".repeat(depth));
@@ -504,7 +503,7 @@ mod tests {
     #[test]
     fn a_scenario_is_read_whole() {
         let text = format!(
-            "{HEAD}fencing off because the variant shows what is lost\ngroup web vip\n\
+            "{HEADER}fencing off because the variant shows what is lost\ngroup web vip\n\
              start all\nwithin 60s active web on n1,n2  # either\nname victim = holder(vip)\n\
              cut $victim / rest($victim)\nloss 2.5%\npower lie\nhold 500ms inquorate $victim\n\
              one-way n1 -> n2,n3\nplant double-start n2\ncaught single-active\n"
@@ -514,8 +513,8 @@ mod tests {
         assert_eq!(scenario.members("web"), ["vip"]);
         assert_eq!(scenario.resources[0].params, [("ip".into(), "10.{net}.0.9".into())]);
         let kinds: Vec<&StepKind> = scenario.steps.iter().map(|s| &s.kind).collect();
-        let place = Some(Nodes::List(vec![1, 2]));
-        assert_eq!(*kinds[1], StepKind::Within(60_000, Condition::Active("web".into(), place)));
+        let location = Some(Nodes::List(vec![1, 2]));
+        assert_eq!(*kinds[1], StepKind::Within(60_000, Condition::Active("web".into(), location)));
         let sides = vec![victim(), Nodes::Rest(Box::new(victim()))];
         assert_eq!(*kinds[3], StepKind::Do(Action::Cut(sides)));
         assert_eq!(*kinds[4], StepKind::Do(Action::Loss(25)));
@@ -537,7 +536,7 @@ mod tests {
 
     #[test]
     fn clones_have_instances_and_a_role() {
-        let text = format!("{HEAD}promotable pair vip\nstart all\n");
+        let text = format!("{HEADER}promotable pair vip\nstart all\n");
         let scenario = parse(&format!(
             "{text}within 5s active vip@promoted\nnow active vip:n1 on n1\nkeep holder(vip@promoted)\n"
         ));

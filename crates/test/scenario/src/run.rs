@@ -1,4 +1,4 @@
-//! Runs a scenario on anything that is a [`Cluster`].
+//! Runs a scenario on a [`Cluster`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -7,10 +7,9 @@ use sansio::observe::{Event, Node, Observation, Step as Call};
 
 use crate::{Action, Condition, Nodes, Picture, Scenario, Step, StepKind};
 
-/// How long an action that failed waits until it is tried again.
+/// The delay before a failed action is retried.
 const RETRY_MS: u64 = 200;
 
-/// A set of nodes.
 pub type NodeSet = BTreeSet<Node>;
 
 /// Something that can run a scenario: the simulator, or real nodes.
@@ -18,15 +17,14 @@ pub trait Cluster {
     /// Nanoseconds on the clock of the observations.
     fn now(&self) -> u64;
 
-    /// Does something to the cluster; an error ends the scenario as failed.
+    /// Applies an action. An error fails the scenario, unless the step retries the action.
     fn apply(&mut self, action: &Action<NodeSet>) -> Result<(), String>;
 
-    /// Lets time pass until there are new observations, at most until
-    /// `deadline`, and returns them in order of time.
+    /// Waits for new observations until `deadline` at the latest, and returns them in time order.
     fn advance(&mut self, deadline: u64) -> Result<Vec<Observation>, String>;
 
-    /// Looks whether the cluster is made of what was asked for (the lab's table
-    /// of executables); called at start, after each fault and at the end.
+    /// Verifies that the nodes run the requested programs, which the lab checks against its table
+    /// of executables. The scenario runner calls this after each action that it does not retry.
     fn verify(&mut self) -> Result<(), String> {
         Ok(())
     }
@@ -49,10 +47,10 @@ impl fmt::Display for Failure {
     }
 }
 
-/// What a run gave: the whole trace, for the checkers and for the timeline.
+/// The result of a run, with the complete trace for the checkers and the timeline.
 #[derive(Clone, Debug)]
 pub struct Report {
-    /// Every observation, marks of the steps among them, in order of time.
+    /// All observations in time order, including a mark for each step.
     pub trace: Vec<Observation>,
     /// The step that failed, if one did.
     pub failure: Option<Failure>,
@@ -64,7 +62,7 @@ pub struct Report {
 pub fn run(scenario: &Scenario, cluster: &mut dyn Cluster) -> Report {
     let mut run = Run {
         scenario,
-        picture: Picture::default(),
+        state: Picture::default(),
         names: BTreeMap::new(),
         kept: NodeSet::new(),
         report: Report { trace: Vec::new(), failure: None, must_catch: Vec::new() },
@@ -76,15 +74,15 @@ pub fn run(scenario: &Scenario, cluster: &mut dyn Cluster) -> Report {
             break;
         }
     }
-    run.report.trace.sort_by_key(|seen| seen.at);
+    run.report.trace.sort_by_key(|observation| observation.at);
     run.report
 }
 
 struct Run<'a> {
     scenario: &'a Scenario,
-    picture: Picture,
+    state: Picture,
     names: BTreeMap<String, NodeSet>,
-    /// Where all that runs must go on running.
+    /// The nodes of the last `keep` step, whose active resources must keep running.
     kept: NodeSet,
     report: Report,
 }
@@ -127,7 +125,7 @@ impl Run<'_> {
         }
     }
 
-    /// Takes what has been observed up to now.
+    /// Processes the pending observations without advancing time.
     fn drain(&mut self, cluster: &mut dyn Cluster) -> Result<(), String> {
         let now = cluster.now();
         self.advance(cluster, now)
@@ -135,25 +133,25 @@ impl Run<'_> {
 
     fn advance(&mut self, cluster: &mut dyn Cluster, deadline: u64) -> Result<(), String> {
         let mut outcome = Ok(());
-        for seen in cluster.advance(deadline)? {
-            if let Some(why) = self.disturbs(&seen) {
+        for observation in cluster.advance(deadline)? {
+            if let Some(why) = self.check_kept(&observation) {
                 outcome = outcome.and(Err(why));
             }
-            self.picture.apply(&seen);
-            self.report.trace.push(seen);
+            self.state.apply(&observation);
+            self.report.trace.push(observation);
         }
         outcome
     }
 
-    /// What an agent is told to do to a resource that was to go on running.
-    fn disturbs(&self, seen: &Observation) -> Option<String> {
-        let (word, rsc) = match &seen.event {
+    /// Returns an error message if the observation stops or restarts a resource on a kept node.
+    fn check_kept(&self, observation: &Observation) -> Option<String> {
+        let (word, rsc) = match &observation.event {
             Event::Start { rsc, step: Call::Begin } => ("started once more", rsc),
             Event::Stop { rsc, step: Call::Begin } => ("stopped", rsc),
             _ => return None,
         };
-        let node = seen.node;
-        let runs = self.kept.contains(&node) && self.picture.holders(rsc).contains(&node);
+        let node = observation.node;
+        let runs = self.kept.contains(&node) && self.state.holders(rsc).contains(&node);
         runs.then(|| format!("{rsc} was to go on running on {node} and is {word}"))
     }
 
@@ -229,9 +227,11 @@ impl Run<'_> {
             }
             Nodes::Holder(id) => {
                 let members = self.scenario.members(id);
-                members.iter().flat_map(|rsc| self.picture.holders(rsc)).collect()
+                members.iter().flat_map(|rsc| self.state.holders(rsc)).collect()
             }
-            Nodes::Rest(but) => self.all().difference(&self.resolve(but)?).copied().collect(),
+            Nodes::Rest(excluded) => {
+                self.all().difference(&self.resolve(excluded)?).copied().collect()
+            }
         })
     }
 
@@ -261,64 +261,64 @@ impl Run<'_> {
             Action::Upgrade(n) => Action::Upgrade(self.resolve(n)?),
             Action::Downgrade(n) => Action::Downgrade(self.resolve(n)?),
             Action::Run(n, words) => {
-                let words = words.iter().map(|word| self.resolve_word(word));
+                let words = words.iter().map(|word| self.resolve_argument(word));
                 Action::Run(self.resolve(n)?, words.collect::<Result<_, _>>()?)
             }
             Action::Plant(plant, n) => Action::Plant(*plant, self.resolve(n)?),
         })
     }
 
-    /// A word of a command: `$name` is what nodes are called there.
-    fn resolve_word(&self, word: &str) -> Result<String, String> {
+    /// Expands a command argument `$name` to the comma-separated names of its nodes.
+    fn resolve_argument(&self, word: &str) -> Result<String, String> {
         match word.strip_prefix('$') {
-            Some(name) => Ok(show(&self.resolve(&Nodes::Named(name.to_string()))?)),
+            Some(name) => Ok(format_nodes(&self.resolve(&Nodes::Named(name.to_string()))?)),
             None => Ok(word.to_string()),
         }
     }
 
-    /// None when the condition is true, else what stands against it.
+    /// Returns the reason why the condition is false, or `None` if it is true.
     fn why_not(&self, condition: &Condition) -> Result<Option<String>, String> {
-        let p = &self.picture;
+        let state = &self.state;
         let first = |nodes: &Nodes, bad: &dyn Fn(Node) -> Option<String>| {
             Ok::<_, String>(self.resolve(nodes)?.into_iter().find_map(bad))
         };
         match condition {
             Condition::Quorate(nodes) => {
-                first(nodes, &|n| (!p.is_quorate(n)).then(|| format!("{n} is not quorate")))
+                first(nodes, &|n| (!state.is_quorate(n)).then(|| format!("{n} is not quorate")))
             }
             Condition::Inquorate(nodes) => {
-                first(nodes, &|n| p.is_quorate(n).then(|| format!("{n} is quorate")))
+                first(nodes, &|n| state.is_quorate(n).then(|| format!("{n} is quorate")))
             }
             Condition::View(nodes) => {
                 let wanted = self.resolve(nodes)?;
-                let differs = |n| match p.members(n) {
+                let differs = |n| match state.members(n) {
                     Some(members) if members == wanted => None,
-                    Some(members) => Some(format!("{n} has members {}", show(&members))),
+                    Some(members) => Some(format!("{n} has members {}", format_nodes(&members))),
                     None => Some(format!("{n} is in no membership")),
                 };
                 first(nodes, &differs)
             }
-            Condition::Active(id, place) => self.why_not_active(id, place.as_ref()),
+            Condition::Active(id, location) => self.why_not_active(id, location.as_ref()),
             Condition::Inactive(id, nodes) => {
-                let place = self.resolve(nodes)?;
+                let location = self.resolve(nodes)?;
                 let members = self.scenario.members(id);
                 Ok(members.into_iter().find_map(|rsc| {
-                    let holder = p.holders(&rsc).intersection(&place).next().copied()?;
+                    let holder = state.holders(&rsc).intersection(&location).next().copied()?;
                     Some(format!("{rsc} is active on {holder}"))
                 }))
             }
             Condition::Fenced(nodes) => {
-                first(nodes, &|n| (!p.is_fenced(n)).then(|| format!("{n} has not been fenced")))
+                first(nodes, &|n| (!state.is_fenced(n)).then(|| format!("{n} has not been fenced")))
             }
             Condition::Up(nodes) => {
-                first(nodes, &|n| (!p.has_power(n)).then(|| format!("{n} has no power")))
+                first(nodes, &|n| (!state.has_power(n)).then(|| format!("{n} has no power")))
             }
             Condition::Down(nodes) => {
-                first(nodes, &|n| p.has_power(n).then(|| format!("{n} has power")))
+                first(nodes, &|n| state.has_power(n).then(|| format!("{n} has power")))
             }
             Condition::Agree(nodes) => {
                 let nodes = self.resolve(nodes)?;
-                let states: Vec<_> = nodes.iter().map(|n| p.state(*n)).collect();
+                let states: Vec<_> = nodes.iter().map(|n| state.state(*n)).collect();
                 let same = states.windows(2).all(|pair| pair[0] == pair[1]);
                 let known = states.iter().all(Option::is_some);
                 Ok((!same || !known).then(|| format!("states differ or are unknown: {states:?}")))
@@ -326,22 +326,22 @@ impl Run<'_> {
         }
     }
 
-    fn why_not_active(&self, id: &str, place: Option<&Nodes>) -> Result<Option<String>, String> {
-        let place = place.map(|nodes| self.resolve(nodes)).transpose()?;
+    fn why_not_active(&self, id: &str, location: Option<&Nodes>) -> Result<Option<String>, String> {
+        let location = location.map(|nodes| self.resolve(nodes)).transpose()?;
         for rsc in self.scenario.members(id) {
-            let holders = self.picture.holders(&rsc);
+            let holders = self.state.holders(&rsc);
             if holders.len() != 1 {
-                return Ok(Some(format!("{rsc} is active on {}", show(&holders))));
+                return Ok(Some(format!("{rsc} is active on {}", format_nodes(&holders))));
             }
-            if place.as_ref().is_some_and(|place| !holders.is_subset(place)) {
-                return Ok(Some(format!("{rsc} is active on {}", show(&holders))));
+            if location.as_ref().is_some_and(|location| !holders.is_subset(location)) {
+                return Ok(Some(format!("{rsc} is active on {}", format_nodes(&holders))));
             }
         }
         Ok(None)
     }
 }
 
-fn show(nodes: &NodeSet) -> String {
+fn format_nodes(nodes: &NodeSet) -> String {
     let names: Vec<String> = nodes.iter().map(Node::to_string).collect();
     if names.is_empty() { "no node".into() } else { names.join(",") }
 }

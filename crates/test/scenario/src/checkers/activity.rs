@@ -1,43 +1,42 @@
-//! Which resource may be active where: the truth, as agents and power switch
-//! saw it.
+//! Tracks where each resource may really be active, from the observations of the agents and the
+//! power switch.
 
 use std::collections::BTreeMap;
 
 use sansio::observe::{Event, Node, Observation, Step};
 
-/// Where resources may be active: from the call of a start until a stop returned
-/// success or the node lost its power. Each entry holds the index of the
-/// observation since which it is so.
+/// A resource may be active on a node from the beginning of a start until a stop succeeds or the
+/// node loses power.
 #[derive(Debug, Default)]
 pub(crate) struct Activity {
+    /// For each resource and node, the trace index of the start that made it active.
     active: BTreeMap<String, BTreeMap<Node, usize>>,
 }
 
-/// What an observation changed.
+/// The effect of one observation on [`Activity`].
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Change {
-    /// A start was called; true when the resource was not active there before.
+    /// A start began. The value is true if the resource was not already active on the node.
     Begun(bool),
-    /// These resources of the node are no longer active.
+    /// These resources became inactive on the node. Each has the trace index of its start.
     Ended(Node, Vec<(String, usize)>),
-    /// Nothing.
     None,
 }
 
 impl Activity {
-    /// Takes the next observation.
-    pub(crate) fn apply(&mut self, index: usize, seen: &Observation) -> Change {
-        match &seen.event {
+    pub(crate) fn apply(&mut self, index: usize, observation: &Observation) -> Change {
+        match &observation.event {
             Event::Start { rsc, step: Step::Begin } => {
-                let places = self.active.entry(rsc.clone()).or_default();
-                let fresh = !places.contains_key(&seen.node);
-                places.entry(seen.node).or_insert(index);
-                Change::Begun(fresh)
+                let nodes = self.active.entry(rsc.clone()).or_default();
+                let is_new = !nodes.contains_key(&observation.node);
+                nodes.entry(observation.node).or_insert(index);
+                Change::Begun(is_new)
             }
             Event::Stop { rsc, step: Step::Ok } => {
-                let since = self.active.get_mut(rsc).and_then(|places| places.remove(&seen.node));
+                let since =
+                    self.active.get_mut(rsc).and_then(|nodes| nodes.remove(&observation.node));
                 let ended = since.map(|since| (rsc.clone(), since));
-                Change::Ended(seen.node, ended.into_iter().collect())
+                Change::Ended(observation.node, ended.into_iter().collect())
             }
             Event::Power { target, on: false, .. } => Change::Ended(*target, self.clear(*target)),
             _ => Change::None,
@@ -45,20 +44,20 @@ impl Activity {
     }
 
     fn clear(&mut self, node: Node) -> Vec<(String, usize)> {
-        let places = self.active.iter_mut();
-        places.filter_map(|(rsc, places)| Some((rsc.clone(), places.remove(&node)?))).collect()
+        let nodes = self.active.iter_mut();
+        nodes.filter_map(|(rsc, nodes)| Some((rsc.clone(), nodes.remove(&node)?))).collect()
     }
 
-    /// Where `rsc` may be active, other than on `node`.
-    pub(crate) fn elsewhere(&self, rsc: &str, node: Node) -> Option<(Node, usize)> {
-        let places = self.active.get(rsc)?;
-        places.iter().find(|(place, _)| **place != node).map(|(place, since)| (*place, *since))
+    /// Returns a node other than `node` on which `rsc` may be active, with the start's trace index.
+    pub(crate) fn active_elsewhere(&self, rsc: &str, node: Node) -> Option<(Node, usize)> {
+        let nodes = self.active.get(rsc)?;
+        nodes.iter().find(|(host, _)| **host != node).map(|(host, since)| (*host, *since))
     }
 
-    /// What may be active on `node`, with the index since when.
+    /// The resources that may be active on `node`, each with the trace index of its start.
     pub(crate) fn on(&self, node: Node) -> impl Iterator<Item = (&String, usize)> {
-        let here = move |(rsc, places): (_, &BTreeMap<Node, usize>)| {
-            places.get(&node).map(|since| (rsc, *since))
+        let here = move |(rsc, nodes): (_, &BTreeMap<Node, usize>)| {
+            nodes.get(&node).map(|since| (rsc, *since))
         };
         self.active.iter().filter_map(here)
     }

@@ -1,44 +1,44 @@
-//! What a lost node may still run starts elsewhere only after a fenced or
-//! confirmed stop.
+//! Checks that a resource which may be active on a lost node starts elsewhere only after the
+//! cluster has confirmed that it stopped.
 //!
-//! The rule is about what the cluster can have known, not about the truth: that
-//! the power of a node failed is no knowledge, for a node that was cut off looks
-//! the same. Knowledge is
-//! - a stop of the resource that returned success there,
-//! - a fence agent's success after its last start there, be it true or not
-//!   (`fencing-truth` asks that),
-//! - an administrator's switching the node off,
-//! - the node itself, back in a membership with others after it lost its power,
-//! - the same node as the only cluster node with power, since only it can order a start,
-//! - for a guest node, knowledge that its container runs nowhere.
+//! The rule is about what the cluster can know. A power failure alone confirms nothing, because the
+//! survivors cannot distinguish it from a network partition. These events count as confirmation:
+//! - A stop of the resource succeeded on that node.
+//! - A fence agent reported success after the resource's last start on that node. `fencing-truth`
+//!   checks whether the report was true.
+//! - An administrator powered the node off.
+//! - The node rebooted and is in a membership with other nodes again.
+//! - The node rebooted and is the only cluster node with power, so only it can request a start.
+//! - For a guest node, its container is confirmed to be stopped everywhere.
 //!
-//! A node is lost when it is not in the starter's membership or has no power; a
-//! start beside a node that is neither is `single-active`'s business alone.
+//! A node is lost if it has no power or is missing from the membership of the node that starts the
+//! resource. Only `single-active` checks starts of a resource that is active on any other node.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use sansio::observe::{Event, Node, Observation, PowerCause, Step};
 
-use crate::checkers::{Checker, Finding, Report, Settings};
+use crate::checkers::{Checker, Finding, Reporter, Settings};
 
 pub(crate) const NAME: &str = "fence-before-start";
 
 #[derive(Default)]
 pub(crate) struct FenceBeforeStart {
-    /// Resources that the cluster must hold for active, where, since which observation.
-    presumed: BTreeMap<String, BTreeMap<Node, usize>>,
+    /// The nodes on which the cluster must assume each resource to be active, with the trace index
+    /// of the last start.
+    presumed_active: BTreeMap<String, BTreeMap<Node, usize>>,
     views: BTreeMap<Node, BTreeSet<Node>>,
-    losses: BTreeMap<Node, Loss>,
+    power_losses: BTreeMap<Node, PowerLoss>,
     containers: BTreeMap<String, Node>,
 }
 
-/// How far a node is that lost its power.
+/// The state of a node that lost power. Each variant holds the trace index of the power loss.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Loss {
-    /// It has none, or its membership service is not up again.
+enum PowerLoss {
+    /// The node has no power, or its membership service has not restarted.
     Down(usize),
-    /// Its membership service came up after; nobody has met it yet.
-    Back(usize),
+    /// The membership service has restarted, but no membership with other nodes includes it yet.
+    Rebooted(usize),
 }
 
 impl Checker for FenceBeforeStart {
@@ -46,32 +46,32 @@ impl Checker for FenceBeforeStart {
         NAME
     }
 
-    fn see(&mut self, index: usize, seen: &Observation, report: &mut Report<'_>) {
-        let node = seen.node;
-        match &seen.event {
+    fn observe(&mut self, index: usize, observation: &Observation, report: &mut Reporter<'_>) {
+        let node = observation.node;
+        match &observation.event {
             Event::Start { rsc, step: Step::Begin } => {
                 self.clear_sole_survivor();
-                self.judge(rsc, index, seen, report);
-                let places = self.presumed.entry(rsc.clone()).or_default();
-                places.insert(node, index);
+                self.check_start(rsc, index, observation, report);
+                let hosts = self.presumed_active.entry(rsc.clone()).or_default();
+                hosts.insert(node, index);
             }
             Event::Stop { rsc, step: Step::Ok } => {
-                self.presumed.entry(rsc.clone()).or_default().remove(&node);
+                self.presumed_active.entry(rsc.clone()).or_default().remove(&node);
             }
             Event::Fenced { target, ok: true } => self.clear(*target),
             Event::Power { target, on: false, cause } => {
-                self.losses.insert(*target, Loss::Down(index));
+                self.power_losses.insert(*target, PowerLoss::Down(index));
                 if *cause == PowerCause::Operator {
                     self.clear(*target);
                 }
             }
             Event::RingUp => {
-                if let Some(Loss::Down(since)) = self.losses.get(&node).copied() {
-                    self.losses.insert(node, Loss::Back(since));
+                if let Some(PowerLoss::Down(since)) = self.power_losses.get(&node).copied() {
+                    self.power_losses.insert(node, PowerLoss::Rebooted(since));
                 }
                 self.views.remove(&node);
             }
-            Event::View { members, .. } => self.meet(node, members),
+            Event::View { members, .. } => self.on_view(node, members),
             _ => return,
         }
         self.clear_stopped_guests();
@@ -84,20 +84,20 @@ impl FenceBeforeStart {
     }
 
     fn clear_stopped_guests(&mut self) {
-        let is_stopped = |rsc: &str| self.presumed.get(rsc).is_none_or(BTreeMap::is_empty);
+        let is_stopped = |rsc: &str| self.presumed_active.get(rsc).is_none_or(BTreeMap::is_empty);
         let stopped = self.containers.iter().filter(|(rsc, _)| is_stopped(rsc));
         for guest in stopped.map(|(_, guest)| *guest).collect::<Vec<_>>() {
             self.clear(guest);
         }
     }
 
-    /// A rebooted node that is the whole running cluster knows what it runs itself. This
-    /// matters when it starts a resource on a remote node.
+    /// A rebooted node that is the only running cluster node knows that its earlier resources have
+    /// stopped. This matters when it starts a resource on a remote node.
     fn clear_sole_survivor(&mut self) {
-        let is_down = |node: &Node| matches!(self.losses.get(node), Some(Loss::Down(_)));
+        let is_down = |node: &Node| matches!(self.power_losses.get(node), Some(PowerLoss::Down(_)));
         let running: Vec<Node> = self.views.keys().copied().filter(|n| !is_down(n)).collect();
         if let [node] = running[..]
-            && self.losses.remove(&node).is_some()
+            && self.power_losses.remove(&node).is_some()
         {
             self.clear(node);
             self.clear_stopped_guests();
@@ -105,18 +105,18 @@ impl FenceBeforeStart {
     }
 
     fn clear(&mut self, node: Node) {
-        for places in self.presumed.values_mut() {
-            places.remove(&node);
+        for hosts in self.presumed_active.values_mut() {
+            hosts.remove(&node);
         }
     }
 
-    /// Everybody in a membership knows of the others in it that they run
-    /// nothing from before they lost their power.
-    fn meet(&mut self, node: Node, members: &BTreeSet<Node>) {
+    /// Records a view. Its members learn that a rebooted member runs nothing from before the
+    /// reboot.
+    fn on_view(&mut self, node: Node, members: &BTreeSet<Node>) {
         if members.len() > 1 {
             for member in members {
-                if let Some(Loss::Back(_)) = self.losses.get(member) {
-                    self.losses.remove(member);
+                if let Some(PowerLoss::Rebooted(_)) = self.power_losses.get(member) {
+                    self.power_losses.remove(member);
                     self.clear(*member);
                 }
             }
@@ -124,33 +124,41 @@ impl FenceBeforeStart {
         self.views.insert(node, members.clone());
     }
 
-    fn judge(&self, rsc: &str, index: usize, seen: &Observation, report: &mut Report<'_>) {
-        let Some(places) = self.presumed.get(rsc) else { return };
-        let others = places.iter().filter(|(place, _)| **place != seen.node);
-        let Some((place, since)) = others.into_iter().find(|(p, _)| self.is_lost(**p, seen.node))
+    fn check_start(
+        &self,
+        rsc: &str,
+        index: usize,
+        observation: &Observation,
+        report: &mut Reporter<'_>,
+    ) {
+        let Some(hosts) = self.presumed_active.get(rsc) else { return };
+        let others = hosts.iter().filter(|(host, _)| **host != observation.node);
+        let Some((host, since)) =
+            others.into_iter().find(|(p, _)| self.is_lost(**p, observation.node))
         else {
             return;
         };
-        let loss = match self.losses.get(place) {
-            Some(Loss::Down(at) | Loss::Back(at)) => Some(*at),
+        let loss = match self.power_losses.get(host) {
+            Some(PowerLoss::Down(at) | PowerLoss::Rebooted(at)) => Some(*at),
             None => None,
         };
         report.add(Finding {
-            at: seen.at,
+            at: observation.at,
             what: format!(
-                "{rsc} starts on {} though {place}, where it may be active, was lost and neither \
+                "{rsc} starts on {} though {host}, where it may be active, was lost and neither \
                  fenced nor seen to stop it",
-                seen.node
+                observation.node
             ),
-            nodes: vec![*place, seen.node],
+            nodes: vec![*host, observation.node],
             rsc: Some(rsc.to_string()),
             evidence: [Some(*since), loss, Some(index)].into_iter().flatten().collect(),
         });
     }
 
+    /// A starter without a view, such as a remote node, loses nodes only through power loss.
     fn is_lost(&self, node: Node, starter: Node) -> bool {
         let member = self.views.get(&starter).is_some_and(|members| members.contains(&node));
-        !member && self.views.contains_key(&starter) || self.losses.contains_key(&node)
+        !member && self.views.contains_key(&starter) || self.power_losses.contains_key(&node)
     }
 }
 

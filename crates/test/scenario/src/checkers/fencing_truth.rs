@@ -1,13 +1,13 @@
-//! Who is reported fenced really lost its power.
+//! Checks that a node which is reported as fenced really lost power.
 //!
-//! The answer comes after the fact: the node has no power now, or lost it not
-//! longer before the answer than a fence agent may take.
+//! A success is true if the target is off when it is reported, or lost power at most
+//! [`Settings::fence_window_ns`] earlier. The window allows for a reboot.
 
 use std::collections::BTreeMap;
 
 use sansio::observe::{Event, Node, Observation};
 
-use crate::checkers::{Checker, Finding, Report, Settings};
+use crate::checkers::{Checker, Finding, Reporter, Settings};
 
 pub(crate) const NAME: &str = "fencing-truth";
 
@@ -16,7 +16,7 @@ pub(crate) struct FencingTruth {
     power: BTreeMap<Node, Power>,
 }
 
-/// A node that lost its power at least once.
+/// The power state and last power loss of a node that has lost power at least once.
 struct Power {
     on: bool,
     lost_at: u64,
@@ -34,10 +34,10 @@ impl Checker for FencingTruth {
         NAME
     }
 
-    fn see(&mut self, index: usize, seen: &Observation, report: &mut Report<'_>) {
-        match &seen.event {
+    fn observe(&mut self, index: usize, observation: &Observation, report: &mut Reporter<'_>) {
+        match &observation.event {
             Event::Power { target, on: false, .. } => {
-                self.power.insert(*target, Power { on: false, lost_at: seen.at, index });
+                self.power.insert(*target, Power { on: false, lost_at: observation.at, index });
             }
             Event::Power { target, on: true, .. } => {
                 if let Some(power) = self.power.get_mut(target) {
@@ -46,18 +46,18 @@ impl Checker for FencingTruth {
             }
             Event::Fenced { target, ok: true } => {
                 let power = self.power.get(target);
-                let true_answer = power.is_some_and(|power| {
-                    !power.on || power.lost_at.saturating_add(self.window_ns) >= seen.at
+                let is_true = power.is_some_and(|power| {
+                    !power.on || power.lost_at.saturating_add(self.window_ns) >= observation.at
                 });
-                if !true_answer {
+                if !is_true {
                     let last = power.map(|power| power.index);
                     report.add(Finding {
-                        at: seen.at,
+                        at: observation.at,
                         what: format!(
                             "{} was told that {target} is fenced, which did not lose its power",
-                            seen.node
+                            observation.node
                         ),
-                        nodes: vec![seen.node, *target],
+                        nodes: vec![observation.node, *target],
                         rsc: None,
                         evidence: last.into_iter().chain([index]).collect(),
                     });

@@ -1,36 +1,34 @@
-//! What was acknowledged stays: a change of the configuration that a client was
-//! told is done is in every later copy of the cluster.
+//! Checks that every acknowledged configuration change is in the final CIB of each quorate node.
 //!
-//! Two losses are allowed, and counted ([`Losses`]): the acknowledging node lost
-//! its power before any other can have had the message, and a join of two
-//! partitions, or with a node whose copy is newer, where one side's changes are
-//! given up by rule (`docs/spec/cib.md`).
+//! `docs/spec/cib.md` allows two kinds of loss, which are counted in [`Losses`]:
+//! - The acknowledging node lost power before any other node had the change.
+//! - Two partitions merged, or a node with a newer CIB joined, and one side's changes were
+//!   discarded.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use sansio::observe::{Event, Node, Observation, Step};
 
-use crate::checkers::{Checker, Finding, Interval, Report, Settings};
+use crate::checkers::{Checker, Finding, Interval, Reporter, Settings};
 
 pub(crate) const NAME: &str = "lost-write";
 
-/// From an acknowledgement until every copy must show the change: the probes
-/// look now and then only.
-const SPREAD_NS: u64 = 5_000_000_000;
-/// How long before its death a node may have acknowledged what nobody else had.
-const DEATH_NS: u64 = 1_000_000_000;
+/// How long an acknowledged change may take to appear in every copy. The observers only poll.
+const PROPAGATION_NS: u64 = 5_000_000_000;
+/// A change that no other node has may be lost if its node loses power within this time.
+const POWER_LOSS_WINDOW_NS: u64 = 1_000_000_000;
 
-/// How many acknowledged changes there were, and what became of them.
+/// Counts of the writes in a trace, and of their permitted losses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Losses {
-    /// Changes that were asked for.
+    /// Changes that clients requested.
+    #[deprecated = "later:asked=requested"]
     pub asked: u64,
-    /// Acknowledged ones.
     pub acknowledged: u64,
-    /// Acknowledged and gone with the acknowledging node, before any other had them.
+    /// Acknowledged changes that only the acknowledging node had when it lost power.
     pub died_with_node: u64,
-    /// Acknowledged in what became the losing side of a join.
+    /// Acknowledged changes that were made on the losing side of a join.
     pub lost_in_join: u64,
 }
 
@@ -46,13 +44,13 @@ impl fmt::Display for Losses {
 }
 
 impl Losses {
-    /// Counts a trace, in order of time.
+    /// Counts the writes in a trace, which must be sorted by time.
     pub fn of(settings: &Settings, trace: &[Observation]) -> Self {
         let mut writes = LostWrite::new(settings);
-        for (index, seen) in trace.iter().enumerate() {
-            writes.take(index, seen);
+        for (index, observation) in trace.iter().enumerate() {
+            writes.record(index, observation);
         }
-        writes.judge();
+        writes.find_missing();
         writes.losses
     }
 }
@@ -61,133 +59,148 @@ type Version = (u64, u64, u64);
 
 #[derive(Default)]
 pub(crate) struct LostWrite {
-    keys: BTreeMap<String, Key>,
-    nodes: BTreeMap<Node, Copy>,
+    keys: BTreeMap<String, KeyWrites>,
+    nodes: BTreeMap<Node, NodeCopy>,
+    /// The time of the latest observation.
     end: u64,
     losses: Losses,
-    /// Stretches in which a node stood still: its copy at the end is an old one.
-    unable: Vec<Interval>,
-    /// How long after a membership change its join may still replace a copy.
+    /// Intervals in which a node could not act. If one covers the end, that node's copy is stale.
+    unavailable: Vec<Interval>,
+    /// How long after a membership change the join may still replace a node's copy.
     join_ns: u64,
 }
 
-/// What is known of one client's writes.
+/// The acknowledged writes of one client. Each writes a higher number to the client's key.
 #[derive(Default)]
-struct Key {
-    acknowledged: Vec<Acknowledged>,
+struct KeyWrites {
+    acknowledged: Vec<AcknowledgedWrite>,
 }
 
-struct Acknowledged {
+struct AcknowledgedWrite {
     number: u64,
     at: u64,
     index: usize,
     node: Node,
 }
 
-/// One node's membership and copy.
+/// One node's membership and CIB copy.
 #[derive(Default)]
-struct Copy {
+struct NodeCopy {
     members: BTreeSet<Node>,
-    /// When it came together with a node that may have overruled it.
-    overruled: Vec<u64>,
-    died: Vec<u64>,
+    /// The times of joins in which another node's copy may have replaced this one.
+    replaced_at: Vec<u64>,
+    power_losses: Vec<u64>,
     version: Option<Version>,
-    /// Whether its cluster software runs; its copy is then `held`.
-    runs: bool,
+    /// Whether the node has reported a CIB since it started. Only then is `held` meaningful.
+    is_running: bool,
     quorate: bool,
+    /// The current number of each key, with the trace index of its report.
     held: BTreeMap<String, (u64, usize)>,
-    /// The highest that it ever held.
-    seen: BTreeMap<String, u64>,
+    /// The highest number that the node ever held for each key.
+    highest_held: BTreeMap<String, u64>,
 }
 
-/// An acknowledged change that a copy lacks: where, and the evidence.
-struct Missing {
+/// An acknowledged change that `node` lacks without a permitted reason.
+struct MissingWrite {
     key: String,
     node: Node,
+    /// The change's number, the acknowledging node and the trace index of the acknowledgement.
     acknowledged: (u64, Node, usize),
+    /// The trace index of the node's last report of the key.
     held: Option<usize>,
 }
 
 impl LostWrite {
     pub(crate) fn new(settings: &Settings) -> Self {
-        let (unable, join_ns) = (settings.unable.clone(), settings.join_ns);
-        Self { unable, join_ns, ..Self::default() }
+        let (unavailable, join_ns) = (settings.unable.clone(), settings.join_ns);
+        Self { unavailable, join_ns, ..Self::default() }
     }
 
-    fn stands_still(&self, node: Node) -> bool {
-        self.unable.iter().any(|i| i.node == node && (i.from..i.to).contains(&self.end))
+    fn is_unavailable_at_end(&self, node: Node) -> bool {
+        self.unavailable.iter().any(|i| i.node == node && (i.from..i.to).contains(&self.end))
     }
 
-    fn take(&mut self, index: usize, seen: &Observation) {
-        self.end = seen.at;
-        let node = seen.node;
-        match &seen.event {
+    fn record(&mut self, index: usize, observation: &Observation) {
+        self.end = observation.at;
+        let node = observation.node;
+        match &observation.event {
             Event::Write { step: Step::Begin, .. } => self.losses.asked += 1,
             Event::Write { key, number, step: Step::Ok } => {
                 self.losses.acknowledged += 1;
                 let key = self.keys.entry(key.clone()).or_default();
-                key.acknowledged.push(Acknowledged { number: *number, at: seen.at, index, node });
+                key.acknowledged.push(AcknowledgedWrite {
+                    number: *number,
+                    at: observation.at,
+                    index,
+                    node,
+                });
             }
             Event::Holds { key, number } => {
                 let copy = self.nodes.entry(node).or_default();
                 copy.held.insert(key.clone(), (*number, index));
-                let most = copy.seen.entry(key.clone()).or_default();
-                *most = (*most).max(*number);
+                let highest = copy.highest_held.entry(key.clone()).or_default();
+                *highest = (*highest).max(*number);
             }
-            Event::View { members, .. } => self.view(seen.at, node, members),
+            Event::View { members, .. } => self.view(observation.at, node, members),
             Event::Quorum { quorate, .. } => {
                 self.nodes.entry(node).or_default().quorate = *quorate;
             }
             Event::State { version, .. } => {
                 let copy = self.nodes.entry(node).or_default();
-                (copy.version, copy.runs) = (Some(*version), true);
+                (copy.version, copy.is_running) = (Some(*version), true);
             }
-            Event::RingUp | Event::Left => self.ends(node),
+            Event::RingUp | Event::Left => self.on_node_down(node),
             Event::Power { target, on: false, .. } => {
-                self.ends(*target);
-                self.nodes.entry(*target).or_default().died.push(seen.at);
+                self.on_node_down(*target);
+                self.nodes.entry(*target).or_default().power_losses.push(observation.at);
             }
             _ => {}
         }
     }
 
-    fn ends(&mut self, node: Node) {
+    fn on_node_down(&mut self, node: Node) {
         let copy = self.nodes.entry(node).or_default();
         copy.members.clear();
         copy.held.clear();
-        (copy.runs, copy.quorate) = (false, false);
+        (copy.is_running, copy.quorate) = (false, false);
     }
 
-    /// A newcomer that ran apart, or whose copy was newer, may overrule this node.
+    /// Records a view. A new member's copy may replace this node's if the member was running in
+    /// another partition or has a newer version.
     fn view(&mut self, at: u64, node: Node, members: &BTreeSet<Node>) {
         let own = self.nodes.entry(node).or_default();
         let before = std::mem::replace(&mut own.members, members.clone());
         let version = own.version;
-        let may_overrule = |other: &Node| {
+        let may_replace = |other: &Node| {
             let Some(other) = self.nodes.get(other) else { return false };
-            other.runs || other.version > version
+            other.is_running || other.version > version
         };
         let newcomers = members.difference(&before).filter(|other| **other != node);
-        if newcomers.into_iter().any(may_overrule) {
-            self.nodes.entry(node).or_default().overruled.push(at);
+        if newcomers.into_iter().any(may_replace) {
+            self.nodes.entry(node).or_default().replaced_at.push(at);
         }
     }
 
-    /// Compares the copies at the end with what was acknowledged.
-    fn judge(&mut self) -> Vec<Missing> {
+    /// Compares the final copies with the acknowledged changes, and counts the permitted losses.
+    fn find_missing(&mut self) -> Vec<MissingWrite> {
         let mut losses = self.losses;
         let mut missing = Vec::new();
         for (node, copy) in self.copies() {
             for (name, key) in &self.keys {
                 let held = copy.held.get(name).copied();
-                let gone = self.gone(key, held.map_or(0, |(number, _)| number));
-                let excuses: Vec<_> = gone.iter().map(|change| self.excuse(name, change)).collect();
+                let absent_writes = self.absent_writes(key, held.map_or(0, |(number, _)| number));
+                let reasons: Vec<_> =
+                    absent_writes.iter().map(|change| self.permitted_loss(name, change)).collect();
                 let count =
-                    |wanted| excuses.iter().filter(|found| **found == wanted).count() as u64;
-                losses.died_with_node = losses.died_with_node.max(count(Some(Excuse::Died)));
-                losses.lost_in_join = losses.lost_in_join.max(count(Some(Excuse::Join)));
-                let first = gone.iter().zip(&excuses).find(|(_, excuse)| excuse.is_none());
-                missing.extend(first.map(|(change, _)| Missing {
+                    |wanted| reasons.iter().filter(|found| **found == wanted).count() as u64;
+                losses.died_with_node =
+                    losses.died_with_node.max(count(Some(PermittedLoss::PowerLoss)));
+                losses.lost_in_join = losses.lost_in_join.max(count(Some(PermittedLoss::Join)));
+                let first = absent_writes
+                    .iter()
+                    .zip(&reasons)
+                    .find(|(_, permitted_loss)| permitted_loss.is_none());
+                missing.extend(first.map(|(change, _)| MissingWrite {
                     key: name.clone(),
                     node,
                     acknowledged: (change.number, change.node, change.index),
@@ -199,42 +212,49 @@ impl LostWrite {
         missing
     }
 
-    /// The copies that count at the end: of those who are quorate and not frozen.
-    fn copies(&self) -> impl Iterator<Item = (Node, &Copy)> {
-        let counts =
-            |node: Node, copy: &Copy| copy.runs && copy.quorate && !self.stands_still(node);
+    /// The copies that are checked at the end: those of running, quorate nodes that can act.
+    fn copies(&self) -> impl Iterator<Item = (Node, &NodeCopy)> {
+        let counts = |node: Node, copy: &NodeCopy| {
+            copy.is_running && copy.quorate && !self.is_unavailable_at_end(node)
+        };
         let all = self.nodes.iter().map(|(node, copy)| (*node, copy));
         all.filter(move |(node, copy)| counts(*node, copy))
     }
 
-    /// What was acknowledged long enough before the end, and is newer than `held`.
-    fn gone<'a>(&self, key: &'a Key, held: u64) -> Vec<&'a Acknowledged> {
-        let is_gone = |a: &&Acknowledged| a.number > held && a.at + SPREAD_NS <= self.end;
-        key.acknowledged.iter().filter(is_gone).collect()
+    /// The changes newer than `held` that were acknowledged early enough to have propagated.
+    fn absent_writes<'a>(&self, key: &'a KeyWrites, held: u64) -> Vec<&'a AcknowledgedWrite> {
+        let is_absent =
+            |a: &&AcknowledgedWrite| a.number > held && a.at + PROPAGATION_NS <= self.end;
+        key.acknowledged.iter().filter(is_absent).collect()
     }
 
-    fn excuse(&self, key: &str, change: &Acknowledged) -> Option<Excuse> {
+    fn permitted_loss(&self, key: &str, change: &AcknowledgedWrite) -> Option<PermittedLoss> {
         let writer = self.nodes.get(&change.node)?;
         let after = |times: &[u64], within: u64| {
             times.iter().any(|at| (change.at..=change.at.saturating_add(within)).contains(at))
         };
-        let is_overruled = after(&writer.overruled, u64::MAX)
-            || writer.overruled.iter().any(|at| *at <= change.at && change.at < at + self.join_ns);
-        if is_overruled {
-            return Some(Excuse::Join);
+        let is_replaced = after(&writer.replaced_at, u64::MAX)
+            || writer
+                .replaced_at
+                .iter()
+                .any(|at| *at <= change.at && change.at < at + self.join_ns);
+        if is_replaced {
+            return Some(PermittedLoss::Join);
         }
-        let had = |(node, copy): (&Node, &Copy)| {
-            *node != change.node && copy.seen.get(key).is_some_and(|most| *most >= change.number)
+        let had = |(node, copy): (&Node, &NodeCopy)| {
+            *node != change.node
+                && copy.highest_held.get(key).is_some_and(|highest| *highest >= change.number)
         };
         let only_writer = !self.nodes.iter().any(had);
-        (only_writer && after(&writer.died, DEATH_NS)).then_some(Excuse::Died)
+        (only_writer && after(&writer.power_losses, POWER_LOSS_WINDOW_NS))
+            .then_some(PermittedLoss::PowerLoss)
     }
 }
 
-/// Why an acknowledged change may be gone.
+/// A permitted reason for the loss of an acknowledged change.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Excuse {
-    Died,
+enum PermittedLoss {
+    PowerLoss,
     Join,
 }
 
@@ -243,12 +263,14 @@ impl Checker for LostWrite {
         NAME
     }
 
-    fn see(&mut self, index: usize, seen: &Observation, _: &mut Report<'_>) {
-        self.take(index, seen);
+    fn observe(&mut self, index: usize, observation: &Observation, _: &mut Reporter<'_>) {
+        self.record(index, observation);
     }
 
-    fn finish(&mut self, at: u64, report: &mut Report<'_>) {
-        for Missing { key, node, acknowledged: (number, writer, index), held } in self.judge() {
+    fn finish(&mut self, at: u64, report: &mut Reporter<'_>) {
+        for MissingWrite { key, node, acknowledged: (number, writer, index), held } in
+            self.find_missing()
+        {
             let what = format!(
                 "{node} lacks the change {number} of {key}, which {writer} had acknowledged"
             );
@@ -310,11 +332,11 @@ mod tests {
         assert_eq!(verdict(dies), [""; 0]);
         let counted = losses(dies);
         assert_eq!((counted.asked, counted.acknowledged, counted.died_with_node), (1, 1, 1));
-        // The other one had it, and has it no more.
+        // The other node had the change and lost it.
         let had =
             format!("5 n1 write ok 7 w1\n{BOTH_HOLD_7}8 n0 power n1 off fault\n9 n2 holds 3 w1\n");
         assert_eq!(verdict(&had), [NAME]);
-        // He lived on for long.
+        // The writer lost power long after the acknowledgement.
         let late = "5 n1 write ok 7 w1\n2000000000 n0 power n1 off fault\n";
         assert_eq!(verdict(late), [NAME]);
     }
@@ -325,7 +347,7 @@ mod tests {
         let joined = "9 n1 view 1.3 1,2\n9 n2 view 1.3 1,2\n10 n1 holds 0 w1\n";
         assert_eq!(verdict(&format!("{apart}{joined}")), [""; 0]);
         assert_eq!(losses(&format!("{apart}{joined}")).lost_in_join, 1);
-        // Nobody came from elsewhere.
+        // No node joined from another partition.
         assert_eq!(verdict("4 n1 write ok 7 w1\n9 n1 view 1.3 1,2\n"), [NAME, NAME]);
     }
 

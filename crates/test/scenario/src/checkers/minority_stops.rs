@@ -1,29 +1,30 @@
-//! Without quorum resources are stopped in bounded time.
+//! Checks that a node without quorum stops its resources within a time limit.
 //!
-//! The bound runs from the node's saying that it is not quorate, and counts only
-//! time in which the node was able to act. A stop that returned failure is
-//! excused: without quorum nobody can fence for it.
+//! The time starts when the node reports that it is inquorate, and excludes intervals in which it
+//! could not act. A resource whose stop failed is exempt, because an inquorate partition cannot
+//! fence.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use sansio::observe::{Event, Node, Observation, Step};
 
 use crate::checkers::activity::{Activity, Change};
-use crate::checkers::{Checker, Finding, Report, Settings};
+use crate::checkers::{Checker, Finding, Reporter, Settings};
 
 pub(crate) const NAME: &str = "minority-stops";
 
 pub(crate) struct MinorityStops {
     settings: Settings,
     activity: Activity,
-    inquorate: BTreeMap<Node, Inquorate>,
+    inquorate: BTreeMap<Node, InquoratePeriod>,
 }
 
-/// A stretch without quorum.
-struct Inquorate {
+/// A period in which a node has no quorum.
+struct InquoratePeriod {
     since: u64,
     index: usize,
-    excused: BTreeSet<String>,
+    /// Resources whose stop failed during the period.
+    failed_stops: BTreeSet<String>,
 }
 
 impl MinorityStops {
@@ -35,37 +36,42 @@ impl MinorityStops {
         }
     }
 
-    /// The stretch without quorum of `node` ends: what is active on it now was
-    /// active to its end.
-    fn end_stretch(&mut self, node: Node, at: u64, report: &mut Report<'_>) {
+    /// Ends the node's inquorate period, and checks the resources that are still active on it.
+    fn end_period(&mut self, node: Node, at: u64, report: &mut Reporter<'_>) {
         let active: Vec<(String, usize)> =
             self.activity.on(node).map(|(rsc, since)| (rsc.clone(), since)).collect();
-        self.judge(node, &active, at, report);
+        self.check_deadline(node, &active, at, report);
         self.inquorate.remove(&node);
     }
 
-    fn judge(&self, node: Node, active: &[(String, usize)], at: u64, report: &mut Report<'_>) {
-        let Some(stretch) = self.inquorate.get(&node) else { return };
-        let unable = self.settings.unable_ns(node, stretch.since, at);
-        let took = (at - stretch.since).saturating_sub(unable);
-        if took <= self.settings.minority_stop_ns {
+    fn check_deadline(
+        &self,
+        node: Node,
+        active: &[(String, usize)],
+        at: u64,
+        report: &mut Reporter<'_>,
+    ) {
+        let Some(period) = self.inquorate.get(&node) else { return };
+        let unavailable = self.settings.unavailable_ns(node, period.since, at);
+        let elapsed = (at - period.since).saturating_sub(unavailable);
+        if elapsed <= self.settings.minority_stop_ns {
             return;
         }
-        let is_held_up = |rsc: &str| {
+        let is_blocked = |rsc: &str| {
             let name = rsc.split([':', '@']).next().unwrap_or_default();
             self.settings.held_up.contains(name)
         };
-        let counts = |rsc: &str| !stretch.excused.contains(rsc) && !is_held_up(rsc);
+        let counts = |rsc: &str| !period.failed_stops.contains(rsc) && !is_blocked(rsc);
         for (rsc, since) in active.iter().filter(|(rsc, _)| counts(rsc)) {
             report.add(Finding {
                 at,
                 what: format!(
                     "{rsc} is active on {node} {} after it lost quorum",
-                    crate::checkers::seconds(took)
+                    crate::checkers::seconds(elapsed)
                 ),
                 nodes: vec![node],
                 rsc: Some(rsc.clone()),
-                evidence: vec![*since, stretch.index],
+                evidence: vec![*since, period.index],
             });
         }
     }
@@ -76,32 +82,38 @@ impl Checker for MinorityStops {
         NAME
     }
 
-    fn see(&mut self, index: usize, seen: &Observation, report: &mut Report<'_>) {
-        if let Change::Ended(node, ended) = self.activity.apply(index, seen) {
-            self.judge(node, &ended, seen.at, report);
+    fn observe(&mut self, index: usize, observation: &Observation, report: &mut Reporter<'_>) {
+        if let Change::Ended(node, ended) = self.activity.apply(index, observation) {
+            self.check_deadline(node, &ended, observation.at, report);
         }
-        match &seen.event {
+        match &observation.event {
             Event::Quorum { quorate: false, .. } => {
-                let fresh = || Inquorate { since: seen.at, index, excused: BTreeSet::new() };
-                self.inquorate.entry(seen.node).or_insert_with(fresh);
+                let fresh = || InquoratePeriod {
+                    since: observation.at,
+                    index,
+                    failed_stops: BTreeSet::new(),
+                };
+                self.inquorate.entry(observation.node).or_insert_with(fresh);
             }
             Event::Quorum { quorate: true, .. } | Event::RingUp | Event::Left => {
-                self.end_stretch(seen.node, seen.at, report);
+                self.end_period(observation.node, observation.at, report);
             }
-            Event::Power { target, on: false, .. } => self.end_stretch(*target, seen.at, report),
+            Event::Power { target, on: false, .. } => {
+                self.end_period(*target, observation.at, report);
+            }
             Event::Stop { rsc, step: Step::Failed } => {
-                if let Some(stretch) = self.inquorate.get_mut(&seen.node) {
-                    stretch.excused.insert(rsc.clone());
+                if let Some(period) = self.inquorate.get_mut(&observation.node) {
+                    period.failed_stops.insert(rsc.clone());
                 }
             }
             _ => {}
         }
     }
 
-    fn finish(&mut self, at: u64, report: &mut Report<'_>) {
+    fn finish(&mut self, at: u64, report: &mut Reporter<'_>) {
         let nodes: Vec<Node> = self.inquorate.keys().copied().collect();
         for node in nodes {
-            self.end_stretch(node, at, report);
+            self.end_period(node, at, report);
         }
     }
 }

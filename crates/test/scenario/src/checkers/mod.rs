@@ -1,25 +1,25 @@
-//! Oracles over the observation schema, for the simulator and for real nodes.
+//! Safety checkers for the traces of simulated and real clusters.
 //!
-//! A checker sees [`sansio::observe::Observation`]s in order of time and nothing else:
-//! no state of a core, no scenario. [`check`] runs all of them that the
-//! [`Settings`] don't switch off; each [`Violation`] carries the observations
-//! that prove it, in the text form in which a trace can be cut and checked again.
+//! A checker reads only [`sansio::observe::Observation`]s in time order, never a core's state or
+//! the scenario. [`check`] runs all checkers that [`Settings`] does not disable. Each [`Violation`]
+//! includes the observations that prove it, and prints them in the trace format, so they can be
+//! checked again on their own.
 //!
-//! | checker | what must hold |
+//! | checker | invariant |
 //! |---|---|
-//! | `single-active` | no resource is active on two nodes at once |
-//! | `fence-before-start` | what a lost node may still run starts elsewhere only after a fenced or confirmed stop |
-//! | `quorum` | a node that says quorate is in a membership with enough votes; no two partitions are quorate, nobody who stood still is, nobody who should wait |
-//! | `views` | one ring id names one set of members; a node's ring ids grow and never repeat |
-//! | `order` | within a ring all nodes deliver one order; who moves on together delivered the same |
-//! | `state` | in one ring one version is one content; after a quiet time all agree |
-//! | `lost-write` | an acknowledged change of the configuration stays, but for two losses that are counted |
-//! | `minority-stops` | without quorum resources are stopped in bounded time |
-//! | `fencing-truth` | who is reported fenced really lost its power |
+//! | `single-active` | No resource is active on two nodes at once. |
+//! | `fence-before-start` | A lost node's resource starts elsewhere only after fencing or a confirmed stop. |
+//! | `quorum` | A quorate node's membership has enough votes, and at most one partition is quorate. A node claims no quorum after a long pause, or while `wait_for_all` applies. |
+//! | `views` | A ring ID has one set of members. A node's ring IDs increase and never repeat. |
+//! | `order` | All nodes deliver a ring's messages in the same order. Nodes that move to the next ring together have delivered the same messages. |
+//! | `state` | Within a ring, equal CIB versions have equal content. All nodes converge after the faults end. |
+//! | `lost-write` | An acknowledged configuration change persists, apart from two permitted cases that are counted. |
+//! | `minority-stops` | An inquorate node stops its resources within a time limit. |
+//! | `fencing-truth` | A node that is reported as fenced really lost power. |
 //!
-//! The first two differ in what they ask: `single-active` compares with the
-//! truth, `fence-before-start` with what the cluster can have known. A cluster
-//! that starts a service without fencing and is lucky breaks only the second.
+//! `single-active` checks what really happened, and `fence-before-start` checks what the cluster
+//! could know. Starting a resource without fencing violates only the second if the lost node
+//! happens to be off.
 
 mod activity;
 mod fence_before_start;
@@ -55,53 +55,52 @@ pub const NAMES: &[&str] = &[
     fencing_truth::NAME,
 ];
 
-/// A rule that did not hold.
+/// A violation of a checker's invariant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// Which checker found it.
+    /// One of [`NAMES`].
     pub checker: &'static str,
-    /// When it became visible, nanoseconds as in the observations.
+    /// When the violation became visible, in nanoseconds on the clock of the observations.
     pub at: u64,
     /// What happened, in one sentence.
     pub what: String,
-    /// The nodes that it concerns.
+    /// The nodes involved.
     pub nodes: Vec<Node>,
-    /// The resource that it concerns, if it concerns one.
+    /// The resource involved, if any.
     pub rsc: Option<String>,
-    /// What proves it, in order of time.
+    /// The observations that prove the violation, in time order.
     pub evidence: Vec<Observation>,
 }
 
 impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} at {}: {}", self.checker, seconds(self.at), self.what)?;
-        for seen in &self.evidence {
-            write!(f, "\n    {seen}")?;
+        for observation in &self.evidence {
+            write!(f, "\n    {observation}")?;
         }
         Ok(())
     }
 }
 
-/// Runs every checker that is on over a trace and gives what they found, in
-/// order of time. An unsorted trace is sorted first; observations of one
-/// instant keep their order.
+/// Runs every enabled checker over a trace, and returns the violations in time order. An unsorted
+/// trace is sorted first; simultaneous observations keep their order.
 pub fn check(settings: &Settings, trace: &[Observation]) -> Vec<Violation> {
-    if trace.is_sorted_by_key(|seen| seen.at) {
+    if trace.is_sorted_by_key(|observation| observation.at) {
         return check_sorted(settings, trace);
     }
     let mut sorted = trace.to_vec();
-    sorted.sort_by_key(|seen| seen.at);
+    sorted.sort_by_key(|observation| observation.at);
     check_sorted(settings, &sorted)
 }
 
 fn check_sorted(settings: &Settings, trace: &[Observation]) -> Vec<Violation> {
     let mut found = Vec::new();
     for mut checker in checkers(settings) {
-        let mut report = Report { name: checker.name(), trace, found: &mut found };
-        for (index, seen) in trace.iter().enumerate() {
-            checker.see(index, seen, &mut report);
+        let mut report = Reporter { name: checker.name(), trace, found: &mut found };
+        for (index, observation) in trace.iter().enumerate() {
+            checker.observe(index, observation, &mut report);
         }
-        checker.finish(trace.last().map_or(0, |seen| seen.at), &mut report);
+        checker.finish(trace.last().map_or(0, |observation| observation.at), &mut report);
     }
     found.sort_by_key(|violation| violation.at);
     found
@@ -126,34 +125,35 @@ fn checkers(settings: &Settings) -> Vec<Box<dyn Checker>> {
     if let Some(waiting) = quorum::Waiting::new(settings) {
         all.push(Box::new(waiting));
     }
-    // Where a number of votes decides, no two partitions can have it.
+    // A fixed majority already rules out two simultaneous quorate partitions. The check is then
+    // needed only at the times when the cluster had settled.
     if (settings.quorum == 0 || !settings.rests.is_empty()) && !settings.may_split {
         all.push(Box::new(quorum::Partitions::new(settings)));
     }
     all.into_iter().filter(|checker| !settings.off.contains_key(checker.name())).collect()
 }
 
-/// One oracle: fed the trace once, in order.
+/// A test oracle that receives each observation of a trace once, in time order.
 trait Checker {
     fn name(&self) -> &'static str;
 
-    /// Takes the observation at `index` of the trace.
-    fn see(&mut self, index: usize, seen: &Observation, report: &mut Report<'_>);
+    /// Processes the observation at position `index` of the trace.
+    fn observe(&mut self, index: usize, observation: &Observation, report: &mut Reporter<'_>);
 
-    /// The trace ended at `at`.
-    fn finish(&mut self, at: u64, report: &mut Report<'_>) {
+    /// Runs the final checks. `at` is the time of the last observation.
+    fn finish(&mut self, at: u64, report: &mut Reporter<'_>) {
         let _ = (at, report);
     }
 }
 
-/// Where a checker says what it found.
-struct Report<'a> {
+/// Collects one checker's violations.
+struct Reporter<'a> {
     name: &'static str,
     trace: &'a [Observation],
     found: &'a mut Vec<Violation>,
 }
 
-/// What a violation is about; `evidence` are indices of the trace.
+/// A [`Violation`] as a checker reports it, with trace indices as `evidence`.
 #[derive(Default)]
 struct Finding {
     at: u64,
@@ -163,11 +163,10 @@ struct Finding {
     evidence: Vec<usize>,
 }
 
-/// A broken rule tends to stay broken; after so many, one checker stops
-/// listing them.
+/// The limit of violations for each checker, because one fault usually causes many.
 const MAX_FINDINGS: usize = 20;
 
-impl Report<'_> {
+impl Reporter<'_> {
     fn add(&mut self, finding: Finding) {
         let earlier = self.found.iter().filter(|v| v.checker == self.name).count();
         if earlier >= MAX_FINDINGS {

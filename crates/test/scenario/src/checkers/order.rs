@@ -1,14 +1,14 @@
-//! Within a ring all nodes deliver one order, without gaps and repetitions; who
-//! moves on together delivered the same.
+//! Checks that all nodes deliver a ring's messages in the same order, without gaps or duplicates,
+//! and that nodes which move to the next ring together have delivered the same messages.
 //!
-//! The order of a ring is what the first node to reach each position delivered
-//! there. Every other node follows it from its first message on. An observer that
-//! may come late (see [`crate::checkers::Settings::late_observers`]) can start anywhere in
-//! it; otherwise a node starts at the beginning and delivers only in the ring
-//! that it installed last.
+//! The first node to reach a position in a ring defines the message at that position, and all other
+//! nodes must follow that order. A node must start at the first position, and deliver only in the
+//! ring that it installed last. With [`crate::checkers::Settings::late_observers`], it may start at
+//! any position.
 //!
-//! Such an observer is a CPG client, which is not told of the transitional configuration. In that,
-//! a node may skip the messages of the nodes that it is parting from [TOTEM-6].
+//! A late observer is a CPG client, which is not notified of the transitional configuration. In
+//! that configuration, a node may skip the messages of the nodes that it is separating from
+//! [TOTEM-6].
 
 mod watched;
 
@@ -16,43 +16,44 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sansio::observe::{Event, Node, Observation, RingId};
 
-use crate::checkers::{Checker, Finding, Report, Settings};
+use crate::checkers::{Checker, Finding, Reporter, Settings};
 
 pub(crate) const NAME: &str = "order";
 
 pub(crate) use watched::Watched;
 
 pub(crate) struct Order {
-    late: bool,
+    late_observers: bool,
     rings: BTreeMap<RingId, Ring>,
-    nodes: BTreeMap<Node, Life>,
-    /// Who went from one ring to the next, with the observation of the next.
+    nodes: BTreeMap<Node, Incarnation>,
+    /// For each pair of consecutive rings, the nodes that moved from the first to the second, with
+    /// the trace index of the new view.
     moves: BTreeMap<(RingId, RingId), Vec<(Node, usize)>>,
 }
 
-type Key = (String, Node, u64, u64);
+/// Identifies a message: group, sender, the sender's epoch and the message number.
+type MessageKey = (String, Node, u64, u64);
 
-/// The order of one ring as far as any node delivered it.
+/// The delivery order of one ring, up to the furthest position that any node reached.
 #[derive(Default)]
 struct Ring {
-    order: Vec<(Key, usize)>,
-    place: BTreeMap<Key, usize>,
-    followers: BTreeMap<Node, Follower>,
+    order: Vec<(MessageKey, usize)>,
+    position: BTreeMap<MessageKey, usize>,
+    progress: BTreeMap<Node, Progress>,
 }
 
-/// How far a node has come in a ring: the position of its next message, and the
-/// observation of its last.
+/// A node's progress in a ring: the position of its next message, and the trace index of its last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Follower {
+struct Progress {
     next: usize,
     last: usize,
 }
 
-/// One life of a node's membership service.
+/// The state of one incarnation of a node's membership service.
 #[derive(Default)]
-struct Life {
+struct Incarnation {
     ring: Option<(RingId, usize)>,
-    /// Last number of each sender's stream: number, ring, observation.
+    /// The last delivery for each group, sender and epoch: its number, ring and trace index.
     streams: BTreeMap<(String, Node, u64), (u64, RingId, usize)>,
     skip: Option<Skip>,
 }
@@ -62,11 +63,13 @@ struct Skip {
     finding: Finding,
     /// The sender of the skipped message.
     skipped: Node,
-    /// The senders of what it has delivered since.
+    /// The senders of the messages that the observer has delivered since the skip.
     senders: Vec<Node>,
 }
 
 impl Skip {
+    /// Whether the skip fits a transitional configuration: the skipped sender has left, and all
+    /// later messages came from nodes that remain.
     fn is_transitional(&self, members: &BTreeSet<Node>) -> bool {
         !members.contains(&self.skipped) && self.senders.iter().all(|node| members.contains(node))
     }
@@ -74,8 +77,13 @@ impl Skip {
 
 impl Order {
     pub(crate) fn new(settings: &Settings) -> Self {
-        let late = settings.late_observers;
-        Self { late, rings: BTreeMap::new(), nodes: BTreeMap::new(), moves: BTreeMap::new() }
+        let late_observers = settings.late_observers;
+        Self {
+            late_observers,
+            rings: BTreeMap::new(),
+            nodes: BTreeMap::new(),
+            moves: BTreeMap::new(),
+        }
     }
 }
 
@@ -84,46 +92,47 @@ impl Checker for Order {
         NAME
     }
 
-    fn see(&mut self, index: usize, seen: &Observation, report: &mut Report<'_>) {
-        let node = seen.node;
-        match &seen.event {
+    fn observe(&mut self, index: usize, observation: &Observation, report: &mut Reporter<'_>) {
+        let node = observation.node;
+        match &observation.event {
             Event::RingUp => {
-                let skip = self.nodes.remove(&node).and_then(|life| life.skip);
+                let skip = self.nodes.remove(&node).and_then(|incarnation| incarnation.skip);
                 skip.into_iter().for_each(|skip| report.add(skip.finding));
             }
             Event::View { ring, members } => {
-                let life = self.nodes.entry(node).or_default();
-                let skip = life.skip.take().filter(|skip| !skip.is_transitional(members));
+                let incarnation = self.nodes.entry(node).or_default();
+                let skip = incarnation.skip.take().filter(|skip| !skip.is_transitional(members));
                 skip.into_iter().for_each(|skip| report.add(skip.finding));
-                if let Some((before, _)) = life.ring.filter(|(before, _)| before != ring) {
+                if let Some((before, _)) = incarnation.ring.filter(|(before, _)| before != ring) {
                     self.moves.entry((before, *ring)).or_default().push((node, index));
                 }
-                life.ring = Some((*ring, index));
+                incarnation.ring = Some((*ring, index));
             }
             Event::Deliver { ring, group, sender, number, epoch } => {
                 let key = (group.clone(), *sender, *epoch, *number);
-                let has_skipped = self.late && self.note_skip(index, seen, *ring, &key);
+                let has_skipped =
+                    self.late_observers && self.note_skip(index, observation, *ring, &key);
                 let problems = [
-                    self.wrong_ring(node, *ring),
-                    self.wrong_number(node, *ring, &key, index),
-                    if has_skipped { None } else { self.wrong_place(node, *ring, key, index) },
+                    self.check_ring(node, *ring),
+                    self.check_number(node, *ring, &key, index),
+                    if has_skipped { None } else { self.check_position(node, *ring, key, index) },
                 ];
                 for (what, earlier) in problems.into_iter().flatten() {
                     let evidence = [earlier, Some(index)].into_iter().flatten().collect();
                     let nodes = vec![node];
-                    report.add(Finding { at: seen.at, what, nodes, rsc: None, evidence });
+                    report.add(Finding { at: observation.at, what, nodes, rsc: None, evidence });
                 }
             }
             _ => {}
         }
     }
 
-    fn finish(&mut self, at: u64, report: &mut Report<'_>) {
-        let skips = self.nodes.values_mut().filter_map(|life| life.skip.take());
+    fn finish(&mut self, at: u64, report: &mut Reporter<'_>) {
+        let skips = self.nodes.values_mut().filter_map(|incarnation| incarnation.skip.take());
         skips.for_each(|skip| report.add(skip.finding));
         for ((from, to), movers) in &self.moves {
             let Some(ring) = self.rings.get(from) else { continue };
-            if let Some(finding) = ring.parted(movers, self.late) {
+            if let Some(finding) = ring.check_same_prefix(movers, self.late_observers) {
                 let what =
                     format!("{} in ring {from} and went to ring {to} together", finding.what);
                 report.add(Finding { at, what, ..finding });
@@ -132,20 +141,27 @@ impl Checker for Order {
     }
 }
 
+/// A violation's description, with the trace index of the earlier observation that it contradicts.
 type Problem = Option<(String, Option<usize>)>;
 
 impl Order {
-    fn wrong_ring(&self, node: Node, ring: RingId) -> Problem {
+    fn check_ring(&self, node: Node, ring: RingId) -> Problem {
         let (current, index) = self.nodes.get(&node)?.ring?;
         let what = || format!("{node} delivers in ring {ring} while it is in ring {current}");
-        (current != ring && !self.late).then(|| (what(), Some(index)))
+        (current != ring && !self.late_observers).then(|| (what(), Some(index)))
     }
 
-    fn wrong_number(&mut self, node: Node, ring: RingId, key: &Key, index: usize) -> Problem {
+    fn check_number(
+        &mut self,
+        node: Node,
+        ring: RingId,
+        key: &MessageKey,
+        index: usize,
+    ) -> Problem {
         let (group, sender, epoch, number) = key;
-        let life = self.nodes.entry(node).or_default();
+        let incarnation = self.nodes.entry(node).or_default();
         let stream = (group.clone(), *sender, *epoch);
-        let before = life.streams.insert(stream, (*number, ring, index))?;
+        let before = incarnation.streams.insert(stream, (*number, ring, index))?;
         let (last, last_ring, last_index) = before;
         let problem = if *number <= last {
             "again or late"
@@ -159,37 +175,49 @@ impl Order {
     }
 
     /// Returns whether the node has skipped a message, with this delivery or since its last view.
-    fn note_skip(&mut self, index: usize, seen: &Observation, ring: RingId, key: &Key) -> bool {
-        let (node, (_, sender, ..)) = (seen.node, key);
-        let life = self.nodes.entry(node).or_default();
-        if let Some(skip) = &mut life.skip {
+    fn note_skip(
+        &mut self,
+        index: usize,
+        observation: &Observation,
+        ring: RingId,
+        key: &MessageKey,
+    ) -> bool {
+        let (node, (_, sender, ..)) = (observation.node, key);
+        let incarnation = self.nodes.entry(node).or_default();
+        if let Some(skip) = &mut incarnation.skip {
             skip.senders.push(*sender);
             return true;
         }
-        life.skip = self.rings.get(&ring).and_then(|ring| {
-            let next = ring.followers.get(&node)?.next;
+        incarnation.skip = self.rings.get(&ring).and_then(|ring| {
+            let next = ring.progress.get(&node)?.next;
             let (wanted @ (_, skipped, ..), first) = ring.order.get(next)?;
             let what = describe_difference(node, key, wanted);
             let (nodes, evidence) = (vec![node], vec![*first, index]);
-            let finding = Finding { at: seen.at, what, nodes, rsc: None, evidence };
-            let is_later = ring.place.get(key).is_none_or(|place| *place > next);
+            let finding = Finding { at: observation.at, what, nodes, rsc: None, evidence };
+            let is_later = ring.position.get(key).is_none_or(|position| *position > next);
             is_later.then(|| Skip { finding, skipped: *skipped, senders: vec![*sender] })
         });
-        life.skip.is_some()
+        incarnation.skip.is_some()
     }
 
-    fn wrong_place(&mut self, node: Node, ring: RingId, key: Key, index: usize) -> Problem {
-        let installed = self.nodes.get(&node).is_some_and(|life| life.ring.is_some());
-        let from_start = installed && !self.late;
+    fn check_position(
+        &mut self,
+        node: Node,
+        ring: RingId,
+        key: MessageKey,
+        index: usize,
+    ) -> Problem {
+        let installed = self.nodes.get(&node).is_some_and(|incarnation| incarnation.ring.is_some());
+        let from_start = installed && !self.late_observers;
         let ring = self.rings.entry(ring).or_default();
-        let expected = match ring.followers.get(&node) {
-            Some(follower) => Some(follower.next),
+        let expected = match ring.progress.get(&node) {
+            Some(progress) => Some(progress.next),
             None => from_start.then_some(0),
         };
-        let place = ring.place_of(key, index);
-        ring.followers.insert(node, Follower { next: place + 1, last: index });
-        let expected = expected.filter(|expected| *expected != place)?;
-        let delivered @ (_, sender, _, number) = &ring.order[place].0;
+        let position = ring.position_of(key, index);
+        ring.progress.insert(node, Progress { next: position + 1, last: index });
+        let expected = expected.filter(|expected| *expected != position)?;
+        let delivered @ (_, sender, _, number) = &ring.order[position].0;
         let Some((wanted, first)) = ring.order.get(expected) else {
             let what = format!(
                 "{node} delivers message {number} of {sender} after what others delivered later"
@@ -200,7 +228,11 @@ impl Order {
     }
 }
 
-fn describe_difference(node: Node, (_, sender, _, number): &Key, wanted: &Key) -> String {
+fn describe_difference(
+    node: Node,
+    (_, sender, _, number): &MessageKey,
+    wanted: &MessageKey,
+) -> String {
     format!(
         "{node} delivers message {number} of {sender} where others delivered message {} of {}",
         wanted.3, wanted.1
@@ -208,29 +240,30 @@ fn describe_difference(node: Node, (_, sender, _, number): &Key, wanted: &Key) -
 }
 
 impl Ring {
-    /// The message's position, at the end if nobody delivered it before.
-    fn place_of(&mut self, key: Key, index: usize) -> usize {
-        if let Some(place) = self.place.get(&key) {
-            return *place;
+    /// Returns the message's position. A message that no node has delivered yet is appended.
+    fn position_of(&mut self, key: MessageKey, index: usize) -> usize {
+        if let Some(position) = self.position.get(&key) {
+            return *position;
         }
         self.order.push((key.clone(), index));
-        self.place.insert(key, self.order.len() - 1);
+        self.position.insert(key, self.order.len() - 1);
         self.order.len() - 1
     }
 
-    /// Whether nodes that moved on together had delivered different amounts.
-    fn parted(&self, movers: &[(Node, usize)], late: bool) -> Option<Finding> {
-        let reached = |node: Node| self.followers.get(&node).map_or(0, |follower| follower.next);
-        // A late observer that saw nothing of the ring proves nothing.
-        let saw = |node: &Node| !late || self.followers.contains_key(node);
+    /// Returns a finding if nodes that moved to the next ring together stopped at different
+    /// positions.
+    fn check_same_prefix(&self, movers: &[(Node, usize)], late_observers: bool) -> Option<Finding> {
+        let reached = |node: Node| self.progress.get(&node).map_or(0, |progress| progress.next);
+        // A late observer may have connected after the ring's last message.
+        let saw = |node: &Node| !late_observers || self.progress.contains_key(node);
         let movers: Vec<(Node, usize)> =
             movers.iter().filter(|(node, _)| saw(node)).copied().collect();
         let (most, most_view) = *movers.iter().max_by_key(|(node, _)| reached(*node))?;
         let (least, least_view) = *movers.iter().min_by_key(|(node, _)| reached(*node))?;
         let (more, less) = (reached(most), reached(least));
         let mut evidence = vec![most_view, least_view];
-        evidence.extend(self.followers.get(&most).map(|follower| follower.last));
-        evidence.extend(self.followers.get(&least).map(|follower| follower.last));
+        evidence.extend(self.progress.get(&most).map(|progress| progress.last));
+        evidence.extend(self.progress.get(&least).map(|progress| progress.last));
         let what = format!("{most} delivered up to message {more} and {least} up to {less}");
         let nodes = vec![most, least];
         (more != less).then(|| Finding { what, nodes, evidence, ..Finding::default() })
@@ -283,11 +316,11 @@ mod tests {
         let missed = "2 n1 deliver 1.1 n1 7 1 g\n3 n1 deliver 1.1 n2 9 1 g\n\
                       4 n2 deliver 1.1 n2 9 1 g\n";
         assert_eq!(verdict(missed), ["order"]);
-        let mut late = settings(3);
-        late.late_observers = true;
-        assert_eq!(caught(&late, &format!("{RING}{missed}")), [""; 0]);
+        let mut late_observers = settings(3);
+        late_observers.late_observers = true;
+        assert_eq!(caught(&late_observers, &format!("{RING}{missed}")), [""; 0]);
         let moved = "5 n1 view 1.2 1,2\n5 n2 view 1.2 1,2\n";
-        assert_eq!(caught(&late, &format!("{RING}{missed}{moved}")), [""; 0]);
+        assert_eq!(caught(&late_observers, &format!("{RING}{missed}{moved}")), [""; 0]);
     }
 
     #[test]
@@ -295,9 +328,9 @@ mod tests {
         let skipped = "2 n1 deliver 1.1 n1 7 1 g\n2 n2 deliver 1.1 n1 7 1 g\n\
                        3 n1 deliver 1.1 n1 7 2 g\n3 n1 deliver 1.1 n2 9 1 g\n\
                        4 n2 deliver 1.1 n2 9 1 g\n";
-        let mut late = settings(3);
-        late.late_observers = true;
-        let late_verdict = |end: &str| caught(&late, &format!("{RING}{skipped}{end}"));
+        let mut late_observers = settings(3);
+        late_observers.late_observers = true;
+        let late_verdict = |end: &str| caught(&late_observers, &format!("{RING}{skipped}{end}"));
         assert_eq!(late_verdict("5 n2 view 2.2 2\n"), [""; 0]);
         assert_eq!(verdict(&format!("{skipped}5 n2 view 2.2 2\n")), ["order"]);
         let from_the_lost = "4 n2 deliver 1.1 n1 8 1 g\n5 n2 view 2.2 2\n";

@@ -1,7 +1,8 @@
-//! A node that says quorate is in a membership with enough votes.
+//! Checks that a node which reports quorum belongs to a membership with enough votes.
 //!
-//! The members are those of the ring that the node speaks of, wherever that ring
-//! has been seen; a ring that nobody ever installed cannot be quorate.
+//! The members come from a view of the ring that the report names, which any node may supply. A
+//! ring that no node ever installed cannot be quorate. The submodules add further rules under the
+//! same checker name.
 
 mod partitions;
 mod stale;
@@ -11,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sansio::observe::{Event, Node, Observation, RingId};
 
-use crate::checkers::{Checker, Finding, Report, Settings};
+use crate::checkers::{Checker, Finding, Reporter, Settings};
 
 pub(crate) const NAME: &str = "quorum";
 
@@ -21,21 +22,22 @@ pub(crate) use waiting::Waiting;
 
 pub(crate) struct Quorum {
     settings: Settings,
-    rings: BTreeMap<(Node, RingId), Installed>,
-    /// The first installation of each ring, for claims of who did not show his own.
-    first: BTreeMap<RingId, Installed>,
-    /// Claims whose ring has not been seen yet.
-    pending: Vec<Claim>,
+    rings: BTreeMap<(Node, RingId), InstalledView>,
+    /// The first view of each ring, which is used if the claiming node reported none of its own.
+    first: BTreeMap<RingId, InstalledView>,
+    /// Claims for rings that no node has reported yet.
+    pending: Vec<QuorumClaim>,
 }
 
 #[derive(Clone)]
-struct Installed {
+struct InstalledView {
     members: BTreeSet<Node>,
     index: usize,
 }
 
+/// A node's report that a ring is quorate.
 #[derive(Clone, Copy)]
-struct Claim {
+struct QuorumClaim {
     at: u64,
     node: Node,
     ring: RingId,
@@ -52,7 +54,8 @@ impl Quorum {
         }
     }
 
-    fn judge(&self, claim: Claim, report: &mut Report<'_>) -> bool {
+    /// Checks a claim. Returns false if the ring's members are not known yet.
+    fn check_claim(&self, claim: QuorumClaim, report: &mut Reporter<'_>) -> bool {
         let own = self.rings.get(&(claim.node, claim.ring));
         let Some(installed) = own.or_else(|| self.first.get(&claim.ring)) else { return false };
         let all = &self.settings.votes;
@@ -78,22 +81,23 @@ impl Checker for Quorum {
         NAME
     }
 
-    fn see(&mut self, index: usize, seen: &Observation, report: &mut Report<'_>) {
-        match &seen.event {
+    fn observe(&mut self, index: usize, observation: &Observation, report: &mut Reporter<'_>) {
+        match &observation.event {
             Event::View { ring, members } => {
-                let installed = Installed { members: members.clone(), index };
+                let installed = InstalledView { members: members.clone(), index };
                 self.first.entry(*ring).or_insert_with(|| installed.clone());
-                self.rings.insert((seen.node, *ring), installed);
+                self.rings.insert((observation.node, *ring), installed);
                 let waiting = std::mem::take(&mut self.pending);
                 for claim in waiting {
-                    if claim.ring != *ring || !self.judge(claim, report) {
+                    if claim.ring != *ring || !self.check_claim(claim, report) {
                         self.pending.push(claim);
                     }
                 }
             }
             Event::Quorum { ring, quorate: true } => {
-                let claim = Claim { at: seen.at, node: seen.node, ring: *ring, index };
-                if !self.judge(claim, report) {
+                let claim =
+                    QuorumClaim { at: observation.at, node: observation.node, ring: *ring, index };
+                if !self.check_claim(claim, report) {
                     self.pending.push(claim);
                 }
             }
@@ -101,7 +105,7 @@ impl Checker for Quorum {
         }
     }
 
-    fn finish(&mut self, _: u64, report: &mut Report<'_>) {
+    fn finish(&mut self, _: u64, report: &mut Reporter<'_>) {
         for claim in std::mem::take(&mut self.pending) {
             let what =
                 format!("{} says that ring {} is quorate: nobody saw it", claim.node, claim.ring);

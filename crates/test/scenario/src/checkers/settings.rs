@@ -1,79 +1,80 @@
-//! What the checkers are told about a run.
+//! The checkers' settings for one run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use sansio::observe::Node;
 
-/// A stretch of time of one node.
+/// A time interval on one node, in nanoseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Interval {
-    /// The node.
     pub node: Node,
-    /// Its first nanosecond.
+    /// Inclusive.
     pub from: u64,
-    /// The nanosecond after its last.
+    /// Exclusive.
     pub to: u64,
 }
 
-/// What the checkers are told about a run: the configuration that the rules
-/// depend on, and what the runner did that observations don't show.
+/// The configuration that the checkers depend on, and the runner's actions that observations do not
+/// show. All times are in nanoseconds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// Votes of each configured node.
     pub votes: BTreeMap<Node, u32>,
-    /// How many votes make a partition quorate; 0: options decide, no number does.
+    /// The votes needed for quorum, or 0 if votequorum options decide instead of a fixed number.
     pub quorum: u32,
-    /// Since when another number is needed, in order of time: a reload changed
-    /// the nodelist.
+    /// Changes of `quorum` through a nodelist reload, as time and new value, sorted by time.
     pub quorum_changes: Vec<(u64, u32)>,
-    /// Two partitions may act at the same time: an option allows it.
+    /// Whether an option permits two partitions to be quorate at the same time.
     pub may_split: bool,
-    /// Nobody acts before all votes were there (see votequorum(5)).
+    /// Whether quorum first requires all nodes to be present (see votequorum(5)).
     pub wait_for_all: bool,
-    /// Times at which nothing had happened to the cluster for so long that every
-    /// partition has found itself.
+    /// Times at which the cluster had been free of faults long enough for every partition to have
+    /// formed its ring.
+    #[deprecated = "later:rests=settled_at"]
     pub rests: Vec<u64>,
-    /// Stretches in which the membership service stood still.
+    /// Intervals in which a node's membership service was paused.
     pub paused: Vec<Interval>,
-    /// For how long the others wait for it at most.
+    /// A pause of at least this length makes the other nodes declare the node lost.
     pub pause_ns: u64,
-    /// Checkers that are off, each with the reason that the report repeats.
+    /// The disabled checkers, each with a reason for the report.
+    #[deprecated = "later:off=disabled"]
     pub off: BTreeMap<&'static str, String>,
     /// How long a node without quorum may take to stop its resources.
     pub minority_stop_ns: u64,
-    /// Resources, without what follows a colon, that stop after others. Those may be on nodes
-    /// that are lost, and without quorum nobody ends them there.
+    /// Resources that `minority-stops` exempts, without their `:` or `@` suffix. They are ordered
+    /// to stop after others, which may be on lost nodes that an inquorate partition cannot fence.
+    #[deprecated = "later:held_up=blocked_stops"]
     pub held_up: BTreeSet<String>,
     /// The guest nodes, by the resource that runs each.
     pub containers: BTreeMap<String, Node>,
-    /// How long before its answer a fence agent may have switched the power.
+    /// How long before reporting success a fence agent may have cut the power.
     pub fence_window_ns: u64,
-    /// Stretches in which a node could not act: frozen, or its cluster software
-    /// killed and not yet back.
+    /// Intervals in which a node could not act, because it was frozen or its daemons were killed
+    /// and had not restarted.
+    #[deprecated = "later:unable=unavailable"]
     pub unable: Vec<Interval>,
-    /// Since when the cluster has been healed and left alone long enough to
-    /// agree, if the run ended so.
+    /// If the run ended with a healed cluster that had time to converge, when that period began.
     pub quiet_from: Option<u64>,
-    /// How long after a membership change a copy of the state may differ from
-    /// others of its version: a node that joins applies what it hears to what it
-    /// has, until it is given the state whole. 0: never.
+    /// How long after a membership change a CIB copy may differ from others of the same version. A
+    /// joining node applies updates to its old copy until it receives a full sync. 0 allows no
+    /// difference.
     pub join_ns: u64,
     /// When the daemon that holds a node's state was killed. Its successor joins without a
     /// membership change, and has [`Settings::join_ns`] like any other copy that joins.
     pub state_restarts: Vec<(u64, Node)>,
-    /// Whether an observer of deliveries may have come up later than the
-    /// membership in which it delivers, as on real nodes.
+    /// Whether an observer of deliveries may start after its ring has formed, as on real nodes.
     pub late_observers: bool,
-    /// Whether the observers of deliveries say which membership they have been
-    /// told of (`Watch`), and come and go apart from the membership service.
+    /// Whether the observers of deliveries start and exit independently of the membership service,
+    /// and report their memberships with `Watch` events.
+    #[deprecated = "later:watched=separate_observers"]
     pub watched: bool,
     /// Nodes that may restart with a ring ID below their last one, provided that they never used
     /// it. Systole's totem does so after a crash with an unwritten reservation (TOTEM-3).
     pub may_restart_lower: BTreeSet<Node>,
 }
 
-/// How long nodes may go on by the nodelist before a reload.
-const CHANGE_NS: u64 = 5_000_000_000;
+/// How long after a reload nodes may still use the previous nodelist.
+const RELOAD_GRACE_NS: u64 = 5_000_000_000;
 
 impl Settings {
     /// Nodes 1 to `count` with one vote each and every checker on.
@@ -102,26 +103,26 @@ impl Settings {
         }
     }
 
-    /// Switches off what needs fencing, because the run has none.
+    /// Disables `fence-before-start` for a run without fencing.
     pub fn without_fencing(mut self, because: &str) -> Self {
         self.off.insert(crate::checkers::fence_before_start::NAME, because.to_string());
         self
     }
 
-    /// The votes that a claim at this time needs: the least that was right in
-    /// the seconds that a change may take to be known everywhere.
+    /// The votes that a quorum claim at time `at` needs. This is the lowest value in effect during
+    /// the last [`RELOAD_GRACE_NS`], because a change takes time to reach all nodes.
     pub(crate) fn quorum_at(&self, at: u64) -> u32 {
-        let since = at.saturating_sub(CHANGE_NS);
+        let since = at.saturating_sub(RELOAD_GRACE_NS);
         let begins = std::iter::once((0, self.quorum)).chain(self.quorum_changes.iter().copied());
         let ends = self.quorum_changes.iter().map(|(begin, _)| *begin).chain([u64::MAX]);
-        let right = begins.zip(ends).filter(|((begin, _), end)| *begin <= at && since < *end);
-        right.map(|((_, quorum), _)| quorum).min().unwrap_or(self.quorum)
+        let in_effect = begins.zip(ends).filter(|((begin, _), end)| *begin <= at && since < *end);
+        in_effect.map(|((_, quorum), _)| quorum).min().unwrap_or(self.quorum)
     }
 
     /// Nanoseconds of `[from, to)` in which `node` could not act.
-    pub(crate) fn unable_ns(&self, node: Node, from: u64, to: u64) -> u64 {
-        let mine = self.unable.iter().filter(|i| i.node == node);
-        mine.map(|i| i.to.min(to).saturating_sub(i.from.max(from))).sum()
+    pub(crate) fn unavailable_ns(&self, node: Node, from: u64, to: u64) -> u64 {
+        let intervals = self.unable.iter().filter(|i| i.node == node);
+        intervals.map(|i| i.to.min(to).saturating_sub(i.from.max(from))).sum()
     }
 }
 
@@ -144,8 +145,8 @@ mod tests {
         let mut settings = Settings::majority(3);
         settings.unable.push(Interval { node: Node(1), from: 10, to: 20 });
         settings.unable.push(Interval { node: Node(2), from: 0, to: 99 });
-        assert_eq!(settings.unable_ns(Node(1), 0, 15), 5);
-        assert_eq!(settings.unable_ns(Node(1), 12, 15), 3);
-        assert_eq!(settings.unable_ns(Node(1), 20, 30), 0);
+        assert_eq!(settings.unavailable_ns(Node(1), 0, 15), 5);
+        assert_eq!(settings.unavailable_ns(Node(1), 12, 15), 3);
+        assert_eq!(settings.unavailable_ns(Node(1), 20, 30), 0);
     }
 }

@@ -1,12 +1,12 @@
-//! No resource is active on two nodes at once.
+//! Checks that no resource is active on two nodes at once.
 //!
-//! Active means: from the call of its start until a stop returned success or the
-//! node lost its power. A failed start or stop leaves it active.
+//! A resource counts as active from the beginning of its start until a stop succeeds or the node
+//! loses power. A failed start or stop leaves it active.
 
 use sansio::observe::{Event, Observation, Step};
 
 use crate::checkers::activity::Activity;
-use crate::checkers::{Checker, Finding, Report};
+use crate::checkers::{Checker, Finding, Reporter};
 
 pub(crate) const NAME: &str = "single-active";
 
@@ -20,19 +20,19 @@ impl Checker for SingleActive {
         NAME
     }
 
-    fn see(&mut self, index: usize, seen: &Observation, report: &mut Report<'_>) {
-        if let Event::Start { rsc, step: Step::Begin } = &seen.event
-            && let Some((place, since)) = self.activity.elsewhere(rsc, seen.node)
+    fn observe(&mut self, index: usize, observation: &Observation, report: &mut Reporter<'_>) {
+        if let Event::Start { rsc, step: Step::Begin } = &observation.event
+            && let Some((host, since)) = self.activity.active_elsewhere(rsc, observation.node)
         {
             report.add(Finding {
-                at: seen.at,
-                what: format!("{rsc} starts on {} while it is active on {place}", seen.node),
-                nodes: vec![place, seen.node],
+                at: observation.at,
+                what: format!("{rsc} starts on {} while it is active on {host}", observation.node),
+                nodes: vec![host, observation.node],
                 rsc: Some(rsc.clone()),
                 evidence: vec![since, index],
             });
         }
-        self.activity.apply(index, seen);
+        self.activity.apply(index, observation);
     }
 }
 

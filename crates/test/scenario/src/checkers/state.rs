@@ -1,15 +1,14 @@
-//! In one ring one version of the cluster state is one content; after a quiet
-//! time all agree.
+//! Checks that equal CIB versions have equal content within a ring, and that all copies converge.
 //!
-//! Two partitions may both count on from one version, so equal versions are
-//! compared within a ring only; once the cluster has been healed and left alone,
-//! every quorate node must have come to the same version and content.
+//! Two partitions may each advance from the same version, so versions are compared only within a
+//! ring. If the run ends with a healed and settled cluster, all quorate nodes must have the same
+//! version and content.
 
 use std::collections::BTreeMap;
 
 use sansio::observe::{Event, Node, Observation, RingId};
 
-use crate::checkers::{Checker, Finding, Report, Settings};
+use crate::checkers::{Checker, Finding, Reporter, Settings};
 
 pub(crate) const NAME: &str = "state";
 
@@ -18,7 +17,7 @@ pub(crate) struct State {
     join_ns: u64,
     restarts: Vec<(u64, Node)>,
     contents: BTreeMap<(RingId, Version), Content>,
-    nodes: BTreeMap<Node, Copy>,
+    nodes: BTreeMap<Node, NodeCopy>,
 }
 
 type Version = (u64, u64, u64);
@@ -30,11 +29,11 @@ struct Content {
     index: usize,
 }
 
-/// What a node said of itself in this life.
+/// A node's latest reports since its membership service last started.
 #[derive(Default)]
-struct Copy {
+struct NodeCopy {
     ring: Option<RingId>,
-    /// When it entered that ring.
+    /// When the node installed `ring`.
     since: u64,
     quorate: bool,
     state: Option<(Version, String, usize)>,
@@ -54,9 +53,9 @@ impl Checker for State {
         NAME
     }
 
-    fn see(&mut self, index: usize, seen: &Observation, report: &mut Report<'_>) {
-        let node = seen.node;
-        match &seen.event {
+    fn observe(&mut self, index: usize, observation: &Observation, report: &mut Reporter<'_>) {
+        let node = observation.node;
+        match &observation.event {
             Event::RingUp | Event::Left => {
                 self.nodes.remove(&node);
             }
@@ -65,7 +64,7 @@ impl Checker for State {
             }
             Event::View { ring, .. } => {
                 let copy = self.nodes.entry(node).or_default();
-                (copy.ring, copy.since) = (Some(*ring), seen.at);
+                (copy.ring, copy.since) = (Some(*ring), observation.at);
             }
             Event::Quorum { quorate, .. } => {
                 self.nodes.entry(node).or_default().quorate = *quorate;
@@ -75,9 +74,9 @@ impl Checker for State {
                 copy.state = Some((*version, digest.clone(), index));
                 let Some(ring) = copy.ring else { return };
                 let restarts =
-                    self.restarts.iter().filter(|(at, of)| *of == node && *at <= seen.at);
+                    self.restarts.iter().filter(|(at, of)| *of == node && *at <= observation.at);
                 let joined = restarts.map(|(at, _)| *at).fold(copy.since, u64::max);
-                if seen.at < joined + self.join_ns {
+                if observation.at < joined + self.join_ns {
                     return;
                 }
                 let content = || Content { digest: digest.clone(), node, index };
@@ -89,22 +88,22 @@ impl Checker for State {
                         first.node
                     );
                     let (nodes, evidence) = (vec![first.node, node], vec![first.index, index]);
-                    report.add(Finding { at: seen.at, what, nodes, evidence, rsc: None });
+                    report.add(Finding { at: observation.at, what, nodes, evidence, rsc: None });
                 }
             }
             _ => {}
         }
     }
 
-    fn finish(&mut self, at: u64, report: &mut Report<'_>) {
+    fn finish(&mut self, at: u64, report: &mut Reporter<'_>) {
         if !self.quiet {
             return;
         }
-        let mut said = self.nodes.iter().filter_map(|(node, copy)| {
+        let mut states = self.nodes.iter().filter_map(|(node, copy)| {
             copy.state.as_ref().filter(|_| copy.quorate).map(|state| (*node, state))
         });
-        let Some((first, (version, digest, index))) = said.next() else { return };
-        for (node, (other_version, other_digest, other_index)) in said {
+        let Some((first, (version, digest, index))) = states.next() else { return };
+        for (node, (other_version, other_digest, other_index)) in states {
             if (other_version, other_digest) != (version, digest) {
                 let what = format!("{first} and {node} do not agree after a quiet time");
                 let (nodes, evidence) = (vec![first, node], vec![*index, *other_index]);

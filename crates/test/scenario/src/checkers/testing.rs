@@ -1,10 +1,10 @@
-//! Helpers of the checkers' tests: hand-written traces as text.
+//! Helpers for the checkers' tests, which write traces as text.
 
 use sansio::observe::Observation;
 
 use crate::checkers::{Settings, check};
 
-/// `count` nodes, bounds of 100 ns, so that traces can be written with small numbers.
+/// Settings for `count` nodes, with time limits of 100 ns so that traces can use small numbers.
 pub(crate) fn settings(count: u32) -> Settings {
     let mut settings = Settings::majority(count);
     settings.minority_stop_ns = 100;
@@ -17,12 +17,12 @@ pub(crate) fn trace(text: &str) -> Vec<Observation> {
     text.lines().map(|line| line.trim().parse().expect(line)).collect()
 }
 
-/// The names of the checkers that find something in `text`, in order of time.
+/// The checker name of each violation in `text`, in time order.
 pub(crate) fn caught(settings: &Settings, text: &str) -> Vec<&'static str> {
     check(settings, &trace(text)).into_iter().map(|violation| violation.checker).collect()
 }
 
-/// What the checkers say about `text`, as people read it.
+/// The printed lines of all violations in `text`.
 pub(crate) fn check_lines(settings: &Settings, text: &str) -> Vec<String> {
     let found = check(settings, &trace(text));
     found.iter().flat_map(|v| v.to_string().lines().map(String::from).collect::<Vec<_>>()).collect()

@@ -1,11 +1,11 @@
-//! One ring id names one set of members. A node's ring ids grow and never repeat. A node is a
-//! member of its own views.
+//! Checks that a ring ID has one set of members, that a node's ring IDs increase and never repeat,
+//! and that a node is a member of its own views.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use sansio::observe::{Event, Node, Observation, RingId};
 
-use crate::checkers::{Checker, Finding, Report, Settings};
+use crate::checkers::{Checker, Finding, Reporter, Settings};
 
 pub(crate) const NAME: &str = "views";
 
@@ -15,13 +15,13 @@ pub(crate) struct Views {
     /// The first report of each ring.
     rings: BTreeMap<RingId, (Node, BTreeSet<Node>, usize)>,
     /// The ring that each node's next ring must exceed.
-    last: BTreeMap<Node, Last>,
+    last: BTreeMap<Node, LastView>,
     /// Every ring that a node has installed, with the first report of it.
     installed: BTreeMap<(Node, RingId), usize>,
 }
 
 #[derive(Clone, Copy)]
-struct Last {
+struct LastView {
     ring: RingId,
     index: usize,
     /// The node has not restarted since, so an observer may report this ring again.
@@ -33,35 +33,38 @@ impl Checker for Views {
         NAME
     }
 
-    fn see(&mut self, index: usize, seen: &Observation, report: &mut Report<'_>) {
-        match &seen.event {
+    fn observe(&mut self, index: usize, observation: &Observation, report: &mut Reporter<'_>) {
+        match &observation.event {
             Event::View { ring, members } => {
                 let finding = |what, nodes, evidence| Finding {
-                    at: seen.at,
+                    at: observation.at,
                     what,
                     nodes,
                     evidence,
                     rsc: None,
                 };
-                if !members.contains(&seen.node) {
-                    let what = format!("{} is no member of its own ring {ring}", seen.node);
-                    report.add(finding(what, vec![seen.node], vec![index]));
+                if !members.contains(&observation.node) {
+                    let what = format!("{} is no member of its own ring {ring}", observation.node);
+                    report.add(finding(what, vec![observation.node], vec![index]));
                 }
-                if let Some((what, other, earlier)) = self.differs(seen.node, *ring, members) {
-                    report.add(finding(what, vec![other, seen.node], vec![earlier, index]));
+                if let Some((what, other, earlier)) =
+                    self.check_members(observation.node, *ring, members)
+                {
+                    report.add(finding(what, vec![other, observation.node], vec![earlier, index]));
                 }
-                if let Some((what, earlier)) = self.goes_back(seen.node, *ring) {
-                    report.add(finding(what, vec![seen.node], vec![earlier, index]));
+                if let Some((what, earlier)) = self.check_ring_id(observation.node, *ring) {
+                    report.add(finding(what, vec![observation.node], vec![earlier, index]));
                 }
-                self.rings.entry(*ring).or_insert((seen.node, members.clone(), index));
-                self.last.insert(seen.node, Last { ring: *ring, index, is_current: true });
-                self.installed.entry((seen.node, *ring)).or_insert(index);
+                self.rings.entry(*ring).or_insert((observation.node, members.clone(), index));
+                self.last
+                    .insert(observation.node, LastView { ring: *ring, index, is_current: true });
+                self.installed.entry((observation.node, *ring)).or_insert(index);
             }
-            Event::RingUp if self.may_restart_lower.contains(&seen.node) => {
-                self.last.remove(&seen.node);
+            Event::RingUp if self.may_restart_lower.contains(&observation.node) => {
+                self.last.remove(&observation.node);
             }
             Event::RingUp => {
-                self.last.entry(seen.node).and_modify(|last| last.is_current = false);
+                self.last.entry(observation.node).and_modify(|last| last.is_current = false);
             }
             _ => {}
         }
@@ -73,7 +76,7 @@ impl Views {
         Self { may_restart_lower: settings.may_restart_lower.clone(), ..Self::default() }
     }
 
-    fn differs(
+    fn check_members(
         &self,
         node: Node,
         ring: RingId,
@@ -84,7 +87,7 @@ impl Views {
         (known != members).then(|| (what(), *other, *index))
     }
 
-    fn goes_back(&self, node: Node, ring: RingId) -> Option<(String, usize)> {
+    fn check_ring_id(&self, node: Node, ring: RingId) -> Option<(String, usize)> {
         let last = self.last.get(&node);
         if last.is_some_and(|last| last.is_current && last.ring == ring) {
             return None;

@@ -1,25 +1,28 @@
-//! The order as observers see it that are processes of their own (see
-//! [`crate::checkers::Settings::watched`]): they come and go apart from the membership
-//! service, and say with `Watch` which membership they have been told of.
+//! The `order` checker for observers that are separate processes (see
+//! [`crate::checkers::Settings::separate_observers`]). They start and exit independently of the
+//! membership service, and report each membership that they receive with a `Watch` event.
 //!
-//! What two observers both deliver in a ring has one order, and no stream has a
-//! gap in it. An observer that saw the whole ring may lack what others delivered
-//! only as extended virtual synchrony has it: when its node left the ring, what
-//! stood behind the first missing message came from those that left together
-//! with it, and none of what it lacks did. Observers whose nodes went directly
-//! from one ring to the next delivered the same in the first.
+//! It checks these rules:
+//! - Two observers deliver their common messages of a ring in the same order.
+//! - No sender's stream has a gap within a ring.
+//! - An observer that was present for the whole ring may skip messages only as extended virtual
+//!   synchrony allows, when its node leaves the ring. Every message after the first skipped one
+//!   must come from a node that left with it, and no skipped message may.
+//! - Observers whose nodes move directly from one ring to the same next ring have delivered the
+//!   same messages in the first.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use sansio::observe::{Event, Node, Observation, RingId};
 
-use crate::checkers::{Checker, Finding, Report};
+use crate::checkers::{Checker, Finding, Reporter};
 
 #[derive(Default)]
 pub(crate) struct Watched {
-    /// The ring that a node is in, in this life of its service.
+    /// The current ring of each node, since its membership service last started.
     nodes: BTreeMap<Node, RingId>,
-    /// The ring that a node went to directly, and the one that it came from.
+    /// For each node and ring, the ring that the node installed next without a restart. `previous`
+    /// is the inverse.
     next: BTreeMap<(Node, RingId), RingId>,
     previous: BTreeMap<(Node, RingId), RingId>,
     members: BTreeMap<RingId, BTreeSet<Node>>,
@@ -27,34 +30,36 @@ pub(crate) struct Watched {
     rings: BTreeMap<RingId, Ring>,
 }
 
-type Key = (String, Node, u64, u64);
+/// Identifies a message: group, sender, the sender's epoch and the message number.
+type MessageKey = (String, Node, u64, u64);
 
-/// The group of messages that are sent in parts: who missed the first part is
-/// delivered nothing.
-const PARTS: &str = "parts";
+/// The group whose messages are fragmented. An observer that missed the first fragment does not
+/// deliver the message.
+const FRAGMENTED_GROUP: &str = "parts";
 
-/// One life of an observer.
+/// One incarnation of an observer.
 struct Session {
     ring: RingId,
-    /// Last number of each sender's stream: number, ring, observation.
+    /// The last delivery for each group, sender and epoch: its number, ring and trace index.
     streams: BTreeMap<(String, Node, u64), (u64, RingId, usize)>,
 }
 
-/// What was delivered in a ring.
+/// The deliveries in one ring. A message's ID is its index in `keys`.
 #[derive(Default)]
 struct Ring {
-    ids: BTreeMap<Key, u32>,
-    keys: Vec<Key>,
-    observers: BTreeMap<Node, Seen>,
+    ids: BTreeMap<MessageKey, u32>,
+    keys: Vec<MessageKey>,
+    observers: BTreeMap<Node, Deliveries>,
 }
 
-/// What one observer was delivered in a ring: messages with their observations.
+/// One observer's deliveries in a ring.
 #[derive(Default)]
-struct Seen {
+struct Deliveries {
+    /// Message IDs with their trace indices, in delivery order.
     messages: Vec<(u32, usize)>,
-    /// It began in this ring, perhaps late.
+    /// The observer started during this ring, so it may have missed the first messages.
     late: bool,
-    /// It was told of the next ring.
+    /// The observer was notified of the next ring.
     ended: bool,
 }
 
@@ -63,9 +68,9 @@ impl Checker for Watched {
         super::NAME
     }
 
-    fn see(&mut self, index: usize, seen: &Observation, report: &mut Report<'_>) {
-        let node = seen.node;
-        match &seen.event {
+    fn observe(&mut self, index: usize, observation: &Observation, report: &mut Reporter<'_>) {
+        let node = observation.node;
+        match &observation.event {
             Event::RingUp => {
                 self.nodes.remove(&node);
             }
@@ -81,16 +86,16 @@ impl Checker for Watched {
                 let key = (group.clone(), *sender, *epoch, *number);
                 if let Some((what, earlier)) = self.deliver(node, *ring, key, index) {
                     let (nodes, evidence) = (vec![node], vec![earlier, index]);
-                    report.add(Finding { at: seen.at, what, nodes, evidence, rsc: None });
+                    report.add(Finding { at: observation.at, what, nodes, evidence, rsc: None });
                 }
             }
             _ => {}
         }
     }
 
-    fn finish(&mut self, _: u64, report: &mut Report<'_>) {
+    fn finish(&mut self, _: u64, report: &mut Reporter<'_>) {
         for (id, ring) in &self.rings {
-            self.judge(*id, ring, report);
+            self.check_ring(*id, ring, report);
         }
     }
 }
@@ -101,23 +106,24 @@ impl Watched {
             Some(session) if session.ring == ring => return,
             Some(session) => {
                 let before = std::mem::replace(&mut session.ring, ring);
-                let seen = self.rings.entry(before).or_default().observers.entry(node);
-                seen.or_default().ended = true;
+                let deliveries = self.rings.entry(before).or_default().observers.entry(node);
+                deliveries.or_default().ended = true;
             }
             None => {
                 self.sessions.insert(node, Session { ring, streams: BTreeMap::new() });
             }
         }
-        let seen = Seen { late: first, ..Seen::default() };
-        self.rings.entry(ring).or_default().observers.insert(node, seen);
+        let deliveries = Deliveries { late: first, ..Deliveries::default() };
+        self.rings.entry(ring).or_default().observers.insert(node, deliveries);
     }
 
-    /// Takes a delivery; gives what is wrong with its number.
+    /// Records a delivery. If its number repeats or leaves a gap, returns a description and the
+    /// trace index of the previous delivery.
     fn deliver(
         &mut self,
         node: Node,
         ring: RingId,
-        key: Key,
+        key: MessageKey,
         index: usize,
     ) -> Option<(String, usize)> {
         let (group, sender, epoch, number) = key.clone();
@@ -138,30 +144,32 @@ impl Watched {
         Some((what, last_index))
     }
 
-    fn judge(&self, id: RingId, ring: &Ring, report: &mut Report<'_>) {
+    fn check_ring(&self, id: RingId, ring: &Ring, report: &mut Reporter<'_>) {
+        // Group observers with identical deliveries, so that each pair of sequences is compared
+        // once.
         let mut distinct: BTreeMap<Vec<u32>, Vec<Node>> = BTreeMap::new();
-        for (node, seen) in &ring.observers {
-            distinct.entry(seen.ids()).or_default().push(*node);
+        for (node, deliveries) in &ring.observers {
+            distinct.entry(deliveries.ids()).or_default().push(*node);
         }
         let nodes: Vec<Node> = ring.observers.keys().copied().collect();
         for (ids, same) in &distinct {
             for (other, others) in &distinct {
                 if ids < other {
-                    ring.same_order(id, (same[0], ids), (others[0], other), report);
+                    ring.check_same_order(id, (same[0], ids), (others[0], other), report);
                 }
                 for node in same.iter().filter(|_| ids != other) {
-                    self.may_lack(id, ring, *node, others[0], report);
+                    self.check_skips(id, ring, *node, others[0], report);
                 }
             }
         }
         for pair in nodes.iter().flat_map(|a| nodes.iter().map(move |b| (*a, *b))) {
-            self.went_together(id, ring, pair, report);
+            self.check_same_deliveries(id, ring, pair, report);
         }
     }
 
-    /// Who may have left a ring together with a node: whoever came to its next
-    /// ring directly from the same one, or never said where it came from.
-    fn together(&self, node: Node, ring: RingId) -> Option<BTreeSet<Node>> {
+    /// The nodes that may have left `ring` together with `node`: the members of its next ring that
+    /// came directly from `ring`, or whose previous ring is unknown.
+    fn left_with(&self, node: Node, ring: RingId) -> Option<BTreeSet<Node>> {
         let next = self.next.get(&(node, ring))?;
         let came = |other: &&Node| {
             self.previous.get(&(**other, *next)).is_none_or(|before| *before == ring)
@@ -169,41 +177,57 @@ impl Watched {
         Some(self.members.get(next)?.iter().filter(came).copied().collect())
     }
 
-    /// What `other` delivered before something that `node` delivered, too, must
-    /// not be missing there, unless it was lost when the ring ended.
-    fn may_lack(&self, id: RingId, ring: &Ring, node: Node, other: Node, report: &mut Report<'_>) {
-        let (mine, theirs) = (&ring.observers[&node], &ring.observers[&other]);
-        if mine.late {
+    /// Checks that `node` skipped no message that `other` delivered before their last common one,
+    /// except as allowed at the end of a ring.
+    fn check_skips(
+        &self,
+        id: RingId,
+        ring: &Ring,
+        node: Node,
+        other: Node,
+        report: &mut Reporter<'_>,
+    ) {
+        let (own, others_deliveries) = (&ring.observers[&node], &ring.observers[&other]);
+        if own.late {
             return;
         }
-        let place: BTreeMap<u32, usize> =
-            mine.messages.iter().enumerate().map(|(place, (id, _))| (*id, place)).collect();
-        let last_common = theirs.messages.iter().rposition(|(id, _)| place.contains_key(id));
-        let before = &theirs.messages[..last_common.unwrap_or(0)];
+        let position: BTreeMap<u32, usize> =
+            own.messages.iter().enumerate().map(|(position, (id, _))| (*id, position)).collect();
+        let last_common =
+            others_deliveries.messages.iter().rposition(|(id, _)| position.contains_key(id));
+        let before = &others_deliveries.messages[..last_common.unwrap_or(0)];
         let missing: Vec<&(u32, usize)> =
-            before.iter().filter(|(id, _)| !place.contains_key(id)).collect();
+            before.iter().filter(|(id, _)| !position.contains_key(id)).collect();
         let Some((first, at)) = missing.first() else { return };
-        let Some(together) = self.together(node, id) else {
-            // The node is in the ring still, or its service ended there.
+        let Some(left_with) = self.left_with(node, id) else {
+            // The node is still in the ring, or its service exited there. Only the first case is
+            // checked.
             if self.nodes.get(&node) == Some(&id) {
                 let key = &ring.keys[*first as usize];
-                self.lacks(id, node, key, *at, report);
+                self.report_skip(id, node, key, *at, report);
             }
             return;
         };
-        // Mine that stand behind the first that is missing.
-        let behind = before.iter().skip_while(|(id, _)| id != first);
-        let behind = behind.filter(|(id, _)| place.contains_key(id));
+        // The messages that `node` delivered after the first one that it skipped.
+        let after_skip = before.iter().skip_while(|(id, _)| id != first);
+        let after_skip = after_skip.filter(|(id, _)| position.contains_key(id));
         let sender = |id: u32| ring.keys[id as usize].1;
-        let kept = missing.iter().find(|(id, _)| together.contains(&sender(*id)));
-        let kept = kept.map(|(id, at)| (*id, *at));
-        let stranger = behind.copied().find(|(id, _)| !together.contains(&sender(*id)));
-        if let Some((id_of, at)) = kept.or(stranger.map(|_| (*first, *at))) {
-            self.lacks(id, node, &ring.keys[id_of as usize], at, report);
+        let from_remaining = missing.iter().find(|(id, _)| left_with.contains(&sender(*id)));
+        let from_remaining = from_remaining.map(|(id, at)| (*id, *at));
+        let from_departed = after_skip.copied().find(|(id, _)| !left_with.contains(&sender(*id)));
+        if let Some((id_of, at)) = from_remaining.or(from_departed.map(|_| (*first, *at))) {
+            self.report_skip(id, node, &ring.keys[id_of as usize], at, report);
         }
     }
 
-    fn lacks(&self, ring: RingId, node: Node, key: &Key, index: usize, report: &mut Report<'_>) {
+    fn report_skip(
+        &self,
+        ring: RingId,
+        node: Node,
+        key: &MessageKey,
+        index: usize,
+        report: &mut Reporter<'_>,
+    ) {
         let what = format!(
             "{node} skips message {} of {} ({}) in ring {ring}, which others deliver there",
             key.3, key.1, key.0
@@ -212,34 +236,34 @@ impl Watched {
         report.add(Finding { at, what, nodes: vec![node], evidence: vec![index], rsc: None });
     }
 
-    /// Who goes from one ring to the next together has delivered the same.
-    fn went_together(
+    /// Checks that two observers which moved to the same next ring delivered the same messages.
+    fn check_same_deliveries(
         &self,
         id: RingId,
         ring: &Ring,
         (a, b): (Node, Node),
-        report: &mut Report<'_>,
+        report: &mut Reporter<'_>,
     ) {
         let next = |node| self.next.get(&(node, id));
         if a == b || next(a).is_none() || next(a) != next(b) {
             return;
         }
-        let (seen_a, seen_b) = (&ring.observers[&a], &ring.observers[&b]);
-        // Of two that began in the ring, the one that saw less is the later one.
-        let is_later = (seen_a.late, seen_a.messages.len()) >= (seen_b.late, seen_b.messages.len());
-        if !(seen_a.ended && seen_b.ended) || seen_a.late && !seen_b.late || is_later && a > b {
+        let (of_a, of_b) = (&ring.observers[&a], &ring.observers[&b]);
+        // Of two observers that started during the ring, the one with fewer messages started later.
+        let is_later = (of_a.late, of_a.messages.len()) >= (of_b.late, of_b.messages.len());
+        if !(of_a.ended && of_b.ended) || of_a.late && !of_b.late || is_later && a > b {
             return;
         }
-        let (ids_a, ids_b) = (seen_a.ids(), seen_b.ids());
-        // A late one lacks what had begun to arrive in parts before it came.
-        let no_parts = |ids: &[u32]| -> Vec<u32> {
-            ids.iter().copied().filter(|id| ring.keys[*id as usize].0 != PARTS).collect()
+        let (ids_a, ids_b) = (of_a.ids(), of_b.ids());
+        // A late observer lacks fragmented messages that began to arrive before it started.
+        let unfragmented = |ids: &[u32]| -> Vec<u32> {
+            ids.iter().copied().filter(|id| ring.keys[*id as usize].0 != FRAGMENTED_GROUP).collect()
         };
-        let (ids_a, ids_b) = match seen_b.late {
-            true => (no_parts(&ids_a), no_parts(&ids_b)),
+        let (ids_a, ids_b) = match of_b.late {
+            true => (unfragmented(&ids_a), unfragmented(&ids_b)),
             false => (ids_a, ids_b),
         };
-        let same = match (seen_a.late, seen_b.late) {
+        let same = match (of_a.late, of_b.late) {
             (false, false) => ids_a == ids_b,
             (false, true) => ids_a.ends_with(&ids_b),
             _ => ids_a.ends_with(&ids_b) || ids_b.ends_with(&ids_a),
@@ -247,19 +271,19 @@ impl Watched {
         if same {
             return;
         }
-        let evidence = [seen_a, seen_b].iter().filter_map(|s| Some(s.messages.last()?.1)).collect();
+        let evidence = [of_a, of_b].iter().filter_map(|s| Some(s.messages.last()?.1)).collect();
         let what = format!(
             "{a} delivered {} messages and {b} {}, not the same, in ring {id} and went on together",
             ids_a.len(),
             ids_b.len()
         );
-        let at = report.trace.last().map_or(0, |seen| seen.at);
+        let at = report.trace.last().map_or(0, |observation| observation.at);
         report.add(Finding { at, what, nodes: vec![a, b], evidence, rsc: None });
     }
 }
 
 impl Ring {
-    fn id(&mut self, key: Key) -> u32 {
+    fn id(&mut self, key: MessageKey) -> u32 {
         let next = u32::try_from(self.keys.len()).expect("fewer messages than that");
         let id = *self.ids.entry(key.clone()).or_insert(next);
         if id == next {
@@ -268,18 +292,18 @@ impl Ring {
         id
     }
 
-    /// What both delivered they delivered in the same order.
-    fn same_order(
+    /// Checks that two observers delivered their common messages in the same order.
+    fn check_same_order(
         &self,
         ring: RingId,
         (a, ids_a): (Node, &[u32]),
         (b, ids_b): (Node, &[u32]),
-        report: &mut Report<'_>,
+        report: &mut Reporter<'_>,
     ) {
-        let place: BTreeMap<u32, usize> =
+        let position: BTreeMap<u32, usize> =
             ids_b.iter().enumerate().map(|(i, id)| (*id, i)).collect();
         let common: Vec<(usize, u32)> =
-            ids_a.iter().filter_map(|id| Some((*place.get(id)?, *id))).collect();
+            ids_a.iter().filter_map(|id| Some((*position.get(id)?, *id))).collect();
         let Some(wrong) = common.windows(2).find(|pair| pair[0].0 >= pair[1].0) else { return };
         let name = |id: u32| {
             let (_, sender, _, number) = &self.keys[id as usize];
@@ -297,7 +321,7 @@ impl Ring {
     }
 }
 
-impl Seen {
+impl Deliveries {
     fn ids(&self) -> Vec<u32> {
         self.messages.iter().map(|(id, _)| *id).collect()
     }
@@ -337,7 +361,7 @@ mod tests {
         assert_eq!(verdict(&format!("{ONE}{skips}")), ["order"]);
     }
 
-    /// n2 is cut off and lacks a message of n1, but has one of its own behind it.
+    /// n2 is cut off. It lacks a message from n1, but delivers a later one of its own.
     #[test]
     fn what_is_lost_at_the_end_of_a_ring_may_be_missing_there() {
         let tail = "4 n1 deliver 1.5 n1 7 2 g\n5 n1 deliver 1.5 n2 7 1 g\n\

@@ -1,92 +1,103 @@
-//! Never two quorate partitions: at no time two rings, each with all its members
-//! in it, that both call themselves quorate; and whenever the cluster has been
-//! left alone for a while, all that say quorate are in one ring.
+//! Checks that at most one partition is quorate.
 //!
-//! This holds whatever the votes and options are, but for the options that
-//! allow it (docs/spec/quorum.md).
+//! Two intact rings must never be quorate at the same time. A ring is intact while all its members
+//! are still in it. Once the cluster has settled, all quorate nodes must be in the same ring.
+//!
+//! This holds for any votes and options, except those that permit a split (docs/spec/quorum.md).
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use sansio::observe::{Event, Node, Observation, RingId};
 
-use crate::checkers::{Checker, Finding, Report, Settings};
+use crate::checkers::{Checker, Finding, Reporter, Settings};
 
 pub(crate) struct Partitions {
-    /// Times at which the cluster had been at rest, in order.
-    rests: Vec<u64>,
-    next_rest: usize,
-    /// Who could not act, and when.
-    unable: Vec<crate::checkers::Interval>,
-    nodes: BTreeMap<Node, Claim>,
+    /// The times at which the cluster had settled, sorted.
+    settled_at: Vec<u64>,
+    next_settled: usize,
+    /// Intervals in which a node could not act.
+    unavailable: Vec<crate::checkers::Interval>,
+    nodes: BTreeMap<Node, NodeQuorum>,
     members: BTreeMap<RingId, BTreeSet<Node>>,
 }
 
-/// What a node says of itself in this life.
-struct Claim {
-    /// The ring that it is in.
+/// A node's latest ring and quorum state, since its membership service last started.
+struct NodeQuorum {
     ring: RingId,
     quorate: bool,
-    /// The ring of which it said so: until the next verdict it acts by the last.
-    judged: Option<RingId>,
+    /// The ring of the last quorum report. In a new ring, the node acts on that report until it
+    /// makes the next one.
+    reported_ring: Option<RingId>,
     index: usize,
 }
 
 impl Partitions {
     pub(crate) fn new(settings: &Settings) -> Self {
-        let mut rests = settings.rests.clone();
-        rests.sort_unstable();
-        let unable = settings.unable.clone();
-        Self { rests, next_rest: 0, unable, nodes: BTreeMap::new(), members: BTreeMap::new() }
+        let mut settled_at = settings.rests.clone();
+        settled_at.sort_unstable();
+        let unavailable = settings.unable.clone();
+        Self {
+            settled_at,
+            next_settled: 0,
+            unavailable,
+            nodes: BTreeMap::new(),
+            members: BTreeMap::new(),
+        }
     }
 
-    /// Rings in which somebody acts, each with who does.
-    fn claimed(&self, counts: impl Fn(Node, &Claim) -> bool) -> BTreeMap<RingId, (Node, usize)> {
+    /// The rings in which a node that passes the filter `counts` is quorate. Each has one such node
+    /// and the trace index of its report.
+    fn quorate_rings(
+        &self,
+        counts: impl Fn(Node, &NodeQuorum) -> bool,
+    ) -> BTreeMap<RingId, (Node, usize)> {
         let claims = self.nodes.iter().filter(|(node, c)| c.quorate && counts(**node, c));
         claims.map(|(node, claim)| (claim.ring, (*node, claim.index))).collect()
     }
 
-    fn stands(&self, ring: RingId) -> bool {
+    fn is_intact(&self, ring: RingId) -> bool {
         let is_in = |node: &Node| self.nodes.get(node).is_some_and(|claim| claim.ring == ring);
         self.members.get(&ring).is_some_and(|members| members.iter().all(is_in))
     }
 
-    fn report_two(
+    fn report_if_split(
         &self,
         at: u64,
         how: &str,
         rings: &BTreeMap<RingId, (Node, usize)>,
-        report: &mut Report<'_>,
+        report: &mut Reporter<'_>,
     ) {
         if rings.len() < 2 {
             return;
         }
-        let said = rings.iter().map(|(ring, (node, _))| format!("{node} calls {ring} quorate"));
+        let claims = rings.iter().map(|(ring, (node, _))| format!("{node} calls {ring} quorate"));
         let what =
-            format!("two partitions are quorate {how}: {}", said.collect::<Vec<_>>().join(", "));
+            format!("two partitions are quorate {how}: {}", claims.collect::<Vec<_>>().join(", "));
         let nodes = rings.values().map(|(node, _)| *node).collect();
         let evidence = rings.values().map(|(_, index)| *index).collect();
         report.add(Finding { at, what, nodes, evidence, ..Finding::default() });
     }
 
-    fn judge_standing(&self, at: u64, report: &mut Report<'_>) {
-        let mut rings = self.claimed(|_, claim| claim.judged == Some(claim.ring));
+    fn check_intact_rings(&self, at: u64, report: &mut Reporter<'_>) {
+        let mut rings = self.quorate_rings(|_, claim| claim.reported_ring == Some(claim.ring));
         if rings.len() > 1 {
-            rings.retain(|ring, _| self.stands(*ring));
-            self.report_two(at, "at one time", &rings, report);
+            rings.retain(|ring, _| self.is_intact(*ring));
+            self.report_if_split(at, "at one time", &rings, report);
         }
     }
 
-    /// Judges the rests that are over at `at`.
-    fn judge_rests(&mut self, at: u64, report: &mut Report<'_>) {
-        while self.rests.get(self.next_rest).is_some_and(|rest| *rest < at) {
-            let rest = self.rests[self.next_rest];
-            self.next_rest += 1;
+    /// Checks each remaining settled time before `at`.
+    fn check_settled_times(&mut self, at: u64, report: &mut Reporter<'_>) {
+        while self.settled_at.get(self.next_settled).is_some_and(|settled| *settled < at) {
+            let settled = self.settled_at[self.next_settled];
+            self.next_settled += 1;
             let could_act = |node| {
-                let mut mine = self.unable.iter().filter(|stretch| stretch.node == node);
-                !mine.any(|stretch| (stretch.from..=stretch.to).contains(&rest))
+                let mut intervals =
+                    self.unavailable.iter().filter(|interval| interval.node == node);
+                !intervals.any(|interval| (interval.from..=interval.to).contains(&settled))
             };
-            let rings = self.claimed(|node, _| could_act(node));
-            self.report_two(rest, "at rest", &rings, report);
+            let rings = self.quorate_rings(|node, _| could_act(node));
+            self.report_if_split(settled, "at rest", &rings, report);
         }
     }
 }
@@ -96,25 +107,31 @@ impl Checker for Partitions {
         super::NAME
     }
 
-    fn see(&mut self, index: usize, seen: &Observation, report: &mut Report<'_>) {
-        self.judge_rests(seen.at, report);
-        match &seen.event {
+    fn observe(&mut self, index: usize, observation: &Observation, report: &mut Reporter<'_>) {
+        self.check_settled_times(observation.at, report);
+        match &observation.event {
             Event::View { ring, members } => {
                 self.members.insert(*ring, members.clone());
-                let before = self.nodes.get(&seen.node);
+                let before = self.nodes.get(&observation.node);
                 let quorate = before.is_some_and(|claim| claim.quorate);
-                let judged = before.and_then(|claim| claim.judged);
-                self.nodes.insert(seen.node, Claim { ring: *ring, quorate, judged, index });
+                let reported_ring = before.and_then(|claim| claim.reported_ring);
+                self.nodes.insert(
+                    observation.node,
+                    NodeQuorum { ring: *ring, quorate, reported_ring, index },
+                );
             }
             Event::Quorum { ring, quorate } => {
                 let (ring, quorate) = (*ring, *quorate);
-                self.nodes.insert(seen.node, Claim { ring, quorate, judged: Some(ring), index });
+                self.nodes.insert(
+                    observation.node,
+                    NodeQuorum { ring, quorate, reported_ring: Some(ring), index },
+                );
                 if quorate {
-                    self.judge_standing(seen.at, report);
+                    self.check_intact_rings(observation.at, report);
                 }
             }
             Event::RingUp | Event::Left => {
-                self.nodes.remove(&seen.node);
+                self.nodes.remove(&observation.node);
             }
             Event::Power { target, on: false, .. } => {
                 self.nodes.remove(target);
@@ -123,8 +140,8 @@ impl Checker for Partitions {
         }
     }
 
-    fn finish(&mut self, at: u64, report: &mut Report<'_>) {
-        self.judge_rests(at.saturating_add(1), report);
+    fn finish(&mut self, at: u64, report: &mut Reporter<'_>) {
+        self.check_settled_times(at.saturating_add(1), report);
     }
 }
 
@@ -134,7 +151,7 @@ mod tests {
     use crate::checkers::{Interval, Settings, check};
     use sansio::observe::Node;
 
-    /// Options decide, not majorities.
+    /// Settings in which votequorum options decide quorum, without a fixed number of votes.
     fn by_options(count: u32) -> Settings {
         let mut settings = settings(count);
         settings.quorum = 0;

@@ -1,28 +1,28 @@
-//! A node that stood still for longer than the others wait for it has been given
-//! up, perhaps fenced: it claims no quorum before it is in a new ring.
+//! Checks that a node claims no quorum after a long pause until it is in a new ring. The other
+//! nodes have declared it lost in the meantime, and may have fenced it.
 
 use std::collections::BTreeMap;
 
 use sansio::observe::{Event, Node, Observation, RingId};
 
-use crate::checkers::{Checker, Finding, Interval, Report, Settings};
+use crate::checkers::{Checker, Finding, Interval, Reporter, Settings};
 
-/// How long after a thaw a node may take to say what it is not any more.
+/// How long a node may take after resuming to report that it is inquorate.
 const GRACE_NS: u64 = 1_000_000;
 
 pub(crate) struct Stale {
-    /// Pauses that were too long, by their beginning.
+    /// The pauses of at least [`Settings::pause_ns`], sorted by start time.
     pauses: Vec<Interval>,
     next: usize,
-    nodes: BTreeMap<Node, Last>,
-    /// Who could not act, and when: a daemon that ends at its thaw says nothing.
-    unable: Vec<Interval>,
-    /// The ring in which a node stood still, of which it must not speak well
-    /// from then on, and until when it could say nothing.
+    nodes: BTreeMap<Node, LastReport>,
+    /// Intervals in which a node could not act. A daemon that exits on resuming reports nothing.
+    unavailable: Vec<Interval>,
+    /// For each paused node, the ring that it must not report as quorate again, and the time at
+    /// which the pause ends.
     stale: BTreeMap<Node, (RingId, u64)>,
 }
 
-struct Last {
+struct LastReport {
     ring: RingId,
     quorate: bool,
     index: usize,
@@ -34,11 +34,11 @@ impl Stale {
         let mut pauses: Vec<Interval> = settings.paused.iter().filter(is_long).copied().collect();
         pauses.sort_by_key(|pause| pause.from);
         let (nodes, stale) = (BTreeMap::new(), BTreeMap::new());
-        Self { pauses, next: 0, nodes, unable: settings.unable.clone(), stale }
+        Self { pauses, next: 0, nodes, unavailable: settings.unable.clone(), stale }
     }
 
-    /// Pauses that have begun before `at`.
-    fn pause(&mut self, at: u64) {
+    /// Marks the rings as stale for all pauses that began before `at`.
+    fn start_pauses(&mut self, at: u64) {
         while let Some(pause) = self.pauses.get(self.next).filter(|pause| pause.from < at) {
             self.next += 1;
             if let Some(last) = self.nodes.get(&pause.node) {
@@ -47,17 +47,17 @@ impl Stale {
         }
     }
 
-    /// Who has been thawed for long enough and still calls itself quorate.
-    fn judge(&mut self, at: u64, report: &mut Report<'_>) {
-        let is_gone = |node: Node| {
-            let mut mine = self.unable.iter().filter(|stretch| stretch.node == node);
-            mine.any(|stretch| stretch.from < at && at <= stretch.to)
+    /// Reports nodes that are still quorate in their stale ring after the grace period.
+    fn check_resumed(&mut self, at: u64, report: &mut Reporter<'_>) {
+        let is_unavailable = |node: Node| {
+            let mut intervals = self.unavailable.iter().filter(|interval| interval.node == node);
+            intervals.any(|interval| interval.from < at && at <= interval.to)
         };
         let over = |since: u64| since + GRACE_NS < at;
         let late: Vec<(Node, RingId, u64)> = self
             .stale
             .iter()
-            .filter(|(node, (_, since))| over(*since) && !is_gone(**node))
+            .filter(|(node, (_, since))| over(*since) && !is_unavailable(**node))
             .map(|(node, (ring, since))| (*node, *ring, *since))
             .collect();
         for (node, ring, since) in late {
@@ -78,26 +78,26 @@ impl Checker for Stale {
         super::NAME
     }
 
-    fn see(&mut self, index: usize, seen: &Observation, report: &mut Report<'_>) {
-        self.pause(seen.at);
-        self.judge(seen.at, report);
-        let node = seen.node;
-        match &seen.event {
+    fn observe(&mut self, index: usize, observation: &Observation, report: &mut Reporter<'_>) {
+        self.start_pauses(observation.at);
+        self.check_resumed(observation.at, report);
+        let node = observation.node;
+        match &observation.event {
             Event::View { ring, .. } => {
                 let quorate = self.nodes.get(&node).is_some_and(|last| last.quorate);
-                self.nodes.insert(node, Last { ring: *ring, quorate, index });
+                self.nodes.insert(node, LastReport { ring: *ring, quorate, index });
             }
             Event::Quorum { ring, quorate } => {
                 let stale = self.stale.get(&node);
-                // What was due before comes first in the instant of the thaw.
-                let stale = stale.filter(|(_, to)| *quorate && *to < seen.at);
+                // Reports that were already due may still appear at the instant of resuming.
+                let stale = stale.filter(|(_, to)| *quorate && *to < observation.at);
                 if stale.is_some_and(|(stale, _)| stale == ring) {
                     self.stale.remove(&node);
                     let what = format!("{node} stood still and calls ring {ring} quorate again");
-                    let (at, nodes, evidence) = (seen.at, vec![node], vec![index]);
+                    let (at, nodes, evidence) = (observation.at, vec![node], vec![index]);
                     report.add(Finding { at, what, nodes, evidence, rsc: None });
                 }
-                self.nodes.insert(node, Last { ring: *ring, quorate: *quorate, index });
+                self.nodes.insert(node, LastReport { ring: *ring, quorate: *quorate, index });
             }
             Event::RingUp | Event::Left => {
                 self.nodes.remove(&node);
@@ -111,9 +111,9 @@ impl Checker for Stale {
         }
     }
 
-    fn finish(&mut self, at: u64, report: &mut Report<'_>) {
-        self.pause(at);
-        self.judge(at, report);
+    fn finish(&mut self, at: u64, report: &mut Reporter<'_>) {
+        self.start_pauses(at);
+        self.check_resumed(at, report);
     }
 }
 

@@ -1,30 +1,30 @@
-//! With wait_for_all a node that has started, or has lost quorum, acts only when
-//! all votes are there, or beside a member that acts already.
+//! Checks `wait_for_all`. After starting or losing quorum, a node may become quorate only if all
+//! nodes are present or another member is already quorate.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use sansio::observe::{Event, Node, Observation, RingId};
 
-use crate::checkers::{Checker, Finding, Interval, Report, Settings};
+use crate::checkers::{Checker, Finding, Interval, Reporter, Settings};
 
 pub(crate) struct Waiting {
     votes: BTreeMap<Node, u32>,
     members: BTreeMap<RingId, BTreeSet<Node>>,
-    /// Who acts.
-    acting: BTreeSet<Node>,
+    /// The nodes that have finished waiting and are quorate.
+    quorate_nodes: BTreeSet<Node>,
     paused: Vec<Interval>,
 }
 
 impl Waiting {
-    /// None: the cluster does not wait.
+    /// Returns `None` if `wait_for_all` is off.
     pub(crate) fn new(settings: &Settings) -> Option<Self> {
-        let (members, acting) = (BTreeMap::new(), BTreeSet::new());
+        let (members, quorate_nodes) = (BTreeMap::new(), BTreeSet::new());
         let votes = settings.votes.clone();
         let paused = settings.paused.clone();
-        settings.wait_for_all.then_some(Self { votes, members, acting, paused })
+        settings.wait_for_all.then_some(Self { votes, members, quorate_nodes, paused })
     }
 
-    fn stood_still(&self, node: Node, at: u64) -> bool {
+    fn resumes_at(&self, node: Node, at: u64) -> bool {
         self.paused.iter().any(|pause| pause.node == node && pause.to == at)
     }
 }
@@ -34,31 +34,32 @@ impl Checker for Waiting {
         super::NAME
     }
 
-    fn see(&mut self, index: usize, seen: &Observation, report: &mut Report<'_>) {
-        let node = seen.node;
-        match &seen.event {
+    fn observe(&mut self, index: usize, observation: &Observation, report: &mut Reporter<'_>) {
+        let node = observation.node;
+        match &observation.event {
             Event::View { ring, members } => {
                 self.members.insert(*ring, members.clone());
             }
-            // Who stood still may act again in its next ring, as if it had not.
-            Event::Quorum { quorate: false, .. } if self.stood_still(node, seen.at) => {}
+            // Losing quorum on resuming from a pause does not make the node wait again.
+            Event::Quorum { quorate: false, .. } if self.resumes_at(node, observation.at) => {}
             Event::Quorum { quorate: false, .. } | Event::RingUp | Event::Left => {
-                self.acting.remove(&node);
+                self.quorate_nodes.remove(&node);
             }
             Event::Power { target, on: false, .. } => {
-                self.acting.remove(target);
+                self.quorate_nodes.remove(target);
             }
             Event::Quorum { ring, quorate: true } => {
                 let none = BTreeSet::new();
                 let members = self.members.get(ring).unwrap_or(&none);
                 let all = self.votes.keys().all(|node| members.contains(node));
-                let vouched = members.iter().any(|member| self.acting.contains(member));
-                if !all && !vouched && !self.acting.contains(&node) {
+                let has_quorate_member =
+                    members.iter().any(|member| self.quorate_nodes.contains(member));
+                if !all && !has_quorate_member && !self.quorate_nodes.contains(&node) {
                     let what = format!("{node} acts in ring {ring} and should wait for all");
-                    let (at, nodes, evidence) = (seen.at, vec![node], vec![index]);
+                    let (at, nodes, evidence) = (observation.at, vec![node], vec![index]);
                     report.add(Finding { at, what, nodes, evidence, rsc: None });
                 }
-                self.acting.insert(node);
+                self.quorate_nodes.insert(node);
             }
             _ => {}
         }
