@@ -1,9 +1,10 @@
-//! What integration tests share.
+//! Shared helpers for tests.
 //!
 //! - [`Subprocess`] runs part of a test in a copy of the test binary, usually in namespaces.
 //! - [`hide`] gives such a process private system directories, wherever the checkout is.
 //! - [`scheduler_cases`] finds upstream's scheduler cases.
 //! - [`fixture`] finds files that an earlier release wrote.
+//! - [`disk`] simulates a directory with I/O errors and power loss.
 
 mod cases;
 pub mod disk;

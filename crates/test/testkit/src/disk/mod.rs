@@ -1,12 +1,12 @@
-//! A directory on a disk that loses its power: what `FileStep`s do to it, and
-//! everything that can be left of them.
+//! A simulated directory that executes `FileStep`s and lists the states that a power loss can
+//! leave.
 //!
-//! The model is as unkind as a file system may be. Written bytes are safe when
-//! they are synced; before that a power loss leaves none, all or the first half
-//! of them, or in their place what an older file left on the same blocks. A sync
-//! that fails forgets what it should have written, and the next one succeeds
-//! without it. Of the names that changed since the last sync of the directory,
-//! any selection may have changed; a rename alone is one thing.
+//! The model assumes the worst behaviour that a file system may have:
+//! - Data is durable only after a sync. Before that, a power loss leaves none, all or the first
+//!   half of it, or an older file's data from the same blocks.
+//! - A failed sync discards the dirty data, and the next sync succeeds without writing it.
+//! - Any subset of the entry changes since the last directory sync may persist. Each rename is
+//!   atomic.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,94 +18,97 @@ const EEXIST: i32 = 17;
 const EFBIG: i32 = 27;
 const ENOSPC: i32 = 28;
 
-/// Selections of more names than this are not all tried.
-const ALL_SELECTIONS: usize = 7;
+/// With more pending entry changes than this, only some of their subsets are tried.
+const MAX_EXHAUSTIVE_CHANGES: usize = 7;
 
-/// A file, whatever its names.
+/// A file, which may have several directory entries.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Node {
-    /// What a read gives.
+struct Inode {
+    /// The data that a read returns.
     content: Vec<u8>,
-    /// What a power loss leaves, beside what of `dirty` it leaves.
-    safe: Vec<u8>,
-    /// Where `content` has been written and not synced since.
+    /// The data that is certain to survive a power loss.
+    durable: Vec<u8>,
+    /// The offset from which `content` has been written but not synced.
     dirty: Option<usize>,
-    /// What lay on the blocks before.
-    blocks: Vec<u8>,
+    /// The data that an older file left on this file's blocks.
+    stale_blocks: Vec<u8>,
     ctime_ns: i64,
 }
 
-/// A change of names.
+/// A change of the directory's entries. The numbers are inode indices.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum NameOp {
+enum EntryChange {
     Set(String, usize),
     Unset(String),
     Rename(String, String, usize),
 }
 
-/// How a folder behaves.
+/// The I/O errors that a [`SimDirectory`] injects.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:FolderFaults=DiskFaults"]
 pub struct FolderFaults {
-    /// Half of what is written fits, then the disk is full.
+    /// Each write stores half of its data and fails with `ENOSPC`.
     pub full: bool,
-    /// The next sync of a file fails, and forgets.
+    /// The next file sync fails with `EIO` and discards the dirty data.
     pub fail_sync: bool,
-    /// The next change of a name fails.
+    /// The next change of a directory entry fails with `EIO`.
     pub fail_name: bool,
 }
 
-/// A directory.
+/// An in-memory directory that tracks which of its entries and data are durable.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Folder=SimDirectory"]
 pub struct Folder {
-    nodes: Vec<Node>,
+    inodes: Vec<Inode>,
     names: BTreeMap<String, usize>,
-    safe: BTreeMap<String, usize>,
-    pending: Vec<NameOp>,
-    /// What files held that bore a name before.
-    graves: BTreeMap<String, Vec<u8>>,
+    /// The entries as of the last directory sync.
+    durable: BTreeMap<String, usize>,
+    /// The entry changes since then.
+    pending: Vec<EntryChange>,
+    /// For each name, the data of its last deleted file. A new file of that name reuses the blocks.
+    freed_blocks: BTreeMap<String, Vec<u8>>,
     now_ns: i64,
-    /// How it behaves.
     pub faults: FolderFaults,
 }
 
-/// Whoever wants to see each moment at which the power can fail.
+/// A callback for each intermediate state in which the power could fail.
 pub type Watch<'a> = &'a mut dyn FnMut(&Folder);
 
 impl Folder {
-    /// An empty directory.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// The names with what their files hold.
+    /// The name and content of each file.
     pub fn files(&self) -> impl Iterator<Item = (&str, &[u8])> {
-        self.names.iter().map(|(name, node)| (name.as_str(), self.nodes[*node].content.as_slice()))
+        self.names
+            .iter()
+            .map(|(name, inode)| (name.as_str(), self.inodes[*inode].content.as_slice()))
     }
 
-    /// What a file holds.
     pub fn content(&self, name: &str) -> Option<&[u8]> {
-        Some(&self.nodes[*self.names.get(name)?].content)
+        Some(&self.inodes[*self.names.get(name)?].content)
     }
 
-    /// Puts a file there, safely, as an administrator does.
+    /// Creates or replaces a file durably, as an administrator would.
     pub fn put(&mut self, name: &str, bytes: &[u8]) {
-        let node = self.new_node(name);
-        self.nodes[node].content = bytes.to_vec();
-        self.nodes[node].safe = bytes.to_vec();
-        self.names.insert(name.into(), node);
-        self.safe.insert(name.into(), node);
+        let inode = self.new_inode(name);
+        self.inodes[inode].content = bytes.to_vec();
+        self.inodes[inode].durable = bytes.to_vec();
+        self.names.insert(name.into(), inode);
+        self.durable.insert(name.into(), inode);
     }
 
-    /// Takes a file away, safely.
+    /// Removes a file durably.
     pub fn take(&mut self, name: &str) {
         self.names.remove(name);
-        self.safe.remove(name);
+        self.durable.remove(name);
     }
 
-    /// Carries a step out; `watch` sees the directory after each part of it.
+    /// Executes a step, and calls `watch` after each of its parts.
     ///
     /// # Errors
-    /// As the step describes.
+    /// Those that the `FileStep` documents, and the injected faults.
     pub fn perform(
         &mut self,
         step: &FileStep,
@@ -114,27 +117,27 @@ impl Folder {
         match step {
             FileStep::List { prefix } => return Ok(Some(self.list(prefix))),
             FileStep::Read { name, max } => return self.read(name, *max).map(Some),
-            FileStep::Expect { name, any_of: is } => self.expect(name, is)?,
+            FileStep::Expect { name, any_of: expected } => self.expect(name, expected)?,
             FileStep::Create { name, bytes, .. } => self.create(name, bytes, watch)?,
             FileStep::Append { name, at, bytes } => self.append(name, *at, bytes, watch)?,
             FileStep::Link { from, to } => {
-                let node = self.named(from)?;
+                let inode = self.lookup(from)?;
                 if self.names.contains_key(to) {
                     return Err(FileError::System(EEXIST));
                 }
-                self.change_name(NameOp::Set(to.clone(), node))?;
+                self.change_entry(EntryChange::Set(to.clone(), inode))?;
             }
             FileStep::Rename { from, to } => {
-                let node = self.named(from)?;
-                self.change_name(NameOp::Rename(from.clone(), to.clone(), node))?;
+                let inode = self.lookup(from)?;
+                self.change_entry(EntryChange::Rename(from.clone(), to.clone(), inode))?;
             }
             FileStep::Remove { name } => {
                 if self.names.contains_key(name) {
-                    self.change_name(NameOp::Unset(name.clone()))?;
+                    self.change_entry(EntryChange::Unset(name.clone()))?;
                 }
             }
             FileStep::SyncDirectory => {
-                self.safe = self.names.clone();
+                self.durable = self.names.clone();
                 self.pending.clear();
             }
         }
@@ -143,10 +146,10 @@ impl Folder {
     }
 
     fn list(&self, prefix: &str) -> FileStepResult {
-        let listing = |(name, node): (&String, &usize)| {
-            let node = &self.nodes[*node];
-            let len = node.content.len() as u64;
-            FileEntry { name: name.clone(), len, ctime_ns: node.ctime_ns, usable: true }
+        let listing = |(name, inode): (&String, &usize)| {
+            let inode = &self.inodes[*inode];
+            let len = inode.content.len() as u64;
+            FileEntry { name: name.clone(), len, ctime_ns: inode.ctime_ns, usable: true }
         };
         let found = self.names.iter().filter(|(name, _)| name.starts_with(prefix));
         FileStepResult::Listed(found.map(listing).collect())
@@ -160,33 +163,35 @@ impl Folder {
         Ok(FileStepResult::Content(content))
     }
 
-    fn expect(&self, name: &str, is: &[Fingerprint]) -> Result<(), FileError> {
+    fn expect(&self, name: &str, expected: &[Fingerprint]) -> Result<(), FileError> {
         match self.content(name) {
-            Some(content) if !is.contains(&Fingerprint::of(content)) => Err(FileError::Changed),
+            Some(content) if !expected.contains(&Fingerprint::of(content)) => {
+                Err(FileError::Changed)
+            }
             _ => Ok(()),
         }
     }
 
-    fn named(&self, name: &str) -> Result<usize, FileError> {
+    fn lookup(&self, name: &str) -> Result<usize, FileError> {
         self.names.get(name).copied().ok_or(FileError::System(ENOENT))
     }
 
-    fn new_node(&mut self, name: &str) -> usize {
+    fn new_inode(&mut self, name: &str) -> usize {
         self.now_ns += 1;
-        let blocks = self.graves.get(name).cloned().unwrap_or_default();
-        self.nodes.push(Node { blocks, ctime_ns: self.now_ns, ..Node::default() });
-        self.nodes.len() - 1
+        let stale_blocks = self.freed_blocks.get(name).cloned().unwrap_or_default();
+        self.inodes.push(Inode { stale_blocks, ctime_ns: self.now_ns, ..Inode::default() });
+        self.inodes.len() - 1
     }
 
     fn create(&mut self, name: &str, bytes: &[u8], watch: Watch<'_>) -> Result<(), FileError> {
         if self.names.contains_key(name) {
-            self.change_name(NameOp::Unset(name.into()))?;
+            self.change_entry(EntryChange::Unset(name.into()))?;
             watch(self);
         }
-        let node = self.new_node(name);
-        self.change_name(NameOp::Set(name.into(), node))?;
+        let inode = self.new_inode(name);
+        self.change_entry(EntryChange::Set(name.into(), inode))?;
         watch(self);
-        self.write(node, 0, bytes, watch)
+        self.write(inode, 0, bytes, watch)
     }
 
     fn append(
@@ -196,27 +201,27 @@ impl Folder {
         bytes: &[u8],
         watch: Watch<'_>,
     ) -> Result<(), FileError> {
-        let node = self.named(name)?;
+        let inode = self.lookup(name)?;
         let at = usize::try_from(at).unwrap_or(usize::MAX);
-        if at > self.nodes[node].content.len() {
+        if at > self.inodes[inode].content.len() {
             return Err(FileError::Changed);
         }
-        self.write(node, at, bytes, watch)
+        self.write(inode, at, bytes, watch)
     }
 
     fn write(
         &mut self,
-        node: usize,
+        inode: usize,
         at: usize,
         bytes: &[u8],
         watch: Watch<'_>,
     ) -> Result<(), FileError> {
         let fitting = if self.faults.full { bytes.len() / 2 } else { bytes.len() };
         self.now_ns += 1;
-        let file = &mut self.nodes[node];
+        let file = &mut self.inodes[inode];
         file.ctime_ns = self.now_ns;
         file.content.truncate(at);
-        file.safe.truncate(at);
+        file.durable.truncate(at);
         file.content.extend_from_slice(&bytes[..fitting]);
         file.dirty = Some(at);
         watch(self);
@@ -224,72 +229,74 @@ impl Folder {
             return Err(FileError::System(ENOSPC));
         }
         let fails = std::mem::take(&mut self.faults.fail_sync);
-        let file = &mut self.nodes[node];
+        let file = &mut self.inodes[inode];
         file.dirty = None;
         if fails {
             return Err(FileError::System(EIO));
         }
-        // What an earlier sync has forgotten does not come back by this one.
-        if at <= file.safe.len() {
-            file.safe.extend_from_slice(bytes);
+        // This sync does not restore data that a failed sync discarded, which leaves a hole of
+        // zeros.
+        if at <= file.durable.len() {
+            file.durable.extend_from_slice(bytes);
         } else {
-            let hole = at - file.safe.len();
-            file.safe.extend(std::iter::repeat_n(0, hole).chain(bytes.iter().copied()));
+            let hole = at - file.durable.len();
+            file.durable.extend(std::iter::repeat_n(0, hole).chain(bytes.iter().copied()));
         }
         Ok(())
     }
 
-    fn change_name(&mut self, op: NameOp) -> Result<(), FileError> {
+    fn change_entry(&mut self, op: EntryChange) -> Result<(), FileError> {
         if std::mem::take(&mut self.faults.fail_name) {
             return Err(FileError::System(EIO));
         }
         self.now_ns += 1;
-        if let NameOp::Unset(name) | NameOp::Rename(_, name, _) = &op
-            && let Some(node) = self.names.get(name)
+        if let EntryChange::Unset(name) | EntryChange::Rename(_, name, _) = &op
+            && let Some(inode) = self.names.get(name)
         {
-            self.graves.insert(name.clone(), self.nodes[*node].content.clone());
+            self.freed_blocks.insert(name.clone(), self.inodes[*inode].content.clone());
         }
-        if let NameOp::Rename(from, to, node) = &op {
-            if let Some(grave) = self.graves.get(to).cloned() {
-                // The next file of that name finds its predecessor's blocks.
-                self.graves.insert(from.clone(), grave);
+        if let EntryChange::Rename(from, to, inode) = &op {
+            if let Some(freed) = self.freed_blocks.get(to).cloned() {
+                // The next file with the source's name reuses the blocks of the replaced file.
+                self.freed_blocks.insert(from.clone(), freed);
             }
-            self.nodes[*node].ctime_ns = self.now_ns;
+            self.inodes[*inode].ctime_ns = self.now_ns;
         }
-        if let NameOp::Set(_, node) = &op {
-            self.nodes[*node].ctime_ns = self.now_ns;
+        if let EntryChange::Set(_, inode) = &op {
+            self.inodes[*inode].ctime_ns = self.now_ns;
         }
         apply(&mut self.names, &op);
         self.pending.push(op);
         Ok(())
     }
 
-    /// Everything that a power loss at this moment can leave, each once.
+    /// All distinct states that a power loss at this moment can leave. Only the first three dirty
+    /// files take all four outcomes; any others lose their unsynced data.
     pub fn after_power_loss(&self) -> Vec<Folder> {
-        let mut left = Vec::new();
-        for names in self.selections() {
+        let mut states = Vec::new();
+        for names in self.possible_entries() {
             let reachable: BTreeSet<usize> = names.values().copied().collect();
             let dirty: Vec<usize> =
-                reachable.iter().copied().filter(|n| self.nodes[*n].dirty.is_some()).collect();
+                reachable.iter().copied().filter(|n| self.inodes[*n].dirty.is_some()).collect();
             let choices = 4_usize.pow(u32::try_from(dirty.len().min(3)).unwrap_or(3));
             for choice in 0..choices {
-                let folder = self.remains(&names, &dirty, choice);
-                if !left.contains(&folder) {
-                    left.push(folder);
+                let directory = self.crash_state(&names, &dirty, choice);
+                if !states.contains(&directory) {
+                    states.push(directory);
                 }
             }
         }
-        left
+        states
     }
 
-    fn selections(&self) -> BTreeSet<BTreeMap<String, usize>> {
+    fn possible_entries(&self) -> BTreeSet<BTreeMap<String, usize>> {
         let count = self.pending.len();
         let mut chosen: Vec<Vec<bool>> = Vec::new();
-        if count <= ALL_SELECTIONS {
+        if count <= MAX_EXHAUSTIVE_CHANGES {
             let bits = |set: usize| (0..count).map(|at| set >> at & 1 == 1).collect();
             chosen.extend((0..1_usize << count).map(bits));
         } else {
-            // What came in order, and each change alone, missing or there.
+            // Try each prefix and suffix, and each single change both alone and omitted.
             for at in 0..=count {
                 chosen.push((0..count).map(|n| n < at).collect());
                 chosen.push((0..count).map(|n| n != at).collect());
@@ -298,7 +305,7 @@ impl Folder {
             }
         }
         let names = |chosen: Vec<bool>| {
-            let mut names = self.safe.clone();
+            let mut names = self.durable.clone();
             let ops = self.pending.iter().zip(chosen).filter(|(_, is_chosen)| *is_chosen);
             ops.for_each(|(op, _)| apply(&mut names, op));
             names
@@ -306,58 +313,67 @@ impl Folder {
         chosen.into_iter().map(names).collect()
     }
 
-    fn remains(&self, names: &BTreeMap<String, usize>, dirty: &[usize], choice: usize) -> Folder {
-        let mut nodes = Vec::new();
+    /// Builds the directory after a power loss. `choice` has two bits for each inode in `dirty`,
+    /// which select the fate of its unsynced data.
+    fn crash_state(
+        &self,
+        names: &BTreeMap<String, usize>,
+        dirty: &[usize],
+        choice: usize,
+    ) -> Folder {
+        let mut inodes = Vec::new();
         let mut numbers = BTreeMap::new();
-        for node in names.values() {
-            numbers.entry(*node).or_insert_with(|| {
-                let at = dirty.iter().position(|n| n == node);
-                let how = at.map_or(0, |at| choice >> (2 * at) & 3);
-                nodes.push(self.nodes[*node].after_power_loss(how));
-                nodes.len() - 1
+        for inode in names.values() {
+            numbers.entry(*inode).or_insert_with(|| {
+                let at = dirty.iter().position(|n| n == inode);
+                let outcome = at.map_or(0, |at| choice >> (2 * at) & 3);
+                inodes.push(self.inodes[*inode].after_power_loss(outcome));
+                inodes.len() - 1
             });
         }
         let names: BTreeMap<String, usize> =
-            names.iter().map(|(name, node)| (name.clone(), numbers[node])).collect();
+            names.iter().map(|(name, inode)| (name.clone(), numbers[inode])).collect();
         Folder {
-            nodes,
-            safe: names.clone(),
+            inodes,
+            durable: names.clone(),
             names,
             pending: Vec::new(),
-            graves: self.graves.clone(),
+            freed_blocks: self.freed_blocks.clone(),
             now_ns: self.now_ns,
             faults: FolderFaults::default(),
         }
     }
 }
 
-impl Node {
-    fn after_power_loss(&self, how: usize) -> Self {
-        let mut content = self.safe.clone();
+impl Inode {
+    /// `outcome` selects what remains of the unsynced data: 0 for nothing, 1 for all of it, 2 for
+    /// its first half, and 3 for the older file's blocks.
+    fn after_power_loss(&self, outcome: usize) -> Self {
+        let mut content = self.durable.clone();
         if let Some(at) = self.dirty {
             let written = &self.content[at.min(self.content.len())..];
             content.truncate(at);
-            match how {
+            match outcome {
                 1 => content.extend_from_slice(written),
                 2 => content.extend_from_slice(&written[..written.len() / 2]),
-                3 => content.extend_from_slice(self.blocks.get(at..).unwrap_or_default()),
-                _ => content.clone_from(&self.safe),
+                3 => content.extend_from_slice(self.stale_blocks.get(at..).unwrap_or_default()),
+                _ => content.clone_from(&self.durable),
             }
         }
-        let safe = content.clone();
-        Self { content, safe, dirty: None, blocks: Vec::new(), ctime_ns: self.ctime_ns }
+        let durable = content.clone();
+        Self { content, durable, dirty: None, stale_blocks: Vec::new(), ctime_ns: self.ctime_ns }
     }
 }
 
-fn apply(names: &mut BTreeMap<String, usize>, op: &NameOp) {
+fn apply(names: &mut BTreeMap<String, usize>, op: &EntryChange) {
     match op {
-        NameOp::Set(name, node) => drop(names.insert(name.clone(), *node)),
-        NameOp::Unset(name) => drop(names.remove(name)),
-        NameOp::Rename(from, to, node) => {
-            if names.get(from) == Some(node) {
+        EntryChange::Set(name, inode) => drop(names.insert(name.clone(), *inode)),
+        EntryChange::Unset(name) => drop(names.remove(name)),
+        EntryChange::Rename(from, to, inode) => {
+            if names.get(from) == Some(inode) {
                 names.remove(from);
             }
-            names.insert(to.clone(), *node);
+            names.insert(to.clone(), *inode);
         }
     }
 }
