@@ -1,4 +1,4 @@
-//! Seeds, one after the other, through two programs.
+//! Generates a CIB for each seed, and compares two `crm_simulate` programs on it.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -13,54 +13,51 @@ use crate::shrink::shrink;
 use crate::tree::Element;
 use crate::versions;
 
-/// What is run, and where.
+/// The programs and settings of a comparison.
 #[derive(Debug)]
 pub struct Campaign {
-    /// Whose decisions are right.
+    /// Upstream's program, whose output counts as correct.
     pub reference: Program,
-    /// Whose are looked at.
+    /// The program under test.
     pub ours: Program,
-    /// A later version of the reference: what it decides as ours do is a difference of
-    /// version.
+    /// A later upstream version. If it agrees with Systole, a difference from the reference counts
+    /// as a version difference.
     pub newer: Option<Program>,
-    /// Clusters to begin with; none: all are invented.
+    /// Recorded CIBs to mutate. Without them, all CIBs are generated from scratch.
     pub recorded: Option<Recorded>,
-    /// What is compared.
     pub depth: Depth,
-    /// A folder for files.
+    /// A directory for temporary files.
     pub scratch: PathBuf,
-    /// How many questions may be asked to cut down one cluster; 0: it stays as it is.
+    /// The maximum number of comparisons for shrinking one CIB. 0 disables shrinking.
     pub budget: usize,
 }
 
-/// What came of a seed.
+/// The result of one seed.
 #[derive(Debug)]
 pub enum Outcome {
-    /// Both say the same.
+    /// Both programs produce the same output.
     Same,
-    /// The reference does not take it.
+    /// The reference rejects this CIB, for the given reason.
     Refused(String, Element),
-    /// They differ, in this cluster.
+    /// The programs differ on this CIB.
     Differs(Difference, Element),
-    /// They differ in this cluster, and a later version of the reference says what ours says.
+    /// The programs differ on this CIB because of a change in a later upstream version.
     OfVersion(Difference, Element),
 }
 
-/// What came of all.
+/// The totals of a campaign.
 #[derive(Debug, Default)]
 pub struct Counts {
-    /// Seeds of which both say the same.
     pub same: usize,
-    /// Seeds that the reference does not take.
     pub refused: usize,
-    /// Seeds by class of what differs.
+    /// The seeds with an unexplained difference, by [`Difference::class`].
     pub classes: BTreeMap<String, Vec<u64>>,
-    /// As above, for differences of version.
+    /// The seeds with a version difference, by class.
     pub of_version: BTreeMap<String, Vec<u64>>,
 }
 
 impl Counts {
-    /// How many differ.
+    /// The number of seeds with an unexplained difference.
     #[must_use]
     pub fn differing(&self) -> usize {
         self.classes.values().map(Vec::len).sum()
@@ -68,7 +65,8 @@ impl Counts {
 }
 
 impl Campaign {
-    /// The cluster of a seed. Of two seeds one has a history that the reference has made.
+    /// Generates the CIB for a seed. For half of the seeds, the reference extends the history by
+    /// simulating transitions.
     ///
     /// # Errors
     /// When the reference cannot be started.
@@ -85,24 +83,29 @@ impl Campaign {
             *cib.child("status") = Element::new("status");
         }
         for _ in 0..1 + rng.below(3) {
-            if let Some(next) = self.step(&mut rng, &cib)? {
+            if let Some(next) = self.simulate_transition(&mut rng, &cib)? {
                 cib = next;
             }
             if rng.once_in(2) {
-                history::disturb(&mut rng, &mut cib);
+                history::mutate(&mut rng, &mut cib);
             }
         }
         Ok(cib)
     }
 
-    /// The cluster after what the reference does, with things that happen before.
-    fn step(&self, rng: &mut Rng, cib: &Element) -> std::io::Result<Option<Element>> {
+    /// Simulates one transition with the reference, possibly with an injected failure or node
+    /// event. Returns the resulting CIB, or `None` if the reference wrote none.
+    fn simulate_transition(
+        &self,
+        rng: &mut Rng,
+        cib: &Element,
+    ) -> std::io::Result<Option<Element>> {
         let (input, output) = (self.scratch.join("in.xml"), self.scratch.join("out.xml"));
         std::fs::write(&input, cib.text())?;
         let _ = std::fs::remove_file(&output);
         let paths = [&input, &output].map(|path| path.to_string_lossy().into_owned());
         let (node, rsc) = match &self.recorded {
-            Some(_) => recorded::somebody(rng, cib),
+            Some(_) => recorded::pick_node_and_resource(rng, cib),
             None => (node_name(rng.below(4)), format!("rsc{}", 1 + rng.below(6))),
         };
         let (op, rc) = (
@@ -124,28 +127,28 @@ impl Campaign {
         Ok(Element::parse(&text).ok())
     }
 
-    /// What both say of a cluster.
+    /// Runs both programs on a CIB and compares their output.
     ///
     /// # Errors
     /// When one of them cannot be started.
     pub fn compare(&self, cib: &Element) -> std::io::Result<Outcome> {
         let input = self.scratch.join("case.xml");
         if self.depth == Depth::Decisions {
-            let mut understood = cib.clone();
-            versions::understood_by_both(&mut understood);
-            std::fs::write(&input, understood.text())?;
+            let mut compatible = cib.clone();
+            versions::downgrade_input(&mut compatible);
+            std::fs::write(&input, compatible.text())?;
         } else {
             std::fs::write(&input, cib.text())?;
         }
-        let theirs = self.reference.says(&input, &self.scratch, self.depth)?;
-        // A graph with a circle ends with 1: that is an answer, too.
-        if !matches!(theirs.end, End::Exit(0 | 1)) {
-            let why = theirs.complaints.lines().last().unwrap_or_default().to_owned();
-            return Ok(Outcome::Refused(format!("{:?}: {why}", theirs.end), cib.clone()));
+        let upstream = self.reference.says(&input, &self.scratch, self.depth)?;
+        // A transition graph with a cycle gives exit status 1, which is a valid result to compare.
+        if !matches!(upstream.end, End::Exit(0 | 1)) {
+            let why = upstream.stderr.lines().last().unwrap_or_default().to_owned();
+            return Ok(Outcome::Refused(format!("{:?}: {why}", upstream.end), cib.clone()));
         }
         let ours = self.ours.says(&input, &self.scratch, self.depth)?;
-        let Some(found) = difference(&theirs, &ours) else { return Ok(Outcome::Same) };
-        if self.depth == Depth::Decisions && versions::made(&found, cib).is_some() {
+        let Some(found) = difference(&upstream, &ours) else { return Ok(Outcome::Same) };
+        if self.depth == Depth::Decisions && versions::explain(&found, cib).is_some() {
             return Ok(Outcome::OfVersion(found, cib.clone()));
         }
         if let Some(newer) = &self.newer
@@ -156,7 +159,7 @@ impl Campaign {
         Ok(Outcome::Differs(found, cib.clone()))
     }
 
-    /// What comes of a seed, cut down where they differ.
+    /// Runs one seed. If the programs differ, shrinks the CIB while the difference keeps its class.
     ///
     /// # Errors
     /// When one of them cannot be started.
@@ -169,22 +172,23 @@ impl Campaign {
             Outcome::Same | Outcome::Refused(..) => return Ok(first),
         };
         let mut last = found.clone();
-        let small = shrink(whole, self.budget, &mut |tried| {
-            let now = match self.compare(tried) {
+        let small = shrink(whole, self.budget, &mut |candidate| {
+            let now = match self.compare(candidate) {
                 Ok(Outcome::Differs(now, _)) if !of_version => now,
                 Ok(Outcome::OfVersion(now, _)) if of_version => now,
                 _ => return false,
             };
-            let alike = now.class() == found.class();
-            if alike {
+            let is_same_class = now.class() == found.class();
+            if is_same_class {
                 last = now;
             }
-            alike
+            is_same_class
         });
         Ok(if of_version { Outcome::OfVersion(last, small) } else { Outcome::Differs(last, small) })
     }
 
-    /// Runs seeds, and tells what differs. Clusters that differ are left in `keep`.
+    /// Runs the seeds and passes each outcome to `on_outcome`. CIBs that differ or are rejected are
+    /// saved in the directory `keep`.
     ///
     /// # Errors
     /// When one of the programs cannot be started, or a file cannot be written.
@@ -192,30 +196,30 @@ impl Campaign {
         &self,
         seeds: impl Iterator<Item = u64>,
         keep: Option<&Path>,
-        tell: &mut dyn FnMut(u64, &Outcome),
+        on_outcome: &mut dyn FnMut(u64, &Outcome),
     ) -> std::io::Result<Counts> {
         let mut counts = Counts::default();
         for seed in seeds {
             let outcome = self.seed(seed)?;
-            tell(seed, &outcome);
+            on_outcome(seed, &outcome);
             match &outcome {
                 Outcome::Same => counts.same += 1,
                 Outcome::Refused(_, cib) => {
                     counts.refused += 1;
-                    if let Some(folder) = keep {
-                        std::fs::write(folder.join(format!("refused-{seed}.xml")), cib.text())?;
+                    if let Some(directory) = keep {
+                        std::fs::write(directory.join(format!("refused-{seed}.xml")), cib.text())?;
                     }
                 }
                 Outcome::Differs(found, cib) => {
                     counts.classes.entry(found.class()).or_default().push(seed);
-                    if let Some(folder) = keep {
-                        std::fs::write(folder.join(format!("{seed}.xml")), cib.text())?;
+                    if let Some(directory) = keep {
+                        std::fs::write(directory.join(format!("{seed}.xml")), cib.text())?;
                     }
                 }
                 Outcome::OfVersion(found, cib) => {
                     counts.of_version.entry(found.class()).or_default().push(seed);
-                    if let Some(folder) = keep {
-                        std::fs::write(folder.join(format!("version-{seed}.xml")), cib.text())?;
+                    if let Some(directory) = keep {
+                        std::fs::write(directory.join(format!("version-{seed}.xml")), cib.text())?;
                     }
                 }
             }
@@ -224,14 +228,15 @@ impl Campaign {
     }
 }
 
-/// The cluster of a seed with an invented history: needs no other program.
+/// Generates the CIB for a seed with a random history, without running another program.
 #[must_use]
+#[deprecated = "later:invented=generate_cib"]
 pub fn invented(seed: u64) -> Element {
     let mut rng = Rng::new(seed);
     let mut cib = config::cluster(&mut rng, Size::of(seed));
-    history::invent(&mut rng, &mut cib);
+    history::generate(&mut rng, &mut cib);
     if rng.once_in(3) {
-        history::disturb(&mut rng, &mut cib);
+        history::mutate(&mut rng, &mut cib);
     }
     cib
 }

@@ -1,4 +1,4 @@
-//! What a program says of a cluster, as far as it must be the same.
+//! Runs `crm_simulate`, normalizes its output, and finds the first difference between two runs.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -8,64 +8,63 @@ use std::time::{Duration, Instant};
 use crate::tree::Element;
 use crate::versions;
 
-/// A program that says what would be done: `crm_simulate`, or one that has it inside.
+/// A `crm_simulate` executable, or a multi-call binary that includes it.
 #[derive(Debug, Clone)]
 pub struct Program {
-    /// The file.
     pub path: PathBuf,
-    /// What comes before the arguments.
+    /// Arguments that precede all others.
     pub first: Vec<String>,
 }
 
-/// How a run ended.
+/// How a run terminated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[deprecated = "later:End=RunStatus"]
 pub enum End {
-    /// With a status.
+    /// It exited with this status.
     Exit(i32),
-    /// By a signal: it crashed.
+    /// A signal killed it, which means that it crashed.
     Killed,
-    /// It took longer than allowed.
+    /// It timed out.
     Hung,
 }
 
-/// What was said.
+/// The normalized output of one run.
 #[derive(Debug, Clone)]
-pub struct Said {
-    /// How the run ended.
+pub struct SimulationOutput {
     pub end: End,
-    /// Standard error.
-    pub complaints: String,
-    /// The parts in the order in which the scheduler comes to them.
+    pub stderr: String,
+    /// The named sections of the output, in the order in which the scheduler computes them.
     pub parts: Vec<(&'static str, Vec<String>)>,
 }
 
-/// What is compared.
+/// How much of the output is compared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Depth {
-    /// All, number for number: with 2.1.9.
+    /// Everything, including scores and action IDs. The reference must be Pacemaker 2.1.9.
     All,
-    /// What is decided, in the words of both: with an older version, which has no titles
-    /// beside scores, other names for their phases, and other numbers of actions.
+    /// Only the decisions, with normalized wording. This suits older versions, which print scores
+    /// without titles, name their phases differently and assign other action IDs.
     Decisions,
 }
 
-/// How long a run may take.
-const LIMIT: Duration = Duration::from_secs(10);
+const RUN_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Program {
-    /// Ours, which is many programs in one.
+    /// Systole's multi-call binary, which takes the tool's name as its first argument.
     #[must_use]
+    #[deprecated = "later:of_many=multi_call"]
     pub fn of_many(path: &Path) -> Self {
         Self { path: path.to_owned(), first: vec!["crm_simulate".to_owned()] }
     }
 
-    /// One that is nothing else.
+    /// A standalone `crm_simulate`.
     #[must_use]
+    #[deprecated = "later:alone=standalone"]
     pub fn alone(path: &Path) -> Self {
         Self { path: path.to_owned(), first: Vec::new() }
     }
 
-    /// Runs it. How it ended, what it wrote to standard output and error.
+    /// Runs the program, and returns its status, stdout and stderr.
     ///
     /// # Errors
     /// When it cannot be started.
@@ -88,7 +87,7 @@ impl Program {
             if let Some(status) = child.try_wait()? {
                 break status.code().map_or(End::Killed, End::Exit);
             }
-            if start.elapsed() > LIMIT {
+            if start.elapsed() > RUN_TIMEOUT {
                 child.kill()?;
                 child.wait()?;
                 break End::Hung;
@@ -101,24 +100,30 @@ impl Program {
         Ok((end, text(&out)?, text(&err)?))
     }
 
-    /// What it says of a cluster in a file.
+    /// Simulates the CIB in the file `input`, and returns the normalized output.
     ///
     /// # Errors
     /// When it cannot be started.
-    pub fn says(&self, input: &Path, scratch: &Path, depth: Depth) -> std::io::Result<Said> {
+    #[deprecated = "later:says=simulate"]
+    pub fn says(
+        &self,
+        input: &Path,
+        scratch: &Path,
+        depth: Depth,
+    ) -> std::io::Result<SimulationOutput> {
         let (graph, dot) = (scratch.join("graph"), scratch.join("dot"));
         let _ = std::fs::remove_file(&graph);
         let _ = std::fs::remove_file(&dot);
         let paths = [input, &graph, &dot].map(|path| path.to_string_lossy().into_owned());
         let what = if depth == Depth::All { "-sS" } else { "-S" };
         let args = ["-x", &paths[0], what, "-G", &paths[1], "-D", &paths[2]];
-        let (end, text, complaints) = self.run(&args, scratch)?;
+        let (end, text, stderr) = self.run(&args, scratch)?;
         let file = |path: &Path| std::fs::read_to_string(path).unwrap_or_default();
         let mut parts = parts(&text, &file(&graph), &file(&dot));
         if depth == Depth::Decisions {
-            decisions(&mut parts, &file(&graph));
+            reduce_to_decisions(&mut parts, &file(&graph));
         }
-        Ok(Said { end, complaints, parts })
+        Ok(SimulationOutput { end, stderr, parts })
     }
 }
 
@@ -142,16 +147,16 @@ fn parts(text: &str, graph: &str, dot: &str) -> Vec<(&'static str, Vec<String>)>
         if let Some((_, name)) = TITLES.iter().find(|(title, _)| line.starts_with(title)) {
             at = name;
         }
-        put(&mut parts, at, squeezed(line));
+        append_line(&mut parts, at, collapse_spaces(line));
     }
     for line in graph.lines() {
-        put(&mut parts, "graph", squeezed(&without_noise(line)));
+        append_line(&mut parts, "graph", collapse_spaces(&strip_version_attributes(line)));
     }
     let mut lines: Vec<&str> = dot.lines().collect();
     lines.sort_unstable();
     lines.dedup();
     for line in lines {
-        put(&mut parts, "dot", squeezed(line));
+        append_line(&mut parts, "dot", collapse_spaces(line));
     }
     for (name, lines) in &mut parts {
         if *name == "scores" {
@@ -161,22 +166,23 @@ fn parts(text: &str, graph: &str, dot: &str) -> Vec<(&'static str, Vec<String>)>
     parts
 }
 
-/// Leaves what is decided: the graph without numbers, what is done in any order.
-fn decisions(parts: &mut [(&'static str, Vec<String>)], graph: &str) {
+/// Reduces the output to decisions: removes action IDs, sorts the executed actions, and normalizes
+/// the wording.
+fn reduce_to_decisions(parts: &mut [(&'static str, Vec<String>)], graph: &str) {
     for (name, lines) in parts {
         match *name {
-            "graph" => *lines = unnumbered(graph),
+            "graph" => *lines = graph_without_ids(graph),
             "executing" => lines.sort_unstable(),
             _ => {}
         }
         for line in lines {
-            *line = versions::in_words_of_both(line);
+            *line = versions::normalize_line(line);
         }
     }
 }
 
-/// A graph by what its actions are: a line for each with what comes before it.
-fn unnumbered(graph: &str) -> Vec<String> {
+/// Describes a graph without action IDs, as one sorted line for each synapse with its inputs.
+fn graph_without_ids(graph: &str) -> Vec<String> {
     let Ok(graph) = Element::parse(graph.as_bytes()) else { return Vec::new() };
     let sets = |name: &'static str| {
         graph.children.iter().map(move |synapse| {
@@ -198,7 +204,7 @@ fn unnumbered(graph: &str) -> Vec<String> {
         for action in actions {
             let mut action = action.clone();
             action.attrs.retain(|(name, _)| name != "id");
-            line.push_str(&squeezed(&without_noise(&action.text())));
+            line.push_str(&collapse_spaces(&strip_version_attributes(&action.text())));
         }
         let before = triggers.iter().flat_map(|trigger| &trigger.children);
         let mut before: Vec<&str> =
@@ -210,19 +216,19 @@ fn unnumbered(graph: &str) -> Vec<String> {
     lines
 }
 
-fn put(parts: &mut [(&'static str, Vec<String>)], name: &str, line: String) {
+fn append_line(parts: &mut [(&'static str, Vec<String>)], name: &str, line: String) {
     if let Some((_, lines)) = parts.iter_mut().find(|(have, _)| *have == name) {
         lines.push(line);
     }
 }
 
-/// White space does not count.
-fn squeezed(line: &str) -> String {
+/// Collapses white space.
+fn collapse_spaces(line: &str) -> String {
     line.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// What names a version is no part of a decision.
-fn without_noise(line: &str) -> String {
+/// Removes attributes that depend on the version and are not scheduling decisions.
+fn strip_version_attributes(line: &str) -> String {
     let mut line = line.to_owned();
     for noise in ["crm_feature_set=\"", "batch-limit=\""] {
         while let Some(at) = line.find(noise) {
@@ -234,20 +240,20 @@ fn without_noise(line: &str) -> String {
     line
 }
 
-/// The first thing in which two differ.
+/// The first difference between two outputs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Difference {
-    /// The part.
+    /// The section of the output, or `exit` if the statuses differ.
     pub part: &'static str,
-    /// The line of the reference there, or nothing where ours has more.
+    /// The reference's line, which is empty if only Systole has one.
     pub theirs: String,
-    /// Our line.
+    /// Systole's line.
     pub ours: String,
 }
 
 impl Difference {
-    /// What differences of the same cause are likely to have in common: the part, and the
-    /// words without numbers and names.
+    /// A key that groups differences with a probable common cause: the section, and the first 70
+    /// characters of both lines without digits.
     #[must_use]
     pub fn class(&self) -> String {
         let plain = |line: &str| {
@@ -258,13 +264,13 @@ impl Difference {
     }
 }
 
-/// Compares what the reference said with what ours said.
+/// Returns the first difference between the reference's output and Systole's.
 #[must_use]
-pub fn difference(theirs: &Said, ours: &Said) -> Option<Difference> {
+pub fn difference(theirs: &SimulationOutput, ours: &SimulationOutput) -> Option<Difference> {
     if theirs.end != ours.end {
-        let of = |said: &Said| {
-            let last = said.complaints.lines().rev().find(|line| line.contains("panicked"));
-            format!("{:?} {}", said.end, last.unwrap_or_default())
+        let of = |output: &SimulationOutput| {
+            let last = output.stderr.lines().rev().find(|line| line.contains("panicked"));
+            format!("{:?} {}", output.end, last.unwrap_or_default())
         };
         return Some(Difference { part: "exit", theirs: of(theirs), ours: of(ours) });
     }

@@ -1,25 +1,23 @@
-//! Configurations from a seed: options, nodes, what is common to all resources.
+//! Generates random configurations: cluster options, nodes, defaults, fencing topology and tags.
 
 use compare::xml::random::Rng;
 
 use crate::constraints;
 use crate::rare;
-use crate::resources::{self, Made};
+use crate::resources::{self, GeneratedResources};
 use crate::tree::Element;
 
-/// How many there are at most.
+/// Upper limits for a generated cluster.
 #[derive(Debug, Clone, Copy)]
 pub struct Size {
-    /// Nodes.
     pub nodes: usize,
-    /// Resources at the top.
+    /// Top-level resources.
     pub resources: usize,
-    /// Constraints.
     pub constraints: usize,
 }
 
 impl Size {
-    /// Of a seed: most are small, so that what differs is found small.
+    /// The size for a seed. Most are small, so that differences show up in small clusters.
     #[must_use]
     pub fn of(seed: u64) -> Self {
         match seed % 4 {
@@ -31,18 +29,18 @@ impl Size {
     }
 }
 
-/// A set of names and values.
+/// Builds a set of `nvpair`s, such as `meta_attributes`.
 pub(crate) fn nvset(name: &str, id: &str, values: &[(String, String)]) -> Element {
     let mut set = Element::id(name, id);
     for (name, value) in values {
-        // What stands in a name need not be good in an id.
+        // A name may contain characters that are invalid in an XML ID.
         let id = format!("{id}-{}", name.replace(['#', ':'], "."));
         set.children.push(Element::id("nvpair", &id).with("name", name).with("value", value));
     }
     set
 }
 
-/// Picks some of a table of names with their values.
+/// Picks each name of the table with probability `1 / one_in`, and a random value for it.
 pub(crate) fn pick(
     rng: &mut Rng,
     table: &[(&str, &[&str])],
@@ -88,7 +86,7 @@ fn options(rng: &mut Rng) -> Element {
     let mut values = pick(rng, OPTIONS, 14);
     let stonith = if rng.once_in(3) { "false" } else { "true" };
     values.push(("stonith-enabled".to_owned(), stonith.to_owned()));
-    Element::new("crm_config").holding(nvset(
+    Element::new("crm_config").with_child(nvset(
         "cluster_property_set",
         "cib-bootstrap-options",
         &values,
@@ -104,7 +102,7 @@ pub(crate) const NODE_ATTRIBUTES: &[(&str, &[&str])] = &[
     ("load", &["10", "200", "abc"]),
 ];
 
-/// The names of the nodes that are members.
+/// The name of the cluster node with this index, which starts at 0.
 #[must_use]
 pub fn node_name(at: usize) -> String {
     format!("node{}", at + 1)
@@ -133,14 +131,14 @@ fn nodes(rng: &mut Rng, count: usize) -> Element {
 fn rsc_defaults(rng: &mut Rng) -> Element {
     let mut set = nvset("meta_attributes", "rsc-defaults", &pick(rng, resources::COMMON_META, 16));
     if rng.once_in(6) {
-        let rule = Element::id("rule", "rsc-defaults-rule").holding(
+        let rule = Element::id("rule", "rsc-defaults-rule").with_child(
             Element::id("rsc_expression", "rsc-defaults-expression")
                 .with("class", "ocf")
                 .with("type", rng.one(&["Dummy", "Stateful"])),
         );
         set.children.insert(0, rule.with("score", "INFINITY"));
     }
-    Element::new("rsc_defaults").holding(set)
+    Element::new("rsc_defaults").with_child(set)
 }
 
 fn op_defaults(rng: &mut Rng) -> Element {
@@ -162,20 +160,20 @@ fn op_defaults(rng: &mut Rng) -> Element {
         });
         set.children.insert(0, rule.with("score", "INFINITY"));
     }
-    Element::new("op_defaults").holding(set)
+    Element::new("op_defaults").with_child(set)
 }
 
-/// A configuration: the CIB without what happened.
+/// Generates a CIB with an empty status section.
 #[must_use]
 pub fn cluster(rng: &mut Rng, size: Size) -> Element {
     let members = 1 + rng.below(size.nodes);
-    let Made { resources, ids } = resources::resources(rng, size.resources, members);
+    let GeneratedResources { resources, ids } = resources::resources(rng, size.resources, members);
     let constraints = constraints::constraints(rng, size.constraints, &ids, &resources);
     let mut configuration = Element::new("configuration")
-        .holding(options(rng))
-        .holding(nodes(rng, members))
-        .holding(resources)
-        .holding(constraints);
+        .with_child(options(rng))
+        .with_child(nodes(rng, members))
+        .with_child(resources)
+        .with_child(constraints);
     if rng.once_in(3) {
         configuration.children.push(rsc_defaults(rng));
     }
@@ -198,15 +196,15 @@ pub fn cluster(rng: &mut Rng, size: Size) -> Element {
         .with("have-quorum", quorum)
         .with("dc-uuid", "1")
         .with("execution-date", &NOW.to_string())
-        .holding(configuration)
-        .holding(Element::new("status"));
+        .with_child(configuration)
+        .with_child(Element::new("status"));
     if rng.once_in(3) {
-        rare::season(rng, &mut cib);
+        rare::add_rare_cases(rng, &mut cib);
     }
     cib
 }
 
-/// The time that it is, in seconds since 1970.
+/// The current time in all generated CIBs, in seconds since the Unix epoch.
 pub const NOW: i64 = 1_700_000_000;
 
 fn topology(rng: &mut Rng, members: usize) -> Element {
@@ -233,9 +231,9 @@ fn tags(rng: &mut Rng, ids: &[String]) -> Option<Element> {
             tag.children.push(Element::id("obj_ref", id));
         }
     }
-    // It is referred to, so it is there as soon as it can be.
+    // Constraints may refer to the tag, so it must exist, and a tag cannot be empty.
     if tag.children.is_empty() {
         tag.children.push(Element::id("obj_ref", &ids[0]));
     }
-    Some(Element::new("tags").holding(tag))
+    Some(Element::new("tags").with_child(tag))
 }

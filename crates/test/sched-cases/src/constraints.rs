@@ -1,4 +1,4 @@
-//! Constraints of all kinds from a seed.
+//! Generates random location, colocation, ordering and ticket constraints.
 
 use compare::xml::random::Rng;
 
@@ -9,7 +9,7 @@ const SCORES: &[&str] =
     &["INFINITY", "-INFINITY", "INFINITY", "100", "-100", "1", "0", "50", "1000000"];
 const ROLES: &[&str] = &["Started", "Promoted", "Unpromoted", "Stopped", "Master", "Slave"];
 
-/// The section of constraints between resources.
+/// Generates the `constraints` section for the resources in `ids`.
 pub(crate) fn constraints(
     rng: &mut Rng,
     size: usize,
@@ -21,7 +21,7 @@ pub(crate) fn constraints(
         return section;
     }
     let mut ids = ids.to_vec();
-    // In groups and sets any may come first.
+    // Shuffle, so that the order in resource sets is independent of the order of definition.
     for at in (1..ids.len()).rev() {
         ids.swap(at, rng.below(at + 1));
     }
@@ -39,7 +39,7 @@ pub(crate) fn constraints(
     section
 }
 
-/// A constraint of any kind between some of these.
+/// Generates one constraint of a random kind on some of `ids`.
 pub(crate) fn one(rng: &mut Rng, id: &str, ids: &[String]) -> Element {
     match rng.below(10) {
         0..=2 => location(rng, id, ids),
@@ -53,7 +53,7 @@ fn any<'a>(rng: &mut Rng, ids: &'a [String]) -> &'a str {
     &ids[rng.below(ids.len())]
 }
 
-/// Two of them, which seldom are the same.
+/// Picks two IDs, which are rarely the same.
 fn pair<'a>(rng: &mut Rng, ids: &'a [String]) -> (&'a str, &'a str) {
     let (one, mut other) = (rng.below(ids.len()), rng.below(ids.len()));
     if one == other && !rng.once_in(12) {
@@ -66,7 +66,7 @@ fn location(rng: &mut Rng, id: &str, ids: &[String]) -> Element {
     let mut location = Element::id("rsc_location", id);
     match rng.below(8) {
         0 => location.set("rsc-pattern", rng.one(&["^rsc", "(clone|group).*", "!rsc1"])),
-        1 => location.children.push(set(rng, id, 0, ids, SetOf::Location)),
+        1 => location.children.push(set(rng, id, 0, ids, SetKind::Location)),
         _ => location.set("rsc", any(rng, ids)),
     }
     if location.get("rsc").is_some() && rng.once_in(6) {
@@ -135,7 +135,7 @@ fn date(rng: &mut Rng, id: &str) -> Element {
                 ("months", "1"),
             ]);
             let spec = Element::id("date_spec", &format!("{id}-spec")).with(name, value);
-            expression.with("operation", "date_spec").holding(spec)
+            expression.with("operation", "date_spec").with_child(spec)
         }
     }
 }
@@ -147,7 +147,7 @@ fn colocation(rng: &mut Rng, id: &str, ids: &[String]) -> Element {
     }
     if rng.once_in(5) {
         for at in 0..1 + rng.below(2) {
-            colocation.children.push(set(rng, id, at, ids, SetOf::Colocation));
+            colocation.children.push(set(rng, id, at, ids, SetKind::Colocation));
         }
         return colocation;
     }
@@ -178,14 +178,14 @@ fn order(rng: &mut Rng, id: &str, ids: &[String]) -> Element {
     if rng.once_in(4) {
         order.set("symmetrical", rng.one(&["true", "false"]));
     }
-    // Whatever comes before itself makes the reference crash.
+    // The reference crashes if a resource is ordered before itself, which the tag could cause.
     let ids: Vec<String> = ids.iter().filter(|id| *id != "tagged").cloned().collect();
     if rng.once_in(5) {
         let count = (1 + rng.below(3)).min(ids.len());
         let size = ids.len() / count;
         for at in 0..count {
             let some = &ids[at * size..(at + 1) * size];
-            order.children.push(set(rng, id, at, some, SetOf::Order));
+            order.children.push(set(rng, id, at, some, SetKind::Order));
         }
         return order;
     }
@@ -211,7 +211,7 @@ fn order(rng: &mut Rng, id: &str, ids: &[String]) -> Element {
 fn ticket(rng: &mut Rng, id: &str, ids: &[String]) -> Element {
     let mut ticket = Element::id("rsc_ticket", id).with("ticket", rng.one(&["ticketA", "ticketB"]));
     if rng.once_in(6) {
-        ticket.children.push(set(rng, id, 0, ids, SetOf::Ticket));
+        ticket.children.push(set(rng, id, 0, ids, SetKind::Ticket));
     } else {
         ticket.set("rsc", any(rng, ids));
         if rng.once_in(3) {
@@ -225,19 +225,19 @@ fn ticket(rng: &mut Rng, id: &str, ids: &[String]) -> Element {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum SetOf {
+enum SetKind {
     Location,
     Colocation,
     Order,
     Ticket,
 }
 
-fn set(rng: &mut Rng, id: &str, at: usize, ids: &[String], of: SetOf) -> Element {
+fn set(rng: &mut Rng, id: &str, at: usize, ids: &[String], of: SetKind) -> Element {
     let mut set = Element::id("resource_set", &format!("{id}-set-{at}"));
     if rng.once_in(3) {
         set.set("sequential", rng.one(&["true", "false"]));
     }
-    if of == SetOf::Order {
+    if of == SetKind::Order {
         if rng.once_in(4) {
             set.set("require-all", rng.one(&["true", "false"]));
         }

@@ -1,9 +1,10 @@
-//! Clusters from seeds, and what a reference's `crm_simulate` decides about them beside ours.
+//! Differential testing of the scheduler: compares upstream's `crm_simulate` with Systole's on CIBs
+//! that are generated from seeds.
 //!
-//! A [`config`] comes from a seed; its [`history`] is invented, or made by the reference
-//! itself, which runs transitions in thought with failures between them ([`campaign`]).
-//! Or it is one that was [`recorded`], changed in a few places.
-//! What two programs say of it is [`compare`]d, and what differs is cut down ([`shrink`]).
+//! [`config`] generates a configuration and [`history`] a status section. Alternatively,
+//! [`recorded`] mutates an existing CIB. A [`campaign`] may let the reference extend the history by
+//! simulating transitions with injected failures. It then uses [`compare`] on both outputs, and
+//! [`shrink`] on each CIB that shows a difference. [`versions`] lists the expected differences.
 
 pub mod campaign;
 pub mod compare;

@@ -1,4 +1,4 @@
-//! `sched-cases`: what a reference's `crm_simulate` and ours decide about clusters from seeds.
+//! `sched-cases`: compares upstream's `crm_simulate` with Systole's on CIBs generated from seeds.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -11,7 +11,7 @@ const USAGE: &str = "usage: sched-cases --ours PCMK-TOOLS [--reference CRM_SIMUL
      [--newer CRM_SIMULATE] [--cases DIR] [--compare all|decisions] \
      [--seeds N] [--from SEED] [--budget N] [--keep DIR] [--scratch DIR] [--at-most N]";
 
-struct Asked {
+struct Options {
     ours: PathBuf,
     reference: PathBuf,
     newer: Option<PathBuf>,
@@ -25,8 +25,8 @@ struct Asked {
     at_most: Option<usize>,
 }
 
-fn asked() -> Option<Asked> {
-    let mut asked = Asked {
+fn parse_options() -> Option<Options> {
+    let mut options = Options {
         ours: PathBuf::new(),
         reference: PathBuf::from("/usr/sbin/crm_simulate"),
         newer: None,
@@ -43,21 +43,21 @@ fn asked() -> Option<Asked> {
     while let Some(name) = args.next() {
         let value = args.next()?;
         match name.as_str() {
-            "--ours" => asked.ours = value.into(),
-            "--reference" => asked.reference = value.into(),
-            "--cases" => asked.cases = Some(value.into()),
-            "--compare" => asked.depth = depth(&value)?,
-            "--newer" => asked.newer = Some(value.into()),
-            "--seeds" => asked.seeds = value.parse().ok()?,
-            "--from" => asked.from = value.parse().ok()?,
-            "--budget" => asked.budget = value.parse().ok()?,
-            "--keep" => asked.keep = Some(value.into()),
-            "--scratch" => asked.scratch = Some(value.into()),
-            "--at-most" => asked.at_most = Some(value.parse().ok()?),
+            "--ours" => options.ours = value.into(),
+            "--reference" => options.reference = value.into(),
+            "--cases" => options.cases = Some(value.into()),
+            "--compare" => options.depth = depth(&value)?,
+            "--newer" => options.newer = Some(value.into()),
+            "--seeds" => options.seeds = value.parse().ok()?,
+            "--from" => options.from = value.parse().ok()?,
+            "--budget" => options.budget = value.parse().ok()?,
+            "--keep" => options.keep = Some(value.into()),
+            "--scratch" => options.scratch = Some(value.into()),
+            "--at-most" => options.at_most = Some(value.parse().ok()?),
             _ => return None,
         }
     }
-    (!asked.ours.as_os_str().is_empty()).then_some(asked)
+    (!options.ours.as_os_str().is_empty()).then_some(options)
 }
 
 fn depth(word: &str) -> Option<Depth> {
@@ -69,11 +69,11 @@ fn depth(word: &str) -> Option<Depth> {
 }
 
 fn main() -> ExitCode {
-    let Some(asked) = asked() else {
+    let Some(options) = parse_options() else {
         eprintln!("{USAGE}");
         return ExitCode::from(2);
     };
-    match run(&asked) {
+    match run(&options) {
         Ok(within) if within => ExitCode::SUCCESS,
         Ok(_) => ExitCode::FAILURE,
         Err(why) => {
@@ -83,25 +83,25 @@ fn main() -> ExitCode {
     }
 }
 
-/// Whether no more differ than may.
-fn run(asked: &Asked) -> std::io::Result<bool> {
+/// Runs the campaign. Returns whether the number of differences is within `--at-most`.
+fn run(options: &Options) -> std::io::Result<bool> {
     let temporary = tempfile::tempdir()?;
-    let scratch = asked.scratch.as_deref().unwrap_or(temporary.path());
+    let scratch = options.scratch.as_deref().unwrap_or(temporary.path());
     std::fs::create_dir_all(scratch)?;
-    if let Some(keep) = &asked.keep {
+    if let Some(keep) = &options.keep {
         std::fs::create_dir_all(keep)?;
     }
     let campaign = Campaign {
-        reference: Program::alone(&asked.reference),
-        ours: Program::of_many(&asked.ours),
-        newer: asked.newer.as_deref().map(Program::alone),
-        recorded: asked.cases.as_deref().map(Recorded::read).transpose()?,
-        depth: asked.depth,
+        reference: Program::alone(&options.reference),
+        ours: Program::of_many(&options.ours),
+        newer: options.newer.as_deref().map(Program::alone),
+        recorded: options.cases.as_deref().map(Recorded::read).transpose()?,
+        depth: options.depth,
         scratch: scratch.to_owned(),
-        budget: asked.budget,
+        budget: options.budget,
     };
-    let seeds = asked.from..asked.from + asked.seeds;
-    let counts = campaign.run(seeds, asked.keep.as_deref(), &mut tell)?;
+    let seeds = options.from..options.from + options.seeds;
+    let counts = campaign.run(seeds, options.keep.as_deref(), &mut print_outcome)?;
     std::fs::remove_dir_all(scratch)?;
     for (title, classes) in [("of version", &counts.of_version), ("classes", &counts.classes)] {
         println!("\n{title}:");
@@ -117,10 +117,10 @@ fn run(asked: &Asked) -> std::io::Result<bool> {
         "{same} the same, {of_version} of version, {differing} differing, {refused} not taken by \
          the reference"
     );
-    Ok(asked.at_most.is_none_or(|most| differing <= most))
+    Ok(options.at_most.is_none_or(|limit| differing <= limit))
 }
 
-fn tell(seed: u64, outcome: &Outcome) {
+fn print_outcome(seed: u64, outcome: &Outcome) {
     match outcome {
         Outcome::Same => {}
         Outcome::Refused(why, _) => println!("{seed}: refused: {why}"),

@@ -1,14 +1,14 @@
-//! What is seldom configured: old spellings, sets under rules, references, devices in
-//! clones, containers of other kinds.
+//! Adds rarely used features to a configuration, such as legacy syntax, attribute sets with rules,
+//! ID references, cloned fence devices and the `container` meta-attribute.
 
 use compare::xml::random::Rng;
 
 use crate::config::{node_name, nvset};
 use crate::tree::Element;
 
-/// Puts some of it into a configuration.
-pub(crate) fn season(rng: &mut Rng, cib: &mut Element) {
-    const PINCHES: [fn(&mut Rng, &mut Element); 12] = [
+/// Adds one to four random features, and sometimes an old feature set.
+pub(crate) fn add_rare_cases(rng: &mut Rng, cib: &mut Element) {
+    const MUTATIONS: [fn(&mut Rng, &mut Element); 12] = [
         old_promotables,
         cloned_device,
         contained,
@@ -23,14 +23,14 @@ pub(crate) fn season(rng: &mut Rng, cib: &mut Element) {
         rare_options,
     ];
     for _ in 0..1 + rng.below(4) {
-        rng.one(&PINCHES)(rng, cib);
+        rng.one(&MUTATIONS)(rng, cib);
     }
     if rng.once_in(4) {
         cib.set("crm_feature_set", rng.one(&["3.0.3", "3.0.12", "3.0.14", "3.1.0", "3.15.0"]));
     }
 }
 
-/// One of the elements of a name in a section of the configuration.
+/// Picks a random element called `name` in a section of the configuration.
 fn any_of<'a>(
     rng: &mut Rng,
     cib: &'a mut Element,
@@ -38,7 +38,7 @@ fn any_of<'a>(
     name: &str,
 ) -> Option<&'a mut Element> {
     let mut found = Vec::new();
-    cib.child("configuration").child(section).each(name, &mut found);
+    cib.child("configuration").child(section).collect_named(name, &mut found);
     if found.is_empty() {
         return None;
     }
@@ -50,11 +50,11 @@ fn id_of(element: &Element) -> String {
     element.get("id").unwrap_or_default().to_owned()
 }
 
-/// A promotable clone as it was written before there were any.
+/// Converts a promotable clone to the legacy `<master>` syntax.
 fn old_promotables(rng: &mut Rng, cib: &mut Element) {
     let Some(clone) = any_of(rng, cib, "resources", "clone") else { return };
     let mut pairs = Vec::new();
-    clone.each("nvpair", &mut pairs);
+    clone.collect_named("nvpair", &mut pairs);
     if !pairs.iter().any(|pair| pair.get("name") == Some("promotable")) {
         return;
     }
@@ -62,7 +62,7 @@ fn old_promotables(rng: &mut Rng, cib: &mut Element) {
         match pair.get("name") {
             Some("promoted-max") => pair.set("name", "master-max"),
             Some("promoted-node-max") => pair.set("name", "master-node-max"),
-            // A <master> is one by its name.
+            // A `<master>` is promotable without this attribute.
             Some("promotable") => pair.set("name", "description"),
             _ => {}
         }
@@ -70,18 +70,18 @@ fn old_promotables(rng: &mut Rng, cib: &mut Element) {
     "master".clone_into(&mut clone.name);
 }
 
-/// A device for fencing in a clone or in a group.
+/// Wraps a fence device in a clone or a group.
 fn cloned_device(rng: &mut Rng, cib: &mut Element) {
     let kind = rng.one(&["clone", "group"]);
     let resources = cib.child("configuration").child("resources");
     let device = resources.children.iter_mut().find(|rsc| rsc.get("class") == Some("stonith"));
     if let Some(device) = device {
         let outer = Element::id(kind, &format!("{}-{kind}", id_of(device)));
-        *device = outer.holding(device.clone());
+        *device = outer.with_child(device.clone());
     }
 }
 
-/// A resource that is restarted with another one.
+/// Sets a resource's `container` meta-attribute, so that it restarts with another resource.
 fn contained(rng: &mut Rng, cib: &mut Element) {
     let other = any_of(rng, cib, "resources", "primitive").map(|it| id_of(it));
     let (Some(other), Some(rsc)) = (other, any_of(rng, cib, "resources", "primitive")) else {
@@ -101,7 +101,7 @@ fn rule_for(rng: &mut Rng, id: &str) -> Element {
         0 => Element::id("date_expression", &inner)
             .with("operation", rng.one(&["gt", "gt"]))
             .with("start", rng.one(&["2020-01-01", "2030-06-01"])),
-        1 => Element::id("date_expression", &inner).with("operation", "date_spec").holding(
+        1 => Element::id("date_expression", &inner).with("operation", "date_spec").with_child(
             Element::id("date_spec", &format!("{inner}-s"))
                 .with("hours", rng.one(&["0-8", "9-22", "22-23"]))
                 .with("weekdays", rng.one(&["1-5", "2", "6-7"])),
@@ -117,7 +117,7 @@ fn rule_for(rng: &mut Rng, id: &str) -> Element {
     rule
 }
 
-/// An existing set counts under a rule.
+/// Adds a rule to an existing attribute set.
 fn ruled_set(rng: &mut Rng, cib: &mut Element) {
     let kind = rng.one(&["meta_attributes", "instance_attributes", "utilization"]);
     let section = if rng.once_in(5) { "nodes" } else { "resources" };
@@ -129,7 +129,7 @@ fn ruled_set(rng: &mut Rng, cib: &mut Element) {
     }
 }
 
-/// A set more, with a score: it counts before others, or after them.
+/// Adds a set of meta-attributes whose score ranks it before or after the others.
 fn second_set(rng: &mut Rng, cib: &mut Element) {
     let kind = rng.one(&["primitive", "primitive", "group", "clone"]);
     let Some(rsc) = any_of(rng, cib, "resources", kind) else { return };
@@ -152,7 +152,7 @@ fn second_set(rng: &mut Rng, cib: &mut Element) {
     rsc.children.insert(0, set);
 }
 
-/// What stands in an operation: attributes of its own.
+/// Adds an attribute set to an operation.
 fn op_attributes(rng: &mut Rng, cib: &mut Element) {
     let Some(op) = any_of(rng, cib, "resources", "op") else { return };
     let id = id_of(op);
@@ -174,7 +174,7 @@ fn op_attributes(rng: &mut Rng, cib: &mut Element) {
     }
 }
 
-/// Operations that another resource has defined.
+/// Makes a resource refer to another's operations with `id-ref`.
 fn shared_operations(rng: &mut Rng, cib: &mut Element) {
     let Some(from) = any_of(rng, cib, "resources", "operations") else { return };
     if from.get("id-ref").is_some() {
@@ -182,14 +182,14 @@ fn shared_operations(rng: &mut Rng, cib: &mut Element) {
     }
     from.set("id", "shared-operations");
     let mut all = Vec::new();
-    cib.child("configuration").child("resources").each("operations", &mut all);
+    cib.child("configuration").child("resources").collect_named("operations", &mut all);
     let at = rng.below(all.len());
     if all[at].get("id").is_none() {
         *all[at] = Element::new("operations").with("id-ref", "shared-operations");
     }
 }
 
-/// A rule in the rule of a location.
+/// Nests a rule in a location constraint's rule.
 fn nested_rule(rng: &mut Rng, cib: &mut Element) {
     let Some(rule) = any_of(rng, cib, "constraints", "rule") else { return };
     let id = format!("{}-in", id_of(rule));
@@ -207,17 +207,17 @@ fn nested_rule(rng: &mut Rng, cib: &mut Element) {
     rule.children.push(inner);
 }
 
-/// A constraint that holds for a time.
+/// Adds a `lifetime` rule to a constraint.
 fn lifetime(rng: &mut Rng, cib: &mut Element) {
     let kind = rng.one(&["rsc_location", "rsc_colocation", "rsc_order"]);
     let Some(constraint) = any_of(rng, cib, "constraints", kind) else { return };
     if constraint.children.is_empty() {
         let rule = rule_for(rng, &format!("{}-life", id_of(constraint)));
-        constraint.children.push(Element::new("lifetime").holding(rule));
+        constraint.children.push(Element::new("lifetime").with_child(rule));
     }
 }
 
-/// Remote and guest nodes stand among the nodes as soon as they have attributes.
+/// Adds `node` entries with attributes for remote and guest nodes.
 fn remote_attributes(rng: &mut Rng, cib: &mut Element) {
     for name in remote_names(cib) {
         if rng.once_in(3) {
@@ -234,15 +234,15 @@ fn remote_attributes(rng: &mut Rng, cib: &mut Element) {
         let node = Element::id("node", &name)
             .with("type", "remote")
             .with("uname", &name)
-            .holding(nvset("instance_attributes", &format!("{name}-attributes"), &values));
+            .with_child(nvset("instance_attributes", &format!("{name}-attributes"), &values));
         cib.child("configuration").child("nodes").children.push(node);
     }
 }
 
-/// The names of all nodes that are reached through a resource.
+/// The names of all remote and guest nodes.
 pub(crate) fn remote_names(cib: &mut Element) -> Vec<String> {
     let mut found = Vec::new();
-    cib.child("configuration").child("resources").each("primitive", &mut found);
+    cib.child("configuration").child("resources").collect_named("primitive", &mut found);
     let mut names = Vec::new();
     for rsc in found {
         if rsc.get("type") == Some("remote") {
@@ -255,7 +255,7 @@ pub(crate) fn remote_names(cib: &mut Element) -> Vec<String> {
     names
 }
 
-/// Options that are seldom set.
+/// Adds a rarely used cluster option.
 fn rare_options(rng: &mut Rng, cib: &mut Element) {
     let (name, value) = rng.one(&[
         ("node-health-green", "3"),

@@ -1,5 +1,5 @@
-//! Recorded clusters, changed in a few places: what people really configured, and what is
-//! near to it.
+//! Generates test cases by making a few random changes to recorded CIBs, so that they stay close to
+//! real configurations.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -13,29 +13,28 @@ use crate::rare;
 use crate::resources;
 use crate::tree::Element;
 
-/// Recorded clusters, and what their attributes say.
+/// A corpus of CIB files, and the attribute values that occur in it.
 #[derive(Debug)]
 pub struct Recorded {
     files: Vec<PathBuf>,
-    /// Values by what they are of: element and attribute, or the name of a pair.
+    /// The values for each key that [`value_key`] returns.
     values: BTreeMap<String, Vec<String>>,
 }
 
-/// Larger files take long, and have nothing that smaller ones have not.
-const LARGEST: u64 = 120_000;
-/// As many values are kept of each kind.
-const VALUES: usize = 60;
+/// Larger files are slow to simulate and add no coverage.
+const MAX_FILE_BYTES: u64 = 120_000;
+const MAX_VALUES_PER_KEY: usize = 60;
 
 impl Recorded {
-    /// Reads a folder of CIBs.
+    /// Reads a directory of CIB files.
     ///
     /// # Errors
     /// When one cannot be read.
-    pub fn read(folder: &Path) -> std::io::Result<Self> {
+    pub fn read(directory: &Path) -> std::io::Result<Self> {
         let mut files = Vec::new();
-        for entry in std::fs::read_dir(folder)? {
+        for entry in std::fs::read_dir(directory)? {
             let entry = entry?;
-            if entry.metadata()?.len() <= LARGEST {
+            if entry.metadata()?.len() <= MAX_FILE_BYTES {
                 files.push(entry.path());
             }
         }
@@ -49,7 +48,7 @@ impl Recorded {
         Ok(Self { files, values })
     }
 
-    /// The cluster of a seed: one of the recorded, changed.
+    /// Picks a CIB for the seed and makes one to four changes to it.
     ///
     /// # Errors
     /// When the file cannot be read.
@@ -78,35 +77,38 @@ impl Recorded {
             8 | 9 => meta(rng, cib),
             10 => option(rng, cib),
             11..=13 => constraint(rng, cib),
-            14 | 15 => history::disturb(rng, cib),
+            14 | 15 => history::mutate(rng, cib),
             16 => copied_history(rng, cib),
             17 => wrapped(rng, cib),
             18 => node_attribute(rng, cib),
-            _ => rare::season(rng, cib),
+            _ => rare::add_rare_cases(rng, cib),
         }
     }
 
-    /// Another value that something of this kind has somewhere.
+    /// Replaces a random attribute's value with one that the same attribute has in the corpus.
     fn value(&self, rng: &mut Rng, cib: &mut Element, section: &str) {
         let section = cib.child(section);
         let mut at = rng.below(section.count());
         let Some(element) = nth(section, &mut at) else { return };
         let names: Vec<String> = element.attrs.iter().map(|(name, _)| name.clone()).collect();
-        let names: Vec<_> = names.iter().filter(|name| !FIXED.contains(&name.as_str())).collect();
+        let names: Vec<_> =
+            names.iter().filter(|name| !IDENTIFIERS.contains(&name.as_str())).collect();
         if names.is_empty() {
             return;
         }
         let name = names[rng.below(names.len())];
-        let Some(values) = self.values.get(&kind(element, name)) else { return };
+        let Some(values) = self.values.get(&value_key(element, name)) else { return };
         element.set(name, &values[rng.below(values.len())]);
     }
 }
 
-/// What identifies something, and is referred to.
-const FIXED: [&str; 6] = ["id", "uname", "name", "id-ref", "transition-key", "transition-magic"];
+/// Attributes that identify an element or refer to one. They are never changed.
+const IDENTIFIERS: [&str; 6] =
+    ["id", "uname", "name", "id-ref", "transition-key", "transition-magic"];
 
-/// What a value is of.
-fn kind(element: &Element, attribute: &str) -> String {
+/// The key under which an attribute's values are collected: the name of an `nvpair`, or else the
+/// names of the element and the attribute.
+fn value_key(element: &Element, attribute: &str) -> String {
     match element.get("name") {
         Some(name) if element.name == "nvpair" => format!("={name}"),
         _ => format!("{} {attribute}", element.name),
@@ -115,9 +117,9 @@ fn kind(element: &Element, attribute: &str) -> String {
 
 fn collect(of: &Element, values: &mut BTreeMap<String, Vec<String>>) {
     for (name, value) in &of.attrs {
-        if !FIXED.contains(&name.as_str()) {
-            let known = values.entry(kind(of, name)).or_default();
-            if known.len() < VALUES && !known.contains(value) {
+        if !IDENTIFIERS.contains(&name.as_str()) {
+            let known = values.entry(value_key(of, name)).or_default();
+            if known.len() < MAX_VALUES_PER_KEY && !known.contains(value) {
                 known.push(value.clone());
             }
         }
@@ -125,7 +127,7 @@ fn collect(of: &Element, values: &mut BTreeMap<String, Vec<String>>) {
     of.children.iter().for_each(|child| collect(child, values));
 }
 
-/// The element below another one at a place in the order of the document.
+/// Returns the descendant at index `left` in document order.
 fn nth<'a>(of: &'a mut Element, left: &mut usize) -> Option<&'a mut Element> {
     for child in &mut of.children {
         if *left == 0 {
@@ -139,15 +141,15 @@ fn nth<'a>(of: &'a mut Element, left: &mut usize) -> Option<&'a mut Element> {
     None
 }
 
-/// The time of the last change that is recorded.
+/// The latest `last-rc-change` in the history, or [`NOW`] if there is none.
 fn latest(cib: &mut Element) -> i64 {
     let mut ops = Vec::new();
-    cib.child("status").each("lrm_rsc_op", &mut ops);
+    cib.child("status").collect_named("lrm_rsc_op", &mut ops);
     let times = ops.iter().filter_map(|op| op.get("last-rc-change")?.parse::<i64>().ok());
     times.max().filter(|time| *time > 0).unwrap_or(NOW)
 }
 
-/// Takes one element away, with all that is in it.
+/// Removes a random element with its descendants.
 fn drop_one(rng: &mut Rng, section: &mut Element) {
     let mut at = section;
     loop {
@@ -186,7 +188,7 @@ fn resources_of(cib: &mut Element) -> Vec<String> {
 fn any_resource<'a>(rng: &mut Rng, cib: &'a mut Element) -> Option<&'a mut Element> {
     let kind = rng.one(&KINDS);
     let mut found = Vec::new();
-    cib.child("configuration").child("resources").each(kind, &mut found);
+    cib.child("configuration").child("resources").collect_named(kind, &mut found);
     if found.is_empty() {
         return None;
     }
@@ -194,8 +196,8 @@ fn any_resource<'a>(rng: &mut Rng, cib: &'a mut Element) -> Option<&'a mut Eleme
     Some(found.swap_remove(at))
 }
 
-/// Puts a pair into the first set of a kind, or changes the one that is there.
-fn put(element: &mut Element, set: &str, name: &str, value: &str) {
+/// Sets an `nvpair` in the first child called `set`, and creates either if it is missing.
+fn set_nvpair(element: &mut Element, set: &str, name: &str, value: &str) {
     let id = format!("put-{set}-{}", element.get("id").unwrap_or_default());
     let Some(at) = element.children.iter().position(|child| child.name == set) else {
         element.children.insert(0, nvset(set, &id, &[(name.to_owned(), value.to_owned())]));
@@ -219,39 +221,38 @@ fn meta(rng: &mut Rng, cib: &mut Element) {
         resources::COMMON_META.to_vec()
     };
     let (name, values) = table[rng.below(table.len())];
-    put(rsc, "meta_attributes", name, rng.one(values));
+    set_nvpair(rsc, "meta_attributes", name, rng.one(values));
 }
 
 fn option(rng: &mut Rng, cib: &mut Element) {
     let (name, values) = config::OPTIONS[rng.below(config::OPTIONS.len())];
     let options = cib.child("configuration").child("crm_config");
-    put(options, "cluster_property_set", name, rng.one(values));
+    set_nvpair(options, "cluster_property_set", name, rng.one(values));
 }
 
-/// The names of the nodes.
 fn nodes_of(cib: &mut Element) -> Vec<String> {
     let nodes = cib.child("configuration").child("nodes").children.iter();
     nodes.filter_map(|node| node.get("uname")).map(str::to_owned).collect()
 }
 
-/// A constraint more, between what there is.
+/// Adds a random constraint on existing resources.
 fn constraint(rng: &mut Rng, cib: &mut Element) {
     let (mut ids, nodes) = (resources_of(cib), nodes_of(cib));
     if ids.is_empty() || nodes.is_empty() {
         return;
     }
-    // Most constraints are between few resources.
+    // A small set of candidates resembles real constraints, most of which involve few resources.
     while ids.len() > 6 {
         ids.remove(rng.below(ids.len()));
     }
     let section = cib.child("configuration").child("constraints");
     let id = format!("more-{}", section.children.len());
-    let mut made = constraints::one(rng, &id, &ids);
-    rename_nodes(&mut made, &nodes);
-    section.children.push(made);
+    let mut element = constraints::one(rng, &id, &ids);
+    rename_nodes(&mut element, &nodes);
+    section.children.push(element);
 }
 
-/// What speaks of invented nodes speaks of those that there are.
+/// Replaces generated node names with the names of this CIB's nodes.
 fn rename_nodes(element: &mut Element, nodes: &[String]) {
     for (_, value) in &mut element.attrs {
         let number = value.strip_prefix("node").and_then(|number| number.parse::<usize>().ok());
@@ -262,10 +263,10 @@ fn rename_nodes(element: &mut Element, nodes: &[String]) {
     element.children.iter_mut().for_each(|child| rename_nodes(child, nodes));
 }
 
-/// What one node knows of a resource, another one knows, too.
+/// Copies or moves a resource's history from one node to another.
 fn copied_history(rng: &mut Rng, cib: &mut Element) {
     let mut lists = Vec::new();
-    cib.child("status").each("lrm_resources", &mut lists);
+    cib.child("status").collect_named("lrm_resources", &mut lists);
     if lists.len() < 2 {
         return;
     }
@@ -283,7 +284,7 @@ fn copied_history(rng: &mut Rng, cib: &mut Element) {
     }
 }
 
-/// A resource becomes a group, a clone, or one that is promoted.
+/// Wraps a resource in a group or a clone, or makes a clone promotable.
 fn wrapped(rng: &mut Rng, cib: &mut Element) {
     let resources = cib.child("configuration").child("resources");
     if resources.children.is_empty() {
@@ -295,21 +296,21 @@ fn wrapped(rng: &mut Rng, cib: &mut Element) {
         "primitive" => rng.one(&["group", "clone", "promotable"]),
         "group" => rng.one(&["clone", "promotable"]),
         "clone" => {
-            put(rsc, "meta_attributes", "promotable", "true");
+            set_nvpair(rsc, "meta_attributes", "promotable", "true");
             return;
         }
         _ => return,
     };
     let id = format!("{}-outer", rsc.get("id").unwrap_or_default());
     let name = if outer == "promotable" { "clone" } else { outer };
-    let mut made = Element::id(name, &id);
+    let mut element = Element::id(name, &id);
     if outer == "promotable" {
-        put(&mut made, "meta_attributes", "promotable", "true");
+        set_nvpair(&mut element, "meta_attributes", "promotable", "true");
     }
     if rng.once_in(2) && name == "clone" {
-        put(&mut made, "meta_attributes", "interleave", "true");
+        set_nvpair(&mut element, "meta_attributes", "interleave", "true");
     }
-    *rsc = made.holding(rsc.clone());
+    *rsc = element.with_child(rsc.clone());
 }
 
 fn node_attribute(rng: &mut Rng, cib: &mut Element) {
@@ -322,17 +323,17 @@ fn node_attribute(rng: &mut Rng, cib: &mut Element) {
     let node = &mut nodes.children[at];
     if rng.once_in(3) {
         let capacity = rng.one(&["1", "2", "100", "1024"]);
-        put(node, "utilization", rng.one(&["cpu", "memory"]), capacity);
+        set_nvpair(node, "utilization", rng.one(&["cpu", "memory"]), capacity);
     } else {
-        put(node, "instance_attributes", name, rng.one(values));
+        set_nvpair(node, "instance_attributes", name, rng.one(values));
     }
 }
 
-/// A node and a primitive of a cluster, to which something happens.
-pub(crate) fn somebody(rng: &mut Rng, cib: &Element) -> (String, String) {
+/// Picks a random node and primitive as the target of an injected event.
+pub(crate) fn pick_node_and_resource(rng: &mut Rng, cib: &Element) -> (String, String) {
     let mut cib = cib.clone();
     let mut found = Vec::new();
-    cib.child("configuration").child("resources").each("primitive", &mut found);
+    cib.child("configuration").child("resources").collect_named("primitive", &mut found);
     let rsc = match found.len() {
         0 => String::new(),
         count => found[rng.below(count)].get("id").unwrap_or_default().to_owned(),

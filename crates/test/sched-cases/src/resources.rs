@@ -1,15 +1,13 @@
-//! Resources of all kinds from a seed.
+//! Generates random primitives, groups, clones, bundles, remote nodes and fence devices.
 
 use compare::xml::random::Rng;
 
 use crate::config::{node_name, nvset, pick};
 use crate::tree::Element;
 
-/// What was made.
-pub(crate) struct Made {
-    /// The section.
+pub(crate) struct GeneratedResources {
     pub(crate) resources: Element,
-    /// What constraints can name.
+    /// The IDs that constraints may refer to.
     pub(crate) ids: Vec<String>,
 }
 
@@ -43,21 +41,21 @@ pub(crate) const CLONE_META: &[(&str, &[&str])] = &[
 pub(crate) const PROMOTABLE_META: &[(&str, &[&str])] =
     &[("promoted-max", &["1", "2", "0"]), ("promoted-node-max", &["1", "2"])];
 
-struct Maker<'a> {
+struct Generator<'a> {
     rng: &'a mut Rng,
     ids: Vec<String>,
     count: usize,
     templated: bool,
 }
 
-/// The section of resources.
-pub(crate) fn resources(rng: &mut Rng, size: usize, members: usize) -> Made {
+/// Generates the `resources` section for a cluster with `members` nodes.
+pub(crate) fn resources(rng: &mut Rng, size: usize, members: usize) -> GeneratedResources {
     let count = 1 + rng.below(size);
     let templated = rng.once_in(6);
     let mut section = Element::new("resources");
-    let mut maker = Maker { rng, ids: Vec::new(), count: 0, templated };
+    let mut generator = Generator { rng, ids: Vec::new(), count: 0, templated };
     if templated {
-        let mut template = maker.primitive_body(Element::id("template", "template0"), false);
+        let mut template = generator.primitive_body(Element::id("template", "template0"), false);
         template.attrs.extend([
             ("class".to_owned(), "ocf".to_owned()),
             ("provider".to_owned(), "pacemaker".to_owned()),
@@ -65,23 +63,23 @@ pub(crate) fn resources(rng: &mut Rng, size: usize, members: usize) -> Made {
         ]);
         section.children.push(template);
     }
-    if maker.rng.below(4) > 0 {
-        for at in 0..1 + maker.rng.below(2) {
-            section.children.push(maker.fencing(at, members));
+    if generator.rng.below(4) > 0 {
+        for at in 0..1 + generator.rng.below(2) {
+            section.children.push(generator.fencing(at, members));
         }
     }
     for _ in 0..count {
-        let made = maker.one();
-        section.children.push(made);
+        let resource = generator.one();
+        section.children.push(resource);
     }
-    Made { resources: section, ids: maker.ids }
+    GeneratedResources { resources: section, ids: generator.ids }
 }
 
-impl Maker<'_> {
-    fn fresh(&mut self, prefix: &str, named: bool) -> String {
+impl Generator<'_> {
+    fn new_id(&mut self, prefix: &str, referable: bool) -> String {
         self.count += 1;
         let id = format!("{prefix}{}", self.count);
-        if named {
+        if referable {
             self.ids.push(id.clone());
         }
         id
@@ -114,13 +112,13 @@ impl Maker<'_> {
         if self.rng.once_in(2) {
             let op = Element::id("op", &format!("{id}-monitor"));
             let op = op.with("name", "monitor").with("interval", "60s");
-            device.children.push(Element::new("operations").holding(op));
+            device.children.push(Element::new("operations").with_child(op));
         }
         device
     }
 
     fn remote(&mut self) -> Element {
-        let id = self.fresh("remote", true);
+        let id = self.new_id("remote", true);
         let mut remote = Element::id("primitive", &id)
             .with("class", "ocf")
             .with("provider", "pacemaker")
@@ -137,9 +135,10 @@ impl Maker<'_> {
         remote
     }
 
-    /// A primitive; one that may be a guest is a machine now and then.
-    fn primitive(&mut self, named: bool, may_be_guest: bool) -> Element {
-        let id = self.fresh("rsc", named);
+    /// Generates a primitive. With `may_be_guest`, it sometimes defines a guest node. With
+    /// `referable`, constraints may refer to it.
+    fn primitive(&mut self, referable: bool, may_be_guest: bool) -> Element {
+        let id = self.new_id("rsc", referable);
         let mut primitive = Element::id("primitive", &id);
         if self.templated && self.rng.once_in(4) {
             primitive.set("template", "template0");
@@ -227,8 +226,8 @@ impl Maker<'_> {
         }
     }
 
-    fn group(&mut self, named: bool) -> Element {
-        let id = self.fresh("group", named);
+    fn group(&mut self, referable: bool) -> Element {
+        let id = self.new_id("group", referable);
         let mut group = Element::id("group", &id);
         self.meta(
             &mut group,
@@ -236,14 +235,14 @@ impl Maker<'_> {
             14,
         );
         for _ in 0..1 + self.rng.below(4) {
-            let named = named && self.rng.once_in(3);
-            group.children.push(self.primitive(named, false));
+            let referable = referable && self.rng.once_in(3);
+            group.children.push(self.primitive(referable, false));
         }
         group
     }
 
     fn clone(&mut self, promotable: bool) -> Element {
-        let id = self.fresh(if promotable { "promotable" } else { "clone" }, true);
+        let id = self.new_id(if promotable { "promotable" } else { "clone" }, true);
         let mut clone = Element::id("clone", &id);
         let mut table: Vec<(&str, &[&str])> = CLONE_META.to_vec();
         if promotable {
@@ -265,7 +264,7 @@ impl Maker<'_> {
     }
 
     fn bundle(&mut self) -> Element {
-        let id = self.fresh("bundle", true);
+        let id = self.new_id("bundle", true);
         let mut bundle = Element::id("bundle", &id);
         self.meta(&mut bundle, &[], 1);
         let kind = self.rng.one(&["docker", "podman"]);
@@ -299,7 +298,7 @@ impl Maker<'_> {
             let mapping = Element::id("storage-mapping", &format!("{id}-storage"))
                 .with(self.rng.one(&["source-dir", "source-dir-root"]), "/srv/data")
                 .with("target-dir", self.rng.one(&["/var/data", "/var/log"]));
-            bundle.children.push(Element::new("storage").holding(mapping));
+            bundle.children.push(Element::new("storage").with_child(mapping));
         }
         if inner {
             bundle.children.push(self.primitive(false, false));

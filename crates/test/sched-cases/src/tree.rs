@@ -1,48 +1,42 @@
-//! Elements that are made, changed and cut down.
+//! A minimal owned XML tree that is easy to generate, mutate and shrink.
 
 use std::fmt::Write;
 
 use ha_xml::{Document, NodeRef};
 
-/// An element.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Element {
-    /// Its name.
     pub name: String,
-    /// Its attributes, in order.
     pub attrs: Vec<(String, String)>,
-    /// The elements in it.
     pub children: Vec<Element>,
 }
 
 impl Element {
-    /// Without attributes or children.
     #[must_use]
     pub fn new(name: &str) -> Self {
         Self { name: name.to_owned(), attrs: Vec::new(), children: Vec::new() }
     }
 
-    /// With an id.
+    /// Creates an element with an `id` attribute.
     #[must_use]
     pub fn id(name: &str, id: &str) -> Self {
         Self::new(name).with("id", id)
     }
 
-    /// With an attribute more.
+    /// Returns the element with this attribute set.
     #[must_use]
     pub fn with(mut self, name: &str, value: &str) -> Self {
         self.set(name, value);
         self
     }
 
-    /// With a child more.
+    /// Returns the element with this child appended.
     #[must_use]
-    pub fn holding(mut self, child: Self) -> Self {
+    pub fn with_child(mut self, child: Self) -> Self {
         self.children.push(child);
         self
     }
 
-    /// Sets an attribute.
     pub fn set(&mut self, name: &str, value: &str) {
         match self.attrs.iter_mut().find(|(have, _)| have == name) {
             Some((_, have)) => value.clone_into(have),
@@ -50,13 +44,12 @@ impl Element {
         }
     }
 
-    /// An attribute.
     #[must_use]
     pub fn get(&self, name: &str) -> Option<&str> {
         self.attrs.iter().find(|(have, _)| have == name).map(|(_, value)| value.as_str())
     }
 
-    /// The first child with a name, made where there is none.
+    /// Returns the first child called `name`, and creates it if it is missing.
     pub fn child(&mut self, name: &str) -> &mut Self {
         let at = self.children.iter().position(|child| child.name == name);
         let at = at.unwrap_or_else(|| {
@@ -66,18 +59,18 @@ impl Element {
         &mut self.children[at]
     }
 
-    /// All elements below with a name, outer ones first.
-    pub fn each<'a>(&'a mut self, name: &str, found: &mut Vec<&'a mut Self>) {
+    /// Collects the descendants called `name` in document order, without searching inside a match.
+    pub fn collect_named<'a>(&'a mut self, name: &str, found: &mut Vec<&'a mut Self>) {
         for child in &mut self.children {
             if child.name == name {
                 found.push(child);
             } else {
-                child.each(name, found);
+                child.collect_named(name, found);
             }
         }
     }
 
-    /// How many elements there are, this one included.
+    /// The number of elements in the tree, including this one.
     #[must_use]
     pub fn count(&self) -> usize {
         1 + self.children.iter().map(Self::count).sum::<usize>()
@@ -86,7 +79,7 @@ impl Element {
     /// Parses a document.
     ///
     /// # Errors
-    /// When it is none.
+    /// When the text is not well-formed XML.
     pub fn parse(text: &[u8]) -> Result<Self, String> {
         let document = Document::parse(text).map_err(|why| why.to_string())?;
         Ok(Self::of(document.root()))
@@ -100,7 +93,7 @@ impl Element {
         }
     }
 
-    /// As a document, an element a line.
+    /// Serializes the tree with one tag on each line.
     #[must_use]
     pub fn text(&self) -> String {
         let mut text = String::new();

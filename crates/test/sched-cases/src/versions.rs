@@ -1,99 +1,98 @@
-//! What upstream changed between 2.1.5, which Debian has, and 2.1.9, whose decisions are
-//! ours. Each entry names the commit and the test of how it is now; what differs without an
-//! entry is a mistake until somebody shows which commit made it.
+//! Upstream's scheduler changes between Pacemaker 2.1.5, which Debian 12 ships, and 2.1.9, which
+//! Systole follows. Each entry names the commit and a test of the newer behaviour. Any other
+//! difference is a bug until the upstream commit that caused it is identified.
 
 use crate::compare::Difference;
 use crate::tree::Element;
 
-/// A change that can be seen in what is said of a cluster.
+/// An upstream change that is visible in the output of `crm_simulate`.
 #[derive(Debug)]
 pub struct Version {
     /// The upstream commit.
     pub commit: &'static str,
-    /// What it changed.
     pub what: &'static str,
     /// The test of the newer behaviour, among those of this crate.
     pub test: &'static str,
-    seen: Seen,
+    seen: Handling,
 }
 
-/// How it is known.
+/// How the comparison accounts for a change.
 #[derive(Debug)]
-enum Seen {
-    /// By other words: the older ones, the newer ones.
+enum Handling {
+    /// The output's wording changed from the first text to the second.
     Words(&'static str, &'static str),
-    /// By an attribute of actions.
+    /// This action attribute changed, so it is ignored.
     Attribute(&'static str),
-    /// By what stands in the cluster, which both get in the older form.
+    /// The input format changed. The function converts a CIB to the older form for both programs.
     Input(fn(&mut Element)),
-    /// By what differs, in a cluster that was cut down.
+    /// The function recognizes the resulting difference.
     Difference(fn(&Difference, &Element) -> bool),
 }
 
-/// All that is known.
+/// All known changes.
 pub const VERSIONS: &[Version] = &[
     Version {
         commit: "87ad7d1da5",
         what: "what is in maintenance is said to be so, and not to be unmanaged",
         test: "maintenance_is_said",
-        seen: Seen::Words("unmanaged", "maintenance"),
+        seen: Handling::Words("unmanaged", "maintenance"),
     },
     Version {
         commit: "1950cab269",
         what: "a node's state may have times in the place of yes and no",
         test: "a_member_since_a_time",
-        seen: Seen::Input(without_times),
+        seen: Handling::Input(without_times),
     },
     Version {
         commit: "74041dd735",
         what: "the first transition has the number 1",
         test: "transitions_count_from_one",
-        seen: Seen::Words("transition_id=\"0\"", "transition_id=\"1\""),
+        seen: Handling::Words("transition_id=\"0\"", "transition_id=\"1\""),
     },
     Version {
         commit: "f2e7159f20",
         what: "actions are told the response to failure that they have, not what was configured",
         test: "actions_have_their_own_response_to_failure",
-        seen: Seen::Attribute("CRM_meta_on_fail"),
+        seen: Handling::Attribute("CRM_meta_on_fail"),
     },
     Version {
         commit: "104abca63c",
         what: "what is on a node in maintenance is in maintenance",
         test: "maintenance_of_a_node_is_that_of_its_resources",
-        seen: Seen::Difference(more_in_maintenance),
+        seen: Handling::Difference(more_in_maintenance),
     },
     Version {
         commit: "b4c558e538",
         what: "a member of a group starts after later members have stopped",
         test: "earlier_members_start_after_later_ones_stopped",
-        seen: Seen::Difference(waits_for_later_members),
+        seen: Handling::Difference(waits_for_later_members),
     },
     Version {
         commit: "27361e775c",
         what: "a result that has expired says nothing of the state",
         test: "an_expired_result_says_nothing",
-        seen: Seen::Difference(expired),
+        seen: Handling::Difference(expired),
     },
     Version {
         commit: "21f3f62bff",
         what: "a degraded result is a success of any action",
         test: "a_degraded_start_is_a_start",
-        seen: Seen::Difference(degraded),
+        seen: Handling::Difference(degraded),
     },
 ];
 
-/// A line in which both versions say the same where they mean the same.
+/// Normalizes an output line, so that equivalent lines of both versions are equal.
 #[must_use]
-pub fn in_words_of_both(line: &str) -> String {
+pub fn normalize_line(line: &str) -> String {
     let mut line = line.to_owned();
     for version in VERSIONS {
         match version.seen {
-            Seen::Words(older, newer) => line = line.replace(older, newer),
-            Seen::Attribute(name) => line = without(&line, name),
-            Seen::Input(_) | Seen::Difference(_) => {}
+            Handling::Words(older, newer) => line = line.replace(older, newer),
+            Handling::Attribute(name) => line = strip_attribute(&line, name),
+            Handling::Input(_) | Handling::Difference(_) => {}
         }
     }
-    // What is said in parentheses comes in another order, too.
+    // The order of the flags in parentheses also differs.
     let Some((before, rest)) = line.rsplit_once('(') else { return line };
     let Some((inside, after)) = rest.split_once(')') else { return line };
     let mut words: Vec<&str> = inside.split(", ").collect();
@@ -102,29 +101,29 @@ pub fn in_words_of_both(line: &str) -> String {
     format!("{before}({}){after}", words.join(", "))
 }
 
-/// A line without an attribute.
-fn without(line: &str, name: &str) -> String {
+/// Removes an XML attribute from a line.
+fn strip_attribute(line: &str, name: &str) -> String {
     let start = format!("{name}=\"");
     let Some((before, rest)) = line.split_once(&start) else { return line.to_owned() };
     let (_, after) = rest.split_once('"').unwrap_or_default();
     format!("{before}{}", after.trim_start())
 }
 
-/// Puts a cluster into a form that both understand.
-pub fn understood_by_both(cib: &mut Element) {
+/// Converts a CIB to a form that both versions understand.
+pub fn downgrade_input(cib: &mut Element) {
     for version in VERSIONS {
-        if let Seen::Input(change) = version.seen {
+        if let Handling::Input(change) = version.seen {
             change(cib);
         }
     }
 }
 
-/// The change that made a difference.
+/// Returns the upstream change that explains a difference, if any.
 #[must_use]
-pub fn made(difference: &Difference, cib: &Element) -> Option<&'static Version> {
+pub fn explain(difference: &Difference, cib: &Element) -> Option<&'static Version> {
     VERSIONS.iter().find(|version| match version.seen {
-        Seen::Difference(is) => is(difference, cib),
-        Seen::Words(..) | Seen::Attribute(_) | Seen::Input(_) => false,
+        Handling::Difference(is) => is(difference, cib),
+        Handling::Words(..) | Handling::Attribute(_) | Handling::Input(_) => false,
     })
 }
 
@@ -139,7 +138,7 @@ fn without_times(cib: &mut Element) {
     }
 }
 
-/// Ours says that something is in maintenance, where that is all that differs.
+/// The only difference is that Systole shows a resource as in maintenance.
 fn more_in_maintenance(difference: &Difference, _: &Element) -> bool {
     let ours = difference.ours.replace("maintenance", "").replace(" ()", "");
     matches!(difference.part, "status" | "revised") && ours == difference.theirs
@@ -154,7 +153,7 @@ fn groups(of: &Element, found: &mut Vec<Vec<String>>) {
     of.children.iter().for_each(|child| groups(child, found));
 }
 
-/// Ours has a start of a member wait for the stop of a later one.
+/// Systole orders a group member's start after the stop of a later member.
 fn waits_for_later_members(difference: &Difference, cib: &Element) -> bool {
     let mut all = Vec::new();
     groups(cib, &mut all);
@@ -173,7 +172,7 @@ fn waits_for_later_members(difference: &Difference, cib: &Element) -> bool {
     })
 }
 
-/// Failures expire, and ours takes for stopped what theirs takes for active.
+/// The CIB has a `failure-timeout`, and only Systole shows a resource as stopped.
 fn expired(difference: &Difference, cib: &Element) -> bool {
     fn among(of: &Element) -> bool {
         of.get("name") == Some("failure-timeout") || of.children.iter().any(among)
@@ -185,7 +184,7 @@ fn expired(difference: &Difference, cib: &Element) -> bool {
         && among(cib)
 }
 
-/// The cluster has a result 190 or 191 of something else than a monitor.
+/// An operation other than a monitor has a degraded result (190 or 191).
 fn degraded(_: &Difference, cib: &Element) -> bool {
     fn among(of: &Element) -> bool {
         let is = matches!(of.get("rc-code"), Some("190" | "191"));

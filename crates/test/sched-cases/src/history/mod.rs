@@ -1,4 +1,4 @@
-//! What happened: invented from a seed, or made odd.
+//! Generates a random status section, and makes random changes to an existing CIB.
 
 mod rare;
 
@@ -8,10 +8,10 @@ use ha_xml::{Document, Escaping, digest};
 use crate::config::{NOW, node_name, nvset};
 use crate::tree::Element;
 
-const ABORT: &str = "11111111-2222-3333-4444-555555555555";
+const TRANSITION_UUID: &str = "11111111-2222-3333-4444-555555555555";
 
-/// One entry of the history.
-struct Op<'a> {
+/// One `lrm_rsc_op` entry of a resource's history.
+struct HistoryEntry<'a> {
     name: &'a str,
     interval_ms: u32,
     call: i32,
@@ -22,12 +22,12 @@ struct Op<'a> {
     digest: String,
 }
 
-impl Op<'_> {
+impl HistoryEntry<'_> {
     fn element(&self, rsc: &str) -> Element {
         let key = format!("{rsc}_{}_{}", self.name, self.interval_ms);
         let failed = self.rc != self.expected && !self.name.starts_with('m');
         let id = if failed { format!("{rsc}_last_failure_0") } else { last_id(rsc, self, &key) };
-        let transition = format!("{}:1:{}:{ABORT}", self.call, self.expected);
+        let transition = format!("{}:1:{}:{TRANSITION_UUID}", self.call, self.expected);
         Element::id("lrm_rsc_op", &id)
             .with("operation_key", &key)
             .with("operation", self.name)
@@ -47,12 +47,12 @@ impl Op<'_> {
     }
 }
 
-fn last_id(rsc: &str, op: &Op<'_>, key: &str) -> String {
+fn last_id(rsc: &str, op: &HistoryEntry<'_>, key: &str) -> String {
     let apart = op.interval_ms > 0 || op.name.starts_with("migrate");
     if apart { key.to_owned() } else { format!("{rsc}_last_0") }
 }
 
-/// The digest of parameters, as the cluster works it out.
+/// The operation digest of these parameters, as the cluster computes it.
 fn digest_of(params: &[(String, String)]) -> String {
     let Ok(mut document) = Document::new("parameters") else { return String::new() };
     let root = document.root().id();
@@ -64,9 +64,9 @@ fn digest_of(params: &[(String, String)]) -> String {
     digest::v1(document.root(), Escaping::default())
 }
 
-/// A resource as a node knows it.
+/// A primitive, with the data that its history entries need.
 #[derive(Clone)]
-struct Known {
+struct Primitive {
     id: String,
     class: String,
     provider: Option<String>,
@@ -76,7 +76,7 @@ struct Known {
     cloned: bool,
 }
 
-fn known(element: &Element, cloned: bool, promotable: bool, all: &mut Vec<Known>) {
+fn collect_primitives(element: &Element, cloned: bool, promotable: bool, all: &mut Vec<Primitive>) {
     for child in &element.children {
         match child.name.as_str() {
             "primitive" => {
@@ -90,7 +90,7 @@ fn known(element: &Element, cloned: bool, promotable: bool, all: &mut Vec<Known>
                         Some((pair.get("name")?.to_owned(), pair.get("value")?.to_owned()))
                     })
                     .collect();
-                all.push(Known {
+                all.push(Primitive {
                     id: of("id").unwrap_or_default(),
                     class: of("class").unwrap_or_else(|| "ocf".to_owned()),
                     provider: if of("class").is_some() {
@@ -104,33 +104,33 @@ fn known(element: &Element, cloned: bool, promotable: bool, all: &mut Vec<Known>
                     cloned,
                 });
             }
-            "group" => known(child, cloned, promotable, all),
+            "group" => collect_primitives(child, cloned, promotable, all),
             "clone" => {
                 let promotable = child
                     .children
                     .iter()
                     .flat_map(|set| &set.children)
                     .any(|pair| pair.get("name") == Some("promotable"));
-                known(child, true, promotable, all);
+                collect_primitives(child, true, promotable, all);
             }
             _ => {}
         }
     }
 }
 
-/// Replaces what happened by something from the seed.
-pub fn invent(rng: &mut Rng, cib: &mut Element) {
+/// Replaces the status section with a random one.
+pub fn generate(rng: &mut Rng, cib: &mut Element) {
     let mut all = Vec::new();
     let mut members = 0;
     for child in &cib.child("configuration").children {
         match child.name.as_str() {
-            "resources" => known(child, false, false, &mut all),
+            "resources" => collect_primitives(child, false, false, &mut all),
             "nodes" => members = child.children.len(),
             _ => {}
         }
     }
     if rng.once_in(6) {
-        all.push(Known {
+        all.push(Primitive {
             id: "orphan1".to_owned(),
             class: "ocf".to_owned(),
             provider: Some("pacemaker".to_owned()),
@@ -154,14 +154,14 @@ pub fn invent(rng: &mut Rng, cib: &mut Element) {
                 resources.children.push(element);
             }
         }
-        state.children.push(Element::id("lrm", &(at + 1).to_string()).holding(resources));
+        state.children.push(Element::id("lrm", &(at + 1).to_string()).with_child(resources));
         status.children.push(state);
     }
     *cib.child("status") = status;
-    transients(rng, cib);
+    transient_attributes(rng, cib);
     tickets(rng, cib);
     if rng.once_in(2) {
-        rare::season(rng, cib);
+        rare::add_rare_cases(rng, cib);
     }
 }
 
@@ -184,7 +184,7 @@ fn node_state(rng: &mut Rng, at: usize) -> Element {
         .with("crm-debug-origin", "invented")
 }
 
-fn resource(rng: &mut Rng, rsc: &Known, here: bool) -> Option<Element> {
+fn resource(rng: &mut Rng, rsc: &Primitive, here: bool) -> Option<Element> {
     if !here && rng.once_in(3) {
         return None;
     }
@@ -201,7 +201,7 @@ fn resource(rng: &mut Rng, rsc: &Known, here: bool) -> Option<Element> {
         };
         let digest = if rng.once_in(25) { "0".repeat(32) } else { digest.clone() };
         let when = NOW - 100_000 + i64::from(call) * 100;
-        ops.push(Op { name, interval_ms, call, rc, expected, status, when, digest });
+        ops.push(HistoryEntry { name, interval_ms, call, rc, expected, status, when, digest });
     };
     if !here {
         add(rng, "monitor", 0, 7);
@@ -232,20 +232,20 @@ fn resource(rng: &mut Rng, rsc: &Known, here: bool) -> Option<Element> {
     }
     element.children = Vec::new();
     for op in &ops {
-        let made = op.element(&id);
-        // The newest of a name is kept, as a node does.
-        element.children.retain(|have| have.get("id") != made.get("id"));
-        element.children.push(made);
+        let entry = op.element(&id);
+        // Like the controller, keep only the newest entry for each ID.
+        element.children.retain(|have| have.get("id") != entry.get("id"));
+        element.children.push(entry);
     }
     Some(element)
 }
 
-/// Attributes that last as long as a node is up.
-fn transients(rng: &mut Rng, cib: &mut Element) {
+/// Replaces each node's transient attributes with random ones.
+fn transient_attributes(rng: &mut Rng, cib: &mut Element) {
     let (mut promotables, mut all) = (Vec::new(), Vec::new());
     for child in &cib.child("configuration").children {
         if child.name == "resources" {
-            known(child, false, false, &mut all);
+            collect_primitives(child, false, false, &mut all);
         }
     }
     promotables.extend(all.iter().filter(|rsc| rsc.promotable).map(|rsc| rsc.id.clone()));
@@ -287,7 +287,7 @@ fn transients(rng: &mut Rng, cib: &mut Element) {
         state.children.retain(|child| child.name != "transient_attributes");
         if !values.is_empty() {
             let set = nvset("instance_attributes", &format!("status-{id}"), &values);
-            let element = Element::id("transient_attributes", &id).holding(set);
+            let element = Element::id("transient_attributes", &id).with_child(set);
             state.children.insert(0, element);
         }
     }
@@ -312,29 +312,29 @@ fn tickets(rng: &mut Rng, cib: &mut Element) {
     status.children.push(tickets);
 }
 
-/// Makes a few things odd in what happened, and in what is wanted.
-pub fn disturb(rng: &mut Rng, cib: &mut Element) {
+/// Makes a few random changes to the status and the configuration.
+pub fn mutate(rng: &mut Rng, cib: &mut Element) {
     if rng.once_in(2) {
-        transients(rng, cib);
+        transient_attributes(rng, cib);
     }
     if rng.once_in(4) {
         tickets(rng, cib);
     }
     for _ in 0..rng.below(4) {
-        disturb_state(rng, cib);
+        mutate_node_state(rng, cib);
     }
     for _ in 0..rng.below(4) {
-        disturb_op(rng, cib);
+        mutate_op(rng, cib);
     }
     for _ in 0..rng.below(3) {
-        disturb_configuration(rng, cib);
+        mutate_configuration(rng, cib);
     }
     if rng.once_in(4) {
-        rare::season(rng, cib);
+        rare::add_rare_cases(rng, cib);
     }
 }
 
-fn disturb_state(rng: &mut Rng, cib: &mut Element) {
+fn mutate_node_state(rng: &mut Rng, cib: &mut Element) {
     let states = &mut cib.child("status").children;
     if states.is_empty() {
         return;
@@ -361,18 +361,20 @@ fn disturb_state(rng: &mut Rng, cib: &mut Element) {
     }
 }
 
-fn disturb_op(rng: &mut Rng, cib: &mut Element) {
+fn mutate_op(rng: &mut Rng, cib: &mut Element) {
     let mut ops = Vec::new();
-    cib.each("lrm_rsc_op", &mut ops);
+    cib.collect_named("lrm_rsc_op", &mut ops);
     if ops.is_empty() {
         return;
     }
     let at = rng.below(ops.len());
     let op = &mut *ops[at];
     match rng.below(8) {
-        0 | 1 => result(op, rng.one(&["1", "7", "8", "9", "5", "0", "6"]), rng.one(&["0", "4"])),
-        2 => result(op, "193", "-1"),
-        3 => result(op, "198", rng.one(&["2", "3", "1"])),
+        0 | 1 => {
+            set_result(op, rng.one(&["1", "7", "8", "9", "5", "0", "6"]), rng.one(&["0", "4"]));
+        }
+        2 => set_result(op, "193", "-1"),
+        3 => set_result(op, "198", rng.one(&["2", "3", "1"])),
         4 => op.set("op-digest", "00000000000000000000000000000000"),
         5 => op.set("call-id", rng.one(&["1", "99", "-1"])),
         6 => op.set("last-rc-change", &(NOW - rng.one(&[1, 100, 100_000])).to_string()),
@@ -380,19 +382,19 @@ fn disturb_op(rng: &mut Rng, cib: &mut Element) {
     }
 }
 
-fn result(op: &mut Element, rc: &str, status: &str) {
+fn set_result(op: &mut Element, rc: &str, status: &str) {
     let key = op.get("transition-key").unwrap_or_default().to_owned();
     op.set("rc-code", rc);
     op.set("op-status", status);
     op.set("transition-magic", &format!("{status}:{rc};{key}"));
 }
 
-fn disturb_configuration(rng: &mut Rng, cib: &mut Element) {
+fn mutate_configuration(rng: &mut Rng, cib: &mut Element) {
     let configuration = cib.child("configuration");
     let mut pairs = Vec::new();
     match rng.below(4) {
         0 | 1 => {
-            configuration.child("resources").each("nvpair", &mut pairs);
+            configuration.child("resources").collect_named("nvpair", &mut pairs);
             if !pairs.is_empty() {
                 let at = rng.below(pairs.len());
                 let pair = &mut *pairs[at];
@@ -409,7 +411,7 @@ fn disturb_configuration(rng: &mut Rng, cib: &mut Element) {
             let constraints = configuration.child("constraints");
             if constraints.children.is_empty() {
                 let mut ops = Vec::new();
-                configuration.child("resources").each("op", &mut ops);
+                configuration.child("resources").collect_named("op", &mut ops);
                 if !ops.is_empty() {
                     let at = rng.below(ops.len());
                     ops[at].set("interval", "13s");
@@ -422,7 +424,7 @@ fn disturb_configuration(rng: &mut Rng, cib: &mut Element) {
         _ => {
             let names = ["maintenance-mode", "stop-all-resources", "no-quorum-policy"];
             let name = rng.one(&names);
-            configuration.child("crm_config").each("nvpair", &mut pairs);
+            configuration.child("crm_config").collect_named("nvpair", &mut pairs);
             pairs.retain(|pair| pair.get("name") == Some(name));
             if let Some(pair) = pairs.first_mut() {
                 let value = if name == "no-quorum-policy" { "freeze" } else { "false" };

@@ -1,5 +1,5 @@
-//! What seldom happened: half a migration, locks of nodes that shut down, resources on
-//! remote nodes, changed parameters that need no restart.
+//! Adds rare cases to the status section, such as partial migrations, shutdown locks, resources on
+//! remote nodes and reloadable parameter changes.
 
 use compare::xml::random::Rng;
 
@@ -7,8 +7,8 @@ use crate::config::{NOW, node_name};
 use crate::rare::remote_names;
 use crate::tree::Element;
 
-/// Puts some of it into what happened.
-pub(super) fn season(rng: &mut Rng, cib: &mut Element) {
+/// Adds up to three random cases.
+pub(super) fn add_rare_cases(rng: &mut Rng, cib: &mut Element) {
     for _ in 0..rng.below(4) {
         match rng.below(8) {
             0 | 1 => migration(rng, cib),
@@ -26,20 +26,20 @@ fn states(cib: &mut Element) -> Vec<&mut Element> {
     states.filter(|state| state.name == "node_state").collect()
 }
 
-/// The history of a resource on a node, if there is one.
+/// The `lrm_resource` elements of a node.
 fn histories(state: &mut Element) -> Vec<&mut Element> {
     let mut found = Vec::new();
-    state.each("lrm_resource", &mut found);
+    state.collect_named("lrm_resource", &mut found);
     found
 }
 
-/// An entry like another one, for another task.
-fn entry(like: &Element, rsc: &str, task: &str, rc: &str, status: &str, call: u32) -> Element {
-    let mut op = like.clone();
+/// Builds a history entry for `task`, using `template` for the other attributes.
+fn entry(template: &Element, rsc: &str, task: &str, rc: &str, status: &str, call: u32) -> Element {
+    let mut op = template.clone();
     let key = format!("{rsc}_{task}_0");
     let expected = if task == "monitor" { "7" } else { "0" };
     let transition = format!("{call}:2:{expected}:11111111-2222-3333-4444-555555555555");
-    // Migrations are kept beside the last other operation.
+    // Migration entries have their own IDs, so they do not replace the last operation.
     let id = if task.starts_with("migrate") { key.clone() } else { format!("{rsc}_last_0") };
     op.set("id", &id);
     op.set("operation_key", &key);
@@ -53,7 +53,7 @@ fn entry(like: &Element, rsc: &str, task: &str, rc: &str, status: &str, call: u3
     op
 }
 
-/// A resource is on its way from one node to another, or was when something happened.
+/// Adds a migration that is complete, pending or interrupted.
 fn migration(rng: &mut Rng, cib: &mut Element) {
     let mut states = states(cib);
     if states.len() < 2 {
@@ -62,13 +62,13 @@ fn migration(rng: &mut Rng, cib: &mut Element) {
     let from = rng.below(states.len());
     let to = (from + 1 + rng.below(states.len() - 1)) % states.len();
     let names = [from, to].map(|at| states[at].get("uname").unwrap_or_default().to_owned());
-    let mut known = histories(states[from]);
-    if known.is_empty() {
+    let mut history = histories(states[from]);
+    if history.is_empty() {
         return;
     }
-    let at = rng.below(known.len());
-    let Some(like) = known[at].children.first().cloned() else { return };
-    let rsc = known[at].get("id").unwrap_or_default().to_owned();
+    let at = rng.below(history.len());
+    let Some(template) = history[at].children.first().cloned() else { return };
+    let rsc = history[at].get("id").unwrap_or_default().to_owned();
     let between = |mut op: Element| {
         op.set("migrate_source", &names[0]);
         op.set("migrate_target", &names[1]);
@@ -77,31 +77,31 @@ fn migration(rng: &mut Rng, cib: &mut Element) {
     let (rc, status) = rng.one(&[("0", "0"), ("0", "0"), ("1", "4"), ("193", "-1"), ("198", "2")]);
     let (last, moved) = (format!("{rsc}_last_0"), format!("{rsc}_migrate_to_0"));
     let stopped = rng.once_in(5);
-    known[at].children.retain(|op| {
+    history[at].children.retain(|op| {
         let id = op.get("id");
         id != Some(&moved) && !(stopped && id == Some(&last))
     });
-    known[at].children.push(between(entry(&like, &rsc, "migrate_to", rc, status, 60)));
+    history[at].children.push(between(entry(&template, &rsc, "migrate_to", rc, status, 60)));
     if stopped {
-        known[at].children.push(entry(&like, &rsc, "stop", "0", "0", 70));
+        history[at].children.push(entry(&template, &rsc, "stop", "0", "0", 70));
     }
-    let shell = Element { children: Vec::new(), ..known[at].clone() };
+    let shell = Element { children: Vec::new(), ..history[at].clone() };
     let lists = &mut Vec::new();
-    states[to].each("lrm_resources", lists);
+    states[to].collect_named("lrm_resources", lists);
     let Some(list) = lists.first_mut() else { return };
     list.children.retain(|have| have.get("id") != Some(&rsc));
     let op = match rng.below(6) {
         0 => return,
-        1 => entry(&like, &rsc, "monitor", "7", "0", 20),
-        2 => between(entry(&like, &rsc, "migrate_from", "1", "4", 61)),
-        3 => between(entry(&like, &rsc, "migrate_from", "193", "-1", 61)),
-        4 => entry(&like, &rsc, "stop", "0", "0", 65),
-        _ => between(entry(&like, &rsc, "migrate_from", "0", "0", 61)),
+        1 => entry(&template, &rsc, "monitor", "7", "0", 20),
+        2 => between(entry(&template, &rsc, "migrate_from", "1", "4", 61)),
+        3 => between(entry(&template, &rsc, "migrate_from", "193", "-1", 61)),
+        4 => entry(&template, &rsc, "stop", "0", "0", 65),
+        _ => between(entry(&template, &rsc, "migrate_from", "0", "0", 61)),
     };
-    list.children.push(shell.holding(op));
+    list.children.push(shell.with_child(op));
 }
 
-/// A node has shut down and keeps what it ran.
+/// Adds shutdown locks to a node's resources, and enables `shutdown-lock`.
 fn shutdown_lock(rng: &mut Rng, cib: &mut Element) {
     let down = rng.once_in(2);
     let since = (NOW - rng.one(&[10, 200, 5_000])).to_string();
@@ -117,11 +117,11 @@ fn shutdown_lock(rng: &mut Rng, cib: &mut Element) {
             states[at].set(name, value);
         }
     }
-    for known in histories(states[at]) {
+    for history in histories(states[at]) {
         if rng.once_in(2) {
-            known.set("shutdown-lock", &since);
+            history.set("shutdown-lock", &since);
             if rng.once_in(2) {
-                known.children.clear();
+                history.children.clear();
             }
         }
     }
@@ -135,29 +135,29 @@ fn shutdown_lock(rng: &mut Rng, cib: &mut Element) {
     }
 }
 
-/// What a remote or a guest node runs, and that its connection is there.
+/// Adds the state of a remote or guest node, moves some resources to it, and starts its connection.
 fn remote_state(rng: &mut Rng, cib: &mut Element) {
     let names = remote_names(cib);
     if names.is_empty() {
         return;
     }
     let name = rng.one(&names.iter().map(String::as_str).collect::<Vec<_>>()).to_owned();
-    let (mut moved, mut like) = (Vec::<Element>::new(), None);
+    let (mut moved, mut template) = (Vec::<Element>::new(), None);
     for state in states(cib) {
         if state.get("uname") == Some(&name) {
             return;
         }
         let mut lists = Vec::new();
-        state.each("lrm_resources", &mut lists);
+        state.collect_named("lrm_resources", &mut lists);
         for list in lists {
-            list.children.retain(|known| {
-                like = like.take().or_else(|| known.children.first().cloned());
-                let goes = known.get("class") != Some("stonith")
-                    && known.get("type") != Some("remote")
-                    && !moved.iter().any(|there| there.get("id") == known.get("id"))
+            list.children.retain(|history| {
+                template = template.take().or_else(|| history.children.first().cloned());
+                let goes = history.get("class") != Some("stonith")
+                    && history.get("type") != Some("remote")
+                    && !moved.iter().any(|there| there.get("id") == history.get("id"))
                     && rng.once_in(5);
                 if goes {
-                    moved.push(known.clone());
+                    moved.push(history.clone());
                 }
                 !goes
             });
@@ -172,38 +172,38 @@ fn remote_state(rng: &mut Rng, cib: &mut Element) {
         state.set("node_fenced", "1");
     }
     let resources = Element { children: moved, ..Element::new("lrm_resources") };
-    state.children.push(Element::id("lrm", &name).holding(resources));
+    state.children.push(Element::id("lrm", &name).with_child(resources));
     cib.child("status").children.push(state);
-    connected(rng, cib, &name, like);
+    connected(rng, cib, &name, template);
 }
 
-/// The connection to a remote node runs on a member, which is what makes it a node.
-fn connected(rng: &mut Rng, cib: &mut Element, name: &str, like: Option<Element>) {
-    let Some(like) = like else { return };
+/// Records the start of a remote node's connection on a cluster node.
+fn connected(rng: &mut Rng, cib: &mut Element, name: &str, template: Option<Element>) {
+    let Some(template) = template else { return };
     let host = node_name(rng.below(3));
     for state in states(cib) {
         if state.get("uname") != Some(&host) {
             continue;
         }
         let mut lists = Vec::new();
-        state.each("lrm_resources", &mut lists);
+        state.collect_named("lrm_resources", &mut lists);
         let Some(list) = lists.first_mut() else { return };
-        list.children.retain(|known| known.get("id") != Some(name));
+        list.children.retain(|history| history.get("id") != Some(name));
         let (rc, status) = rng.one(&[("0", "0"), ("0", "0"), ("0", "0"), ("1", "4")]);
         list.children.push(
             Element::id("lrm_resource", name)
                 .with("type", "remote")
                 .with("class", "ocf")
                 .with("provider", "pacemaker")
-                .holding(entry(&like, name, "start", rc, status, 3)),
+                .with_child(entry(&template, name, "start", rc, status, 3)),
         );
     }
 }
 
-/// Digests of those parameters that matter to a restart, or are no secret.
+/// Changes an operation's digest, and adds a restart digest, a secure digest or an old feature set.
 fn reloadable(rng: &mut Rng, cib: &mut Element) {
     let mut ops = Vec::new();
-    cib.child("status").each("lrm_rsc_op", &mut ops);
+    cib.child("status").collect_named("lrm_rsc_op", &mut ops);
     if ops.is_empty() {
         return;
     }
@@ -225,10 +225,10 @@ fn reloadable(rng: &mut Rng, cib: &mut Element) {
     }
 }
 
-/// How failures were counted before each operation had a count of its own.
+/// Converts some failure attributes to the legacy form, which does not name an operation.
 fn old_failure(rng: &mut Rng, cib: &mut Element) {
     let mut pairs = Vec::new();
-    cib.child("status").each("nvpair", &mut pairs);
+    cib.child("status").collect_named("nvpair", &mut pairs);
     for pair in pairs {
         let name = pair.get("name").unwrap_or_default().to_owned();
         if let Some((plain, _)) = name.split_once('#')
@@ -240,7 +240,7 @@ fn old_failure(rng: &mut Rng, cib: &mut Element) {
     }
 }
 
-/// A node that is a member and has not joined: since when, by newer controllers.
+/// Gives a node the membership timestamps that newer controllers write, and a random join state.
 fn joining(rng: &mut Rng, cib: &mut Element) {
     let mut states = states(cib);
     if states.is_empty() {

@@ -1,12 +1,12 @@
-//! Small clusters about which ours once said something else than the reference.
+//! Regression tests for differences from the reference that campaigns found.
 
 use ha_xml::Document;
 use sched_cases::config::NOW;
 use sched_model::{Cluster, RscFlags};
 use scheduler::{Plan, ScoreLogOptions};
 
-/// A bundle is unique where more than one replica may be on a node, whatever its network
-/// leaves of that.
+/// A bundle is unique if `replicas-per-host` exceeds 1, even if its network settings allow only one
+/// replica on a node.
 #[test]
 fn a_bundle_for_several_on_a_node_is_unique_without_addresses() {
     for (per_host, unique) in [("1", false), ("2", true)] {
@@ -24,7 +24,7 @@ fn a_bundle_for_several_on_a_node_is_unique_without_addresses() {
     }
 }
 
-/// What stands on top of a graph is the default where a duration is none.
+/// The graph's `cluster-delay` is the default if the option is not a valid duration.
 #[test]
 fn a_delay_that_is_no_duration_is_the_default() {
     for (value, delay) in [("-1", "60s"), ("soon", "60s"), ("20s", "20s"), ("PT1M", "PT1M")] {

@@ -1,7 +1,7 @@
-//! Plans for clusters from seeds: the same twice, one start of what is unique, nothing
-//! started elsewhere before its node is fenced.
+//! Properties of plans for generated clusters: planning is deterministic, a unique resource starts
+//! once, and recovery waits for fencing.
 //!
-//! `SYSTOLE_SCHED_SEEDS` says how many seeds there are, for longer campaigns.
+//! `SYSTOLE_SCHED_SEEDS` sets the number of seeds, for longer campaigns.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,13 +14,12 @@ use sched_model::Cluster;
 use scheduler::{Plan, ScoreLogOptions};
 use transition::{Action, ActionKind, Graph, SynapseInput};
 
-/// How many seeds are looked at.
 fn seeds(default: u64) -> std::ops::Range<u64> {
-    let asked = std::env::var("SYSTOLE_SCHED_SEEDS").ok().and_then(|text| text.parse().ok());
-    0..asked.unwrap_or(default)
+    let configured = std::env::var("SYSTOLE_SCHED_SEEDS").ok().and_then(|text| text.parse().ok());
+    0..configured.unwrap_or(default)
 }
 
-/// The plan for a cluster; none where it cannot be read.
+/// Schedules a CIB. Returns `None` if it cannot be unpacked.
 fn plan(cib: &Element) -> Option<Plan> {
     let document = Document::parse(cib.text().as_bytes()).ok()?;
     let cluster = Cluster::unpack_with_options(&document, crate::view(NOW)).ok()?;
@@ -29,8 +28,8 @@ fn plan(cib: &Element) -> Option<Plan> {
 
 fn bytes(plan: &Plan) -> String {
     let graph = plan.graph().to_document().expect("a graph of ours");
-    let told: Vec<String> = plan.score_log().iter().map(ToString::to_string).collect();
-    graph.to_text(Form::FORMATTED) + &plan.to_dot(false, false) + &told.join("\n")
+    let scores: Vec<String> = plan.score_log().iter().map(ToString::to_string).collect();
+    graph.to_text(Form::FORMATTED) + &plan.to_dot(false, false) + &scores.join("\n")
 }
 
 #[test]
@@ -45,7 +44,7 @@ fn the_same_cluster_twice_gives_the_same_bytes() {
     assert!(actions > 300, "{actions} actions are no test");
 }
 
-/// Actions of resources, with the synapse that they are in.
+/// All actions of a graph, each with the index of its synapse.
 fn actions(graph: &Graph) -> impl Iterator<Item = (usize, &Action)> {
     let synapses = graph.synapses.iter().enumerate();
     synapses.flat_map(|(at, synapse)| synapse.actions.iter().map(move |action| (at, action)))
@@ -87,57 +86,57 @@ fn uncloned(cib: &Element) -> BTreeSet<String> {
 
 #[test]
 fn nothing_starts_elsewhere_before_its_node_is_fenced() {
-    let mut seen = 0;
+    let mut checked = 0;
     for seed in seeds(240) {
         let cib = invented(seed);
-        // What needs no fencing may start before it.
+        // A resource that does not require fencing may start before it.
         if cib.text().contains("name=\"requires\"") {
             continue;
         }
         let unique = uncloned(&cib);
         let plan = plan(&cib).expect("a plan");
-        seen += fenced_first(seed, &plan, &unique);
+        checked += assert_fenced_first(seed, &plan, &unique);
     }
-    assert!(seen > 0, "{seen} starts after fencing are no test");
+    assert!(checked > 0, "{checked} starts after fencing are no test");
 }
 
-/// Looks at each start elsewhere of what runs on a fenced node; how many there were.
-fn fenced_first(seed: u64, plan: &Plan, unique: &BTreeSet<String>) -> usize {
+/// Asserts that each recovery from a fenced node waits for the fencing. Returns how many there are.
+fn assert_fenced_first(seed: u64, plan: &Plan, unique: &BTreeSet<String>) -> usize {
     let (cluster, graph) = (plan.cluster(), plan.graph());
     let of = |task: Task| actions(graph).filter(move |(_, action)| action.header.operation == task);
-    let place = |action: &Action| action.header.node.as_ref().map(|node| node.name.to_string());
-    let mut seen = 0;
+    let node_of = |action: &Action| action.header.node.as_ref().map(|node| node.name.to_string());
+    let mut checked = 0;
     for (fence, fencing) in of(Task::Stonith) {
-        if fencing.header.kind != ActionKind::Cluster || turns_on(fencing) {
+        if fencing.header.kind != ActionKind::Cluster || is_unfencing(fencing) {
             continue;
         }
-        let fenced = place(fencing);
+        let fenced = node_of(fencing);
         for (start, action) in of(Task::Start) {
             let Some(id) = action.resource.as_ref().map(|resource| &*resource.id) else { continue };
-            // Devices and connections need quorum alone.
+            // Fence devices and remote connections require only quorum.
             let free = id.starts_with("fencing") || id.starts_with("remote");
             let Some(rsc) = cluster.find(id) else { continue };
             let there = cluster[rsc].running_on.iter().map(|node| cluster[*node].name.to_string());
             let was_there = there.into_iter().any(|name| Some(name) == fenced);
-            if was_there && !free && unique.contains(id) && place(action) != fenced {
-                seen += 1;
-                let first = before(graph, start);
+            if was_there && !free && unique.contains(id) && node_of(action) != fenced {
+                checked += 1;
+                let first = predecessors(graph, start);
                 assert!(first.contains(&fence), "seed {seed}: the start of {id} does not wait");
             }
         }
     }
-    seen
+    checked
 }
 
-fn turns_on(action: &Action) -> bool {
+fn is_unfencing(action: &Action) -> bool {
     action
         .attributes
         .iter()
         .any(|(name, value)| &**name == "CRM_meta_stonith_action" && &**value == "on")
 }
 
-/// The synapses that one waits for.
-fn before(graph: &Graph, of: usize) -> BTreeSet<usize> {
+/// The synapses that the synapse `of` waits for, directly or indirectly.
+fn predecessors(graph: &Graph, of: usize) -> BTreeSet<usize> {
     let holder: BTreeMap<u32, usize> =
         actions(graph).map(|(at, action)| (action.header.id, at)).collect();
     let (mut found, mut waiting) = (BTreeSet::new(), vec![of]);

@@ -1,8 +1,8 @@
-//! What 2.1.9 does otherwise than 2.1.5, one test for each entry of `versions`.
+//! One test for each entry of `VERSIONS`, which lists how Pacemaker 2.1.9 differs from 2.1.5.
 
 use ha_xml::Document;
 use sched_cases::config::NOW;
-use sched_cases::versions::{VERSIONS, in_words_of_both};
+use sched_cases::versions::{VERSIONS, normalize_line};
 use sched_model::{Cluster, Role, RscFlags};
 use scheduler::{Plan, ScoreLogOptions};
 use transition::SynapseInput;
@@ -33,7 +33,7 @@ fn dummy(id: &str) -> String {
     format!(r#"<primitive id="{id}" class="ocf" provider="pacemaker" type="Dummy"/>"#)
 }
 
-/// A start with a result, as a node keeps it.
+/// A resource history with one start that returned `rc`.
 fn started(rsc: &str, rc: &str) -> String {
     let key = "3:1:0:11111111-2222-3333-4444-555555555555";
     format!(
@@ -61,7 +61,7 @@ fn maintenance_is_said() {
     assert!(cluster[rsc].is(RscFlags::MAINTENANCE));
     let (older, newer) =
         ("a (x): Stopped (disabled, unmanaged)", "a (x): Stopped (maintenance, disabled)");
-    assert_eq!(in_words_of_both(older), in_words_of_both(newer));
+    assert_eq!(normalize_line(older), normalize_line(newer));
 }
 
 #[test]
