@@ -24,18 +24,18 @@ const TIME: Duration = Duration::from_secs(3);
 
 type Program = (FilesId, Vec<FileStep>);
 
-enum Done {
+enum Completion {
     Files(FilesId, FilesOutcome),
     Base(JobId, BaseText),
 }
 
-/// A store with its threads.
+/// A CIB store with the worker threads that execute its file steps and jobs.
 struct Bench {
     store: Store,
     lanes: Vec<Sender<Program>>,
     jobs: Sender<(JobId, BaseJob)>,
     threads: Vec<thread::JoinHandle<()>>,
-    done: Receiver<Done>,
+    done: Receiver<Completion>,
     began: Instant,
     durable: u64,
     bases: u64,
@@ -57,12 +57,12 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     Ok(ExitCode::SUCCESS)
 }
 
-fn measure(folder: &Path, kib: u64, clients: u64) -> Result<(), String> {
+fn measure(directory: &Path, kib: u64, clients: u64) -> Result<(), String> {
     let text = |error: std::io::Error| error.to_string();
     let file = text::base_text(&Document::parse(dummy_cib(kib).as_bytes()).expect("XML"));
-    std::fs::write(folder.join(names::XML), &file.text).map_err(text)?;
-    std::fs::write(folder.join(names::SIG), &file.digest).map_err(text)?;
-    let mut bench = Bench::start(folder)?;
+    std::fs::write(directory.join(names::XML), &file.text).map_err(text)?;
+    std::fs::write(directory.join(names::SIG), &file.digest).map_err(text)?;
+    let mut bench = Bench::start(directory)?;
     let mut made = 0;
     while bench.began.elapsed() < TIME {
         while made - bench.durable < clients {
@@ -81,34 +81,34 @@ fn measure(folder: &Path, kib: u64, clients: u64) -> Result<(), String> {
 }
 
 impl Bench {
-    fn start(folder: &Path) -> Result<Self, String> {
+    fn start(directory: &Path) -> Result<Self, String> {
         let config = Config {
-            directory: folder.display().to_string(),
+            directory: directory.display().to_string(),
             writes: true,
             keep_status: false,
             empty_cib: "<cib/>".into(),
             random: [1; 16],
         };
-        let files = Arc::new(StateDirectory::locked(folder));
-        let (answer, done) = channel();
+        let files = Arc::new(StateDirectory::locked(directory));
+        let (completions, done) = channel();
         let mut threads = Vec::new();
-        let mut lane = |files: Arc<StateDirectory>, answer: Sender<Done>| {
-            let (programs, arriving) = channel::<Program>();
+        let mut lane = |files: Arc<StateDirectory>, completions: Sender<Completion>| {
+            let (programs, queue) = channel::<Program>();
             threads.push(thread::spawn(move || {
-                for (id, steps) in arriving {
-                    if answer.send(Done::Files(id, files.execute(&steps))).is_err() {
+                for (id, steps) in queue {
+                    if completions.send(Completion::Files(id, files.execute(&steps))).is_err() {
                         return;
                     }
                 }
             }));
             programs
         };
-        let lanes = (0..Lane::COUNT).map(|_| lane(files.clone(), answer.clone())).collect();
-        let (jobs, arriving) = channel::<(JobId, BaseJob)>();
+        let lanes = (0..Lane::COUNT).map(|_| lane(files.clone(), completions.clone())).collect();
+        let (jobs, queue) = channel::<(JobId, BaseJob)>();
         threads.push(thread::spawn(move || {
-            for (id, job) in arriving {
+            for (id, job) in queue {
                 let base = job.run(&Cancel::new(&|| false));
-                if answer.send(Done::Base(id, base)).is_err() {
+                if completions.send(Completion::Base(id, base)).is_err() {
                     return;
                 }
             }
@@ -132,7 +132,7 @@ impl Bench {
         Ok(bench)
     }
 
-    /// Lets the threads do what they were given.
+    /// Waits for the worker threads to finish their queued work.
     fn end(self) {
         let Self { lanes, jobs, threads, .. } = self;
         drop((lanes, jobs));
@@ -174,7 +174,7 @@ impl Bench {
         }
     }
 
-    /// Until something has happened, or a deadline is there.
+    /// Handles the next completion or the store's timeout, whichever comes first.
     fn wait(&mut self) {
         let now = self.now();
         let due = self.store.poll_timeout();
@@ -182,10 +182,10 @@ impl Bench {
             self.store.handle_timeout(now);
             return self.drain();
         }
-        let patience = due.map_or(Duration::from_millis(100), |due| due.since(now.mono));
-        match self.done.recv_timeout(patience) {
-            Ok(Done::Files(id, outcome)) => self.feed(Input::FilesDone { id, outcome }),
-            Ok(Done::Base(id, base)) => self.feed(Input::BaseMade { id, base }),
+        let timeout = due.map_or(Duration::from_millis(100), |due| due.since(now.mono));
+        match self.done.recv_timeout(timeout) {
+            Ok(Completion::Files(id, outcome)) => self.feed(Input::FilesDone { id, outcome }),
+            Ok(Completion::Base(id, base)) => self.feed(Input::BaseMade { id, base }),
             Err(_) => {}
         }
     }

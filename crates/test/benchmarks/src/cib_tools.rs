@@ -14,7 +14,7 @@ use nix::sys::resource::{UsageWho, getrusage};
 
 use crate::Outcome;
 
-/// A tool, its arguments, and what is to be said of them.
+/// Each measured run: the tool, its arguments and the row's label.
 const RUNS: &[(&str, &[&str], &str)] = &[
     ("cibadmin", &["-Q"], "query all"),
     ("cibadmin", &["-Q", "-A", "//primitive[@id='rsc7']"], "query one by XPath"),
@@ -39,11 +39,12 @@ const RUNS: &[(&str, &[&str], &str)] = &[
     ("crm_error", &["0"], "start and end"),
 ];
 
-/// What takes so long is not repeated.
-const LONG: Duration = Duration::from_secs(5);
-/// The most that a run may use on the largest document, and a little less, by which one knows it.
-const MOST_S: u32 = 60;
-const NEARLY_MOST_MS: f64 = 50_000.0;
+/// A run that takes longer than this is not repeated.
+const SLOW_RUN: Duration = Duration::from_secs(5);
+/// The CPU limit for the largest document. A run above `NEAR_CPU_LIMIT_MS` is assumed to have hit
+/// it.
+const CPU_LIMIT_S: u32 = 60;
+const NEAR_CPU_LIMIT_MS: f64 = 50_000.0;
 
 pub(crate) fn run(args: &[String]) -> Outcome {
     let (ours, only) = args.split_first().ok_or("the path of pcmk-tools is missing")?;
@@ -61,8 +62,8 @@ pub(crate) fn run(args: &[String]) -> Outcome {
             let best = |program: &Path| {
                 let mut best = Duration::MAX;
                 for _ in 0..rounds {
-                    best = best.min(one(program, tool, args, directory, &text));
-                    if best > LONG {
+                    best = best.min(measure_run(program, tool, args, directory, &text));
+                    if best > SLOW_RUN {
                         break;
                     }
                 }
@@ -71,7 +72,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
             let (ours, theirs) = (best(Path::new(ours)), best(&Path::new("/usr/sbin").join(tool)));
             let size = text.len() / 1000;
             let ratio = theirs / ours;
-            let more = if theirs > NEARLY_MOST_MS { "> " } else { "" };
+            let more = if theirs > NEAR_CPU_LIMIT_MS { "> " } else { "" };
             println!(
                 "| {size} kB | {tool}: {what} | {ours:.1} | {more}{theirs:.1} | {more}{ratio:.1} |"
             );
@@ -80,16 +81,22 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     Ok(ExitCode::SUCCESS)
 }
 
-/// What one run uses, on a fresh file.
-fn one(program: &Path, tool: &str, args: &[&str], directory: &Path, text: &str) -> Duration {
+/// The CPU time of one run on a fresh copy of the CIB.
+fn measure_run(
+    program: &Path,
+    tool: &str,
+    args: &[&str],
+    directory: &Path,
+    text: &str,
+) -> Duration {
     std::fs::write(directory.join("cib.xml"), text).expect("written");
-    let before = children();
+    let before = children_cpu_time();
     let mut command = if text.len() > 5_000_000 {
         let link = directory.join(tool);
         let _ = std::fs::remove_file(&link);
         std::os::unix::fs::symlink(program, &link).expect("a link");
         let mut command = Command::new("prlimit");
-        command.arg(format!("--cpu={MOST_S}")).arg(link);
+        command.arg(format!("--cpu={CPU_LIMIT_S}")).arg(link);
         command
     } else {
         let mut command = Command::new(program);
@@ -100,11 +107,11 @@ fn one(program: &Path, tool: &str, args: &[&str], directory: &Path, text: &str) 
     let output = command.stdin(Stdio::null()).output().expect("it runs");
     let is_right = output.status.success() || tool != "cibadmin";
     assert!(is_right, "{tool} {args:?}: {}", String::from_utf8_lossy(&output.stderr));
-    children() - before
+    children_cpu_time() - before
 }
 
 /// The CPU time of all children so far.
-fn children() -> Duration {
+fn children_cpu_time() -> Duration {
     let usage = getrusage(UsageWho::RUSAGE_CHILDREN).expect("of this process");
     let part = |time: nix::sys::time::TimeVal| {
         let micros = time.tv_sec() * 1_000_000 + time.tv_usec();

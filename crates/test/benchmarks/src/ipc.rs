@@ -26,10 +26,10 @@ pub(crate) const NAME: &str = "ipc";
 
 /// Body sizes in bytes, and round trips of each in one measurement.
 const SIZES: [(usize, u32); 4] = [(64, 5000), (4096, 5000), (65_536, 1500), (1 << 20, 150)];
-/// A message of the largest body with any header.
-const MAX: u32 = (1 << 20) + 64;
+/// The maximum message size: the largest body, with room for any header.
+const MAX_MESSAGE_LEN: u32 = (1 << 20) + 64;
 
-/// Who serves and who asks.
+/// A combination of server and client, named in that order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Pair {
     LibqbLibqb,
@@ -64,7 +64,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         ["serve", name, kind] => serve(name, kind),
         [client @ ("blocking" | "async"), name, size, count] => {
             let (size, count) = (size.parse().unwrap(), count.parse().unwrap());
-            println!("{}", ask(client, name, size, count));
+            println!("{}", run_client(client, name, size, count));
         }
         _ => orchestrate(&words),
     }
@@ -83,7 +83,7 @@ fn orchestrate(words: &[&str]) {
                 let count = (count / divisor).max(10);
                 let one = |pair| measure(&programs, pair, kind, *size, count) / f64::from(count);
                 for (i, pair) in PAIRS.into_iter().skip(1).enumerate() {
-                    let (base, ns) = couple(&one, pair, (round + i) % 2 == 0);
+                    let (base, ns) = measure_with_baseline(&one, pair, (round + i) % 2 == 0);
                     let ratio = base / ns;
                     samples.entry((k, s, pair)).or_default().push(Sample { ns, ratio });
                     let base = Sample { ns: base, ratio: 1.0 };
@@ -103,18 +103,18 @@ fn orchestrate(words: &[&str]) {
     }
 }
 
-/// Transport, size and pair.
+/// The index of the transport, the index into [`SIZES`], and the pair.
 type Key = (usize, usize, Pair);
 
-/// Nanoseconds of a round trip, and how much faster it was than libqb's own.
+/// The nanoseconds of a round trip, and the speedup over libqb's own pair.
 #[derive(Clone, Copy)]
 struct Sample {
     ns: f64,
     ratio: f64,
 }
 
-/// Measures the C library with itself and `pair`, in this order or the other.
-fn couple(one: &impl Fn(Pair) -> f64, pair: Pair, base_first: bool) -> (f64, f64) {
+/// Measures libqb's own pair and `pair` back to back. Returns libqb's time first in either order.
+fn measure_with_baseline(one: &impl Fn(Pair) -> f64, pair: Pair, base_first: bool) -> (f64, f64) {
     if base_first {
         let base = one(Pair::LibqbLibqb);
         return (base, one(pair));
@@ -143,7 +143,7 @@ fn measure(programs: &[PathBuf; 2], pair: Pair, kind: &str, size: usize, count: 
     let mut client = match pair {
         Pair::LibqbLibqb | Pair::OursLibqb => {
             let mut command = Command::new(&programs[1]);
-            command.args([&name, &MAX.to_string(), &size, &count]);
+            command.args([&name, &MAX_MESSAGE_LEN.to_string(), &size, &count]);
             command
         }
         Pair::LibqbBlocking | Pair::OursBlocking | Pair::OursAsync => {
@@ -160,7 +160,7 @@ fn measure(programs: &[PathBuf; 2], pair: Pair, kind: &str, size: usize, count: 
     String::from_utf8(output.stdout).unwrap().trim().parse().unwrap()
 }
 
-/// Our server: echoes until its stdin ends.
+/// Runs Systole's server, which echoes requests until its stdin is closed.
 fn serve(name: &str, kind: &str) {
     let mut config = ServerConfig::new(name);
     config.naming = Naming::Abstract;
@@ -185,23 +185,23 @@ fn serve(name: &str, kind: &str) {
     });
 }
 
-/// Our client: nanoseconds that `count` round trips took.
-fn ask(form: &str, name: &str, size: usize, count: u32) -> u128 {
-    let mut options = ConnectOptions::new(MAX);
+/// Runs Systole's client, and returns the nanoseconds that `count` round trips took.
+fn run_client(form: &str, name: &str, size: usize, count: u32) -> u128 {
+    let mut options = ConnectOptions::new(MAX_MESSAGE_LEN);
     options.naming = Naming::Abstract;
     options.trusted_server = TrustedServer::Anyone;
     let body = vec![0; size];
     let warm = count / 10 + 1;
     if form == "blocking" {
         let mut client = BlockingClient::connect_with(name, &options).unwrap();
-        let mut answer = Vec::new();
+        let mut response = Vec::new();
         let mut round = || {
-            // The library's server answers before it frees the request's place.
+            // libqb's server responds before it frees the request's buffer space, so retry.
             while let Err(e) = client.send_request(1, &body) {
                 assert!(matches!(e, Error::Again), "{e}");
             }
-            client.recv_response_into(&mut answer, None).unwrap();
-            assert_eq!(answer.len(), size);
+            client.recv_response_into(&mut response, None).unwrap();
+            assert_eq!(response.len(), size);
         };
         (0..warm).for_each(|_| round());
         let start = Instant::now();

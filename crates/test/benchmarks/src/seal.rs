@@ -53,9 +53,9 @@ pub(crate) fn run(_: &[String]) -> Outcome {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Microseconds for one seal, and for one open with the judgement of freshness.
+/// The microseconds to seal one datagram, and to open one including the replay check.
 fn round(hash: Hash, cipher: Cipher, len: usize) -> (f64, f64) {
-    let (mut sender, mut receiver) = (shield(1, hash, cipher), shield(2, hash, cipher));
+    let (mut sender, mut receiver) = (protector(1, hash, cipher), protector(2, hash, cipher));
     let from = IpAddr::from([10, 0, 0, 1]);
     let clear = vec![0x5a; len];
     let begin = Instant::now();
@@ -72,10 +72,10 @@ fn round(hash: Hash, cipher: Cipher, len: usize) -> (f64, f64) {
     (each(seal), each(open))
 }
 
-fn shield(node: u32, hash: Hash, cipher: Cipher) -> DatagramProtector {
+fn protector(node: u32, hash: Hash, cipher: Cipher) -> DatagramProtector {
     let bytes: Vec<u8> = (0..=255).collect();
     let key = Authkey::from_bytes(&bytes).expect("a key");
-    let life = Incarnation::begin(Node(node), None, 1).expect("a first life");
+    let incarnation = Incarnation::begin(Node(node), None, 1).expect("a first life");
     let address = IpAddr::from([10, 0, 0, u8::try_from(node).unwrap_or(0)]);
-    DatagramProtector::new(Envelope::new(&key, hash, cipher), life.into_stamper(), address)
+    DatagramProtector::new(Envelope::new(&key, hash, cipher), incarnation.into_stamper(), address)
 }

@@ -49,7 +49,7 @@ impl Ring {
             .iter()
             .all(|node| node.members().is_some_and(|m| m.len() == ring.nodes.len()))
         {
-            ring.turn();
+            ring.step();
         }
         ring
     }
@@ -58,7 +58,7 @@ impl Ring {
         Now { mono: self.now, ..Now::default() }
     }
 
-    fn turn(&mut self) {
+    fn step(&mut self) {
         if let Some((index, bytes)) = self.wire.pop_front() {
             let now = self.now();
             self.nodes[index].handle(now, Input::Datagram(bytes));
@@ -100,8 +100,8 @@ impl Ring {
         }
     }
 
-    /// Sends from all nodes for a while; messages per second, each delivered by
-    /// every node.
+    /// Sends from all nodes for `time`, and returns the messages that each node delivers per
+    /// second.
     fn measure(&mut self, len: usize, time: Duration) -> f64 {
         let message = Bytes::from(vec![0x5a; len]);
         let begin = Instant::now();
@@ -109,12 +109,12 @@ impl Ring {
         while begin.elapsed() < time {
             for index in 0..self.nodes.len() {
                 let now = self.now();
-                let place = (Group::Services, MessageClass::Ordinary, false);
-                while self.nodes[index].submit(now, place, message.clone()).is_ok() {}
+                let queue = (Group::Services, MessageClass::Ordinary, false);
+                while self.nodes[index].submit(now, queue, message.clone()).is_ok() {}
                 self.drain(index);
             }
             for _ in 0..200 {
-                self.turn();
+                self.step();
             }
         }
         self.delivered as f64 / self.nodes.len() as f64 / begin.elapsed().as_secs_f64()

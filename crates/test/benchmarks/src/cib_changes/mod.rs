@@ -24,7 +24,7 @@ pub(crate) const NAME: &str = "cib-changes";
 
 const NODES: usize = 3;
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/cib_changes/ring-of-three.sh");
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 pub(crate) fn run(args: &[String]) -> Outcome {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
@@ -37,7 +37,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Changes one value again and again; prints how often.
+/// Changes one value repeatedly. Prints the number of changes and the longest latency in ms.
 fn write(client: u64, seconds: u64) -> Result<(), String> {
     let mut connection =
         Client::connect(Channel::Command, "changes").map_err(|why| format!("{why:?}"))?;
@@ -76,7 +76,7 @@ fn measure(ours: &Path, kb: u64, seconds: u64) -> Result<(), String> {
         for clients in [1, 8] {
             let run = ring.run(clients, seconds)?;
             let changes = f64::from(u32::try_from(run.changes.max(1)).unwrap_or(u32::MAX));
-            let rate = changes / run.took.as_secs_f64();
+            let rate = changes / run.elapsed.as_secs_f64();
             let cpu = run.cpu.as_secs_f64() * 1000.0 / changes;
             let longest = run.longest_ms;
             println!("| {kb} kB | {clients} | {name} | {rate:.1} | {longest} ms | {cpu:.2} ms |");
@@ -85,7 +85,7 @@ fn measure(ours: &Path, kb: u64, seconds: u64) -> Result<(), String> {
     Ok(())
 }
 
-/// Three nodes.
+/// Three nodes in namespaces, which `ring-of-three.sh` runs.
 struct Ring {
     directory: TempDir,
     process: Child,
@@ -93,8 +93,8 @@ struct Ring {
 
 struct Run {
     changes: u64,
-    /// Until the last client had its last answer.
-    took: Duration,
+    /// The time until the last client received its last reply.
+    elapsed: Duration,
     longest_ms: u64,
     cpu: Duration,
 }
@@ -120,7 +120,7 @@ impl Ring {
 
     fn wait_for(&mut self, name: &str) -> Result<PathBuf, String> {
         let path = self.directory.path().join(name);
-        let end = Instant::now() + PATIENCE;
+        let end = Instant::now() + TIMEOUT;
         while !path.exists() {
             if Instant::now() > end || self.process.try_wait().is_ok_and(|ended| ended.is_some()) {
                 return Err(format!("there is no {name}"));
@@ -133,15 +133,15 @@ impl Ring {
 
 impl Drop for Ring {
     fn drop(&mut self) {
-        // `unshare` takes everything in the namespaces with it.
+        // Killing `unshare` kills all processes in its namespaces.
         let _ = self.process.kill();
         let _ = self.process.wait();
     }
 }
 
 impl Ring {
-    /// Has every node do a line, and returns what each printed.
-    fn each(&self, line: impl Fn(usize) -> String) -> Result<Vec<String>, String> {
+    /// Runs a shell command on every node, and returns each node's output.
+    fn run_on_all(&self, line: impl Fn(usize) -> String) -> Result<Vec<String>, String> {
         let path = |name: &str, node: usize| self.directory.path().join(format!("{name}.{node}"));
         let text = |why: std::io::Error| why.to_string();
         for node in 1..=NODES {
@@ -151,11 +151,11 @@ impl Ring {
             let mut fifo =
                 fs::OpenOptions::new().write(true).open(path("do", node)).map_err(text)?;
             writeln!(fifo, "{}", line(node)).map_err(text)?;
-            // The shell reads on as long as somebody has it open.
+            // Keep the FIFO open, because the node's shell stops reading at end of file.
             std::mem::forget(fifo);
         }
         let answer = |node| {
-            let end = Instant::now() + PATIENCE;
+            let end = Instant::now() + TIMEOUT;
             while !path("done", node).exists() {
                 if Instant::now() > end {
                     return Err(format!("n{node} does not answer"));
@@ -168,28 +168,28 @@ impl Ring {
     }
 
     fn cpu(&self) -> Result<Duration, String> {
-        let used = self.each(|_| "cpu".into())?;
-        let used = used
-            .iter()
-            .map(|said| said.trim().parse::<u64>().map_err(|_| format!("processor time: {said}")));
+        let used = self.run_on_all(|_| "cpu".into())?;
+        let used = used.iter().map(|output| {
+            output.trim().parse::<u64>().map_err(|_| format!("processor time: {output}"))
+        });
         Ok(Duration::from_nanos(used.sum::<Result<u64, _>>()?))
     }
 
-    /// Lets clients, spread over the nodes, change the configuration for a while.
+    /// Runs `clients` writers for `seconds`, distributed over the nodes.
     fn run(&self, clients: usize, seconds: u64) -> Result<Run, String> {
         let before = self.cpu()?;
         let began = Instant::now();
-        let said = self.each(|node| {
+        let output = self.run_on_all(|node| {
             let of_node = (0..clients).filter(|client| client % NODES + 1 == node);
             let starts = of_node.map(|client| {
                 format!("/run/shared/client {NAME} client {client} {seconds} & pids=\"$pids $!\"; ")
             });
             format!("pids=; {} for pid in $pids; do wait $pid; done", starts.collect::<String>())
         })?;
-        let took = began.elapsed();
+        let elapsed = began.elapsed();
         let cpu = self.cpu()?.saturating_sub(before);
-        let mut run = Run { changes: 0, took, longest_ms: 0, cpu };
-        for line in said.iter().flat_map(|said| said.lines()) {
+        let mut run = Run { changes: 0, elapsed, longest_ms: 0, cpu };
+        for line in output.iter().flat_map(|output| output.lines()) {
             let counted = line.split_once(' ');
             let counted = counted.and_then(|(n, ms)| Some((n.parse().ok()?, ms.parse().ok()?)));
             let (changes, longest): (u64, u64) =

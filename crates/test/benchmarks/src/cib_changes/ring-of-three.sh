@@ -1,11 +1,11 @@
 #!/bin/bash
-# ring-of-three.sh FOLDER PROGRAM
+# ring-of-three.sh DIR PROGRAM
 #
-# Three nodes in network and mount namespaces of their own, joined by a bridge:
-# Debian's corosync over udpu, and PROGRAM as hacluster in the place of
-# pacemaker-based, on a copy of FOLDER/cib.xml. Each node does what is written to
-# FOLDER/do.N, line by line, and answers in FOLDER/done.N. Everything that is made
-# here goes with the first process (run it by `unshare --pid --kill-child`).
+# Runs three nodes in their own network and mount namespaces, joined by a bridge.
+# Each has Debian's corosync over udpu, and runs PROGRAM as hacluster in place of
+# pacemaker-based, on a copy of DIR/cib.xml. Each node executes the lines written to
+# DIR/do.N and writes their output to DIR/done.N. Run this with
+# `unshare --pid --kill-child`, so that everything exits with the first process.
 fail() { echo "$1" >&2; exit 99; }
 ulimit -c 0
 node() {
@@ -17,7 +17,7 @@ node() {
     chmod 1777 /dev/shm
     mkdir -p /var/log/pacemaker /var/lib/pacemaker/{cib,cores} /run/crm "/run/shared"
     mount --bind /proc/self/fd/7 /run/shared || fail "cannot bind $shared"
-    # The CIB's files lie on a real disk.
+    # Keep the CIB's files on a real disk.
     mkdir -p "/run/shared/cib.$number"
     mount --bind "/run/shared/cib.$number" /var/lib/pacemaker/cib || fail "cannot bind the CIB's files"
     cp /run/shared/cib.xml /var/lib/pacemaker/cib/cib.xml
@@ -58,7 +58,7 @@ to_syslog: no
         sleep 0.05
     done
     touch "/run/shared/ready.$number"
-    # shellcheck disable=SC2317 # what is asked calls it
+    # shellcheck disable=SC2317 # the received commands call it
     cpu() { cat "/proc/$daemon/task/"*/schedstat | awk '{ sum += $1 } END { print sum }'; }
     while read -r line; do
         eval "$line" > "/run/shared/out.$number" 2>&1

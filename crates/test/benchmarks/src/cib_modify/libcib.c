@@ -1,6 +1,6 @@
 /* Pacemaker's side of the benchmark: one change of the configuration and one of
- * the status on one CIB, several times, in process, as its CIB manager carries
- * them out; prints the best CPU time of each in microseconds. The functions are
+ * the status on one CIB, several times, in process, as its CIB manager
+ * executes them; prints the best CPU time of each in microseconds. The functions are
  * those that libcib exports to the daemon, in 2.1.5's form. */
 #include <libxml/tree.h>
 #include <stdio.h>

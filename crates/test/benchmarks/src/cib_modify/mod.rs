@@ -12,7 +12,7 @@ use pcmk_types::FeatureSet;
 use crate::Outcome;
 use crate::common::{compile_reference, cpu_time, print_row};
 
-/// Debian 12 knows no newer one.
+/// The newest schema that Debian 12 has.
 const NEWEST: schema::Version = schema::Version::new(3, 9);
 
 const CONFIGURATION: &str = "<nvpair id='rsc4-ia-param1' value='%d'/>";
@@ -30,7 +30,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     if reference.is_none() {
         println!("libxml2-dev, pacemaker 2.1.5 or a C compiler is missing: ours alone\n");
     }
-    // The program of all tools, which goes by the name that it is called by.
+    // `pcmk-tools` selects the tool by the name that it is invoked with.
     let cibadmin = args.first().map(|tools| {
         let link = directory.join("cibadmin");
         std::os::unix::fs::symlink(tools, &link).expect("a link");
@@ -62,8 +62,8 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     Ok(ExitCode::SUCCESS)
 }
 
-/// One change, validated, counted, with its patchset; what the caller holds of
-/// the outcome is given up outside.
+/// The CPU time of one change, including validation, the version update and the patchset. Dropping
+/// the outcome is not measured.
 fn change(cib: &mut Cib, section: &str, input: &str, round: usize) -> Duration {
     let input = Document::parse(input.replace("%d", &round.to_string()).as_bytes()).expect("XML");
     let call = Call {
@@ -83,7 +83,7 @@ fn change(cib: &mut Cib, section: &str, input: &str, round: usize) -> Duration {
     used
 }
 
-/// Whole runs of the tool on a file, the best of some by the clock.
+/// Times complete runs of `cibadmin` on a file, and prints the best wall time of seven.
 fn tools(ours: &Path, file: &Path, size: usize) {
     let modify = ["-M", "-o", "resources", "-X", "<nvpair id='rsc4-ia-param1' value='new'/>"];
     for (what, args) in [
@@ -104,7 +104,7 @@ fn tools(ours: &Path, file: &Path, size: usize) {
     }
 }
 
-/// Microseconds of a change of the configuration and of one of the status.
+/// Returns libcib's time in microseconds for a configuration change and for a status change.
 fn run_reference(program: &Path, file: &Path, rounds: usize) -> Vec<f64> {
     let mut command = Command::new(program);
     command.arg(file).arg(rounds.to_string()).args([CONFIGURATION, STATUS]);

@@ -1,8 +1,8 @@
-//! `benchmarks attributes`: how many updates `attrd_updater` gets done, and how long it
-//! takes until all nodes have a value, on Debian's stack and on ours in turn.
+//! `benchmarks attributes`: the update rate of `attrd_updater`, and the time until all nodes have a
+//! value, on Debian's stack and on Systole in turn.
 //!
-//! Who sets and who watches hold their connections open, and read the same clock. What
-//! a watcher says is late by at most the pause between two of its looks.
+//! The writer and the watchers keep their connections open and read the same clock. A watcher's
+//! timestamp is late by at most its polling interval.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
@@ -26,35 +26,33 @@ use crate::Outcome;
 /// The subcommand of the clients that run inside nodes.
 pub(crate) const CLIENT: &str = "__attributes";
 
-/// Runs of `attrd_updater`, one after the other.
+/// The number of sequential runs of `attrd_updater`.
 const UPDATES: u32 = 200;
-/// Values whose way to all nodes is measured.
+/// The number of values whose propagation is measured.
 const VALUES: u32 = 60;
-/// Between two of them.
+/// The delay between two values.
 const PAUSE: Duration = Duration::from_millis(100);
-/// Between two looks of a watcher.
-const LOOK: Duration = Duration::from_millis(1);
-const PATIENCE: Duration = Duration::from_secs(120);
-/// Where a watcher looks: the node's attribute manager, its CIB. The attribute that
-/// node 1 sets meanwhile has the same name.
+const POLL_INTERVAL: Duration = Duration::from_millis(1);
+const TIMEOUT: Duration = Duration::from_secs(120);
+/// The daemons that a watcher can poll. Each is also the name of the attribute that node 1 sets.
 const ATTRD: &str = "attrd";
 const CIB: &str = "cib";
 
-const OWN: &str = "updates by the stack's own attrd_updater";
-const DEBIANS: &str = "updates by Debian's attrd_updater";
-const TOLD: &str = "until all attribute managers have it, median";
-const TOLD_LATE: &str = "the same, 9 of 10 values";
-const WRITTEN: &str = "until it is in the CIB of all nodes, median";
-const WRITTEN_LATE: &str = "the same, 9 of 10 values ";
+const OWN_TOOL_RATE: &str = "updates by the stack's own attrd_updater";
+const DEBIAN_TOOL_RATE: &str = "updates by Debian's attrd_updater";
+const ATTRD_MEDIAN: &str = "until all attribute managers have it, median";
+const ATTRD_P90: &str = "the same, 9 of 10 values";
+const CIB_MEDIAN: &str = "until it is in the CIB of all nodes, median";
+const CIB_P90: &str = "the same, 9 of 10 values ";
 
-/// What is measured, its unit, and whether more is better.
+/// Each row's label and unit, and whether higher is better.
 const ROWS: &[(&str, &str, bool)] = &[
-    (OWN, "a second", true),
-    (DEBIANS, "a second", true),
-    (TOLD, "ms", false),
-    (TOLD_LATE, "ms", false),
-    (WRITTEN, "ms", false),
-    (WRITTEN_LATE, "ms", false),
+    (OWN_TOOL_RATE, "a second", true),
+    (DEBIAN_TOOL_RATE, "a second", true),
+    (ATTRD_MEDIAN, "ms", false),
+    (ATTRD_P90, "ms", false),
+    (CIB_MEDIAN, "ms", false),
+    (CIB_P90, "ms", false),
 ];
 
 type Values = BTreeMap<&'static str, Vec<f64>>;
@@ -92,23 +90,24 @@ fn measure(
     let client = install_client(&lab).map_err(text)?;
     lab.start_stack(&(1..=NODES).collect::<Vec<_>>())?;
     let online = || lab.run_in(1, &["crm_mon", "-1"]).is_ok_and(|s| s.contains("[ n1 n2 n3 ]"));
-    if !procs::wait_until(PATIENCE, online) {
+    if !procs::wait_until(TIMEOUT, online) {
         return Err("the nodes do not come online".into());
     }
     lab.run_in(1, &["crm_resource", "--wait"])?;
-    let mut note = |what: &'static str, value: f64| values.entry(what).or_default().push(value);
-    note(OWN, rate(&lab, tool)?);
-    note(DEBIANS, rate(&lab, "/usr/sbin/attrd_updater")?);
-    // One after the other: watchers of both would keep the processors busy.
-    let (told, written) = (ways(&lab, &client, ATTRD)?, ways(&lab, &client, CIB)?);
-    note(TOLD, share(&told, 0.5));
-    note(TOLD_LATE, share(&told, 0.9));
-    note(WRITTEN, share(&written, 0.5));
-    note(WRITTEN_LATE, share(&written, 0.9));
+    let mut record = |what: &'static str, value: f64| values.entry(what).or_default().push(value);
+    record(OWN_TOOL_RATE, rate(&lab, tool)?);
+    record(DEBIAN_TOOL_RATE, rate(&lab, "/usr/sbin/attrd_updater")?);
+    // Measure these separately, because both sets of watchers together would saturate the CPUs.
+    let (attrd_ms, cib_ms) =
+        (propagation_ms(&lab, &client, ATTRD)?, propagation_ms(&lab, &client, CIB)?);
+    record(ATTRD_MEDIAN, quantile(&attrd_ms, 0.5));
+    record(ATTRD_P90, quantile(&attrd_ms, 0.9));
+    record(CIB_MEDIAN, quantile(&cib_ms, 0.5));
+    record(CIB_P90, quantile(&cib_ms, 0.9));
     Ok(())
 }
 
-/// Updates in a second, each by a run of the tool.
+/// Updates per second, with one run of the tool for each.
 fn rate(lab: &Lab, tool: &str) -> Result<f64, String> {
     let script = format!(
         "i=0; while [ $i -lt {UPDATES} ]; do {tool} -n load -U $i || exit 1; i=$((i+1)); done"
@@ -118,10 +117,10 @@ fn rate(lab: &Lab, tool: &str) -> Result<f64, String> {
     Ok(f64::from(UPDATES) / began.elapsed().as_secs_f64())
 }
 
-/// For each value the time, in ms, until it was seen in this place on the last node.
-fn ways(lab: &Lab, program: &str, place: &str) -> Result<Vec<f64>, String> {
+/// For each value, the time in ms until the last node saw it in `source`.
+fn propagation_ms(lab: &Lab, program: &str, source: &str) -> Result<Vec<f64>, String> {
     let start = |node: u32, role: &str| -> Result<Child, String> {
-        let words = [program, CLIENT, role, place].map(String::from);
+        let words = [program, CLIENT, role, source].map(String::from);
         let mut command = lab.command_in(node, &words)?;
         command.stdin(Stdio::null()).stdout(Stdio::piped());
         command.spawn().map_err(|e| format!("{role}: {e}"))
@@ -130,7 +129,7 @@ fn ways(lab: &Lab, program: &str, place: &str) -> Result<Vec<f64>, String> {
     for node in 1..=NODES {
         let mut child = start(node, "watch")?;
         let mut lines = BufReader::new(child.stdout.take().ok_or("no output")?).lines();
-        // Its first line says that it looks.
+        // The first line signals that the watcher has started polling.
         lines.next().ok_or_else(|| format!("the watcher of n{node} ends"))?.map_err(text)?;
         watchers.push((child, lines));
     }
@@ -148,7 +147,7 @@ fn ways(lab: &Lab, program: &str, place: &str) -> Result<Vec<f64>, String> {
     let times = sent.lines().map(|line| {
         let (value, began) = parse(line)?;
         let seen = last.get(&value);
-        let seen = seen.ok_or_else(|| format!("nobody saw value {value} in {place}"))?;
+        let seen = seen.ok_or_else(|| format!("nobody saw value {value} in {source}"))?;
         Ok(super::seconds(began, *seen) * 1000.0)
     });
     times.collect()
@@ -159,7 +158,7 @@ fn text(why: std::io::Error) -> String {
     why.to_string()
 }
 
-/// A line of a watcher or of who sets: the value, the time.
+/// Parses a line from a watcher or the writer into the value and its timestamp.
 fn parse(line: &str) -> Result<(u32, u64), String> {
     let (value, at) =
         line.split_once(' ').ok_or_else(|| format!("\"{line}\" is no observation"))?;
@@ -167,8 +166,8 @@ fn parse(line: &str) -> Result<(u32, u64), String> {
     Ok((value.parse().map_err(number)?, at.parse().map_err(number)?))
 }
 
-/// The value that so many are not above.
-fn share(values: &[f64], part: f64) -> f64 {
+/// The quantile at `part`, which is between 0 and 1.
+fn quantile(values: &[f64], part: f64) -> f64 {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);
     #[expect(clippy::cast_precision_loss, reason = "some dozen values")]
@@ -180,22 +179,22 @@ fn share(values: &[f64], part: f64) -> f64 {
 /// Inside a node: `benchmarks __attributes set|watch attrd|cib`.
 pub(crate) fn run_client(args: &[String]) -> Outcome {
     match args {
-        [role, place] if role == "set" => set(place),
-        [role, place] if role == "watch" && place == ATTRD => watch(told()?),
-        [role, place] if role == "watch" && place == CIB => watch(written()?),
+        [role, source] if role == "set" => set(source),
+        [role, source] if role == "watch" && source == ATTRD => watch(attrd_poller()?),
+        [role, source] if role == "watch" && source == CIB => watch(cib_poller()?),
         _ => Err(format!("__attributes: {args:?}")),
     }?;
     Ok(ExitCode::SUCCESS)
 }
 
-/// Sets the values, and says when.
+/// Sets each value and prints it with its timestamp.
 fn set(name: &str) -> Result<(), String> {
     let mut attrd = connect()?;
     for value in 1..=VALUES {
         let task = format!("task=\"update\" attr_value=\"{value}\" attr_is_private=\"0\"");
         println!("{value} {}", journal::now());
         attrd
-            .request(question(name, &task).as_bytes(), Some(PATIENCE))
+            .request(attrd_request(name, &task).as_bytes(), Some(TIMEOUT))
             .map_err(|e| e.to_string())?;
         thread::sleep(PAUSE);
     }
@@ -206,42 +205,42 @@ fn connect() -> Result<pcmk_client::ipc::Client, String> {
     pcmk_client::ipc::Client::connect("attrd").map_err(|why| format!("attrd: {why}"))
 }
 
-fn question(name: &str, task: &str) -> String {
+fn attrd_request(name: &str, task: &str) -> String {
     format!("<attrd t=\"attrd\" src=\"lab\" attr_name=\"{name}\" {task}/>")
 }
 
-/// Says when each value is first seen. One that comes late may hide those before it,
-/// which it replaces.
-fn watch(mut look: impl FnMut() -> Result<Option<u32>, String>) -> Result<(), String> {
+/// Prints when each value first appears. A value that was overwritten between two polls gets the
+/// timestamp of its successor.
+fn watch(mut poll: impl FnMut() -> Result<Option<u32>, String>) -> Result<(), String> {
     println!("looks");
-    let end = Instant::now() + PATIENCE;
+    let end = Instant::now() + TIMEOUT;
     let mut seen = 0;
     while seen < VALUES && Instant::now() < end {
-        let value = look()?.unwrap_or(0);
+        let value = poll()?.unwrap_or(0);
         let now = journal::now();
         while seen < value {
             seen += 1;
             writeln!(std::io::stdout(), "{seen} {now}").map_err(text)?;
         }
-        thread::sleep(LOOK);
+        thread::sleep(POLL_INTERVAL);
     }
     Ok(())
 }
 
-/// What this node's attribute manager has for node 1.
-fn told() -> Result<impl FnMut() -> Result<Option<u32>, String>, String> {
+/// Returns a function that queries the local attrd for node 1's value.
+fn attrd_poller() -> Result<impl FnMut() -> Result<Option<u32>, String>, String> {
     let mut attrd = connect()?;
-    let question = question(ATTRD, "task=\"query\" attr_host=\"n1\"");
+    let attrd_request = attrd_request(ATTRD, "task=\"query\" attr_host=\"n1\"");
     Ok(move || {
-        let answer = attrd.request(question.as_bytes(), Some(PATIENCE));
-        let answer = Document::parse(&answer.map_err(|e| e.to_string())?.text);
-        let answer = answer.map_err(|e| e.to_string())?;
-        Ok(answer.root().elements().find_map(|node| number(node, "attr_value")))
+        let reply = attrd.request(attrd_request.as_bytes(), Some(TIMEOUT));
+        let reply = Document::parse(&reply.map_err(|e| e.to_string())?.text);
+        let reply = reply.map_err(|e| e.to_string())?;
+        Ok(reply.root().elements().find_map(|node| number(node, "attr_value")))
     })
 }
 
-/// What this node's CIB has.
-fn written() -> Result<impl FnMut() -> Result<Option<u32>, String>, String> {
+/// Returns a function that queries the local CIB for the value.
+fn cib_poller() -> Result<impl FnMut() -> Result<Option<u32>, String>, String> {
     let cib = pcmk_client::cib::Client::connect(Channel::Query, "lab");
     let mut cib = cib.map_err(|why| format!("cib: {why}"))?;
     let options = CallOptions::SYNC_CALL.union(CallOptions::SCOPE_LOCAL).union(CallOptions::XPATH);
@@ -285,8 +284,8 @@ mod tests {
         assert_eq!(parse("7 123"), Ok((7, 123)));
         assert!(parse("cib seven").is_err() && parse("").is_err());
         let values: Vec<f64> = (1..=10).map(f64::from).collect();
-        assert!((share(&values, 0.5) - 6.0).abs() < 1e-9);
-        assert!((share(&values, 0.9) - 10.0).abs() < 1e-9);
-        assert!(share(&[], 0.5).is_nan());
+        assert!((quantile(&values, 0.5) - 6.0).abs() < 1e-9);
+        assert!((quantile(&values, 0.9) - 10.0).abs() < 1e-9);
+        assert!(quantile(&[], 0.5).is_nan());
     }
 }

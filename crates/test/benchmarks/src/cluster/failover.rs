@@ -7,7 +7,7 @@ use lab::mix::Mix;
 use lab::requirements;
 use sansio::observe::Event;
 
-use super::lifecycle::{HEAD, Site, lose};
+use super::lifecycle::{HEADER, ScenarioCluster, kill_service_node};
 use super::{Options, median, seconds};
 
 const ROWS: [&str; 3] = [
@@ -36,15 +36,20 @@ pub(super) fn run(program: &Path, options: &Options) -> Result<(), String> {
 }
 
 fn measure(program: &Path, options: &Options, mix: &Mix) -> Result<[f64; 3], String> {
-    let mut site =
-        Site::new(program, options, mix, &format!("{HEAD}corosync totem.fast_failover=yes\n"))?;
-    site.play(
+    let mut cluster = ScenarioCluster::new(
+        program,
+        options,
+        mix,
+        &format!("{HEADER}corosync totem.fast_failover=yes\n"),
+    )?;
+    cluster.run_steps(
         "start all\nwithin 60s active service\n\
          run n1 crm_attribute --type rsc_defaults --name resource-stickiness --update 100\n\
          run n1 crm_resource --wait\n",
     )?;
-    let (member, dc) = (lose(&mut site, false)?.0, lose(&mut site, true)?.0);
-    let (began, trace) = site.play("kill-daemon n2 corosync\nwithin 60s fenced n2\n")?;
+    let (member, dc) =
+        (kill_service_node(&mut cluster, false)?.0, kill_service_node(&mut cluster, true)?.0);
+    let (began, trace) = cluster.run_steps("kill-daemon n2 corosync\nwithin 60s fenced n2\n")?;
     let noticed = trace.iter().find(|seen| {
         seen.at > began && matches!(&seen.event, Event::View { members, .. } if members.len() == 2)
     });

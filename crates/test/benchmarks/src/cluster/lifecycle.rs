@@ -18,17 +18,17 @@ use scenario::Picture;
 
 use super::{NODES, Options, median, seconds};
 
-pub(super) const HEAD: &str = "\
+pub(super) const HEADER: &str = "\
 title     measured
 nodes     3
 resource  app ocf:heartbeat:Dummy state=/run/lab-app.state
 resource  vip ocf:heartbeat:IPaddr2 ip=10.{net}.0.100 cidr_netmask=24
 group     service app vip
 ";
-/// Resources that are started at once.
+/// The number of resources that are started at once.
 const MANY: usize = 100;
 
-/// What is measured: its name, the unit, and what the ratio is to be at most.
+/// Each row's label and unit, and the highest ratio that meets its target.
 const ROWS: &[(&str, &str, f64)] = &[
     (DC, "s", 1.0),
     (COLD, "s", 1.0),
@@ -67,43 +67,43 @@ pub(super) fn run(program: &Path, options: &Options) -> Result<(), String> {
             let index = usize::from((round + turn) % 2 == 1);
             eprintln!("round {} of {}: {}", round + 1, options.rounds, stacks[index]);
             let (mix, values) = (&stacks[index], &mut both[index]);
-            walk(program, options, mix, values)?;
-            hundred(program, options, mix, values)?;
+            measure_lifecycle(program, options, mix, values)?;
+            measure_mass_start(program, options, mix, values)?;
         }
     }
     print(&both);
     Ok(())
 }
 
-/// A cluster whose story goes on over several texts.
-pub(super) struct Site {
-    cluster: LabCluster,
-    head: String,
-    picture: Picture,
+/// A lab cluster that runs several scenario fragments in sequence and keeps their observed state.
+pub(super) struct ScenarioCluster {
+    nodes: LabCluster,
+    header: String,
+    state: Picture,
 }
 
-impl Site {
+impl ScenarioCluster {
     pub(super) fn new(
         program: &Path,
         options: &Options,
         mix: &Mix,
-        head: &str,
+        header: &str,
     ) -> Result<Self, String> {
-        let parsed = scenario::parse(&format!("{head}start all\n")).map_err(|e| e.to_string())?;
+        let parsed = scenario::parse(&format!("{header}start all\n")).map_err(|e| e.to_string())?;
         let mut spec = Spec::of_scenario(&parsed)?;
         (spec.mix, spec.dist) = (mix.clone(), Some(options.dist.clone()));
         let lab = Lab::start(program, None, spec)?;
-        let cluster = LabCluster::new(lab, parsed.resources);
-        Ok(Self { cluster, head: head.to_owned(), picture: Picture::default() })
+        let nodes = LabCluster::new(lab, parsed.resources);
+        Ok(Self { nodes, header: header.to_owned(), state: Picture::default() })
     }
 
-    /// Plays these steps; what was observed, and when the first one began.
-    pub(super) fn play(&mut self, steps: &str) -> Result<(u64, Vec<Observation>), String> {
-        let text = format!("{}{steps}", self.head);
+    /// Runs scenario steps. Returns their start time and their observations.
+    pub(super) fn run_steps(&mut self, steps: &str) -> Result<(u64, Vec<Observation>), String> {
+        let text = format!("{}{steps}", self.header);
         let parsed = scenario::parse(&text).map_err(|e| format!("{e}: {steps}"))?;
         let began = journal::now();
-        let report = scenario::run(&parsed, &mut self.cluster);
-        report.trace.iter().for_each(|seen| self.picture.apply(seen));
+        let report = scenario::run(&parsed, &mut self.nodes);
+        report.trace.iter().for_each(|seen| self.state.apply(seen));
         match report.failure {
             Some(failure) => Err(failure.to_string()),
             None => Ok((began, report.trace)),
@@ -111,24 +111,24 @@ impl Site {
     }
 
     fn holder(&self, rsc: &str) -> Result<Node, String> {
-        self.picture.holders(rsc).into_iter().next().ok_or_else(|| format!("nobody runs {rsc}"))
+        self.state.holders(rsc).into_iter().next().ok_or_else(|| format!("nobody runs {rsc}"))
     }
 
-    /// The node that decides, as the CIB has it.
+    /// The DC according to node 1's CIB.
     fn dc(&self) -> Result<Node, String> {
-        let asked = ["cibadmin", "--query", "--local", "--no-children"];
-        let head = self.cluster.lab.run_in(1, &asked)?;
-        let id = head.split("dc-uuid=\"").nth(1).and_then(|rest| rest.split('"').next());
-        id.and_then(|id| id.parse().ok()).map(Node).ok_or_else(|| format!("no DC in {head}"))
+        let query = ["cibadmin", "--query", "--local", "--no-children"];
+        let header = self.nodes.lab.run_in(1, &query)?;
+        let id = header.split("dc-uuid=\"").nth(1).and_then(|rest| rest.split('"').next());
+        id.and_then(|id| id.parse().ok()).map(Node).ok_or_else(|| format!("no DC in {header}"))
     }
 
-    /// What a shell in a node prints.
-    fn ask(&self, node: u32, script: &str) -> Result<String, String> {
-        self.cluster.lab.run_in(node, &["sh", "-c", script])
+    /// Runs a shell script on a node and returns its output.
+    fn shell(&self, node: u32, script: &str) -> Result<String, String> {
+        self.nodes.lab.run_in(node, &["sh", "-c", script])
     }
 }
 
-/// The last start of a resource that succeeded, after that time.
+/// The time of the resource's last successful start, which must be later than `after`.
 fn started(trace: &[Observation], rsc: &str, after: u64) -> Result<u64, String> {
     let is = |seen: &&Observation| {
         let start = matches!(&seen.event, Event::Start { rsc: id, step: Step::Ok } if id == rsc);
@@ -138,55 +138,60 @@ fn started(trace: &[Observation], rsc: &str, after: u64) -> Result<u64, String> 
     found.map(|seen| seen.at).ok_or_else(|| format!("{rsc} was not started"))
 }
 
-/// One cluster from its start on: rest, a move, a failure, two lost nodes.
-fn walk(program: &Path, options: &Options, mix: &Mix, values: &mut Values) -> Result<(), String> {
-    let mut site = Site::new(program, options, mix, HEAD)?;
-    let mut note = |what: &'static str, value: f64| values.entry(what).or_default().push(value);
+/// Measures one cluster's cold start, idle cost, a move, a resource failure and two node failures.
+fn measure_lifecycle(
+    program: &Path,
+    options: &Options,
+    mix: &Mix,
+    values: &mut Values,
+) -> Result<(), String> {
+    let mut cluster = ScenarioCluster::new(program, options, mix, HEADER)?;
+    let mut record = |what: &'static str, value: f64| values.entry(what).or_default().push(value);
     let (began, trace) =
-        site.play("start all\nwithin 60s active service\nhold 1s active service\n")?;
-    note(COLD, seconds(began, started(&trace, "app", began)?));
-    note(DC, elected(&site, began)?);
-    site.play(
+        cluster.run_steps("start all\nwithin 60s active service\nhold 1s active service\n")?;
+    record(COLD, seconds(began, started(&trace, "app", began)?));
+    record(DC, election_seconds(&cluster, began)?);
+    cluster.run_steps(
         "run n1 crm_attribute --type rsc_defaults --name resource-stickiness --update 100\n\
          run n1 crm_resource --wait\n",
     )?;
-    let (cpu, pss) = cost(&site.cluster.lab, options.idle)?;
-    note(CPU, cpu);
-    note(PSS, pss);
+    let (cpu, pss) = cost(&cluster.nodes.lab, options.idle)?;
+    record(CPU, cpu);
+    record(PSS, pss);
 
-    let home = site.holder("vip")?;
+    let home = cluster.holder("vip")?;
     let standby = format!(
         "run {home} crm_standby --update on --node {home}\nwithin 60s active service on rest({home})\n"
     );
-    let (began, trace) = site.play(&standby)?;
-    note(STANDBY, seconds(began, started(&trace, "vip", began)?));
-    site.play(&format!(
+    let (began, trace) = cluster.run_steps(&standby)?;
+    record(STANDBY, seconds(began, started(&trace, "vip", began)?));
+    cluster.run_steps(&format!(
         "run {home} crm_standby --delete --node {home}\nrun {home} crm_resource --wait\n"
     ))?;
 
-    let home = site.holder("vip")?;
+    let home = cluster.holder("vip")?;
     let fail = format!(
         "run {home} crm_resource --fail --resource app --node {home}\nrun {home} crm_resource --wait\n"
     );
-    let (began, trace) = site.play(&fail)?;
-    note(RECOVERED, seconds(began, started(&trace, "vip", began)?));
+    let (began, trace) = cluster.run_steps(&fail)?;
+    record(RECOVERED, seconds(began, started(&trace, "vip", began)?));
 
     for (is_dc, whole, after) in [(false, KILLED, KILLED_AFTER), (true, KILLED_DC, KILLED_DC_AFTER)]
     {
-        let (took, rest) = lose(&mut site, is_dc)?;
-        note(whole, took);
-        note(after, rest);
+        let (took, rest) = kill_service_node(&mut cluster, is_dc)?;
+        record(whole, took);
+        record(after, rest);
     }
     Ok(())
 }
 
-/// When the first controller said that it decides, by its node's log.
-fn elected(site: &Site, began: u64) -> Result<f64, String> {
+/// The seconds from `began` until the first controller logged that it became the DC.
+fn election_seconds(cluster: &ScenarioCluster, began: u64) -> Result<f64, String> {
     let log = "/var/log/pacemaker/pacemaker.log";
     let script = format!("grep -h 'Taking over DC status' {log} | head -1");
     let mut first: Option<f64> = None;
     for node in 1..=NODES {
-        let line = site.ask(node, &script)?;
+        let line = cluster.shell(node, &script)?;
         // Minutes and seconds are enough: "Dec 22 19:19:03.895 n1 ...".
         let time = line.split_whitespace().nth(2).unwrap_or_default();
         let mut parts = time.split(':').skip(1).filter_map(|part| part.parse::<f64>().ok());
@@ -203,22 +208,26 @@ fn seconds_of_hour(at: u64) -> f64 {
     seconds(0, at % 3_600_000_000_000)
 }
 
-/// Kills the node that runs the service, which is the DC or is not; how long the
-/// service is away, and what the stack itself takes of that when the others know: until
-/// it has the node fenced, until it begins to start, and from one start to the next.
-pub(super) fn lose(site: &mut Site, is_dc: bool) -> Result<(f64, f64), String> {
-    let (home, dc) = (site.holder("vip")?, site.dc()?);
+/// Kills the node that runs the service, after moving the service to or from the DC as `is_dc`
+/// requires. Returns the outage in seconds, and the stack's own share of it after the membership
+/// change. That share is the time until fencing, from fencing to the first start, and between the
+/// two starts.
+pub(super) fn kill_service_node(
+    cluster: &mut ScenarioCluster,
+    is_dc: bool,
+) -> Result<(f64, f64), String> {
+    let (home, dc) = (cluster.holder("vip")?, cluster.dc()?);
     if (home == dc) != is_dc {
         let other = (1..=NODES).map(Node).find(|node| *node != dc).unwrap_or(dc);
         let goal = if is_dc { dc } else { other };
-        site.play(&format!(
+        cluster.run_steps(&format!(
             "run n1 crm_resource --move --resource service --node {goal}\n\
              within 60s active service on {goal}\nrun n1 crm_resource --clear --resource service\n\
              run n1 crm_resource --wait\n"
         ))?;
     }
-    let victim = site.holder("vip")?;
-    let (began, trace) = site.play(&format!(
+    let victim = cluster.holder("vip")?;
+    let (began, trace) = cluster.run_steps(&format!(
         "kill {victim}\nwithin 60s active service on rest({victim})\nwithin 60s view all\n\
          within 60s quorate all\nwithin 60s agree all\n\
          within 60s run {victim} cibadmin --query --xpath //node_state[@uname='{victim}'][@join='member']\n\
@@ -245,22 +254,22 @@ pub(super) fn lose(site: &mut Site, is_dc: bool) -> Result<(f64, f64), String> {
     let begins = |rsc: &'static str| {
         at(rsc, &|event| matches!(event, Event::Start { rsc: id, step: Step::Begin } if id == rsc))
     };
-    // Who has no power any more is not switched off once more.
+    // A node that is already off produces no second power event.
     let own = seconds(noticed, off.unwrap_or(fenced))
         + seconds(fenced, begins("app")?)
         + seconds(started(&trace, "app", killed)?, begins("vip")?);
     Ok((seconds(killed, started(&trace, "vip", killed)?), own))
 }
 
-/// Processor time at rest and memory, of all daemons of a node: the mean.
+/// The idle CPU use in percent and the PSS in MiB of a node's daemons, averaged over the nodes.
 pub(super) fn cost(lab: &Lab, idle: Duration) -> Result<(f64, f64), String> {
     let names: Vec<&str> = DAEMONS.iter().map(|daemon| daemon.name).collect();
     let pids = format!("$(pidof {})", names.join(" "));
     let sum = |script: &str, scale: f64| -> Result<f64, String> {
         let mut total = 0.0;
         for node in 1..=NODES {
-            let said = lab.run_in(node, &["sh", "-c", script])?;
-            total += said.lines().filter_map(|line| line.trim().parse::<f64>().ok()).sum::<f64>();
+            let output = lab.run_in(node, &["sh", "-c", script])?;
+            total += output.lines().filter_map(|line| line.trim().parse::<f64>().ok()).sum::<f64>();
         }
         Ok(total / f64::from(NODES) / scale)
     };
@@ -276,28 +285,28 @@ pub(super) fn cost(lab: &Lab, idle: Duration) -> Result<(f64, f64), String> {
     Ok((100.0 * used / begin.elapsed().as_secs_f64(), sum(&memory, 1024.0)?))
 }
 
-/// Many resources that an administrator lets go at once.
-fn hundred(
+/// Measures the start of many resources when `stop-all-resources` is cleared.
+fn measure_mass_start(
     program: &Path,
     options: &Options,
     mix: &Mix,
     values: &mut Values,
 ) -> Result<(), String> {
-    let mut head = "title many\nnodes 3\nproperty stop-all-resources=true\n".to_owned();
+    let mut header = "title many\nnodes 3\nproperty stop-all-resources=true\n".to_owned();
     let names: Vec<String> = (1..=MANY).map(|n| format!("r{n}")).collect();
     for name in &names {
-        head += &format!("resource {name} ocf:heartbeat:Dummy\n");
+        header += &format!("resource {name} ocf:heartbeat:Dummy\n");
     }
-    let mut site = Site::new(program, options, mix, &head)?;
+    let mut cluster = ScenarioCluster::new(program, options, mix, &header)?;
     let last = names.last().map_or("", String::as_str);
-    site.play(&format!(
+    cluster.run_steps(&format!(
         "start all\nwithin 60s quorate all\n\
          within 60s run n1 cibadmin --query --xpath //lrm_resource[@id='{last}']/lrm_rsc_op\n\
          run n1 crm_resource --wait\n"
     ))?;
     let all = names.iter().map(|name| format!("within 120s active {name}\n")).collect::<String>();
     let go = "run n1 crm_attribute --name stop-all-resources --delete\n";
-    let (began, trace) = site.play(&format!("{go}{all}"))?;
+    let (began, trace) = cluster.run_steps(&format!("{go}{all}"))?;
     let starts = trace.iter().filter(|s| matches!(s.event, Event::Start { step: Step::Ok, .. }));
     let end = starts.map(|seen| seen.at).max().ok_or("nothing was started")?;
     values.entry(HUNDRED).or_default().push(seconds(began, end));

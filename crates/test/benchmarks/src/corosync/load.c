@@ -5,9 +5,9 @@
  *
  *   load flood SIZE WRITES START_NS WINDOW_NS   counts deliveries, by sender
  *   load ping SIZE COUNT                        one message at a time
- *   load watch                                  says what becomes of the membership
+ *   load watch                                  prints membership changes
  *   load form NODES START_NS                    starts the daemon, and prints when the ring is complete
- *   load kill PID SIGNAL                        says when
+ *   load kill PID SIGNAL                        sends the signal and prints the time
  *
  * Times are of CLOCK_MONOTONIC, which all nodes of one machine share.
  */
@@ -29,11 +29,11 @@
 
 static uint32_t own_node;
 static uint64_t messages[NODES], bytes[NODES];
-/* Deliveries count from one to the other. */
+/* The window in which deliveries are counted. */
 static uint64_t count_from, count_to;
-/* The last one, and the longest time without any. */
+/* The time of the last delivery, and the longest gap between two. */
 static uint64_t last_delivery, longest_gap;
-/* Deliveries outside of that time, too. */
+/* All deliveries, including those outside the window. */
 static uint64_t all_messages;
 static volatile uint64_t own_deliveries;
 static unsigned members;
@@ -129,7 +129,7 @@ static void dispatch(cpg_handle_t handle)
 {
 	cs_error_t error = cpg_dispatch(handle, CS_DISPATCH_ALL);
 
-	/* What is watched may end. */
+	/* The watched daemon may exit. */
 	if (error != CS_OK && watching)
 		exit(0);
 	if (error != CS_OK && error != CS_ERR_TRY_AGAIN)
@@ -153,7 +153,7 @@ static char *buffer(size_t size)
 	return bytes;
 }
 
-/* Sends whenever the daemon takes it until the window is over. */
+/* Sends as fast as the daemon accepts messages until the window ends. */
 static void flood(size_t size, int writes, uint64_t start, uint64_t window)
 {
 	struct iovec part = { buffer(size), size };

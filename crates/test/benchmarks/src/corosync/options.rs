@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use super::ring::{NODES, Programs};
 
-/// What is measured, by the words of `--only`.
+/// The measurements that `--only` can select.
 const PARTS: [&str; 4] = ["load", "formation", "membership", "idle"];
 
-/// What `--help` prints, and what follows a mistake.
+/// Printed for `--help` and after a usage error.
 pub(super) const USAGE: &str = "\
 usage: cargo xtask bench corosync [OPTIONS]
    or: benchmarks corosync --lab PROGRAM --dist DIR --client FILE [OPTIONS]
@@ -26,7 +26,6 @@ usage: cargo xtask bench corosync [OPTIONS]
   --only PART,...  load, formation, membership, idle (default all)
   --markdown       tables for documentation";
 
-/// How much is measured.
 pub(super) struct Options {
     pub(super) programs: Programs,
     pub(super) rounds: u32,
@@ -44,7 +43,6 @@ pub(super) struct Options {
 }
 
 impl Options {
-    /// Reads the command line.
     pub(super) fn parse(words: &[String]) -> Result<Self, String> {
         let mut options = Self {
             programs: Programs {
@@ -67,7 +65,7 @@ impl Options {
         };
         let mut words = words.iter();
         while let Some(word) = words.next() {
-            options.take(word, &mut words)?;
+            options.parse_option(word, &mut words)?;
         }
         let programs = &options.programs;
         let paths = [&programs.lab, &programs.dist, &programs.load];
@@ -77,7 +75,7 @@ impl Options {
         Ok(options)
     }
 
-    fn take<'a>(
+    fn parse_option<'a>(
         &mut self,
         word: &str,
         rest: &mut impl Iterator<Item = &'a String>,

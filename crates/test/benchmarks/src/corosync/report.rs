@@ -1,4 +1,4 @@
-//! The tables: both stacks side by side, ratios of medians.
+//! Prints tables that compare the medians of both stacks.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ const THROUGHPUT_TARGET: f64 = 2.0;
 /// The target is lowered to this share of the crypto ceiling.
 const CEILING_SHARE: f64 = 0.7;
 
-/// A line of a table: what, the reference's and our value, the ratio with its target.
+/// A table row: its label, both stacks' values, and their ratio with its target.
 struct Row {
     what: String,
     reference: String,
@@ -20,9 +20,9 @@ struct Row {
 
 #[derive(Clone, Copy)]
 enum Target {
-    /// Ours over theirs, at least.
+    /// The minimum ratio of Systole's value to upstream's.
     AtLeast(f64),
-    /// Ours over theirs, at most.
+    /// The maximum ratio of Systole's value to upstream's.
     AtMost(f64),
 }
 
@@ -30,16 +30,16 @@ enum Target {
 pub(super) fn print(options: &Options, [reference, ours]: &[Measured; 2], ceiling: f64) {
     let rounds = options.rounds;
     let window = options.window.as_secs();
-    let say = |text: String| println!("\n{text}\n");
+    let print_caption = |text: String| println!("\n{text}\n");
     if options.wants("load") {
-        say(format!(
+        print_caption(format!(
             "Throughput: messages that each of {} nodes delivers to its client in a second; \
              median of {rounds} rounds of {window} s, and the longest time without a delivery. \
              Target: twice, or 70% of the {ceiling:.0} MB/s that aes256 and sha256 allow.",
             super::ring::NODES
         ));
         table(options, &throughput(reference, ours, ceiling));
-        say(format!(
+        print_caption(format!(
             "Latency: one message at a time, from sending to its own delivery; median of {rounds} \
              rounds of {} messages. Target: half at 64 B, else no slower.",
             options.pings
@@ -47,7 +47,7 @@ pub(super) fn print(options: &Options, [reference, ours]: &[Measured; 2], ceilin
         table(options, &latency(reference, ours));
     }
     if options.wants("formation") {
-        say(format!(
+        print_caption(format!(
             "Cold start of all daemons until every node reports the complete ring; median of {}. \
              Target: a fifth.",
             options.changes
@@ -56,7 +56,7 @@ pub(super) fn print(options: &Options, [reference, ours]: &[Measured; 2], ceilin
         table(options, &[row]);
     }
     if options.wants("membership") {
-        say(format!(
+        print_caption(format!(
             "Membership (token 1000 ms, consensus 1200 ms): until the last of the others was \
              told; median of {}. Target: no slower.",
             options.changes
@@ -64,7 +64,7 @@ pub(super) fn print(options: &Options, [reference, ours]: &[Measured; 2], ceilin
         table(options, &changes(reference, ours));
     }
     if options.wants("idle") {
-        say(format!(
+        print_caption(format!(
             "Cost of an idle ring, mean of the nodes, over {} s. Target: half the CPU time, a \
              quarter of the memory.",
             options.idle.as_secs()
@@ -85,8 +85,8 @@ fn throughput(reference: &Measured, ours: &Measured, ceiling: f64) -> Vec<Row> {
             (megabytes, format!("{messages:.0}/s, {megabytes:.1} MB/s, gap {gap} ms"))
         };
         let ((theirs, reference), (mine, ours)) = (of(theirs), of(mine));
-        let who = if *writers == 1 { "one sends" } else { "all send" };
-        let what = format!("{size} B, {who}");
+        let senders = if *writers == 1 { "one sends" } else { "all send" };
+        let what = format!("{size} B, {senders}");
         let target = Target::AtLeast(THROUGHPUT_TARGET.min(CEILING_SHARE * ceiling / theirs));
         rows.push(Row { what, reference, ours, ratio: Some(mine / theirs), target });
     }
@@ -99,9 +99,9 @@ fn latency(reference: &Measured, ours: &Measured) -> Vec<Row> {
         let of = |measured: &Measured| {
             let pings = measured.pings.get(&size).cloned().unwrap_or_default();
             let us = |time: Duration| time.as_secs_f64() * 1e6;
-            let half = median(pings.iter().map(|(half, _)| us(*half)));
-            let most = median(pings.iter().map(|(_, most)| us(*most)));
-            (half, format!("{half:.0} µs (p99 {most:.0})"))
+            let p50 = median(pings.iter().map(|(p50, _)| us(*p50)));
+            let p99 = median(pings.iter().map(|(_, p99)| us(*p99)));
+            (p50, format!("{p50:.0} µs (p99 {p99:.0})"))
         };
         let ((theirs, reference), (mine, ours)) = (of(reference), of(ours));
         let (what, target) =
@@ -153,8 +153,8 @@ fn idle(reference: &Measured, ours: &Measured) -> Vec<Row> {
 }
 
 fn table(options: &Options, rows: &[Row]) {
-    let head = ["", "corosync", "ours", "ratio", ""].map(str::to_owned);
-    let lines: Vec<[String; 5]> = std::iter::once(head)
+    let header = ["", "corosync", "ours", "ratio", ""].map(str::to_owned);
+    let lines: Vec<[String; 5]> = std::iter::once(header)
         .chain(rows.iter().map(|row| {
             let ratio = row.ratio.map_or(String::new(), |ratio| format!("{ratio:.2}"));
             let (what, verdict) = (row.what.clone(), row.verdict().to_owned());
@@ -179,7 +179,7 @@ fn table(options: &Options, rows: &[Row]) {
 
 impl Row {
     fn verdict(&self) -> &'static str {
-        // As it is shown.
+        // Compare the ratio as it is printed, rounded to two decimals.
         let Some(ratio) = self.ratio.map(|ratio| (ratio * 100.0).round() / 100.0) else {
             return "";
         };

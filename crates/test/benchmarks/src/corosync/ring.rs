@@ -1,5 +1,4 @@
-//! Three nodes with a membership daemon on each and nothing else, and the
-//! clients that load or watch them.
+//! Three lab nodes that run only Corosync, and the clients that load or monitor them.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -12,23 +11,22 @@ use lab::{Lab, Mix, NODE_PROGRAM, NODE_SHARE, Spec, Stack, procs};
 
 use super::clock;
 
-/// Nodes of each ring.
 pub(super) const NODES: u32 = 3;
-/// Numbers of those nodes.
+/// The node IDs.
 pub(super) const ALL: [u32; NODES as usize] = [1, 2, 3];
-/// How long a ring of three may take to form.
-const FORMS: Duration = Duration::from_secs(60);
-/// Between the start of the clients and the window in which they count.
+/// The timeout for forming a ring, for a daemon's exit, and for a notification.
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// The delay from starting the clients until they begin to count.
 const WARM_UP: Duration = Duration::from_millis(700);
 
-/// The programs that are needed.
+/// The programs and the transport that a ring uses.
 #[derive(Clone, Debug)]
 pub(super) struct Programs {
-    /// The lab's own program.
+    /// The `lab` executable.
     pub(super) lab: PathBuf,
-    /// The tree of our programs.
+    /// The tree of Systole's programs.
     pub(super) dist: PathBuf,
-    /// The client, compiled.
+    /// The client that is compiled from `load.c`.
     pub(super) load: PathBuf,
     /// The transport of both stacks. The lab's knet has aes256 and sha256.
     pub(super) transport: String,
@@ -39,23 +37,23 @@ pub(super) struct Ring {
     lab: Lab,
 }
 
-/// What one client counted.
+/// One client's counters.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Counted {
-    /// Messages delivered, whoever sent them.
+pub(super) struct ClientCounters {
+    /// Messages delivered from all senders during the window.
     pub(super) messages: u64,
-    /// Their bytes.
+    /// The total size of those messages.
     pub(super) bytes: u64,
     /// The longest time without a delivery.
     pub(super) gap: Duration,
-    /// Processor time of the client since it was started.
+    /// The client's CPU time since it started.
     pub(super) cpu: Duration,
-    /// Messages delivered since then.
+    /// Messages delivered since the client started.
     pub(super) all: u64,
 }
 
 impl Ring {
-    /// Starts nodes and daemons, and waits until each sees all.
+    /// Starts the nodes and their daemons, and waits for the complete ring.
     pub(super) fn start(programs: &Programs, stack: Stack) -> Result<Self, String> {
         let mut spec = Spec::new(NODES);
         spec.dist = Some(programs.dist.clone());
@@ -68,17 +66,17 @@ impl Ring {
         fs::copy(&programs.load, share).map_err(|e| format!("the client: {e}"))?;
         let ring = Self { lab };
         for node in ALL {
-            // It sends messages of its own, which an idle ring has none of.
+            // The probe sends messages of its own, so the ring would not be idle.
             ring.run(node, "pkill -9 -f '^lab-probe' || true")?;
         }
         for node in ALL {
             ring.start_daemon(node)?;
         }
-        ring.wait_whole()?;
+        ring.wait_for_full_ring()?;
         Ok(ring)
     }
 
-    /// Starts the daemon of a node, once its last one has ended.
+    /// Starts a node's daemon after the previous one has exited.
     pub(super) fn start_daemon(&self, node: u32) -> Result<(), String> {
         self.wait_for_exit(node)?;
         self.lab.run_in(node, &[NODE_PROGRAM, "__stack", "start-corosync"]).map(drop)
@@ -102,40 +100,39 @@ impl Ring {
 
     fn wait_for_exit(&self, node: u32) -> Result<(), String> {
         let has_exited = || self.run(node, "! pgrep -x corosync").is_ok();
-        if procs::wait_until(FORMS, has_exited) {
+        if procs::wait_until(TIMEOUT, has_exited) {
             return Ok(());
         }
         Err(format!("the daemon of n{node} does not exit"))
     }
 
-    /// Waits until every node sees all.
-    pub(super) fn wait_whole(&self) -> Result<(), String> {
+    /// Waits until every node reports the complete membership.
+    pub(super) fn wait_for_full_ring(&self) -> Result<(), String> {
         let whole = |node: &u32| {
-            let said = self.run(*node, "corosync-quorumtool -s 2>&1 || true").unwrap_or_default();
+            let output = self.run(*node, "corosync-quorumtool -s 2>&1 || true").unwrap_or_default();
             let wanted = format!("Nodes:            {NODES}");
-            said.lines().any(|line| line.trim() == wanted)
+            output.lines().any(|line| line.trim() == wanted)
         };
-        if procs::wait_until(FORMS, || ALL.iter().all(whole)) {
+        if procs::wait_until(TIMEOUT, || ALL.iter().all(whole)) {
             return Ok(());
         }
-        Err(format!("the ring does not form within {} s", FORMS.as_secs()))
+        Err(format!("the ring does not form within {} s", TIMEOUT.as_secs()))
     }
 
-    /// What a shell command in a node prints.
+    /// Runs a shell script on a node and returns its output.
     pub(super) fn run(&self, node: u32, script: &str) -> Result<String, String> {
         self.lab.run_in(node, &["sh", "-c", script])
     }
 
-    /// Floods the ring from `writers`, while a client on every node receives, or on
-    /// those that send alone. What
-    /// each counted, and the processor time of all daemons together.
+    /// Floods the ring from the first `writers` nodes. With `all_receive`, the other nodes also run
+    /// a receiving client. Returns each client's counters and the total CPU time of the daemons.
     pub(super) fn flood(
         &self,
         size: usize,
         writers: u32,
         window: Duration,
         all_receive: bool,
-    ) -> Result<(Vec<Counted>, Duration), String> {
+    ) -> Result<(Vec<ClientCounters>, Duration), String> {
         let daemons = || ALL.iter().map(|node| self.cpu(*node)).sum::<Result<Duration, String>>();
         let before = daemons()?;
         let start = (clock::now() + WARM_UP).as_nanos().to_string();
@@ -147,50 +144,50 @@ impl Ring {
                 self.load(node, &["flood", &size.to_string(), writes, &start, &window])
             })
             .collect();
-        let counted = clients.into_iter().map(|client| Counted::read(&finish(client?)?));
-        let counted = counted.collect::<Result<_, String>>()?;
-        Ok((counted, daemons()? - before))
+        let counters = clients.into_iter().map(|client| ClientCounters::read(&finish(client?)?));
+        let counters = counters.collect::<Result<_, String>>()?;
+        Ok((counters, daemons()? - before))
     }
 
-    /// Median and 99th percentile of a message's way from a client back to it.
+    /// The median and 99th percentile of the time from sending a message to its local delivery.
     pub(super) fn ping(&self, size: usize, count: u32) -> Result<(Duration, Duration), String> {
         let client = self.load(1, &["ping", &size.to_string(), &count.to_string()])?;
-        let said = finish(client)?;
-        let mut took = said.trim().strip_prefix("took ").unwrap_or_default().split(' ');
+        let output = finish(client)?;
+        let mut took = output.trim().strip_prefix("took ").unwrap_or_default().split(' ');
         let mut next = || took.next().and_then(|n| n.parse().ok()).map(Duration::from_nanos);
-        next().zip(next()).ok_or_else(|| format!("the client said \"{said}\""))
+        next().zip(next()).ok_or_else(|| format!("the client said \"{output}\""))
     }
 
-    /// A client that tells of membership changes.
+    /// Starts a client that reports membership changes.
     pub(super) fn watch(&self, node: u32) -> Result<Watch, String> {
         Watch::of(self.load(node, &["watch"])?)
     }
 
-    /// Sends a node's daemon a signal; when, by the clock of all clients.
+    /// Sends a signal to a node's daemon, and returns the time on the clients' shared clock.
     pub(super) fn signal(&self, node: u32, signal: i32) -> Result<Duration, String> {
         let load = format!("{NODE_SHARE}/load");
-        let said = self.run(node, &format!("{load} kill $(pgrep -x corosync) {signal}"))?;
-        said.trim().parse().map(Duration::from_nanos).map_err(|_| format!("kill: \"{said}\""))
+        let output = self.run(node, &format!("{load} kill $(pgrep -x corosync) {signal}"))?;
+        output.trim().parse().map(Duration::from_nanos).map_err(|_| format!("kill: \"{output}\""))
     }
 
     /// Processor time of all threads of a node's daemon since its start.
     pub(super) fn cpu(&self, node: u32) -> Result<Duration, String> {
-        let said = self.run(node, "cat /proc/$(pgrep -x corosync)/task/*/schedstat")?;
+        let output = self.run(node, "cat /proc/$(pgrep -x corosync)/task/*/schedstat")?;
         let on_cpu = |line: &str| line.split(' ').next()?.parse::<u64>().ok();
-        Ok(Duration::from_nanos(said.lines().filter_map(on_cpu).sum()))
+        Ok(Duration::from_nanos(output.lines().filter_map(on_cpu).sum()))
     }
 
     /// Proportional set size of a node's daemon, in bytes.
     pub(super) fn pss(&self, node: u32) -> Result<u64, String> {
-        let said = self.run(node, "grep ^Pss: /proc/$(pgrep -x corosync)/smaps_rollup")?;
-        let kib = said.split_whitespace().nth(1).and_then(|n| n.parse::<u64>().ok());
-        kib.map(|kib| kib * 1024).ok_or_else(|| format!("smaps_rollup: \"{said}\""))
+        let output = self.run(node, "grep ^Pss: /proc/$(pgrep -x corosync)/smaps_rollup")?;
+        let kib = output.split_whitespace().nth(1).and_then(|n| n.parse::<u64>().ok());
+        kib.map(|kib| kib * 1024).ok_or_else(|| format!("smaps_rollup: \"{output}\""))
     }
 
     fn load(&self, node: u32, words: &[&str]) -> Result<Child, String> {
         let program = format!("{NODE_SHARE}/load");
-        // What else runs on the machine is to disturb the clients no more than the
-        // daemons, which are real-time processes.
+        // Raise the clients' priority, so that other load on the machine affects them no more than
+        // the real-time daemons.
         let first = "echo -20 > /proc/self/autogroup; exec nice -n -20 \"$@\"";
         let all = ["setsid", "sh", "-c", first, "load", &program];
         let words: Vec<String> =
@@ -209,25 +206,25 @@ fn finish(client: Child) -> Result<String, String> {
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-impl Counted {
-    fn read(said: &str) -> Result<Self, String> {
-        let mut counted = Self::default();
-        for line in said.lines() {
+impl ClientCounters {
+    fn read(output: &str) -> Result<Self, String> {
+        let mut counters = Self::default();
+        for line in output.lines() {
             let words: Vec<&str> = line.split(' ').collect();
             let number = |at: usize| words.get(at).and_then(|word| word.parse::<u64>().ok());
             match (words.first(), number(1), number(2), number(3)) {
-                (Some(&"gap"), Some(gap), ..) => counted.gap = Duration::from_nanos(gap),
+                (Some(&"gap"), Some(gap), ..) => counters.gap = Duration::from_nanos(gap),
                 (Some(&"cpu"), Some(cpu), Some(all), _) => {
-                    (counted.cpu, counted.all) = (Duration::from_nanos(cpu), all);
+                    (counters.cpu, counters.all) = (Duration::from_nanos(cpu), all);
                 }
                 (Some(&"from"), Some(_), Some(messages), Some(bytes)) => {
-                    counted.messages += messages;
-                    counted.bytes += bytes;
+                    counters.messages += messages;
+                    counters.bytes += bytes;
                 }
                 _ => return Err(format!("the client said \"{line}\"")),
             }
         }
-        Ok(counted)
+        Ok(counters)
     }
 }
 
@@ -239,10 +236,10 @@ pub(super) struct Watch {
 
 impl Watch {
     fn of(mut client: Child) -> Result<Self, String> {
-        let said = client.stdout.take().ok_or("no pipe")?;
+        let output = client.stdout.take().ok_or("no pipe")?;
         let (to, lines) = mpsc::channel();
         std::thread::spawn(move || {
-            for line in BufReader::new(said).lines().map_while(Result::ok) {
+            for line in BufReader::new(output).lines().map_while(Result::ok) {
                 if to.send(line).is_err() {
                     return;
                 }
@@ -251,29 +248,29 @@ impl Watch {
         Ok(Self { client, lines })
     }
 
-    /// When the client was first told each of `what` of so many nodes, from
-    /// `after` on, in whichever order.
-    pub(super) fn told<const N: usize>(
+    /// Waits for each kind of notification in `what` to report `nodes` members, in any order.
+    /// Returns the time of the first of each kind at or after `after`.
+    pub(super) fn wait_for_notifications<const N: usize>(
         &self,
         what: [&str; N],
         nodes: u32,
         after: Duration,
     ) -> Result<[Duration; N], String> {
-        let mut told = [None; N];
-        while told.contains(&None) {
-            let line = self.lines.recv_timeout(FORMS);
+        let mut times = [None; N];
+        while times.contains(&None) {
+            let line = self.lines.recv_timeout(TIMEOUT);
             let line = line.map_err(|_| format!("nobody was told {what:?} of {nodes} nodes"))?;
             let mut words = line.split(' ');
             let kind = words.next();
             let at = words.next().and_then(|n| n.parse().ok()).map(Duration::from_nanos);
             let count = words.next().and_then(|n| n.parse::<u32>().ok());
-            let place = what.iter().position(|what| kind == Some(what));
-            let is_late = at.is_some_and(|at| at >= after);
-            if let Some(place) = place.filter(|_| count == Some(nodes) && is_late) {
-                told[place] = told[place].or(at);
+            let index = what.iter().position(|what| kind == Some(what));
+            let is_recent = at.is_some_and(|at| at >= after);
+            if let Some(index) = index.filter(|_| count == Some(nodes) && is_recent) {
+                times[index] = times[index].or(at);
             }
         }
-        Ok(told.map(Option::unwrap_or_default))
+        Ok(times.map(Option::unwrap_or_default))
     }
 }
 

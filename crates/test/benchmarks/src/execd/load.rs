@@ -1,4 +1,4 @@
-//! The loads, and what they tell of an executor.
+//! Applies the loads to one executor and collects the results.
 
 use std::fmt::Write as _;
 use std::process::{Child, Command, Stdio};
@@ -9,17 +9,17 @@ use ha_xml::Document;
 
 use super::runs::{self, Runs};
 
-const PATIENCE: Duration = Duration::from_secs(60);
-/// Resources with an action under way each.
-const AT_ONCE: u32 = 8;
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// The number of resources that each have an action in flight during the throughput test.
+const CONCURRENCY: u32 = 8;
 const RESOURCES: u32 = 1000;
-/// Before the first of a thousand monitors, so that all have been asked for by then: with them
-/// under way Pacemaker's executor may not come to its clients any more.
+/// The start delay of recurring monitors, so that all are requested before the first one runs. Once
+/// they run, Pacemaker's executor may be too busy to serve its clients.
 const DELAY_MS: u32 = 5000;
-/// A client's option: a recurring action is told of when its result changes.
+/// The call option that reports a recurring action only when its result changes.
 const CHANGES_ONLY: u32 = 4;
 
-/// What one run has found out.
+/// The results of one run.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Measured {
     /// Name and value, in the order of the table.
@@ -31,13 +31,13 @@ impl Measured {
         self.values.push((name.to_owned(), value));
     }
 
-    /// As one line.
+    /// Serializes the results as one line.
     pub(super) fn line(&self) -> String {
         let pair = |(name, value): &(String, f64)| format!("{name}={value}");
         format!("measured: {}", self.values.iter().map(pair).collect::<Vec<_>>().join("; "))
     }
 
-    /// From such a line.
+    /// Finds and parses the output of [`Self::line`] in `text`.
     pub(super) fn read(text: &str) -> Option<Self> {
         let line = text.lines().find_map(|line| line.strip_prefix("measured: "))?;
         let pairs = line.split("; ").map(|pair| {
@@ -47,7 +47,7 @@ impl Measured {
         Some(Self { values: pairs.collect::<Option<_>>()? })
     }
 
-    /// Value by value.
+    /// The median of each value over several runs.
     pub(super) fn median(all: &[Self]) -> Self {
         let names = all.first().map(|first| first.values.clone()).unwrap_or_default();
         let middle = |at: usize| {
@@ -61,7 +61,7 @@ impl Measured {
     }
 }
 
-/// The reference's values, ours, and ours by the reference's.
+/// Formats both executors' values and the ratio of Systole's to the reference's.
 pub(super) fn table(reference: &Measured, ours: &Measured) -> String {
     let mut text = "| measured | Pacemaker's | ours | ratio |\n|---|---:|---:|---:|\n".to_owned();
     for ((name, theirs), (_, own)) in reference.values.iter().zip(&ours.values) {
@@ -71,10 +71,10 @@ pub(super) fn table(reference: &Measured, ours: &Measured) -> String {
     text
 }
 
-/// All loads on an executor, each on one that has just been started.
+/// Runs all loads, each on a newly started executor.
 pub(super) fn run(execd: &str, seconds: u64) -> Measured {
-    let mut found = Measured::default();
-    // An action of Pacemaker's Dummy is a script's work, whoever starts it.
+    let mut results = Measured::default();
+    // Pacemaker's Dummy costs the same under either executor, so also measure each stack's own.
     let own = if execd == room::REFERENCE { "ocf:pacemaker:Dummy" } else { "ocf:testing:Dummy" };
     for (agent, count, name) in [
         ("ocf:testing:noop", 4000, "actions a second, compiled agent"),
@@ -84,48 +84,50 @@ pub(super) fn run(execd: &str, seconds: u64) -> Measured {
         let mut bench = Bench::start(execd);
         let rate = bench.throughput(agent, count);
         let own = bench.cpu().own * 1e6 / f64::from(count);
-        found.add(name, rate);
-        found.add(&format!("{name}: daemon's CPU, us an action"), own);
+        results.add(name, rate);
+        results.add(&format!("{name}: daemon's CPU, us an action"), own);
     }
     for interval_ms in [5000, 1000] {
-        monitors(&mut found, execd, interval_ms, Duration::from_secs(seconds));
+        monitors(&mut results, execd, interval_ms, Duration::from_secs(seconds));
     }
-    // Between monitors: whatever is forked at the moment would halve what counts as its own.
+    // Measure between monitors, because a forked child would share the daemon's pages and halve its
+    // PSS.
     let mut bench = Bench::start(execd);
-    bench.ask_for_monitors(3_600_000);
+    bench.start_monitors(3_600_000);
     std::thread::sleep(Duration::from_secs(1));
-    found.add("1,000 resources: PSS, kB", bench.pss_kb());
-    found
+    results.add("1,000 resources: PSS, kB", bench.pss_kb());
+    results
 }
 
-/// A thousand resources that are monitored again and again. What is measured does not
-/// ask the executor for anything: one that does not keep up has no time to answer.
-fn monitors(found: &mut Measured, execd: &str, interval_ms: u32, time: Duration) {
+/// Measures a thousand recurring monitors. The data comes from the agent's file and from /proc,
+/// because an overloaded executor does not answer requests.
+fn monitors(results: &mut Measured, execd: &str, interval_ms: u32, time: Duration) {
     let name = format!("1,000 monitors every {} s", interval_ms / 1000);
     let mut bench = Bench::start(execd);
-    bench.ask_for_monitors(interval_ms);
-    // What was begun late evens out.
+    bench.start_monitors(interval_ms);
+    // Wait one interval, so that delayed first runs do not affect the result.
     std::thread::sleep(Duration::from_millis(interval_ms.into()));
-    bench.hear_all();
+    bench.drain_notifications();
     let time = time.max(2 * Duration::from_millis(interval_ms.into()));
     let (before, begun) = (bench.cpu(), Instant::now());
-    runs::forget();
+    runs::clear();
     std::thread::sleep(time);
     let (runs, after, time) = (Runs::read(), bench.cpu(), begun.elapsed().as_secs_f64());
     let done = f64::from(u32::try_from(runs.count()).unwrap_or(u32::MAX));
     let late = runs.late_ms(interval_ms);
     let at = |part: usize| late.get(late.len() * part / 1000).copied().unwrap_or(f64::NAN);
-    found.add(&format!("{name}: done a second"), done / time);
-    found.add(&format!("{name}: late by, p50, ms"), at(500));
-    found.add(&format!("{name}: late by, p99, ms"), at(990));
-    found.add(&format!("{name}: daemon's CPU, % of one"), (after.own - before.own) / time * 100.0);
-    found
+    results.add(&format!("{name}: done a second"), done / time);
+    results.add(&format!("{name}: late by, p50, ms"), at(500));
+    results.add(&format!("{name}: late by, p99, ms"), at(990));
+    results
+        .add(&format!("{name}: daemon's CPU, % of one"), (after.own - before.own) / time * 100.0);
+    results
         .add(&format!("{name}: daemon's CPU, us a monitor"), (after.own - before.own) * 1e6 / done);
     let all = after.own + after.children - before.own - before.children;
-    found.add(&format!("{name}: CPU with agents, us a monitor"), all * 1e6 / done);
+    results.add(&format!("{name}: CPU with agents, us a monitor"), all * 1e6 / done);
 }
 
-/// Processor time, in seconds.
+/// CPU time in seconds.
 struct Cpu {
     own: f64,
     children: f64,
@@ -153,45 +155,46 @@ impl Bench {
             execd.stdin(Stdio::null()).spawn().expect("the executor starts")
         };
         let mut execd = start();
-        let end = Instant::now() + PATIENCE;
+        let end = Instant::now() + TIMEOUT;
         let client = loop {
             match pcmk_client::ipc::Client::connect("lrmd") {
                 Ok(client) => break client,
                 Err(why) => assert!(Instant::now() < end, "no connection: {why}"),
             }
             std::thread::sleep(Duration::from_millis(20));
-            // What the one before has forked may hold its socket for a moment more.
+            // A child of the previous executor may briefly hold its socket, which makes this one
+            // exit.
             if execd.try_wait().is_ok_and(|ended| ended.is_some()) {
                 execd = start();
             }
         };
         let mut bench = Self { execd, client };
-        bench.ask(
+        bench.request(
             "<lrmd_command t='lrmd' lrmd_op='register' lrmd_clientname='bench' \
              lrmd_protocol_version='1.1'/>",
         );
         bench
     }
 
-    fn ask(&mut self, text: &str) {
-        self.client.request(text.as_bytes(), Some(PATIENCE)).expect("an answer");
+    fn request(&mut self, text: &str) {
+        self.client.request(text.as_bytes(), Some(TIMEOUT)).expect("an answer");
     }
 
-    /// Registers and hears of it.
+    /// Registers a resource and consumes the notification.
     fn register(&mut self, id: u32, agent: &str) {
         let parts: Vec<&str> = agent.split(':').collect();
-        self.ask(&format!(
+        self.request(&format!(
             "<lrmd_command t='lrmd' lrmd_op='lrmd_rsc_register' lrmd_callopt='0'><lrmd_calldata>\
              <lrmd_rsc lrmd_rsc_id='r{id}' lrmd_class='{}' lrmd_provider='{}' lrmd_type='{}'/>\
              </lrmd_calldata></lrmd_command>",
             parts[0], parts[1], parts[2]
         ));
-        self.heard();
+        self.next_notification();
     }
 
     fn monitor(&mut self, id: u32, interval_ms: u32, options: u32) {
         let delay = if interval_ms == 0 { 0 } else { DELAY_MS };
-        self.ask(&format!(
+        self.request(&format!(
             "<lrmd_command t='lrmd' lrmd_op='lrmd_rsc_exec' lrmd_callopt='{options}'>\
              <lrmd_calldata><lrmd_rsc lrmd_rsc_id='r{id}' lrmd_rsc_action='monitor' \
              lrmd_rsc_interval='{interval_ms}' lrmd_timeout='20000' lrmd_rsc_start_delay='{delay}' \
@@ -200,57 +203,57 @@ impl Bench {
         ));
     }
 
-    /// The resource that the next notification is about.
-    fn heard(&mut self) -> u32 {
-        let event = self.client.next_event(Some(PATIENCE)).expect("a notification");
+    /// Waits for the next notification and returns the number of its resource.
+    fn next_notification(&mut self) -> u32 {
+        let event = self.client.next_event(Some(TIMEOUT)).expect("a notification");
         let doc = Document::parse(&event.text).expect("XML");
         let id = doc.root().attr("lrmd_rsc_id").and_then(|id| id.strip_prefix('r'));
         id.and_then(|id| id.parse().ok()).unwrap_or(u32::MAX)
     }
 
-    /// Actions a second, with some resources busy all the time.
+    /// Actions per second, with [`CONCURRENCY`] actions in flight.
     fn throughput(&mut self, agent: &str, count: u32) -> f64 {
-        for id in 0..AT_ONCE {
+        for id in 0..CONCURRENCY {
             self.register(id, agent);
         }
         let begun = Instant::now();
-        for id in 0..AT_ONCE {
+        for id in 0..CONCURRENCY {
             self.monitor(id, 0, 0);
         }
         for done in 0..count {
-            let id = self.heard();
-            if done + AT_ONCE < count {
+            let id = self.next_notification();
+            if done + CONCURRENCY < count {
                 self.monitor(id, 0, 0);
             }
         }
         f64::from(count) / begun.elapsed().as_secs_f64()
     }
 
-    /// A thousand resources that are monitored again and again; returns when each has been
-    /// once, or is not for a minute.
-    fn ask_for_monitors(&mut self, interval_ms: u32) {
+    /// Starts a recurring monitor on each of a thousand resources. Returns when each has run once,
+    /// or after a minute.
+    fn start_monitors(&mut self, interval_ms: u32) {
         for id in 0..RESOURCES {
             self.register(id, "ocf:testing:noop");
         }
-        runs::forget();
+        runs::clear();
         for id in 0..RESOURCES {
             self.monitor(id, interval_ms, CHANGES_ONLY);
-            self.hear_all();
+            self.drain_notifications();
         }
-        let end = Instant::now() + PATIENCE;
+        let end = Instant::now() + TIMEOUT;
         while Runs::read().resources() < RESOURCES as usize && Instant::now() < end {
             std::thread::sleep(Duration::from_millis(20));
-            self.hear_all();
+            self.drain_notifications();
         }
     }
 
-    /// Takes the notifications that are there: Pacemaker's executor hangs up on a client that
-    /// leaves 500 unread.
-    fn hear_all(&mut self) {
+    /// Discards the pending notifications. Pacemaker's executor disconnects a client that leaves
+    /// 500 unread.
+    fn drain_notifications(&mut self) {
         while self.client.next_event(Some(Duration::ZERO)).is_ok() {}
     }
 
-    /// Processor time of the daemon and of the agents that have ended, in seconds.
+    /// The CPU time of the daemon and of its exited agents.
     fn cpu(&self) -> Cpu {
         let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.execd.id()));
         let stat = stat.expect("it runs");

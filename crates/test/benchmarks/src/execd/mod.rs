@@ -45,14 +45,14 @@ fn bench(args: &[String]) -> Result<String, String> {
     let mut all = [Vec::new(), Vec::new()];
     for _ in 0..rounds {
         for (execd, kept) in [room::REFERENCE, ours.as_str()].into_iter().zip(&mut all) {
-            kept.push(once(execd, agents.path(), seconds)?);
+            kept.push(measure_in_child(execd, agents.path(), seconds)?);
         }
     }
     let [reference, ours] = all;
     Ok(load::table(&Measured::median(&reference), &Measured::median(&ours)))
 }
 
-/// Our Dummy, with what it reads.
+/// Systole's Dummy agent and the shell library that it sources.
 const DUMMY: [(&str, &str); 2] = [
     ("Dummy", include_str!("../../../../../agents/ocf/pacemaker/Dummy")),
     (".functions", include_str!("../../../../../agents/ocf/pacemaker/.functions")),
@@ -76,7 +76,7 @@ fn agents() -> Result<TempDir, String> {
     Ok(agents)
 }
 
-fn once(execd: &str, agents: &Path, seconds: u64) -> Result<Measured, String> {
+fn measure_in_child(execd: &str, agents: &Path, seconds: u64) -> Result<Measured, String> {
     let me = std::env::current_exe().map_err(|e| e.to_string())?;
     let part = format!("{execd} {} {seconds}", agents.display());
     let output =

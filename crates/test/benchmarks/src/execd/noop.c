@@ -1,4 +1,4 @@
-/* An agent that costs next to nothing: it writes down whose it is and when it began. */
+/* A minimal agent that only records its resource's number and its start time. */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <time.h>

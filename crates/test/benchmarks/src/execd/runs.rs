@@ -1,15 +1,15 @@
-//! What agents have written down: the truth about when an executor began which
-//! monitor, however busy it is with telling.
+//! Reads the start times that the benchmark's agent records. They are accurate even if the executor
+//! is too busy to send notifications.
 
 use std::collections::BTreeMap;
 
-/// Where the agent of the measurement writes, if it is there.
+/// The agent appends to this file if it exists.
 const FILE: &str = "/tmp/runs";
-/// Number of the resource and time, in nanoseconds.
-const RECORD: usize = 16;
+/// The size of a record: the resource's number and the time in nanoseconds, each as a `u64`.
+const RECORD_LEN: usize = 16;
 
-/// Begins anew.
-pub(super) fn forget() {
+/// Creates or empties the file.
+pub(super) fn clear() {
     std::fs::write(FILE, "").expect("the folder is there");
 }
 
@@ -18,10 +18,10 @@ pub(super) fn forget() {
 pub(super) struct Runs(BTreeMap<u64, Vec<f64>>);
 
 impl Runs {
-    /// All since [`forget`].
+    /// Reads all runs since [`clear`].
     pub(super) fn read() -> Self {
         let mut all: BTreeMap<u64, Vec<f64>> = BTreeMap::new();
-        for record in std::fs::read(FILE).unwrap_or_default().chunks_exact(RECORD) {
+        for record in std::fs::read(FILE).unwrap_or_default().chunks_exact(RECORD_LEN) {
             let number = |part: &[u8]| u64::from_ne_bytes(part.try_into().unwrap_or_default());
             let time = std::time::Duration::from_nanos(number(&record[8..]));
             all.entry(number(&record[..8])).or_default().push(time.as_secs_f64());
@@ -29,7 +29,7 @@ impl Runs {
         Self(all)
     }
 
-    /// How many resources have been looked at.
+    /// The number of resources that were monitored at least once.
     pub(super) fn resources(&self) -> usize {
         self.0.len()
     }
@@ -39,8 +39,7 @@ impl Runs {
         self.0.values().map(Vec::len).sum()
     }
 
-    /// How much longer than its interval each resource has waited, in milliseconds and in
-    /// order.
+    /// The sorted delays in milliseconds by which consecutive monitors exceeded their interval.
     pub(super) fn late_ms(&self, interval_ms: u32) -> Vec<f64> {
         let gaps = |times: &Vec<f64>| -> Vec<f64> {
             times

@@ -1,25 +1,23 @@
-//! Clusters to measure on, as configurations without history.
+//! Generates the benchmark's CIBs, without resource history.
 //!
-//! What is in them follows from the numbers alone: a tenth of the instances belong to
-//! clones, one promotable clone stands for each hundred resources, a quarter of the
-//! others are groups of five, and there is a constraint for every fourth.
+//! The content depends only on the size. Every twentieth top-level resource is a clone, and every
+//! hundredth is promotable. A quarter are groups of five. There are three constraints for
+//! every eight top-level primitives and groups.
 
 use std::fmt::Write;
 
-/// How large a cluster is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Size {
-    /// Cluster nodes.
     pub(super) nodes: usize,
-    /// Resources, those in groups and of guests counted one by one, a clone as one.
+    /// The number of primitives, including group members and guests. A clone counts once.
     pub(super) resources: usize,
-    /// Of the resources, those that are guest nodes.
+    /// How many of the resources are guest nodes.
     pub(super) guests: usize,
 }
 
-const GROUP: usize = 5;
+const GROUP_SIZE: usize = 5;
 
-/// The configuration of a cluster of that size: all nodes online, nothing started.
+/// A CIB of this size in which all nodes are online and no resource is started.
 #[must_use]
 pub(super) fn cold(size: Size) -> String {
     let mut text = String::from(
@@ -82,7 +80,7 @@ impl Resources {
             number += 1;
             left -= match number % 20 {
                 0 => self.clone_of(number, number % 100 == 0),
-                n if n % 4 == 1 && left >= GROUP => self.group(number),
+                n if n % 4 == 1 && left >= GROUP_SIZE => self.group(number),
                 _ => {
                     let id = format!("rsc{number}");
                     self.primitive(&id, None);
@@ -116,12 +114,12 @@ impl Resources {
 
     fn group(&mut self, number: usize) -> usize {
         let _ = writeln!(self.text, "<group id=\"grp{number}\">");
-        for member in 0..GROUP {
+        for member in 0..GROUP_SIZE {
             self.primitive(&format!("grp{number}-m{member}"), None);
         }
         self.text += "</group>\n";
         self.placed.push(format!("grp{number}"));
-        GROUP
+        GROUP_SIZE
     }
 
     fn clone_of(&mut self, number: usize, promotable: bool) -> usize {
@@ -137,7 +135,7 @@ impl Resources {
         1
     }
 
-    /// A location for every eighth resource, a colocation and an order for others.
+    /// Adds one location, one colocation and one ordering constraint for every eight resources.
     fn constraints(&self, nodes: usize) -> String {
         let mut text = String::new();
         for (at, pair) in self.placed.windows(2).enumerate() {

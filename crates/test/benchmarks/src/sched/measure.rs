@@ -1,7 +1,7 @@
-//! What a run of a program costs.
+//! Measures the CPU time and peak memory of one run of a program.
 //!
-//! Each run is the only child of a process of its own, so that what the kernel counts for
-//! ended children is this run alone.
+//! Each run is the only child of a separate helper process, so `RUSAGE_CHILDREN` covers only that
+//! run.
 
 use std::io;
 use std::path::Path;
@@ -9,17 +9,15 @@ use std::process::{Command, Stdio};
 
 use nix::sys::resource::{UsageWho, getrusage};
 
-/// The cost of a run.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Cost {
-    /// CPU time, the program's and the kernel's for it, in seconds.
+    /// User and system CPU time in seconds.
     pub(super) cpu_s: f64,
-    /// The most memory that was resident at once, in KiB.
+    /// The peak resident set size in KiB.
     pub(super) resident_kib: i64,
 }
 
-/// Runs `program` with `args` in a process of its own (this program, called with
-/// [`run_alone`]'s arguments).
+/// Measures `program` through a copy of this program that calls [`run_alone`].
 ///
 /// # Errors
 /// When it cannot be run or fails.
@@ -37,7 +35,7 @@ pub(super) fn cost(program: &Path, args: &[&str]) -> io::Result<Cost> {
     }
 }
 
-/// Runs a program to its end and prints what it cost.
+/// Runs a program to completion, and prints its CPU time and peak memory.
 ///
 /// # Errors
 /// When it cannot be run or fails.

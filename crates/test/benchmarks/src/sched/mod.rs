@@ -16,36 +16,42 @@ pub(crate) const NAME: &str = "sched";
 
 const USAGE: &str = "usage: benchmarks sched OUR_CRM_SIMULATE [--reference PROGRAM] [--quick] [--ours-only] [--keep DIR]";
 
-/// What is run on a cluster.
+/// The scheduler's task in a case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Work {
-    /// Everything runs and has its history: what is to be done? Nothing.
+enum Workload {
+    /// Schedule a cluster whose resources all run and have a history, so no action is needed.
     Steady,
-    /// Nothing runs: what is to be done?
+    /// Schedule a cluster in which no resource runs.
     Cold,
-    /// Nothing runs, and what is to be done is done in thought.
+    /// Schedule a cold cluster and also simulate the transition.
     Simulated,
 }
 
 struct Case {
-    work: Work,
+    workload: Workload,
     size: Size,
-    /// The reference needs minutes.
+    /// Whether the reference takes minutes for this case.
     long: bool,
 }
 
-const fn case(work: Work, nodes: usize, resources: usize, guests: usize, long: bool) -> Case {
-    Case { work, size: Size { nodes, resources, guests }, long }
+const fn case(
+    workload: Workload,
+    nodes: usize,
+    resources: usize,
+    guests: usize,
+    long: bool,
+) -> Case {
+    Case { workload, size: Size { nodes, resources, guests }, long }
 }
 
 const CASES: &[Case] = &[
-    case(Work::Cold, 16, 1000, 0, false),
-    case(Work::Simulated, 16, 400, 0, true),
-    case(Work::Steady, 16, 100, 0, false),
-    case(Work::Steady, 16, 1000, 0, false),
-    case(Work::Steady, 32, 2000, 0, false),
-    case(Work::Steady, 64, 5000, 0, true),
-    case(Work::Steady, 16, 128 + 64, 64, false),
+    case(Workload::Cold, 16, 1000, 0, false),
+    case(Workload::Simulated, 16, 400, 0, true),
+    case(Workload::Steady, 16, 100, 0, false),
+    case(Workload::Steady, 16, 1000, 0, false),
+    case(Workload::Steady, 32, 2000, 0, false),
+    case(Workload::Steady, 64, 5000, 0, true),
+    case(Workload::Steady, 16, 128 + 64, 64, false),
 ];
 
 struct Options {
@@ -112,12 +118,12 @@ fn row(options: &Options, case: &Case) -> io::Result<()> {
     let input = input(options, case)?;
     let size = std::fs::metadata(&input)?.len();
     let path = input.to_string_lossy();
-    let args = match case.work {
-        Work::Steady | Work::Cold => ["-x", &path, "-R", "-Q"],
-        Work::Simulated => ["-x", &path, "-S", "-Q"],
+    let args = match case.workload {
+        Workload::Steady | Workload::Cold => ["-x", &path, "-R", "-Q"],
+        Workload::Simulated => ["-x", &path, "-S", "-Q"],
     };
     let ours = best(&options.ours, &args, 3)?;
-    let head = format!("| {} | {:.1} MB | {} |", name(case), megabytes(size), words(ours));
+    let head = format!("| {} | {:.1} MB | {} |", name(case), megabytes(size), format_cost(ours));
     if options.ours_only || (options.quick && case.long) {
         println!("{head} | | | |");
         return Ok(());
@@ -126,16 +132,16 @@ fn row(options: &Options, case: &Case) -> io::Result<()> {
     #[allow(clippy::cast_precision_loss)] // KiB of a process
     let memory = ours.resident_kib as f64 / theirs.resident_kib as f64;
     let ratio = theirs.cpu_s / ours.cpu_s;
-    println!("{head} {} | {ratio:.1} | {memory:.2} |", words(theirs));
+    println!("{head} {} | {ratio:.1} | {memory:.2} |", format_cost(theirs));
     Ok(())
 }
 
 fn name(case: &Case) -> String {
     let Size { nodes, resources, guests } = case.size;
-    let what = match case.work {
-        Work::Steady => "steady, -R",
-        Work::Cold => "cold start, -R",
-        Work::Simulated => "cold start, -S",
+    let what = match case.workload {
+        Workload::Steady => "steady, -R",
+        Workload::Cold => "cold start, -R",
+        Workload::Simulated => "cold start, -S",
     };
     let guests = if guests > 0 { format!(" + {guests} guests") } else { String::new() };
     format!("{what}: {nodes} nodes{guests} x {resources}")
@@ -147,7 +153,7 @@ fn megabytes(bytes: u64) -> f64 {
 }
 
 #[allow(clippy::cast_precision_loss)] // KiB of a process
-fn words(cost: Cost) -> String {
+fn format_cost(cost: Cost) -> String {
     format!("{:.3} s | {:.0} MiB", cost.cpu_s, cost.resident_kib as f64 / 1024.0)
 }
 
@@ -161,19 +167,19 @@ fn best(program: &Path, args: &[&str], runs: usize) -> io::Result<Cost> {
     Ok(best)
 }
 
-/// The cluster as a file. One with its whole history comes of running its start in thought.
+/// Writes a case's CIB and returns its path. A steady CIB is the result of simulating a cold start.
 fn input(options: &Options, case: &Case) -> io::Result<PathBuf> {
     let Size { nodes, resources, guests } = case.size;
     let file =
         |what: &str| options.directory.join(format!("{what}-{nodes}-{resources}-{guests}.xml"));
     let start = file("cold");
     std::fs::write(&start, cold(case.size))?;
-    if case.work != Work::Steady {
+    if case.workload != Workload::Steady {
         return Ok(start);
     }
     let (mut from, steady) = (start, file("steady"));
-    // A guest is probed once it is there, a promotable clone's scores are not simulated:
-    // the second run finds what is left, if there is something.
+    // One transition may not be enough: a guest is probed only after it has started, and promotion
+    // scores are not simulated. Later runs execute any remaining actions.
     for _ in 0..3 {
         let mut tool = Command::new(&options.ours);
         tool.arg("-x").arg(&from).args(["-S", "-Q", "-O"]).arg(&steady);
@@ -183,11 +189,11 @@ fn input(options: &Options, case: &Case) -> io::Result<PathBuf> {
         }
         from.clone_from(&steady);
     }
-    nothing_to_do(&options.ours, &steady)?;
+    check_steady(&options.ours, &steady)?;
     Ok(steady)
 }
 
-fn nothing_to_do(ours: &Path, steady: &Path) -> io::Result<()> {
+fn check_steady(ours: &Path, steady: &Path) -> io::Result<()> {
     let out = Command::new(ours).arg("-x").arg(steady).args(["-R"]).output()?;
     let text = String::from_utf8_lossy(&out.stdout);
     let planned = text.split_once("Transition Summary:").map_or("", |(_, planned)| planned);

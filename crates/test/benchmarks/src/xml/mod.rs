@@ -12,7 +12,7 @@ use ha_xml::{Document, Form, patchset};
 use crate::Outcome;
 use crate::common::{compile_reference, cpu_time, print_row};
 
-/// What daemons and tools ask.
+/// XPath queries that are typical of the daemons and tools.
 const EXPRESSIONS: [&str; 5] = [
     "//primitive[@id='rsc100']",
     "/cib/configuration/resources/primitive[@id='rsc100']",
@@ -38,7 +38,7 @@ pub(crate) fn run(_: &[String]) -> Outcome {
         let theirs = reference.as_ref().map(|program| run_reference(program, &path, rounds));
         compare(&text, rounds, theirs.as_deref());
         search(&text, rounds, theirs.as_deref());
-        alone(&text);
+        measure_changes(&text);
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -80,7 +80,7 @@ fn search(text: &str, rounds: usize, theirs: Option<&[f64]>) {
     }
 }
 
-fn alone(text: &str) {
+fn measure_changes(text: &str) {
     let mut doc = Document::parse(text.as_bytes()).expect("well-formed");
     let size = text.len();
     doc.index_ids(1);
@@ -118,8 +118,8 @@ fn alone(text: &str) {
     );
 }
 
-/// Microseconds to parse and to write, bytes of the tree; then microseconds
-/// and the number of nodes of each expression.
+/// Returns libxml2's parse time, write time and tree size in bytes, followed by the time and the
+/// number of matches for each expression. Times are in microseconds.
 fn run_reference(program: &Path, file: &Path, rounds: usize) -> Vec<f64> {
     let mut command = Command::new(program);
     command.arg(file).arg(rounds.to_string()).args(EXPRESSIONS);
