@@ -23,6 +23,6 @@ pub(crate) mod network;
 mod queue;
 pub(crate) mod stack;
 mod stream;
-mod tape;
+mod archive;
 pub(crate) mod trace;
 pub(crate) mod world;

@@ -3,7 +3,7 @@
 use sansio::edge::Input;
 use sansio::observe::{Event, Node, PowerCause};
 
-use super::unable::Impediment;
+use super::impediments::Impediment;
 use super::{What, World};
 use crate::engine::disk::DiskWeather;
 

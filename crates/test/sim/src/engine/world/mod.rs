@@ -18,7 +18,7 @@ mod output;
 mod process;
 mod ring;
 mod streams;
-mod unable;
+mod impediments;
 
 use std::collections::BTreeMap;
 use std::fmt::{Arguments, Display};
@@ -34,7 +34,7 @@ use crate::engine::network::{Network, address};
 use crate::engine::queue::{Queue, Scheduled};
 use crate::engine::stack::{Layout, RemoteNode, Stack};
 use crate::engine::stream::TcpStreams;
-use crate::engine::tape::Tape;
+use crate::engine::archive::Tape;
 use crate::engine::trace::{Keep, Trace};
 
 pub use agents::AgentWeather;

@@ -8,7 +8,7 @@ use sansio::{JobId, Mono, NoJob, Rng};
 
 use super::What;
 use super::agents::Agent;
-use super::unable::Impediments;
+use super::impediments::Impediments;
 use crate::Machine;
 use crate::engine::clock::Clock;
 use crate::engine::disk::Disk;

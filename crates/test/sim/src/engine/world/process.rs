@@ -5,7 +5,7 @@ use sansio::observe::Node;
 use sansio::{JobId, Now};
 
 use super::node::{Item, Slot};
-use super::unable::Impediment;
+use super::impediments::Impediment;
 use super::{What, World};
 use crate::Machine;
 use crate::engine::local::Pid;

@@ -9,7 +9,7 @@ pub(super) mod campaign;
 mod client;
 mod ledger;
 pub mod shape;
-mod watched;
+mod monitored;
 
 use std::cell::RefCell;
 use std::path::Path;
@@ -29,7 +29,7 @@ use crate::stacks::corosync::Corosync;
 use client::Client;
 use ledger::Ledger;
 use shape::Shape;
-use watched::Watched;
+use monitored::Watched;
 
 /// The CIB manager's name.
 pub const DAEMON: &str = "based";

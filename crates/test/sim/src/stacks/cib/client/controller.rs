@@ -17,8 +17,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use messaging::cluster::Destination;
 use sansio::observe::Node;
 
-use super::lines::{Lines, Role};
-use super::words::{Answer, Call, options};
+use super::connections::{Lines, Role};
+use super::messages::{Answer, Call, options};
 
 pub(super) const STATES: &[&str] = &["starting", "pending", "integrating", "finalizing", "dc"];
 

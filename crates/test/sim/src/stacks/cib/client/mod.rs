@@ -5,9 +5,9 @@
 //! is told goes into the ledger.
 
 mod controller;
-mod lines;
+mod connections;
 mod reader;
-mod words;
+mod messages;
 mod writer;
 
 use std::cell::RefCell;
@@ -28,7 +28,7 @@ use sansio::{
 use super::ledger::Ledger;
 use super::shape::Work;
 use controller::Controller;
-use lines::{Lines, Role};
+use connections::{Lines, Role};
 use reader::Reader;
 use writer::Writer;
 

@@ -4,8 +4,8 @@
 use ha_xml::Document;
 use ha_xml::patchset::{self, ApplyChecks};
 
-use super::lines::{Lines, Role};
-use super::words::{Answer, Call, options};
+use super::connections::{Lines, Role};
+use super::messages::{Answer, Call, options};
 
 /// See the module's header.
 #[derive(Default)]

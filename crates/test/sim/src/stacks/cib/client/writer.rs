@@ -9,8 +9,8 @@ use pcmk_types::FeatureSet;
 use sansio::Rng;
 use sansio::observe::Node;
 
-use super::lines::{Lines, Role};
-use super::words::{Answer, Call, options};
+use super::connections::{Lines, Role};
+use super::messages::{Answer, Call, options};
 use crate::stacks::cib::shape::Work;
 
 /// A value of so many characters does not fit one message of the group.
