@@ -10,9 +10,10 @@ use scenario::{Action, Cluster, Failure, NodeSet, Report};
 use crate::World;
 
 /// A world that is driven by a scenario.
+#[deprecated = "later:Sim=ScenarioWorld"]
 pub struct Sim {
     world: World,
-    /// Observations that the scenario has seen.
+    /// The number of observations already returned to the scenario.
     seen: usize,
 }
 
@@ -21,7 +22,6 @@ impl Sim {
         Self { world, seen: 0 }
     }
 
-    /// The world.
     pub fn world(&self) -> &World {
         &self.world
     }
@@ -35,11 +35,11 @@ impl Sim {
     pub fn judge(&self, settings: &Settings, report: Report) -> Outcome {
         let violations = scenario::checkers::check(settings, &report.trace);
         let caught: BTreeSet<&'static str> = violations.iter().map(|found| found.checker).collect();
-        let wanted = &report.must_catch;
+        let expected = &report.must_catch;
         let missed =
-            wanted.iter().filter(|name| !caught.contains(name.as_str())).cloned().collect();
+            expected.iter().filter(|name| !caught.contains(name.as_str())).cloned().collect();
         let unexpected =
-            caught.iter().filter(|name| !wanted.iter().any(|w| w == *name)).copied().collect();
+            caught.iter().filter(|name| !expected.iter().any(|w| w == *name)).copied().collect();
         Outcome {
             failure: report.failure,
             violations,
@@ -52,7 +52,7 @@ impl Sim {
     }
 
     /// The error for a step that the stack does not support.
-    fn lacks(&self, feature: &str) -> String {
+    fn unsupported(&self, feature: &str) -> String {
         format!("the {} has no {feature}", self.world.stack().name())
     }
 
@@ -79,13 +79,13 @@ impl Cluster for Sim {
             }
             Action::Freeze(n) => self.each(n, World::freeze),
             Action::Thaw(n) => self.each(n, World::thaw),
-            Action::Reload(_) => return Err(self.lacks("nodelist to reload")),
-            Action::Write(_) => return Err(self.lacks("configuration to change")),
+            Action::Reload(_) => return Err(self.unsupported("nodelist to reload")),
+            Action::Write(_) => return Err(self.unsupported("configuration to change")),
             Action::Ambush(..) => return Err("simulated nodes have no logs".into()),
             Action::Upgrade(_) | Action::Downgrade(_) => {
                 return Err("simulated nodes have no other programs".into());
             }
-            Action::Run(..) => return Err(self.lacks("administrator's commands")),
+            Action::Run(..) => return Err(self.unsupported("administrator's commands")),
             Action::KillDaemon(n, daemon) => {
                 self.each(n, |world, node| {
                     let killed = world.kill_daemon(node, daemon);
@@ -135,16 +135,16 @@ fn pairs(from: &NodeSet, to: &NodeSet) -> Vec<(Node, Node)> {
     from.iter().flat_map(|a| others(*a)).filter(|(a, b)| a != b).collect()
 }
 
-/// What a scenario gave.
+/// The result of running a scenario.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outcome {
     /// The step that failed, if one did.
     pub failure: Option<Failure>,
     /// What the checkers found.
     pub violations: Vec<Violation>,
-    /// Checkers that should have found something and did not.
+    /// Checkers that missed a planted violation.
     pub missed: Vec<String>,
-    /// Checkers that found something and should not have.
+    /// Checkers that reported a violation that was not planted.
     pub unexpected: Vec<&'static str>,
     /// Every observation, with the marks of the steps.
     pub trace: Vec<Observation>,
@@ -155,7 +155,7 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// Whether every step came true and exactly the planted violations were found.
+    /// Whether every step succeeded and exactly the planted violations were found.
     pub fn passed(&self) -> bool {
         self.failure.is_none() && self.missed.is_empty() && self.unexpected.is_empty()
     }

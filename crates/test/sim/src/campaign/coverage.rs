@@ -1,9 +1,9 @@
-//! What a campaign must have reached at least once.
+//! The coverage that a long campaign must reach.
 
 use super::Subject;
 use crate::Counters;
 
-/// What should have occurred and did not: faults, states and timers by name.
+/// The names of the faults, states and timers that should have occurred and did not.
 pub fn never_reached(subject: &dyn Subject, counters: &Counters) -> Vec<String> {
     let mut missing: Vec<String> = Vec::new();
     let unseen = |name: &&&str| !counters.things.contains_key(**name);

@@ -1,4 +1,4 @@
-//! Draws faults: what can happen to any cluster.
+//! Generates the random faults that apply to any stack. The stacks add their own kinds.
 
 use std::collections::BTreeSet;
 
@@ -11,27 +11,29 @@ use crate::{DiskWeather, Weather};
 pub(crate) const SECOND: u64 = 1_000_000_000;
 pub(crate) const MILLI: u64 = 1_000_000;
 
-/// Draws faults.
+/// Generates the faults of one plan.
 #[derive(Debug)]
+#[deprecated = "later:Maker=FaultGenerator"]
 pub struct Maker {
-    /// The nodes that there are.
     pub nodes: Vec<Node>,
-    /// Their daemons; the first has the network.
+    /// The daemons of each node. The first is the membership daemon.
     pub daemons: Vec<&'static str>,
-    /// What chance there is.
     pub rng: Rng,
-    /// What has been drawn, in no order.
+    /// The faults generated so far, unsorted.
     pub faults: Vec<Timed>,
-    /// How long the phase with faults lasts, in nanoseconds.
+    /// The duration of the fault phase in nanoseconds.
     pub length: u64,
 }
 
-/// Draws one fault of a kind, with its end, for a time in nanoseconds.
+/// Adds one kind of fault at the given time in nanoseconds, together with its repair. A *menu* is a
+/// list of these functions.
+#[deprecated = "later:Draw=DrawFault"]
 pub type Draw = fn(&mut Maker, u64);
 
 impl Maker {
-    /// Draws faults of some kinds of a menu: a seed uses a few, so that rare
-    /// combinations occur often enough.
+    /// Fills the fault phase from a menu. Each seed uses only a few of the menu's kinds, so that
+    /// rare combinations occur often enough.
+    #[deprecated = "later:make=generate"]
     pub fn make(&mut self, menu: &[Draw]) {
         let mut menu: Vec<Draw> = menu.to_vec();
         let keep = self.rng.range(2, 6);
@@ -39,19 +41,19 @@ impl Maker {
             let index = usize::try_from(self.rng.below(menu.len() as u64)).unwrap_or(0);
             menu.swap_remove(index);
         }
-        // Most clusters form in peace first.
+        // In most plans the cluster has time to form before the first fault.
         let first = if self.rng.chance(800) { 3 * SECOND } else { 0 };
         let mut at = first + self.rng.below(SECOND);
         while at < self.length {
             if let Some(draw) = self.rng.pick(&menu).copied() {
                 draw(self, at);
             }
-            at += self.pause_between();
+            at += self.next_gap();
         }
     }
 
-    /// Sometimes one thing on top of the other, sometimes room to recover.
-    fn pause_between(&mut self) -> u64 {
+    /// The time until the next fault. Some faults overlap, and others leave time to recover.
+    fn next_gap(&mut self) -> u64 {
         match self.rng.below(3) {
             0 => self.rng.range(MILLI, 400 * MILLI),
             1 => self.rng.range(300 * MILLI, 3 * SECOND),
@@ -59,33 +61,32 @@ impl Maker {
         }
     }
 
-    /// Something happens at this time.
     pub fn add(&mut self, at: u64, fault: Fault) {
         self.faults.push(Timed { at, fault });
     }
 
-    /// One of the nodes.
+    /// A random node.
     pub fn node(&mut self) -> Node {
-        // The lowest node coordinates, and often has the resource.
+        // Prefer the lowest node, which coordinates and often runs the resource.
         if self.rng.chance(250) {
             return Node(1);
         }
         self.rng.pick(&self.nodes).copied().unwrap_or(Node(1))
     }
 
-    /// A time that many milliseconds after another one.
-    pub fn later(&mut self, at: u64, least_ms: u64, most_ms: u64) -> u64 {
-        at + self.rng.range(least_ms, most_ms) * MILLI
+    /// A random time between `min_ms` and `max_ms` after `at`.
+    pub fn later(&mut self, at: u64, min_ms: u64, max_ms: u64) -> u64 {
+        at + self.rng.range(min_ms, max_ms) * MILLI
     }
 
     fn draw_weather(&mut self) -> Weather {
         let rng = &mut self.rng;
         let mut share =
-            |most| if rng.chance(500) { u32::try_from(rng.below(most)).unwrap_or(0) } else { 0 };
+            |max| if rng.chance(500) { u32::try_from(rng.below(max)).unwrap_or(0) } else { 0 };
         let (loss, duplicate, reorder, garble) = (share(400), share(300), share(500), share(100));
         let slowest = [300_000, 5 * MILLI, 60 * MILLI, 300 * MILLI];
-        let most = self.rng.pick(&slowest).copied().unwrap_or(MILLI);
-        Weather { loss, duplicate, reorder, garble, delay_ns: (50_000, most) }
+        let max = self.rng.pick(&slowest).copied().unwrap_or(MILLI);
+        Weather { loss, duplicate, reorder, garble, delay_ns: (50_000, max) }
     }
 
     pub(crate) fn weather(&mut self, at: u64) {
@@ -100,7 +101,7 @@ impl Maker {
         self.add(at, Fault::LocalWeather(from, to, weather));
     }
 
-    /// The network falls into parts.
+    /// Partitions the network into two or three sides for a while.
     pub fn cut(&mut self, at: u64) {
         let mut sides = vec![BTreeSet::new(); if self.rng.chance(800) { 2 } else { 3 }];
         for node in self.nodes.clone() {
@@ -112,7 +113,7 @@ impl Maker {
         self.add(end, Fault::HealNetwork);
     }
 
-    /// Nothing goes from a node to another one.
+    /// Cuts one direction between two nodes for a while.
     pub fn one_way(&mut self, at: u64) {
         let (from, to) = (self.node(), self.node());
         self.add(at, Fault::OneWay(from, to));
@@ -120,7 +121,7 @@ impl Maker {
         self.add(end, Fault::HealNetwork);
     }
 
-    /// A node loses its power for a while.
+    /// Cuts a node's power for a while.
     pub fn kill(&mut self, at: u64) {
         let node = self.node();
         self.add(at, Fault::Kill(node));
@@ -128,7 +129,7 @@ impl Maker {
         self.add(end, Fault::Boot(node));
     }
 
-    /// A node stands still for a while.
+    /// Freezes a node for a while.
     pub fn freeze(&mut self, at: u64) {
         let node = self.node();
         self.add(at, Fault::Freeze(node));
@@ -140,13 +141,13 @@ impl Maker {
         self.rng.pick(&self.daemons).copied().unwrap_or(self.daemons[0])
     }
 
-    /// A process is killed.
+    /// Kills one daemon.
     pub fn kill_daemon(&mut self, at: u64) {
         let (node, daemon) = (self.node(), self.daemon());
         self.add(at, Fault::KillDaemon(node, daemon));
     }
 
-    /// A process stands still for a while.
+    /// Pauses one daemon for a while.
     pub fn pause(&mut self, at: u64) {
         let (node, daemon) = (self.node(), self.daemon());
         self.add(at, Fault::Pause(node, daemon));
@@ -154,7 +155,7 @@ impl Maker {
         self.add(end, Fault::Resume(node, daemon));
     }
 
-    /// A disk is slow, fails, or is full.
+    /// Makes a disk slow, unreliable or full for a while.
     pub fn disk(&mut self, at: u64) {
         let node = self.node();
         let mut weather = DiskWeather::default();
@@ -168,6 +169,7 @@ impl Maker {
         self.add(end, Fault::Disk(node, DiskWeather::default()));
     }
 
+    #[deprecated = "later:calendar=wall_clock_jump"]
     pub(crate) fn calendar(&mut self, at: u64) {
         let node = self.node();
         let by = i64::try_from(self.rng.below(200 * SECOND)).unwrap_or(0) - 100_000_000_000;
@@ -175,7 +177,7 @@ impl Maker {
         self.add(at + MILLI, Fault::Reload(node));
     }
 
-    /// A node is stopped in good order, and started again.
+    /// Stops a node cleanly, and starts it again later.
     pub fn leave(&mut self, at: u64) {
         let node = self.node();
         self.add(at, Fault::Stop(node));
@@ -183,17 +185,17 @@ impl Maker {
         self.add(end, Fault::Start(node));
     }
 
-    /// What processes of a node say to each other takes its time.
+    /// Slows down the local IPC on one node for a while.
     pub fn slow_local(&mut self, at: u64) {
         let node = self.node();
-        let most = self.rng.range(20, 1500) * MILLI;
-        self.add(at, Fault::SlowLocal(node, most));
+        let max = self.rng.range(20, 1500) * MILLI;
+        self.add(at, Fault::SlowLocal(node, max));
         let end = self.later(at, 1_000, 8_000);
         self.add(end, Fault::SlowLocal(node, 0));
     }
 
-    /// A membership must be formed while a disk is slow, and its node dies
-    /// before the disk has answered.
+    /// Forces a new membership while a node's disk is slow, and crashes that node or its membership
+    /// daemon before the write completes.
     pub(crate) fn crash_while_writing(&mut self, at: u64) {
         let (node, other) = (self.node(), self.node());
         let slow = DiskWeather { latency_ns: (200 * MILLI, 2 * SECOND), ..DiskWeather::default() };
@@ -209,8 +211,9 @@ impl Maker {
         self.add(crash + MILLI, Fault::Disk(node, DiskWeather::default()));
     }
 
-    /// No side has a majority, for longer than a node may take to stop its
-    /// resources: nobody can fence anybody.
+    /// Isolates every node, for longer than a node may take to stop its resources. No partition has
+    /// quorum, so no node can be fenced.
+    #[deprecated = "later:all_apart=isolate_all"]
     pub fn all_apart(&mut self, at: u64) {
         let alone = self.nodes.iter().map(|node| BTreeSet::from([*node])).collect();
         self.add(at, Fault::Cut(alone));

@@ -1,9 +1,9 @@
-//! Many seeds with random faults.
+//! Campaigns, which run many seeds with random faults.
 //!
-//! A seed stands for a [`Plan`]; [`run()`] lives it: a phase with faults in which
-//! only safety counts, then everything heals and the cluster must be whole in
-//! bounded time. [`campaign`] runs many seeds, each twice, and counts what they
-//! reached; [`shrink()`] drops faults from a plan that fails while it still fails.
+//! A seed determines a [`Plan`], and [`run()`] executes it. During the fault phase only safety is
+//! checked. Then all faults are healed, and the cluster must recover within a time limit.
+//! [`campaign`] runs many seeds, repeats them to check determinism, and sums their coverage.
+//! [`shrink()`] removes faults from a failing plan as long as it still fails.
 
 mod coverage;
 pub(crate) mod draw;
@@ -23,9 +23,9 @@ use std::time::{Duration, Instant};
 pub use coverage::never_reached;
 pub use draw::{Draw, Maker};
 #[cfg(debug_assertions)]
-pub use mutants::{Hunt, hunt};
+pub use mutants::{MutantResult, search_mutants};
 pub use plan::{CLIENT, Fault, HostFault, LinkFault, Loss, Plan, Timed};
-pub use run::{Fault as Failure, RSC, Run, panic_text, run, run_twice};
+pub use run::{Failure, RSC, Run, panic_text, run, run_twice};
 pub use shape::AnyShape;
 pub use shrink::shrink;
 
@@ -34,7 +34,7 @@ use scenario::{Picture, Scenario};
 
 use crate::{Counters, Keep, Outcome, Stack, World};
 
-/// What a campaign is about: a stack, what can happen to it, and when it is well.
+/// What a campaign tests: a stack, its faults, and its criteria for recovery.
 pub trait Subject: Sync {
     /// The stack's name.
     fn name(&self) -> &'static str;
@@ -55,7 +55,7 @@ pub trait Subject: Sync {
         None
     }
 
-    /// Runs a plan for a reader, after shrinking it on request, and describes what ran.
+    /// Runs a plan for display, after shrinking it if requested, and describes the plan that ran.
     fn explain(&self, plan: &Plan, keep: Keep, shrinks: bool) -> Explanation {
         let fault = shrinks.then(|| run(plan, Keep::Hash).fault).flatten();
         let plan = fault.map_or_else(|| plan.clone(), |it| shrink(plan, it.name(), SHRINK_RUNS));
@@ -73,12 +73,13 @@ pub trait Subject: Sync {
     /// The stack of a plan.
     fn stack(&self, plan: &Plan) -> Box<dyn Stack>;
 
-    /// The shape of a plan's cluster, in words.
+    /// Describes the configuration of the plan's cluster.
     fn shape(&self, plan: &Plan) -> String {
         format!("{:?}", plan.shape)
     }
 
-    /// Whether a seed lives twice, which shows that it gives one trace.
+    /// Whether this seed is run twice, to check that both runs give the same trace.
+    #[deprecated = "later:lives_twice=runs_twice"]
     fn lives_twice(&self, _: u64) -> bool {
         true
     }
@@ -88,8 +89,8 @@ pub trait Subject: Sync {
         true
     }
 
-    /// Every fault that plans can draw, as the world counts it when it takes
-    /// effect.
+    /// The counter names of all faults that the plans can contain. A long campaign must reach each
+    /// of them.
     fn faults(&self) -> &'static [&'static str];
 
     /// States and timers of daemons that no plan can reach, by daemon and name.
@@ -105,15 +106,17 @@ pub trait Subject: Sync {
         Err(format!("the stack {} cannot run scenarios; use whole or miniature", self.name()))
     }
 
-    /// The mistakes that can be planted.
+    /// The names of the mutants that the campaign must detect.
     fn mutants(&self) -> Vec<&'static str>;
 
-    /// The seed at which the hunt for a mutant starts, unless the caller names a later one.
+    /// The seed at which the search for a mutant starts, unless the caller names a later one.
+    #[deprecated = "later:first_hunting_seed=first_mutant_seed"]
     fn first_hunting_seed(&self, _mutant: &str) -> u64 {
         0
     }
 
-    /// A plan in which a mistake matters.
+    /// A plan that is likely to expose the named mutant.
+    #[deprecated = "later:hunting_plan=mutant_plan"]
     fn hunting_plan(&self, _: &str, seed: u64) -> Plan {
         self.plan(seed, None)
     }
@@ -130,10 +133,10 @@ pub enum Runner<'a> {
 
 /// How the common runner heals and judges a subject's cluster.
 pub trait Recovery {
-    /// What the checkers are told, beyond votes of one for each node.
+    /// Adjusts the checkers' settings, which initially give each node one vote.
     fn settings(&self, plan: &Plan, settings: &mut scenario::checkers::Settings);
 
-    /// What the stack's own rule finds in a run, beyond all checkers.
+    /// Checks the stack's own rules after the common checkers, and describes any violation.
     fn judge(
         &self,
         _: &Plan,
@@ -143,25 +146,25 @@ pub trait Recovery {
         None
     }
 
-    /// The names of counters that the run increases, for outcomes that are no failures.
+    /// The names of counters to increment for notable outcomes that are not failures.
     fn outcomes(&self, _: &Plan, _: &[Observation]) -> Vec<&'static str> {
         Vec::new()
     }
 
-    /// How long a healed cluster may take to be whole, in nanoseconds.
+    /// How long a healed cluster may take to recover, in nanoseconds.
     fn converge_ns(&self, plan: &Plan) -> u64;
 
-    /// How long after the last thing that happened every partition has found
-    /// itself; None: rests are not judged.
+    /// How long after the last fault every partition must have a stable membership. `None` disables
+    /// this check during the fault phase.
     fn settle_ns(&self, _: &Plan) -> Option<u64> {
         None
     }
 
-    /// Repairs what is this stack's own.
+    /// Repairs the faults that are specific to this stack.
     fn heal(&self, _: &mut World) {}
 
-    /// What keeps a cluster from being whole that was healed before the
-    /// observation of this index.
+    /// Why the healed cluster has not recovered yet, or `None` if it has. `healed` is the index of
+    /// the first observation after the healing.
     fn obstacle(
         &self,
         plan: &Plan,
@@ -170,11 +173,11 @@ pub trait Recovery {
         healed: usize,
     ) -> Option<String>;
 
-    /// Called now and then while a healed cluster is waited for.
+    /// Called periodically while the runner waits for recovery, for example to prompt clients.
     fn nudge(&self, _: &mut World) {}
 }
 
-/// The most runs that shrinking may use.
+/// The maximum number of runs that shrinking may use.
 pub const SHRINK_RUNS: u32 = 400;
 
 /// The result of [`Subject::explain`].
@@ -203,6 +206,7 @@ impl PartialEq for dyn Subject {
 impl Eq for dyn Subject {}
 
 /// Why these nodes are not one quorate ring, or `None` if they are.
+#[deprecated = "later:whole_ring=ring_obstacle"]
 pub(crate) fn whole_ring(picture: &Picture, nodes: &[Node]) -> Option<String> {
     let all: BTreeSet<Node> = nodes.iter().copied().collect();
     for node in nodes {
@@ -219,9 +223,9 @@ pub(crate) fn whole_ring(picture: &Picture, nodes: &[Node]) -> Option<String> {
     None
 }
 
-/// Switches a planted mistake on for this thread; false when the stack has none
-/// of that name, or none are compiled in.
-pub fn plant_mutant(subject: &dyn Subject, name: &str) -> bool {
+/// Activates a mutant for this thread. Returns false if the stack has no mutant of that name, or if
+/// this is a release build.
+pub fn activate_mutant(subject: &dyn Subject, name: &str) -> bool {
     #[cfg(debug_assertions)]
     if let Some(known) = subject.mutants().into_iter().find(|known| *known == name) {
         sansio::mutant::set(Some(known));
@@ -233,40 +237,40 @@ pub fn plant_mutant(subject: &dyn Subject, name: &str) -> bool {
 
 /// How many seeds a campaign runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:Extent=CampaignExtent"]
 pub enum Extent {
-    /// So many.
+    /// This many seeds, unless too many fail.
     Seeds(u64),
-    /// So many, however many of them fail.
+    /// This many seeds, regardless of failures.
     AllOf(u64),
-    /// As many as begin within this time.
+    /// As many seeds as start within this time, unless too many fail.
     For(Duration),
-    /// The same, however many of them fail.
+    /// As many seeds as start within this time, regardless of failures.
     AllFor(Duration),
 }
 
-/// What a campaign gave.
+/// The result of a campaign.
 #[derive(Debug, Default)]
 pub struct Summary {
-    /// Seeds run.
+    /// The number of seeds that ran.
     pub seeds: u64,
-    /// Seeds that failed, in order, with what is wrong.
+    /// The failed seeds in ascending order.
     pub failed: Vec<(u64, Failure)>,
-    /// What happened how often, over all seeds.
+    /// The sum of the counters of all seeds.
     pub counters: Counters,
     /// Simulated seconds times nodes.
     pub node_seconds: f64,
-    /// How long it took.
-    pub took: Duration,
-    /// The longest time from healing to being whole, in virtual nanoseconds, and
-    /// the seed that took it.
+    /// The elapsed real time.
+    pub elapsed: Duration,
+    /// The longest recovery after healing in virtual nanoseconds, and its seed.
     pub slowest: (u64, u64),
 }
 
-/// After so many failures a campaign ends.
-const ENOUGH: usize = 10;
+/// The number of failures after which a campaign stops early.
+const MAX_FAILURES: usize = 10;
 
-/// Runs the seeds from `first` on, each twice, on all processors; `progress` is
-/// told now and then.
+/// Runs the seeds from `first` on, using all processors, and calls `progress` about every ten
+/// seconds.
 pub fn campaign(
     subject: &dyn Subject,
     first: u64,
@@ -274,27 +278,27 @@ pub fn campaign(
     nodes: Option<u32>,
     mut progress: impl FnMut(&Summary),
 ) -> Summary {
-    let begun = Instant::now();
+    let started = Instant::now();
     let next = AtomicU64::new(first);
-    let enough = AtomicBool::new(false);
-    let (results, arriving) = mpsc::channel();
+    let should_stop = AtomicBool::new(false);
+    let (sender, receiver) = mpsc::channel();
     let mut summary = Summary::default();
-    let goes_on = |seed: u64| match extent {
+    let is_in_extent = |seed: u64| match extent {
         Extent::Seeds(count) | Extent::AllOf(count) => seed < first.saturating_add(count),
-        Extent::For(time) | Extent::AllFor(time) => begun.elapsed() < time,
+        Extent::For(time) | Extent::AllFor(time) => started.elapsed() < time,
     };
     let work = || {
-        let results = results.clone();
+        let sender = sender.clone();
         loop {
             let seed = next.fetch_add(1, Ordering::Relaxed);
-            if enough.load(Ordering::Relaxed) || !goes_on(seed) {
+            if should_stop.load(Ordering::Relaxed) || !is_in_extent(seed) {
                 return;
             }
             let run = {
                 let plan = subject.plan(seed, nodes);
                 if subject.lives_twice(seed) { run_twice(&plan) } else { run(&plan, Keep::Hash) }
             };
-            if results.send((seed, run)).is_err() {
+            if sender.send((seed, run)).is_err() {
                 return;
             }
         }
@@ -302,29 +306,30 @@ pub fn campaign(
     std::thread::scope(|scope| {
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
         let workers: Vec<_> = (0..processors).map(|_| scope.spawn(work)).collect();
-        let mut told = Instant::now();
+        let mut last_progress = Instant::now();
         while workers.iter().any(|worker| !worker.is_finished()) {
-            while let Ok((seed, run)) = arriving.recv_timeout(Duration::from_millis(50)) {
-                take(&mut summary, seed, run);
+            while let Ok((seed, run)) = receiver.recv_timeout(Duration::from_millis(50)) {
+                add_run(&mut summary, seed, run);
                 let may_stop = !matches!(extent, Extent::AllOf(_) | Extent::AllFor(_));
-                enough.store(may_stop && summary.failed.len() >= ENOUGH, Ordering::Relaxed);
-                if told.elapsed() > Duration::from_secs(10) {
-                    told = Instant::now();
-                    summary.took = begun.elapsed();
+                should_stop
+                    .store(may_stop && summary.failed.len() >= MAX_FAILURES, Ordering::Relaxed);
+                if last_progress.elapsed() > Duration::from_secs(10) {
+                    last_progress = Instant::now();
+                    summary.elapsed = started.elapsed();
                     progress(&summary);
                 }
             }
         }
     });
-    while let Ok((seed, run)) = arriving.try_recv() {
-        take(&mut summary, seed, run);
+    while let Ok((seed, run)) = receiver.try_recv() {
+        add_run(&mut summary, seed, run);
     }
     summary.failed.sort_by_key(|(seed, _)| *seed);
-    summary.took = begun.elapsed();
+    summary.elapsed = started.elapsed();
     summary
 }
 
-fn take(summary: &mut Summary, seed: u64, run: Run) {
+fn add_run(summary: &mut Summary, seed: u64, run: Run) {
     summary.seeds += 1;
     summary.counters.merge(&run.counters);
     summary.node_seconds += run.node_seconds;

@@ -1,79 +1,78 @@
-//! Planted mistakes, each of which a campaign must find.
+//! Mutation testing: for each mutant of a stack, searches for a seed that detects it.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 
-use super::{Failure as Fault, Plan, Subject, run};
+use super::{Failure, Plan, Subject, run};
 use crate::Keep;
 
-/// What became of one mutant.
+/// The result of the search for one mutant.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Hunt {
-    /// The mutant.
+pub struct MutantResult {
     pub mutant: &'static str,
-    /// The seed that found it and what it found; None: it survived.
+    /// The seed that detected the mutant and the name of its failure, or `None` if the mutant
+    /// survived.
     pub found: Option<(u64, String)>,
-    /// Seeds tried.
+    /// The number of seeds tried.
     pub tried: u64,
 }
 
-/// Switches every mutant of a stack on, one after the other, and looks for a
-/// seed from `first` on, at most `limit` of them, that fails. All processors
-/// hunt; a mutant is switched on for one thread.
-pub fn hunt(
+/// For each mutant of a stack, tries up to `limit` seeds from `first` on until one fails. A mutant
+/// is active in one thread only, so the searches run in parallel on all processors.
+pub fn search_mutants(
     subject: &dyn Subject,
     first: u64,
     limit: u64,
-    mut progress: impl FnMut(&Hunt),
-) -> Vec<Hunt> {
+    mut progress: impl FnMut(&MutantResult),
+) -> Vec<MutantResult> {
     let mutants = subject.mutants();
     let next = AtomicUsize::new(0);
-    let (results, arriving) = mpsc::channel();
-    let mut hunts = Vec::new();
+    let (sender, receiver) = mpsc::channel();
+    let mut results = Vec::new();
     std::thread::scope(|scope| {
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
         for _ in 0..processors {
-            let results = results.clone();
+            let sender = sender.clone();
             let (mutants, next) = (&mutants, &next);
             scope.spawn(move || {
                 while let Some(mutant) = mutants.get(next.fetch_add(1, Ordering::Relaxed)) {
-                    if results.send(hunt_one(subject, mutant, first, limit)).is_err() {
+                    if sender.send(search_one(subject, mutant, first, limit)).is_err() {
                         return;
                     }
                 }
             });
         }
-        drop(results);
-        for hunt in arriving {
-            progress(&hunt);
-            hunts.push(hunt);
+        drop(sender);
+        for result in receiver {
+            progress(&result);
+            results.push(result);
         }
     });
-    hunts.sort_by_key(|hunt| mutants.iter().position(|mutant| *mutant == hunt.mutant));
-    hunts
+    results.sort_by_key(|result| mutants.iter().position(|mutant| *mutant == result.mutant));
+    results
 }
 
-fn is_wrong_without(mutant: &'static str, plan: &Plan, found: &Fault) -> bool {
+fn fails_without(mutant: &'static str, plan: &Plan, found: &Failure) -> bool {
     sansio::mutant::set(None);
     let fault = run(plan, Keep::Hash).fault;
     sansio::mutant::set(Some(mutant));
     fault.is_some_and(|fault| fault.name() == found.name())
 }
 
-fn hunt_one(subject: &dyn Subject, mutant: &'static str, first: u64, limit: u64) -> Hunt {
+fn search_one(subject: &dyn Subject, mutant: &'static str, first: u64, limit: u64) -> MutantResult {
     sansio::mutant::set(Some(mutant));
-    let mut hunt = Hunt { mutant, found: None, tried: 0 };
+    let mut result = MutantResult { mutant, found: None, tried: 0 };
     let first = first.max(subject.first_hunting_seed(mutant));
     for seed in first..first.saturating_add(limit) {
-        hunt.tried += 1;
+        result.tried += 1;
         let plan = subject.hunting_plan(mutant, seed);
         let fault = run(&plan, Keep::Hash).fault;
-        // What is wrong without the mistake, too, does not show that it is found.
-        if let Some(fault) = fault.filter(|fault| !is_wrong_without(mutant, &plan, fault)) {
-            hunt.found = Some((seed, fault.name().to_string()));
+        // A failure that also occurs without the mutant does not count as a detection.
+        if let Some(fault) = fault.filter(|fault| !fails_without(mutant, &plan, fault)) {
+            result.found = Some((seed, fault.name().to_string()));
             break;
         }
     }
     sansio::mutant::set(None);
-    hunt
+    result
 }

@@ -1,4 +1,4 @@
-//! What a seed stands for: a cluster, its work, and faults with their times.
+//! The plan that a seed determines: a cluster, its workload, and a schedule of faults.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -14,69 +14,69 @@ use crate::{DiskWeather, Weather, World};
 pub const CLIENT: &str = "client";
 
 const SECOND: u64 = 1_000_000_000;
-/// How long a daemon may take to come into the state in which it is lost.
-const IN_STATE_NS: u64 = 4 * SECOND;
+/// How long [`Fault::LoseIn`] waits for a daemon to enter the state.
+const STATE_WAIT_NS: u64 = 4 * SECOND;
 
-/// A cluster, its work, and what will happen to it.
+/// A cluster, its workload, and the faults to inject.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Plan {
-    /// The seed, also of the world's own randomness.
+    /// The seed of the plan, which also seeds the world.
     pub seed: u64,
-    /// How many nodes.
     pub nodes: u32,
     /// The stack that the nodes run.
     pub subject: &'static dyn Subject,
     /// The configuration of that stack.
     pub shape: AnyShape,
-    /// Bound of local connections.
+    /// The capacity in messages of each direction of a local connection.
     pub local_bound: usize,
-    /// Whether recordings are replayed beside the daemons.
+    /// Whether each daemon has a shadow core that replays its recording.
     pub shadow: bool,
-    /// What happens, in order of time.
+    /// The faults in chronological order.
     pub faults: Vec<Timed>,
-    /// When everything heals.
+    /// The virtual time at which all faults are healed.
     pub heal_at: u64,
 }
 
 /// A fault and when it happens.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Timed=TimedFault"]
 pub struct Timed {
     /// Virtual time in nanoseconds.
     pub at: u64,
-    /// What.
     pub fault: Fault,
 }
 
-/// Something that happens to a cluster.
+/// A fault, a repair or an administrative action. Plans are printed with `Debug`, so the variants'
+/// names appear in the simulator's output.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// All links behave so.
+    /// Sets the default weather of all links.
     Weather(Weather),
-    /// One direction between two nodes behaves so.
+    /// Sets the weather from the first node to the second.
     LocalWeather(Node, Node, Weather),
-    /// Only nodes of a side can talk.
+    /// Partitions the network into these sides.
     Cut(Vec<BTreeSet<Node>>),
-    /// Nothing goes from the first to the second.
+    /// Drops all packets from the first node to the second.
     OneWay(Node, Node),
-    /// Something happens to one direction of one link.
+    /// Applies a fault to one link, from the first node to the second.
     OnLink(Node, Node, Link, LinkFault),
     /// All other nodes get a false ICMP "port unreachable" for the node's address on this link.
     Refusal(Node, Link),
-    /// A daemon that exits from now on is restarted after so many nanoseconds.
+    /// Sets the delay in nanoseconds before a daemon that exits is respawned.
     RespawnDelay(u64),
-    /// The node sends and receives only so many bytes a second.
+    /// Limits the node's traffic to this many bytes per second.
     Throttle(Node, u64),
-    /// The network is quiet again.
+    /// Repairs all network faults.
     HealNetwork,
-    /// Power lost.
+    /// Cuts the node's power.
     Kill(Node),
-    /// Power back.
+    /// Powers the node on.
     Boot(Node),
-    /// The disk is lost, and with it the power.
+    /// Cuts the node's power and replaces its disk.
     LoseDisk(Node),
-    /// All processes stopped.
+    /// Suspends all processes of the node.
     Freeze(Node),
-    /// They go on.
+    /// Resumes a frozen node.
     Thaw(Node),
     /// SIGKILL.
     KillDaemon(Node, &'static str),
@@ -84,45 +84,45 @@ pub enum Fault {
     Pause(Node, &'static str),
     /// SIGCONT.
     Resume(Node, &'static str),
-    /// The disk behaves so.
+    /// Sets the weather of the node's disk.
     Disk(Node, DiskWeather),
-    /// Starts, stops, looks fail and calls hang: per mille; calls take up to so
-    /// many nanoseconds.
+    /// Sets the rates per mille of failed starts, failed stops, failed monitors and hanging
+    /// actions, and the maximum duration of an action in nanoseconds.
     Agents([u32; 4], u64),
-    /// Local messages of the node take up to so many nanoseconds.
+    /// Delays the node's local IPC messages by up to this many nanoseconds.
     SlowLocal(Node, u64),
-    /// The power switch answers so for the node.
+    /// Sets the power switch's mode for this target.
     Switch(Node, PowerMode),
-    /// Jobs are lost, per mille, and take up to so many nanoseconds.
+    /// Sets the rate per mille of lost jobs, and the maximum duration of a job in nanoseconds.
     Jobs(u32, u64),
-    /// The calendar jumps by so many nanoseconds.
+    /// Steps the node's wall clock by this many nanoseconds.
     Calendar(Node, i64),
     /// SIGHUP.
     Reload(Node),
-    /// The software is stopped in good order.
+    /// Stops the node's cluster software cleanly.
     Stop(Node),
-    /// And started.
+    /// Starts the node's cluster software.
     Start(Node),
-    /// The files of the node hold this configuration from now on.
+    /// Writes the configuration with this number to the node's files.
     Configure(Node, u32),
-    /// The node's client is told what to do.
+    /// Sends a text command to the node's simulated client.
     Order(Node, String),
-    /// So many datagrams that nobody should send reach the second from the
-    /// address of the first, within so many nanoseconds.
+    /// Injects this many hostile datagrams from the first node's address to the second node, within
+    /// this many nanoseconds.
     Inject(Node, Node, u32, u64),
-    /// The first node whose daemon is in this state is lost: now, or as soon as there is one
-    /// within some seconds.
+    /// Crashes the first node or daemon for which the named daemon is in the named state. Waits a
+    /// few seconds for one if necessary.
     LoseIn(&'static str, &'static str, Loss),
-    /// Something happens to the node that is connected to this remote node, if there is one.
+    /// Applies a fault to the connection host of this remote node, if it has one.
     OnHost(Node, HostFault),
 }
 
-/// What happens to one direction of one link.
+/// A fault in one direction of one link.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LinkFault {
-    /// Nothing passes.
+    /// All packets are lost.
     Cut,
-    /// So many packets of a thousand are lost.
+    /// Packets are lost at this rate per mille.
     Loss(u32),
     /// Larger IP packets are lost.
     Mtu(usize),
@@ -141,7 +141,7 @@ impl LinkFault {
     }
 }
 
-/// What happens to the cluster node that hosts the connection to a remote node.
+/// A fault of the cluster node that hosts the connection to a remote node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HostFault {
     /// It loses power.
@@ -154,18 +154,19 @@ pub enum HostFault {
     KillDaemon(&'static str),
     /// This daemon gets SIGSTOP.
     Pause(&'static str),
-    /// It loses the other cluster nodes, but not the remote nodes.
+    /// It is cut off from the other cluster nodes, but not from the remote nodes.
     CutFromCluster,
-    /// It loses the remote node, and nothing else.
+    /// It is cut off from the remote node only.
     CutFromRemote,
     /// Its client gets this order.
     Order(String),
 }
 
-/// How a node is lost.
+/// What [`Fault::LoseIn`] crashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:Loss=CrashKind"]
 pub enum Loss {
-    /// It has no power.
+    /// The node loses power.
     Power,
     /// The daemon is killed.
     Process,
@@ -178,7 +179,6 @@ impl fmt::Display for Timed {
 }
 
 impl Fault {
-    /// Does it.
     pub fn apply(&self, world: &mut World) {
         match self {
             Fault::Weather(weather) => world.network.weather = weather.clone(),
@@ -205,24 +205,26 @@ impl Fault {
             }
             Fault::Freeze(node) => world.freeze(*node),
             Fault::Thaw(node) => world.thaw(*node),
-            Fault::KillDaemon(node, daemon) => known(world.kill_daemon(*node, daemon)),
-            Fault::Pause(node, daemon) => known(world.pause_daemon(*node, daemon)),
-            Fault::Resume(node, daemon) => known(world.resume_daemon(*node, daemon)),
+            Fault::KillDaemon(node, daemon) => {
+                expect_known_daemon(world.kill_daemon(*node, daemon));
+            }
+            Fault::Pause(node, daemon) => expect_known_daemon(world.pause_daemon(*node, daemon)),
+            Fault::Resume(node, daemon) => expect_known_daemon(world.resume_daemon(*node, daemon)),
             Fault::Disk(node, weather) => world.set_disk(*node, weather.clone()),
-            Fault::Agents([start, stop, monitor, hang], most_ns) => {
-                world.agents.call_ns.1 = *most_ns;
+            Fault::Agents([start, stop, monitor, hang], max_ns) => {
+                world.agents.call_ns.1 = *max_ns;
                 world.agents.start_fails = *start;
                 world.agents.stop_fails = *stop;
                 world.agents.monitor_fails = *monitor;
                 world.agents.hangs = *hang;
             }
-            Fault::SlowLocal(node, most_ns) => world.slow_local(*node, *most_ns),
+            Fault::SlowLocal(node, max_ns) => world.slow_local(*node, *max_ns),
             Fault::Switch(node, mode) => {
                 world.agents.switch.insert(*node, *mode);
             }
-            Fault::Jobs(lost, most_ns) => {
+            Fault::Jobs(lost, max_ns) => {
                 world.processes.job_lost = *lost;
-                world.processes.job_ns.1 = *most_ns;
+                world.processes.job_ns.1 = *max_ns;
             }
             Fault::Calendar(node, by_ns) => world.jump_calendar(*node, *by_ns),
             Fault::Reload(node) => world.reload(*node),
@@ -230,7 +232,7 @@ impl Fault {
             Fault::Start(node) => world.start(*node),
             Fault::Configure(node, number) => world.configure(*node, *number),
             Fault::Order(node, order) => {
-                known(world.order(*node, CLIENT, order));
+                expect_known_daemon(world.order(*node, CLIENT, order));
                 world.counters.count(counter_of(order));
             }
             Fault::Inject(from, to, count, within_ns) => {
@@ -287,7 +289,7 @@ impl HostFault {
 }
 
 fn lose_in(world: &mut World, daemon: &'static str, state: &str, loss: Loss) {
-    let end = world.now() + IN_STATE_NS;
+    let end = world.now() + STATE_WAIT_NS;
     let find = |world: &World| {
         let is = |node: &Node| world.daemon_state(*node, daemon) == Some(state);
         world.nodes().into_iter().find(is)
@@ -303,13 +305,13 @@ fn lose_in(world: &mut World, daemon: &'static str, state: &str, loss: Loss) {
         }
         Loss::Process => {
             world.counters.count("fault: killed in a state");
-            known(world.kill_daemon(node, daemon));
+            expect_known_daemon(world.kill_daemon(node, daemon));
         }
     }
 }
 
-/// Plans name daemons of the stack that they are made for.
-fn known(result: Result<(), String>) {
+/// A plan names only daemons of its own stack, so an unknown name is a bug in the plan.
+fn expect_known_daemon(result: Result<(), String>) {
     if let Err(why) = result {
         unreachable!("{why}");
     }

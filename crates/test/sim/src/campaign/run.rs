@@ -1,4 +1,4 @@
-//! One plan from its first event to the verdict.
+//! Executes one plan and checks the result.
 
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -7,19 +7,20 @@ use sansio::observe::{Observation, PowerCause};
 use scenario::Picture;
 use scenario::checkers::{Settings, Violation};
 
-use super::plan::{Fault as Injected, Plan};
+use super::plan::{Fault, Plan};
 use super::{Recovery, Runner};
 use crate::{Config, Counters, Keep, World};
 
 const SECOND: u64 = 1_000_000_000;
-/// How long a healed cluster must stay whole.
+/// How long a cluster must stay recovered before the run ends.
 const QUIET_NS: u64 = 3 * SECOND;
-/// How often a stack may do something to a cluster that is waited for.
+/// The interval between calls of [`Recovery::nudge`].
 const NUDGE_NS: u64 = SECOND;
 /// The resource of every campaign.
 pub const RSC: &str = "rsc";
 
-/// Rules that a simulated client panics with when they do not hold.
+/// The rules that the stacks' oracles check. An oracle reports a violation with a panic whose
+/// message starts with the rule's name.
 const ORACLES: &[&str] = &[
     "answers",
     "bound",
@@ -40,76 +41,74 @@ const ORACLES: &[&str] = &[
     "words",
 ];
 
-/// What is wrong with a run.
+/// Why a run failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Fault {
-    /// A checker found something.
+pub enum Failure {
+    /// The common checkers found violations.
     Violation(Vec<Violation>),
-    /// A rule of the stack's own is broken.
+    /// [`Recovery::judge`] found a violation.
     Rule(String),
     /// The subject's own checker with this name found a violation.
     Named(String, String),
-    /// The healed cluster did not become whole, for this reason.
-    Stuck(String),
+    /// The healed cluster did not recover in time, for this reason.
+    NoRecovery(String),
     /// A core or the world panicked.
     Panic(String),
     /// The same seed gave two traces.
-    TwoTraces(u64, u64),
+    Nondeterministic(u64, u64),
 }
 
-impl Fault {
-    /// The name by which a table lists it.
+impl Failure {
+    /// The name of the checker or rule that failed. Shrinking and the search for mutants compare
+    /// failures by this name.
     pub fn name(&self) -> &str {
         match self {
-            Fault::Violation(found) => found.first().map_or("violation", |v| v.checker),
-            Fault::Named(name, _) => name,
-            Fault::Rule(_) => "rule",
-            Fault::Stuck(_) => "liveness",
-            Fault::Panic(why) => ORACLES
+            Failure::Violation(found) => found.first().map_or("violation", |v| v.checker),
+            Failure::Named(name, _) => name,
+            Failure::Rule(_) => "rule",
+            Failure::NoRecovery(_) => "liveness",
+            Failure::Panic(why) => ORACLES
                 .iter()
                 .find(|name| why.strip_prefix(**name).is_some_and(|rest| rest.starts_with(": ")))
                 .unwrap_or(&"panic"),
-            Fault::TwoTraces(..) => "determinism",
+            Failure::Nondeterministic(..) => "determinism",
         }
     }
 }
 
-impl fmt::Display for Fault {
+impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Fault::Violation(found) => {
+            Failure::Violation(found) => {
                 let texts: Vec<String> = found.iter().map(ToString::to_string).collect();
                 f.write_str(&texts.join("\n"))
             }
-            Fault::Named(name, why) => write!(f, "{name}: {why}"),
-            Fault::Rule(why) => write!(f, "rule: {why}"),
-            Fault::Stuck(why) => {
+            Failure::Named(name, why) => write!(f, "{name}: {why}"),
+            Failure::Rule(why) => write!(f, "rule: {why}"),
+            Failure::NoRecovery(why) => {
                 write!(f, "liveness: not whole in time after healing: {why}")
             }
-            Fault::Panic(why) => write!(f, "panic: {why}"),
-            Fault::TwoTraces(one, two) => {
+            Failure::Panic(why) => write!(f, "panic: {why}"),
+            Failure::Nondeterministic(one, two) => {
                 write!(f, "determinism: the same seed gave traces {one:016x} and {two:016x}")
             }
         }
     }
 }
 
-/// What a run gave.
+/// The result of one run.
 #[derive(Debug)]
 pub struct Run {
-    /// What is wrong, if something is.
-    pub fault: Option<Fault>,
+    pub fault: Option<Failure>,
     /// The hash of the trace.
     pub hash: u64,
-    /// What happened how often.
     pub counters: Counters,
     /// How much virtual time passed, times the number of nodes.
     pub node_seconds: f64,
     /// The lines of the trace that were kept.
     pub lines: Vec<String>,
-    /// How long after healing the cluster was whole, in virtual nanoseconds.
+    /// How long the cluster took to recover after healing, in virtual nanoseconds.
     pub converged_ns: u64,
-    /// Every observation.
     pub observations: Vec<Observation>,
 }
 
@@ -120,20 +119,20 @@ pub fn run(plan: &Plan, keep: Keep) -> Run {
         Runner::Own(run) => return run(plan, keep),
     };
     let mut world = make_world(plan, keep);
-    let result = catch_unwind(AssertUnwindSafe(|| live(&mut world, plan, subject)));
-    let life = result.unwrap_or_else(|panic| {
-        let fault = Some(Fault::Panic(panic_text(panic.as_ref())));
-        Life { fault, ..Life::default() }
+    let result = catch_unwind(AssertUnwindSafe(|| execute(&mut world, plan, subject)));
+    let verdict = result.unwrap_or_else(|panic| {
+        let fault = Some(Failure::Panic(panic_text(panic.as_ref())));
+        Verdict { fault, ..Verdict::default() }
     });
-    for (what, more) in world.stack().tally() {
-        world.counters.add(what, more);
+    for (name, amount) in world.stack().tally() {
+        world.counters.add(name, amount);
     }
-    for what in subject.outcomes(plan, world.observations()) {
-        world.counters.count(what);
+    for name in subject.outcomes(plan, world.observations()) {
+        world.counters.count(name);
     }
     Run {
-        fault: life.fault,
-        converged_ns: life.converged_ns,
+        fault: verdict.fault,
+        converged_ns: verdict.converged_ns,
         hash: world.trace().hash(),
         counters: world.counters.clone(),
         node_seconds: world.now() as f64 / SECOND as f64 * f64::from(plan.nodes),
@@ -142,12 +141,12 @@ pub fn run(plan: &Plan, keep: Keep) -> Run {
     }
 }
 
-/// Runs a plan twice; two traces are a fault too.
+/// Runs a plan twice, and fails if the two traces differ.
 pub fn run_twice(plan: &Plan) -> Run {
     let mut first = run(plan, Keep::Hash);
     let second = run(plan, Keep::Hash);
     if first.hash != second.hash {
-        first.fault = Some(Fault::TwoTraces(first.hash, second.hash));
+        first.fault = Some(Failure::Nondeterministic(first.hash, second.hash));
     }
     first.node_seconds += second.node_seconds;
     first
@@ -164,23 +163,23 @@ fn make_world(plan: &Plan, keep: Keep) -> World {
     config.keep = keep;
     config.shadow = plan.shadow;
     config.local_bound = plan.local_bound;
-    config.tape = plan.faults.iter().any(|timed| matches!(timed.fault, Injected::Inject(..)));
+    config.tape = plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Inject(..)));
     World::new(config, plan.subject.stack(plan))
 }
 
-/// How a life went.
+/// The result of [`execute`].
 #[derive(Default)]
-struct Life {
-    fault: Option<Fault>,
+struct Verdict {
+    fault: Option<Failure>,
     converged_ns: u64,
 }
 
-/// Safety under faults, then healing and a deadline to be whole again.
-fn live(world: &mut World, plan: &Plan, subject: &dyn Recovery) -> Life {
+/// Injects the faults, heals them, waits for recovery, and then runs the checkers.
+fn execute(world: &mut World, plan: &Plan, subject: &dyn Recovery) -> Verdict {
     for node in world.all_nodes() {
         world.start(node);
     }
-    let rests = suffer(world, plan, subject.settle_ns(plan));
+    let rests = inject_faults(world, plan, subject.settle_ns(plan));
     heal(world);
     world.stack().healed();
     subject.heal(world);
@@ -197,17 +196,17 @@ fn live(world: &mut World, plan: &Plan, subject: &dyn Recovery) -> Life {
     let violations = scenario::checkers::check(&settings, world.observations());
     let fault = match violations.is_empty() {
         true => {
-            let broken = subject.judge(plan, world.observations(), &settings).map(Fault::Rule);
-            broken.or(stuck.map(Fault::Stuck))
+            let broken = subject.judge(plan, world.observations(), &settings).map(Failure::Rule);
+            broken.or(stuck.map(Failure::NoRecovery))
         }
-        false => Some(Fault::Violation(violations)),
+        false => Some(Failure::Violation(violations)),
     };
-    Life { fault, converged_ns: quiet_from.map_or(0, |quiet| quiet.saturating_sub(healed_at)) }
+    Verdict { fault, converged_ns: quiet_from.map_or(0, |quiet| quiet.saturating_sub(healed_at)) }
 }
 
-/// Lives through the faults; gives the times before which nothing had happened
-/// for so long that every partition has found itself.
-fn suffer(world: &mut World, plan: &Plan, settle_ns: Option<u64>) -> Vec<u64> {
+/// Runs the fault phase. Returns the times at which no fault had occurred for `settle_ns`, so that
+/// every partition must have had a stable membership.
+fn inject_faults(world: &mut World, plan: &Plan, settle_ns: Option<u64>) -> Vec<u64> {
     let mut rests = Vec::new();
     let mut last = 0;
     for timed in plan.faults.iter().filter(|timed| timed.at < plan.heal_at) {
@@ -223,7 +222,7 @@ fn suffer(world: &mut World, plan: &Plan, settle_ns: Option<u64>) -> Vec<u64> {
     rests
 }
 
-/// Everything is repaired: network, disks, agents, switch, power, processes.
+/// Repairs all faults, and resumes, powers on and starts every node.
 fn heal(world: &mut World) {
     world.heal();
     let daemons: Vec<&'static str> = world.stack().daemons().iter().map(|spec| spec.name).collect();
@@ -239,14 +238,14 @@ fn heal(world: &mut World) {
     }
 }
 
-/// None once the cluster has been whole for a while, else what stands against
-/// it at the deadline. A fencing that was under way may break it once more.
+/// Waits until the cluster has stayed recovered for `QUIET_NS`. Returns the obstacle if there is
+/// one at the deadline. A pending fencing may disturb a cluster that had already recovered.
 fn converge(world: &mut World, plan: &Plan, subject: &dyn Recovery) -> Option<String> {
     let deadline = world.now() + subject.converge_ns(plan);
     let mut picture = Picture::default();
     let healed = world.observations().len();
     let mut seen = 0;
-    let mut whole_since = None;
+    let mut recovered_since = None;
     let mut nudged = world.now();
     loop {
         for observation in &world.observations()[seen..] {
@@ -255,17 +254,17 @@ fn converge(world: &mut World, plan: &Plan, subject: &dyn Recovery) -> Option<St
         seen = world.observations().len();
         let why = subject.obstacle(plan, world, &picture, healed);
         let since = match why {
-            None => *whole_since.get_or_insert(world.now()),
+            None => *recovered_since.get_or_insert(world.now()),
             Some(why) if world.now() >= deadline => return Some(why),
             Some(_) => {
-                whole_since = None;
+                recovered_since = None;
                 world.now()
             }
         };
-        if whole_since.is_some() && world.now() >= since + QUIET_NS {
+        if recovered_since.is_some() && world.now() >= since + QUIET_NS {
             return None;
         }
-        // A node that was leaving when the others were told to start.
+        // Restart any node that was still leaving when the cluster was healed.
         for node in world.all_nodes() {
             if !world.is_enabled(node) {
                 world.start(node);
@@ -275,7 +274,7 @@ fn converge(world: &mut World, plan: &Plan, subject: &dyn Recovery) -> Option<St
             nudged = world.now();
             subject.nudge(world);
         }
-        let until = if whole_since.is_some() { since + QUIET_NS } else { deadline };
+        let until = if recovered_since.is_some() { since + QUIET_NS } else { deadline };
         world.run_until_observed(until.min(nudged + NUDGE_NS));
     }
 }

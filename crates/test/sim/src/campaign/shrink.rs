@@ -4,8 +4,8 @@ use super::run::run;
 use super::{Plan, Timed};
 use crate::Keep;
 
-/// Drops faults while the plan still fails in the same way: first large parts,
-/// then single ones. At most `tries` runs.
+/// Removes faults as long as the plan fails in the same way, first in large chunks and then one by
+/// one. Uses at most `tries` runs.
 pub fn shrink(plan: &Plan, failure: &str, tries: u32) -> Plan {
     shrink_by(plan, tries, |smaller| {
         run(smaller, Keep::Hash).fault.is_some_and(|fault| fault.name() == failure)
@@ -14,22 +14,22 @@ pub fn shrink(plan: &Plan, failure: &str, tries: u32) -> Plan {
 
 fn shrink_by(plan: &Plan, mut tries: u32, mut fails: impl FnMut(&Plan) -> bool) -> Plan {
     let mut best = plan.clone();
-    let mut part = best.faults.len().div_ceil(2);
-    while part > 0 {
+    let mut chunk_len = best.faults.len().div_ceil(2);
+    while chunk_len > 0 {
         let mut start = 0;
         while start < best.faults.len() {
             if tries == 0 {
                 return best;
             }
             tries -= 1;
-            let smaller = Plan { faults: without(&best.faults, start, part), ..best.clone() };
+            let smaller = Plan { faults: without(&best.faults, start, chunk_len), ..best.clone() };
             if fails(&smaller) {
                 best = smaller;
             } else {
-                start += part;
+                start += chunk_len;
             }
         }
-        part = if part == 1 { 0 } else { part.div_ceil(2) };
+        chunk_len = if chunk_len == 1 { 0 } else { chunk_len.div_ceil(2) };
     }
     best
 }

@@ -26,7 +26,6 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// What the command understands.
 const USAGE: &str = "\
 usage: cargo xtask sim [--stack NAME] [--seeds N | --for TIME] [--from SEED] [--nodes N]
        cargo xtask sim [--stack NAME] --seed SEED [--nodes N] [--trace] [--shrink] [--mutant NAME]
@@ -59,15 +58,15 @@ usage: cargo xtask sim [--stack NAME] [--seeds N | --for TIME] [--from SEED] [--
   --mutants        plant each known mistake; every one must be found
   --bench          simulated node-seconds per second for 5 and 32 nodes";
 
-/// Seeds that a campaign runs when nothing else is asked.
-const SEEDS: u64 = 300;
-/// A campaign of so many seeds must have reached everything.
-const ENOUGH_TO_REACH_ALL: u64 = 200;
+/// The default number of seeds in a campaign.
+const DEFAULT_SEEDS: u64 = 300;
+/// A campaign with at least this many seeds must reach full coverage.
+const MIN_SEEDS_FOR_COVERAGE: u64 = 200;
 
-/// Where the trace of a failure goes, from the folder in which the command runs.
-const TRACES: &str = "target/sim";
+/// The directory for the traces of failures, relative to the working directory.
+const TRACE_DIR: &str = "target/sim";
 
-/// What is asked.
+/// The parsed command line.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Command {
     stack: Option<&'static dyn Subject>,
@@ -88,7 +87,7 @@ pub struct Command {
 }
 
 impl Command {
-    /// Reads the arguments after the command's name.
+    /// Parses the arguments that follow the program's name.
     pub fn parse(args: &[String]) -> Result<Self, String> {
         let mut command = Command::default();
         let mut args = args.iter();
@@ -148,7 +147,6 @@ impl Command {
         Ok(())
     }
 
-    /// Does it.
     pub fn run(&self) -> ExitCode {
         let good = if self.bench {
             stacks::miniature::bench();
@@ -180,7 +178,7 @@ impl Command {
 
     fn run_campaign(&self) -> bool {
         quiet_panics();
-        let seeds = self.seeds.or_else(|| self.subject().seed_count()).unwrap_or(SEEDS);
+        let seeds = self.seeds.or_else(|| self.subject().seed_count()).unwrap_or(DEFAULT_SEEDS);
         let extent = match self.time {
             Some(time) if self.keep_going => Extent::AllFor(time),
             Some(time) => Extent::For(time),
@@ -191,7 +189,7 @@ impl Command {
             let (seeds, failed) = (summary.seeds, summary.failed.len());
             let which: Vec<String> =
                 summary.failed.iter().take(10).map(|(seed, _)| format!(" {seed}")).collect();
-            let took = summary.took.as_secs_f64();
+            let took = summary.elapsed.as_secs_f64();
             eprintln!("sim: {seeds} seeds in {took:.0} s, {failed} failed{}", which.concat());
         };
         let summary = campaign::campaign(
@@ -203,13 +201,13 @@ impl Command {
         );
         print_counters(&summary);
         for (seed, fault) in &summary.failed {
-            println!("\nseed {seed} failed\n{fault}\nrepeat it: {}", self.repeat(*seed));
+            println!("\nseed {seed} failed\n{fault}\nrepeat it: {}", self.repeat_command(*seed));
         }
         if let Some((seed, _)) = summary.failed.first().filter(|_| !self.keep_going) {
-            self.tell_more(*seed);
+            self.report_failure_details(*seed);
         }
-        let is_judged = summary.seeds >= ENOUGH_TO_REACH_ALL && self.nodes.is_none();
-        let missing = if is_judged {
+        let checks_coverage = summary.seeds >= MIN_SEEDS_FOR_COVERAGE && self.nodes.is_none();
+        let missing = if checks_coverage {
             campaign::never_reached(self.subject(), &summary.counters)
         } else {
             Vec::new()
@@ -222,20 +220,20 @@ impl Command {
             summary.seeds,
             if self.subject().lives_twice(1) { "twice" } else { "tenth twice" },
             summary.node_seconds,
-            summary.took.as_secs_f64(),
+            summary.elapsed.as_secs_f64(),
             summary.failed.len(),
-            reach(is_judged, missing.len())
+            coverage_text(checks_coverage, missing.len())
         );
         summary.failed.is_empty() && missing.is_empty()
     }
 
-    /// The first failure's trace as a file, its end, and what is left of its plan
-    /// when faults that don't matter are dropped.
-    fn tell_more(&self, seed: u64) {
+    /// Writes the seed's full trace to a file, and prints the shrunk plan with the end of its
+    /// trace.
+    fn report_failure_details(&self, seed: u64) {
         let plan = self.subject().plan(seed, self.nodes);
         let lines = campaign::run(&plan, Keep::All).lines;
-        let file = PathBuf::from(TRACES).join(format!("seed-{seed}.trace"));
-        let written = std::fs::create_dir_all(TRACES)
+        let file = PathBuf::from(TRACE_DIR).join(format!("seed-{seed}.trace"));
+        let written = std::fs::create_dir_all(TRACE_DIR)
             .and_then(|()| std::fs::write(&file, lines.join("\n") + "\n"));
         match written {
             Ok(()) => println!("\ntrace of seed {seed}: {}", file.display()),
@@ -246,7 +244,7 @@ impl Command {
         print!("smaller plan of seed {seed}:\n{}", smaller.description);
     }
 
-    fn repeat(&self, seed: u64) -> String {
+    fn repeat_command(&self, seed: u64) -> String {
         let stack = self.stack.map_or(String::new(), |stack| format!(" --stack {}", stack.name()));
         let nodes = self.nodes.map_or(String::new(), |nodes| format!(" --nodes {nodes}"));
         let mutant = self.mutant.as_ref().map_or(String::new(), |name| format!(" --mutant {name}"));
@@ -256,7 +254,7 @@ impl Command {
     fn run_seed(&self, seed: u64) -> bool {
         quiet_panics();
         if let Some(name) = &self.mutant
-            && !campaign::plant_mutant(self.subject(), name)
+            && !campaign::activate_mutant(self.subject(), name)
         {
             eprintln!("sim: there is no mutant {name}, or this is a release build, which has none");
             return false;
@@ -274,7 +272,7 @@ impl Command {
         print!("plan of seed {seed}:\n{description}");
         println!("trace {:016x} ({second_hash:016x} the second time)", run.hash);
         if let Some(fault) = &run.fault {
-            println!("seed {seed} failed\n{fault}\nrepeat it: {}", self.repeat(seed));
+            println!("seed {seed} failed\n{fault}\nrepeat it: {}", self.repeat_command(seed));
         }
         run.fault.is_none() && run.hash == second_hash
     }
@@ -308,16 +306,17 @@ impl Command {
     #[cfg(debug_assertions)]
     fn run_mutants(&self) -> bool {
         quiet_panics();
-        let limit = self.seeds.unwrap_or(SEEDS);
-        let hunts = campaign::hunt(self.subject(), self.from.unwrap_or(1), limit, |hunt| {
-            let (mutant, tried) = (hunt.mutant, hunt.tried);
-            match &hunt.found {
-                Some((seed, checker)) => println!("{mutant:<16} seed {seed:<6} {checker}"),
-                None => println!("{mutant:<16} SURVIVED {tried} seeds"),
-            }
-        });
-        let survived = hunts.iter().filter(|hunt| hunt.found.is_none()).count();
-        println!("{} mutants, {survived} survived", hunts.len());
+        let limit = self.seeds.unwrap_or(DEFAULT_SEEDS);
+        let results =
+            campaign::search_mutants(self.subject(), self.from.unwrap_or(1), limit, |result| {
+                let (mutant, tried) = (result.mutant, result.tried);
+                match &result.found {
+                    Some((seed, checker)) => println!("{mutant:<16} seed {seed:<6} {checker}"),
+                    None => println!("{mutant:<16} SURVIVED {tried} seeds"),
+                }
+            });
+        let survived = results.iter().filter(|result| result.found.is_none()).count();
+        println!("{} mutants, {survived} survived", results.len());
         survived == 0
     }
 
@@ -328,7 +327,7 @@ impl Command {
     }
 }
 
-/// A panic is a finding, told with its seed; its own message would only disturb.
+/// Silences the panic hook, because panics are caught and reported as failures of their seeds.
 fn quiet_panics() {
     std::panic::set_hook(Box::new(|_| {}));
 }
@@ -359,24 +358,24 @@ fn nodes(text: &str) -> Result<u32, String> {
 }
 
 fn time(text: &str) -> Result<Duration, String> {
-    let wanted = || format!("\"{text}\" is no time (90s, 10m, 1h)");
-    let split = text.find(|c: char| !c.is_ascii_digit()).ok_or_else(wanted)?;
+    let invalid = || format!("\"{text}\" is no time (90s, 10m, 1h)");
+    let split = text.find(|c: char| !c.is_ascii_digit()).ok_or_else(invalid)?;
     let (count, unit) = text.split_at(split);
-    let count: u64 = count.parse().map_err(|_| wanted())?;
+    let count: u64 = count.parse().map_err(|_| invalid())?;
     let seconds = match unit {
         "s" => count,
         "m" => count * 60,
         "h" => count * 3600,
-        _ => return Err(wanted()),
+        _ => return Err(invalid()),
     };
     Ok(Duration::from_secs(seconds))
 }
 
-/// The end of a campaign's last line: too few seeds prove nothing about reach.
-fn reach(is_judged: bool, missing: usize) -> String {
-    if is_judged {
+/// The coverage part of a campaign's summary line. Coverage is not checked in short campaigns.
+fn coverage_text(checks_coverage: bool, missing: usize) -> String {
+    if checks_coverage {
         format!("{missing} never reached")
     } else {
-        format!("reach is judged from {ENOUGH_TO_REACH_ALL} seeds of any size on")
+        format!("reach is judged from {MIN_SEEDS_FOR_COVERAGE} seeds of any size on")
     }
 }

@@ -1,51 +1,51 @@
-//! Datagrams that were sent, kept to be repeated and spoilt later.
+//! An archive of sent datagrams, from which hostile ones are made by replaying or corrupting them.
 
 use std::collections::VecDeque;
 
 use sansio::Rng;
 
-/// How many of the latest are kept.
-const RECENT: usize = 48;
-/// One of so many that fall out of them is kept for longer.
-const OLD_EVERY: u64 = 61;
-/// How many of those.
-const OLD: usize = 128;
+/// The number of recent datagrams that are kept.
+const MAX_RECENT: usize = 48;
+/// One in this many datagrams that leave the recent list moves to the old list.
+const OLD_SAMPLE_INTERVAL: u64 = 61;
+/// The number of old datagrams that are kept.
+const MAX_OLD: usize = 128;
 
-/// The latest datagrams of a world, and some of each earlier time.
+/// The latest datagrams of a world, and a sample of older ones.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Tape {
+pub(crate) struct DatagramArchive {
     recent: VecDeque<Vec<u8>>,
     old: VecDeque<Vec<u8>>,
     count: u64,
 }
 
-impl Tape {
-    pub(crate) fn keep(&mut self, bytes: &[u8]) {
+impl DatagramArchive {
+    pub(crate) fn record(&mut self, bytes: &[u8]) {
         self.count += 1;
         self.recent.push_back(bytes.to_vec());
-        if self.recent.len() <= RECENT {
+        if self.recent.len() <= MAX_RECENT {
             return;
         }
-        let falls_out = self.recent.pop_front();
-        if self.count.is_multiple_of(OLD_EVERY) {
-            self.old.extend(falls_out);
-            if self.old.len() > OLD {
+        let evicted = self.recent.pop_front();
+        if self.count.is_multiple_of(OLD_SAMPLE_INTERVAL) {
+            self.old.extend(evicted);
+            if self.old.len() > MAX_OLD {
                 self.old.pop_front();
             }
         }
     }
 
-    /// A datagram that nobody should have sent, and what it is. None: nothing
-    /// has been kept yet.
+    /// Returns a replayed or corrupted datagram with the name of its counter, or `None` if the
+    /// archive is empty.
     ///
-    /// Where the network has no keys, whoever forges content that makes sense is
-    /// believed; so nothing is made up here but lengths, counts and byte order.
+    /// Without encryption, a daemon cannot detect a plausible forgery. So only lengths, counts and
+    /// the byte order are corrupted.
     pub(crate) fn hostile(&self, rng: &mut Rng) -> Option<(&'static str, Vec<u8>)> {
-        let some: Vec<&Vec<u8>> = match rng.chance(600) {
+        let candidates: Vec<&Vec<u8>> = match rng.chance(600) {
             true => self.recent.iter().collect(),
             false => self.recent.iter().chain(&self.old).collect(),
         };
-        let mut bytes = (*rng.pick(&some)?).clone();
+        let mut bytes = (*rng.pick(&candidates)?).clone();
         let index = |rng: &mut Rng, len: usize| usize::try_from(rng.below(len as u64)).unwrap_or(0);
         let kind = match rng.below(5) {
             0 => {
@@ -63,7 +63,7 @@ impl Tape {
                 "hostile: of the other byte order"
             }
             3 => {
-                wrap_a_count(&mut bytes, rng);
+                corrupt_count(&mut bytes, rng);
                 "hostile: a count that wraps"
             }
             _ => "hostile: repeated",
@@ -72,14 +72,14 @@ impl Tape {
     }
 }
 
-/// Where each kind of totem's messages has its counts, by the type in the fourth
-/// byte; lengths of packed messages for the ordered ones.
-const COUNTS: [&[usize]; 6] = [&[53], &[51, 53], &[], &[17, 21], &[33, 37], &[]];
+/// The offsets of the count fields in each totem message type, which is in the fourth byte. For
+/// ordered messages, these are the lengths of the packed messages.
+const COUNT_OFFSETS: [&[usize]; 6] = [&[53], &[51, 53], &[], &[17, 21], &[33, 37], &[]];
 
-fn wrap_a_count(bytes: &mut Vec<u8>, rng: &mut Rng) {
-    let counts = bytes.get(3).and_then(|kind| COUNTS.get(usize::from(*kind)));
+fn corrupt_count(bytes: &mut Vec<u8>, rng: &mut Rng) {
+    let counts = bytes.get(3).and_then(|kind| COUNT_OFFSETS.get(usize::from(*kind)));
     let Some(at) = counts.and_then(|counts| rng.pick(counts)).copied() else {
-        // It has none, so its length is the count.
+        // This message type has no count field, so corrupt its length instead.
         bytes.pop();
         return;
     };

@@ -2,39 +2,38 @@
 
 use sansio::{Mono, Now, Wall};
 
-/// 2026-01-01 UTC, in nanoseconds: where every world's calendar begins.
+/// 2026-01-01 UTC in nanoseconds: the wall-clock time at which every simulation starts.
 const EPOCH_NS: i64 = 1_767_225_600_000_000_000;
 const MILLION: u128 = 1_000_000;
 
-/// A node's clocks: the monotonic one starts again at each boot and runs a
-/// little fast or slow; the calendar is off and may jump.
+/// A node's clocks. The monotonic clock restarts at each boot and drifts slightly. The wall clock
+/// has an offset and may jump.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Clock {
     /// Virtual time of the last boot.
     pub(crate) booted_at: u64,
-    /// What the monotonic clock showed then.
+    /// The value of the monotonic clock at the last boot.
     pub(crate) uptime_ns: u64,
     /// Parts per million by which the clocks run fast; more than -1,000,000.
     pub(crate) drift_ppm: i32,
-    /// How far the calendar is off.
+    /// The wall clock's error.
     pub(crate) wall_offset_ns: i64,
-    /// The time zone.
     pub(crate) utc_offset_s: i32,
 }
 
 impl Clock {
-    /// A clock that is right.
+    /// A clock without drift or offset.
     #[cfg(test)]
     pub(crate) fn exact() -> Self {
         Self { booted_at: 0, uptime_ns: 0, drift_ppm: 0, wall_offset_ns: 0, utc_offset_s: 0 }
     }
 
-    /// Nanoseconds that this clock counts for each million.
+    /// The nanoseconds that this clock counts per million nanoseconds of virtual time.
     fn rate(&self) -> u128 {
         u128::try_from(1_000_000 + i64::from(self.drift_ppm)).unwrap_or(1).max(1)
     }
 
-    /// What the clocks show at virtual time `at`.
+    /// The clock readings at virtual time `at`.
     pub(crate) fn now(&self, at: u64) -> Now {
         let wall_ns = EPOCH_NS.saturating_add_unsigned(at).saturating_add(self.wall_offset_ns);
         Now { mono: self.mono(at), wall: Wall(wall_ns), utc_offset_s: self.utc_offset_s }

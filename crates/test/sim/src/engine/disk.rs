@@ -1,9 +1,12 @@
-//! A daemon's state directory: what `Persist` promises, and what power loss does.
+//! A node's simulated disk, with the state directories of its daemons and the effects of crashes.
 //!
-//! The host writes a temporary file, syncs it, renames it and syncs the
-//! directory; so a name shows its old content or its new one, never a torn one,
-//! and what was answered survives. A *lying* disk breaks the second half: it
-//! answers before the bytes are safe.
+//! For `Persist`, the real driver writes a temporary file, syncs it, renames it and syncs the
+//! directory. So a file has its old or its new content, never a torn one, and an acknowledged write
+//! survives a power loss. A *lying* disk breaks this guarantee: it acknowledges writes before they
+//! are durable.
+//!
+//! `Files` requests are batches of individual file operations. They run on a separate directory
+//! model, in order within each lane.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -16,16 +19,16 @@ const EIO: i32 = 5;
 const ENOSPC: i32 = 28;
 const RUNTIME_LATENCY_NS: (u64, u64) = (20_000, 500_000);
 
-/// How a node's disk behaves.
+/// The latency and the faults of a node's disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DiskWeather {
-    /// Least and most time for one write, in nanoseconds.
+    /// The minimum and maximum duration of one write.
     pub latency_ns: (u64, u64),
     /// Share of writes that fail, per mille.
     pub fail: u32,
-    /// No write succeeds.
+    /// All writes fail with `ENOSPC`.
     pub full: bool,
-    /// What was answered may be lost with the power.
+    /// Acknowledged writes may be lost or torn in a power loss.
     pub lying: bool,
 }
 
@@ -35,15 +38,15 @@ impl Default for DiskWeather {
     }
 }
 
-/// What a crash did to the disk, for coverage.
+/// Counts what happened to writes in a crash, for the coverage report.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Crash {
-    /// Writes under way that left no trace.
+pub(crate) struct CrashEffects {
+    /// Pending writes that were lost.
     pub(crate) lost: u64,
-    /// Writes under way that had reached the name.
+    /// Pending writes that had already replaced their file.
     pub(crate) kept: u64,
-    /// Answered writes that a lying disk forgot or tore.
-    pub(crate) betrayed: u64,
+    /// Acknowledged writes that a lying disk lost or tore.
+    pub(crate) acknowledged_lost: u64,
 }
 
 #[derive(Debug)]
@@ -55,28 +58,27 @@ struct Write {
 
 #[derive(Debug, Default)]
 struct File {
-    /// What a read gives; None: no such file.
+    /// What a read returns, or `None` if the file does not exist.
     content: Option<Vec<u8>>,
-    /// On a lying disk: what is really safe, if that is something else.
-    safe: Option<Option<Vec<u8>>>,
+    /// On a lying disk, the durable content if it differs from `content`.
+    durable: Option<Option<Vec<u8>>>,
 }
 
-/// Steps by the number of their request.
-type Program = (FilesId, Vec<FileStep>);
+/// A `Files` request: its ID and its operations.
+type FilesRequest = (FilesId, Vec<FileStep>);
 
 /// The state directories of one node's daemons, by slot.
 #[derive(Debug, Default)]
 pub struct Disk {
-    /// How it behaves now.
     pub weather: DiskWeather,
     files: BTreeMap<(usize, String), File>,
     writes: BTreeMap<usize, VecDeque<Write>>,
     busy_until: BTreeMap<usize, u64>,
-    /// What programs of steps do, in a directory of their own.
-    folders: BTreeMap<usize, Folder>,
+    /// The directories on which `Files` requests operate, separate from `files`.
+    directories: BTreeMap<usize, Folder>,
     /// The runtime directories. They are in memory, so only a power loss affects them.
-    runtime_folders: BTreeMap<usize, Folder>,
-    programs: BTreeMap<(usize, Lane), VecDeque<Program>>,
+    runtime_directories: BTreeMap<usize, Folder>,
+    files_requests: BTreeMap<(usize, Lane), VecDeque<FilesRequest>>,
     lane_busy_until: BTreeMap<(usize, Lane), u64>,
 }
 
@@ -86,68 +88,68 @@ impl Disk {
         self.files.get(&(slot, name.to_string()))?.content.as_deref()
     }
 
-    /// The directory in which a daemon's programs of steps work.
-    pub fn folder(&mut self, slot: usize) -> &mut Folder {
-        self.folders.entry(slot).or_default()
+    /// The directory on which a daemon's `Files` requests operate.
+    pub fn directory(&mut self, slot: usize) -> &mut Folder {
+        self.directories.entry(slot).or_default()
     }
 
-    /// Forgets all that a daemon has here.
-    pub(crate) fn lose(&mut self, slot: usize) {
+    /// Deletes a daemon's files and pending requests.
+    pub(crate) fn erase(&mut self, slot: usize) {
         self.files.retain(|(owner, _), _| *owner != slot);
         self.writes.remove(&slot);
-        self.folders.remove(&slot);
-        self.programs.retain(|(owner, _), _| *owner != slot);
+        self.directories.remove(&slot);
+        self.files_requests.retain(|(owner, _), _| *owner != slot);
     }
 
-    /// Takes a program of steps; it is carried out, by [`Disk::finish_files`], at
-    /// the time that this returns.
+    /// Queues a `Files` request, and returns the time at which the caller must execute it with
+    /// [`Disk::finish_files`].
     pub(crate) fn begin_files(
         &mut self,
         rng: &mut Rng,
         now: u64,
         at: (usize, Lane),
-        program: Program,
+        request: FilesRequest,
     ) -> u64 {
         let is_runtime = at.1 == Lane::RUNTIME;
-        let (least, most) = if is_runtime { RUNTIME_LATENCY_NS } else { self.weather.latency_ns };
+        let (min, max) = if is_runtime { RUNTIME_LATENCY_NS } else { self.weather.latency_ns };
         let start = self.lane_busy_until.get(&at).copied().unwrap_or(0).max(now);
-        let end = start + rng.range(least, most);
+        let end = start + rng.range(min, max);
         self.lane_busy_until.insert(at, end);
-        self.programs.entry(at).or_default().push_back(program);
+        self.files_requests.entry(at).or_default().push_back(request);
         end
     }
 
-    /// Carries out the lane's oldest program. None: there is none (any more).
+    /// Executes the lane's oldest request. Returns `None` if there is none, as after a crash.
     pub(crate) fn finish_files(
         &mut self,
         rng: &mut Rng,
         at: (usize, Lane),
     ) -> Option<(FilesId, FilesOutcome)> {
-        let (id, steps) = self.programs.get_mut(&at)?.pop_front()?;
+        let (id, steps) = self.files_requests.get_mut(&at)?.pop_front()?;
         if at.1 == Lane::RUNTIME {
-            return Some((id, perform(self.runtime_folders.entry(at.0).or_default(), &steps)));
+            return Some((id, perform(self.runtime_directories.entry(at.0).or_default(), &steps)));
         }
         let faults = FolderFaults {
             full: self.weather.full,
             fail_sync: rng.chance(self.weather.fail),
             fail_name: rng.chance(self.weather.fail / 2),
         };
-        let folder = self.folder(at.0);
-        folder.faults = faults;
-        let outcome = perform(folder, &steps);
-        folder.faults = FolderFaults::default();
+        let directory = self.directory(at.0);
+        directory.faults = faults;
+        let outcome = perform(directory, &steps);
+        directory.faults = FolderFaults::default();
         Some((id, outcome))
     }
 
-    /// Whether it behaves well and nothing is under way.
+    /// Whether the disk has no faults and no pending requests.
     pub(crate) fn is_calm(&self) -> bool {
         self.weather == DiskWeather::default()
             && self.writes.values().all(VecDeque::is_empty)
-            && self.programs.values().all(VecDeque::is_empty)
+            && self.files_requests.values().all(VecDeque::is_empty)
     }
 
-    /// Takes a write; it ends, by [`Disk::finish`], at the time that this
-    /// returns. Writes of one daemon end in the order asked.
+    /// Queues a write, and returns the time at which the caller must complete it with
+    /// [`Disk::finish`]. A daemon's writes complete in the order of their requests.
     pub(crate) fn begin(
         &mut self,
         rng: &mut Rng,
@@ -155,16 +157,16 @@ impl Disk {
         slot: usize,
         (id, name, bytes): (PersistId, String, Vec<u8>),
     ) -> u64 {
-        let (least, most) = self.weather.latency_ns;
+        let (min, max) = self.weather.latency_ns;
         let start = self.busy_until.get(&slot).copied().unwrap_or(0).max(now);
-        let end = start + rng.range(least, most);
+        let end = start + rng.range(min, max);
         self.busy_until.insert(slot, end);
         self.writes.entry(slot).or_default().push_back(Write { id, name, bytes });
         end
     }
 
-    /// Ends the daemon's oldest write: its number, and the error number, 0 for
-    /// success. None: there is none (any more).
+    /// Completes the daemon's oldest write, and returns its ID and errno (0 for success). Returns
+    /// `None` if there is none, as after a crash.
     pub(crate) fn finish(&mut self, rng: &mut Rng, slot: usize) -> Option<(PersistId, i32)> {
         let write = self.writes.get_mut(&slot)?.pop_front()?;
         let id = write.id;
@@ -183,18 +185,17 @@ impl Disk {
         let file = self.files.entry((slot, write.name)).or_default();
         let before = file.content.replace(write.bytes);
         if !lying {
-            file.safe = None;
-        } else if file.safe.is_none() {
-            file.safe = Some(before);
+            file.durable = None;
+        } else if file.durable.is_none() {
+            file.durable = Some(before);
         }
     }
 
-    /// The daemon was killed: some of its writes under way, in their order, had
-    /// reached their names.
-    pub(crate) fn killed(&mut self, rng: &mut Rng, slot: usize) -> Crash {
+    /// Handles the death of a daemon: a random prefix of its pending writes takes effect.
+    pub(crate) fn killed(&mut self, rng: &mut Rng, slot: usize) -> CrashEffects {
         self.busy_until.remove(&slot);
         self.files_killed(rng, slot);
-        let mut crash = Crash::default();
+        let mut crash = CrashEffects::default();
         let writes = self.writes.remove(&slot).unwrap_or_default();
         let reached = rng.below(writes.len() as u64 + 1);
         for write in writes {
@@ -210,59 +211,64 @@ impl Disk {
 
     /// Whether no daemon has used its runtime directory since the last power loss.
     pub(crate) fn is_runtime_empty(&self) -> bool {
-        self.runtime_folders.is_empty()
+        self.runtime_directories.is_empty()
     }
 
-    /// Of each program that was under way or waited first, some steps were done.
+    /// Executes a random prefix of the first request in each of a dead daemon's lanes, and drops
+    /// the other requests.
     fn files_killed(&mut self, rng: &mut Rng, slot: usize) {
         for lane in (0..Lane::COUNT).map(Lane).chain([Lane::RUNTIME]) {
             self.lane_busy_until.remove(&(slot, lane));
-            let programs = self.programs.remove(&(slot, lane)).unwrap_or_default();
-            let Some((_, steps)) = programs.into_iter().next() else { continue };
+            let files_requests = self.files_requests.remove(&(slot, lane)).unwrap_or_default();
+            let Some((_, steps)) = files_requests.into_iter().next() else { continue };
             let done = usize::try_from(rng.below(steps.len() as u64 + 1)).unwrap_or(0);
-            // Nobody hears whether they failed.
-            let folders =
-                if lane == Lane::RUNTIME { &mut self.runtime_folders } else { &mut self.folders };
-            let _ = perform(folders.entry(slot).or_default(), &steps[..done]);
+            // The daemon is dead, so nothing receives the result.
+            let directories = if lane == Lane::RUNTIME {
+                &mut self.runtime_directories
+            } else {
+                &mut self.directories
+            };
+            let _ = perform(directories.entry(slot).or_default(), &steps[..done]);
         }
     }
 
-    /// The node lost its power.
-    pub(crate) fn power_lost(&mut self, rng: &mut Rng) -> Crash {
-        let mut crash = Crash::default();
+    /// Handles a power loss. Each directory falls back to one of the states that the loss permits,
+    /// and a lying disk may also lose or tear acknowledged writes.
+    pub(crate) fn power_lost(&mut self, rng: &mut Rng) -> CrashEffects {
+        let mut crash = CrashEffects::default();
         let slots: Vec<usize> = self.writes.keys().copied().collect();
         for slot in slots {
-            let of_daemon = self.killed(rng, slot);
-            crash.lost += of_daemon.lost;
-            crash.kept += of_daemon.kept;
+            let daemon_effects = self.killed(rng, slot);
+            crash.lost += daemon_effects.lost;
+            crash.kept += daemon_effects.kept;
         }
-        let slots: Vec<usize> = self.folders.keys().copied().collect();
+        let slots: Vec<usize> = self.directories.keys().copied().collect();
         for slot in slots {
             self.files_killed(rng, slot);
-            let folder = self.folder(slot);
-            let mut left = folder.after_power_loss();
-            let one = usize::try_from(rng.below(left.len() as u64)).unwrap_or(0);
-            *folder = left.swap_remove(one);
+            let directory = self.directory(slot);
+            let mut possible_states = directory.after_power_loss();
+            let chosen = usize::try_from(rng.below(possible_states.len() as u64)).unwrap_or(0);
+            *directory = possible_states.swap_remove(chosen);
         }
-        self.runtime_folders.clear();
-        self.programs.retain(|(_, lane), _| *lane != Lane::RUNTIME);
+        self.runtime_directories.clear();
+        self.files_requests.retain(|(_, lane), _| *lane != Lane::RUNTIME);
         for file in self.files.values_mut() {
-            let Some(safe) = file.safe.take() else { continue };
+            let Some(durable) = file.durable.take() else { continue };
             match rng.below(3) {
                 0 => continue,
-                1 => file.content = safe,
+                1 => file.content = durable,
                 _ => tear(rng, &mut file.content),
             }
-            crash.betrayed += 1;
+            crash.acknowledged_lost += 1;
         }
         crash
     }
 }
 
-fn perform(folder: &mut Folder, steps: &[FileStep]) -> FilesOutcome {
+fn perform(directory: &mut Folder, steps: &[FileStep]) -> FilesOutcome {
     let mut found = Vec::new();
     for (step, number) in steps.iter().zip(0..) {
-        match folder.perform(step, &mut |_| {}) {
+        match directory.perform(step, &mut |_| {}) {
             Ok(what) => found.extend(what),
             Err(error) => return Err(FilesFailed { step: number, error }),
         }
@@ -272,8 +278,8 @@ fn perform(folder: &mut Folder, steps: &[FileStep]) -> FilesOutcome {
 
 fn tear(rng: &mut Rng, content: &mut Option<Vec<u8>>) {
     if let Some(bytes) = content {
-        let left = usize::try_from(rng.below(bytes.len() as u64)).unwrap_or(0);
-        bytes.truncate(left);
+        let new_len = usize::try_from(rng.below(bytes.len() as u64)).unwrap_or(0);
+        bytes.truncate(new_len);
     }
 }
 
@@ -313,7 +319,7 @@ mod tests {
         assert_eq!(disk.read(0, "f"), Some(&b"one"[..]));
     }
 
-    /// Contents after a power loss with one write answered and one under way.
+    /// The possible contents after a power loss with one acknowledged and one pending write.
     fn after_power_loss(lying: bool) -> std::collections::BTreeSet<Vec<u8>> {
         let after = |seed| {
             let (mut disk, mut rng) = (Disk::default(), Rng::new(seed));

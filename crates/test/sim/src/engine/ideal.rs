@@ -170,11 +170,10 @@ impl IdealDaemon {
                 self.observe_quorum();
                 self.out.push_back(Output::Ready);
             }
-            ServiceOutput::Reload { requester: asker, .. } => self.request_config(asker),
-            ServiceOutput::ReopenLogs { requester: asker } => {
+            ServiceOutput::Reload { requester, .. } => self.request_config(requester),
+            ServiceOutput::ReopenLogs { requester } => {
                 let status = Status::Ok;
-                self.services
-                    .handle(now, services::Input::LogsReopened { requester: asker, status });
+                self.services.handle(now, services::Input::LogsReopened { requester, status });
             }
             ServiceOutput::Shutdown => self.leave(now),
             ServiceOutput::Killed { .. } => self.out.push_back(Output::Exit { code: EXIT_KILLED }),
@@ -200,21 +199,21 @@ impl IdealDaemon {
         self.out.extend([Output::Observe(Event::Left), Output::Exit { code: 0 }]);
     }
 
-    fn request_config(&mut self, asker: Option<Conn>) {
-        self.reloads.push_back(asker);
+    fn request_config(&mut self, requester: Option<Conn>) {
+        self.reloads.push_back(requester);
         self.out.push_back(Output::ReadConfig);
     }
 
     fn on_config_read(&mut self, now: Now, read: Result<Vec<u8>, String>) {
-        let Some(asker) = self.reloads.pop_front() else { return };
+        let Some(requester) = self.reloads.pop_front() else { return };
         let mut status = Status::Ok;
         if let Err(why) = read.and_then(|bytes| self.reconfigure(now, &bytes)) {
             let text = format!("Unable to reload config file: {why}");
             self.out.push_back(Output::Log { part: "CFG", level: Level::Error, text });
             status = Status::InvalidParam;
         }
-        if let Some(asker) = asker {
-            self.services.handle(now, services::Input::Reloaded { requester: asker, status });
+        if let Some(requester) = requester {
+            self.services.handle(now, services::Input::Reloaded { requester, status });
         }
     }
 

@@ -9,11 +9,11 @@ const SECOND: u64 = 1_000_000_000;
 /// A slow port drops the packets that would wait longer than this.
 const QUEUE_NS: u64 = 400_000_000;
 
-/// What packets cannot pass, whatever the weather.
+/// The size and rate limits, which apply in addition to the random faults of [`crate::Weather`].
 #[derive(Debug, Default)]
 pub struct Limits {
     /// The MTU of all paths without one of their own.
-    pub(crate) usual_mtu: Option<usize>,
+    pub(crate) default_mtu: Option<usize>,
     mtus: BTreeMap<(Node, Node, Link), usize>,
     ports: BTreeMap<Node, SlowPort>,
 }
@@ -26,12 +26,12 @@ struct SlowPort {
 }
 
 impl Limits {
-    /// One direction of one link silently drops larger IP packets.
+    /// Makes one direction of one link silently drop IP packets that are larger than `mtu`.
     pub fn set_mtu(&mut self, from: Node, to: Node, link: Link, mtu: usize) {
         self.mtus.insert((from, to, link), mtu);
     }
 
-    /// The node sends and receives no faster than this.
+    /// Limits the rate at which the node sends and receives.
     pub fn throttle(&mut self, node: Node, bytes_per_s: u64) {
         self.ports.insert(node, SlowPort { bytes_per_s, idle_at: [0; 2] });
     }
@@ -45,14 +45,15 @@ impl Limits {
         self.mtus.is_empty() && self.ports.is_empty()
     }
 
-    /// When an IP packet of this size has passed the queues, or the counter for its loss.
+    /// Returns the time at which an IP packet of this size has passed the ports' queues. If the
+    /// packet is dropped, the error names the counter to increment.
     pub(crate) fn pass(
         &mut self,
         now: u64,
         path: (Node, Node, Link),
         size: usize,
     ) -> Result<u64, &'static str> {
-        match (self.mtus.get(&path), self.usual_mtu) {
+        match (self.mtus.get(&path), self.default_mtu) {
             (Some(mtu), _) if size > *mtu => return Err("fault: MTU black hole"),
             (None, Some(mtu)) if size > mtu => return Err("datagram: above the MTU"),
             _ => {}

@@ -1,5 +1,4 @@
-//! Daemons of different types behind one interface, and the proof that their
-//! recordings replay.
+//! One interface for daemons of different types, and the check that their recordings replay.
 
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -10,22 +9,21 @@ use sansio::{Cancel, Inspect, Job, JobId, Mono, NoJob, Now, Secrets};
 
 use crate::engine::ideal::IdealDaemon;
 
-/// A daemon whose types the world need not know. Its jobs stay inside: the
-/// world sees their kind and says when they end.
+/// A daemon with its types erased. Its jobs stay inside the machine: the world sees only their
+/// kinds, and decides when they complete.
 pub trait Machine {
-    /// Takes one input.
     fn handle(&mut self, now: Now, input: Input<NoJob>);
-    /// Ends the job `id`: with its outcome, or lost for the reason given.
+    /// Runs the job `id` and delivers its outcome. If `lost` is set, fails the job with that reason
+    /// instead.
     fn end_job(&mut self, now: Now, id: JobId, lost: Option<&str>);
     /// Handles one due deadline.
     fn handle_timeout(&mut self, now: Now);
-    /// The next output; a job is given by its kind.
+    /// The next output. A job is represented by its kind.
     fn poll_output(&mut self) -> Option<Output<&'static str>>;
-    /// The next deadline.
     fn poll_timeout(&self) -> Option<Mono>;
-    /// The longest gap that the daemon can overlook.
+    /// The longest pause for which the daemon gets no `Input::Paused`.
     fn pause_limit(&self) -> Option<Duration>;
-    /// The state it is in.
+    /// The name of the daemon's current state.
     fn state(&self) -> &'static str;
     /// The timer that fired last.
     fn last_timer(&self) -> Option<&'static str>;
@@ -39,12 +37,12 @@ pub trait Machine {
     }
 }
 
-/// A [`Daemon`] as a [`Machine`], alone or with a shadow.
+/// Adapts a [`Daemon`] to [`Machine`], optionally with a shadow.
 ///
-/// The shadow is a second core that is fed from the recording: each input is
-/// redacted, restored, and handled by it too, and from time to time it is thrown
-/// away and resumed from the daemon's snapshot. Its outputs must be the same;
-/// that is what the flight recorder promises.
+/// The shadow is a second core that replays the recording: it handles each input after the input
+/// has been redacted and restored. From time to time it is replaced by a core that resumes from the
+/// daemon's snapshot. Its outputs must equal the daemon's, as the flight recorder guarantees.
+#[deprecated = "later:Driven=DaemonMachine"]
 pub struct Driven<D: Daemon> {
     core: D,
     shadow: Option<D>,
@@ -53,16 +51,15 @@ pub struct Driven<D: Daemon> {
     secrets: Secrets,
 }
 
-/// After so many inputs the shadow starts again from a snapshot.
+/// The number of inputs after which the shadow is resumed from a new snapshot.
 const SNAPSHOT_EVERY: u64 = 97;
 
 impl<D: Daemon + Inspect> Driven<D> {
-    /// Drives `core`; with `shadow`, a core made the same way, checks its recording.
+    /// `shadow` must have been constructed in the same way as `core`.
     pub fn new(core: D, shadow: Option<D>) -> Self {
         Self { core, shadow, jobs: BTreeMap::new(), inputs: 0, secrets: Secrets::default() }
     }
 
-    /// The core.
     pub(crate) fn core(&self) -> &D {
         &self.core
     }
@@ -77,7 +74,8 @@ impl<D: Daemon + Inspect> Driven<D> {
             }
             let record = D::redact(&input, &mut self.secrets);
             let restored = match (&input, record.elided) {
-                // A recording without it cannot be replayed past it, and says so.
+                // The recording omits this configuration, and a real replay would stop here with an
+                // error. Give the shadow the original.
                 (Input::ConfigRead(read), Some(_)) => Input::ConfigRead(read.clone()),
                 _ => D::restore(record.kind, &record.body, record.elided)
                     .expect("a core restores its own record"),
@@ -88,21 +86,22 @@ impl<D: Daemon + Inspect> Driven<D> {
     }
 }
 
-/// A machine around another one, which hears what goes in and may say more than it.
+/// A wrapper that observes a machine's inputs and may change or add to its outputs. Every wrapper
+/// is a [`Machine`] itself.
+#[deprecated = "later:Around=MachineWrapper"]
 pub trait Around {
-    /// The one inside.
     type Inner: Machine + ?Sized;
 
-    /// The one inside.
     fn inner(&self) -> &Self::Inner;
 
-    /// The same, to be driven.
     fn inner_mut(&mut self) -> &mut Self::Inner;
 
-    /// Something is about to go in: an input, or none where time alone has passed.
+    /// Called before the inner machine runs. `input` is `None` for a timeout or a completed job.
+    #[deprecated = "later:hears=before_input"]
     fn hears(&mut self, _now: Now, _input: Option<&Input<NoJob>>) {}
 
-    /// What is said next.
+    /// The wrapper's next output.
+    #[deprecated = "later:says=next_output"]
     fn says(&mut self) -> Option<Output<&'static str>> {
         self.inner_mut().poll_output()
     }
@@ -158,7 +157,7 @@ where
     D: Daemon + Inspect + 'static,
 {
     fn handle(&mut self, now: Now, input: Input<NoJob>) {
-        self.feed(now, typed(input));
+        self.feed(now, with_job_type(input));
     }
 
     fn end_job(&mut self, now: Now, id: JobId, lost: Option<&str>) {
@@ -192,7 +191,7 @@ where
                 self.jobs.insert(id, job);
                 Output::Job { id, job: kind }
             }
-            other => plain(other),
+            other => without_job_type(other),
         })
     }
 
@@ -217,8 +216,8 @@ where
     }
 }
 
-/// The same input for a daemon with jobs.
-fn typed<R>(input: Input<NoJob>) -> Input<R> {
+/// Converts an input to the input type of a daemon with jobs.
+fn with_job_type<R>(input: Input<NoJob>) -> Input<R> {
     match input {
         Input::Datagram { link, from, bytes } => Input::Datagram { link, from, bytes },
         Input::Accepted { conn, service, peer } => Input::Accepted { conn, service, peer },
@@ -252,8 +251,8 @@ fn typed<R>(input: Input<NoJob>) -> Input<R> {
     }
 }
 
-/// The same output without the type of jobs; jobs are taken out before.
-fn plain<J>(output: Output<J>) -> Output<&'static str> {
+/// Erases the job type of an output, which must not be `Output::Job`.
+fn without_job_type<J>(output: Output<J>) -> Output<&'static str> {
     match output {
         Output::Send { link, to, bytes } => Output::Send { link, to, bytes },
         Output::Connect { conn, service } => Output::Connect { conn, service },
@@ -273,7 +272,7 @@ fn plain<J>(output: Output<J>) -> Output<&'static str> {
         Output::Files { id, lane, steps } => Output::Files { id, lane, steps },
         Output::Job { .. } => unreachable!("jobs are taken out before"),
         Output::CancelJob(id) => Output::CancelJob(id),
-        Output::Allow { principal: who, allowed } => Output::Allow { principal: who, allowed },
+        Output::Allow { principal, allowed } => Output::Allow { principal, allowed },
         Output::ReadConfig => Output::ReadConfig,
         Output::ReopenLogs => Output::ReopenLogs,
         Output::SetLogs(settings) => Output::SetLogs(settings),

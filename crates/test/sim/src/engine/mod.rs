@@ -4,6 +4,9 @@
 //! handled before an input, and all outputs are drained after it. [`stack`] and [`machine`] are its
 //! interfaces to the daemons. The other modules each model one part of their surroundings.
 //!
+//! A *weather* is a set of delays and fault rates for a link, a disk, the agents or the processes.
+//! A *slot* is the index of a daemon in its stack's list.
+//!
 //! ```text
 //!   World ─┬─ queue: all future events, and the trace of past ones
 //!          ├─ node: clock, disk, agents, and the resources that are really active
@@ -13,6 +16,7 @@
 //!          └─ power switch
 //! ```
 
+mod archive;
 mod clock;
 pub(crate) mod disk;
 pub(crate) mod ideal;
@@ -23,6 +27,5 @@ pub(crate) mod network;
 mod queue;
 pub(crate) mod stack;
 mod stream;
-mod archive;
 pub(crate) mod trace;
 pub(crate) mod world;

@@ -1,4 +1,4 @@
-//! What becomes of a datagram.
+//! The network model, which decides whether and when a datagram arrives.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
@@ -18,7 +18,7 @@ pub(crate) fn address(node: Node, link: Link) -> SocketAddr {
     SocketAddrV4::new(Ipv4Addr::new(10, high, link.0, low), PORT).into()
 }
 
-/// The node and link behind an address, if it is one of [`address`].
+/// The inverse of [`address`], or `None` for any other address.
 pub(crate) fn resolve(at: SocketAddr) -> Option<(Node, Link)> {
     let SocketAddr::V4(v4) = at else { return None };
     let [ten, high, link, low] = v4.ip().octets();
@@ -26,23 +26,23 @@ pub(crate) fn resolve(at: SocketAddr) -> Option<(Node, Link)> {
     (ten == 10 && v4.port() == PORT && node.0 > 0).then_some((node, Link(link)))
 }
 
-/// How a link treats datagrams. Shares are per mille.
+/// The delay and the fault rates of a link. Rates are per mille.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Weather {
-    /// Share that is lost.
+    /// The rate of lost datagrams.
     pub loss: u32,
-    /// Share that arrives twice.
+    /// The rate of datagrams that arrive twice.
     pub duplicate: u32,
-    /// Share that others may overtake.
+    /// The rate of datagrams that later ones may overtake.
     pub reorder: u32,
-    /// Share that arrives cut short.
+    /// The rate of truncated datagrams.
     pub garble: u32,
-    /// Least and most time on the way, in nanoseconds.
+    /// The minimum and maximum transit time.
     pub delay_ns: (u64, u64),
 }
 
 impl Default for Weather {
-    /// A quiet network: no faults, 50 to 300 microseconds.
+    /// A healthy network: no faults, and a delay of 50 to 300 microseconds.
     fn default() -> Self {
         Self { loss: 0, duplicate: 0, reorder: 0, garble: 0, delay_ns: (50_000, 300_000) }
     }
@@ -51,32 +51,32 @@ impl Default for Weather {
 /// One arrival of a datagram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Arrival {
-    /// When, in virtual time.
+    /// The virtual time of the arrival.
     pub(crate) at: u64,
-    /// Cut to this length.
-    pub(crate) cut_to: Option<usize>,
-    /// Whether others may have been overtaken.
+    /// The length to which the datagram is truncated.
+    pub(crate) truncated_to: Option<usize>,
+    /// Whether the datagram has an extra delay, so that later ones may overtake it.
     pub(crate) reordered: bool,
 }
 
-/// What becomes of a datagram.
+/// The result of [`Network::route`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Fate {
-    /// It is lost, for this reason.
+pub(crate) enum RouteResult {
+    /// The datagram is lost for this reason.
     Lost(&'static str),
-    /// It arrives, perhaps more than once.
+    /// The datagram arrives once or twice.
     Arrives(Vec<Arrival>),
 }
 
-/// The network between nodes: weather everywhere, weather and cuts in one
-/// direction of one link, and partitions.
+/// The network between the nodes. It has a default weather and partitions, and each direction of a
+/// link may be cut or have its own weather.
 #[derive(Debug, Default)]
 pub struct Network {
-    /// How links without rules of their own behave.
+    /// The weather of all links that have none of their own.
     pub weather: Weather,
     /// MTUs and slow ports.
     pub limits: Limits,
-    local: BTreeMap<(Node, Node, Link), Weather>,
+    link_weather: BTreeMap<(Node, Node, Link), Weather>,
     sides: Vec<BTreeSet<Node>>,
     cuts: BTreeSet<(Node, Node, Option<Link>)>,
     last_arrival: BTreeMap<(Node, Node, Link), u64>,
@@ -84,28 +84,29 @@ pub struct Network {
 }
 
 impl Network {
-    /// Only nodes of the same side can talk; a node on no side talks to nobody.
+    /// Partitions the network, so that only nodes on the same side can communicate. A node that is
+    /// on no side is isolated.
     pub fn partition(&mut self, sides: Vec<BTreeSet<Node>>) {
         self.sides = sides;
         self.topology_version += 1;
     }
 
-    /// Nothing goes from one node to another any more, on one link or on all.
+    /// Drops all packets from one node to another, on one link or (`None`) on all links.
     pub fn cut(&mut self, from: Node, to: Node, link: Option<Link>) {
         self.cuts.insert((from, to, link));
         self.topology_version += 1;
     }
 
-    /// One direction of one link behaves in its own way.
+    /// Overrides the weather for one direction of one link.
     pub fn local_weather(&mut self, from: Node, to: Node, link: Link, weather: Weather) {
-        self.local.insert((from, to, link), weather);
+        self.link_weather.insert((from, to, link), weather);
     }
 
-    /// Ends all cuts and all weather but the quiet one.
+    /// Removes all partitions, cuts and limits, and restores the default weather.
     pub fn heal(&mut self) {
         self.weather = Weather::default();
         self.limits.heal();
-        self.local.clear();
+        self.link_weather.clear();
         self.sides.clear();
         self.cuts.clear();
         self.topology_version += 1;
@@ -116,15 +117,16 @@ impl Network {
         self.topology_version
     }
 
-    /// Whether nothing is amiss but that sides are apart.
+    /// Whether the network has no faults other than a partition.
     pub fn is_calm(&self) -> bool {
-        let has_no_rules = self.local.is_empty() && self.cuts.is_empty() && self.limits.is_calm();
+        let has_no_rules =
+            self.link_weather.is_empty() && self.cuts.is_empty() && self.limits.is_calm();
         self.weather == Weather::default() && has_no_rules
     }
 
     /// Whether packets from one node reach another on the first link.
     pub(crate) fn connects(&self, from: Node, to: Node) -> bool {
-        self.why_cut(from, to, Link(0)).is_none()
+        self.cut_reason(from, to, Link(0)).is_none()
     }
 
     /// Whether all links from one node to another are cut, apart from any partition.
@@ -132,14 +134,14 @@ impl Network {
         self.cuts.contains(&(from, to, None))
     }
 
-    /// How the first link from one node to another behaves.
+    /// The weather on the first link from one node to another.
     pub(crate) fn weather_between(&self, from: Node, to: Node) -> &Weather {
-        self.local.get(&(from, to, Link(0))).unwrap_or(&self.weather)
+        self.link_weather.get(&(from, to, Link(0))).unwrap_or(&self.weather)
     }
 
-    pub(crate) fn why_cut(&self, from: Node, to: Node, link: Link) -> Option<&'static str> {
-        let apart = |side: &BTreeSet<Node>| side.contains(&from) && side.contains(&to);
-        if !self.sides.is_empty() && !self.sides.iter().any(apart) {
+    pub(crate) fn cut_reason(&self, from: Node, to: Node, link: Link) -> Option<&'static str> {
+        let has_both = |side: &BTreeSet<Node>| side.contains(&from) && side.contains(&to);
+        if !self.sides.is_empty() && !self.sides.iter().any(has_both) {
             return Some("cut");
         }
         let one_way =
@@ -147,22 +149,22 @@ impl Network {
         one_way.then_some("one-way cut")
     }
 
-    /// Decides about a datagram of `len` bytes sent at `now`. Datagrams of one
-    /// direction of one link keep their order unless the weather reorders them.
+    /// Decides whether and when a datagram of `len` bytes that is sent at `now` arrives. Datagrams
+    /// in one direction of one link keep their order unless the weather reorders them.
     pub(crate) fn route(
         &mut self,
         rng: &mut Rng,
         now: u64,
         (from, to, link): (Node, Node, Link),
         len: usize,
-    ) -> Fate {
-        if let Some(why) = self.why_cut(from, to, link) {
-            return Fate::Lost(why);
+    ) -> RouteResult {
+        if let Some(why) = self.cut_reason(from, to, link) {
+            return RouteResult::Lost(why);
         }
         let key = (from, to, link);
-        let weather = self.local.get(&key).unwrap_or(&self.weather);
+        let weather = self.link_weather.get(&key).unwrap_or(&self.weather);
         if rng.chance(weather.loss) {
-            return Fate::Lost("loss");
+            return RouteResult::Lost("loss");
         }
         let copies = if rng.chance(weather.duplicate) { 2 } else { 1 };
         let mut arrivals = Vec::with_capacity(copies);
@@ -177,10 +179,10 @@ impl Network {
                 *last = at;
             }
             let garbled = rng.chance(weather.garble).then(|| rng.below(len as u64));
-            let cut_to = garbled.and_then(|len| usize::try_from(len).ok());
-            arrivals.push(Arrival { at, cut_to, reordered });
+            let truncated_to = garbled.and_then(|len| usize::try_from(len).ok());
+            arrivals.push(Arrival { at, truncated_to, reordered });
         }
-        Fate::Arrives(arrivals)
+        RouteResult::Arrives(arrivals)
     }
 }
 
@@ -193,12 +195,12 @@ mod tests {
 
     fn arrivals(network: &mut Network, route: (Node, Node, Link), count: u64) -> Vec<Arrival> {
         let mut rng = Rng::new(1);
-        let fates = (0..count).map(|now| network.route(&mut rng, now, route, 10));
-        let some = |fate| match fate {
-            Fate::Lost(_) => Vec::new(),
-            Fate::Arrives(arrivals) => arrivals,
+        let results = (0..count).map(|now| network.route(&mut rng, now, route, 10));
+        let some = |result| match result {
+            RouteResult::Lost(_) => Vec::new(),
+            RouteResult::Arrives(arrivals) => arrivals,
         };
-        fates.flat_map(some).collect()
+        results.flat_map(some).collect()
     }
 
     #[test]
@@ -215,7 +217,7 @@ mod tests {
         let seen = arrivals(&mut Network::default(), ROUTE, 500);
         assert_eq!(seen.len(), 500);
         assert!(seen.is_sorted_by_key(|arrival| arrival.at));
-        assert!(seen.iter().all(|arrival| arrival.cut_to.is_none()));
+        assert!(seen.iter().all(|arrival| arrival.truncated_to.is_none()));
     }
 
     #[test]
@@ -230,7 +232,7 @@ mod tests {
         network.weather = Weather { reorder: 300, garble: 300, ..Weather::default() };
         let seen = arrivals(&mut network, ROUTE, 1000);
         assert!(!seen.is_sorted_by_key(|arrival| arrival.at));
-        assert!(seen.iter().any(|arrival| arrival.cut_to.is_some_and(|len| len < 10)));
+        assert!(seen.iter().any(|arrival| arrival.truncated_to.is_some_and(|len| len < 10)));
     }
 
     #[test]

@@ -1,20 +1,18 @@
-//! What will happen, ordered by time and, within one instant, by the order in
-//! which it was decided. Nothing else orders events: no address, no hash.
+//! The queue of future events. They are ordered by time and then by the order of scheduling. No
+//! address or hash affects the order, which keeps runs deterministic.
 
 use std::cmp::{Ordering, Reverse};
 use std::collections::BinaryHeap;
 
-/// Something that will happen.
 #[derive(Debug)]
 pub(crate) struct Scheduled<E> {
-    /// When, in nanoseconds of virtual time.
+    /// The due time in nanoseconds of virtual time.
     pub(crate) at: u64,
-    /// Its number: grows with each event scheduled.
+    /// A sequence number that increases with each scheduled event.
     pub(crate) id: u64,
-    /// Number of the event during which it was decided; 0: by the runner.
+    /// The ID of the event whose handler scheduled this one, or 0 if the runner did.
     pub(crate) cause: u64,
-    /// What.
-    pub(crate) what: E,
+    pub(crate) event: E,
 }
 
 impl<E> PartialEq for Scheduled<E> {
@@ -37,7 +35,6 @@ impl<E> Ord for Scheduled<E> {
     }
 }
 
-/// The queue of a world.
 #[derive(Debug)]
 pub(crate) struct Queue<E> {
     heap: BinaryHeap<Reverse<Scheduled<E>>>,
@@ -49,10 +46,10 @@ impl<E> Queue<E> {
         Self { heap: BinaryHeap::new(), last_id: 0 }
     }
 
-    /// Schedules `what` at `at` because of event `cause`.
-    pub(crate) fn push(&mut self, at: u64, cause: u64, what: E) {
+    /// Schedules `event` for the time `at`. `cause` is the ID of the event being handled.
+    pub(crate) fn push(&mut self, at: u64, cause: u64, event: E) {
         self.last_id += 1;
-        self.heap.push(Reverse(Scheduled { at, id: self.last_id, cause, what }));
+        self.heap.push(Reverse(Scheduled { at, id: self.last_id, cause, event }));
     }
 
     /// When the next event is due.
@@ -60,7 +57,6 @@ impl<E> Queue<E> {
         self.heap.peek().map(|Reverse(event)| event.at)
     }
 
-    /// Takes the next event.
     pub(crate) fn pop(&mut self) -> Option<Scheduled<E>> {
         self.heap.pop().map(|Reverse(event)| event)
     }
@@ -78,7 +74,7 @@ mod tests {
         queue.push(5, 0, 'd');
         queue.push(3, 9, 'b');
         assert_eq!(queue.next_at(), Some(3));
-        let order: String = std::iter::from_fn(|| queue.pop()).map(|event| event.what).collect();
+        let order: String = std::iter::from_fn(|| queue.pop()).map(|event| event.event).collect();
         assert_eq!(order, "abcd");
     }
 }

@@ -1,4 +1,4 @@
-//! What runs on a node: the daemons of a stack, and how they call agents.
+//! The interface between the engine and a stack, which is the set of daemons that each node runs.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -12,51 +12,50 @@ use crate::Machine;
 /// One daemon of a stack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DaemonSpec {
-    /// Its name, as scenario files use it.
+    /// The name by which scenario files refer to the daemon.
     pub name: &'static str,
-    /// The local services that it serves.
+    /// The names of the local IPC services that the daemon provides.
     pub services: &'static [&'static str],
-    /// Whether the node's datagram sockets are its own.
+    /// Whether the daemon owns the node's datagram sockets.
     pub datagrams: bool,
 }
 
 /// A node that is no member of the cluster, and is reached only by TCP.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RemoteNode {
-    /// Its number, which is above those of the cluster nodes.
+    /// The node ID, which is higher than those of the cluster nodes.
     pub node: Node,
     /// For a guest node, the resource whose start and stop switch its power.
     pub container: Option<String>,
 }
 
-/// What every node of a cluster is told.
+/// The cluster's addresses and its resource, which are the same for every node.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Layout=ClusterLayout"]
 pub struct Layout {
     /// Address of each node on each link.
     pub addresses: BTreeMap<Node, Vec<SocketAddr>>,
-    /// The resource to keep running, by the name that agents are called with.
+    /// The resource to keep running, by the name that its agent receives.
     pub rsc: String,
-    /// What it is made of, in order, as observations name it: itself, or the
-    /// members of a group.
+    /// The names under which observations report that resource: its own, or those of a group's
+    /// members in start order.
     pub members: Vec<String>,
 }
 
-/// What a daemon is told at its start.
+/// The environment in which a daemon starts.
+#[deprecated = "later:Boot=BootContext"]
 pub struct Boot<'a> {
-    /// Where it runs.
     pub node: Node,
-    /// The time.
     pub now: Now,
-    /// A number that no other life of a daemon on this node has.
+    /// The incarnation number, which no other daemon process on this node has had.
     pub epoch: u64,
-    /// The cluster.
     pub layout: &'a Layout,
-    /// Reads a file of its state directory.
+    /// Reads a file from the daemon's state directory.
     pub read: &'a dyn Fn(&str) -> Option<Vec<u8>>,
-    /// Which of its configurations the node's files hold, by the stack's own
-    /// numbers; 0: the first.
+    /// The number of the configuration in the node's files. The stack defines the numbers, and the
+    /// initial one is 0.
     pub configuration: u32,
-    /// Whether to check that its recording replays.
+    /// Whether to run a shadow core, which checks that the daemon's recording replays.
     pub shadow: bool,
     /// Whether it replaces a daemon that exited while the node's cluster software was running.
     pub is_respawn: bool,
@@ -64,57 +63,42 @@ pub struct Boot<'a> {
     pub is_runtime_empty: bool,
 }
 
-/// What a program that a daemon starts is.
+/// What a child process that a daemon spawns does in the simulation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AgentCall {
     /// A resource agent.
-    Resource {
-        /// The resource.
-        rsc: String,
-        /// What it is to do.
-        verb: Verb,
-    },
+    Resource { rsc: String, verb: Verb },
     /// A fence agent.
     Fence {
-        /// The node.
         target: Node,
-        /// Whether it gets its power back.
+        /// Whether the target is powered on again afterwards.
         reboot: bool,
     },
-    /// An agent that is only asked: it succeeds.
-    Says {
-        /// What it writes.
-        text: String,
-    },
+    /// An informational action such as `meta-data`, which prints `text` and succeeds.
+    Says { text: String },
 }
 
-/// What a resource agent is to do.
+/// The action of a resource agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:Verb=ResourceAction"]
 pub enum Verb {
-    /// Start the resource.
     Start,
-    /// Stop it.
     Stop,
-    /// Look whether it is active: exit status 0, 8 when it is promoted, or 7 when it
-    /// is not.
+    /// Exits with 0 if the resource is active, 8 if it is promoted, and 7 if it is not running.
     Monitor,
-    /// Promote it.
     Promote,
-    /// Demote it.
     Demote,
 }
 
-/// What a daemon's core can be in and what can wake it, by name.
+/// The names of a core's states and timers, all of which a long campaign must reach.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Coverage {
-    /// Its states.
     pub states: Vec<&'static str>,
-    /// Its timers.
     pub timers: Vec<&'static str>,
 }
 
 impl Coverage {
-    /// What `D` says of itself.
+    /// The states and timers that `D` declares.
     pub fn of<D: sansio::Inspect>() -> Self {
         Self { states: D::states().to_vec(), timers: D::timers() }
     }
@@ -122,7 +106,7 @@ impl Coverage {
 
 /// A stack: which daemons a node runs and how they start.
 pub trait Stack {
-    /// Its name in the head of scenario files.
+    /// The name that the headers of scenario files use.
     fn name(&self) -> &'static str;
 
     /// The daemons of a node in the order in which they start.
@@ -165,46 +149,51 @@ pub trait Stack {
     /// Every state and every timer of the daemon in `slot`, for coverage.
     fn coverage(&self, slot: usize) -> Coverage;
 
-    /// What a program is; None: there is no such program.
+    /// Interprets a spawn request. `None` means that the program does not exist.
     fn agent(&self, spawn: &Spawn) -> Option<AgentCall>;
 
-    /// Whether the daemons hold a resource for stopped that a look did not find, also after a
-    /// stop that failed.
+    /// Whether the daemons consider a resource stopped when a probe does not find it, even after a
+    /// failed stop.
+    #[deprecated = "later:trusts_looks=trusts_probes"]
     fn trusts_looks(&self) -> bool {
         false
     }
 
-    /// What observations call the resource of that name on a node: instances of a clone
-    /// have names of their own.
+    /// The name under which observations report a resource on a node. Clone instances have their
+    /// own names.
+    #[deprecated = "later:seen_as=observed_name"]
     fn seen_as(&self, _: Node, rsc: &str) -> String {
         rsc.into()
     }
 
-    /// What is on a new disk of the node: daemon, file, content.
+    /// The files on a new disk of the node, as (daemon, file name, content).
+    #[deprecated = "later:first_files=initial_files"]
     fn first_files(&self, _: Node) -> Vec<(&'static str, &'static str, Vec<u8>)> {
         Vec::new()
     }
 
-    /// The disk of a node is lost for good, and another one in its place.
+    /// Called when a node's disk is replaced by a new one.
     fn disk_lost(&self, _: Node) {}
 
-    /// Everything has been repaired.
+    /// Called when all faults have been repaired.
     fn healed(&self) {}
 
-    /// What the stack's own oracle still misses of a healed cluster.
+    /// Why the stack's own oracle does not consider the healed cluster recovered yet, or `None` if
+    /// it does.
     ///
     /// # Panics
-    /// With the rule's name, where what is missing will never come.
+    /// If the cluster can never recover. The message starts with the violated rule's name.
     fn obstacle(&self) -> Option<String> {
         None
     }
 
-    /// What the stack's own oracle has counted.
+    /// The counters of the stack's own oracle.
     fn tally(&self) -> Vec<(&'static str, u64)> {
         Vec::new()
     }
 
-    /// What a daemon of the node reads when its files hold this configuration.
+    /// The bytes that a daemon on the node reads when its files hold the configuration with this
+    /// number.
     fn configuration(&self, _: Node, _: &Layout, _: u32) -> Result<Vec<u8>, String> {
         Err("there are no files here".into())
     }

@@ -1,4 +1,4 @@
-//! The state of TCP streams between nodes. `engine::streams` moves their segments.
+//! The state of TCP streams between nodes. `engine::world::streams` moves their segments.
 //!
 //! Each direction is a queue that belongs to the sender's kernel: it outlives the sending
 //! process, but not the power of its node.
@@ -8,14 +8,14 @@ use std::collections::{BTreeMap, VecDeque};
 use sansio::edge::{Conn, Frame, ListenerId, Security};
 use sansio::observe::Node;
 
-use crate::engine::local::{End, Pid};
+use crate::engine::local::{Endpoint, Pid};
 
 /// The index of the end that dialed.
 pub(crate) const CLIENT: usize = 0;
 /// The index of the end that listened.
 pub(crate) const SERVER: usize = 1;
 
-/// A unit of delivery. The first three stand for the handshakes of TCP and TLS 1.3, in which the
+/// A unit of delivery. The first three represent the handshakes of TCP and TLS 1.3, in which the
 /// client is done before the server is.
 #[derive(Debug)]
 pub(crate) enum Segment {
@@ -40,19 +40,19 @@ pub(crate) struct Socket {
     pub(crate) retransmissions: u32,
 }
 
-/// How far one end of a stream has come.
+/// The connection state of one end of a stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SocketState {
     /// The server has not seen the stream yet.
     Unaware,
     /// The client waits for the server's hello.
-    Dialing(End),
-    /// The server waits for the end of the handshake, and has not told its core.
+    Dialing(Endpoint),
+    /// The server waits for the end of the handshake, and has not notified its core.
     Accepting {
         pid: Pid,
         since: u64,
     },
-    Open(End),
+    Open(Endpoint),
     /// The process closed the stream or exited, or its node lost power.
     Closed,
 }
@@ -87,14 +87,20 @@ pub(crate) struct Listener {
 /// All streams and listeners of a world.
 #[derive(Debug, Default)]
 pub(crate) struct TcpStreams {
-    last: u64,
+    last_id: u64,
     all: BTreeMap<u64, Stream>,
     pub(crate) listeners: BTreeMap<(Node, u16), Listener>,
 }
 
 impl TcpStreams {
     /// Adds a stream that `client` dials, and returns its number.
-    pub(crate) fn dial(&mut self, client: End, to: Node, port: u16, security: Security) -> u64 {
+    pub(crate) fn dial(
+        &mut self,
+        client: Endpoint,
+        to: Node,
+        port: u16,
+        security: Security,
+    ) -> u64 {
         let socket = |node, state| Socket {
             node,
             state,
@@ -106,9 +112,9 @@ impl TcpStreams {
             socket(client.pid.node, SocketState::Dialing(client)),
             socket(to, SocketState::Unaware),
         ];
-        self.last += 1;
-        self.all.insert(self.last, Stream { sockets, port, security });
-        self.last
+        self.last_id += 1;
+        self.all.insert(self.last_id, Stream { sockets, port, security });
+        self.last_id
     }
 
     pub(crate) fn get(&mut self, id: u64) -> Option<&mut Stream> {
@@ -130,7 +136,7 @@ impl TcpStreams {
 
     /// The stream that a process calls `conn`, and its end of it.
     pub(crate) fn find(&self, pid: Pid, conn: Conn) -> Option<(u64, usize)> {
-        let end = End { pid, conn };
+        let end = Endpoint { pid, conn };
         let states = [SocketState::Dialing(end), SocketState::Open(end)];
         self.select(|socket| states.contains(&socket.state)).pop()
     }

@@ -1,7 +1,7 @@
 //! One line per event, and a hash over all of them.
 //!
-//! The hash also takes what has no line of its own (the bytes that processes
-//! send), so that two runs with equal hashes did the same.
+//! The hash also covers data that has no line, such as the bytes that processes send. So two runs
+//! with equal hashes behaved identically.
 
 use std::collections::VecDeque;
 use std::fmt::{self, Write};
@@ -9,16 +9,15 @@ use std::hash::Hasher;
 
 /// How much of a trace is kept as text; the hash always covers all of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:Keep=TraceRetention"]
 pub enum Keep {
-    /// Nothing: for runs that only need the hash.
+    /// No lines, for runs that need only the hash.
     Hash,
-    /// The last lines.
+    /// This many of the last lines.
     Tail(usize),
-    /// Everything.
     All,
 }
 
-/// The trace of a run.
 #[derive(Debug)]
 pub struct Trace {
     hash: u64,
@@ -29,7 +28,6 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// An empty trace.
     pub fn new(keep: Keep) -> Self {
         let (lines, buffer) = (VecDeque::new(), String::new());
         Self { hash: 0xcbf2_9ce4_8422_2325, keep, lines, buffer, count: 0 }
@@ -55,8 +53,8 @@ impl Trace {
         match self.keep {
             Keep::Hash => return,
             Keep::All => {}
-            Keep::Tail(most) => {
-                if self.lines.len() >= most {
+            Keep::Tail(max_lines) => {
+                if self.lines.len() >= max_lines {
                     self.lines.pop_front();
                 }
             }
@@ -74,7 +72,7 @@ impl Trace {
         self.hash
     }
 
-    /// How many lines there were.
+    /// The number of lines so far, including those that were not kept.
     pub fn count(&self) -> u64 {
         self.count
     }
@@ -107,8 +105,8 @@ impl Hasher for Trace {
     }
 }
 
-/// Eight bytes at a time, multiply and rotate: not for security, only to tell
-/// two runs apart, and cheap beside the formatting.
+/// A multiply-and-rotate hash over eight bytes at a time. It only has to distinguish two runs, so
+/// it is not cryptographic, and it costs little compared with the formatting.
 fn fold(hash: u64, bytes: &[u8]) -> u64 {
     let (words, rest) = bytes.as_chunks();
     let start = mix(hash, bytes.len() as u64);

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use sansio::edge::{Child, ChildEvent, ChildOutput, Input, Spawn};
 use sansio::observe::{Event, Node, PowerCause, Step};
 
-use super::{What, World};
+use super::{World, WorldEvent};
 use crate::engine::local::Pid;
 use crate::engine::stack::{AgentCall, Verb};
 
@@ -16,31 +16,30 @@ const ENOENT: i32 = 2;
 const SIGKILL: i32 = 9;
 const NOT_RUNNING: i32 = 7;
 const PROMOTED: i32 = 8;
-/// How long an agent takes that is only asked.
-const TALK_NS: u64 = 10_000_000;
+/// The duration of an informational action such as `meta-data`.
+const INFO_ACTION_NS: u64 = 10_000_000;
 
-/// How agents and the power switch behave. Shares are per mille.
+/// The delays and fault rates of agents and the power switch. Rates are per mille.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AgentWeather {
-    /// Least and most time of a call.
+    /// The minimum and maximum duration of a resource action.
     pub call_ns: (u64, u64),
-    /// Share of starts and promotions that fail, some of them after the resource became
-    /// active.
+    /// The rate of failed starts and promotions. Some of them take effect nevertheless.
     pub start_fails: u32,
-    /// Share of stops and demotions that fail.
+    /// The rate of failed stops and demotions.
     pub stop_fails: u32,
-    /// Share of looks that fail.
+    /// The rate of failed monitors and probes.
     pub monitor_fails: u32,
-    /// Share of calls that never return.
+    /// The rate of actions that never return.
     pub hangs: u32,
-    /// Least and most time until a request reaches the power switch.
+    /// The minimum and maximum time until a request reaches the power switch.
     pub switch_ns: (u64, u64),
-    /// Least and most time from losing power to having it back.
+    /// The minimum and maximum time for which a rebooted node has no power.
     pub reboot_ns: (u64, u64),
-    /// Without fencing: there is no switch, and the fence agent answers success
-    /// after so long, in which a node that lost quorum has stopped by itself.
-    pub pretends_ns: Option<u64>,
-    /// How the switch answers for nodes where it is not `Ok`.
+    /// Simulates a cluster without fencing. The fence agent switches nothing and reports success
+    /// after this delay, by which a node without quorum has stopped its resources itself.
+    pub fake_fencing_ns: Option<u64>,
+    /// The power switch's mode for each target. The default is `Ok`.
     pub switch: BTreeMap<Node, PowerMode>,
 }
 
@@ -54,7 +53,7 @@ impl Default for AgentWeather {
             hangs: 0,
             switch_ns: (20_000_000, 500_000_000),
             reboot_ns: (1_000_000_000, 4_000_000_000),
-            pretends_ns: None,
+            fake_fencing_ns: None,
             switch: BTreeMap::new(),
         }
     }
@@ -66,30 +65,32 @@ pub(super) struct Agent {
     parent: Pid,
     child: Child,
     call: AgentCall,
-    /// How it will end, once it runs: exit status.
+    /// The planned exit status, which is drawn when the action begins.
     outcome: Option<i32>,
-    /// Whether the next life of the daemon that started it ends it first, if it still runs.
-    recorded: bool,
+    /// Whether the agent is in its daemon's child registry, so that the daemon's next incarnation
+    /// kills it at startup.
+    is_registered: bool,
 }
 
 impl World {
     pub(super) fn spawn(&mut self, pid: Pid, spawn: &Spawn) {
         let child = spawn.child;
-        let place = self.place(pid);
+        let location = self.location(pid);
         let Some(call) = self.stack.agent(spawn) else {
-            self.line(place, format_args!("finds no program {}", spawn.program));
+            self.trace_line(location, format_args!("finds no program {}", spawn.program));
             let event = ChildEvent::SpawnFailed { errno: ENOENT, found: false };
-            return self.after(0, What::Tell { pid, input: Input::Child { child, event } });
+            return self
+                .schedule(0, WorldEvent::Input { pid, input: Input::Child { child, event } });
         };
-        self.line(place, format_args!("starts child {}: {call:?}", child.0));
+        self.trace_line(location, format_args!("starts child {}: {call:?}", child.0));
         let state = self.node(pid.node);
-        state.lives += 1;
-        let key = state.lives;
-        let recorded = spawn.options.registry_name.is_some();
-        let agent = Agent { parent: pid, child, call: call.clone(), outcome: None, recorded };
+        state.last_process_id += 1;
+        let key = state.last_process_id;
+        let is_registered = spawn.options.registry_name.is_some();
+        let agent = Agent { parent: pid, child, call: call.clone(), outcome: None, is_registered };
         state.agents.insert(key, agent);
         let timeout = spawn.timeout_ms.saturating_mul(1_000_000);
-        self.after(timeout, What::AgentTimeout { node: pid.node, key });
+        self.schedule(timeout, WorldEvent::AgentTimeout { node: pid.node, key });
         match call {
             AgentCall::Resource { rsc, .. } => {
                 let calls = self.node(pid.node).calls.entry(rsc).or_default();
@@ -103,11 +104,13 @@ impl World {
             AgentCall::Fence { target, reboot } => {
                 self.begin_fencing(pid.node, key, target, reboot);
             }
-            AgentCall::Says { .. } => self.after(TALK_NS, What::AgentDone { node: pid.node, key }),
+            AgentCall::Says { .. } => {
+                self.schedule(INFO_ACTION_NS, WorldEvent::AgentDone { node: pid.node, key });
+            }
         }
     }
 
-    /// A resource agent has its resource to itself and begins.
+    /// Begins a resource action once no earlier action holds the resource's lock.
     fn begin_call(&mut self, node: Node, key: u64) {
         let Some(agent) = self.node(node).agents.get(&key) else { return };
         let AgentCall::Resource { rsc, verb } = agent.call.clone() else { return };
@@ -119,11 +122,11 @@ impl World {
             Verb::Stop => (weather.stop_fails, "fault: stop failed"),
             Verb::Monitor => (weather.monitor_fails, "fault: monitor failed"),
         };
-        let (least, most) = weather.call_ns;
+        let (min, max) = weather.call_ns;
         let hangs = self.rng.agents.chance(weather.hangs);
         let fails = self.rng.agents.chance(share);
-        let time = self.rng.agents.range(least, most);
-        if !(verb == Verb::Stop && self.node(node).plants.deaf_to_stops) {
+        let time = self.rng.agents.range(min, max);
+        if !(verb == Verb::Stop && self.node(node).plants.ignores_stops) {
             self.observe_call(node, &rsc, verb, Step::Begin);
         }
         match verb {
@@ -140,12 +143,12 @@ impl World {
         if let Some(agent) = self.node(node).agents.get_mut(&key) {
             agent.outcome = Some(i32::from(fails));
         }
-        self.after(time, What::AgentDone { node, key });
+        self.schedule(time, WorldEvent::AgentDone { node, key });
     }
 
-    /// What a call does as observations tell it: one resource may stand for the members of
-    /// a group, which start in order and stop in the opposite one, and a role is a thing of
-    /// its own.
+    /// Reports an action as observations. The layout's resource may represent a group, whose
+    /// members start in order and stop in reverse. The promoted role is observed as a separate
+    /// resource.
     pub(super) fn observe_call(&mut self, node: Node, rsc: &str, verb: Verb, step: Step) {
         let mut members = match rsc == self.layout.rsc {
             true => self.layout.members.clone(),
@@ -167,64 +170,65 @@ impl World {
 
     pub(super) fn agent_done(&mut self, node: Node, key: u64) {
         if self.node(node).frozen {
-            return self.node(node).stalled.push(What::AgentDone { node, key });
+            return self.node(node).stalled.push(WorldEvent::AgentDone { node, key });
         }
         let Some(agent) = self.node(node).agents.remove(&key) else { return };
-        let wanted = agent.outcome.unwrap_or(1);
-        let mut said = ChildOutput::default();
+        let planned = agent.outcome.unwrap_or(1);
+        let mut output = ChildOutput::default();
         let code = match &agent.call {
             AgentCall::Says { text } => {
-                said.stdout = text.clone().into_bytes();
+                output.stdout = text.clone().into_bytes();
                 0
             }
-            AgentCall::Resource { rsc, verb } => self.end_call(node, key, rsc, *verb, wanted),
+            AgentCall::Resource { rsc, verb } => self.end_call(node, key, rsc, *verb, planned),
             AgentCall::Fence { target, .. } => {
-                self.observe_fenced(node, *target, wanted == 0);
-                wanted
+                self.observe_fenced(node, *target, planned == 0);
+                planned
             }
         };
-        let event = ChildEvent::Exited { code, output: said };
-        self.tell(agent.parent, Input::Child { child: agent.child, event });
+        let event = ChildEvent::Exited { code, output };
+        self.deliver_input(agent.parent, Input::Child { child: agent.child, event });
     }
 
-    /// What a call has done to the resource; gives the exit status.
-    fn end_call(&mut self, node: Node, key: u64, rsc: &str, verb: Verb, wanted: i32) -> i32 {
-        let half_done = self.rng.agents.chance(500);
+    /// Applies a completed action to the resource, and returns the exit status. A failed action
+    /// takes effect in half of the cases.
+    fn end_call(&mut self, node: Node, key: u64, rsc: &str, verb: Verb, planned: i32) -> i32 {
+        let takes_effect_anyway = self.rng.agents.chance(500);
         let state = self.node(node);
-        let deaf = state.plants.deaf_to_stops;
-        let ok = wanted == 0;
+        let ignores_stops = state.plants.ignores_stops;
+        let ok = planned == 0;
         let code = match verb {
             Verb::Start => {
-                if ok || half_done {
+                if ok || takes_effect_anyway {
                     state.active.insert(rsc.to_string());
                 }
-                if !ok && half_done {
-                    state.running_unsaid.insert(rsc.to_string());
+                if !ok && takes_effect_anyway {
+                    state.running_unreported.insert(rsc.to_string());
                 }
-                wanted
+                planned
             }
             Verb::Promote if !state.active.contains(rsc) => NOT_RUNNING,
             Verb::Promote => {
-                if ok || half_done {
+                if ok || takes_effect_anyway {
                     state.active.insert(promoted(rsc));
                 }
-                if !ok && half_done {
-                    state.running_unsaid.insert(promoted(rsc));
+                if !ok && takes_effect_anyway {
+                    state.running_unreported.insert(promoted(rsc));
                 }
-                wanted
+                planned
             }
-            Verb::Stop | Verb::Demote if deaf => 0,
+            Verb::Stop | Verb::Demote if ignores_stops => 0,
             Verb::Demote => {
-                if ok || half_done {
+                if ok || takes_effect_anyway {
                     state.active.remove(&promoted(rsc));
                 }
                 if ok {
                     state.promoting.remove(rsc);
                 }
-                wanted
+                planned
             }
             Verb::Stop => {
-                if ok || half_done {
+                if ok || takes_effect_anyway {
                     state.active.remove(rsc);
                     state.active.remove(&promoted(rsc));
                 }
@@ -234,19 +238,19 @@ impl World {
                 if ok && state.promoting.remove(rsc) {
                     self.observe_call(node, rsc, Verb::Demote, Step::Ok);
                 }
-                wanted
+                planned
             }
-            Verb::Monitor if !ok => wanted,
+            Verb::Monitor if !ok => planned,
             Verb::Monitor if state.active.contains(&promoted(rsc)) => {
-                if state.running_unsaid.remove(&promoted(rsc)) {
+                if state.running_unreported.remove(&promoted(rsc)) {
                     self.observe_call(node, rsc, Verb::Promote, Step::Ok);
                 }
                 PROMOTED
             }
-            Verb::Monitor => self.found(node, rsc),
+            Verb::Monitor => self.monitor_unpromoted(node, rsc),
         };
         self.follow_container(node, rsc, code == 0);
-        if !(deaf && verb == Verb::Stop) {
+        if !(ignores_stops && verb == Verb::Stop) {
             let step = if code == 0 { Step::Ok } else { Step::Failed };
             self.observe_call(node, rsc, verb, step);
         }
@@ -254,9 +258,9 @@ impl World {
         code
     }
 
-    /// A look finds a resource that is not promoted: what a start, stop or demotion that failed
-    /// has done after all is known from now on.
-    fn found(&mut self, node: Node, rsc: &str) -> i32 {
+    /// Returns the exit status of a monitor of a resource that is not promoted. If the stack trusts
+    /// probes, this also reports the real effect of an earlier failed start, stop or demotion.
+    fn monitor_unpromoted(&mut self, node: Node, rsc: &str) -> i32 {
         let trusted = self.stack.trusts_looks();
         let state = self.node(node);
         let runs = state.active.contains(rsc);
@@ -264,7 +268,7 @@ impl World {
             return if runs { 0 } else { NOT_RUNNING };
         }
         let stopped = !runs && state.starting.remove(rsc);
-        let started = state.running_unsaid.remove(rsc) && runs;
+        let started = state.running_unreported.remove(rsc) && runs;
         if state.promoting.remove(rsc) {
             self.observe_call(node, rsc, Verb::Demote, Step::Ok);
         }
@@ -288,12 +292,12 @@ impl World {
 
     pub(super) fn agent_timeout(&mut self, node: Node, key: u64) {
         if self.node(node).frozen {
-            return self.node(node).stalled.push(What::AgentTimeout { node, key });
+            return self.node(node).stalled.push(WorldEvent::AgentTimeout { node, key });
         }
         let Some(agent) = self.node(node).agents.get(&key) else { return };
         let parent = agent.parent;
         if self.slot(parent).is_none() {
-            return; // whoever would have killed it is gone
+            return; // The daemon that would have killed the agent has exited.
         }
         self.counters.count("agent: timed out");
         self.kill_agent(node, key, ChildEvent::TimedOut { output: ChildOutput::default() });
@@ -301,17 +305,17 @@ impl World {
 
     pub(super) fn kill_child(&mut self, pid: Pid, child: Child) {
         let agents = self.node(pid.node).agents.iter();
-        let mut mine = agents.filter(|(_, agent)| agent.parent == pid && agent.child == child);
-        if let Some(key) = mine.next().map(|(key, _)| *key) {
+        let mut children = agents.filter(|(_, agent)| agent.parent == pid && agent.child == child);
+        if let Some(key) = children.next().map(|(key, _)| *key) {
             let event = ChildEvent::Signalled { signal: SIGKILL, output: ChildOutput::default() };
             self.kill_agent(pid.node, key, event);
         }
     }
 
-    /// What an earlier life of this daemon has left running ends before this one begins.
-    pub(super) fn end_leftovers(&mut self, node: Node, slot: usize) {
+    /// Kills the registered agents that an earlier incarnation of this daemon left running.
+    pub(super) fn kill_orphaned_agents(&mut self, node: Node, slot: usize) {
         let agents = self.node(node).agents.iter();
-        let left = agents.filter(|(_, agent)| agent.recorded && agent.parent.slot == slot);
+        let left = agents.filter(|(_, agent)| agent.is_registered && agent.parent.slot == slot);
         for key in left.map(|(key, _)| *key).collect::<Vec<_>>() {
             self.counters.count("agent: left by a daemon that was killed");
             let event = ChildEvent::Signalled { signal: SIGKILL, output: ChildOutput::default() };
@@ -337,31 +341,31 @@ impl World {
             AgentCall::Says { .. } => {}
         }
         let input = Input::Child { child: agent.child, event };
-        self.after(0, What::Tell { pid: agent.parent, input });
+        self.schedule(0, WorldEvent::Input { pid: agent.parent, input });
     }
 
     fn observe_fenced(&mut self, node: Node, target: Node, ok: bool) {
-        if self.agents.pretends_ns.is_none() {
+        if self.agents.fake_fencing_ns.is_none() {
             self.observe(node, Event::Fenced { target, ok });
         }
     }
 
     fn begin_fencing(&mut self, node: Node, key: u64, target: Node, reboot: bool) {
-        let (least, most) = self.agents.switch_ns;
+        let (min, max) = self.agents.switch_ns;
         let (there, back) =
-            (self.rng.agents.range(least, most), self.rng.agents.range(least / 2, most / 2));
-        if let Some(time) = self.agents.pretends_ns {
+            (self.rng.agents.range(min, max), self.rng.agents.range(min / 2, max / 2));
+        if let Some(time) = self.agents.fake_fencing_ns {
             if let Some(agent) = self.node(node).agents.get_mut(&key) {
                 agent.outcome = Some(0);
             }
-            return self.after(time, What::AgentDone { node, key });
+            return self.schedule(time, WorldEvent::AgentDone { node, key });
         }
         let mode = self.agents.switch.get(&target).copied().unwrap_or(PowerMode::Ok);
         let known = self.nodes.contains_key(&target);
         let outcome = match mode {
             _ if !known => Some(1),
             PowerMode::Ok => {
-                self.after(there, What::Switch { target, reboot });
+                self.schedule(there, WorldEvent::Switch { target, reboot });
                 Some(0)
             }
             PowerMode::Fail => {
@@ -381,11 +385,11 @@ impl World {
             agent.outcome = outcome;
         }
         if outcome.is_some() {
-            self.after(there + back, What::AgentDone { node, key });
+            self.schedule(there + back, WorldEvent::AgentDone { node, key });
         }
     }
 
-    /// The power switch does what it was asked.
+    /// Executes a request that has reached the power switch.
     pub(super) fn switch(&mut self, target: Node, reboot: bool) {
         self.counters.count("power: fenced");
         if self.is_remote(target) {
@@ -393,10 +397,13 @@ impl World {
         }
         self.power_off(target, PowerCause::Fence);
         if reboot {
-            let (least, most) = self.agents.reboot_ns;
-            let delay = self.rng.agents.range(least, most);
+            let (min, max) = self.agents.reboot_ns;
+            let delay = self.rng.agents.range(min, max);
             let boot = self.node(target).boot;
-            self.after(delay, What::PowerOn { node: target, boot, cause: PowerCause::Fence });
+            self.schedule(
+                delay,
+                WorldEvent::PowerOn { node: target, boot, cause: PowerCause::Fence },
+            );
         }
     }
 

@@ -5,7 +5,7 @@ use sansio::edge::{Conn, Credentials, Frame, Input};
 use sansio::observe::Node;
 
 use super::output::ACCEPTED;
-use super::{What, World};
+use super::{World, WorldEvent};
 use crate::engine::local::Pid;
 
 const RETRY_NS: u64 = 100_000_000;
@@ -21,8 +21,8 @@ impl World {
         slot.cfgtools.insert(conn);
         let frame = corosync_proto::cfg::Request::Reload.encode();
         let peer = Credentials::default();
-        self.tell(pid, Input::Accepted { conn, service: "cfg".into(), peer });
-        self.tell(pid, Input::Frame { conn, frame });
+        self.deliver_input(pid, Input::Accepted { conn, service: "cfg".into(), peer });
+        self.deliver_input(pid, Input::Frame { conn, frame });
     }
 
     /// Handles Corosync's response if `conn` is a tool's. Corosync refuses a reload while it
@@ -32,9 +32,9 @@ impl World {
             return;
         }
         let input = Input::Closed { conn, why: "the tool has exited".into() };
-        self.after(0, What::Tell { pid, input });
+        self.schedule(0, WorldEvent::Input { pid, input });
         if frame.error == Status::TryAgain.code() {
-            self.after(RETRY_NS, What::ReloadCorosync(pid.node));
+            self.schedule(RETRY_NS, WorldEvent::ReloadCorosync(pid.node));
         }
     }
 }

@@ -1,16 +1,16 @@
-//! Datagrams on their way between nodes, and the keys that they are encrypted with.
+//! Datagrams in flight between nodes, and the keys that they are encrypted with.
 
 use std::net::SocketAddr;
 
 use sansio::edge::{Input, KeyStep, Link, NetworkCommand};
 use sansio::observe::Node;
 
-use super::node::Item;
-use super::{What, World};
+use super::node::InboxItem;
+use super::{World, WorldEvent};
 use crate::engine::local::Pid;
-use crate::engine::network::{Fate, address, resolve};
+use crate::engine::network::{RouteResult, address, resolve};
 
-/// The socket that what is sent to all comes in on.
+/// The socket on which multicast datagrams arrive.
 const MULTICAST: Link = Link(2);
 const IP_AND_UDP_LEN: usize = 28;
 
@@ -19,18 +19,19 @@ pub(super) struct InFlight {
     pub(super) to: Node,
     pub(super) link: Link,
     pub(super) from: SocketAddr,
-    /// The number of the sender's key. The bytes are the clear ones all the same.
+    /// The number of the sender's key. Encryption is not simulated, so `bytes` is clear text.
     pub(super) key: Option<u32>,
     pub(super) bytes: Vec<u8>,
 }
 
 impl World {
-    /// Every link has a socket here, and no node has a tap device.
-    pub(super) fn change_network(&mut self, node: Node, order: &NetworkCommand) {
-        if let NetworkCommand::WatchRefusals(is_on) = order {
+    /// Executes the commands for keys and ICMP errors. The others do nothing, because every
+    /// simulated link has a socket and no node has a tap device.
+    pub(super) fn change_network(&mut self, node: Node, command: &NetworkCommand) {
+        if let NetworkCommand::WatchRefusals(is_on) = command {
             self.node(node).watches_refusals = *is_on;
         }
-        let NetworkCommand::Key(step) = order else { return };
+        let NetworkCommand::Key(step) = command else { return };
         let state = self.node(node);
         match step {
             KeyStep::Load => state.keys.load(state.read_key),
@@ -45,8 +46,8 @@ impl World {
     pub(super) fn send(&mut self, pid: Pid, link: Link, to: SocketAddr, bytes: &[u8]) {
         self.trace.bytes(bytes);
         self.counters.count("datagram: sent");
-        if let Some(tape) = &mut self.tape {
-            tape.keep(bytes);
+        if let Some(archive) = &mut self.archive {
+            archive.record(bytes);
         }
         if to.ip().is_multicast() {
             let others = self.layout.addresses.keys().copied().filter(|node| *node != pid.node);
@@ -61,28 +62,36 @@ impl World {
         }
     }
 
-    /// Sends by one socket what arrives at another; the network knows the first.
-    fn send_to(&mut self, pid: Pid, target: Node, (by, at): (Link, Link), bytes: &[u8]) {
-        let route = (pid.node, target, if at == by { by } else { Link(0) });
+    /// Sends a datagram from the socket `source` to the target's socket `destination`. Multicast
+    /// datagrams are routed over the first link.
+    fn send_to(
+        &mut self,
+        pid: Pid,
+        target: Node,
+        (source, destination): (Link, Link),
+        bytes: &[u8],
+    ) {
+        let route = (pid.node, target, if destination == source { source } else { Link(0) });
         let key = self.node(pid.node).keys.current().copied();
         let start = match self.network.limits.pass(self.now, route, size_on_wire(bytes.len(), key))
         {
             Ok(start) => start,
             Err(counter) => return self.counters.count(counter),
         };
-        let fate = self.network.route(&mut self.rng.network, start, route, bytes.len());
-        let arrivals = match fate {
-            Fate::Lost(why) => {
+        let routed = self.network.route(&mut self.rng.network, start, route, bytes.len());
+        let arrivals = match routed {
+            RouteResult::Lost(why) => {
                 self.counters.count(match why {
                     "loss" => "fault: datagram lost",
                     "cut" => "fault: cut",
                     _ => "fault: one-way cut",
                 });
                 let len = bytes.len();
-                let place = self.place(pid);
-                return self.line(place, format_args!("to {target}: {len} bytes lost ({why})"));
+                let location = self.location(pid);
+                return self
+                    .trace_line(location, format_args!("to {target}: {len} bytes lost ({why})"));
             }
-            Fate::Arrives(arrivals) => arrivals,
+            RouteResult::Arrives(arrivals) => arrivals,
         };
         if arrivals.len() > 1 {
             self.counters.count("fault: datagram doubled");
@@ -93,7 +102,7 @@ impl World {
                 self.counters.count("fault: datagram out of order");
             }
             let mut bytes = bytes.to_vec();
-            if let Some(len) = arrival.cut_to {
+            if let Some(len) = arrival.truncated_to {
                 self.counters.count("fault: datagram garbled");
                 // The MAC would not match.
                 if key.is_some() {
@@ -102,17 +111,21 @@ impl World {
                 bytes.truncate(len);
             }
             let delay = arrival.at - self.now;
-            self.after(delay, What::Datagram(InFlight { to: target, link: at, from, key, bytes }));
+            self.schedule(
+                delay,
+                WorldEvent::Datagram(InFlight { to: target, link: destination, from, key, bytes }),
+            );
         }
     }
 
-    /// Lets datagrams that nobody should send reach a node from another's
-    /// address, spread over `within_ns`: what is kept of the cluster's own,
-    /// repeated as it was or spoilt.
+    /// Injects replayed or corrupted copies of the cluster's own datagrams. They reach `to` from
+    /// the address of `from`, at random times within `within_ns`.
     pub fn inject(&mut self, from: Node, to: Node, count: u32, within_ns: u64) {
         for _ in 0..count {
             let rng = &mut self.rng.hostile;
-            let Some((kind, bytes)) = self.tape.as_ref().and_then(|tape| tape.hostile(rng)) else {
+            let Some((kind, bytes)) =
+                self.archive.as_ref().and_then(|archive| archive.hostile(rng))
+            else {
                 return;
             };
             let delay = rng.range(1, within_ns);
@@ -124,7 +137,7 @@ impl World {
             }
             self.counters.count(kind);
             let (link, from) = (Link(0), address(from, Link(0)));
-            self.after(delay, What::Datagram(InFlight { to, link, from, key, bytes }));
+            self.schedule(delay, WorldEvent::Datagram(InFlight { to, link, from, key, bytes }));
         }
     }
 
@@ -135,7 +148,7 @@ impl World {
             self.socket_owner(sender).filter(|_| self.nodes[&sender].watches_refusals)
         {
             self.counters.count("datagram: port unreachable");
-            self.give(pid, Item::Input(Input::PortUnreachable(address(target, link))));
+            self.deliver_item(pid, InboxItem::Input(Input::PortUnreachable(address(target, link))));
         }
     }
 
@@ -157,7 +170,7 @@ impl World {
         if let Some((sender, _)) = resolve(from) {
             self.keyed_line(pid, (sender.0, len), format_args!("gets {len} bytes from {sender}"));
         }
-        self.give(pid, Item::Input(Input::Datagram { link, from, bytes }));
+        self.deliver_item(pid, InboxItem::Input(Input::Datagram { link, from, bytes }));
     }
 }
 

@@ -21,13 +21,13 @@ impl World {
         is_due
     }
 
-    /// Gives an input to the daemon that started with this [`crate::Boot::epoch`], unless it
-    /// has exited.
+    /// Delivers an input to the daemon that started with this [`crate::Boot::epoch`], unless it has
+    /// exited.
     pub fn deliver(&mut self, node: Node, epoch: u64, input: Input<NoJob>) {
         let slots = 0..self.stack.daemons().len();
         let found = slots.filter_map(|slot| self.pid(node, slot)).find(|pid| pid.life == epoch);
         if let Some(pid) = found {
-            self.tell(pid, input);
+            self.deliver_input(pid, input);
         }
     }
 
@@ -37,14 +37,14 @@ impl World {
         slots.find_map(|slot| slot.machine.as_ref()?.any_core()?.downcast_ref())
     }
 
-    /// What the node's clocks show.
+    /// The current readings of the node's clocks.
     pub fn clock(&self, node: Node) -> sansio::Now {
         self.nodes[&node].clock.now(self.now)
     }
 
     /// Adds a line to the trace.
     pub fn annotate(&mut self, node: Node, text: fmt::Arguments<'_>) {
-        self.line(node, format_args!("== {text}"));
+        self.trace_line(node, format_args!("== {text}"));
     }
 
     /// Switches a guest on or off, if `rsc` is its container.

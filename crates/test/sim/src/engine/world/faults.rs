@@ -1,10 +1,10 @@
-//! What a runner does to a cluster: power, freezing, killing, clocks.
+//! The operations with which a runner starts and stops nodes and injects faults.
 
 use sansio::edge::Input;
 use sansio::observe::{Event, Node, PowerCause};
 
 use super::impediments::Impediment;
-use super::{What, World};
+use super::{World, WorldEvent};
 use crate::engine::disk::DiskWeather;
 
 impl World {
@@ -18,8 +18,9 @@ impl World {
         }
     }
 
-    /// Starts the node's cluster software as an administrator does: the system first ends
-    /// the stop that is under way.
+    /// Starts the node's cluster software as the service manager does: a stop that is in progress
+    /// completes first.
+    #[deprecated = "later:start_in_order=start_after_stop"]
     pub fn start_in_order(&mut self, node: Node) {
         if self.node(node).stopping {
             self.node(node).enabled = true;
@@ -37,11 +38,11 @@ impl World {
             self.node(node).slots[slot].awaits_respawn = false;
             let gap = self.rng.processes.range(1_000_000, 80_000_000);
             let delay = gap + slot as u64 * 100_000_000;
-            self.after(delay, What::StartDaemon { node, slot, boot });
+            self.schedule(delay, WorldEvent::StartDaemon { node, slot, boot });
         }
     }
 
-    /// Stops the node's cluster software in good order, the last daemon first.
+    /// Stops the node's cluster software cleanly, in the reverse of the start order.
     pub fn stop(&mut self, node: Node) {
         let state = self.node(node);
         let running = state.power && !state.stopping;
@@ -53,22 +54,20 @@ impl World {
         }
     }
 
-    /// Whether the node's cluster software runs, or is meant to.
+    /// Whether the node's cluster software is meant to run.
     pub fn is_enabled(&self, node: Node) -> bool {
         self.nodes.get(&node).is_some_and(|state| state.enabled)
     }
 
-    /// Whether the node has power.
     pub fn has_power(&self, node: Node) -> bool {
         self.nodes.get(&node).is_some_and(|state| state.power)
     }
 
-    /// Whether the node is frozen.
     pub fn is_frozen(&self, node: Node) -> bool {
         self.nodes.get(&node).is_some_and(|state| state.frozen)
     }
 
-    /// Takes the node's power away: all that is not on its disk is gone.
+    /// Cuts the node's power. It loses everything that is not durable on its disk.
     pub fn power_off(&mut self, node: Node, cause: PowerCause) {
         if !self.node(node).power {
             return;
@@ -102,21 +101,21 @@ impl World {
         state.agents.clear();
         state.calls.clear();
         state.active.clear();
-        // A remote node joins no membership when it is back. The cluster learns what it has lost
-        // from probes, and `found` reports their results from these two sets.
+        // A remote node joins no membership when it returns. The cluster learns from probes which
+        // resources it has lost, and `monitor_unpromoted` needs these two sets to report that.
         if !is_remote {
             state.promoting.clear();
             state.starting.clear();
         }
-        state.running_unsaid.clear();
+        state.running_unreported.clear();
         state.stalled.clear();
         state.plants.held = None;
-        state.last = super::node::Last::default();
+        state.last = super::node::LastReported::default();
         self.count_crash(crash);
     }
 
-    /// Gives the node power; what was started before starts again. A guest gets power only
-    /// through its container.
+    /// Powers the node on, and starts its cluster software if that is enabled. A guest gets power
+    /// only through its container.
     pub fn power_on(&mut self, node: Node, cause: PowerCause) {
         let uptime = self.rng.processes.range(500_000_000, 3_000_000_000);
         let now = self.now;
@@ -134,7 +133,7 @@ impl World {
         }
     }
 
-    /// Stops all processes of the node without killing them.
+    /// Suspends all processes of the node and of its guests.
     pub fn freeze(&mut self, node: Node) {
         let state = self.node(node);
         if !state.power || state.frozen {
@@ -151,7 +150,7 @@ impl World {
         self.guests_on(node).into_iter().for_each(|guest| self.freeze(guest));
     }
 
-    /// Lets a frozen node go on, unless it is the guest of a frozen node.
+    /// Resumes a frozen node, unless it is the guest of a frozen node.
     pub fn thaw(&mut self, node: Node) {
         let is_held = self.node(node).host.is_some_and(|host| self.is_frozen(host));
         let state = self.node(node);
@@ -160,8 +159,8 @@ impl World {
         }
         state.frozen = false;
         let stalled = std::mem::take(&mut state.stalled);
-        for what in stalled {
-            self.after(0, what);
+        for event in stalled {
+            self.schedule(0, event);
         }
         self.remove_impediment(node, Impediment::Frozen);
         for slot in 0..self.stack.daemons().len() {
@@ -181,25 +180,25 @@ impl World {
         })
     }
 
-    /// The state that a daemon says it is in, if it runs.
+    /// The name of the daemon's current state, if it runs.
     pub fn daemon_state(&self, node: Node, daemon: &str) -> Option<&'static str> {
         let slot = self.slot_named(daemon).ok()?;
         Some(self.nodes.get(&node)?.slots.get(slot)?.machine.as_ref()?.state())
     }
 
-    /// SIGKILL to one daemon; it is started again soon.
+    /// Sends SIGKILL to one daemon, which is then respawned.
     pub fn kill_daemon(&mut self, node: Node, daemon: &str) -> Result<(), String> {
         let slot = self.slot_named(daemon)?;
         if let Some(pid) = self.pid(node, slot) {
-            let place = self.place(pid);
-            self.line(place, format_args!("is killed"));
+            let location = self.location(pid);
+            self.trace_line(location, format_args!("is killed"));
             self.counters.count("fault: daemon killed");
             self.ended(pid);
         }
         Ok(())
     }
 
-    /// SIGSTOP to one daemon.
+    /// Sends SIGSTOP to one daemon.
     pub fn pause_daemon(&mut self, node: Node, daemon: &str) -> Result<(), String> {
         let slot = self.slot_named(daemon)?;
         if let Some(pid) = self.pid(node, slot) {
@@ -209,7 +208,7 @@ impl World {
         Ok(())
     }
 
-    /// SIGCONT to one daemon, unless the whole node is frozen.
+    /// Sends SIGCONT to one daemon, unless the whole node is frozen.
     pub fn resume_daemon(&mut self, node: Node, daemon: &str) -> Result<(), String> {
         let slot = self.slot_named(daemon)?;
         if let Some(pid) = self.pid(node, slot).filter(|_| !self.is_frozen(node)) {
@@ -218,74 +217,74 @@ impl World {
         Ok(())
     }
 
-    /// SIGHUP to all daemons of a node.
+    /// Sends SIGHUP to all daemons of a node.
     pub fn reload(&mut self, node: Node) {
         for slot in 0..self.stack.daemons().len() {
             if let Some(pid) = self.pid(node, slot) {
                 self.counters.count("fault: reload");
-                self.tell(pid, Input::Reload);
+                self.deliver_input(pid, Input::Reload);
             }
         }
     }
 
-    /// Which configuration the node's files hold from now on.
+    /// Replaces the configuration in the node's files, without notifying its daemons.
     pub fn configure(&mut self, node: Node, configuration: u32) {
         self.node(node).configuration = configuration;
     }
 
-    /// Tells a daemon that is no part of what is tested what to do; it arrives as
-    /// a configuration that it never asked for.
+    /// Sends an *order*, which is a text command, to a simulated client. It arrives as an
+    /// unsolicited `Input::ConfigRead`, so it must not be sent to a daemon under test.
     pub fn order(&mut self, node: Node, daemon: &str, order: &str) -> Result<(), String> {
         let slot = self.slot_named(daemon)?;
         if let Some(pid) = self.pid(node, slot) {
-            self.tell(pid, Input::ConfigRead(Ok(order.as_bytes().to_vec())));
+            self.deliver_input(pid, Input::ConfigRead(Ok(order.as_bytes().to_vec())));
         }
         Ok(())
     }
 
-    /// The node's calendar jumps.
+    /// Steps the node's wall clock.
+    #[deprecated = "later:jump_calendar=jump_wall_clock"]
     pub fn jump_calendar(&mut self, node: Node, by_ns: i64) {
         self.counters.count("fault: calendar jumps");
         let clock = &mut self.node(node).clock;
         clock.wall_offset_ns = clock.wall_offset_ns.saturating_add(by_ns);
     }
 
-    /// The node, which has no power, gets a new disk; but for what the membership
-    /// service must remember, as an administrator sees to.
+    /// Replaces the disk of a node that has no power. The membership daemon's state is kept,
+    /// because an administrator would have to restore it.
     pub fn lose_disk(&mut self, node: Node) {
         self.counters.count("fault: disk lost");
         self.stack.disk_lost(node);
         for slot in 0..self.stack.daemons().len() {
             if !self.stack.daemons()[slot].datagrams {
-                self.node(node).disk.lose(slot);
+                self.node(node).disk.erase(slot);
             }
         }
-        self.first_files(node);
+        self.write_initial_files(node);
     }
 
-    /// Puts on a new disk what every node begins with.
-    pub(super) fn first_files(&mut self, node: Node) {
+    /// Writes the stack's initial files to a new disk.
+    pub(super) fn write_initial_files(&mut self, node: Node) {
         for (daemon, file, bytes) in self.stack.first_files(node) {
             let slot = self.slot_named(daemon).expect("it is a daemon of the stack");
-            self.node(node).disk.folder(slot).put(file, &bytes);
+            self.node(node).disk.directory(slot).put(file, &bytes);
         }
     }
 
-    /// How the node's disk behaves from now on.
     pub fn set_disk(&mut self, node: Node, weather: DiskWeather) {
         self.node(node).disk.weather = weather;
     }
 
-    /// Local messages on the node take up to so many nanoseconds more.
-    pub fn slow_local(&mut self, node: Node, most_ns: u64) {
-        if most_ns > 0 {
+    /// Adds up to `max_ns` to the delay of local IPC messages on the node.
+    pub fn slow_local(&mut self, node: Node, max_ns: u64) {
+        if max_ns > 0 {
             self.counters.count("fault: slow local messages");
         }
-        self.node(node).local_slow_ns = most_ns;
+        self.node(node).local_slow_ns = max_ns;
     }
 
-    /// Ends every fault that is not a state of a node: network, disks, agents,
-    /// processes and the power switch are as they should be.
+    /// Repairs the network, disks, agents, process scheduling and the power switch. Nodes stay
+    /// frozen or without power, and a lying disk keeps lying.
     pub fn heal(&mut self) {
         self.network.heal();
         self.locals.set_bound(super::LOCAL_BOUND);
@@ -298,8 +297,8 @@ impl World {
         }
     }
 
-    /// Whether nothing is amiss now but that sides are apart, and nodes frozen or
-    /// without power.
+    /// Whether the disks are idle, and disks and network have no faults other than a partition.
+    /// Nodes may be frozen or without power.
     pub fn is_calm(&self) -> bool {
         self.network.is_calm() && self.nodes.values().all(|state| state.disk.is_calm())
     }

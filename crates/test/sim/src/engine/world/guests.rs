@@ -28,13 +28,14 @@ impl World {
             self.power_on(guest, PowerCause::Operator);
         } else if !is_active && runs_on == Some(host) {
             self.counters.count("guest: stopped");
-            // The cluster cannot know that a stop which failed has ended the guest after all.
+            // If the stop failed but ended the guest anyway, the cluster cannot know that it did.
             let cause = if has_succeeded { PowerCause::Operator } else { PowerCause::Fault };
             self.remove_power(guest, cause);
         }
     }
 
-    /// A node has lost power: so have its guests, and if it is a guest, its container has ended.
+    /// Propagates a node's power loss: its guests lose power too, and if it is a guest, its
+    /// container stops.
     pub(super) fn end_guests(&mut self, node: Node) {
         for guest in self.guests_on(node) {
             self.counters.count("guest: lost with its host");

@@ -12,7 +12,7 @@ use super::World;
 pub(super) enum Impediment {
     Frozen,
     Paused(usize),
-    /// The daemon exited without being told to stop, and has not been restarted.
+    /// The daemon exited without a stop request, and has not been restarted.
     Down(usize),
 }
 

@@ -1,10 +1,9 @@
-//! The world: nodes, what is between them, and the events to come.
+//! The simulated world: its nodes, the network between them, and the event loop.
 //!
-//! One queue of events drives everything. An event is handled by the driver's
-//! rules of [`sansio`]: deadlines that have passed first, then the input, all
-//! outputs drained after each; outputs become later events. Randomness comes from
-//! streams forked off one seed, one for each concern, so that another datagram
-//! does not change the disks.
+//! One event queue drives everything. Each event is handled by the driver rules of [`sansio`]:
+//! expired deadlines first, then the input, with all outputs drained after each. Outputs become
+//! later events. Each concern has its own random stream, forked from the seed, so that an
+//! additional datagram does not change the behaviour of the disks.
 
 mod agents;
 mod cfgtool;
@@ -12,13 +11,13 @@ mod datagrams;
 mod external;
 mod faults;
 mod guests;
+mod impediments;
 mod node;
 mod observe;
 mod output;
 mod process;
 mod ring;
 mod streams;
-mod impediments;
 
 use std::collections::BTreeMap;
 use std::fmt::{Arguments, Display};
@@ -28,13 +27,13 @@ use sansio::edge::{Conn, Input, Lane, Link};
 use sansio::observe::{Node, Observation, PowerCause};
 use sansio::{JobId, NoJob, Rng};
 
+use crate::engine::archive::DatagramArchive;
 use crate::engine::ideal::RingEvent;
-use crate::engine::local::{Locals, Pid};
+use crate::engine::local::{LocalConnections, Pid};
 use crate::engine::network::{Network, address};
 use crate::engine::queue::{Queue, Scheduled};
 use crate::engine::stack::{Layout, RemoteNode, Stack};
 use crate::engine::stream::TcpStreams;
-use crate::engine::archive::Tape;
 use crate::engine::trace::{Keep, Trace};
 
 pub use agents::AgentWeather;
@@ -43,31 +42,32 @@ pub use process::ProcessWeather;
 
 use node::NodeState;
 
-/// Messages that wait in each direction of a healthy local connection.
+/// The capacity in messages of each direction of a healthy local connection.
 const LOCAL_BOUND: usize = 256;
 
-/// What a world is made from.
+/// The parameters of a [`World`].
 pub struct Config {
-    /// Where all randomness comes from.
+    /// The source of all randomness.
     pub seed: u64,
-    /// How many cluster nodes, numbered from 1.
+    /// The number of cluster nodes, whose IDs start at 1.
     pub nodes: u32,
     /// The resource that the cluster keeps running.
     pub rsc: String,
-    /// What it is made of, as observations name it.
+    /// The names under which observations report the resource. See [`Layout::members`].
     pub members: Vec<String>,
     /// How much of the trace is kept as text.
     pub keep: Keep,
-    /// Whether every daemon's recording is replayed beside it.
+    /// Whether each daemon has a shadow core that replays its recording.
     pub shadow: bool,
-    /// How many messages wait in each direction of a local connection.
+    /// The capacity in messages of each direction of a local connection.
     pub local_bound: usize,
-    /// Whether datagrams are kept, to be repeated and spoilt later.
+    /// Whether sent datagrams are archived, which [`World::inject`] needs.
+    #[deprecated = "later:tape=archive_datagrams"]
     pub tape: bool,
 }
 
 impl Config {
-    /// `nodes` nodes with one resource `rsc`, nothing kept but the hash.
+    /// A world with `nodes` nodes and one resource, which keeps only the hash of its trace.
     pub fn new(seed: u64, nodes: u32, rsc: &str) -> Self {
         Self {
             seed,
@@ -85,38 +85,34 @@ impl Config {
 /// A simulated cluster.
 pub struct World {
     pub(crate) now: u64,
-    /// The event being handled: the cause of what it schedules.
+    /// The ID of the event being handled, which is the cause of the events that it schedules.
     current: u64,
-    /// The event that caused it.
+    /// The ID of the event that caused the current one.
     cause: u64,
-    queue: Queue<What>,
+    queue: Queue<WorldEvent>,
     stack: Box<dyn Stack>,
     layout: Layout,
     nodes: BTreeMap<Node, NodeState>,
-    locals: Locals,
+    locals: LocalConnections,
     tcp: TcpStreams,
     ring: ring::IdealRing,
     shadow: bool,
-    rng: Streams,
+    rng: RngStreams,
     trace: Trace,
     observations: Vec<Observation>,
-    /// The network.
     pub network: Network,
-    /// How agents and the power switch behave.
     pub agents: AgentWeather,
-    /// How processes are scheduled and jobs run.
     pub processes: ProcessWeather,
-    /// What has happened how often.
     pub counters: Counters,
-    /// Stretches in which a node could not act.
+    /// The completed periods in which a node could not act.
     unable: Vec<scenario::checkers::Interval>,
-    /// Stretches in which the daemon that has the network stood still.
+    /// The completed periods in which a node's membership daemon was paused.
     paused: Vec<scenario::checkers::Interval>,
-    tape: Option<Tape>,
+    archive: Option<DatagramArchive>,
 }
 
 /// One stream of randomness for each concern.
-struct Streams {
+struct RngStreams {
     network: Rng,
     disk: Rng,
     local: Rng,
@@ -126,10 +122,10 @@ struct Streams {
     tcp: Rng,
 }
 
-/// What can happen.
+/// An entry in the event queue.
 #[derive(Debug)]
-enum What {
-    /// A daemon's deadline may have come.
+enum WorldEvent {
+    /// A daemon's deadline may have expired.
     Wake(Pid),
     /// A datagram arrives.
     Datagram(datagrams::InFlight),
@@ -141,33 +137,33 @@ enum What {
     RingReview,
     /// `corosync-cfgtool -R` retries.
     ReloadCorosync(Node),
-    /// A daemon's connection reaches its service, or nothing.
+    /// A daemon's connection request reaches its service, or is refused.
     Connect { pid: Pid, conn: Conn, service: String },
     /// The next message from this end of a local connection arrives.
     Transfer { local: u64, end: usize },
     /// The first segment that this end of a TCP stream has sent arrives, or is lost.
     Segment { stream: u64, end: usize },
-    /// The time for establishing a TCP stream is over.
+    /// The timeout for establishing a TCP stream expires.
     DialTimeout { stream: u64 },
-    /// A daemon learns something.
-    Tell { pid: Pid, input: Input<NoJob> },
-    /// A daemon's oldest write ends.
+    /// A daemon receives an input.
+    Input { pid: Pid, input: Input<NoJob> },
+    /// A daemon's oldest write completes.
     DiskDone { pid: Pid },
-    /// A program of file steps has been carried out.
+    /// The oldest `Files` request in a daemon's lane completes.
     FilesDone { pid: Pid, lane: Lane },
-    /// A job ends.
+    /// A job completes.
     JobEnd { pid: Pid, id: JobId },
-    /// An agent ends its work.
+    /// An agent exits.
     AgentDone { node: Node, key: u64 },
-    /// An agent's time is over.
+    /// An agent's timeout expires.
     AgentTimeout { node: Node, key: u64 },
     /// The power switch gets a request.
     Switch { target: Node, reboot: bool },
-    /// A node gets its power back, unless it got it in another way.
+    /// A node gets its power back, unless it has been powered on in the meantime.
     PowerOn { node: Node, boot: u64, cause: PowerCause },
-    /// A daemon starts, if its node wants that still.
+    /// A daemon starts, if it is still meant to run on its node.
     StartDaemon { node: Node, slot: usize, boot: u64 },
-    /// A daemon that was told to stop has had time enough.
+    /// A daemon's stop timeout expires.
     StopTimeout { pid: Pid },
 }
 
@@ -186,7 +182,7 @@ impl World {
             nodes
                 .insert(node, NodeState { power, container, ..NodeState::new(&mut clocks, slots) });
         }
-        let rng = Streams {
+        let rng = RngStreams {
             network: seed.fork(2),
             disk: seed.fork(3),
             local: seed.fork(4),
@@ -203,7 +199,7 @@ impl World {
             stack,
             layout: Layout { addresses, rsc: config.rsc, members: config.members },
             nodes,
-            locals: Locals::new(config.local_bound),
+            locals: LocalConnections::new(config.local_bound),
             tcp: TcpStreams::default(),
             ring: ring::IdealRing::default(),
             shadow: config.shadow,
@@ -216,10 +212,10 @@ impl World {
             counters: Counters::default(),
             unable: Vec::new(),
             paused: Vec::new(),
-            tape: config.tape.then(Tape::default),
+            archive: config.tape.then(DatagramArchive::default),
         };
-        world.network.limits.usual_mtu = world.stack.knet_mtu();
-        world.nodes().into_iter().for_each(|node| world.first_files(node));
+        world.network.limits.default_mtu = world.stack.knet_mtu();
+        world.nodes().into_iter().for_each(|node| world.write_initial_files(node));
         world
     }
 
@@ -247,23 +243,21 @@ impl World {
         self.stack.as_ref()
     }
 
-    /// What has been observed, in order of time.
+    /// All observations so far, in chronological order.
     pub fn observations(&self) -> &[Observation] {
         &self.observations
     }
 
-    /// Stretches in which the daemon that has the network stood still, as far as
-    /// they are over.
+    /// The completed periods in which a node's membership daemon was paused.
     pub fn paused(&self) -> &[scenario::checkers::Interval] {
         &self.paused
     }
 
-    /// The trace.
     pub fn trace(&self) -> &Trace {
         &self.trace
     }
 
-    /// Lets time pass until `at`.
+    /// Handles all events up to the virtual time `at`.
     pub fn run_until(&mut self, at: u64) {
         while self.next_event_at().is_some_and(|next| next <= at) {
             self.step();
@@ -271,7 +265,7 @@ impl World {
         self.now = self.now.max(at);
     }
 
-    /// Lets time pass until something is observed, at most until `at`.
+    /// Handles events until there is a new observation, but not beyond the virtual time `at`.
     pub fn run_until_observed(&mut self, at: u64) {
         let before = self.observations.len();
         while self.observations.len() == before {
@@ -291,67 +285,67 @@ impl World {
 
     fn step(&mut self) {
         self.review_ring();
-        let Some(Scheduled { at, id, cause, what }) = self.queue.pop() else { return };
+        let Some(Scheduled { at, id, cause, event }) = self.queue.pop() else { return };
         self.now = at;
         (self.current, self.cause) = (id, cause);
-        self.dispatch(what);
+        self.dispatch(event);
         self.review_ring();
         (self.current, self.cause) = (0, 0);
     }
 
-    fn dispatch(&mut self, what: What) {
-        match what {
-            What::Wake(pid) => self.wake(pid),
-            What::Datagram(datagram) => self.datagram(datagram),
-            What::RingTurn(pid) => self.ring_turn(pid),
-            What::RingDelivery { pid, event } => self.deliver_ring_event(pid, event),
-            What::ReloadCorosync(node) => self.reload_corosync(node),
-            What::RingReview => self.ring.needs_review = true,
-            What::Connect { pid, conn, service } => self.connect(pid, conn, service),
-            What::Transfer { local, end } => self.transfer(local, end),
-            What::Segment { stream, end } => self.deliver_segment(stream, end),
-            What::DialTimeout { stream } => self.dial_timeout(stream),
-            What::Tell { pid, input } => self.tell(pid, input),
-            What::DiskDone { pid } => self.disk_done(pid),
-            What::FilesDone { pid, lane } => self.files_done(pid, lane),
-            What::JobEnd { pid, id } => self.job_end(pid, id),
-            What::AgentDone { node, key } => self.agent_done(node, key),
-            What::AgentTimeout { node, key } => self.agent_timeout(node, key),
-            What::Switch { target, reboot } => self.switch(target, reboot),
-            What::PowerOn { node, boot, cause } => self.power_back(node, boot, cause),
-            What::StartDaemon { node, slot, boot } => self.start_daemon(node, slot, boot),
-            What::StopTimeout { pid } => self.stop_timeout(pid),
+    fn dispatch(&mut self, event: WorldEvent) {
+        match event {
+            WorldEvent::Wake(pid) => self.wake(pid),
+            WorldEvent::Datagram(datagram) => self.datagram(datagram),
+            WorldEvent::RingTurn(pid) => self.ring_turn(pid),
+            WorldEvent::RingDelivery { pid, event } => self.deliver_ring_event(pid, event),
+            WorldEvent::ReloadCorosync(node) => self.reload_corosync(node),
+            WorldEvent::RingReview => self.ring.needs_review = true,
+            WorldEvent::Connect { pid, conn, service } => self.connect(pid, conn, service),
+            WorldEvent::Transfer { local, end } => self.transfer(local, end),
+            WorldEvent::Segment { stream, end } => self.deliver_segment(stream, end),
+            WorldEvent::DialTimeout { stream } => self.dial_timeout(stream),
+            WorldEvent::Input { pid, input } => self.deliver_input(pid, input),
+            WorldEvent::DiskDone { pid } => self.disk_done(pid),
+            WorldEvent::FilesDone { pid, lane } => self.files_done(pid, lane),
+            WorldEvent::JobEnd { pid, id } => self.job_end(pid, id),
+            WorldEvent::AgentDone { node, key } => self.agent_done(node, key),
+            WorldEvent::AgentTimeout { node, key } => self.agent_timeout(node, key),
+            WorldEvent::Switch { target, reboot } => self.switch(target, reboot),
+            WorldEvent::PowerOn { node, boot, cause } => self.power_back(node, boot, cause),
+            WorldEvent::StartDaemon { node, slot, boot } => self.start_daemon(node, slot, boot),
+            WorldEvent::StopTimeout { pid } => self.stop_timeout(pid),
         }
     }
 
-    /// Schedules `what` after `delay` nanoseconds.
-    fn after(&mut self, delay: u64, what: What) {
-        self.queue.push(self.now + delay, self.current, what);
+    /// Schedules `event` after `delay` nanoseconds.
+    fn schedule(&mut self, delay: u64, event: WorldEvent) {
+        self.queue.push(self.now + delay, self.current, event);
     }
 
     fn node(&mut self, node: Node) -> &mut NodeState {
         self.nodes.get_mut(&node).expect("it is a cluster node or a remote node of the stack")
     }
 
-    /// A line of the trace: time, place, what happened, and its cause.
-    fn line(&mut self, place: impl Display, text: Arguments<'_>) {
-        self.trace.hash_text(format_args!("{place} {text}"));
-        self.stamp_line(place, text);
+    /// Adds a line to the trace, with the time, the current event, the location and the cause.
+    fn trace_line(&mut self, location: impl Display, text: Arguments<'_>) {
+        self.trace.hash_text(format_args!("{location} {text}"));
+        self.stamp_line(location, text);
     }
 
     /// A frequent line. The hash takes `key` in place of the text, which is formatted only if the
     /// trace keeps it.
     fn keyed_line(&mut self, pid: Pid, key: impl Hash, text: Arguments<'_>) {
         (pid.node.0, pid.slot, key).hash(&mut self.trace);
-        self.stamp_line(self.place(pid), text);
+        self.stamp_line(self.location(pid), text);
     }
 
-    fn stamp_line(&mut self, place: impl Display, text: Arguments<'_>) {
+    fn stamp_line(&mut self, location: impl Display, text: Arguments<'_>) {
         let (at, id, cause) = (self.now, self.current, self.cause);
         (at, id, cause).hash(&mut self.trace);
         let (seconds, nanos) = (at / 1_000_000_000, at % 1_000_000_000);
         self.trace
-            .keep_line(format_args!("{seconds:>5}.{nanos:09} #{id} {place} {text} <-#{cause}"));
+            .keep_line(format_args!("{seconds:>5}.{nanos:09} #{id} {location} {text} <-#{cause}"));
     }
 }
 

@@ -1,4 +1,4 @@
-//! A node from the inside.
+//! The state of one simulated node.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -6,7 +6,7 @@ use sansio::edge::{Conn, Input};
 use sansio::observe::{Observation, RingId};
 use sansio::{JobId, Mono, NoJob, Rng};
 
-use super::What;
+use super::WorldEvent;
 use super::agents::Agent;
 use super::impediments::Impediments;
 use crate::Machine;
@@ -14,22 +14,21 @@ use crate::engine::clock::Clock;
 use crate::engine::disk::Disk;
 use crate::engine::ideal::RingEvent;
 
-/// A node.
 pub(super) struct NodeState {
     pub(super) power: bool,
     /// For a guest node, the resource that runs it.
     pub(super) container: Option<String>,
     /// For a guest node that has power, the node that it runs on.
     pub(super) host: Option<sansio::observe::Node>,
-    /// Counts boots, so that what was meant for an earlier one is known.
+    /// Increases at each power loss, so that events for an earlier boot can be ignored.
     pub(super) boot: u64,
-    /// Whether the cluster software is to run.
+    /// Whether the cluster software is meant to run.
     pub(super) enabled: bool,
-    /// Whether it is being stopped in good order.
+    /// Whether a clean stop of the cluster software is in progress.
     pub(super) stopping: bool,
     pub(super) frozen: bool,
     pub(super) clock: Clock,
-    /// Which configuration its files hold.
+    /// The number of the configuration in the node's files.
     pub(super) configuration: u32,
     /// The keys of the datagram sockets, and the one in the configuration that was read last.
     pub(super) keys: knet::Keyring<u32>,
@@ -37,65 +36,65 @@ pub(super) struct NodeState {
     /// Whether the datagram sockets report ICMP errors.
     pub(super) watches_refusals: bool,
     pub(super) disk: Disk,
-    /// How much longer local messages take, at most.
+    /// The maximum additional delay of local IPC messages.
     pub(super) local_slow_ns: u64,
-    /// Counts lives of daemons.
-    pub(super) lives: u64,
+    /// The last number given to a daemon incarnation or an agent process.
+    pub(super) last_process_id: u64,
     pub(super) slots: Vec<Slot>,
     pub(super) agents: BTreeMap<u64, Agent>,
-    /// Calls for each resource, in order; the first one runs. An agent locks its
-    /// resource, so that a look at it waits for a start that an earlier life of
-    /// the daemon left behind.
+    /// The queue of agent calls for each resource, of which the first is running. An agent locks
+    /// its resource, so a probe waits for a start that an earlier incarnation of the daemon left
+    /// behind.
     pub(super) calls: BTreeMap<String, VecDeque<u64>>,
-    /// What really runs here.
+    /// The resources that really run here, whatever the cluster believes.
     pub(super) active: BTreeSet<String>,
-    /// What was to be promoted and has not been demoted or stopped since.
+    /// Resources whose promotion was called, until a demotion or a stop is known.
     pub(super) promoting: BTreeSet<String>,
     /// Resources whose start was called, until a stop is known.
     pub(super) starting: BTreeSet<String>,
-    /// Resources that run although their start said that it failed, until a look finds them.
-    pub(super) running_unsaid: BTreeSet<String>,
-    /// What waits for the node to be thawed.
-    pub(super) stalled: Vec<What>,
+    /// Resources that run although their start or promotion failed, until a monitor finds them.
+    pub(super) running_unreported: BTreeSet<String>,
+    /// Events that are deferred until the node is thawed.
+    pub(super) stalled: Vec<WorldEvent>,
     pub(super) plants: Plants,
-    pub(super) last: Last,
+    pub(super) last: LastReported,
     pub(super) impediments: Impediments,
 }
 
 /// Violations planted on a node.
 #[derive(Default)]
 pub(super) struct Plants {
-    /// Stops are answered with success and not done.
-    pub(super) deaf_to_stops: bool,
-    /// The next membership without a majority is called quorate.
+    /// Stops and demotions report success but do nothing.
+    pub(super) ignores_stops: bool,
+    /// The next membership without a majority is reported as quorate.
     pub(super) quorate: bool,
-    /// The next two deliveries are reported the other way round.
+    /// The next two deliveries are reported in reverse order.
     pub(super) reorder: bool,
-    /// The first of them.
+    /// The first of these two deliveries, which is held until the second.
     pub(super) held: Option<Observation>,
 }
 
-/// What a node said last.
+/// The membership and the replicated state that a node last reported.
 #[derive(Default)]
-pub(super) struct Last {
+pub(super) struct LastReported {
     pub(super) view: Option<(RingId, BTreeSet<sansio::observe::Node>)>,
     pub(super) state: Option<((u64, u64, u64), String)>,
 }
 
-/// A place for a daemon, and the one that lives in it.
+/// The process state of one of the stack's daemons on a node.
 #[derive(Default)]
 pub(super) struct Slot {
-    /// The life of the daemon that runs here now.
+    /// The incarnation number of the running daemon.
     pub(super) life: Option<u64>,
-    /// Out while it is being run.
+    /// `None` while the world is calling the daemon, or if none runs.
     pub(super) machine: Option<Box<dyn Machine>>,
     pub(super) ready: bool,
-    /// The last daemon exited without being told to stop, and its successor has not started yet.
+    /// The last daemon exited without a stop request, and its successor has not started yet.
     pub(super) awaits_respawn: bool,
     pub(super) paused_at: Option<u64>,
-    /// What came while it was paused.
-    pub(super) inbox: VecDeque<Item>,
-    /// The deadline for which a wake-up is scheduled, and when that comes.
+    /// The items that arrived while the daemon was paused.
+    pub(super) inbox: VecDeque<InboxItem>,
+    /// The deadline for which a wake-up is scheduled, and the virtual time of that wake-up.
     pub(super) wake: Option<(Mono, u64)>,
     pub(super) accepted: u64,
     /// The connections of `corosync-cfgtool` that wait for a response.
@@ -104,12 +103,12 @@ pub(super) struct Slot {
     pub(super) cancelled: BTreeSet<JobId>,
 }
 
-/// What a daemon can be given.
+/// Something to deliver to a daemon.
 #[derive(Debug)]
-pub(super) enum Item {
+pub(super) enum InboxItem {
     Input(Input<NoJob>),
     Ring(RingEvent),
-    /// A job's end, lost for a reason or with its outcome.
+    /// The completion of a job, with a reason if the job was lost.
     Job(JobId, Option<&'static str>),
 }
 
@@ -139,17 +138,17 @@ impl NodeState {
             watches_refusals: false,
             disk: Disk::default(),
             local_slow_ns: 0,
-            lives: 0,
+            last_process_id: 0,
             slots: std::iter::repeat_with(Slot::default).take(slots).collect(),
             agents: BTreeMap::new(),
             calls: BTreeMap::new(),
             active: BTreeSet::new(),
             promoting: BTreeSet::new(),
             starting: BTreeSet::new(),
-            running_unsaid: BTreeSet::new(),
+            running_unreported: BTreeSet::new(),
             stalled: Vec::new(),
             plants: Plants::default(),
-            last: Last::default(),
+            last: LastReported::default(),
             impediments: Impediments::default(),
         }
     }

@@ -1,4 +1,4 @@
-//! What is seen of the world: observations, planted violations, counters.
+//! What a run reports: observations, planted violations and counters.
 
 use std::collections::BTreeMap;
 
@@ -9,31 +9,31 @@ use super::World;
 use crate::Verb;
 
 impl World {
-    /// Something has happened that checkers see.
+    /// Records an observation for the checkers. Node 0 represents the world itself.
     pub(super) fn observe(&mut self, node: Node, event: Event) {
-        let place = if node == Node(0) { "world".to_string() } else { node.to_string() };
-        self.line(place, format_args!("* {event}"));
-        let seen = Observation { at: self.now, node, event };
+        let location = if node == Node(0) { "world".to_string() } else { node.to_string() };
+        self.trace_line(location, format_args!("* {event}"));
+        let observation = Observation { at: self.now, node, event };
         if node == Node(0) {
-            return self.observations.push(seen);
+            return self.observations.push(observation);
         }
         let state = self.node(node);
-        match &seen.event {
+        match &observation.event {
             Event::View { ring, members } => state.last.view = Some((*ring, members.clone())),
             Event::State { version, digest } => {
                 state.last.state = Some((*version, digest.clone()));
             }
-            Event::RingUp | Event::Left => state.last = super::node::Last::default(),
+            Event::RingUp | Event::Left => state.last = super::node::LastReported::default(),
             _ => {}
         }
-        self.report(node, seen);
+        self.report(node, observation);
     }
 
-    /// Reports an observation, or what a plant makes of it.
-    fn report(&mut self, node: Node, mut seen: Observation) {
+    /// Appends an observation, after falsifying or reordering it if a plant requires that.
+    fn report(&mut self, node: Node, mut observation: Observation) {
         let (now, quorum) = (self.now, self.majority());
         let state = self.node(node);
-        if let Event::Quorum { ring, quorate } = &mut seen.event
+        if let Event::Quorum { ring, quorate } = &mut observation.event
             && state.plants.quorate
             && state
                 .last
@@ -44,15 +44,15 @@ impl World {
             *quorate = true;
             state.plants.quorate = false;
         }
-        let is_delivery = matches!(seen.event, Event::Deliver { .. });
+        let is_delivery = matches!(observation.event, Event::Deliver { .. });
         match state.plants.held.take() {
-            None if is_delivery && state.plants.reorder => state.plants.held = Some(seen),
+            None if is_delivery && state.plants.reorder => state.plants.held = Some(observation),
             Some(held) if is_delivery => {
                 state.plants.reorder = false;
-                self.observations.extend([seen, Observation { at: now, ..held }]);
+                self.observations.extend([observation, Observation { at: now, ..held }]);
             }
-            // Before anything but a delivery it is still in its place.
-            held => self.observations.extend(held.into_iter().chain([seen])),
+            // Any other observation releases a held delivery in its original order.
+            held => self.observations.extend(held.into_iter().chain([observation])),
         }
     }
 
@@ -89,7 +89,7 @@ impl World {
                 let (key, step) = ("planted".into(), Step::Ok);
                 self.report_false(node, Event::Write { key, number: 1, step });
             }
-            Plant::KeepRunning => self.node(node).plants.deaf_to_stops = true,
+            Plant::KeepRunning => self.node(node).plants.ignores_stops = true,
             Plant::FalseFence => {
                 self.agents.switch.insert(node, PowerMode::Lie);
             }
@@ -98,11 +98,11 @@ impl World {
     }
 
     fn report_false(&mut self, node: Node, event: Event) {
-        self.line(node, format_args!("* planted: {event}"));
+        self.trace_line(node, format_args!("* planted: {event}"));
         self.observations.push(Observation { at: self.now, node, event });
     }
 
-    /// Somebody starts the resource by hand.
+    /// Starts the resource outside the cluster's control.
     fn rogue_start(&mut self, node: Node) {
         let rsc = self.layout.rsc.clone();
         for step in [Step::Begin, Step::Ok] {
@@ -112,27 +112,26 @@ impl World {
     }
 }
 
-/// What has happened how often: faults and the like by name, states and timers
-/// of each daemon.
+/// The coverage counters of one or more runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Counters {
-    /// Faults, named `fault: ...`, and other things worth knowing.
+    /// Faults, whose names start with `fault: `, and other notable events.
+    #[deprecated = "later:things=events"]
     pub things: BTreeMap<&'static str, u64>,
-    /// Inputs after which a daemon was in a state.
+    /// For each daemon and state, the number of inputs after which the daemon was in that state.
     pub states: BTreeMap<(&'static str, &'static str), u64>,
-    /// How often a daemon's timer fired.
+    /// For each daemon and timer, how often the timer fired.
     pub timers: BTreeMap<(&'static str, &'static str), u64>,
 }
 
 impl Counters {
-    /// Counts one more.
-    pub fn count(&mut self, what: &'static str) {
-        self.add(what, 1);
+    pub fn count(&mut self, name: &'static str) {
+        self.add(name, 1);
     }
 
-    pub(crate) fn add(&mut self, what: &'static str, more: u64) {
-        if more > 0 {
-            *self.things.entry(what).or_default() += more;
+    pub(crate) fn add(&mut self, name: &'static str, amount: u64) {
+        if amount > 0 {
+            *self.things.entry(name).or_default() += amount;
         }
     }
 
@@ -144,16 +143,16 @@ impl Counters {
         *self.timers.entry((daemon, timer)).or_default() += 1;
     }
 
-    /// Adds what another run counted.
+    /// Adds the counts of another run.
     pub fn merge(&mut self, other: &Counters) {
-        for (what, more) in &other.things {
-            *self.things.entry(what).or_default() += more;
+        for (name, amount) in &other.things {
+            *self.things.entry(name).or_default() += amount;
         }
-        for (what, more) in &other.states {
-            *self.states.entry(*what).or_default() += more;
+        for (name, amount) in &other.states {
+            *self.states.entry(*name).or_default() += amount;
         }
-        for (what, more) in &other.timers {
-            *self.timers.entry(*what).or_default() += more;
+        for (name, amount) in &other.timers {
+            *self.timers.entry(*name).or_default() += amount;
         }
     }
 }

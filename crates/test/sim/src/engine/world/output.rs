@@ -1,27 +1,27 @@
-//! What daemons want done: local connections and the disk.
+//! Executes the outputs of daemons, and implements local connections and disk completions.
 
 use sansio::edge::{Conn, Credentials, Frame, Input, Lane, Level, Output, UnitAnswer, UnitError};
 use sansio::observe::Node;
 
-use super::node::Item;
-use super::{What, World};
-use crate::engine::disk::Crash;
-use crate::engine::local::{End, Pid, Queued};
+use super::node::InboxItem;
+use super::{World, WorldEvent};
+use crate::engine::disk::CrashEffects;
+use crate::engine::local::{Endpoint, Pid, PushResult};
 
-/// Accepted connections are numbered from here.
+/// The base of the numbers of accepted connections.
 pub(super) const ACCEPTED: u64 = 1 << 32;
 
 impl World {
     pub(super) fn perform(&mut self, pid: Pid, output: Output<&'static str>) {
         match output {
             Output::Send { link, to, bytes } => self.send(pid, link, to, &bytes),
-            Output::Network(order) => self.change_network(pid.node, &order),
+            Output::Network(command) => self.change_network(pid.node, &command),
             Output::Connect { conn, service } => {
                 let delay = self.local_delay(pid.node);
-                self.after(delay, What::Connect { pid, conn, service });
+                self.schedule(delay, WorldEvent::Connect { pid, conn, service });
             }
             Output::Dial { conn, host, port, security, timeout } => {
-                self.dial(End { pid, conn }, (&host, port), security, timeout);
+                self.dial(Endpoint { pid, conn }, (&host, port), security, timeout);
             }
             Output::Listen { id, port, security, .. } => self.listen(pid, id, port, security),
             Output::StopListening(id) => self.stop_listening(pid, id),
@@ -34,13 +34,13 @@ impl World {
                 let (now, slot) = (self.now, pid.slot);
                 let node = self.nodes.get_mut(&pid.node).expect("it runs there");
                 let end = node.disk.begin(&mut self.rng.disk, now, slot, (id, name, bytes));
-                self.after(end - now, What::DiskDone { pid });
+                self.schedule(end - now, WorldEvent::DiskDone { pid });
             }
             Output::Files { id, lane, steps } => {
                 let (now, slot) = (self.now, pid.slot);
                 let node = self.nodes.get_mut(&pid.node).expect("it runs there");
                 let end = node.disk.begin_files(&mut self.rng.disk, now, (slot, lane), (id, steps));
-                self.after(end - now, What::FilesDone { pid, lane });
+                self.schedule(end - now, WorldEvent::FilesDone { pid, lane });
             }
             Output::Job { id, job } => self.start_job(pid, id, job),
             Output::CancelJob(id) => self.cancel_job(pid, id),
@@ -51,15 +51,16 @@ impl World {
                 let read = self.stack.configuration(pid.node, &self.layout, number);
                 let input = Input::ConfigRead(read);
                 let delay = self.local_delay(pid.node);
-                self.after(delay, What::Tell { pid, input });
+                self.schedule(delay, WorldEvent::Input { pid, input });
             }
             Output::Unit { id, .. } => {
                 let why = "simulated nodes have no service manager".into();
                 let answer = UnitAnswer::Refused(UnitError::Unreachable(why));
                 let delay = self.local_delay(pid.node);
-                self.after(delay, What::Tell { pid, input: Input::Unit { id, answer } });
+                self.schedule(delay, WorldEvent::Input { pid, input: Input::Unit { id, answer } });
             }
-            // Every client here is root, and no log has a file.
+            // These outputs have no simulated effect. For example, every client is root and no log
+            // has a file.
             Output::Allow { .. }
             | Output::ReopenLogs
             | Output::SetLogs(_)
@@ -85,9 +86,9 @@ impl World {
     }
 
     fn local_delay(&mut self, node: Node) -> u64 {
-        let (least, most) = self.processes.local_ns;
-        let most = most + self.node(node).local_slow_ns;
-        self.rng.local.range(least, most)
+        let (min, max) = self.processes.local_ns;
+        let max = max + self.node(node).local_slow_ns;
+        self.rng.local.range(min, max)
     }
 
     pub(super) fn connect(&mut self, pid: Pid, conn: Conn, service: String) {
@@ -102,7 +103,8 @@ impl World {
         let ready = |world: &mut Self, pid| world.slot(pid).is_some_and(|slot| slot.ready);
         let Some(server) = server.filter(|server| *server == pid || ready(self, *server)) else {
             self.counters.count("fault: connection refused");
-            return self.tell(pid, Input::Closed { conn, why: "connection refused".into() });
+            return self
+                .deliver_input(pid, Input::Closed { conn, why: "connection refused".into() });
         };
         let number = {
             let Some(slot) = self.slot(server) else { return };
@@ -113,12 +115,12 @@ impl World {
             pid: 100 + u32::try_from(pid.life).unwrap_or(u32::MAX - 100),
             ..Credentials::default()
         };
-        self.locals.open(End { pid, conn }, End { pid: server, conn: number });
+        self.locals.open(Endpoint { pid, conn }, Endpoint { pid: server, conn: number });
         let accepted = Input::Accepted { conn: number, service, peer: credentials(pid) };
-        self.tell(server, accepted);
-        self.after(
+        self.deliver_input(server, accepted);
+        self.schedule(
             0,
-            What::Tell { pid, input: Input::Connected { conn, peer: credentials(server) } },
+            WorldEvent::Input { pid, input: Input::Connected { conn, peer: credentials(server) } },
         );
     }
 
@@ -131,12 +133,12 @@ impl World {
         };
         self.trace.bytes(&frame.body);
         match self.locals.push(local, end, frame) {
-            Queued::Fine => {}
-            Queued::NowBlocked => {
+            PushResult::Accepted => {}
+            PushResult::NowBlocked => {
                 self.counters.count("ipc: blocked");
-                self.after(0, What::Tell { pid, input: Input::Blocked(conn) });
+                self.schedule(0, WorldEvent::Input { pid, input: Input::Blocked(conn) });
             }
-            Queued::Overflow => {
+            PushResult::Overflow => {
                 self.counters.count("ipc: dropped, its queue was full");
                 return self.drop_connection(local, "its queue was full");
             }
@@ -149,11 +151,11 @@ impl World {
         let node = entry.ends[end].pid.node;
         let held = end == 0 && entry.held;
         let flow = &mut entry.flows[end];
-        let something = !flow.queue.is_empty() && !held || flow.ending.is_some();
-        if something && !flow.scheduled {
+        let has_work = !flow.queue.is_empty() && !held || flow.close_reason.is_some();
+        if has_work && !flow.scheduled {
             flow.scheduled = true;
             let delay = self.local_delay(node);
-            self.after(delay, What::Transfer { local, end });
+            self.schedule(delay, WorldEvent::Transfer { local, end });
         }
     }
 
@@ -161,10 +163,10 @@ impl World {
         let Some(entry) = self.locals.entry(local) else { return };
         entry.flows[end].scheduled = false;
         let (sender, receiver) = (entry.ends[end], entry.ends[1 - end]);
-        let held = end == 0 && entry.held && entry.flows[end].ending.is_none();
+        let held = end == 0 && entry.held && entry.flows[end].close_reason.is_none();
         let paused = self.slot(receiver.pid).is_some_and(|slot| slot.paused_at.is_some());
         if held || paused {
-            return; // scheduled again when it is let go on
+            return; // Rescheduled when flow control ends or the receiver resumes.
         }
         let Some((frame, writable)) = self.locals.pop(local, end) else {
             return self.end_of_flow(local, end);
@@ -172,22 +174,25 @@ impl World {
         if writable {
             self.counters.count("ipc: writable again");
             let input = Input::Writable(sender.conn);
-            self.after(0, What::Tell { pid: sender.pid, input });
+            self.schedule(0, WorldEvent::Input { pid: sender.pid, input });
         }
         self.schedule_transfer(local, end);
         let (channel, id, len) = (frame.channel, frame.id, frame.body.len());
         let text = format_args!("gets {channel:?} {id} of {len} bytes");
         self.keyed_line(receiver.pid, (channel as u32, id, len), text);
-        self.give(receiver.pid, Item::Input(Input::Frame { conn: receiver.conn, frame }));
+        self.deliver_item(
+            receiver.pid,
+            InboxItem::Input(Input::Frame { conn: receiver.conn, frame }),
+        );
     }
 
-    /// All that the sender queued has been read: the receiver learns that it ended.
+    /// Notifies the receiver of the close, once it has read everything that the sender queued.
     fn end_of_flow(&mut self, local: u64, end: usize) {
         let Some(entry) = self.locals.entry(local) else { return };
-        let Some(why) = entry.flows[end].ending.clone() else { return };
+        let Some(why) = entry.flows[end].close_reason.clone() else { return };
         let receiver = entry.ends[1 - end];
         self.locals.remove(local);
-        self.tell(receiver.pid, Input::Closed { conn: receiver.conn, why });
+        self.deliver_input(receiver.pid, Input::Closed { conn: receiver.conn, why });
     }
 
     fn flow_control(&mut self, pid: Pid, conn: Conn, level: u8) {
@@ -207,35 +212,35 @@ impl World {
         }
     }
 
-    /// `end` sends and reads nothing more.
+    /// Closes one end of a connection, which then neither sends nor reads.
     fn finish_flow(&mut self, local: u64, end: usize, why: String) {
         let Some(entry) = self.locals.entry(local) else { return };
         entry.flows[1 - end].queue.clear();
-        if entry.flows[1 - end].ending.is_some() {
-            self.locals.remove(local); // both are gone
+        if entry.flows[1 - end].close_reason.is_some() {
+            self.locals.remove(local); // Both ends are closed.
             return;
         }
-        entry.flows[end].ending = Some(why);
+        entry.flows[end].close_reason = Some(why);
         self.schedule_transfer(local, end);
     }
 
-    /// Both sides learn at once that a connection is gone.
+    /// Drops a connection with its queued messages, and notifies both ends.
     fn drop_connection(&mut self, local: u64, why: &str) {
         let Some(entry) = self.locals.remove(local) else { return };
         for end in entry.ends {
             let input = Input::Closed { conn: end.conn, why: why.to_string() };
-            self.after(0, What::Tell { pid: end.pid, input });
+            self.schedule(0, WorldEvent::Input { pid: end.pid, input });
         }
     }
 
-    /// A daemon is gone: what it queued is still read, then the other side learns it.
+    /// Closes the connections of a daemon that has exited. The peers first read what it had queued.
     pub(super) fn end_connections(&mut self, pid: Pid) {
         for (local, end) in self.locals.of(pid) {
             self.finish_flow(local, end, "the other side is gone".into());
         }
     }
 
-    /// Everything on the node is gone at once.
+    /// Removes a daemon's connections without notifying anyone, because its node has lost power.
     pub(super) fn forget_connections(&mut self, pid: Pid) {
         for (local, _) in self.locals.of(pid) {
             self.locals.remove(local);
@@ -261,7 +266,7 @@ impl World {
             28 => "fault: disk full",
             _ => "fault: disk write failed",
         });
-        self.tell(pid, input);
+        self.deliver_input(pid, input);
     }
 
     pub(super) fn files_done(&mut self, pid: Pid, lane: Lane) {
@@ -275,12 +280,12 @@ impl World {
             Ok(_) => "disk: steps done",
             Err(_) => "fault: steps failed",
         });
-        self.tell(pid, Input::FilesDone { id, outcome });
+        self.deliver_input(pid, Input::FilesDone { id, outcome });
     }
 
-    pub(super) fn count_crash(&mut self, crash: Crash) {
+    pub(super) fn count_crash(&mut self, crash: CrashEffects) {
         self.counters.add("fault: unsynced write lost", crash.lost);
         self.counters.add("disk: unanswered write kept", crash.kept);
-        self.counters.add("fault: answered write lost", crash.betrayed);
+        self.counters.add("fault: answered write lost", crash.acknowledged_lost);
     }
 }

@@ -4,30 +4,30 @@ use sansio::edge::Input;
 use sansio::observe::Node;
 use sansio::{JobId, Now};
 
-use super::node::{Item, Slot};
 use super::impediments::Impediment;
-use super::{What, World};
+use super::node::{InboxItem, Slot};
+use super::{World, WorldEvent};
 use crate::Machine;
 use crate::engine::local::Pid;
 use crate::engine::stack::Boot;
 
-/// Datagrams that a socket keeps for a process that does not read.
+/// The number of datagrams that a socket buffers for a paused process.
 const SOCKET_BUFFER: usize = 200;
-/// No core arms a deadline that has passed so many times in a row.
+/// A core that has this many expired deadlines in a row is considered to be looping.
 const MAX_DEADLINES: u32 = 10_000;
 
-/// How processes are scheduled and jobs run. Shares are per mille.
+/// The delays and fault rates of processes, jobs and local IPC.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProcessWeather {
-    /// How late a process wakes, at most.
+    /// The maximum delay between a deadline and the wake-up of its process.
     pub wake_late_ns: u64,
-    /// Least and most time of a job.
+    /// The minimum and maximum duration of a job.
     pub job_ns: (u64, u64),
-    /// Share of jobs that are lost.
+    /// The rate of lost jobs, per mille.
     pub job_lost: u32,
-    /// Least and most time until a daemon that died is started again.
+    /// The minimum and maximum time until a dead daemon is respawned.
     pub respawn_ns: (u64, u64),
-    /// Least and most time for a local message.
+    /// The minimum and maximum delay of a local IPC message.
     pub local_ns: (u64, u64),
 }
 
@@ -44,29 +44,29 @@ impl Default for ProcessWeather {
 }
 
 impl World {
-    /// The slot of a daemon that still lives.
+    /// The slot of this incarnation, or `None` if it has exited.
     pub(super) fn slot(&mut self, pid: Pid) -> Option<&mut Slot> {
         let node = self.nodes.get_mut(&pid.node)?;
         node.slots.get_mut(pid.slot).filter(|slot| slot.life == Some(pid.life))
     }
 
-    /// The daemon that lives in a slot.
+    /// The daemon that currently runs in a slot.
     pub(super) fn pid(&self, node: Node, slot: usize) -> Option<Pid> {
         let life = self.nodes.get(&node)?.slots.get(slot)?.life?;
         Some(Pid { node, slot, life })
     }
 
-    pub(super) fn place(&self, pid: Pid) -> Place {
-        Place { node: pid.node, daemon: self.stack.daemons()[pid.slot].name }
+    pub(super) fn location(&self, pid: Pid) -> TraceLocation {
+        TraceLocation { node: pid.node, daemon: self.stack.daemons()[pid.slot].name }
     }
 
-    /// Gives a daemon something, now or when it is no longer paused.
-    pub(super) fn give(&mut self, pid: Pid, item: Item) {
+    /// Delivers an item to a daemon, or queues it if the daemon is paused.
+    pub(super) fn deliver_item(&mut self, pid: Pid, item: InboxItem) {
         let Some(slot) = self.slot(pid) else { return };
         if slot.paused_at.is_none() {
             return self.run(pid, item);
         }
-        let is_datagram = matches!(item, Item::Input(Input::Datagram { .. }));
+        let is_datagram = matches!(item, InboxItem::Input(Input::Datagram { .. }));
         if is_datagram && slot.inbox.len() >= SOCKET_BUFFER {
             self.counters.count("fault: socket buffer full");
             return;
@@ -74,11 +74,12 @@ impl World {
         slot.inbox.push_back(item);
     }
 
-    pub(super) fn tell(&mut self, pid: Pid, input: Input<sansio::NoJob>) {
+    pub(super) fn deliver_input(&mut self, pid: Pid, input: Input<sansio::NoJob>) {
         if self.slot(pid).is_some() {
-            // The world derives these inputs from its seed and from the daemons' outputs.
+            // Hashing the variant is enough, because the world derives the content from its seed
+            // and from the daemons' outputs.
             self.keyed_line(pid, std::mem::discriminant(&input), format_args!("{input:?}"));
-            self.give(pid, Item::Input(input));
+            self.deliver_item(pid, InboxItem::Input(input));
         }
     }
 
@@ -93,27 +94,28 @@ impl World {
         }
     }
 
-    /// Handles an item by the driver's rules.
-    fn run(&mut self, pid: Pid, item: Item) {
+    /// Lets the daemon handle an item, by the driver rules.
+    fn run(&mut self, pid: Pid, item: InboxItem) {
         self.run_with(pid, |machine, now| match item {
-            Item::Input(input) => machine.handle(now, input),
-            Item::Ring(event) => {
+            InboxItem::Input(input) => machine.handle(now, input),
+            InboxItem::Ring(event) => {
                 machine.as_ideal().expect("it is on the ideal ring").on_ring_event(now, event);
             }
-            Item::Job(id, lost) => machine.end_job(now, id, lost),
+            InboxItem::Job(id, lost) => machine.end_job(now, id, lost),
         });
     }
 
-    /// Deadlines that have passed, then `step`, outputs drained after each.
+    /// Handles the daemon's expired deadlines and then calls `step`. Outputs are drained after
+    /// each.
     fn run_with(&mut self, pid: Pid, step: impl FnOnce(&mut dyn Machine, Now)) {
         let at = self.now;
         let now = self.node(pid.node).clock.now(at);
         let Some(mut machine) = self.slot(pid).and_then(|slot| slot.machine.take()) else { return };
-        let lives = self.run_due(pid, machine.as_mut(), now) && {
+        let is_alive = self.run_due(pid, machine.as_mut(), now) && {
             step(machine.as_mut(), now);
             self.drain(pid, machine.as_mut())
         };
-        if lives {
+        if is_alive {
             self.counters.state(self.stack.daemons()[pid.slot].name, machine.state());
             self.schedule_wake(pid, machine.as_ref());
             if let Some(slot) = self.slot(pid) {
@@ -139,12 +141,12 @@ impl World {
         true
     }
 
-    /// Performs all outputs; false when the daemon has ended.
+    /// Executes all outputs. Returns false if the daemon has exited.
     fn drain(&mut self, pid: Pid, machine: &mut dyn Machine) -> bool {
         while let Some(output) = machine.poll_output() {
             if let sansio::edge::Output::Exit { code } = output {
-                let place = self.place(pid);
-                self.line(place, format_args!("exits with status {code}"));
+                let location = self.location(pid);
+                self.trace_line(location, format_args!("exits with status {code}"));
                 if code == 0 {
                     self.leave_ring(pid, machine);
                 }
@@ -166,7 +168,7 @@ impl World {
         let Some(slot) = self.slot(pid) else { return };
         if slot.wake.is_none_or(|(earlier, _)| deadline < earlier) {
             slot.wake = Some((deadline, at));
-            self.queue.push(at, self.current, What::Wake(pid));
+            self.queue.push(at, self.current, WorldEvent::Wake(pid));
         }
     }
 
@@ -180,12 +182,12 @@ impl World {
             return;
         }
         if state.frozen {
-            return state.stalled.push(What::StartDaemon { node, slot: index, boot });
+            return state.stalled.push(WorldEvent::StartDaemon { node, slot: index, boot });
         }
-        self.end_leftovers(node, index);
+        self.kill_orphaned_agents(node, index);
         let state = self.node(node);
-        state.lives += 1;
-        let life = state.lives;
+        state.last_process_id += 1;
+        let life = state.last_process_id;
         let (now, is_respawn) = (state.clock.now(at), state.slots[index].awaits_respawn);
         let disk = &self.nodes[&node].disk;
         let read = |name: &str| disk.read(index, name).map(<[u8]>::to_vec);
@@ -210,14 +212,14 @@ impl World {
         let pid = Pid { node, slot: index, life };
         let slot = &mut self.node(node).slots[index];
         *slot = Slot { life: Some(life), machine: Some(machine), ..Slot::default() };
-        let place = self.place(pid);
-        self.line(place, format_args!("starts (life {life})"));
+        let location = self.location(pid);
+        self.trace_line(location, format_args!("starts (life {life})"));
         self.remove_impediment(node, Impediment::Down(index));
-        // What the core wants done from the beginning.
+        // Execute the outputs that the core queued in its constructor.
         if let Some(mut machine) = self.slot(pid).and_then(|slot| slot.machine.take())
             && self.drain(pid, machine.as_mut())
         {
-            self.counters.state(place.daemon, machine.state());
+            self.counters.state(location.daemon, machine.state());
             self.schedule_wake(pid, machine.as_ref());
             if let Some(slot) = self.slot(pid) {
                 slot.machine = Some(machine);
@@ -225,7 +227,8 @@ impl World {
         }
     }
 
-    /// A daemon's process has ended, in whatever way.
+    /// Cleans up after a daemon has exited or was killed, and then respawns it or continues the
+    /// node's shutdown.
     pub(super) fn ended(&mut self, pid: Pid) {
         let Some(slot) = self.slot(pid) else { return };
         *slot = Slot::default();
@@ -249,9 +252,9 @@ impl World {
         }
         if enabled || stopping {
             self.node(pid.node).slots[pid.slot].awaits_respawn = true;
-            let (least, most) = self.processes.respawn_ns;
-            let delay = self.rng.processes.range(least, most);
-            self.after(delay, What::StartDaemon { node: pid.node, slot: pid.slot, boot });
+            let (min, max) = self.processes.respawn_ns;
+            let delay = self.rng.processes.range(min, max);
+            self.schedule(delay, WorldEvent::StartDaemon { node: pid.node, slot: pid.slot, boot });
         }
     }
 
@@ -261,14 +264,17 @@ impl World {
         self.nodes[&node].stopping && dependent.is_some()
     }
 
-    /// Tells the last daemon that still runs to stop.
+    /// Sends a stop request to the last daemon that still runs.
     pub(super) fn stop_next(&mut self, node: Node) {
         let slots = self.stack.daemons().len();
         let last = (0..slots).rev().find_map(|slot| self.pid(node, slot));
         match last {
             Some(pid) => {
-                self.after(0, What::Tell { pid, input: Input::Stop });
-                self.after(self.stack.stop_timeout_ns(pid.slot), What::StopTimeout { pid });
+                self.schedule(0, WorldEvent::Input { pid, input: Input::Stop });
+                self.schedule(
+                    self.stack.stop_timeout_ns(pid.slot),
+                    WorldEvent::StopTimeout { pid },
+                );
             }
             None => {
                 self.node(node).stopping = false;
@@ -281,8 +287,8 @@ impl World {
 
     pub(super) fn stop_timeout(&mut self, pid: Pid) {
         if self.slot(pid).is_some() && self.node(pid.node).stopping {
-            let place = self.place(pid);
-            self.line(place, format_args!("is killed: it did not stop in time"));
+            let location = self.location(pid);
+            self.trace_line(location, format_args!("is killed: it did not stop in time"));
             self.ended(pid);
         }
     }
@@ -296,8 +302,8 @@ impl World {
         }
     }
 
-    /// Lets a paused daemon go on. The gap of its loop is told like any input:
-    /// after deadlines that have passed, before what queued up.
+    /// Resumes a paused daemon. It handles its expired deadlines, then `Input::Paused` if the pause
+    /// exceeded its limit, and then the queued items.
     pub(super) fn resume(&mut self, pid: Pid) {
         let now = self.now;
         let Some(slot) = self.slot(pid) else { return };
@@ -314,14 +320,14 @@ impl World {
         if limit.is_some_and(|limit| gap > limit) {
             let ms = u64::try_from(gap.as_millis()).unwrap_or(u64::MAX);
             self.counters.count("input: paused");
-            self.tell(pid, Input::Paused { ms });
+            self.deliver_input(pid, Input::Paused { ms });
         }
         for item in inbox {
-            self.give(pid, item);
+            self.deliver_item(pid, item);
         }
         if let Some(slot) = self.slot(pid) {
             slot.wake = None;
-            self.after(0, What::Wake(pid));
+            self.schedule(0, WorldEvent::Wake(pid));
             self.resume_connections(pid);
             self.resume_streams(pid.node);
         }
@@ -334,7 +340,7 @@ impl World {
         if waiting.len() == 1 {
             self.run_job(pid, id);
         } else {
-            // A newer one waits: the result of the one that runs may be dropped.
+            // A newer job of this kind is waiting, so the running one may be cancelled.
             let running = waiting[0];
             slot.cancelled.insert(running);
             self.counters.count("job: overtaken by a newer one");
@@ -342,9 +348,9 @@ impl World {
     }
 
     fn run_job(&mut self, pid: Pid, id: JobId) {
-        let (least, most) = self.processes.job_ns;
-        let time = self.rng.processes.range(least, most);
-        self.after(time, What::JobEnd { pid, id });
+        let (min, max) = self.processes.job_ns;
+        let time = self.rng.processes.range(min, max);
+        self.schedule(time, WorldEvent::JobEnd { pid, id });
     }
 
     pub(super) fn cancel_job(&mut self, pid: Pid, id: JobId) {
@@ -376,23 +382,23 @@ impl World {
             self.counters.count("job: done");
             None
         };
-        let place = self.place(pid);
-        self.line(place, format_args!("job {} ends ({})", id.0, why.unwrap_or("done")));
+        let location = self.location(pid);
+        self.trace_line(location, format_args!("job {} ends ({})", id.0, why.unwrap_or("done")));
         if let Some(next) = next {
             self.run_job(pid, next);
         }
-        self.give(pid, Item::Job(id, why));
+        self.deliver_item(pid, InboxItem::Job(id, why));
     }
 }
 
-/// Where something happens, for the trace.
+/// The node and daemon that a trace line refers to.
 #[derive(Clone, Copy)]
-pub(super) struct Place {
+pub(super) struct TraceLocation {
     pub(super) node: Node,
     pub(super) daemon: &'static str,
 }
 
-impl std::fmt::Display for Place {
+impl std::fmt::Display for TraceLocation {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{} {}", self.node, self.daemon)
     }

@@ -18,10 +18,10 @@ use sansio::NoJob;
 use sansio::edge::{Conn, DialError, Frame, Input, Link, ListenerId, Security};
 use sansio::observe::Node;
 
-use super::node::Item;
+use super::node::InboxItem;
 use super::output::ACCEPTED;
-use super::{What, World};
-use crate::engine::local::{End, Pid};
+use super::{World, WorldEvent};
+use crate::engine::local::{Endpoint, Pid};
 use crate::engine::network::address;
 use crate::engine::stream::{CLIENT, Listener, SERVER, Segment, Socket, SocketState};
 
@@ -52,7 +52,7 @@ impl World {
                 Input::Listening(id)
             }
         };
-        self.after(0, What::Tell { pid, input });
+        self.schedule(0, WorldEvent::Input { pid, input });
     }
 
     pub(super) fn stop_listening(&mut self, pid: Pid, id: ListenerId) {
@@ -62,7 +62,7 @@ impl World {
     /// Starts to connect to a host, whose name is that of its node.
     pub(super) fn dial(
         &mut self,
-        client: End,
+        client: Endpoint,
         (host, port): (&str, u16),
         security: Security,
         timeout: Duration,
@@ -70,12 +70,12 @@ impl World {
         let Some(to) = self.nodes.keys().copied().find(|node| node.to_string() == host) else {
             let why = format!("{host}: unknown host");
             let input = Input::DialFailed { conn: client.conn, error: DialError::Unreachable, why };
-            return self.after(0, What::Tell { pid: client.pid, input });
+            return self.schedule(0, WorldEvent::Input { pid: client.pid, input });
         };
         let stream = self.tcp.dial(client, to, port, security);
         self.send_segment(stream, CLIENT, Segment::ClientHello);
         let timeout = u64::try_from(timeout.as_nanos()).unwrap_or(u64::MAX / 2);
-        self.after(timeout, What::DialTimeout { stream });
+        self.schedule(timeout, WorldEvent::DialTimeout { stream });
     }
 
     pub(super) fn dial_timeout(&mut self, id: u64) {
@@ -116,7 +116,7 @@ impl World {
         self.resume_streams(pid.node);
     }
 
-    /// Drops the sockets of a node that lost power, without telling any peer.
+    /// Drops the sockets of a node that lost power, without notifying any peer.
     pub(super) fn forget_sockets(&mut self, node: Node) {
         self.tcp.listeners.retain(|(owner, _), _| *owner != node);
         for (id, end) in self.tcp.select(|socket| socket.node == node) {
@@ -139,8 +139,8 @@ impl World {
     fn send_segment(&mut self, id: u64, end: usize, segment: Segment) {
         let Some(stream) = self.tcp.get(id) else { return };
         let (from, to) = (stream.sockets[end].node, stream.sockets[1 - end].node);
-        let (least, most) = self.network.weather_between(from, to).delay_ns;
-        let due = self.now + self.rng.tcp.range(least, most);
+        let (min, max) = self.network.weather_between(from, to).delay_ns;
+        let due = self.now + self.rng.tcp.range(min, max);
         stream.sockets[end].sent.push_back((due, segment));
         self.schedule_segment(id, end);
     }
@@ -150,7 +150,7 @@ impl World {
         if let Some((due, _)) = socket.sent.front().filter(|_| !socket.is_scheduled) {
             let delay = due.saturating_sub(self.now);
             socket.is_scheduled = true;
-            self.after(delay, What::Segment { stream, end });
+            self.schedule(delay, WorldEvent::Segment { stream, end });
         }
     }
 
@@ -202,7 +202,7 @@ impl World {
         let delay = (FIRST_RTO_NS << socket.retransmissions).min(MAX_RTO_NS);
         socket.retransmissions += 1;
         socket.is_scheduled = true;
-        self.after(delay, What::Segment { stream, end });
+        self.schedule(delay, WorldEvent::Segment { stream, end });
     }
 
     fn receive_segment(&mut self, id: u64, end: usize, state: SocketState, segment: Segment) {
@@ -212,15 +212,18 @@ impl World {
             (SocketState::Dialing(client), Segment::ServerHello) => {
                 self.set_state(id, CLIENT, SocketState::Open(client));
                 self.send_segment(id, CLIENT, Segment::Finished);
-                self.tell(client.pid, Input::Dialed { conn: client.conn });
+                self.deliver_input(client.pid, Input::Dialed { conn: client.conn });
             }
             (SocketState::Accepting { pid, since }, Segment::Finished) => {
                 self.finish_handshake(id, pid, since);
             }
-            (SocketState::Open(End { pid, conn }), Segment::Data(frame)) => {
-                let (place, number, len) = (self.place(pid), frame.id, frame.body.len());
-                self.line(place, format_args!("gets message {number} of {len} bytes by TCP"));
-                self.give(pid, Item::Input(Input::Frame { conn, frame }));
+            (SocketState::Open(Endpoint { pid, conn }), Segment::Data(frame)) => {
+                let (location, number, len) = (self.location(pid), frame.id, frame.body.len());
+                self.trace_line(
+                    location,
+                    format_args!("gets message {number} of {len} bytes by TCP"),
+                );
+                self.deliver_item(pid, InboxItem::Input(Input::Frame { conn, frame }));
             }
             _ => {
                 self.counters.count("stream: reset");
@@ -231,8 +234,8 @@ impl World {
 
     fn begin_handshake(&mut self, id: u64) {
         let Some(stream) = self.tcp.get(id) else { return };
-        let (place, security) = ((stream.sockets[SERVER].node, stream.port), stream.security);
-        match self.tcp.listeners.get(&place).copied() {
+        let (endpoint, security) = ((stream.sockets[SERVER].node, stream.port), stream.security);
+        match self.tcp.listeners.get(&endpoint).copied() {
             Some(listener) if listener.security == security => {
                 let state = SocketState::Accepting { pid: listener.pid, since: self.now };
                 self.set_state(id, SERVER, state);
@@ -257,10 +260,10 @@ impl World {
         let Some(slot) = self.slot(pid) else { return };
         slot.accepted += 1;
         let conn = Conn(ACCEPTED + slot.accepted);
-        self.set_state(id, SERVER, SocketState::Open(End { pid, conn }));
+        self.set_state(id, SERVER, SocketState::Open(Endpoint { pid, conn }));
         self.counters.count("stream: established");
         let address = address(client, Link(0)).ip().to_string();
-        self.tell(pid, Input::Incoming { conn, listener, address });
+        self.deliver_input(pid, Input::Incoming { conn, listener, address });
     }
 
     fn refuse(&mut self, id: u64, why: &'static str) {
@@ -275,19 +278,21 @@ impl World {
         }
     }
 
-    /// Closes a socket and tells its core, if the core knows of it.
+    /// Closes a socket and notifies its core, if the core knows of it.
     fn fail_socket(&mut self, id: u64, end: usize, why: &'static str) {
         let Some(state) = self.tcp.socket(id, end).map(|socket| socket.state) else { return };
         self.tcp.close(id, end);
         let (pid, input): (Pid, Input<NoJob>) = match state {
-            SocketState::Dialing(End { pid, conn }) => {
+            SocketState::Dialing(Endpoint { pid, conn }) => {
                 let error =
                     if why == REJECTED { DialError::Rejected } else { DialError::Unreachable };
                 (pid, Input::DialFailed { conn, error, why: why.into() })
             }
-            SocketState::Open(End { pid, conn }) => (pid, Input::Closed { conn, why: why.into() }),
+            SocketState::Open(Endpoint { pid, conn }) => {
+                (pid, Input::Closed { conn, why: why.into() })
+            }
             SocketState::Unaware | SocketState::Accepting { .. } | SocketState::Closed => return,
         };
-        self.tell(pid, input);
+        self.deliver_input(pid, input);
     }
 }

@@ -18,11 +18,11 @@ mod unable;
 const MS: u64 = 1_000_000;
 
 type Log = Rc<RefCell<Vec<String>>>;
-/// What a daemon answers to an input, by its name and its life's number.
-type Script = fn(&mut Doll, &Input<NoJob>);
+/// A scripted daemon's reaction to an input.
+type Script = fn(&mut ScriptedDaemon, &Input<NoJob>);
 
-/// A daemon that writes down what it is given and does what its script says.
-struct Doll {
+/// A daemon that logs its inputs and reacts as its script defines.
+struct ScriptedDaemon {
     name: String,
     log: Log,
     script: Script,
@@ -32,27 +32,27 @@ struct Doll {
     now: Mono,
 }
 
-impl Doll {
-    fn note(&self, what: &str) {
+impl ScriptedDaemon {
+    fn record(&self, what: &str) {
         assert!(self.out.is_empty(), "outputs were not drained before: {what}");
         self.log.borrow_mut().push(format!("{} {what}", self.name));
     }
 
-    fn say(&mut self, output: Output<&'static str>) {
+    fn emit(&mut self, output: Output<&'static str>) {
         self.out.push_back(output);
     }
 
     fn frame(&mut self, conn: Conn, channel: Channel, id: i32) {
-        self.say(Output::Frame { conn, frame: Frame { channel, id, error: 0, body: vec![1] } });
+        self.emit(Output::Frame { conn, frame: Frame { channel, id, error: 0, body: vec![1] } });
     }
 
     fn persist(&mut self, id: u64, bytes: &[u8]) {
         let (name, bytes) = ("f".to_string(), bytes.to_vec());
-        self.say(Output::Persist { id: PersistId(id), name, bytes });
+        self.emit(Output::Persist { id: PersistId(id), name, bytes });
     }
 
     fn call(&mut self, child: u64, verb: &str, timeout_ms: u64) {
-        self.say(Output::Spawn(Spawn {
+        self.emit(Output::Spawn(Spawn {
             child: Child(child),
             program: "agent".into(),
             args: vec![verb.into()],
@@ -65,10 +65,10 @@ impl Doll {
     }
 }
 
-impl Machine for Doll {
+impl Machine for ScriptedDaemon {
     fn handle(&mut self, now: Now, input: Input<NoJob>) {
         self.now = now.mono;
-        self.note(&match &input {
+        self.record(&match &input {
             Input::Datagram { bytes, .. } => format!("datagram {}", bytes[0]),
             Input::Accepted { .. } => "accepted".into(),
             Input::Connected { conn, .. } => format!("connected {}", conn.0),
@@ -84,14 +84,14 @@ impl Machine for Doll {
     }
 
     fn end_job(&mut self, _: Now, id: JobId, lost: Option<&str>) {
-        self.note(&format!("job {} {lost:?}", id.0));
+        self.record(&format!("job {} {lost:?}", id.0));
     }
 
     fn handle_timeout(&mut self, now: Now) {
-        self.note("timeout");
+        self.record("timeout");
         assert!(self.deadline.take().is_some_and(|at| at <= now.mono));
         let level = sansio::edge::Level::Info;
-        self.say(Output::Log { part: "core", level, text: "timeout".into() });
+        self.emit(Output::Log { part: "core", level, text: "timeout".into() });
     }
 
     fn poll_output(&mut self) -> Option<Output<&'static str>> {
@@ -115,14 +115,14 @@ impl Machine for Doll {
     }
 }
 
-/// A server with the sockets, and a client.
-struct Dolls {
+/// A stack with a server, which owns the datagram sockets, and a client.
+struct ScriptedStack {
     log: Log,
     server: Script,
     client: Script,
 }
 
-impl Stack for Dolls {
+impl Stack for ScriptedStack {
     fn name(&self) -> &'static str {
         "dolls"
     }
@@ -136,7 +136,7 @@ impl Stack for Dolls {
 
     fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
         let (name, script) = [("server", self.server), ("client", self.client)][slot];
-        let mut doll = Doll {
+        let mut daemon = ScriptedDaemon {
             name: name.to_string(),
             log: self.log.clone(),
             script,
@@ -145,11 +145,14 @@ impl Stack for Dolls {
             out: VecDeque::new(),
             now: boot.now.mono,
         };
-        doll.note(&format!("boots with {:?}", doll.stored.as_deref().map(String::from_utf8_lossy)));
+        daemon.record(&format!(
+            "boots with {:?}",
+            daemon.stored.as_deref().map(String::from_utf8_lossy)
+        ));
         // Scripts see the boot as a reload, of which these tests send none.
-        (doll.script)(&mut doll, &Input::Reload);
-        doll.say(Output::Ready);
-        Box::new(doll)
+        (daemon.script)(&mut daemon, &Input::Reload);
+        daemon.emit(Output::Ready);
+        Box::new(daemon)
     }
 
     fn coverage(&self, _: usize) -> Coverage {
@@ -169,10 +172,10 @@ impl Stack for Dolls {
 
 const IDLE: Script = |_, _| {};
 
-/// One node with both dolls, started.
+/// A world of two nodes, of which the first has been started.
 fn world(server: Script, client: Script) -> (World, Log) {
     let log = Log::default();
-    let stack = Dolls { log: log.clone(), server, client };
+    let stack = ScriptedStack { log: log.clone(), server, client };
     let mut config = Config::new(1, 2, "rsc");
     config.local_bound = 8;
     let mut world = World::new(config, Box::new(stack));
@@ -195,19 +198,19 @@ fn count(log: &Log, line: &str) -> usize {
 fn datagram(world: &mut World, after: u64, number: u8) {
     let from = address(Node(2), Link(0));
     let (to, link, bytes) = (Node(1), Link(0), vec![number]);
-    world.after(
+    world.schedule(
         after,
-        What::Datagram(super::datagrams::InFlight { to, link, from, key: None, bytes }),
+        WorldEvent::Datagram(super::datagrams::InFlight { to, link, from, key: None, bytes }),
     );
 }
 
 #[test]
 fn a_deadline_that_has_passed_comes_before_any_input() {
-    let arm: Script = |doll, input| {
+    let arm: Script = |daemon, input| {
         if let Input::Datagram { bytes, .. } = input
             && bytes == &[1]
         {
-            doll.deadline = Some(doll.now + Duration::from_millis(10));
+            daemon.deadline = Some(daemon.now + Duration::from_millis(10));
         }
     };
     let (mut world, log) = world(arm, IDLE);
@@ -221,25 +224,25 @@ fn a_deadline_that_has_passed_comes_before_any_input() {
     assert_eq!(seen, ["server datagram 1", "server timeout", "server datagram 2"]);
 }
 
-const CONNECT: Script = |doll, input| {
+const CONNECT: Script = |daemon, input| {
     if let Input::Reload = input {
-        doll.say(Output::Connect { conn: Conn(1), service: "doll".into() });
+        daemon.emit(Output::Connect { conn: Conn(1), service: "doll".into() });
     }
 };
 
 #[test]
 fn a_connection_carries_messages_and_its_end() {
-    let serve: Script = |doll, input| {
+    let serve: Script = |daemon, input| {
         if let Input::Frame { conn, frame } = input {
-            doll.frame(*conn, Channel::Response, frame.id);
-            doll.frame(*conn, Channel::Event, 7);
-            doll.say(Output::Close { conn: *conn, why: "enough".into() });
+            daemon.frame(*conn, Channel::Response, frame.id);
+            daemon.frame(*conn, Channel::Event, 7);
+            daemon.emit(Output::Close { conn: *conn, why: "enough".into() });
         }
     };
-    let ask: Script = |doll, input| {
-        CONNECT(doll, input);
+    let ask: Script = |daemon, input| {
+        CONNECT(daemon, input);
         if let Input::Connected { conn, .. } = input {
-            doll.frame(*conn, Channel::Request, 3);
+            daemon.frame(*conn, Channel::Request, 3);
         }
     };
     let (mut world, log) = world(serve, ask);
@@ -275,10 +278,10 @@ fn nobody_serves_before_he_is_ready_or_after_he_is_killed() {
 
 #[test]
 fn who_does_not_read_blocks_the_sender_and_then_costs_the_connection() {
-    let flood: Script = |doll, input| {
+    let flood: Script = |daemon, input| {
         if let Input::Datagram { bytes, .. } = input {
             for id in 0..i32::from(bytes[0]) {
-                doll.frame(Conn((1 << 32) + 1), Channel::Event, id);
+                daemon.frame(Conn((1 << 32) + 1), Channel::Event, id);
             }
         }
     };
@@ -304,18 +307,18 @@ fn who_does_not_read_blocks_the_sender_and_then_costs_the_connection() {
 
 #[test]
 fn flow_control_holds_requests_back() {
-    let hold: Script = |doll, input| match input {
-        Input::Accepted { conn, .. } => doll.say(Output::FlowControl { conn: *conn, level: 1 }),
+    let hold: Script = |daemon, input| match input {
+        Input::Accepted { conn, .. } => daemon.emit(Output::FlowControl { conn: *conn, level: 1 }),
         Input::Datagram { .. } => {
-            doll.say(Output::FlowControl { conn: Conn((1 << 32) + 1), level: 0 });
+            daemon.emit(Output::FlowControl { conn: Conn((1 << 32) + 1), level: 0 });
         }
         _ => {}
     };
-    let ask: Script = |doll, input| {
-        CONNECT(doll, input);
+    let ask: Script = |daemon, input| {
+        CONNECT(daemon, input);
         if let Input::Connected { conn, .. } = input {
-            doll.frame(*conn, Channel::Request, 3);
-            doll.frame(*conn, Channel::Request, 4);
+            daemon.frame(*conn, Channel::Request, 3);
+            daemon.frame(*conn, Channel::Request, 4);
         }
     };
     let (mut world, log) = world(hold, ask);
@@ -328,11 +331,11 @@ fn flow_control_holds_requests_back() {
 
 #[test]
 fn a_paused_daemon_learns_how_long_and_then_gets_what_queued_up() {
-    let arm: Script = |doll, input| {
+    let arm: Script = |daemon, input| {
         if let Input::Datagram { bytes, .. } = input
             && bytes == &[1]
         {
-            doll.deadline = Some(doll.now + Duration::from_millis(10));
+            daemon.deadline = Some(daemon.now + Duration::from_millis(10));
         }
     };
     let (mut world, log) = world(arm, IDLE);
@@ -346,8 +349,9 @@ fn a_paused_daemon_learns_how_long_and_then_gets_what_queued_up() {
     assert_eq!(since(&log, "datagram 1"), ["server datagram 1"]);
     world.resume_daemon(Node(1), "server").unwrap();
     world.run_until(1502 * MS);
-    let told = ["server timeout", "server paused 500", "server datagram 2", "server datagram 3"];
-    assert_eq!(since(&log, "datagram 1")[1..], told);
+    let expected =
+        ["server timeout", "server paused 500", "server datagram 2", "server datagram 3"];
+    assert_eq!(since(&log, "datagram 1")[1..], expected);
     world.pause_daemon(Node(1), "server").unwrap();
     world.run_until(1602 * MS);
     world.resume_daemon(Node(1), "server").unwrap();
@@ -367,9 +371,9 @@ fn a_socket_keeps_only_so_much_for_a_paused_daemon() {
     assert_eq!(since(&log, "datagram 0").len(), 200);
 }
 
-const WRITE: Script = |doll, input| {
+const WRITE: Script = |daemon, input| {
     if let Input::Datagram { bytes, .. } = input {
-        doll.persist(u64::from(bytes[0]), &[b'0' + bytes[0]]);
+        daemon.persist(u64::from(bytes[0]), &[b'0' + bytes[0]]);
     }
 };
 
@@ -416,17 +420,17 @@ fn writes_fail_on_a_full_disk() {
     world.set_disk(Node(1), DiskWeather { full: true, ..DiskWeather::default() });
     datagram(&mut world, 0, 1);
     world.run_until(1100 * MS);
-    let told = ["server PersistFailed { id: PersistId(1), errno: 28 }"];
-    assert_eq!(since(&log, "datagram 1")[1..], told);
+    let expected = ["server PersistFailed { id: PersistId(1), errno: 28 }"];
+    assert_eq!(since(&log, "datagram 1")[1..], expected);
 }
 
 #[test]
 fn jobs_of_a_kind_run_one_after_the_other_and_kinds_overtake() {
-    let work: Script = |doll, input| {
+    let work: Script = |daemon, input| {
         if let Input::Datagram { .. } = input {
-            doll.say(Output::Job { id: JobId(1), job: "slow" });
-            doll.say(Output::Job { id: JobId(2), job: "slow" });
-            doll.say(Output::Job { id: JobId(3), job: "other" });
+            daemon.emit(Output::Job { id: JobId(1), job: "slow" });
+            daemon.emit(Output::Job { id: JobId(2), job: "slow" });
+            daemon.emit(Output::Job { id: JobId(3), job: "other" });
         }
     };
     let mut overtaken = false;
@@ -448,9 +452,9 @@ fn jobs_of_a_kind_run_one_after_the_other_and_kinds_overtake() {
 
 #[test]
 fn a_look_waits_for_the_start_that_an_earlier_life_left_behind() {
-    let agent: Script = |doll, input| match input {
-        Input::Datagram { .. } => doll.call(1, "start", 10_000),
-        Input::Reload => doll.call(2, "monitor", 10_000),
+    let agent: Script = |daemon, input| match input {
+        Input::Datagram { .. } => daemon.call(1, "start", 10_000),
+        Input::Reload => daemon.call(2, "monitor", 10_000),
         _ => {}
     };
     let (mut world, log) = world(agent, IDLE);
@@ -477,9 +481,9 @@ fn a_look_waits_for_the_start_that_an_earlier_life_left_behind() {
 
 #[test]
 fn an_agent_that_hangs_is_killed_at_its_time_and_an_unknown_program_is_not_found() {
-    let agent: Script = |doll, input| match input {
-        Input::Datagram { bytes, .. } if bytes[0] == 1 => doll.call(1, "stop", 300),
-        Input::Datagram { .. } => doll.call(2, "dance", 300),
+    let agent: Script = |daemon, input| match input {
+        Input::Datagram { bytes, .. } if bytes[0] == 1 => daemon.call(1, "stop", 300),
+        Input::Datagram { .. } => daemon.call(2, "dance", 300),
         _ => {}
     };
     let (mut world, log) = world(agent, IDLE);
@@ -501,10 +505,10 @@ fn an_agent_that_hangs_is_killed_at_its_time_and_an_unknown_program_is_not_found
 
 #[test]
 fn daemons_stop_in_the_opposite_order_and_come_back_when_they_die() {
-    let exit: Script = |doll, input| {
+    let exit: Script = |daemon, input| {
         if let Input::Stop = input {
-            doll.say(Output::Exit { code: 0 });
-            doll.say(Output::Observe(sansio::observe::Event::Left));
+            daemon.emit(Output::Exit { code: 0 });
+            daemon.emit(Output::Observe(sansio::observe::Event::Left));
         }
     };
     let (mut world, log) = world(exit, exit);
@@ -530,8 +534,8 @@ fn nothing_reaches_a_daemon_of_an_earlier_life() {
     world.power_on(Node(1), PowerCause::Operator);
     world.run_until(2000 * MS);
     let before = log.borrow().len();
-    world.tell(old, Input::Reload);
-    world.after(0, What::Wake(old));
+    world.deliver_input(old, Input::Reload);
+    world.schedule(0, WorldEvent::Wake(old));
     world.run_until(2100 * MS);
     assert_eq!(log.borrow().len(), before);
     assert_eq!(world.unable(), [], "a node without power is not one that could have acted");
@@ -539,9 +543,9 @@ fn nothing_reaches_a_daemon_of_an_earlier_life() {
 
 #[test]
 fn a_frozen_node_does_nothing_and_counts_as_unable() {
-    let agent: Script = |doll, input| {
+    let agent: Script = |daemon, input| {
         if let Input::Datagram { .. } = input {
-            doll.call(1, "start", 5000);
+            daemon.call(1, "start", 5000);
         }
     };
     let (mut world, log) = world(agent, IDLE);

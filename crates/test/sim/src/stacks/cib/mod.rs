@@ -1,15 +1,15 @@
-//! The stack of the CIB manager: on each node the membership daemon, the CIB
-//! manager, and a client that plays the controller's part, writes and reads.
+//! The stack `cib`. Each node runs Corosync, the CIB manager, and a client that writes, reads and
+//! acts as the controller.
 //!
-//! The controller's part is the least that a cluster needs: the lowest node of
-//! its group says that it is the primary, asks all for the versions of their
-//! CIBs, and has the node with the highest send its CIB to all.
+//! The simulated controller does the minimum that a cluster needs. The lowest node of its process
+//! group makes its CIB manager the primary, asks all nodes for their CIB versions, and has the node
+//! with the highest version send its CIB to all.
 
 pub(super) mod campaign;
 mod client;
 mod ledger;
-pub mod shape;
 mod monitored;
+pub mod shape;
 
 use std::cell::RefCell;
 use std::path::Path;
@@ -28,8 +28,8 @@ use crate::engine::stack::{AgentCall, Boot, Coverage, DaemonSpec, Layout, Stack}
 use crate::stacks::corosync::Corosync;
 use client::Client;
 use ledger::Ledger;
+use monitored::MonitoredBased;
 use shape::Shape;
-use monitored::Watched;
 
 /// The CIB manager's name.
 pub const DAEMON: &str = "based";
@@ -44,9 +44,9 @@ const DAEMONS: &[DaemonSpec] = &[
     DaemonSpec { name: crate::stacks::corosync::CLIENT, services: &[], datagrams: false },
 ];
 
-/// What a connection's messages may have: with values that go in parts, more.
+/// The IPC buffer sizes, without and with bulk values in the workload.
 const BUFFER: usize = 128 << 10;
-const BUFFER_OF_BULK: usize = 8 << 20;
+const BULK_BUFFER: usize = 8 << 20;
 
 /// The stack `cib`.
 pub struct CibManager {
@@ -56,14 +56,13 @@ pub struct CibManager {
 }
 
 impl CibManager {
-    /// A cluster of this shape.
     pub fn new(shape: Shape) -> Self {
         let ring = Corosync { shape: shape.ring.clone() };
         Self { shape, ring, ledger: Rc::default() }
     }
 
     fn codec(&self) -> Codec {
-        Codec { buffer: if self.shape.work.bulk > 0 { BUFFER_OF_BULK } else { BUFFER } }
+        Codec { buffer: if self.shape.work.bulk > 0 { BULK_BUFFER } else { BUFFER } }
     }
 
     fn config(&self, boot: &Boot<'_>) -> based::Config {
@@ -136,18 +135,18 @@ impl Stack for CibManager {
             1 => {
                 let shadow = boot.shadow.then(|| self.based(boot));
                 let inner = Driven::new(self.based(boot), shadow);
-                Box::new(Watched::new(inner, self.ledger.clone(), boot.node, boot.epoch))
+                Box::new(MonitoredBased::new(inner, self.ledger.clone(), boot.node, boot.epoch))
             }
             _ => {
-                // Its shadow has nobody to tell what it finds.
+                // The shadow has no ledger, or everything would be reported twice.
                 let shadow = boot.shadow.then(|| self.client(boot));
-                let client = self.client(boot).telling(self.ledger.clone());
+                let client = self.client(boot).with_ledger(self.ledger.clone());
                 Box::new(Driven::new(client, shadow))
             }
         }
     }
 
-    /// The membership daemon has a campaign of its own.
+    /// Corosync's states and timers are covered by its own campaign.
     fn coverage(&self, slot: usize) -> Coverage {
         match slot {
             0 => Coverage { states: Vec::new(), timers: Vec::new() },
@@ -163,7 +162,7 @@ impl Stack for CibManager {
     fn first_files(&self, _: Node) -> Vec<(&'static str, &'static str, Vec<u8>)> {
         match self.shape.empty {
             true => Vec::new(),
-            false => vec![(DAEMON, "cib.xml", self.shape.first_file().into_bytes())],
+            false => vec![(DAEMON, "cib.xml", self.shape.initial_cib().into_bytes())],
         }
     }
 

@@ -1,4 +1,4 @@
-//! A CIB manager with the ledger looking on.
+//! Wraps a CIB manager to report each of its steps to the ledger.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -13,62 +13,71 @@ use sansio::{NoJob, Now};
 use super::ledger::{Ledger, Step};
 use crate::engine::machine::{Around, Driven, Machine};
 
-/// Events of the membership daemon's groups: a message, and a part of one.
+/// The IPC event IDs for the delivery of a CPG message, and of a fragment of one.
 const DELIVER: i32 = 5;
 const PARTIAL_DELIVER: i32 = 17;
 
-/// See the module's header.
-pub(super) struct Watched {
+pub(super) struct MonitoredBased {
     inner: Driven<Based>,
     ledger: Rc<RefCell<Ledger>>,
     node: Node,
-    life: u64,
-    born: bool,
-    groups: BTreeSet<Conn>,
+    incarnation: u64,
+    is_ready: bool,
+    cpg_conns: BTreeSet<Conn>,
     step: Step,
-    known: Option<Document>,
+    last_cib: Option<Document>,
 }
 
-impl Watched {
+impl MonitoredBased {
     pub(super) fn new(
         inner: Driven<Based>,
         ledger: Rc<RefCell<Ledger>>,
         node: Node,
-        life: u64,
+        incarnation: u64,
     ) -> Self {
-        let groups = BTreeSet::new();
-        Self { inner, ledger, node, life, born: false, groups, step: Step::default(), known: None }
+        let cpg_conns = BTreeSet::new();
+        Self {
+            inner,
+            ledger,
+            node,
+            incarnation,
+            is_ready: false,
+            cpg_conns,
+            step: Step::default(),
+            last_cib: None,
+        }
     }
 
-    /// The number of a message that is the same on all nodes that it is delivered on.
-    fn message(&self, input: &Input<NoJob>) -> Option<u64> {
+    /// If the input delivers a CPG message, returns a hash that identifies the message on all
+    /// nodes.
+    fn message_hash(&self, input: &Input<NoJob>) -> Option<u64> {
         let Input::Frame { conn, frame } = input else { return None };
         let Frame { channel, id, body, .. } = frame;
         let delivers = *channel == Channel::Event && [DELIVER, PARTIAL_DELIVER].contains(id);
-        (delivers && self.groups.contains(conn)).then(|| number(body))
+        (delivers && self.cpg_conns.contains(conn)).then(|| fnv1a(body))
     }
 
-    fn look(&mut self, output: &Output<&'static str>) {
+    fn inspect_output(&mut self, output: &Output<&'static str>) {
         match output {
             Output::Connect { conn, service } if service == "cpg" => {
-                self.groups.insert(*conn);
+                self.cpg_conns.insert(*conn);
             }
             Output::Ready => {
                 let cib = self.inner.core().cib().document();
-                self.ledger.borrow_mut().born(self.node, self.life, cib);
-                self.known = Some(cib.snapshot());
-                self.born = true;
+                self.ledger.borrow_mut().started(self.node, self.incarnation, cib);
+                self.last_cib = Some(cib.snapshot());
+                self.is_ready = true;
             }
-            Output::Log { text, .. } => self.listen(text),
+            Output::Log { text, .. } => self.inspect_log(text),
             _ => {}
         }
     }
 
-    /// What only its log tells.
-    fn listen(&mut self, text: &str) {
-        let whole = "Completed cib_replace operation for section 'all': OK";
+    /// Extracts the events that only the log reveals.
+    fn inspect_log(&mut self, text: &str) {
+        let replaced = "Completed cib_replace operation for section 'all': OK";
         let step = &mut self.step;
-        step.whole |= text.starts_with(whole);
+        step.took_full_cib |= text.starts_with(replaced);
         step.resync |=
             text.starts_with("Not applying a CIB diff") || text.starts_with("Requesting re-sync");
         if text.contains("Disk writes are disabled") {
@@ -76,7 +85,7 @@ impl Watched {
         }
         let count = |what| self.ledger.borrow_mut().count(what);
         match () {
-            () if text.starts_with(whole) => count("step: whole CIB taken"),
+            () if text.starts_with(replaced) => count("step: whole CIB taken"),
             () if text.starts_with("Completed cib_replace operation for section 'all'") => {
                 count("step: whole CIB refused");
             }
@@ -89,33 +98,33 @@ impl Watched {
         }
     }
 
-    /// All that came of an input has been said.
-    fn settle(&mut self) {
+    /// Reports the step to the ledger, once all outputs of an input have been drained.
+    fn finish_step(&mut self) {
         let step = std::mem::take(&mut self.step);
-        if !self.born {
+        if !self.is_ready {
             return;
         }
         let cib = self.inner.core().cib().document();
-        let changed = !self.known.as_ref().is_some_and(|known| known.same_as(cib));
+        let changed = !self.last_cib.as_ref().is_some_and(|last_cib| last_cib.same_as(cib));
         let mut ledger = self.ledger.borrow_mut();
         ledger.step(self.node, step, changed.then_some(cib));
-        ledger.is_primary(self.node, self.inner.core().is_primary());
+        ledger.set_primary(self.node, self.inner.core().is_primary());
         if changed {
-            self.known = Some(cib.snapshot());
+            self.last_cib = Some(cib.snapshot());
         }
     }
 }
 
-impl Drop for Watched {
+impl Drop for MonitoredBased {
     fn drop(&mut self) {
-        // While a rule's failure unwinds the ledger is in use.
+        // The ledger is still borrowed while the panic of a violated rule unwinds.
         if let Ok(mut ledger) = self.ledger.try_borrow_mut() {
-            ledger.ended(self.node, self.life);
+            ledger.ended(self.node, self.incarnation);
         }
     }
 }
 
-impl Around for Watched {
+impl Around for MonitoredBased {
     type Inner = Driven<Based>;
 
     fn inner(&self) -> &Self::Inner {
@@ -128,22 +137,22 @@ impl Around for Watched {
 
     fn hears(&mut self, _: Now, input: Option<&Input<NoJob>>) {
         if let Some(input) = input {
-            self.step.message = self.message(input);
+            self.step.message = self.message_hash(input);
         }
     }
 
     fn says(&mut self) -> Option<Output<&'static str>> {
         let output = self.inner.poll_output();
         match &output {
-            Some(output) => self.look(output),
-            None => self.settle(),
+            Some(output) => self.inspect_output(output),
+            None => self.finish_step(),
         }
         output
     }
 }
 
-/// FNV-1a: it tells messages apart that nobody made to look alike.
-fn number(bytes: &[u8]) -> u64 {
+/// FNV-1a, which is sufficient because no message is crafted to collide.
+fn fnv1a(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
         (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3)
     })

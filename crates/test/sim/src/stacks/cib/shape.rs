@@ -1,4 +1,4 @@
-//! What a cluster of CIB managers is like: its levels, and what its clients do.
+//! The configuration of a simulated cluster of CIB managers: feature sets, schemas and workload.
 
 use pcmk_types::FeatureSet;
 use sansio::observe::Node;
@@ -6,48 +6,46 @@ use schema::Version;
 
 use crate::stacks::corosync::shape::Shape as Ring;
 
-/// What the writers do.
+/// The writers' workload.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Work {
-    /// Mean time between a writer's turns, in milliseconds.
+    /// The mean interval between a writer's attempts to write, in milliseconds.
     pub mean_ms: u64,
-    /// Share of changes with a value that makes messages go in parts, per mille.
+    /// The rate per mille of changes that are large enough to be fragmented.
     pub bulk: u32,
 }
 
-/// A cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Shape {
-    /// Its membership daemon.
+    /// Corosync's configuration.
     pub ring: Ring,
-    /// The feature set of the CIB that every node begins with.
+    /// The feature set of the initial CIB.
     pub level: FeatureSet,
-    /// The highest feature set of each node, from node 1 on.
+    /// The highest feature set that each node supports, starting with node 1.
     pub limits: Vec<FeatureSet>,
-    /// The schema of the CIB that every node begins with.
+    /// The schema of the initial CIB.
     pub schema: Version,
     /// The newest schema that is installed, on all nodes.
     pub newest_schema: Version,
-    /// Nodes begin with nothing on their disks, each with an empty CIB.
+    /// Whether the nodes start without a CIB file, so that each creates an empty CIB.
     pub empty: bool,
-    /// What the writers do.
     pub work: Work,
 }
 
 impl Shape {
-    /// The highest feature set of a node.
+    /// The highest feature set that the node supports.
     pub fn limit(&self, node: Node) -> FeatureSet {
         let index = usize::try_from(node.0).unwrap_or(1).saturating_sub(1);
         self.limits.get(index).copied().unwrap_or(FeatureSet::HIGHEST)
     }
 
-    /// The highest that all nodes speak.
+    /// The highest feature set that all nodes support.
     pub fn common_limit(&self) -> FeatureSet {
         self.limits.iter().copied().min().unwrap_or(FeatureSet::HIGHEST)
     }
 
-    /// The file that every node begins with.
-    pub fn first_file(&self) -> String {
+    /// The initial `cib.xml` of every node.
+    pub fn initial_cib(&self) -> String {
         let (level, schema) = (self.level, self.schema.name());
         format!(
             "<cib crm_feature_set=\"{level}\" validate-with=\"{schema}\" epoch=\"1\" \

@@ -17,9 +17,9 @@ pub(crate) fn bench() {
         let mut world = started_world(nodes);
         world.run_until(WARM_S * SECOND);
         let (sent, lines) = (sent(&world), world.trace().count());
-        let begun = Instant::now();
+        let started = Instant::now();
         world.run_until((WARM_S + MEASURED_S) * SECOND);
-        let took = begun.elapsed().as_secs_f64();
+        let took = started.elapsed().as_secs_f64();
         let node_seconds = MEASURED_S as f64 * f64::from(nodes);
         println!(
             "{nodes:>2} nodes: {:>9.0} simulated node-seconds per second ({} datagrams and {} \
@@ -35,10 +35,10 @@ pub(crate) fn bench() {
 /// Times all checkers on the run's observations.
 fn check(world: &World, nodes: u32) {
     let trace = world.observations();
-    let begun = Instant::now();
+    let started = Instant::now();
     let found = scenario::checkers::check(&scenario::checkers::Settings::majority(nodes), trace);
     assert!(found.is_empty(), "a peaceful run breaks no rule: {found:?}");
-    let took = begun.elapsed().as_secs_f64();
+    let took = started.elapsed().as_secs_f64();
     println!("{nodes:>2} nodes: all checkers over {} observations in {took:.3} s", trace.len());
 }
 

@@ -88,15 +88,15 @@ fn plan(seed: u64, nodes: Option<u32>) -> Plan {
     let drawn = rng.pick(&counts).copied().unwrap_or(3);
     let nodes = nodes.unwrap_or(drawn);
     // Large clusters send less per node, or the representative could not order it all.
-    let crowd = u64::from(nodes).div_ceil(7).pow(2);
-    let chatter_ms = rng.chance(600).then(|| rng.range(20, 800) * crowd);
+    let scale = u64::from(nodes).div_ceil(7).pow(2);
+    let chatter_ms = rng.chance(600).then(|| rng.range(20, 800) * scale);
     let daemons =
         if chatter_ms.is_some() { &daemons[..] } else { &daemons[..daemons.len() - 1] }.to_vec();
     let length = rng.range(15, 50) * SECOND;
-    let mut maker =
+    let mut generator =
         Maker { nodes: (1..=nodes).map(Node).collect(), daemons, rng, faults: Vec::new(), length };
-    maker.make(MENU);
-    let Maker { mut rng, mut faults, length, .. } = maker;
+    generator.make(MENU);
+    let Maker { mut rng, mut faults, length, .. } = generator;
     faults.sort_by_key(|timed| timed.at);
     let bounds = [8, 16, 64, 256];
     Plan {
@@ -141,8 +141,8 @@ impl Maker {
         };
         let shares = [share(), share(), share(), share() / 2];
         let slowest = [QUICK_AGENT, SECOND, 6 * SECOND];
-        let most = self.rng.pick(&slowest).copied().unwrap_or(SECOND);
-        self.add(at, Fault::Agents(shares, most));
+        let max_ns = self.rng.pick(&slowest).copied().unwrap_or(SECOND);
+        self.add(at, Fault::Agents(shares, max_ns));
         let end = self.later(at, 1_000, 12_000);
         self.add(end, Fault::Agents([0; 4], QUICK_AGENT));
     }
@@ -157,8 +157,8 @@ impl Maker {
 
     fn jobs(&mut self, at: u64) {
         let lost = u32::try_from(self.rng.below(500)).unwrap_or(0);
-        let most = self.rng.range(5, 900) * MILLI;
-        self.add(at, Fault::Jobs(lost, most));
+        let max_ns = self.rng.range(5, 900) * MILLI;
+        self.add(at, Fault::Jobs(lost, max_ns));
         let end = self.later(at, 500, 8_000);
         self.add(end, Fault::Jobs(0, 5 * MILLI));
     }
@@ -177,7 +177,7 @@ impl Maker {
     }
 }
 
-/// Every fault that plans can draw, as the world counts it when it takes effect.
+/// The counter names of all faults that the plans can contain.
 const FAULTS: &[&str] = &[
     "fault: agent hangs",
     "fault: calendar jumps",

@@ -94,8 +94,8 @@ impl Chatter {
             VIEW => self.ring = ViewEvent::decode(&frame.body).ok().map(|view| view.ring),
             DELIVER => {
                 let event = DeliverEvent::decode(&frame.body).expect("the ring sends its events");
-                if let Some(meant) = meant_for(&event.bytes) {
-                    assert_eq!(meant, event.ring, "a message was delivered in another ring");
+                if let Some(intended) = intended_ring(&event.bytes) {
+                    assert_eq!(intended, event.ring, "a message was delivered in another ring");
                 }
             }
             _ => {}
@@ -104,12 +104,12 @@ impl Chatter {
 }
 
 /// The ring that a message names, or `None` for a keeper's message.
-fn meant_for(bytes: &[u8]) -> Option<RingId> {
+fn intended_ring(bytes: &[u8]) -> Option<RingId> {
     let mut r = Reader::new(bytes);
-    let ours = r.u8("a mark").ok()? == MARK;
+    let is_chatter = r.u8("a mark").ok()? == MARK;
     let seq = r.u64("a sequence").ok()?;
     let rep = Node(r.u32("a representative").ok()?);
-    ours.then_some(RingId { seq, rep })
+    is_chatter.then_some(RingId { seq, rep })
 }
 
 impl Core for Chatter {

@@ -8,7 +8,7 @@ use crate::{Config, Keep, Outcome, Sim, World};
 
 /// How long the fence agent waits before it reports success if a scenario has no fencing. That is
 /// longer than a healthy node without quorum needs to stop, and shorter than the agent's timeout.
-const PRETENDED_FENCING_NS: u64 = 4_500_000_000;
+const FAKE_FENCING_NS: u64 = 4_500_000_000;
 
 /// Runs a scenario, and then all checkers on its trace.
 ///
@@ -25,7 +25,7 @@ pub fn run_scenario(scenario: &Scenario, seed: u64, keep: Keep) -> Result<Outcom
     // The plant `reorder` needs the client's messages.
     let mut world = World::new(config, Box::new(Miniature { chatter_ms: Some(500) }));
     if let Fencing::Off { .. } = scenario.fencing {
-        world.agents.pretends_ns = Some(PRETENDED_FENCING_NS);
+        world.agents.fake_fencing_ns = Some(FAKE_FENCING_NS);
     }
     let mut sim = Sim::new(world);
     let report = scenario::run(scenario, &mut sim);

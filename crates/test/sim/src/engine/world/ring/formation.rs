@@ -12,9 +12,9 @@ use sansio::observe::{Node, RingId};
 use super::MS;
 use crate::engine::ideal::RingEvent;
 use crate::engine::local::Pid;
-use crate::engine::world::{What, World};
+use crate::engine::world::{World, WorldEvent};
 
-/// The least and the most time that daemons need to agree on a membership.
+/// The minimum and maximum time that daemons need to agree on a membership.
 const AGREEMENT_NS: (u64, u64) = (2 * MS, 100 * MS);
 
 impl World {
@@ -51,7 +51,7 @@ impl World {
             }
             let due = planned.get(&group).copied().unwrap_or_else(|| {
                 let due = timeout_at + self.rng.network.range(AGREEMENT_NS.0, AGREEMENT_NS.1);
-                self.after(due - self.now, What::RingReview);
+                self.schedule(due - self.now, WorldEvent::RingReview);
                 due
             });
             if due <= self.now {
@@ -79,7 +79,7 @@ impl World {
         let mut groups: Vec<BTreeSet<Pid>> = Vec::new();
         for part in parts {
             let fits =
-                |a: &Pid| part.iter().all(|b| self.is_heard(*a, *b) && self.is_heard(*b, *a));
+                |a: &Pid| part.iter().all(|b| self.can_reach(*a, *b) && self.can_reach(*b, *a));
             match groups.iter_mut().find(|group| group.iter().all(fits)) {
                 Some(group) => group.extend(part),
                 None => groups.push(part),

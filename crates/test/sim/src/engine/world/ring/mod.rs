@@ -16,14 +16,14 @@ use corosync_conf::Config;
 use sansio::edge::Link;
 use sansio::observe::{Node, RingId};
 
-use super::node::Item;
-use super::{What, World};
+use super::node::InboxItem;
+use super::{World, WorldEvent};
 use crate::Machine;
 use crate::engine::ideal::{RingEvent, RingMessage};
 use crate::engine::local::Pid;
 
 const MS: u64 = 1_000_000;
-/// The least and the most time that a sender waits for its turn.
+/// The minimum and maximum time that a sender waits for its turn.
 const TURN_NS: (u64, u64) = (20_000, 1_000_000);
 
 /// The daemons that use the ideal ring.
@@ -53,7 +53,7 @@ struct Member {
     last_arrival: u64,
 }
 
-/// What the ring needs of a daemon's corosync.conf.
+/// The settings in a daemon's corosync.conf that affect the ring.
 #[derive(Default)]
 struct RingSettings {
     token_ns: u64,
@@ -101,7 +101,7 @@ impl World {
     fn schedule_turn(&mut self, pid: Pid) {
         if !std::mem::replace(&mut self.ring.member(pid).awaits_turn, true) {
             let delay = self.rng.network.range(TURN_NS.0, TURN_NS.1);
-            self.after(delay, What::RingTurn(pid));
+            self.schedule(delay, WorldEvent::RingTurn(pid));
         }
     }
 
@@ -116,7 +116,7 @@ impl World {
     pub(super) fn leave_ring(&mut self, pid: Pid, machine: &mut dyn Machine) {
         let Some(member) = self.ring.members.get(&pid) else { return };
         for peer in member.peers.clone() {
-            if self.is_heard(pid, peer) {
+            if self.can_reach(pid, peer) {
                 self.ring.member(peer).departed.insert(pid);
             }
         }
@@ -136,12 +136,12 @@ impl World {
 
     /// Events reach a member in the order of these calls.
     fn send_ring_event(&mut self, from: Node, pid: Pid, event: RingEvent) {
-        let (least, most) = self.network.weather_between(from, pid.node).delay_ns;
-        let arrival = self.now + self.rng.network.range(least, most);
+        let (min, max) = self.network.weather_between(from, pid.node).delay_ns;
+        let arrival = self.now + self.rng.network.range(min, max);
         let member = self.ring.member(pid);
         member.last_arrival = member.last_arrival.max(arrival);
         let delay = member.last_arrival - self.now;
-        self.after(delay, What::RingDelivery { pid, event });
+        self.schedule(delay, WorldEvent::RingDelivery { pid, event });
     }
 
     pub(super) fn deliver_ring_event(&mut self, pid: Pid, event: RingEvent) {
@@ -150,13 +150,13 @@ impl World {
             let text = format_args!("gets {count} ordered messages from {from}");
             self.keyed_line(pid, (from.0, count), text);
         }
-        self.give(pid, Item::Ring(event));
+        self.deliver_item(pid, InboxItem::Ring(event));
     }
 
     /// Whether `to` receives and accepts what `from` sends.
-    fn is_heard(&self, from: Pid, to: Pid) -> bool {
+    fn can_reach(&self, from: Pid, to: Pid) -> bool {
         let Some(Member { settings, .. }) = self.ring.members.get(&to) else { return false };
-        let is_open = |link: &Link| self.network.why_cut(from.node, to.node, *link).is_none();
+        let is_open = |link: &Link| self.network.cut_reason(from.node, to.node, *link).is_none();
         settings.nodelist.as_ref().is_none_or(|listed| listed.contains(&from.node))
             && settings.links.iter().any(is_open)
     }

@@ -4,9 +4,9 @@ use scenario::checkers::Interval;
 
 use super::*;
 
-const EXITS_ON_STOP: Script = |doll, input| {
+const EXITS_ON_STOP: Script = |daemon, input| {
     if let Input::Stop = input {
-        doll.say(Output::Exit { code: 0 });
+        daemon.emit(Output::Exit { code: 0 });
     }
 };
 

@@ -1,4 +1,4 @@
-//! What can happen to a cluster of CIB managers beyond what can happen to any.
+//! The faults that are specific to the stack `cib`.
 
 use sansio::observe::Node;
 
@@ -9,19 +9,19 @@ use crate::stacks::cib::DAEMON;
 use crate::stacks::corosync::{CLIENT, DAEMON as RING};
 
 impl Maker {
-    /// SIGKILL to the CIB manager.
+    /// Kills a CIB manager.
     pub(super) fn kill_manager(&mut self, at: u64) {
         let node = self.node();
         self.add(at, Fault::KillDaemon(node, DAEMON));
     }
 
-    /// Many changes of one client.
+    /// Makes one client send many changes at once.
     pub(super) fn burst(&mut self, at: u64) {
         let node = self.node();
         self.add(at, Fault::Order(node, "burst".into()));
     }
 
-    /// A client does not read for a while what it is sent.
+    /// Pauses one node's client during two bursts of changes, so that its notifications queue up.
     pub(super) fn pause_readers(&mut self, at: u64) {
         let (node, other) = (self.node(), self.node());
         self.add(at, Fault::Pause(node, CLIENT));
@@ -37,16 +37,17 @@ impl Maker {
         self.add(at, Fault::Order(node, "level".into()));
     }
 
-    /// Two parts write for themselves; an administrator says whose CIB counts.
-    pub(super) fn raise_apart(&mut self, at: u64) {
+    /// Partitions the cluster, and raises `admin_epoch` on one side so that its CIB wins the join.
+    pub(super) fn raise_admin_epoch_in_partition(&mut self, at: u64) {
         self.long_cut(at);
         let node = self.node();
         let when = self.later(at, 2_500, 5_000);
         self.add(when, Fault::Order(node, "raise".into()));
     }
 
-    /// Two parts come together, and who decides dies while they do.
-    pub(super) fn kill_primary_in_a_join(&mut self, at: u64) {
+    /// Heals a partition, and during the resulting join crashes a node or one of its daemons,
+    /// usually on the DC.
+    pub(super) fn kill_primary_during_join(&mut self, at: u64) {
         self.long_cut(at);
         let healed = self.faults.last().map_or(at, |timed| timed.at);
         let victim = if self.rng.chance(700) { Node(1) } else { self.node() };
@@ -62,7 +63,7 @@ impl Maker {
         }
     }
 
-    /// A node loses its power while its disk is slow and clients write.
+    /// Crashes a node or its CIB manager while its disk is slow and a client writes.
     pub(super) fn power_loss_while_writing(&mut self, at: u64) {
         let node = self.node();
         let slow = DiskWeather { latency_ns: (20 * MILLI, SECOND), ..DiskWeather::default() };
@@ -79,7 +80,7 @@ impl Maker {
         self.add(crash + MILLI, Fault::Disk(node, DiskWeather::default()));
     }
 
-    /// The whole room loses its power.
+    /// Cuts the power of all nodes at almost the same time.
     pub(super) fn all_lose_power(&mut self, at: u64) {
         for node in self.nodes.clone() {
             let when = at + self.rng.below(20 * MILLI);
@@ -89,7 +90,7 @@ impl Maker {
         }
     }
 
-    /// A node is gone for good, and another one takes its place.
+    /// Replaces a node's disk during a burst of changes.
     pub(super) fn lose_disk(&mut self, at: u64) {
         let node = self.node();
         self.add(at, Fault::Order(node, "burst".into()));

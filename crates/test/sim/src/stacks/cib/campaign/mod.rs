@@ -15,7 +15,7 @@ use crate::stacks::corosync::{CLIENT, DAEMON as COROSYNC};
 use crate::{Stack, World};
 use profile::Profile;
 
-/// The CIB manager on the membership daemon.
+/// The campaign that tests the CIB manager on Corosync.
 pub(in crate::stacks) struct CibCampaign;
 
 impl Subject for CibCampaign {
@@ -59,7 +59,7 @@ impl Subject for CibCampaign {
 
     fn mutants(&self) -> Vec<&'static str> {
         let all = based::MUTANTS.iter().chain(messaging::cpg::MUTANTS);
-        all.copied().filter(|mutant| !is_hardly_met(mutant)).collect()
+        all.copied().filter(|mutant| !is_excluded(mutant)).collect()
     }
 }
 
@@ -70,8 +70,8 @@ impl Recovery for CibCampaign {
         settings.pause_ns = u64::from(shape(plan).ring.token_ms) * 1_600_000;
     }
 
-    /// Rings of parts merge with each other, daemons start again, joins that were
-    /// interrupted begin anew, and digests are compared after five seconds.
+    /// Allows for rings to merge, daemons to restart and interrupted joins to be repeated, and for
+    /// the digest comparison that follows after five seconds.
     fn converge_ns(&self, _: &Plan) -> u64 {
         90 * SECOND
     }
@@ -82,7 +82,7 @@ impl Recovery for CibCampaign {
         }
     }
 
-    /// One quorate ring of all, and what the ledger misses.
+    /// Requires one quorate ring of all nodes, and then asks the ledger.
     fn obstacle(&self, _: &Plan, world: &World, picture: &Picture, _: usize) -> Option<String> {
         whole_ring(picture, &world.nodes()).or_else(|| world.stack().obstacle())
     }
@@ -104,15 +104,15 @@ fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
     let nodes = nodes.unwrap_or_else(|| profile.nodes(&mut rng));
     let shape = profile.shape(&mut rng, nodes);
     let length = rng.range(8, 20) * SECOND;
-    let mut maker = Maker {
+    let mut generator = Maker {
         nodes: (1..=nodes).map(Node).collect(),
         daemons: vec![COROSYNC, DAEMON, CLIENT],
         rng,
         faults: Vec::new(),
         length,
     };
-    maker.make(profile.menu());
-    let Maker { mut rng, mut faults, length, .. } = maker;
+    generator.make(profile.menu());
+    let Maker { mut rng, mut faults, length, .. } = generator;
     faults.sort_by_key(|timed| timed.at);
     let bounds = [64, 256, 256];
     Plan {
@@ -127,9 +127,9 @@ fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
     }
 }
 
-/// Mistakes that whole clusters hardly meet, and why; the rules' own tests find
+/// The mutants that this campaign is unlikely to detect, each with the reason. Unit tests detect
 /// them (`cargo nextest run -p based -p messaging`).
-const HARDLY_MET: &[(&str, &str)] = &[
+const EXCLUDED_MUTANTS: &[(&str, &str)] = &[
     ("BASED-1/remove", "no client of the campaign writes where it may only read"),
     ("BASED-1/weaken", "every client of the campaign is root"),
     ("BASED-2/remove", "a join has a CIB sent to all before digests are compared"),
@@ -154,8 +154,8 @@ const HARDLY_MET: &[(&str, &str)] = &[
     ("LINK-2/weaken", "a writer waits for his answer, and others do not depend on his order"),
 ];
 
-fn is_hardly_met(mutant: &str) -> bool {
-    HARDLY_MET.iter().any(|(name, _)| *name == mutant)
+fn is_excluded(mutant: &str) -> bool {
+    EXCLUDED_MUTANTS.iter().any(|(name, _)| *name == mutant)
 }
 
 const FAULTS: &[&str] = &[
@@ -210,11 +210,12 @@ const FAULTS: &[&str] = &[
     "write: transaction",
 ];
 
-/// Only the controller's part asks for quorum, and nobody watches shutdowns. Who
-/// has the node list has a membership daemon that also takes a join; messages come
-/// back and farewells are answered within the ten seconds that are waited for; a
-/// part of a message is refused, and a daemon leaves its group with messages
-/// unsent, only in a ring that is slower than these.
+/// The states and timers that no plan reaches:
+/// - Only the simulated controller tracks quorum, and no client watches for shutdowns.
+/// - A Corosync that has returned the node list also accepts a group join.
+/// - Messages and shutdown requests are answered within their ten-second timeout.
+/// - Only a slower ring refuses a message fragment, or makes a daemon leave its group with unsent
+///   messages.
 const UNREACHABLE: &[(&str, &str)] = &[
     ("based", "exit"),
     ("based", "group"),

@@ -1,4 +1,4 @@
-//! Kinds of clusters: their levels, and what happens to them.
+//! The profiles of the campaign, each of which selects cluster sizes, feature sets and faults.
 
 use pcmk_types::FeatureSet;
 use sansio::Rng;
@@ -8,21 +8,20 @@ use crate::campaign::draw::{Draw, Maker};
 use crate::stacks::cib::shape::{Shape, Work};
 use crate::stacks::corosync::shape::Shape as Ring;
 
-/// A kind of cluster.
+/// The focus of a plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Profile {
-    /// Anything.
+    /// A mix of general faults.
     Plain,
-    /// Disks and power are what is at stake.
+    /// Disk faults and power losses.
     Disks,
-    /// Partitions and joins are.
+    /// Partitions and joins.
     Joins,
-    /// Messages that go in parts.
+    /// Changes so large that their messages are fragmented.
     Bulk,
 }
 
 impl Profile {
-    /// The kind of a seed.
     pub(super) fn draw(rng: &mut Rng) -> Self {
         match rng.below(100) {
             0..40 => Self::Plain,
@@ -32,7 +31,7 @@ impl Profile {
         }
     }
 
-    /// The kind in which a mistake shows; None: any.
+    /// The profile that exposes a mutant, or `None` if any profile does.
     pub(super) fn for_mutant(mutant: &str) -> Option<Self> {
         match mutant.split('/').next()? {
             "BASED-16" => Some(Self::Disks),
@@ -63,7 +62,7 @@ impl Profile {
         let above: Vec<FeatureSet> = levels.into_iter().filter(|above| *above >= level).collect();
         let empty = rng.chance(100);
         let limit = |rng: &mut Rng| rng.pick(&above).copied().unwrap_or(FeatureSet::HIGHEST);
-        // CIBs made from nothing are of one level only where all have one limit.
+        // Nodes that start with empty CIBs agree on the feature set only if their limits are equal.
         let limits = match empty || rng.chance(300) {
             true => (0..nodes).map(|_| FeatureSet::HIGHEST).collect(),
             false => (0..nodes).map(|_| limit(rng)).collect(),
@@ -87,7 +86,7 @@ impl Profile {
         }
     }
 
-    /// What happens to such a cluster.
+    /// The faults that plans of this profile draw from.
     pub(super) fn menu(self) -> &'static [Draw] {
         match self {
             Self::Plain => PLAIN,
@@ -133,9 +132,9 @@ const JOINS: &[Draw] = &[
     Maker::cut,
     Maker::one_way,
     Maker::long_freeze,
-    Maker::kill_primary_in_a_join,
-    Maker::kill_primary_in_a_join,
-    Maker::raise_apart,
+    Maker::kill_primary_during_join,
+    Maker::kill_primary_during_join,
+    Maker::raise_admin_epoch_in_partition,
     Maker::leave,
     Maker::lose_disk,
     Maker::kill_daemon,

@@ -1,4 +1,4 @@
-//! The controller's part: who is the primary, and whose CIB all have.
+//! A minimal controller, which chooses the primary and synchronizes the CIBs in a join.
 //!
 //! ```text
 //!   group changed ─▶ lowest? ─no─▶ cib_slave, pending ◀──────────────┐
@@ -9,16 +9,16 @@
 //!        └── too long, refused ──────────┴──────────────────────┘
 //! ```
 //!
-//! As the reference's controller in its joins (`controld_join_dc.c` of 2.1.5),
-//! which prefers its own CIB among the highest.
+//! This follows the join of Pacemaker 2.1.5 (`controld_join_dc.c`), in which the DC prefers its own
+//! CIB among those with the highest version.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use messaging::cluster::Destination;
 use sansio::observe::Node;
 
-use super::connections::{Lines, Role};
-use super::messages::{Answer, Call, options};
+use super::connections::{Connections, Role};
+use super::messages::{Call, Reply, options};
 
 pub(super) const STATES: &[&str] = &["starting", "pending", "integrating", "finalizing", "dc"];
 
@@ -31,10 +31,11 @@ enum State {
     Dc,
 }
 
+/// The purpose of a request to the CIB manager.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Asked {
+enum RequestKind {
     Role,
-    /// The version, for the offer of this round of that node.
+    /// Queries the local CIB's version, to answer this DC's join offer of this round.
     Version(Node, u64),
     Sync(u64),
     Status,
@@ -42,26 +43,26 @@ enum Asked {
 
 type Version = [i64; 3];
 
-/// What it wants of its peers.
+/// What the client must do after a step of the controller.
 #[derive(Debug, Default)]
-pub(super) struct Wanted {
+pub(super) struct Effects {
     pub(super) messages: Vec<(Destination, String)>,
-    /// Whether a join is under way from now on.
+    /// Starts (`true`) or stops (`false`) the join timer.
     pub(super) joining: Option<bool>,
-    pub(super) happened: Vec<&'static str>,
+    /// The names of the counters to increment.
+    pub(super) counters: Vec<&'static str>,
 }
 
-/// See the module's header.
 pub(super) struct Controller {
     node: Node,
     state: State,
     members: BTreeSet<Node>,
     round: u64,
     versions: BTreeMap<Node, Version>,
-    asked: BTreeMap<u32, Asked>,
-    last: u32,
-    /// Requests that wait for the answer to the one before.
-    waiting: Vec<(Asked, Call)>,
+    pending: BTreeMap<u32, RequestKind>,
+    last_call_id: u32,
+    /// Requests that are sent once the pending one is answered.
+    queued: Vec<(RequestKind, Call)>,
 }
 
 impl Controller {
@@ -72,9 +73,9 @@ impl Controller {
             members: BTreeSet::new(),
             round: 0,
             versions: BTreeMap::new(),
-            asked: BTreeMap::new(),
-            last: 0,
-            waiting: Vec::new(),
+            pending: BTreeMap::new(),
+            last_call_id: 0,
+            queued: Vec::new(),
         }
     }
 
@@ -88,51 +89,60 @@ impl Controller {
         }
     }
 
-    /// The group has changed.
-    pub(super) fn group(&mut self, members: BTreeSet<Node>, lines: &mut Lines) -> Wanted {
+    /// Handles a change of the controllers' process group, whose lowest node is the DC.
+    pub(super) fn on_group_change(
+        &mut self,
+        members: BTreeSet<Node>,
+        connections: &mut Connections,
+    ) -> Effects {
         self.members = members;
-        self.forget_sync();
+        self.abandon_sync();
         let is_dc = self.members.first() == Some(&self.node);
         let role = if is_dc { "cib_master" } else { "cib_slave" };
-        self.ask(
-            Asked::Role,
+        self.queue_request(
+            RequestKind::Role,
             Call::new(role, "", options::SYNC | options::LOCAL, String::new()),
-            lines,
+            connections,
         );
         if is_dc {
             return self.offer();
         }
         self.state = State::Pending;
-        Wanted { joining: Some(false), ..Wanted::default() }
+        Effects { joining: Some(false), ..Effects::default() }
     }
 
-    fn offer(&mut self) -> Wanted {
+    fn offer(&mut self) -> Effects {
         self.state = State::Integrating;
         self.round += 1;
         self.versions.clear();
         let text = format!("<join_offer round=\"{}\"/>", self.round);
-        Wanted {
+        Effects {
             messages: vec![(Destination::All, text)],
             joining: Some(true),
-            happened: vec!["join: offered"],
+            counters: vec!["join: offered"],
         }
     }
 
-    /// The timer: it begins anew.
-    pub(super) fn too_long(&mut self, lines: &mut Lines) -> Wanted {
+    /// Restarts a join that has timed out.
+    pub(super) fn on_join_timeout(&mut self, connections: &mut Connections) -> Effects {
         match self.state {
             State::Integrating | State::Finalizing => {
-                self.forget_sync();
-                self.next(lines);
-                let mut wanted = self.offer();
-                wanted.happened.push("join: too long");
-                wanted
+                self.abandon_sync();
+                self.send_next(connections);
+                let mut effects = self.offer();
+                effects.counters.push("join: too long");
+                effects
             }
-            State::Starting | State::Pending | State::Dc => Wanted::default(),
+            State::Starting | State::Pending | State::Dc => Effects::default(),
         }
     }
 
-    pub(super) fn message(&mut self, from: Node, text: &str, lines: &mut Lines) -> Wanted {
+    pub(super) fn on_message(
+        &mut self,
+        from: Node,
+        text: &str,
+        connections: &mut Connections,
+    ) -> Effects {
         let doc = ha_xml::Document::parse(text.as_bytes()).expect("ours");
         let root = doc.root();
         let number = |name| root.attr(name).and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
@@ -141,22 +151,23 @@ impl Controller {
             if self.members.first() == Some(&from) {
                 let local = options::SYNC | options::LOCAL | options::NO_CHILDREN;
                 let query = Call::new("cib_query", "", local, String::new());
-                self.ask(Asked::Version(from, round), query, lines);
+                self.queue_request(RequestKind::Version(from, round), query, connections);
             }
-            return Wanted::default();
+            return Effects::default();
         }
         if self.state != State::Integrating || round != self.round {
-            return Wanted::default();
+            return Effects::default();
         }
         self.versions.insert(from, ["admin_epoch", "epoch", "num_updates"].map(number));
         if !self.members.iter().all(|member| self.versions.contains_key(member)) {
-            return Wanted::default();
+            return Effects::default();
         }
-        self.finalize(lines)
+        self.finalize(connections)
     }
 
-    /// All have said what they have.
-    fn finalize(&mut self, lines: &mut Lines) -> Wanted {
+    /// Synchronizes the CIBs from the node with the highest version, once all members have answered
+    /// the offer.
+    fn finalize(&mut self, connections: &mut Connections) -> Effects {
         self.state = State::Finalizing;
         let own = self.versions.get(&self.node).copied();
         let highest = self.versions.values().max().copied();
@@ -168,73 +179,79 @@ impl Controller {
             host: Some(format!("n{}", best.0)),
             ..Call::new("cib_sync", "", options::SYNC, String::new())
         };
-        self.ask(Asked::Sync(self.round), sync, lines);
-        let mut happened = vec!["join: all have answered"];
-        happened.extend(differ.then_some("join: versions differ"));
-        happened.extend((best != self.node).then_some("join: another node's CIB is taken"));
-        Wanted { happened, ..Wanted::default() }
+        self.queue_request(RequestKind::Sync(self.round), sync, connections);
+        let mut counters = vec!["join: all have answered"];
+        counters.extend(differ.then_some("join: versions differ"));
+        counters.extend((best != self.node).then_some("join: another node's CIB is taken"));
+        Effects { counters, ..Effects::default() }
     }
 
-    /// One request at a time: a later one would take the answer of the one before.
-    fn ask(&mut self, what: Asked, call: Call, lines: &mut Lines) {
-        self.waiting.push((what, call));
-        if self.asked.is_empty() {
-            self.next(lines);
+    /// Queues a request. Only one is sent at a time, because a later one would take the reply to
+    /// the earlier one.
+    fn queue_request(&mut self, kind: RequestKind, call: Call, connections: &mut Connections) {
+        self.queued.push((kind, call));
+        if self.pending.is_empty() {
+            self.send_next(connections);
         }
     }
 
-    /// The node that was asked for its CIB may be gone, and its answer with it.
-    fn forget_sync(&mut self) {
-        self.asked.retain(|_, asked| !matches!(asked, Asked::Sync(_)));
+    /// Stops waiting for a `cib_sync`, whose source node may have left and would never reply.
+    fn abandon_sync(&mut self) {
+        self.pending.retain(|_, kind| !matches!(kind, RequestKind::Sync(_)));
     }
 
-    fn next(&mut self, lines: &mut Lines) {
-        if self.waiting.is_empty() || !self.asked.is_empty() {
+    fn send_next(&mut self, connections: &mut Connections) {
+        if self.queued.is_empty() || !self.pending.is_empty() {
             return;
         }
-        let (what, call) = self.waiting.remove(0);
-        self.last += 1;
-        self.asked.insert(self.last, what);
-        lines.send(Role::Controller, &call.text(self.last));
+        let (kind, call) = self.queued.remove(0);
+        self.last_call_id += 1;
+        self.pending.insert(self.last_call_id, kind);
+        connections.send(Role::Controller, &call.text(self.last_call_id));
     }
 
-    pub(super) fn answer(&mut self, text: &str, own: &str, lines: &mut Lines) -> Wanted {
-        let Some(answer) = Answer::read(text) else { return Wanted::default() };
-        let Some(asked) = self.asked.remove(&answer.number) else { return Wanted::default() };
-        let wanted = match asked {
-            Asked::Role => {
-                assert!(answer.code == 0, "answers: a role is refused: {}", answer.code);
-                Wanted::default()
+    pub(super) fn on_reply(
+        &mut self,
+        text: &str,
+        own: &str,
+        connections: &mut Connections,
+    ) -> Effects {
+        let Some(reply) = Reply::read(text) else { return Effects::default() };
+        let Some(kind) = self.pending.remove(&reply.number) else { return Effects::default() };
+        let effects = match kind {
+            RequestKind::Role => {
+                assert!(reply.code == 0, "answers: a role is refused: {}", reply.code);
+                Effects::default()
             }
-            Asked::Version(dc, round) => request(&answer, dc, round),
-            Asked::Sync(round) if round == self.round && self.state == State::Finalizing => {
-                self.synced(answer.code, own, lines)
+            RequestKind::Version(dc, round) => join_request(&reply, dc, round),
+            RequestKind::Sync(round) if round == self.round && self.state == State::Finalizing => {
+                self.on_sync_reply(reply.code, own, connections)
             }
-            Asked::Sync(_) | Asked::Status => Wanted::default(),
+            RequestKind::Sync(_) | RequestKind::Status => Effects::default(),
         };
-        self.next(lines);
-        wanted
+        self.send_next(connections);
+        effects
     }
 
-    fn synced(&mut self, code: i32, own: &str, lines: &mut Lines) -> Wanted {
+    fn on_sync_reply(&mut self, code: i32, own: &str, connections: &mut Connections) -> Effects {
         if code != 0 {
-            // The timer begins anew.
-            return Wanted { happened: vec!["join: not synchronized"], ..Wanted::default() };
+            // The join timer restarts the join.
+            return Effects { counters: vec!["join: not synchronized"], ..Effects::default() };
         }
         self.state = State::Dc;
-        let states: String = self.members.iter().map(|node| state_of(*node)).collect();
+        let states: String = self.members.iter().map(|node| node_state_xml(*node)).collect();
         let status = format!("<status>{states}</status>");
         let modify = |section, data| {
             Call::new("cib_modify", section, options::SYNC | options::CAN_CREATE, data)
         };
-        self.ask(Asked::Status, modify("status", status), lines);
+        self.queue_request(RequestKind::Status, modify("status", status), connections);
         let dc = format!("<cib dc-uuid=\"{}\" have-quorum=\"1\"/>", own.trim_start_matches('n'));
-        self.ask(Asked::Status, modify("", dc), lines);
-        Wanted { joining: Some(false), happened: vec!["join: done"], ..Wanted::default() }
+        self.queue_request(RequestKind::Status, modify("", dc), connections);
+        Effects { joining: Some(false), counters: vec!["join: done"], ..Effects::default() }
     }
 }
 
-fn state_of(node: Node) -> String {
+fn node_state_xml(node: Node) -> String {
     let id = node.0;
     format!(
         "<node_state id=\"{id}\" uname=\"n{id}\" in_ccm=\"true\" crmd=\"online\" join=\"member\" \
@@ -242,9 +259,9 @@ fn state_of(node: Node) -> String {
     )
 }
 
-/// The answer to an offer.
-fn request(answer: &Answer, dc: Node, round: u64) -> Wanted {
-    let Some(cib) = answer.data() else { return Wanted::default() };
+/// Builds the join request that answers an offer, from the reply to the version query.
+fn join_request(reply: &Reply, dc: Node, round: u64) -> Effects {
+    let Some(cib) = reply.data() else { return Effects::default() };
     let number = |name| cib.attr(name).unwrap_or("0");
     let text = format!(
         "<join_request round=\"{round}\" admin_epoch=\"{}\" epoch=\"{}\" num_updates=\"{}\"/>",
@@ -253,5 +270,5 @@ fn request(answer: &Answer, dc: Node, round: u64) -> Wanted {
         number("num_updates")
     );
     let to = Destination::Node { node: dc.0, name: Some(format!("n{}", dc.0)) };
-    Wanted { messages: vec![(to, text)], ..Wanted::default() }
+    Effects { messages: vec![(to, text)], ..Effects::default() }
 }

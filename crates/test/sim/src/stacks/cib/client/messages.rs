@@ -1,4 +1,4 @@
-//! Requests to the CIB manager, and its answers, as texts.
+//! Formats requests to the CIB manager, and parses its replies.
 
 use ha_xml::Document;
 
@@ -11,7 +11,7 @@ pub(super) mod options {
     pub(in crate::stacks::cib::client) const SYNC: u32 = 1 << 12;
 }
 
-/// A request but for its number.
+/// A request without its call ID.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Call {
     pub(super) operation: &'static str,
@@ -40,15 +40,14 @@ impl Call {
     }
 }
 
-/// An answer.
-pub(super) struct Answer {
+pub(super) struct Reply {
     pub(super) number: u32,
     pub(super) code: i32,
     doc: Document,
 }
 
-impl Answer {
-    /// Reads an answer; nothing where it is something else.
+impl Reply {
+    /// Parses a reply, or returns `None` for any other message.
     pub(super) fn read(text: &str) -> Option<Self> {
         if !text.starts_with("<cib-reply")
             && !text.starts_with("<cib_command")
@@ -58,12 +57,12 @@ impl Answer {
         }
         let doc = Document::parse(text.as_bytes()).expect("answers: an answer that is no XML");
         let number = |name| doc.root().attr(name).and_then(|text| text.parse::<i64>().ok());
-        let of = number("cib_callid").and_then(|number| u32::try_from(number).ok())?;
+        let call_id = number("cib_callid").and_then(|number| u32::try_from(number).ok())?;
         let code = number("cib_rc").and_then(|number| i32::try_from(number).ok())?;
-        Some(Self { number: of, code, doc })
+        Some(Self { number: call_id, code, doc })
     }
 
-    /// The first element that came with it.
+    /// The first element of the reply's call data.
     pub(super) fn data(&self) -> Option<ha_xml::NodeRef<'_>> {
         self.doc.root().child("cib_calldata").and_then(|data| data.elements().next())
     }

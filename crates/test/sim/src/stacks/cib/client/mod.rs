@@ -1,13 +1,13 @@
-//! A client on each node: the controller's part, two writers, and one who follows
-//! the notifications.
+//! The simulated client on each node: a minimal controller, two writers, and a reader that follows
+//! the diff notifications.
 //!
-//! It is an oracle, too: each request gets one answer, by its number, and what it
-//! is told goes into the ledger.
+//! The client is also an oracle. It checks that each reply matches one request by its call ID, and
+//! reports the results to the ledger.
 
-mod controller;
 mod connections;
-mod reader;
+mod controller;
 mod messages;
+mod reader;
 mod writer;
 
 use std::cell::RefCell;
@@ -27,47 +27,46 @@ use sansio::{
 
 use super::ledger::Ledger;
 use super::shape::Work;
+use connections::{Connections, Role};
 use controller::Controller;
-use connections::{Lines, Role};
 use reader::Reader;
 use writer::Writer;
 
 sansio::timers! {
     /// The client's timers.
     enum Timer {
-        /// Connect again to what there is no connection to.
+        /// Reopen the connections that are closed.
         Reconnect => "client-reconnect",
-        /// A writer's turn.
+        /// The writers may send their next changes.
         Write => "client-write",
-        /// A join takes too long.
+        /// The join has timed out.
         Join => "client-join",
     }
 }
 
-const RECONNECT: Duration = Duration::from_millis(250);
-/// As long as the reference's controller gives others to answer an offer, less.
-const JOIN: Duration = Duration::from_secs(3);
-/// How a client ends that has nothing to live for.
+const RECONNECT_DELAY: Duration = Duration::from_millis(250);
+/// The time for answering a join offer, which is shorter than in Pacemaker.
+const JOIN_TIMEOUT: Duration = Duration::from_secs(3);
+/// The exit status after losing the CIB manager or the cluster connection.
 const EXIT_LOST: u8 = 1;
 
-/// What a client is told at its start.
+/// The client's startup parameters.
 #[derive(Clone, Debug)]
 pub(super) struct Setup {
     pub(super) node: Node,
-    /// A number that no other life of a client on this node has.
+    /// The incarnation number, which no other client on this node has had.
     pub(super) epoch: u64,
     pub(super) pid: u32,
     pub(super) codec: Codec,
     pub(super) work: Work,
-    /// The highest feature set that all nodes speak.
+    /// The highest feature set that all nodes support.
     pub(super) level: FeatureSet,
 }
 
-/// The client.
 pub(super) struct Client {
     setup: Setup,
     rng: Rng,
-    lines: Lines,
+    connections: Connections,
     cluster: Cluster,
     in_cluster: bool,
     controller: Controller,
@@ -93,7 +92,7 @@ impl Client {
         let key = |number: u32| format!("w-n{}.{}.{number}", setup.node.0, setup.epoch);
         let mut client = Self {
             rng: Rng::new(u64::from(setup.node.0) << 32 | setup.epoch),
-            lines: Lines::new(setup.codec),
+            connections: Connections::new(setup.codec),
             cluster: Cluster::new(cluster),
             in_cluster: false,
             controller: Controller::new(setup.node),
@@ -104,21 +103,21 @@ impl Client {
             ledger: None,
             setup,
         };
-        client.lines.say(Output::Ready);
-        client.lines.connect_all();
+        client.connections.emit(Output::Ready);
+        client.connections.connect_all();
         client.arm_write(now.mono);
         client
     }
 
-    /// Its findings go into a ledger.
-    pub(super) fn telling(mut self, ledger: Rc<RefCell<Ledger>>) -> Self {
+    /// Makes the client report to a ledger.
+    pub(super) fn with_ledger(mut self, ledger: Rc<RefCell<Ledger>>) -> Self {
         self.ledger = Some(ledger);
         self
     }
 
-    fn tell(&self, finding: impl FnOnce(&mut Ledger)) {
+    fn report(&self, update: impl FnOnce(&mut Ledger)) {
         if let Some(ledger) = &self.ledger {
-            finding(&mut ledger.borrow_mut());
+            update(&mut ledger.borrow_mut());
         }
     }
 
@@ -128,39 +127,44 @@ impl Client {
     }
 
     fn closed(&mut self, now: Now, conn: Conn) {
-        let Some((role, was_connected)) = self.lines.closed(conn) else { return };
+        let Some((role, was_connected)) = self.connections.closed(conn) else { return };
         match role {
-            // As the reference's controller, which is nothing without its CIB.
-            Role::Controller if was_connected => self.lines.say(Output::Exit { code: EXIT_LOST }),
+            // Like Pacemaker's controller, exit when the CIB connection is lost.
+            Role::Controller if was_connected => {
+                self.connections.emit(Output::Exit { code: EXIT_LOST });
+            }
             Role::Controller => {}
             Role::Writer(number) => self.writers[number].lost(),
             Role::Reader => {
                 self.reader.lost();
-                self.tell_reader();
+                self.report_reader_cib();
             }
         }
-        self.timers.arm_if_idle(Timer::Reconnect, now.mono + RECONNECT);
+        self.timers.arm_if_idle(Timer::Reconnect, now.mono + RECONNECT_DELAY);
     }
 
     fn frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
-        let Some((role, text)) = self.lines.read(conn, frame) else { return };
+        let Some((role, text)) = self.connections.read(conn, frame) else { return };
         if text.starts_with("<cib_common_callback_worker") {
             return self.registered(role);
         }
         match role {
             Role::Controller => {
                 let own = self.cluster.local().map(|(_, name)| name.to_string());
-                let done =
-                    self.controller.answer(&text, own.as_deref().unwrap_or(""), &mut self.lines);
-                self.carry(now, done);
+                let effects = self.controller.on_reply(
+                    &text,
+                    own.as_deref().unwrap_or(""),
+                    &mut self.connections,
+                );
+                self.apply_effects(now, effects);
             }
             Role::Writer(number) => {
-                let told = self.writers[number].answer(&text);
-                self.take(number, told);
+                let outcome = self.writers[number].on_reply(&text);
+                self.record_outcome(number, outcome);
             }
             Role::Reader => {
-                self.reader.hear(&text, &mut self.lines);
-                self.tell_reader();
+                self.reader.on_message(&text, &mut self.connections);
+                self.report_reader_cib();
             }
         }
     }
@@ -173,46 +177,46 @@ impl Client {
             }
             Role::Controller => {}
             Role::Writer(number) => self.writers[number].ready(),
-            Role::Reader => self.reader.ready(&mut self.lines),
+            Role::Reader => self.reader.ready(&mut self.connections),
         }
     }
 
-    fn take(&mut self, number: usize, told: writer::Told) {
+    fn record_outcome(&mut self, number: usize, outcome: writer::WriteOutcome) {
         let key = self.writers[number].key().to_string();
         let node = self.setup.node;
-        match told {
-            writer::Told::Nothing => {}
-            writer::Told::Done { what, number } => self.tell(|ledger| {
-                ledger.count(what);
+        match outcome {
+            writer::WriteOutcome::Ignored => {}
+            writer::WriteOutcome::Done { counter, number } => self.report(|ledger| {
+                ledger.count(counter);
                 if let Some(number) = number {
                     ledger.acknowledge(node, &key, number);
                 }
             }),
-            writer::Told::Refused(what) => self.tell(|ledger| ledger.count(what)),
-            writer::Told::Probed { number } => self.tell(|ledger| {
+            writer::WriteOutcome::Refused(counter) => self.report(|ledger| ledger.count(counter)),
+            writer::WriteOutcome::Probed { number } => self.report(|ledger| {
                 ledger.acknowledge(node, &key, number);
                 ledger.probed(node);
             }),
         }
     }
 
-    fn tell_reader(&self) {
+    fn report_reader_cib(&self) {
         let cib = self.reader.cib();
-        self.tell(|ledger| ledger.followed(self.setup.node, cib));
+        self.report(|ledger| ledger.set_reader_cib(self.setup.node, cib));
     }
 
     fn write(&mut self) {
         for number in 0..self.writers.len() {
             let cib = self.reader.cib();
-            let (rng, lines, work) = (&mut self.rng, &mut self.lines, &self.setup.work);
-            self.writers[number].turn(rng, number, lines, work, cib);
+            let (rng, connections, work) = (&mut self.rng, &mut self.connections, &self.setup.work);
+            self.writers[number].write_random(rng, number, connections, work, cib);
         }
     }
 
     fn drain_cluster(&mut self, now: Now) {
         while let Some(output) = self.cluster.poll_output() {
             match output.route() {
-                Routed::Output(output) => self.lines.say(output),
+                Routed::Output(output) => self.connections.emit(output),
                 Routed::Event(event) => self.cluster_event(now, event),
             }
         }
@@ -222,52 +226,52 @@ impl Client {
         match event {
             Event::GroupChanged { members, .. } => {
                 let nodes = members.iter().map(|member| Node(member.node.0)).collect();
-                let done = self.controller.group(nodes, &mut self.lines);
-                self.carry(now, done);
+                let effects = self.controller.on_group_change(nodes, &mut self.connections);
+                self.apply_effects(now, effects);
             }
             Event::Message(message) => {
                 let text = String::from_utf8_lossy(&message.text).into_owned();
                 let from = Node(message.node.0);
-                let done = self.controller.message(from, &text, &mut self.lines);
-                self.carry(now, done);
+                let effects = self.controller.on_message(from, &text, &mut self.connections);
+                self.apply_effects(now, effects);
             }
             Event::StartFailed { .. } | Event::Lost { .. } | Event::Left => {
-                self.lines.say(Output::Exit { code: EXIT_LOST });
+                self.connections.emit(Output::Exit { code: EXIT_LOST });
             }
             _ => {}
         }
     }
 
-    /// What the controller's part wants of its peers.
-    fn carry(&mut self, now: Now, wanted: controller::Wanted) {
-        match wanted.joining {
-            Some(true) => self.timers.arm(Timer::Join, now.mono + JOIN),
+    /// Applies the effects of a step of the controller.
+    fn apply_effects(&mut self, now: Now, effects: controller::Effects) {
+        match effects.joining {
+            Some(true) => self.timers.arm(Timer::Join, now.mono + JOIN_TIMEOUT),
             Some(false) => self.timers.disarm(Timer::Join),
             None => {}
         }
-        for what in wanted.happened {
-            self.tell(|ledger| ledger.count(what));
+        for counter in effects.counters {
+            self.report(|ledger| ledger.count(counter));
         }
-        for (to, text) in wanted.messages {
-            // A message that cannot be sent is missed by a timer.
+        for (to, text) in effects.messages {
+            // If the message cannot be sent, the join timer repeats the join.
             let _ = self.cluster.send(now, to, DaemonType::CRMD, text.as_bytes());
         }
         self.drain_cluster(now);
     }
 
-    /// What the plan wants done, in words.
-    fn ordered(&mut self, order: &str) {
+    /// Executes an order from the plan.
+    fn execute_order(&mut self, order: &str) {
         match order {
-            "quiet" => self.writers.iter_mut().for_each(Writer::be_quiet),
-            "probe" => self.writers[0].probe(&mut self.lines, 0),
-            "burst" => self.writers[1].burst(&mut self.lines, 1),
+            "quiet" => self.writers.iter_mut().for_each(Writer::stop_writing),
+            "probe" => self.writers[0].probe(&mut self.connections, 0),
+            "burst" => self.writers[1].burst(&mut self.connections, 1),
             "raise" => {
                 let cib = self.reader.cib();
-                self.writers[0].raise(&mut self.lines, 0, cib);
+                self.writers[0].raise_admin_epoch(&mut self.connections, 0, cib);
             }
             "level" => {
                 let level = self.setup.level;
-                self.writers[0].level(&mut self.lines, 0, level);
+                self.writers[0].set_feature_set(&mut self.connections, 0, level);
             }
             _ => unreachable!("plans give orders that are known: {order}"),
         }
@@ -280,16 +284,16 @@ impl Core for Client {
 
     fn handle(&mut self, now: Now, input: Self::Input) {
         match self.cluster.handle_input(now, input) {
-            Some(Input::Connected { conn, .. }) => self.lines.connected(conn),
+            Some(Input::Connected { conn, .. }) => self.connections.connected(conn),
             Some(Input::Closed { conn, .. }) => self.closed(now, conn),
             Some(Input::Frame { conn, frame }) => self.frame(now, conn, &frame),
-            Some(Input::Blocked(conn)) => self.lines.set_blocked(conn, true),
-            Some(Input::Writable(conn)) => self.lines.set_blocked(conn, false),
+            Some(Input::Blocked(conn)) => self.connections.set_blocked(conn, true),
+            Some(Input::Writable(conn)) => self.connections.set_blocked(conn, false),
             Some(Input::ConfigRead(Ok(order))) => {
                 let order = String::from_utf8(order).expect("orders are texts");
-                self.ordered(&order);
+                self.execute_order(&order);
             }
-            Some(Input::Stop) => self.lines.say(Output::Exit { code: 0 }),
+            Some(Input::Stop) => self.connections.emit(Output::Exit { code: 0 }),
             _ => {}
         }
         self.drain_cluster(now);
@@ -299,14 +303,14 @@ impl Core for Client {
         let due = self.timers.pop_due(now.mono);
         self.last_timer = due.map(TimerId::name);
         match due {
-            Some(Timer::Reconnect) => self.lines.connect_all(),
+            Some(Timer::Reconnect) => self.connections.connect_all(),
             Some(Timer::Write) => {
                 self.arm_write(now.mono);
                 self.write();
             }
             Some(Timer::Join) => {
-                let done = self.controller.too_long(&mut self.lines);
-                self.carry(now, done);
+                let effects = self.controller.on_join_timeout(&mut self.connections);
+                self.apply_effects(now, effects);
             }
             None => {
                 self.cluster.handle_timeout(now);
@@ -317,7 +321,7 @@ impl Core for Client {
     }
 
     fn poll_output(&mut self) -> Option<Self::Output> {
-        self.lines.pop()
+        self.connections.pop()
     }
 
     fn poll_timeout(&self) -> Option<Mono> {

@@ -1,18 +1,17 @@
-//! A client that follows the notifications: it asks for the CIB once, and carries
-//! out the patches that it is told of.
+//! A client that queries the CIB once, and then keeps its copy current by applying the patchsets in
+//! diff notifications.
 
 use ha_xml::Document;
 use ha_xml::patchset::{self, ApplyChecks};
 
-use super::connections::{Lines, Role};
-use super::messages::{Answer, Call, options};
+use super::connections::{Connections, Role};
+use super::messages::{Call, Reply, options};
 
-/// See the module's header.
 #[derive(Default)]
 pub(super) struct Reader {
     cib: Option<Document>,
-    asked: bool,
-    last: u32,
+    is_query_pending: bool,
+    last_call_id: u32,
 }
 
 impl Reader {
@@ -21,39 +20,40 @@ impl Reader {
     }
 
     pub(super) fn lost(&mut self) {
-        (self.cib, self.asked) = (None, false);
+        (self.cib, self.is_query_pending) = (None, false);
     }
 
-    /// It may ask: first to be told, so that nothing is missed.
-    pub(super) fn ready(&mut self, lines: &mut Lines) {
+    /// Called after registration. Subscribes before querying, so that no change is missed.
+    pub(super) fn ready(&mut self, connections: &mut Connections) {
         let notify = "<cib_command t=\"cib\" cib_op=\"cib_notify\" \
                       cib_notify_type=\"cib_diff_notify\" cib_notify_activate=\"1\"/>";
-        lines.send(Role::Reader, notify);
-        self.query(lines);
+        connections.send(Role::Reader, notify);
+        self.query(connections);
     }
 
-    fn query(&mut self, lines: &mut Lines) {
-        if std::mem::replace(&mut self.asked, true) {
+    fn query(&mut self, connections: &mut Connections) {
+        if std::mem::replace(&mut self.is_query_pending, true) {
             return;
         }
-        self.last += 1;
+        self.last_call_id += 1;
         let query = Call::new("cib_query", "", options::SYNC, String::new());
-        lines.send(Role::Reader, &query.text(self.last));
+        connections.send(Role::Reader, &query.text(self.last_call_id));
     }
 
-    pub(super) fn hear(&mut self, text: &str, lines: &mut Lines) {
+    pub(super) fn on_message(&mut self, text: &str, connections: &mut Connections) {
         if text.starts_with("<notify ") {
-            return self.notified(text, lines);
+            return self.on_notification(text, connections);
         }
-        let Some(answer) = Answer::read(text).filter(|answer| answer.number == self.last) else {
+        let Some(reply) = Reply::read(text).filter(|reply| reply.number == self.last_call_id)
+        else {
             return;
         };
-        self.asked = false;
-        assert!(answer.code == 0, "answers: a query is refused: {}", answer.code);
-        self.cib = answer.data().map(Document::from_node);
+        self.is_query_pending = false;
+        assert!(reply.code == 0, "answers: a query is refused: {}", reply.code);
+        self.cib = reply.data().map(Document::from_node);
     }
 
-    fn notified(&mut self, text: &str, lines: &mut Lines) {
+    fn on_notification(&mut self, text: &str, connections: &mut Connections) {
         let notice = Document::parse(text.as_bytes()).expect("answers: a notice that is no XML");
         let result = notice.root().child("cib_update_result");
         let patch = result.and_then(|result| result.elements().next());
@@ -61,10 +61,10 @@ impl Reader {
         if notice.root().attr("cib_rc") != Some("0") {
             return;
         }
-        // As clients do: what does not fit makes them ask for all.
-        let fits = ApplyChecks { version: true, digest: None };
-        if patchset::apply(cib, patch, fits).is_err() {
-            self.query(lines);
+        // Like real clients, query the whole CIB if a patchset does not apply.
+        let checks = ApplyChecks { version: true, digest: None };
+        if patchset::apply(cib, patch, checks).is_err() {
+            self.query(connections);
         }
     }
 }

@@ -1,5 +1,8 @@
-//! A writer: it changes the CIB in all ways that there are, one request after the
-//! other, now and then many at once.
+//! A client that changes the CIB with every kind of operation. It normally waits for each reply,
+//! but can also send a burst.
+//!
+//! Each writer owns one key in `crm_config` and writes increasing numbers to it, which the ledger
+//! tracks.
 
 use std::collections::BTreeMap;
 
@@ -9,48 +12,47 @@ use pcmk_types::FeatureSet;
 use sansio::Rng;
 use sansio::observe::Node;
 
-use super::connections::{Lines, Role};
-use super::messages::{Answer, Call, options};
+use super::connections::{Connections, Role};
+use super::messages::{Call, Reply, options};
 use crate::stacks::cib::shape::Work;
 
-/// A value of so many characters does not fit one message of the group.
-const BULK: usize = 1_500_000;
-/// Changes of a burst.
-const BURST: u32 = 40;
+/// The length of a value that does not fit into one CPG message.
+const BULK_VALUE_LEN: usize = 1_500_000;
+/// The number of changes in a burst.
+const BURST_LEN: u32 = 40;
 
-/// What an answer means.
+/// The meaning of a reply. The strings are counter names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Told {
-    Nothing,
-    /// Done, with the number that it wrote.
+pub(super) enum WriteOutcome {
+    Ignored,
+    /// The change succeeded. `number` is the value that it wrote to the writer's key, if any.
     Done {
-        what: &'static str,
+        counter: &'static str,
         number: Option<u64>,
     },
     Refused(&'static str),
-    /// The change that shows that the cluster is well.
+    /// The probe succeeded, which shows that the healed cluster accepts changes.
     Probed {
         number: u64,
     },
 }
 
-struct Asked {
-    what: &'static str,
+struct PendingRequest {
+    counter: &'static str,
     number: Option<u64>,
     is_probe: bool,
 }
 
-/// See the module's header.
 pub(super) struct Writer {
     node: Node,
     key: String,
     ready: bool,
     quiet: bool,
     probed: bool,
-    /// The last number that was asked for.
+    /// The last number that the writer tried to write to its key.
     number: u64,
-    last: u32,
-    asked: BTreeMap<u32, Asked>,
+    last_call_id: u32,
+    pending: BTreeMap<u32, PendingRequest>,
 }
 
 impl Writer {
@@ -62,8 +64,8 @@ impl Writer {
             quiet: false,
             probed: false,
             number: 0,
-            last: 0,
-            asked: BTreeMap::new(),
+            last_call_id: 0,
+            pending: BTreeMap::new(),
         }
     }
 
@@ -75,86 +77,88 @@ impl Writer {
         self.ready = true;
     }
 
-    /// What was asked may be done or not.
+    /// Handles the loss of the connection. Pending changes may or may not have been applied.
     pub(super) fn lost(&mut self) {
         self.ready = false;
-        self.asked.clear();
+        self.pending.clear();
     }
 
-    pub(super) fn be_quiet(&mut self) {
+    pub(super) fn stop_writing(&mut self) {
         self.quiet = true;
     }
 
-    pub(super) fn answer(&mut self, text: &str) -> Told {
-        let Some(answer) = Answer::read(text) else { return Told::Nothing };
-        let Some(asked) = self.asked.remove(&answer.number) else {
-            panic!("answers: nobody asked {} of {}", answer.number, self.key);
+    pub(super) fn on_reply(&mut self, text: &str) -> WriteOutcome {
+        let Some(reply) = Reply::read(text) else { return WriteOutcome::Ignored };
+        let Some(request) = self.pending.remove(&reply.number) else {
+            panic!("answers: nobody asked {} of {}", reply.number, self.key);
         };
-        match asked.number.filter(|_| asked.is_probe) {
-            _ if answer.code != 0 => Told::Refused(refused(answer.code)),
+        match request.number.filter(|_| request.is_probe) {
+            _ if reply.code != 0 => WriteOutcome::Refused(refusal_counter(reply.code)),
             Some(number) => {
                 self.probed = true;
-                Told::Probed { number }
+                WriteOutcome::Probed { number }
             }
-            None => Told::Done { what: asked.what, number: asked.number },
+            None => WriteOutcome::Done { counter: request.counter, number: request.number },
         }
     }
 
-    /// Its turn: nothing while an answer is awaited.
-    pub(super) fn turn(
+    /// Usually sends a random change, unless a reply is pending.
+    pub(super) fn write_random(
         &mut self,
         rng: &mut Rng,
-        own: usize,
-        lines: &mut Lines,
+        index: usize,
+        connections: &mut Connections,
         work: &Work,
         cib: Option<&Document>,
     ) {
-        let free = self.ready && self.asked.is_empty() && lines.is_free(Role::Writer(own));
+        let free =
+            self.ready && self.pending.is_empty() && connections.is_writable(Role::Writer(index));
         if !free || self.quiet || rng.chance(300) {
             return;
         }
-        let bulk = own == 1 && rng.chance(work.bulk);
-        let (what, number, call) = match rng.below(20) {
+        let bulk = index == 1 && rng.chance(work.bulk);
+        let (counter, number, call) = match rng.below(20) {
             _ if bulk => self.numbered("write: bulk", |key, n| modify(key, n, &noise(rng))),
             0..=5 => self.numbered("write: modify", |key, n| modify(key, n, "")),
             6..=8 => self.numbered("write: replace", replace),
             9 | 10 => self.numbered("write: transaction", transaction),
             11 | 12 => match cib.and_then(|cib| self.patch(cib, u64::from(rng.chance(200)))) {
-                Some(asked) => asked,
+                Some(change) => change,
                 None => return,
             },
             choice => self.unnumbered(choice, rng),
         };
-        self.send(lines, own, what, number, &call);
+        self.send(connections, index, counter, number, &call);
     }
 
     fn numbered(
         &mut self,
-        what: &'static str,
+        counter: &'static str,
         make: impl FnOnce(&str, u64) -> Call,
     ) -> (&'static str, Option<u64>, Call) {
         self.number += 1;
-        (what, Some(self.number), make(&self.key, self.number))
+        (counter, Some(self.number), make(&self.key, self.number))
     }
 
     fn send(
         &mut self,
-        lines: &mut Lines,
-        own: usize,
-        what: &'static str,
+        connections: &mut Connections,
+        index: usize,
+        counter: &'static str,
         number: Option<u64>,
         call: &Call,
     ) {
-        self.last += 1;
-        self.asked.insert(self.last, Asked { what, number, is_probe: false });
-        let (role, text) = (Role::Writer(own), call.text(self.last));
+        self.last_call_id += 1;
+        self.pending.insert(self.last_call_id, PendingRequest { counter, number, is_probe: false });
+        let (role, text) = (Role::Writer(index), call.text(self.last_call_id));
         match call.options & options::SYNC {
-            0 => lines.send_on(role, &text),
-            _ => lines.send(role, &text),
+            0 => connections.send_async(role, &text),
+            _ => connections.send(role, &text),
         }
     }
 
-    /// A patch of what the reader has; or of a CIB that is so many epochs ahead.
+    /// Builds a patchset against the reader's copy of the CIB. If `ahead` is not 0, its source
+    /// version is that many epochs too high.
     fn patch(&mut self, cib: &Document, ahead: u64) -> Option<(&'static str, Option<u64>, Call)> {
         let mut old = cib.snapshot();
         let root = old.root().id();
@@ -174,13 +178,13 @@ impl Writer {
         Some(("write: patch", Some(number), Call::new("cib_apply_diff", "", options::SYNC, data)))
     }
 
-    /// What leaves the key as it is.
+    /// Builds a change that does not touch the writer's key.
     fn unnumbered(&self, choice: u64, rng: &mut Rng) -> (&'static str, Option<u64>, Call) {
         let (id, node) = (format!("p-{}-{}", self.key, rng.below(3)), self.node.0);
         let dummy =
             format!("<primitive id=\"{id}\" class=\"ocf\" provider=\"pacemaker\" type=\"Dummy\"/>");
         let sync = options::SYNC;
-        let (what, call) = match choice {
+        let (counter, call) = match choice {
             13 => ("write: create", Call::new("cib_create", "resources", sync, dummy)),
             14 => (
                 "write: delete",
@@ -214,51 +218,67 @@ impl Writer {
                 )
             }
         };
-        (what, None, call)
+        (counter, None, call)
     }
 
-    /// A change that must be acknowledged.
-    pub(super) fn probe(&mut self, lines: &mut Lines, own: usize) {
-        if self.probed || !self.ready || !self.asked.is_empty() {
+    /// Sends the change that must be acknowledged before the cluster counts as recovered.
+    pub(super) fn probe(&mut self, connections: &mut Connections, index: usize) {
+        if self.probed || !self.ready || !self.pending.is_empty() {
             return;
         }
-        let (what, number, call) = self.numbered("write: modify", |key, n| modify(key, n, ""));
-        self.send(lines, own, what, number, &call);
-        if let Some(asked) = self.asked.get_mut(&self.last) {
-            asked.is_probe = true;
+        let (counter, number, call) = self.numbered("write: modify", |key, n| modify(key, n, ""));
+        self.send(connections, index, counter, number, &call);
+        if let Some(request) = self.pending.get_mut(&self.last_call_id) {
+            request.is_probe = true;
         }
     }
 
-    /// Many changes, none of which waits for the one before.
-    pub(super) fn burst(&mut self, lines: &mut Lines, own: usize) {
-        for _ in 0..BURST {
-            if !self.ready || !lines.is_free(Role::Writer(own)) {
+    /// Sends many changes without waiting for their replies.
+    pub(super) fn burst(&mut self, connections: &mut Connections, index: usize) {
+        for _ in 0..BURST_LEN {
+            if !self.ready || !connections.is_writable(Role::Writer(index)) {
                 return;
             }
-            let (what, number, mut call) =
+            let (counter, number, mut call) =
                 self.numbered("write: burst", |key, n| modify(key, n, ""));
             call.options = options::CAN_CREATE;
-            self.send(lines, own, what, number, &call);
+            self.send(connections, index, counter, number, &call);
         }
     }
 
-    /// An administrator lets this partition win.
-    pub(super) fn raise(&mut self, lines: &mut Lines, own: usize, cib: Option<&Document>) {
+    /// Increments `admin_epoch`, as an administrator does to make this partition's CIB win.
+    pub(super) fn raise_admin_epoch(
+        &mut self,
+        connections: &mut Connections,
+        index: usize,
+        cib: Option<&Document>,
+    ) {
         let epoch = cib.and_then(|cib| cib.root().attr("admin_epoch")?.parse::<u64>().ok());
         let data = format!("<cib admin_epoch=\"{}\"/>", epoch.unwrap_or(0) + 1);
-        self.order("write: admin_epoch", lines, own, data);
+        self.modify_root("write: admin_epoch", connections, index, data);
     }
 
-    /// An administrator raises the level.
-    pub(super) fn level(&mut self, lines: &mut Lines, own: usize, level: FeatureSet) {
+    /// Sets `crm_feature_set`, as an administrator does to raise the feature level.
+    pub(super) fn set_feature_set(
+        &mut self,
+        connections: &mut Connections,
+        index: usize,
+        level: FeatureSet,
+    ) {
         let data = format!("<cib crm_feature_set=\"{level}\"/>");
-        self.order("write: feature set", lines, own, data);
+        self.modify_root("write: feature set", connections, index, data);
     }
 
-    fn order(&mut self, what: &'static str, lines: &mut Lines, own: usize, data: String) {
-        if self.ready && self.asked.is_empty() && lines.is_free(Role::Writer(own)) {
+    fn modify_root(
+        &mut self,
+        counter: &'static str,
+        connections: &mut Connections,
+        index: usize,
+        data: String,
+    ) {
+        if self.ready && self.pending.is_empty() && connections.is_writable(Role::Writer(index)) {
             let call = Call::new("cib_modify", "", options::SYNC, data);
-            self.send(lines, own, what, None, &call);
+            self.send(connections, index, counter, None, &call);
         }
     }
 }
@@ -300,10 +320,10 @@ fn transaction(key: &str, number: u64) -> Call {
     Call::new("cib_commit_transact", "", options::SYNC, data)
 }
 
-/// A long value that hardly compresses.
+/// A long random value that compresses poorly.
 fn noise(rng: &mut Rng) -> String {
-    let mut text = String::with_capacity(BULK + 16);
-    while text.len() < BULK {
+    let mut text = String::with_capacity(BULK_VALUE_LEN + 16);
+    while text.len() < BULK_VALUE_LEN {
         let bits = rng.next_u64();
         text.extend(
             (0..10)
@@ -315,7 +335,7 @@ fn noise(rng: &mut Rng) -> String {
 
 const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
-fn refused(code: i32) -> &'static str {
+fn refusal_counter(code: i32) -> &'static str {
     match code {
         -203 => "refused: the schema",
         -205 => "refused: old data",
