@@ -16,7 +16,8 @@ pub(crate) fn guard(root: &Root) -> Vec<Entry> {
     if !root.has(SETTINGS) {
         return Vec::new();
     }
-    // apt finds a hook's options by its first word. The hook may be missing after an interruption.
+    // apt looks up a hook's options by the first word of its command. The command tests for the
+    // hook, which may be missing after an interrupted installation.
     let settings = format!(
         "// Written by \"systole install\", and removed by \"systole uninstall\".\n\
          DPkg::Pre-Install-Pkgs {{ \"guard=/{HOOK} && if [ -x $guard ]; then $guard; fi\"; }};\n\

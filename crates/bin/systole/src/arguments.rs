@@ -129,21 +129,21 @@ pub(crate) fn parse(
     arguments: impl IntoIterator<Item = OsString>,
 ) -> Result<(Subcommand, Args), Error> {
     let mut reader = Reader::new(&[INSPECT, WEB, INSTALL, GENERAL], arguments);
-    let (mut args, mut operands, mut given) = (Args::default(), Vec::new(), Vec::new());
+    let (mut args, mut operands, mut used_options) = (Args::default(), Vec::new(), Vec::new());
     while let Some(argument) = reader.next_argument()? {
         match argument {
             Arg::Operand(word) => operands.push(word),
             Arg::Option(opt, _) if opt.long == "help" => return Ok((Subcommand::Help, args)),
             Arg::Option(opt, _) if opt.long == "version" => return Ok((Subcommand::Version, args)),
-            // An unset shell variable must not select the running system.
+            // Reject an empty value, so that `--root "$UNSET"` cannot select the running system.
             Arg::Option(opt, Some(value)) if value.is_empty() => {
-                let what = if INSTALL.contains(&opt) { "directory" } else { "value" };
-                return Err(format!("--{} needs a {what}", opt.long).into());
+                let value_kind = if INSTALL.contains(&opt) { "directory" } else { "value" };
+                return Err(format!("--{} needs a {value_kind}", opt.long).into());
             }
             Arg::Option(opt, value) => {
                 args.set(opt.long, value.unwrap_or_default())
-                    .map_err(|why| format!("--{}: {why}", opt.long))?;
-                given.push(opt.long);
+                    .map_err(|error| format!("--{}: {error}", opt.long))?;
+                used_options.push(opt.long);
             }
         }
     }
@@ -153,7 +153,7 @@ pub(crate) fn parse(
         .iter()
         .find(|(name, ..)| verb == *name)
         .ok_or_else(|| format!("unknown command {verb:?}"))?;
-    if let Some(option) = given.iter().find(|option| !allowed.contains(option)) {
+    if let Some(option) = used_options.iter().find(|option| !allowed.contains(option)) {
         return Err(format!("--{option} does not apply to {name}").into());
     }
     if args.since.zip(args.until).is_some_and(|(since, until)| since > until) {

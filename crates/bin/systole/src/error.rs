@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
 /// How many conflicting files a message lists.
-const LISTED: usize = 10;
+const MAX_LISTED_CONFLICTS: usize = 10;
 
 #[derive(Debug)]
 pub(crate) enum Error {
@@ -15,7 +15,7 @@ pub(crate) enum Error {
     NothingEmbedded,
     NotATree(PathBuf),
     NotRoot,
-    /// Each file, with its package if that is known.
+    /// Foreign files are in the way. Each entry is a path, with its package if that is known.
     Conflicts(Vec<String>),
     /// A directory that is a symbolic link to a place outside the root.
     OutsideRoot(PathBuf),
@@ -30,7 +30,7 @@ pub(crate) enum Error {
     },
     Program {
         command: String,
-        why: String,
+        reason: String,
     },
 }
 
@@ -48,9 +48,12 @@ impl fmt::Display for Error {
             Self::NotRoot => f.write_str("run this command as root, or pass --root"),
             Self::Conflicts(files) => {
                 writeln!(f, "{} files belong to another package or installation:", files.len())?;
-                files.iter().take(LISTED).try_for_each(|file| writeln!(f, "  {file}"))?;
-                if files.len() > LISTED {
-                    writeln!(f, "  and {} more", files.len() - LISTED)?;
+                files
+                    .iter()
+                    .take(MAX_LISTED_CONFLICTS)
+                    .try_for_each(|file| writeln!(f, "  {file}"))?;
+                if files.len() > MAX_LISTED_CONFLICTS {
+                    writeln!(f, "  and {} more", files.len() - MAX_LISTED_CONFLICTS)?;
                 }
                 f.write_str(
                     "Nothing was changed. Pass --force to move them aside until `systole \
@@ -81,8 +84,8 @@ impl fmt::Display for Error {
                  line, or use that release",
                 path.display()
             ),
-            Self::Program { command, why } => {
-                write!(f, "`{command}` failed: {why}. Fix that, then run this command again")
+            Self::Program { command, reason } => {
+                write!(f, "`{command}` failed: {reason}. Fix that, then run this command again")
             }
         }
     }

@@ -14,7 +14,7 @@ use crate::{system, uninstall};
 /// A foreign file that is in the way.
 struct Conflict {
     path: String,
-    /// As [`Root::dpkg_owner`].
+    /// The file's dpkg package and the path under which dpkg knows it, from [`Root::dpkg_owner`].
     owner: Option<(String, String)>,
 }
 
@@ -31,7 +31,8 @@ pub(crate) fn run(root: &Root, entries: &[Entry], force: bool) -> Result<(), Err
     if !conflicts.is_empty() && !force {
         return Err(Error::Conflicts(conflicts.iter().map(Conflict::describe).collect()));
     }
-    // An upgrade replaces only Systole's own files, and restarts nothing.
+    // The daemons may keep running during an upgrade, which replaces only Systole's own files and
+    // restarts nothing.
     if root.is_live() && (previous.files.is_empty() || !conflicts.is_empty()) {
         system::require_stopped()?;
     }
@@ -101,10 +102,10 @@ impl Conflict {
 }
 
 fn move_aside(root: &Root, previous: &Record, path: &str) -> Result<(), Error> {
-    let kept = format!("{REPLACED}/{path}");
+    let backup = format!("{REPLACED}/{path}");
     // A file of Systole's that was edited must not overwrite the original that it replaced.
-    let is_edited = previous.paths().contains(path) && root.has(&kept);
-    root.rename(path, &if is_edited { format!("{kept}.edited") } else { kept })
+    let is_edited = previous.paths().contains(path) && root.has(&backup);
+    root.rename(path, &if is_edited { format!("{backup}.edited") } else { backup })
 }
 
 fn place(root: &Root, entry: &Entry, entries: &[Entry]) -> Result<(), Error> {

@@ -32,15 +32,15 @@ const EXIT_USAGE: u8 = 64;
 fn main() -> ExitCode {
     let (command, args) = match arguments::parse(std::env::args_os()) {
         Ok(parsed) => parsed,
-        Err(why) => {
-            eprintln!("systole: {why} (see systole --help)");
+        Err(error) => {
+            eprintln!("systole: {error} (see systole --help)");
             return ExitCode::from(EXIT_USAGE);
         }
     };
     // The unprivileged daemons must be able to enter the new directories.
     umask(Mode::from_bits_truncate(0o022));
-    run(command, &args).unwrap_or_else(|why| {
-        eprintln!("systole: {why}");
+    run(command, &args).unwrap_or_else(|error| {
+        eprintln!("systole: {error}");
         if command == Subcommand::Check {
             inspect::check::EXIT_NOT_RUN.into()
         } else {

@@ -12,22 +12,25 @@ use bzip2::bufread::{BzEncoder, MultiBzDecoder};
 use pcmk_types::secret::Masker;
 use system_libs::regex::Regex;
 
-/// `patterns` has one regular expression for further parameter names on each line.
+/// Masks the secrets in all files below `directory`, in place. Each line of `patterns` is a regular
+/// expression for further parameter names whose values are secret.
 pub(crate) fn run(directory: &Path, patterns: &str) -> Result<(), Box<dyn Error>> {
     let compile = |line: &str| {
-        Regex::new(&format!("^({line})$"), false).map_err(|why| format!("pattern {line}: {why}"))
+        Regex::new(&format!("^({line})$"), false)
+            .map_err(|error| format!("pattern {line}: {error}"))
     };
     let patterns = patterns.lines().filter(|line| !line.is_empty()).map(compile);
     let patterns = patterns.collect::<Result<Vec<_>, _>>()?;
     let mut masker = Masker::new(|name: &str| {
         host::secret::is_private(name) || patterns.iter().any(|pattern| pattern.matches(name))
     });
-    let files = files_in(directory).map_err(|why| format!("{}: {why}", directory.display()))?;
-    let failed = |file: &Path, why: io::Error| format!("{}: {why}", file.display());
-    // A history may name a private parameter only after an earlier file has shown its value.
-    let histories = files.iter().filter(|file| file.ends_with("cib.xml"));
-    for file in histories.chain(&files) {
-        let text = read(file).map_err(|why| failed(file, why))?;
+    let files = files_in(directory).map_err(|error| format!("{}: {error}", directory.display()))?;
+    let failed = |file: &Path, error: io::Error| format!("{}: {error}", file.display());
+    // Read the CIBs first as well. Their operation histories name the private parameters, whose
+    // values may appear in any file.
+    let cibs = files.iter().filter(|file| file.ends_with("cib.xml"));
+    for file in cibs.chain(&files) {
+        let text = read(file).map_err(|error| failed(file, error))?;
         masker.learn(&text);
         if has_extension(file, "conf") || has_extension(file, "settings") {
             masker.learn_settings(&text);
@@ -35,7 +38,7 @@ pub(crate) fn run(directory: &Path, patterns: &str) -> Result<(), Box<dyn Error>
     }
     for file in &files {
         let masked = read(file).map(|text| masker.mask(&text));
-        masked.and_then(|text| write(file, &text)).map_err(|why| failed(file, why))?;
+        masked.and_then(|text| write(file, &text)).map_err(|error| failed(file, error))?;
     }
     Ok(())
 }
@@ -57,15 +60,16 @@ fn has_extension(file: &Path, extension: &str) -> bool {
     file.extension().is_some_and(|it| it == extension)
 }
 
-/// A damaged scheduler input is cut at the damage, because the rest cannot be masked.
+/// Reads a file, and decompresses it if it is a `.bz2`. A damaged one is cut at the damage, because
+/// the rest cannot be masked.
 fn read(file: &Path) -> io::Result<Vec<u8>> {
     let bytes = std::fs::read(file)?;
     if !has_extension(file, "bz2") {
         return Ok(bytes);
     }
     let mut text = Vec::new();
-    if let Err(why) = MultiBzDecoder::new(&bytes[..]).read_to_end(&mut text) {
-        eprintln!("systole: {} is incomplete: {why}", file.display());
+    if let Err(error) = MultiBzDecoder::new(&bytes[..]).read_to_end(&mut text) {
+        eprintln!("systole: {} is incomplete: {error}", file.display());
     }
     Ok(text)
 }

@@ -8,17 +8,18 @@ use std::path::{Component, Path};
 
 use md5::{Digest, Md5};
 
-/// Relative to the root.
+/// The path of the record, relative to the root.
 pub(crate) const PATH: &str = "var/lib/systole/installed";
 
 const HEADER: &str = "systole-install 1";
 
-/// All paths are relative to the root.
+/// What an installation has changed. All paths are relative to the root.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Record {
     /// The directories that the installation created.
     pub(crate) directories: BTreeSet<String>,
-    /// Path and checksum. During an upgrade, a path has the old checksum and the new one.
+    /// The path and checksum of each installed file. During an upgrade, a path is listed with both
+    /// its old and its new checksum.
     pub(crate) files: BTreeSet<(String, String)>,
     /// The foreign files that were moved aside.
     pub(crate) replaced: BTreeSet<String>,
@@ -83,7 +84,8 @@ impl Record {
     }
 }
 
-/// Detects a changed file, as dpkg does. It is no protection against tampering.
+/// The MD5 checksum by which a changed file is detected, as in dpkg. It is no protection against
+/// tampering.
 pub(crate) fn checksum(bytes: &[u8]) -> String {
     Md5::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
 }

@@ -10,7 +10,8 @@ use crate::error::{Error, PathContext};
 use crate::record::{self, Record};
 use crate::system;
 
-/// Where replaced files are kept. Next to the originals, agents would be listed twice.
+/// The directory in which replaced files are kept. If they stayed in their own directories, a
+/// replaced agent would be listed twice.
 pub(crate) const REPLACED: &str = "usr/lib/systole/replaced";
 
 pub(crate) struct Root {
@@ -40,7 +41,7 @@ impl Root {
         self.path.join(path).symlink_metadata().is_ok()
     }
 
-    /// Refuses a directory that an absolute link leads out of the root, to the host's files.
+    /// Fails if a symbolic link makes `directory` resolve outside the root, to the host's files.
     pub(crate) fn check_inside(&self, directory: &str) -> Result<(), Error> {
         let path = self.path.join(directory);
         if self.has(directory) && !path.canonicalize().at(&path)?.starts_with(&self.path) {
@@ -125,8 +126,8 @@ impl Root {
     /// Makes dpkg upgrade the replaced file instead of Systole's. `action` is `--add` or `--remove`.
     pub(crate) fn divert(&self, action: &str, name: &str) -> Result<(), Error> {
         let Some(mut command) = self.dpkg("dpkg-divert") else { return Ok(()) };
-        let kept = format!("/{REPLACED}/usr/{}", name.trim_start_matches("usr/"));
-        command.args(["--quiet", "--local", "--no-rename", "--divert", &kept]);
+        let backup = format!("/{REPLACED}/usr/{}", name.trim_start_matches("usr/"));
+        command.args(["--quiet", "--local", "--no-rename", "--divert", &backup]);
         system::run(command.args([action, &format!("/{name}")]))
     }
 

@@ -21,7 +21,8 @@ const DAEMONS: &[&str] = &[
 /// The kernel keeps this many bytes of a process's name.
 const NAME_LENGTH: usize = 15;
 
-/// Fails if a cluster daemon runs on this node. Those of containers use other files.
+/// Fails if a cluster daemon runs on this node. Daemons in another PID namespace are ignored,
+/// because a container has its own files.
 pub(crate) fn require_stopped() -> Result<(), Error> {
     let processes = Path::new("/proc");
     let namespace = |process: &Path| fs::read_link(process.join("ns/pid")).ok();
@@ -61,12 +62,12 @@ pub(crate) fn command(program: &str) -> Command {
 }
 
 pub(crate) fn run(command: &mut Command) -> Result<(), Error> {
-    let why = match command.status() {
+    let reason = match command.status() {
         Ok(status) if status.success() => return Ok(()),
         Ok(status) => status.to_string(),
         Err(error) => error.to_string(),
     };
     let words = std::iter::once(command.get_program()).chain(command.get_args());
     let words: Vec<_> = words.map(|word| word.to_string_lossy()).collect();
-    Err(Error::Program { command: words.join(" "), why })
+    Err(Error::Program { command: words.join(" "), reason })
 }

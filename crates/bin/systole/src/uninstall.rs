@@ -49,7 +49,8 @@ pub(crate) fn remove_files(
     Ok(())
 }
 
-/// Upstream's CIB manager reads only cib.xml, so it would lose changes that are in the journal.
+/// Has pacemaker-based merge the CIB's journal into cib.xml. Upstream's CIB manager reads only
+/// cib.xml, so it would lose the changes that are in the journal.
 fn settle_cib(root: &Root, record: &Record) -> Result<(), Error> {
     let is_based =
         |path: &&str| path.ends_with("/pacemaker-based") && record.owns(&root.path, path);
@@ -64,17 +65,17 @@ fn settle_cib(root: &Root, record: &Record) -> Result<(), Error> {
 }
 
 fn restore(root: &Root, path: &str) -> Result<(), Error> {
-    let kept = format!("{REPLACED}/{path}");
+    let backup = format!("{REPLACED}/{path}");
     // The original's package may have been removed in the meantime.
-    if !root.has(&kept) {
+    if !root.has(&backup) {
         return Ok(());
     }
     if root.has(path) {
-        let edited = format!("{kept}.edited");
+        let edited = format!("{backup}.edited");
         root.rename(path, &edited)?;
         println!("Moved /{path}, which has changed, to {}.", root.path.join(edited).display());
     }
-    root.rename(&kept, path)
+    root.rename(&backup, path)
 }
 
 fn remove_empty_directories(root: &Root, record: &Record) {

@@ -39,9 +39,11 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode, InspectError> {
         (facts_in_files(args, salt)?, BTreeMap::new())
     };
     let metadata = cib.as_ref().map(local_metadata).unwrap_or_default();
-    let view = cib::view(cib.as_ref().filter(|_| !is_live).and_then(cib::execution_date));
+    let unpack_options =
+        cib::unpack_options(cib.as_ref().filter(|_| !is_live).and_then(cib::execution_date));
     let matches = pcmk_daemon::patterns::matches;
-    let report = Evidence { cib, view, matches, nodes, is_live, unanswered, metadata }.check()?;
+    let report =
+        Evidence { cib, unpack_options, matches, nodes, is_live, unanswered, metadata }.check()?;
     output::print(args.json, &report, lines)?;
     Ok(match report.findings.first().map(|finding| finding.severity) {
         None => ExitCode::SUCCESS,

@@ -13,7 +13,7 @@ use crate::arguments::Args;
 
 const COROSYNC_WAIT: std::time::Duration = std::time::Duration::from_secs(3);
 
-/// The file that the option names, or else `CIB_file`.
+/// The CIB file that `--xml-file` or else `CIB_file` names. `None` selects the live cluster.
 pub(crate) fn chosen_file(args: &Args) -> Option<PathBuf> {
     args.xml_file
         .clone()
@@ -24,7 +24,8 @@ pub(crate) fn connect() -> Result<Client, InspectError> {
     Ok(Client::connect_for_whole_cib(CLIENT_NAME)?)
 }
 
-/// The quorum state is Corosync's, because only a DC updates the one in the CIB.
+/// Queries the live CIB. `have-quorum` is cleared if Corosync has no quorum, because only a DC
+/// updates that attribute.
 pub(crate) fn live() -> Result<Document, InspectError> {
     let mut cib = query(&mut connect()?, CallOptions::SYNC_CALL)?;
     if corosync::is_quorate(COROSYNC_WAIT)? == Some(false) {
@@ -46,25 +47,26 @@ pub(crate) fn query(client: &mut Client, options: CallOptions) -> Result<Documen
 
 /// Reads a plain or compressed file, or standard input for `-`.
 pub(crate) fn read(path: &Path) -> Result<Document, InspectError> {
-    let failed = |why: &dyn std::fmt::Display| InspectError::file(path, why);
+    let failed = |error: &dyn std::fmt::Display| InspectError::file(path, error);
     if path.ends_with("cib.xml")
         && let Ok(journal) = path.with_extension("journal").canonicalize()
         && let Some(current) =
             pcmk_client::cib_files::read_current(journal.parent().unwrap_or(path))
-                .map_err(|why| failed(&why))?
+                .map_err(|error| failed(&error))?
     {
         return Ok(current);
     }
     let options = ParseOptions::default();
     let content =
         read_at_most(if path == "-" { "/dev/stdin".as_ref() } else { path }, options.max_bytes)?;
-    let mut cib = ha_xml::file::read_owned(content, options).map_err(|why| failed(&why))?.document;
+    let mut cib =
+        ha_xml::file::read_owned(content, options).map_err(|error| failed(&error))?.document;
     if !cib.root().is("cib") || cib.root().child("configuration").is_none() {
         return Err(failed(&"this is not a whole CIB; save one with `cibadmin --query`"));
     }
     let version = cib.root().attr("validate-with").and_then(schema::Version::from_name);
     if version.is_some_and(|version| version < schema::Version::new(3, 0)) {
-        schema::upgrade(&mut cib, schema::Version::V3_10).map_err(|why| failed(&why))?;
+        schema::upgrade(&mut cib, schema::Version::V3_10).map_err(|error| failed(&error))?;
     }
     Ok(cib)
 }
@@ -75,7 +77,7 @@ pub(crate) fn read_at_most(path: &Path, limit: usize) -> Result<Vec<u8>, Inspect
         content.reserve(usize::try_from(file.metadata()?.len()).unwrap_or(0).min(limit) + 1);
         file.take(limit as u64 + 1).read_to_end(&mut content)
     });
-    match read.map_err(|why| InspectError::file(path, why))? {
+    match read.map_err(|error| InspectError::file(path, error))? {
         len if len > limit => {
             Err(InspectError::file(path, format!("it exceeds the limit of {limit} bytes")))
         }
@@ -83,13 +85,13 @@ pub(crate) fn read_at_most(path: &Path, limit: usize) -> Result<Vec<u8>, Inspect
     }
 }
 
-/// When the scheduler ran on a saved input.
+/// The time at which the scheduler ran on a saved input, in seconds since the epoch.
 pub(crate) fn execution_date(cib: &Document) -> Option<i64> {
     cib.root().attr("execution-date")?.parse::<u32>().ok().map(i64::from)
 }
 
-/// The scheduler's settings at a time, or now.
-pub(crate) fn view(time: Option<i64>) -> UnpackOptions {
+/// The options for unpacking a CIB at `time`, which defaults to the current time.
+pub(crate) fn unpack_options(time: Option<i64>) -> UnpackOptions {
     let now = time.unwrap_or_else(times::now);
     UnpackOptions {
         now,

@@ -99,10 +99,7 @@ impl CorosyncClient {
     }
 }
 
-/// Whether the local Corosync has quorum, if this user may ask it.
-///
-/// # Errors
-/// It is frozen, so the other nodes may have moved on without the local CIB.
+/// Corosync did not respond within `timeout`, so the local CIB may be outdated.
 pub(super) fn is_quorate(timeout: Duration) -> Result<Option<bool>, InspectError> {
     let (sender, receiver) = std::sync::mpsc::channel();
     std::thread::spawn(move || sender.send(Quorum::open().and_then(|mut it| it.is_quorate()).ok()));

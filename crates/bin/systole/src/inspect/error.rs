@@ -7,7 +7,7 @@ use pcmk_types::codes::ReturnCode;
 
 #[derive(Debug)]
 pub(crate) enum InspectError {
-    File { path: PathBuf, why: String },
+    File { path: PathBuf, error: String },
     CibUnreachable(pcmk_client::cib::Error),
     CibFrozen,
     CibRefused(ReturnCode),
@@ -22,19 +22,19 @@ pub(crate) enum InspectError {
 }
 
 impl InspectError {
-    pub(crate) fn file(path: &Path, why: impl fmt::Display) -> Self {
-        Self::File { path: path.to_owned(), why: why.to_string() }
+    pub(crate) fn file(path: &Path, error: impl fmt::Display) -> Self {
+        Self::File { path: path.to_owned(), error: error.to_string() }
     }
 }
 
 impl fmt::Display for InspectError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::File { path, why } => write!(f, "{}: {why}", path.display()),
-            Self::CibUnreachable(why) => {
+            Self::File { path, error } => write!(f, "{}: {error}", path.display()),
+            Self::CibUnreachable(error) => {
                 write!(
                     f,
-                    "{why}. Check that Pacemaker runs on this node, and that this user is \
+                    "{error}. Check that Pacemaker runs on this node, and that this user is \
                      root or in haclient"
                 )
             }
@@ -47,7 +47,7 @@ impl fmt::Display for InspectError {
                 "the CIB manager refused the query ({}). Check this user's ACL",
                 code.text()
             ),
-            Self::CibTooNew(why) => why.fmt(f),
+            Self::CibTooNew(error) => error.fmt(f),
             Self::UnknownSubject(name) => {
                 write!(f, "there is no resource or node named {name:?}; `crm_mon -1 -r` lists them")
             }
@@ -65,11 +65,11 @@ impl fmt::Display for InspectError {
                 "only root and hacluster may query the nodes, because no ACL applies to \
                  their logs and files",
             ),
-            Self::InvalidQuestion(why) => {
-                write!(f, "this node's release does not support the query ({why})")
+            Self::InvalidQuestion(error) => {
+                write!(f, "this node's release does not support the query ({error})")
             }
-            Self::CannotServe(why) => write!(f, "cannot serve the status page: {why}"),
-            Self::Io(why) => why.fmt(f),
+            Self::CannotServe(error) => write!(f, "cannot serve the status page: {error}"),
+            Self::Io(error) => error.fmt(f),
         }
     }
 }
@@ -77,27 +77,27 @@ impl fmt::Display for InspectError {
 impl std::error::Error for InspectError {}
 
 impl From<io::Error> for InspectError {
-    fn from(why: io::Error) -> Self {
-        Self::Io(why)
+    fn from(error: io::Error) -> Self {
+        Self::Io(error)
     }
 }
 
 impl From<pcmk_client::cib::Error> for InspectError {
-    fn from(why: pcmk_client::cib::Error) -> Self {
+    fn from(error: pcmk_client::cib::Error) -> Self {
         use pcmk_client::cib::Error::{Communication, TimedOut, Unreachable};
         use pcmk_client::ipc::Error::Connection;
-        match why {
+        match error {
             TimedOut
             | Unreachable(Connection(qb_ipc::Error::TimedOut))
             | Communication(Connection(qb_ipc::Error::TimedOut)) => Self::CibFrozen,
-            _ => Self::CibUnreachable(why),
+            _ => Self::CibUnreachable(error),
         }
     }
 }
 
 impl From<sched_model::FeatureSetTooNew> for InspectError {
-    fn from(why: sched_model::FeatureSetTooNew) -> Self {
-        Self::CibTooNew(why)
+    fn from(error: sched_model::FeatureSetTooNew) -> Self {
+        Self::CibTooNew(error)
     }
 }
 
@@ -107,10 +107,10 @@ mod tests {
 
     #[test]
     fn a_timeout_is_not_blamed_on_permissions() {
-        let advice = |why| {
-            let why =
-                pcmk_client::cib::Error::Unreachable(pcmk_client::ipc::Error::Connection(why));
-            InspectError::from(why).to_string()
+        let advice = |error| {
+            let error =
+                pcmk_client::cib::Error::Unreachable(pcmk_client::ipc::Error::Connection(error));
+            InspectError::from(error).to_string()
         };
         assert!(advice(qb_ipc::Error::TimedOut).contains("does not respond"));
         assert!(advice(qb_ipc::Error::Refused(13)).contains("haclient"));

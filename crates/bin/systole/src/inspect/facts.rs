@@ -29,7 +29,8 @@ const DIRECTORIES: [&str; 6] = [
 ];
 /// How long systemd, sbd or a fence device may take.
 const WAIT: Duration = Duration::from_secs(5);
-/// Slows down the guessing of a key that is only a passphrase.
+/// The PBKDF2 iterations of a fingerprint. They slow down the guessing of a key that is only a
+/// passphrase.
 const ITERATIONS: NonZeroU32 = NonZeroU32::new(50_000).unwrap();
 const SBD_WATCHDOG_DEFAULT: &str = "5";
 
@@ -57,7 +58,7 @@ pub(super) fn of_this_node(salt: u64) -> NodeFacts {
     for (purpose, file) in key_files.iter().filter(|(_, file)| Path::new(file).exists()) {
         match cib::read_at_most(file.as_ref(), 1 << 20).map(Zeroizing::new) {
             Ok(key) => _ = facts.keys.insert((*purpose).to_owned(), fingerprint(&key, salt)),
-            Err(why) => facts.errors.push(why.to_string()),
+            Err(error) => facts.errors.push(error.to_string()),
         }
     }
     let cib = cib::live().map(|cib| {
@@ -69,9 +70,9 @@ pub(super) fn of_this_node(salt: u64) -> NodeFacts {
     let sbd =
         pcmk_daemon::sbd::is_running().then(|| sbd(settings::environment_path("sbd").as_deref()));
     let sbd = sbd.transpose().map(|sbd| facts.sbd = sbd);
-    facts
-        .errors
-        .extend([conf, cib, sbd].into_iter().filter_map(Result::err).map(|why| why.to_string()));
+    facts.errors.extend(
+        [conf, cib, sbd].into_iter().filter_map(Result::err).map(|error| error.to_string()),
+    );
     facts
 }
 
@@ -107,7 +108,8 @@ pub(super) fn corosync(conf: &corosync_conf::Document, salt: u64) -> CorosyncFac
     }
 }
 
-/// Without a file, sbd runs with its defaults.
+/// Reads sbd's settings from its environment file and the headers of its disks. Without a file,
+/// sbd's defaults apply.
 pub(super) fn sbd(file: Option<&Path>) -> Result<SbdFacts, InspectError> {
     let settings = file.map(settings::environment).transpose()?.unwrap_or_default();
     let timeout = settings
@@ -139,8 +141,8 @@ pub(super) fn sbd(file: Option<&Path>) -> Result<SbdFacts, InspectError> {
             timeout: WAIT,
         };
         let header = match pcmk_client::local_agents::run(&dump) {
-            ChildEvent::Exited { code: 0, output: said } => {
-                String::from_utf8_lossy(&said.stdout).into_owned()
+            ChildEvent::Exited { code: 0, output } => {
+                String::from_utf8_lossy(&output.stdout).into_owned()
             }
             _ => String::new(),
         };
@@ -153,7 +155,8 @@ pub(super) fn sbd(file: Option<&Path>) -> Result<SbdFacts, InspectError> {
     Ok(facts)
 }
 
-/// [QUERY-6] Equal keys give equal fingerprints, but only within one query.
+/// [QUERY-6] A short salted hash of a key. Each query has its own salt, so fingerprints can be
+/// compared only within one query.
 fn fingerprint(key: &[u8], salt: u64) -> String {
     let mut out = [0; 4];
     pbkdf2::derive(
@@ -166,7 +169,8 @@ fn fingerprint(key: &[u8], salt: u64) -> String {
     format!("{:08x}", u32::from_be_bytes(out))
 }
 
-/// The digest of an agent's program. Units are only checked for their existence.
+/// The digest of an agent's program, or `None` if the agent is not installed. Systemd units and
+/// legacy fence plugins are only checked for their existence.
 fn agent_version((class, provider, name): (&str, Option<&str>, &str)) -> Option<String> {
     let standard = Standard::from_name(class)?;
     let programs = |standard| {
@@ -199,7 +203,8 @@ fn agent_version((class, provider, name): (&str, Option<&str>, &str)) -> Option<
     }
 }
 
-/// The targets that cannot be asked about in time are left out, and are reported as not checked.
+/// Asks the local fencer for the devices that can fence each node. Nodes that cannot be queried
+/// within `WAIT` are left out, and are reported as not checked.
 fn fence_devices(cib: &Document) -> Option<BTreeMap<String, Vec<String>>> {
     let (mut fencer, began) =
         (pcmk_client::fencer::Client::connect(CLIENT_NAME, WAIT).ok()?, Instant::now());
@@ -210,7 +215,8 @@ fn fence_devices(cib: &Document) -> Option<BTreeMap<String, Vec<String>>> {
         .flat_map(NodeRef::elements)
         .filter_map(|it| it.attr("uname"));
     let timely = targets.take_while(|_| began.elapsed() < WAIT);
-    // The fencer's own timeout is the longer one, because it would look like an empty list.
+    // Give the fencer a longer timeout than the client's, because a timeout in the fencer would
+    // look like an empty list of devices.
     Some(
         timely
             .map_while(|target| Some((target.to_owned(), fencer.devices(target, 60).ok()?)))
@@ -225,7 +231,8 @@ fn links_down() -> Option<Vec<String>> {
     down.map(|link| Some(format!("link {} to {}", link.link, names.get(&link.node_id)?))).collect()
 }
 
-/// The percentages are those of df(1).
+/// The usage of each file system that holds one of `DIRECTORIES`. The percentages are computed as
+/// by df(1).
 fn disks() -> Vec<DiskFacts> {
     let percent =
         |used: u64, free: u64| used.saturating_mul(100).div_ceil(used.saturating_add(free).max(1));

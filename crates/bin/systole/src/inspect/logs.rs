@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{InspectError, settings, times};
 
-/// So many events fit the size of an answer.
+/// The maximum number of events in an answer, which keeps it within the size limit.
 const EVENTS_MAX: usize = 5000;
 /// How much of each daemon's logs is read.
 const BYTES_MAX: u64 = 256 << 20;
@@ -18,13 +18,14 @@ const BYTES_MAX: u64 = 256 << 20;
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct LoggedEvents {
-    /// Each with its time in milliseconds since the epoch.
+    /// The events, each with its time in milliseconds since the epoch.
     pub(super) events: Vec<(i64, ClusterEvent)>,
-    /// What is missing from them.
+    /// Warnings about logs or events that are missing from `events`.
     pub(super) gaps: Vec<String>,
 }
 
-/// Without `since`, the files are read back to the last one that has the cause of a failover.
+/// Extracts the events between `since` and `until` from the logs of Pacemaker and Corosync. Without
+/// `since`, the rotations are read back to the newest file that has the cause of a failover.
 pub(super) fn events(since: Option<i64>, until: Option<i64>) -> Result<LoggedEvents, InspectError> {
     let mut found = LoggedEvents::default();
     let pacemaker =
@@ -35,7 +36,7 @@ pub(super) fn events(since: Option<i64>, until: Option<i64>) -> Result<LoggedEve
             "the timeline needs the detail log",
         ));
     }
-    found.add(&pacemaker, since, until).map_err(|why| InspectError::file(&pacemaker, why))?;
+    found.add(&pacemaker, since, until).map_err(|error| InspectError::file(&pacemaker, error))?;
     let conf = settings::corosync_conf(settings::COROSYNC_CONF.as_ref()).ok();
     let corosync = conf.as_ref().and_then(|conf| conf.keys.text("logging.logfile")).map(Path::new);
     if corosync.is_none_or(|path| path != pacemaker && found.add(path, since, until).is_err()) {
@@ -56,7 +57,7 @@ pub(super) fn events(since: Option<i64>, until: Option<i64>) -> Result<LoggedEve
 impl LoggedEvents {
     fn add(&mut self, log: &Path, since: Option<i64>, until: Option<i64>) -> io::Result<()> {
         let wanted = since.unwrap_or(0)..=until.unwrap_or(i64::MAX);
-        let (mut budget, known) = (BYTES_MAX, self.events.len());
+        let (mut budget, first_index) = (BYTES_MAX, self.events.len());
         for (modified, path) in
             generations(log)?.iter().filter(|(modified, _)| modified >= wanted.start())
         {
@@ -68,9 +69,11 @@ impl LoggedEvents {
                     .extend(events.filter(|(time_ms, _)| wanted.contains(&(time_ms / 1000))));
             });
             self.gaps.extend(
-                read.err().map(|why| format!("{} could not be read: {why}", path.display())),
+                read.err().map(|error| format!("{} could not be read: {error}", path.display())),
             );
-            if since.is_none() && self.events[known..].iter().any(|(_, event)| event.is_cause()) {
+            if since.is_none()
+                && self.events[first_index..].iter().any(|(_, event)| event.is_cause())
+            {
                 break;
             }
             if budget == 0 {
@@ -126,7 +129,9 @@ fn read_lines(path: &Path, budget: &mut u64, mut each: impl FnMut(&str)) -> io::
     Ok(())
 }
 
-/// A log line has no year and no time zone. It is local time, and not later than its file.
+/// Converts the time of a log line to milliseconds since the epoch. A line has no year and no time
+/// zone, so it is taken as local time in the latest year that is consistent with the time at which
+/// its file was `modified`.
 fn epoch_ms(time: LogTime, modified: i64) -> i64 {
     const CLOCK_STEP_S: i64 = 7 * 86_400;
     let (year, ..) = times::local(modified).gregorian();

@@ -6,7 +6,8 @@ use serde::Serialize;
 
 use super::InspectError;
 
-/// Agents and peers supply parts of the lines, so control characters must not reach a terminal.
+/// Prints `result` as JSON, or as the text that `lines` returns. Control characters in the text
+/// become spaces, because agents and peers supply parts of it.
 pub(crate) fn print<T: Serialize>(
     json: bool,
     result: &T,
@@ -19,8 +20,8 @@ pub(crate) fn print<T: Serialize>(
         }
     };
     match io::stdout().write_all(text.as_bytes()) {
-        Err(why) if why.kind() != io::ErrorKind::BrokenPipe => {
-            Err(InspectError::file("standard output".as_ref(), why))
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
+            Err(InspectError::file("standard output".as_ref(), error))
         }
         _ => Ok(()),
     }

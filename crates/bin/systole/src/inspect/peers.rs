@@ -1,4 +1,4 @@
-//! Puts a question to all nodes, and accounts for each one that does not answer.
+//! Sends a question to all nodes, and gives a reason for each node that does not answer.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
@@ -47,7 +47,8 @@ pub(super) fn random() -> u64 {
     RandomState::new().hash_one(std::process::id())
 }
 
-/// The local node answers even if its daemons are down, which is when its logs matter most.
+/// Sends a question to all nodes and collects their answers. If the local daemons are down, this
+/// process answers for the local node, because that is when its logs matter most.
 pub(super) fn ask<T: DeserializeOwned>(
     question: &Question,
     timeout: Option<Duration>,
@@ -70,10 +71,10 @@ pub(super) fn ask<T: DeserializeOwned>(
         };
         match result.and_then(decode) {
             Ok(answer) => _ = replies.answers.insert(node, answer),
-            Err(why) => {
+            Err(reason) => {
                 _ = replies
                     .unanswered
-                    .insert(node, why.to_string().trim_start_matches("systole: ").to_owned());
+                    .insert(node, reason.to_string().trim_start_matches("systole: ").to_owned());
             }
         }
     }
@@ -83,25 +84,26 @@ pub(super) fn ask<T: DeserializeOwned>(
 pub(super) fn unanswered_lines(
     unanswered: &BTreeMap<String, String>,
 ) -> impl Iterator<Item = String> {
-    unanswered.iter().map(|(node, why)| format!("No answer from {node}: {why}."))
+    unanswered.iter().map(|(node, reason)| format!("No answer from {node}: {reason}."))
 }
 
-/// The local node's name and all results. The local node has none if it has no responder.
+/// The local node's name, and the results by node name. The local node has no result if its
+/// Pacemaker is not answering queries.
 type Outcome = (String, BTreeMap<String, Result<Answer, PeerError>>);
 
 fn ask_cluster(question: Vec<u8>, timeout: Duration) -> Option<Outcome> {
     let mut corosync = CorosyncClient::connect().ok()?;
     let (names, local) = (corosync.node_names(), corosync.local_node().ok()?);
-    let inquiry = PeerQuery::new(host::now(), std::process::id(), random(), question, timeout);
-    let replies = drive(inquiry).ok()?.into_results()?;
+    let query = PeerQuery::new(host::now(), std::process::id(), random(), question, timeout);
+    let replies = drive(query).ok()?.into_results()?;
     let members = corosync.members().unwrap_or_default();
     let name = |id: u32| names.get(&id).cloned().unwrap_or_else(|| format!("node {id}"));
     let absent = names.keys().chain(&members).filter(|id| **id != local).map(|id| {
-        let why = match members.contains(id) {
+        let reason = match members.contains(id) {
             true => PeerError::NoResponder,
             false => PeerError::NotAMember,
         };
-        (name(*id), Err(why))
+        (name(*id), Err(reason))
     });
     let mut results: BTreeMap<_, _> = absent.collect();
     results.extend(
@@ -110,11 +112,12 @@ fn ask_cluster(question: Vec<u8>, timeout: Duration) -> Option<Outcome> {
     Some((name(local), results))
 }
 
-/// A read from a failing disk cannot be interrupted, so a thread is left behind after the timeout.
+/// Answers the question in this process, on another thread. That thread is left behind after the
+/// timeout, because a read from a failing disk cannot be interrupted.
 fn ask_locally(question: Question, timeout: Duration) -> Result<Answer, PeerError> {
     let (sender, receiver) = std::sync::mpsc::channel();
     let answer = move || sender.send(questions::answer(&question).map_err(PeerError::Local));
-    stack::builder().spawn(answer).map_err(|why| PeerError::Local(InspectError::Io(why)))?;
+    stack::builder().spawn(answer).map_err(|reason| PeerError::Local(InspectError::Io(reason)))?;
     let bytes =
         receiver.recv_timeout(timeout).map_err(|_| PeerError::Query(QueryFailure::TimedOut))??;
     Ok(Answer { bytes, clock: ClockOffset::default() })
@@ -125,25 +128,26 @@ fn without_cluster() -> Outcome {
     (local, BTreeMap::from([("the other nodes".to_owned(), Err(PeerError::NoCorosync))]))
 }
 
-fn drive(mut inquiry: PeerQuery) -> Result<PeerQuery, qb_ipc::Error> {
+/// Runs a query against the local Corosync until it has finished.
+fn drive(mut query: PeerQuery) -> Result<PeerQuery, qb_ipc::Error> {
     let mut link: Option<(Conn, BlockingClient)> = None;
-    while let Some(due) = inquiry.poll_timeout() {
+    while let Some(deadline) = query.poll_timeout() {
         let now = host::now();
-        match (inquiry.poll_output(), &mut link) {
+        match (query.poll_output(), &mut link) {
             (Some(Output::Connect { conn, service }), _) => {
                 let client = BlockingClient::connect(&service, 1 << 20)?;
-                inquiry.handle(now, Input::Connected { conn, peer: client.server() });
+                query.handle(now, Input::Connected { conn, peer: client.server() });
                 link = Some((conn, client));
             }
             (Some(Output::Frame { conn, frame }), Some((_, client))) => {
-                // Corosync refuses requests while a membership forms. The inquiry then starts over.
+                // Corosync refuses requests while a membership forms. The query then starts over.
                 if let Err(why) = client.send_request(frame.id, &frame.body) {
-                    inquiry.handle(now, Input::Closed { conn, why: why.to_string() });
+                    query.handle(now, Input::Closed { conn, why: why.to_string() });
                 }
             }
             (Some(_), _) => link = None,
-            (None, _) if due <= now.mono => inquiry.handle_timeout(now),
-            (None, None) => std::thread::sleep(due.since(now.mono)),
+            (None, _) if deadline <= now.mono => query.handle_timeout(now),
+            (None, None) => std::thread::sleep(deadline.since(now.mono)),
             (None, Some((conn, client))) => {
                 match client
                     .recv_response(Some(Duration::ZERO))
@@ -151,11 +155,11 @@ fn drive(mut inquiry: PeerQuery) -> Result<PeerQuery, qb_ipc::Error> {
                 {
                     Err(qb_ipc::Error::TimedOut) => {}
                     frame => {
-                        inquiry.handle(host::now(), Input::Frame { conn: *conn, frame: frame? });
+                        query.handle(host::now(), Input::Frame { conn: *conn, frame: frame? });
                     }
                 }
             }
         }
     }
-    Ok(inquiry)
+    Ok(query)
 }

@@ -11,7 +11,8 @@ use super::{InspectError, facts, logs, saved_inputs};
 
 const DECODED_MAX: u64 = 16 << 20;
 
-/// No question names a file or a program. Times are in seconds since the epoch.
+/// A question to a node. It never names a file or a program, so a peer cannot choose what is read
+/// or run. Times are in seconds since the epoch.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "question", rename_all = "snake_case")]
 pub(super) enum Question {

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::{InspectError, cib, times};
 
 const SEARCH_TIME: Duration = Duration::from_secs(8);
-/// An input is written after the scheduler has run on it.
+/// How much later than its `execution-date` an input's file may have been written.
 const WRITE_DELAY_S: i64 = 10;
 const ANSWERS_MAX: usize = 100;
 const DECISIONS_MAX: usize = 4;
@@ -22,7 +22,7 @@ const DECISIONS_MAX: usize = 4;
 #[serde(default)]
 pub(super) struct Decision {
     pub(super) time: i64,
-    /// The node that has the file. The asking side fills it in.
+    /// The node that has the file, and so was the DC. The querying node sets this field.
     pub(super) dc: String,
     pub(super) file: PathBuf,
     /// Whether the transition changes the subject's state.
@@ -42,16 +42,17 @@ pub(super) struct Decisions {
     pub(super) gaps: Vec<String>,
 }
 
+/// Finds the last change of the resource or node `name` at or before `at`.
 pub(super) fn search(name: &str, at: Option<i64>) -> Result<Decisions, InspectError> {
     let (at, began, mut found) = (at.unwrap_or(i64::MAX), Instant::now(), Decisions::default());
     let (mut is_newest, mut damaged) = (true, Vec::new());
-    for (written, file) in
-        newest_first()?.into_iter().filter(|(written, _)| written - WRITE_DELAY_S <= at)
+    for (modified, file) in
+        newest_first()?.into_iter().filter(|(modified, _)| modified - WRITE_DELAY_S <= at)
     {
         if began.elapsed() > SEARCH_TIME {
             found.gaps.push(format!(
                 "the search stopped after {SEARCH_TIME:?}; continue it with --at '{}'",
-                times::show(written)
+                times::show(modified)
             ));
             break;
         }
@@ -59,11 +60,11 @@ pub(super) fn search(name: &str, at: Option<i64>) -> Result<Decisions, InspectEr
             damaged.push(file);
             continue;
         };
-        let time = cib::execution_date(&input).unwrap_or(written);
+        let time = cib::execution_date(&input).unwrap_or(modified);
         if time > at {
             continue;
         }
-        let diagnosis = Diagnosis::new(&input, cib::view(Some(time)))?;
+        let diagnosis = Diagnosis::new(&input, cib::unpack_options(Some(time)))?;
         let subjects = diagnosis.subjects(name);
         let changed: Vec<Subject> =
             subjects.iter().copied().filter(|it| diagnosis.is_changed(*it)).collect();
@@ -77,7 +78,8 @@ pub(super) fn search(name: &str, at: Option<i64>) -> Result<Decisions, InspectEr
         };
         if !changed.is_empty() {
             found.change.insert(0, decision(&changed));
-            // A bare start may be the rest of an aborted transition, which has the real cause.
+            // The start of a stopped resource may be the remainder of an aborted transition, which
+            // has the real cause. In that case, continue with the previous input.
             if !changed.iter().all(|it| diagnosis.is_stopped(*it))
                 || found.change.len() == DECISIONS_MAX
             {
@@ -96,10 +98,11 @@ pub(super) fn search(name: &str, at: Option<i64>) -> Result<Decisions, InspectEr
     Ok(found)
 }
 
-/// The numbers in the names wrap around and run in three series, so the files' times give the order.
+/// The saved inputs with their modification times, newest first. The numbers in their names cannot
+/// give the order, because they wrap around and run in three series.
 fn newest_first() -> Result<Vec<(i64, PathBuf)>, InspectError> {
     let directory = Path::new(schedulerd::INPUT_DIR);
-    let entries = directory.read_dir().map_err(|why| InspectError::file(directory, why))?;
+    let entries = directory.read_dir().map_err(|error| InspectError::file(directory, error))?;
     let files = entries.flatten().filter_map(|entry| {
         let number: u32 =
             entry.file_name().to_str()?.strip_suffix(".bz2")?.rsplit('-').next()?.parse().ok()?;
@@ -108,5 +111,5 @@ fn newest_first() -> Result<Vec<(i64, PathBuf)>, InspectError> {
     });
     let mut files: Vec<_> = files.collect();
     files.sort();
-    Ok(files.into_iter().rev().map(|(written, _, _, path)| (written, path)).collect())
+    Ok(files.into_iter().rev().map(|(modified, _, _, path)| (modified, path)).collect())
 }

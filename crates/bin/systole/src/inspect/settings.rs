@@ -17,7 +17,7 @@ pub(super) fn corosync_conf(path: &Path) -> Result<Document, InspectError> {
     let AccountNames { users, groups } = AccountNames::of(&files);
     let [users, groups] = [users, groups].map(|names| names.into_iter().zip(1..).collect());
     let read = corosync_conf::parse(&files, &Host { users, groups, ..Host::default() });
-    read.map_err(|why| InspectError::file(path, why.upstream_text()))
+    read.map_err(|error| InspectError::file(path, error.upstream_text()))
 }
 
 /// The environment file of a service, in the directory that the distribution uses.
@@ -39,7 +39,8 @@ pub(super) fn environment(path: &Path) -> Result<BTreeMap<String, String>, Inspe
     Ok(assignments.collect())
 }
 
-/// A `PCMK_` setting. A process that pacemakerd has started inherits the value that is in effect.
+/// The value of `PCMK_<name>` from the environment, else from Pacemaker's environment file, else
+/// `default`. A process that pacemakerd has started inherits the value that is in effect.
 pub(super) fn pacemaker(name: &str, default: &str) -> String {
     let name = format!("PCMK_{name}");
     let configured = || environment(&environment_path("pacemaker")?).ok()?.remove(&name);

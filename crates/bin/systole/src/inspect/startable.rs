@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use corosync_conf::host::{address_names, parse_ip_literal};
 use corosync_conf::{Document, Host, Interface, Keys, check_startable, configure};
 
-/// Each node costs one pass over the node list.
+/// How many nodes are validated at most, because each costs one pass over the node list.
 const NODES_MAX: u32 = 128;
 
 /// Why Corosync would not start on some node. A file without a node list is not validated.
@@ -31,7 +31,7 @@ pub(super) fn refusal(document: &Document) -> Option<String> {
             ..Host::default()
         };
         let result = configure(document.clone(), &host).and_then(|config| check_startable(&config));
-        result.err().map(|why| why.reason)
+        result.err().map(|error| error.reason)
     })
 }
 
@@ -40,8 +40,8 @@ fn assumed_addresses(keys: &Keys) -> BTreeMap<String, Vec<IpAddr>> {
     let is_ipv6 = |key: &str| {
         let mut same_link =
             link_addresses(keys).filter(|(it, _)| it.rsplit('.').next() == key.rsplit('.').next());
-        let known = same_link.find_map(|(_, text)| parse_ip_literal(text));
-        known.map_or(keys.text("totem.ip_version") == Some("ipv6"), |it| it.is_ipv6())
+        let literal = same_link.find_map(|(_, text)| parse_ip_literal(text));
+        literal.map_or(keys.text("totem.ip_version") == Some("ipv6"), |it| it.is_ipv6())
     };
     let names = link_addresses(keys).filter(|(_, text)| parse_ip_literal(text).is_none());
     // 198.18.0.0/15 is reserved for benchmarks.

@@ -10,14 +10,15 @@ use super::questions::Question;
 use super::{InspectError, output, peers, times};
 use crate::arguments::Args;
 
-/// A smaller clock offset is left alone, because it may not have applied at the time of the events.
+/// Only a larger clock offset is corrected. A smaller one may not have applied at the time of the
+/// events.
 const CORRECTED_FROM_MS: i64 = 100;
 
 #[derive(Debug, Serialize)]
 struct Timeline {
-    /// What began the last failover. A time range has none.
+    /// The event that began the last failover. `None` if a time range was requested.
     cause: Option<String>,
-    /// From the first event to the last result.
+    /// The time from the first event to the last result.
     duration_ms: u64,
     unfinished: bool,
     events: Vec<Event>,
@@ -39,14 +40,14 @@ struct Event {
 pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
     let question = Question::Events { since: args.since, until: args.until };
     let replies = peers::ask::<LoggedEvents>(&question, args.timeout)?;
-    let (mut logged, mut warnings) = (Vec::new(), Vec::new());
+    let (mut entries, mut warnings) = (Vec::new(), Vec::new());
     for (node, (found, clock)) in replies.answers {
         let ahead_ms = if clock.exceeds(CORRECTED_FROM_MS) { clock.ahead_ms } else { 0 };
         warnings.extend((ahead_ms != 0).then(|| {
             format!("The clock of {node} differs by {ahead_ms:+} ms; its times are corrected.")
         }));
         warnings.extend(found.gaps.iter().map(|gap| format!("On {node}, {gap}.")));
-        logged.extend(found.events.into_iter().filter_map(|(time_ms, event)| {
+        entries.extend(found.events.into_iter().filter_map(|(time_ms, event)| {
             Some(LogEntry {
                 time: LogTime(time_ms.checked_sub(ahead_ms)?.try_into().ok()?),
                 logged_by: node.clone(),
@@ -56,13 +57,13 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
     }
     let is_range = args.since.is_some();
     let merged = if is_range {
-        inspect::failover::full_timeline(logged)
+        inspect::failover::full_timeline(entries)
     } else {
-        inspect::failover::last_failover(logged)
+        inspect::failover::last_failover(entries)
     };
     let events = merged.as_ref().map(events).unwrap_or_default();
-    let shown = || merged.iter().flat_map(|merged| &merged.steps).map(|step| &step.event);
-    let cause = shown().find(|event| event.is_root_cause()).or(shown().next());
+    let cluster_events = || merged.iter().flat_map(|merged| &merged.steps).map(|step| &step.event);
+    let cause = cluster_events().find(|event| event.is_root_cause()).or(cluster_events().next());
     let end = events.iter().rfind(|event| event.kind.ends_with("_result")).or(events.last());
     let timeline = Timeline {
         cause: cause

@@ -11,7 +11,7 @@ pub(crate) fn now() -> i64 {
 }
 
 pub(crate) fn local(epoch_s: i64) -> Time {
-    Time::at(here(epoch_s))
+    Time::at(local_clock(epoch_s))
 }
 
 /// The local date and time, in a form that [`parse`] reads.
@@ -21,7 +21,8 @@ pub(crate) fn show(epoch_s: i64) -> String {
     format!("{year}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}")
 }
 
-/// A time of day without a date is its latest occurrence.
+/// Parses a TIME argument into seconds since the epoch. A time of day without a date means its
+/// latest occurrence at or before `now`.
 pub(crate) fn parse(text: &str, now: i64) -> Option<i64> {
     let text = text.trim();
     if text == "now" {
@@ -52,7 +53,7 @@ fn absolute(text: &str, now: i64) -> Option<i64> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let text = whole.to_owned() + fraction.trim_start_matches(|c: char| c.is_ascii_digit());
     // The second pass uses the UTC offset of that date, which may differ from today's.
-    let near = |time| Time::parse(&text, here(time)).ok().map(Time::epoch_s);
+    let near = |time| Time::parse(&text, local_clock(time)).ok().map(Time::epoch_s);
     near(near(now)?)
 }
 
@@ -65,7 +66,7 @@ fn span_s(text: &str) -> Option<i64> {
     Some(i64::from(number.parse::<u16>().ok()?) * factor)
 }
 
-fn here(epoch_s: i64) -> LocalClock {
+fn local_clock(epoch_s: i64) -> LocalClock {
     LocalClock { epoch_s, utc_offset_s: host::utc_offset_at(epoch_s) }
 }
 

@@ -12,9 +12,10 @@ use super::saved_inputs::{Decision, Decisions};
 use super::{CLIENT_NAME, InspectError, cib, output, peers, times};
 use crate::arguments::Args;
 
-/// Up to this product of nodes and resources, saved inputs are small enough to read unasked.
+/// Up to this product of nodes and resources, the saved inputs are small enough to be searched even
+/// without `--at`.
 const SMALL_CLUSTER: usize = 1000;
-/// How long an answer about the present waits for its supplements.
+/// How long an answer about the present waits for the fencing history and the other nodes.
 const BRIEF_WAIT: Duration = Duration::from_secs(2);
 const NO_STATUS: &str = "The file has no status, so this answer assumes that all nodes have just \
                          joined. For the present state, save the CIB with `cibadmin --query`.";
@@ -23,13 +24,14 @@ const NO_STATUS: &str = "The file has no status, so this answer assumes that all
 struct WhyReport {
     subject: String,
     warnings: Vec<String>,
-    /// The present.
+    /// The explanations of the present state.
     answers: Vec<Answer>,
     last_change: Option<Source>,
-    /// Whether the reasons for that change are to be had with `--at`.
+    /// Whether the saved inputs were not searched, although they may explain `last_change`. The
+    /// output then suggests `--at`.
     #[serde(skip)]
     has_unread_past: bool,
-    /// The past, oldest first.
+    /// The past transitions that explain the subject, oldest first.
     transitions: Vec<Decision>,
     unanswered: BTreeMap<String, String>,
 }
@@ -38,11 +40,12 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
     let mut report = WhyReport { subject: args.subject.clone(), ..WhyReport::default() };
     if let Some(file) = cib::chosen_file(args) {
         let input = cib::read(&file)?;
-        let view = cib::view(args.at.or(cib::execution_date(&input)));
+        let unpack_options = cib::unpack_options(args.at.or(cib::execution_date(&input)));
         // The scheduler would plan to fence every node of a file without a status.
         let started = inspect::audit::as_started(&input);
-        report
-            .add_present(&Diagnosis::new(started.as_ref().unwrap_or(&input), view)?.with_lines())?;
+        report.add_present(
+            &Diagnosis::new(started.as_ref().unwrap_or(&input), unpack_options)?.with_lines(),
+        )?;
         if started.is_some() {
             report.warnings = vec![NO_STATUS.to_owned()];
         }
@@ -80,7 +83,7 @@ impl WhyReport {
     }
 
     fn add_live(&mut self, timeout: Duration) -> Result<(), InspectError> {
-        let diagnosis = Diagnosis::new(&cib::live()?, cib::view(None))?;
+        let diagnosis = Diagnosis::new(&cib::live()?, cib::unpack_options(None))?;
         let subjects = self.add_present(&diagnosis)?;
         let history = fencing_history();
         self.answers.iter_mut().for_each(|answer| answer.note_failed_fencing(&history));
@@ -108,7 +111,9 @@ impl WhyReport {
         Ok(())
     }
 
-    /// Adds the last change. Returns the newest transition if that is a later one.
+    /// Adds the transitions of the subject's last change at or before `at`, from the saved inputs
+    /// of all nodes. Returns the newest transition that leaves the subject unchanged, unless it is
+    /// older than that change.
     fn add_past(
         &mut self,
         at: Option<i64>,
@@ -119,7 +124,8 @@ impl WhyReport {
             timeout,
         )?;
         let time = |decision: Option<&Decision>| decision.map(|it| it.time);
-        // A DC without quorum plans actions too, but it is the other partition's that took effect.
+        // A DC without quorum plans actions too, but those of the other partition took effect. For
+        // equal times, prefer the decision that has no warnings.
         let rank =
             |decision: Option<&Decision>| decision.map(|it| (it.time, it.warnings.is_empty()));
         let mut state = None;
@@ -168,7 +174,7 @@ impl WhyReport {
             lines.extend(warnings.iter().map(|text| format!("  Warning: {text}")));
             for answer in answers {
                 lines.extend(answer_lines(answer).iter().map(|line| format!("  {line}")));
-                // The present answer has the step that applies now.
+                // A past next step is obsolete if there is an answer about the present.
                 lines.extend(
                     self.answers.is_empty().then(|| format!("    Next step: {}", answer.next_step)),
                 );
@@ -181,13 +187,14 @@ impl WhyReport {
     }
 }
 
-/// Empty if the fencer cannot be asked.
+/// The fencer's history, which is empty if the fencer cannot be queried.
 fn fencing_history() -> Vec<HistoryEntry> {
     let client = pcmk_client::fencer::Client::connect(CLIENT_NAME, BRIEF_WAIT);
     client.and_then(|mut fencer| fencer.history()).unwrap_or_default()
 }
 
-/// Compares the task and the node of "start of web on n1". Instance numbers may have changed.
+/// Whether `decision` has the action that caused `change`. Only the task and the node of a name
+/// such as "start of web on n1" are compared, because instance numbers may have changed.
 fn has_planned(decision: &Decision, change: &Source) -> bool {
     let ends = |text: &str| {
         let action = text.split(": ").next()?;

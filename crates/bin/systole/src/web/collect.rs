@@ -15,7 +15,8 @@ use crate::inspect::corosync::CorosyncClient;
 use crate::inspect::{CLIENT_NAME, InspectError, cib, stack, times};
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Time-based rules change the answers without a change of the CIB.
+/// How often the CIB is read again even if it has not changed, because time-based rules can change
+/// the answers. It is also the timeout of calls to the fencer.
 const REFRESH: Duration = Duration::from_secs(60);
 /// After reading the CIB, the collector rests this many times as long as that took.
 const REST_FACTOR: u32 = 4;
@@ -37,7 +38,8 @@ pub(super) fn monotonic_ms() -> u64 {
 }
 
 impl Collectors {
-    /// Returns when each daemon has answered, refused or timed out once.
+    /// Starts the collector threads. Returns when each has its first result, or after half of
+    /// [`STALE_MS`].
     pub(super) fn start(history: Option<History>) -> io::Result<Arc<Self>> {
         let dashboard = Mutex::new(Dashboard { history, ..Dashboard::default() });
         let this = Arc::new(Self { dashboard, diagnosis: Mutex::default() });
@@ -77,9 +79,9 @@ impl Collectors {
         let this = Arc::clone(self);
         stack::builder().spawn(move || {
             loop {
-                let Err(why) = follow(&this);
+                let Err(error) = follow(&this);
                 *slot(&mut this.dashboard()) =
-                    sampled(Err(SampleError::CollectorFailed(why.into())));
+                    sampled(Err(SampleError::CollectorFailed(error.into())));
                 sleep(INTERVAL);
             }
         })?;
@@ -104,7 +106,8 @@ impl Collectors {
         }
     }
 
-    /// Accepting a connection shows that the event loop runs, as in pacemakerd's own check.
+    /// Connects to the controller repeatedly. An accepted connection shows that its event loop
+    /// runs, as in pacemakerd's own check.
     fn follow_controller(&self) -> Failure {
         loop {
             pcmk_client::ipc::Client::connect("crmd")?;
@@ -113,41 +116,43 @@ impl Collectors {
         }
     }
 
-    /// A notification only triggers a query, because upstream applies no ACL to its patchset.
+    /// Queries the CIB again after each change. The patchset in a notification is not used, because
+    /// upstream applies no ACL to it.
     fn follow_cib(&self) -> Failure {
         let mut client = cib::connect()?;
         client.set_subscription(DIFF_NOTIFY, true)?;
         loop {
             let began = Instant::now();
             let document = cib::query(&mut client, CallOptions::SYNC_CALL)?;
-            self.publish(times::now_ms(), Diagnosis::new(&document, cib::view(None))?);
+            self.publish(times::now_ms(), Diagnosis::new(&document, cib::unpack_options(None))?);
             let rest = (began.elapsed() * REST_FACTOR).min(2 * INTERVAL);
             self.await_change(&mut client, Instant::now() + rest)?;
         }
     }
 
+    /// Waits until the CIB has changed or `REFRESH` has passed, but at least until `earliest`.
     fn await_change(
         &self,
         client: &mut pcmk_client::cib::Client,
         earliest: Instant,
     ) -> Result<(), InspectError> {
-        let mut due = earliest + REFRESH;
-        while let Some(left) = due.checked_duration_since(Instant::now()) {
+        let mut deadline = earliest + REFRESH;
+        while let Some(left) = deadline.checked_duration_since(Instant::now()) {
             match client.next_notification(left.min(INTERVAL)) {
                 Ok(_) => {
-                    due = earliest;
+                    deadline = earliest;
                     self.dashboard()
                         .history
                         .iter_mut()
                         .for_each(|history| history.cib_updates += 1);
                 }
                 // Silence could also mean a frozen daemon or a revoked permission.
-                Err(pcmk_client::cib::Error::TimedOut) if due != earliest => {
+                Err(pcmk_client::cib::Error::TimedOut) if deadline != earliest => {
                     cib::query(client, CallOptions::SYNC_CALL.union(CallOptions::NO_CHILDREN))?;
                     self.dashboard().cib.confirmed_ms = monotonic_ms();
                 }
                 Err(pcmk_client::cib::Error::TimedOut) => {}
-                Err(why) => return Err(why.into()),
+                Err(error) => return Err(error.into()),
             }
         }
         Ok(())

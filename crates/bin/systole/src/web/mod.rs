@@ -23,7 +23,7 @@ const SERVICE_USER: &str = "systole-web";
 pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
     let address = args.listen.unwrap_or(SocketAddr::from((Ipv4Addr::LOCALHOST, DEFAULT_PORT)));
     let listener = TcpListener::bind(address)
-        .map_err(|why| InspectError::CannotServe(format!("{address}: {why}")))?;
+        .map_err(|reason| InspectError::CannotServe(format!("{address}: {reason}")))?;
     let user = drop_privileges(args.user.as_deref())?;
     let url = format!("http://{}/", listener.local_addr()?);
     let collectors = Collectors::start(Some(History::default()))?;
@@ -38,7 +38,8 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
     })
 }
 
-/// A single sample has no counters and no durations.
+/// Prints the metrics once. Counters and durations are left out, because they need more than one
+/// sample.
 pub(crate) fn print_metrics(args: &Args) -> Result<(), InspectError> {
     let collectors = Collectors::start(None)?;
     let metrics = collectors.dashboard().metrics(collect::monotonic_ms());
@@ -47,9 +48,10 @@ pub(crate) fn print_metrics(args: &Args) -> Result<(), InspectError> {
     })
 }
 
-/// Returns the name of the user whose ACL applies.
+/// Switches to an unprivileged user if the process runs as root, and returns the name of the user
+/// whose ACL applies. Fails if that user is exempt from ACLs.
 fn drop_privileges(wanted: Option<&str>) -> Result<String, InspectError> {
-    let refuse = |why: String| Err(InspectError::CannotServe(why));
+    let refuse = |reason: String| Err(InspectError::CannotServe(reason));
     if geteuid().is_root() {
         // A tree that was only copied into place has no service user.
         let has_service_user = matches!(User::from_name(SERVICE_USER), Ok(Some(_)));
@@ -63,7 +65,7 @@ fn drop_privileges(wanted: Option<&str>) -> Result<String, InspectError> {
             no_new_privs: true,
             dumpable: false,
         };
-        privileges.apply().map_err(|why| InspectError::CannotServe(why.to_string()))?;
+        privileges.apply().map_err(|reason| InspectError::CannotServe(reason.to_string()))?;
     }
     // The process holds the CIB, which must not reach a core dump.
     nix::sys::prctl::set_dumpable(false).map_err(std::io::Error::from)?;

@@ -35,7 +35,7 @@ pub(super) struct Site {
 }
 
 impl Site {
-    /// `local` is the address that the client has connected to.
+    /// Answers one request. `local` is the address that the client has connected to.
     pub(super) fn respond<B>(&self, local: IpAddr, request: &Request<B>) -> Reply {
         if !self.is_for_us(local, request) {
             return refusal(
@@ -46,17 +46,17 @@ impl Site {
         if ![Method::GET, Method::HEAD].contains(request.method()) {
             return refusal(StatusCode::METHOD_NOT_ALLOWED, "This server is read-only.");
         }
-        if let Some((_, kind, content)) =
+        if let Some((_, content_type, content)) =
             ASSETS.iter().find(|(path, ..)| *path == request.uri().path())
         {
-            return reply(kind, *content);
+            return reply(content_type, *content);
         }
         let (dashboard, now_ms) = (self.collectors.dashboard(), monotonic_ms());
         match request.uri().path() {
             "/metrics" => {
                 let accept =
                     request.headers().get(header::ACCEPT).and_then(|value| value.to_str().ok());
-                let (format, kind) =
+                let (format, content_type) =
                     match accept.is_some_and(|it| it.contains("application/openmetrics-text")) {
                         true => (
                             MetricsFormat::OpenMetrics,
@@ -66,7 +66,7 @@ impl Site {
                             (MetricsFormat::Prometheus, "text/plain; version=0.0.4; charset=utf-8")
                         }
                     };
-                reply(kind, dashboard.metrics(now_ms).to_text(format))
+                reply(content_type, dashboard.metrics(now_ms).to_text(format))
             }
             "/api/status" => json_reply(&dashboard.status(now_ms)),
             "/api/timeline" => json_reply(&dashboard.timeline(now_ms)),
@@ -76,8 +76,9 @@ impl Site {
         }
     }
 
-    /// A web site can point its own name at this server (DNS rebinding), so unknown names are
-    /// refused. The port is not compared, because a tunnel changes it.
+    /// Whether the request's host is a local address or an allowed name. Other names are refused,
+    /// because a web site can point its own name at this server (DNS rebinding). The port is not
+    /// compared, because a tunnel changes it.
     fn is_for_us<B>(&self, local: IpAddr, request: &Request<B>) -> bool {
         let is_ours = |authority: &Authority| {
             let host = authority.host().trim_matches(['[', ']']);
@@ -126,7 +127,7 @@ impl Site {
     }
 }
 
-/// Newest first. There are none while the user may not read the CIB.
+/// The recorded transitions, newest first. There are none while the CIB cannot be read.
 fn transitions(dashboard: &Dashboard, now_ms: u64) -> impl Iterator<Item = &TransitionRecord> {
     let history = dashboard.history.as_ref().filter(|_| dashboard.cib.current(now_ms).is_ok());
     history.into_iter().flat_map(|history| history.transitions.iter().rev())
@@ -136,20 +137,20 @@ fn json_reply(value: &impl serde::Serialize) -> Reply {
     match serde_json::to_string(value) {
         // Escaping the bracket keeps the JSON harmless in a client that embeds it in HTML.
         Ok(text) => reply("application/json", text.replace('<', "\\u003c")),
-        Err(why) => refusal(StatusCode::INTERNAL_SERVER_ERROR, &why.to_string()),
+        Err(reason) => refusal(StatusCode::INTERNAL_SERVER_ERROR, &reason.to_string()),
     }
 }
 
-fn refusal(status: StatusCode, why: &str) -> Reply {
-    let mut reply = reply("text/plain; charset=utf-8", format!("{why}\n"));
+fn refusal(status: StatusCode, reason: &str) -> Reply {
+    let mut reply = reply("text/plain; charset=utf-8", format!("{reason}\n"));
     *reply.status_mut() = status;
     reply
 }
 
-fn reply(kind: &'static str, body: impl Into<Bytes>) -> Reply {
+fn reply(content_type: &'static str, body: impl Into<Bytes>) -> Reply {
     let mut reply = Response::new(Full::new(body.into()));
     let headers = [
-        (header::CONTENT_TYPE, kind),
+        (header::CONTENT_TYPE, content_type),
         (header::CONTENT_SECURITY_POLICY, POLICY),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
         (header::CACHE_CONTROL, "no-store"),

@@ -19,7 +19,8 @@ pub struct Config {
     pub sbd_timeout_ms: Option<u64>,
     /// `PCMK_node_start_state`, which clients receive when they register.
     pub start_state: Option<String>,
-    /// Whether claims are also kept in the runtime directory.
+    /// Whether the claims, which record the resources that may be active on this node, are also
+    /// written to the runtime directory, so that they survive a restart of the daemon.
     pub stores_claims: bool,
 }
 

@@ -208,9 +208,9 @@ impl Executor {
         }
         let text = match self.clients.request(conn, frame) {
             Ok(text) => text,
-            Err(why) => {
+            Err(error) => {
                 let label = self.client_label(conn);
-                let text = format!("Could not read message from client {label}: {why}");
+                let text = format!("Could not read message from client {label}: {error}");
                 return self.log(Level::Warning, text);
             }
         };
@@ -223,9 +223,9 @@ impl Executor {
         self.last_call_id = self.last_call_id.checked_add(1).unwrap_or(1);
         match Request::read(&text.text, self.last_call_id) {
             Ok(request) => self.on_request(now, conn, text.id, &request),
-            Err(why) => {
+            Err(error) => {
                 let label = self.client_label(conn);
-                let log = format!("Invalid XML in request from client {label}: {why}");
+                let log = format!("Invalid XML in request from client {label}: {error}");
                 self.log(Level::Warning, log);
                 // The client is waiting for a reply.
                 let reply = dispatch::reply(errno::EPROTO, self.last_call_id);
@@ -238,9 +238,9 @@ impl Executor {
         self.clients.get(conn).map_or("(gone)", |client| client.label()).to_owned()
     }
 
-    fn on_closed(&mut self, now: Now, conn: Conn, why: &str) {
+    fn on_closed(&mut self, now: Now, conn: Conn, reason: &str) {
         if self.fencer.owns(conn) {
-            return self.on_fencer_closed(now, why);
+            return self.on_fencer_closed(now, reason);
         }
         if let Some(client) = self.clients.closed(conn) {
             self.on_client_disconnected(now, &client.id);

@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn requests_are_read_wherever_their_data_stands() {
+    fn request_data_is_found_at_any_depth() {
         let text =
             b"<lrmd_command t='lrmd' lrmd_op='lrmd_rsc_exec' lrmd_callopt='6'><lrmd_calldata>\
             <lrmd_rsc lrmd_rsc_id='db' lrmd_timeout='20000' lrmd_rsc_interval='10000'>\

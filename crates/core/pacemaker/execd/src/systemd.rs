@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn times_between_looks_grow_to_a_second() {
+    fn poll_delays_grow_to_a_second() {
         let all: Vec<_> = [0, 1, 2, 4, 5, 60].map(|n| poll_delay(n).as_millis()).into();
         assert_eq!(all, [50, 100, 200, 800, 1000, 1000]);
         assert_eq!(settle_time(100_000).as_millis(), 2000);
@@ -200,13 +200,13 @@ mod tests {
     }
 
     #[test]
-    fn an_accepted_order_is_not_its_end() {
+    fn an_accepted_job_does_not_complete_the_action() {
         assert_progress_table();
     }
 
     #[cfg(debug_assertions)]
     #[test]
-    fn ends_that_are_none_are_found() {
+    fn premature_completion_mutants_are_detected() {
         for mutant in ["EXE-14/remove", "EXE-14/weaken"] {
             sansio::mutant::set(Some(mutant));
             let found = std::panic::catch_unwind(assert_progress_table).is_err();

@@ -91,7 +91,8 @@ pub enum Request<'a> {
         /// The node, or `None` for all nodes.
         node: Option<&'a str>,
     },
-    /// Writes all attributes to the CIB again. The node is only passed along.
+    /// Writes all attributes to the CIB again. The node name is sent in `attr_host`, and does not
+    /// limit what is written.
     Refresh(Option<&'a str>),
     /// Removes a node and its attributes.
     RemoveNode {

@@ -18,7 +18,8 @@ pub const SERVICE: &str = "lrmd";
 /// The protocol version that Systole speaks. Executors accept clients of version 1.0 or later.
 pub const PROTOCOL: &str = "1.2";
 
-/// Systole's addition to a registration: the client reads the executor's claims.
+/// Systole's attribute of a registration, by which the client asks whether the executor has claims.
+/// A claim records that a resource may be active on the node.
 pub const WANTS_CLAIMS: &str = "lrmd_wants_claims";
 /// In the reply to such a registration: whether [`Request::Claims`] has something to return.
 pub const HAS_CLAIMS: &str = "lrmd_has_claims";

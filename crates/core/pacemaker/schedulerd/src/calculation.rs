@@ -85,7 +85,7 @@ pub struct InputToSave {
     pub content: Option<Vec<u8>>,
 }
 
-/// What the scheduler made of a CIB.
+/// The result of running the scheduler on a CIB, or of finding the CIB unusable.
 struct SchedulerRun {
     reply: Reply,
     reports: Vec<Report>,
@@ -99,12 +99,12 @@ struct SchedulerRun {
 
 impl Calculation {
     pub(crate) fn run(&self) -> CalculationResult {
-        self.outcome().unwrap_or_else(|why| CalculationResult {
+        self.outcome().unwrap_or_else(|error| CalculationResult {
             last_input: self.last_input.clone(),
             warned_once: self.warned_once,
             log: vec![(
                 Level::Error,
-                format!("Could not build the reply to a scheduler request: {why}"),
+                format!("Could not build the reply to a scheduler request: {error}"),
             )],
             ..CalculationResult::default()
         })
@@ -219,7 +219,7 @@ impl Calculation {
         let mut reply = Reply::new(self.request.root(), &feature_set.to_string())?;
         let mut cib = cib.snapshot();
         let usable = upgrade_if_needed(&mut cib, &reports);
-        let view = UnpackOptions {
+        let options = UnpackOptions {
             now: self.now,
             utc_offset_s: self.utc_offset_s,
             sanitized: false,
@@ -229,14 +229,14 @@ impl Calculation {
             with_info: true,
             feature_set: None,
         };
-        let cluster = match usable.then(|| Cluster::unpack_with_options(&cib, view)) {
+        let cluster = match usable.then(|| Cluster::unpack_with_options(&cib, options)) {
             Some(Ok(cluster)) => cluster,
-            Some(Err(why)) => {
+            Some(Err(error)) => {
                 reports.config_error(
                     "cluster_status",
                     format!(
                         "Can't process CIB with feature set '{}' greater than our own '{}'",
-                        why.feature_set,
+                        error.feature_set,
                         FeatureSet::HIGHEST
                     ),
                 );
@@ -244,7 +244,7 @@ impl Calculation {
             }
             None => return empty_run(reply, &reports),
         };
-        let mut all = reports.list();
+        let mut all_reports = reports.list();
         let mut cluster = cluster;
         cluster.feature_set = feature_set;
         log_resources(&cluster);
@@ -257,11 +257,18 @@ impl Calculation {
             document.set_attr(graph, "transition_id", &self.number(feature_set).to_string())?;
         }
         let cluster = plan.cluster();
-        all.extend(cluster.reports.list());
+        all_reports.extend(cluster.reports.list());
         let max_files =
             Series::ALL.map(|series| series.max_files(Some(cluster.options.raw(series.option()))));
         let warned_once = cluster.reports.warned_once();
-        Ok(SchedulerRun { reply, reports: all, warned_once, max_files, actions, has_run: true })
+        Ok(SchedulerRun {
+            reply,
+            reports: all_reports,
+            warned_once,
+            max_files,
+            actions,
+            has_run: true,
+        })
     }
 }
 
@@ -292,20 +299,20 @@ fn feature_set_of(cib: NodeRef<'_>) -> FeatureSet {
 /// Upgrades the CIB in memory if its schema is too old. Returns whether the CIB is usable.
 fn upgrade_if_needed(cib: &mut Document, reports: &Reports) -> bool {
     const FUNCTION: &str = "cli_config_update";
-    let named = cib.root().attr("validate-with").map(str::to_owned);
-    reports.warn_if_schema_deprecated(named.as_deref());
-    let version = named.as_deref().and_then(Version::from_name);
-    let needs_no_upgrade = named
+    let schema_name = cib.root().attr("validate-with").map(str::to_owned);
+    reports.warn_if_schema_deprecated(schema_name.as_deref());
+    let version = schema_name.as_deref().and_then(Version::from_name);
+    let needs_no_upgrade = schema_name
         .as_deref()
         .is_some_and(|name| schema::disables_validation(name) || name == "pacemaker-next");
     if needs_no_upgrade || version.is_some_and(|version| version >= OLDEST_USABLE_SCHEMA) {
         return true;
     }
     let newest = Version::V3_10;
-    let claimed = named.as_deref().unwrap_or("no");
+    let claimed = schema_name.as_deref().unwrap_or("no");
     let oldest = OLDEST_USABLE_SCHEMA.name();
-    let unnamed = named.is_none().then(|| cib.snapshot());
-    let why = match schema::upgrade(cib, newest) {
+    let backup = schema_name.is_none().then(|| cib.snapshot());
+    let reason = match schema::upgrade(cib, newest) {
         Ok(upgraded) if upgraded.to.is_some_and(|to| to >= OLDEST_USABLE_SCHEMA) => {
             if let Some(to) = upgraded.to.filter(|to| *to < newest) {
                 reports.config_warning(
@@ -328,13 +335,14 @@ fn upgrade_if_needed(cib: &mut Document, reports: &Reports) -> bool {
             format!("it does not validate with any schema from {from} to the latest")
         }
     };
-    if let Some(original) = unnamed {
+    if let Some(original) = backup {
         // A CIB that names no schema and fits none is used unchecked, as upstream does.
         *cib = original;
         return true;
     }
     let text = format!(
-        "Cannot upgrade configuration (claiming {claimed} schema) to at least {oldest} because {why}"
+        "Cannot upgrade configuration (claiming {claimed} schema) to at least {oldest} \
+         because {reason}"
     );
     reports.config_error(FUNCTION, text);
     false

@@ -135,17 +135,17 @@ impl Schedulerd {
     fn on_frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
         let text = match self.clients.request(conn, frame) {
             Ok(text) => text,
-            Err(why) => {
+            Err(error) => {
                 let label = self.client_label(conn);
-                let text = format!("Ignoring an unreadable message from client {label}: {why}");
+                let text = format!("Ignoring an unreadable message from client {label}: {error}");
                 return self.log(Level::Warning, text);
             }
         };
         let status = match Document::parse(&text.text) {
             Ok(request) => self.on_request(conn, request),
-            Err(why) => {
+            Err(error) => {
                 let label = self.client_label(conn);
-                let text = format!("Rejecting invalid XML from client {label}: {why}");
+                let text = format!("Rejecting invalid XML from client {label}: {error}");
                 self.log(Level::Warning, text);
                 ExitCode::PROTOCOL
             }
@@ -202,10 +202,10 @@ impl Schedulerd {
     fn may_calculate(&self, conn: Conn) -> bool {
         let client = self.clients.get(conn);
         let privileged = client.is_some_and(|client| client.privileged);
-        let named = client.is_some_and(|client| client.name.is_some());
+        let has_name = client.is_some_and(|client| client.name.is_some());
         privileged
             || mutant::active("SCHEDD-1/remove")
-            || (mutant::active("SCHEDD-1/weaken") && named)
+            || (mutant::active("SCHEDD-1/weaken") && has_name)
     }
 
     fn queue_calculation(&mut self, conn: Conn, label: &str, request: Document) -> ExitCode {
@@ -321,11 +321,11 @@ impl Schedulerd {
         }
         match self.clients.event(Flags::NONE, reply) {
             Ok(frame) => self.out.push(Output::Frame { conn, frame }),
-            Err(why) => {
+            Err(error) => {
                 let label = self.client_label(conn);
                 self.log(
                     Level::Error,
-                    format!("Could not send the reply to client {label}: {why}"),
+                    format!("Could not send the reply to client {label}: {error}"),
                 );
             }
         }
@@ -367,11 +367,11 @@ impl Schedulerd {
             return self.on_numbers_read(outcome);
         }
         self.writing.remove(&id);
-        if let Err(why) = outcome {
+        if let Err(failure) = outcome {
             let text = format!(
                 "Could not save the scheduler input in {}: {}",
                 crate::INPUT_DIR,
-                file_error_text(why.error)
+                file_error_text(failure.error)
             );
             self.log(Level::Error, text);
         }
@@ -392,15 +392,15 @@ impl Schedulerd {
                 let text = "Pacemaker scheduler successfully started and accepting connections";
                 self.log(Level::Notice, text);
             }
-            Err(why) => {
-                let is_locked = why.error == FileError::System(EAGAIN);
+            Err(failure) => {
+                let is_locked = failure.error == FileError::System(EAGAIN);
                 let directory = crate::INPUT_DIR;
                 let text = if is_locked {
                     format!("Exiting because another pacemaker-schedulerd has locked {directory}")
                 } else {
                     format!(
                         "Exiting because {directory} cannot be read: {}",
-                        file_error_text(why.error)
+                        file_error_text(failure.error)
                     )
                 };
                 self.log(Level::Error, text);

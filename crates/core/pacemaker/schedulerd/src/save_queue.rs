@@ -1,6 +1,4 @@
-//! [SCHEDD-5] The inputs that are not ready to be written yet.
-//!
-//! Inputs leave in the order of their calculations, because each one rewrites `SERIES.last`.
+//! Inputs are written in the order of their calculations, because each one rewrites `SERIES.last`.
 
 use std::collections::VecDeque;
 
@@ -11,7 +9,8 @@ use crate::{Compression, Series};
 
 /// No calculation starts while this many inputs are queued, because each can hold a large CIB.
 const CAPACITY: usize = 3;
-/// Calculations count their job IDs from 1.
+/// The base of the IDs of compression jobs. It is high, because calculations count their job IDs
+/// from 1.
 const FIRST_JOB_ID: u64 = 1 << 62;
 
 /// The file that an input is saved in.

@@ -10,7 +10,7 @@ use crate::INPUT_DIR;
 
 /// The mode of the files, as Debian's daemon creates them.
 const MODE: u32 = 0o640;
-/// Members of `haclient` cannot read such a file.
+/// The mode of a confidential input, which members of `haclient` cannot read.
 const CONFIDENTIAL_MODE: u32 = 0o600;
 /// The size limit for reading `SERIES.last`, which is ample for any number.
 const MAX_LAST_FILE_BYTES: u64 = 64;
@@ -118,7 +118,8 @@ impl Series {
     }
 }
 
-/// [SCHEDD-11] Whether ACLs may deny a user what the input shows, now or once they are enabled.
+/// [SCHEDD-11] Whether an input must be hidden from members of `haclient`: it has ACLs enabled, or
+/// contains a secret that ACLs could hide once they are enabled.
 pub(crate) fn is_confidential(cib: NodeRef<'_>) -> bool {
     cib.child("configuration").into_iter().flat_map(NodeRef::descendants).any(|pair| {
         let (name, Some(value)) = (pair.attr("name"), pair.attr("value")) else { return false };
@@ -143,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_begin_anew_at_the_limit() {
+    fn numbers_wrap_at_the_limit() {
         assert_eq!(Series::next_number(0, -1), 1);
         assert_eq!(Series::next_number(1, 3), 2);
         assert_eq!(Series::next_number(2, 3), 0);
@@ -153,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_says_nothing_is_0() {
+    fn a_missing_or_invalid_last_file_gives_0() {
         assert_eq!(Series::parse_next(Some(b"17")), 17);
         assert_eq!(Series::parse_next(Some(b" 17\n")), 17);
         for nothing in

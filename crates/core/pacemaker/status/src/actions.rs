@@ -5,7 +5,7 @@ use transition::{Action, ActionKind};
 
 use crate::Element;
 
-/// The line for one action, such as `ActionResource action: db  start on node1`. `resource` is the name
+/// The line for one action, such as `Resource action: db  start on node1`. `resource` is the name
 /// to show for its resource. A request to probe again has no line.
 pub fn executed_action_line(action: &Action, resource: Option<&str>) -> Option<String> {
     let header = &action.header;

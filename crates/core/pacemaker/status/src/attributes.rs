@@ -92,11 +92,12 @@ fn attributes(cluster: &mut Cluster, filter: &StatusFilter) -> Vec<(NodeIdx, Vec
         if !details.online || !filter.includes_node(&details.name) {
             continue;
         }
-        let shown = |name: &str| !HIDDEN_PREFIXES.iter().any(|hidden| name.starts_with(hidden));
+        let is_visible =
+            |name: &str| !HIDDEN_PREFIXES.iter().any(|hidden| name.starts_with(hidden));
         let attributes =
             details.attrs.iter().map(|(name, value)| (name.to_string(), value.to_string()));
         let attributes: Vec<(String, String)> =
-            attributes.filter(|(name, _)| shown(name)).collect();
+            attributes.filter(|(name, _)| is_visible(name)).collect();
         let attributes: Vec<Attribute> = attributes
             .into_iter()
             .map(|(name, value)| Attribute {
@@ -134,8 +135,8 @@ fn expected(cluster: &mut Cluster, node: NodeIdx, name: &str) -> Option<i64> {
             return None;
         }
         let parameters = cluster.params(rsc, Some(node));
-        let written = get_attr(&parameters, "name").unwrap_or("pingd");
-        if !written.eq_ignore_ascii_case(name) {
+        let attribute_name = get_attr(&parameters, "name").unwrap_or("pingd");
+        if !attribute_name.eq_ignore_ascii_case(name) {
             return None;
         }
         let hosts = get_attr(&parameters, "host_list").map_or(0, |hosts| hosts.split(' ').count());

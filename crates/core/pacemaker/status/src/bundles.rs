@@ -44,11 +44,11 @@ pub(crate) fn shown_replicas<'c>(
 ) -> Vec<&'c Replica> {
     let is_bundle_selected = filter.names_directly(&cluster[rsc]);
     let replicas = cluster[rsc].as_bundle().into_iter().flat_map(|bundle| &bundle.replicas);
-    let shown = |replica: &&Replica| {
+    let is_visible = |replica: &&Replica| {
         !filter.runs_only_on_hidden_nodes(cluster, replica.container)
             && (is_bundle_selected || !shown_parts(cluster, rsc, replica, filter).is_empty())
     };
-    replicas.filter(shown).collect()
+    replicas.filter(is_visible).collect()
 }
 
 /// The parts of a replica that pass the filter, in the order: IP address, primitive, container,
@@ -72,8 +72,8 @@ pub(crate) fn shown_parts(
 /// name, address and host.
 fn replica_line(cluster: &Cluster, replica: &Replica, show: ShowOptions) -> Option<OutputItem> {
     let rsc = replica.child.unwrap_or(replica.container);
-    let named = &cluster[replica.remote.unwrap_or(replica.container)];
-    let mut name = named.display_id().to_string();
+    let name_source = &cluster[replica.remote.unwrap_or(replica.container)];
+    let mut name = name_source.display_id().to_string();
     if let Some(address) = &replica.ip_address {
         name.push_str(&format!(" ({address})"));
     }

@@ -29,11 +29,11 @@ pub(crate) fn entry(
 /// The instances that pass the filter.
 pub(crate) fn instances(cluster: &Cluster, rsc: RscIdx, filter: &StatusFilter) -> Vec<RscIdx> {
     let is_clone_selected = filter.names_directly(&cluster[rsc]);
-    let shown = |child: &RscIdx| {
+    let is_visible = |child: &RscIdx| {
         !filter.runs_only_on_hidden_nodes(cluster, *child)
             && filter.includes(cluster, *child, is_clone_selected)
     };
-    cluster[rsc].children.iter().copied().filter(shown).collect()
+    cluster[rsc].children.iter().copied().filter(is_visible).collect()
 }
 
 /// Collects the lines of a clone's entry.

@@ -46,8 +46,8 @@ fn detailed_line(
         entry.call_id_text().unwrap_or("unknown"),
         entry.status.unwrap_or(ExecStatus::Done).text_at(cluster.feature_set),
     );
-    if let Some(why) = entry.exit_reason().filter(|why| !why.is_empty()) {
-        text.push_str(&format!(", exitreason='{why}'"));
+    if let Some(reason) = entry.exit_reason().filter(|reason| !reason.is_empty()) {
+        text.push_str(&format!(", exitreason='{reason}'"));
     }
     if let Some(when) = entry.recorded_change() {
         text.push_str(&format!(", last-rc-change='{}'", format_time(when)));
@@ -84,18 +84,18 @@ fn sentence(cluster: &Cluster, failed: &FailedOp, format_time: &dyn Fn(i64) -> S
     let is_probe = task == Task::Monitor && interval_ms == 0;
     text.push_str(if is_probe { "probe" } else { task.as_str() });
     text.push_str(&format!(" on {}", failed.node));
-    let reason = entry.exit_reason().filter(|why| !why.is_empty());
+    let reason = entry.exit_reason().filter(|reason| !reason.is_empty());
     let status = entry.status.unwrap_or(ExecStatus::Done);
     if status == ExecStatus::Done {
         text.push_str(&format!(
             " returned '{}'",
             agent_status_text_at(cluster.feature_set, entry.rc.unwrap_or(0))
         ));
-        text.extend(reason.map(|why| format!(" ({why})")));
+        text.extend(reason.map(|reason| format!(" ({reason})")));
     } else {
-        let why = reason.map(|why| format!(": {why}")).unwrap_or_default();
+        let reason = reason.map(|reason| format!(": {reason}")).unwrap_or_default();
         text.push_str(&format!(
-            " could not be executed ({}{why})",
+            " could not be executed ({}{reason})",
             status.text_at(cluster.feature_set)
         ));
     }

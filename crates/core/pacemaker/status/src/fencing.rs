@@ -80,8 +80,8 @@ impl FenceEvent {
         }
     }
 
-    /// The delegate of a later successful attempt at this action. An attempt by the same delegate
-    /// is preferred.
+    /// The delegate of a later successful attempt at this action, if there is one. An attempt by
+    /// the same delegate is preferred.
     fn later_success<'a>(&self, newer: &'a [Self]) -> Option<&'a str> {
         let same = |other: &&Self| {
             other.state == FenceState::Succeeded
@@ -159,9 +159,9 @@ impl StatusReport<'_> {
     ) -> Vec<OutputItem> {
         let history = self.fencing.as_ref().and_then(|result| result.as_ref().ok());
         let history = history.map_or(&[][..], Vec::as_slice);
-        let shown =
+        let is_visible =
             |event: &FenceEvent| self.filter.includes_node(&event.target) && is_selected(event);
-        let lines = history.iter().enumerate().filter(|(_, event)| shown(event));
+        let lines = history.iter().enumerate().filter(|(_, event)| is_visible(event));
         let lines: Vec<OutputItem> =
             lines.map(|(at, event)| self.event_line(event, &history[..at])).collect();
         if lines.is_empty() { lines } else { vec![OutputItem::list(title, lines)] }
@@ -199,8 +199,8 @@ impl StatusReport<'_> {
                 return Some(Element::new("fence_history").with("status", code.0.to_string()));
             }
         };
-        let shown = history.iter().filter(|event| self.filter.includes_node(&event.target));
-        let elements: Vec<Element> = shown.map(|event| self.event_xml(event)).collect();
+        let events = history.iter().filter(|event| self.filter.includes_node(&event.target));
+        let elements: Vec<Element> = events.map(|event| self.event_xml(event)).collect();
         (!elements.is_empty()).then(|| Element::new("fence_history").with_children(elements))
     }
 
@@ -226,9 +226,10 @@ impl StatusReport<'_> {
 }
 
 /// Inserts microseconds into a formatted time, between the seconds and the time zone.
-fn with_micros(dated: &str, nanos: u32) -> String {
-    let minute = dated.match_indices(':').nth(1);
-    let (time, zone) = dated.split_at(minute.map_or(dated.len(), |(at, _)| at + ":00".len()));
+fn with_micros(formatted: &str, nanos: u32) -> String {
+    let minute = formatted.match_indices(':').nth(1);
+    let (time, zone) =
+        formatted.split_at(minute.map_or(formatted.len(), |(at, _)| at + ":00".len()));
     format!("{time}.{:06}{zone}", nanos / 1000)
 }
 
@@ -237,7 +238,7 @@ mod tests {
     use super::with_micros;
 
     #[test]
-    fn parts_of_a_second_stand_before_the_zone() {
+    fn microseconds_precede_the_time_zone() {
         let utc = with_micros("2026-12-22 20:18:19Z", 391_555_000);
         assert_eq!(utc, "2026-12-22 20:18:19.391555Z");
         let east = with_micros("2026-12-22 20:18:19 +05:45", 7_000);

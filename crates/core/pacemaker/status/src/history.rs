@@ -151,8 +151,9 @@ impl StatusReport<'_> {
             let histories = histories.filter(|history| history.is("lrm_resource"));
             let resource_ops = histories.enumerate().filter_map(|(position, history)| {
                 let rsc = history.attr("id").and_then(|id| cluster.find(id))?;
-                let shown = shows_history(cluster, rsc, &self.filter);
-                let operations = shown.then(|| operations(cluster, history, (at, position)))?;
+                let is_visible = shows_history(cluster, rsc, &self.filter);
+                let operations =
+                    is_visible.then(|| operations(cluster, history, (at, position)))?;
                 let failures = cluster.fail_count(node, rsc, FailCountOptions::default(), None);
                 (!operations.is_empty()).then_some(ResourceOperations { rsc, failures, operations })
             });

@@ -28,8 +28,8 @@ pub fn node_name(cluster: &Cluster, node: NodeIdx, detail: bool) -> String {
 /// The node list: a line for each node in a notable state, and then the other nodes grouped by
 /// state. It is empty if no node passes the filter.
 pub fn node_list(cluster: &Cluster, filter: &StatusFilter, show: ShowOptions) -> Vec<OutputItem> {
-    let shown = |node: &&NodeIdx| filter.includes_node(&cluster[**node].name);
-    let nodes: Vec<NodeIdx> = cluster.node_order.iter().filter(shown).copied().collect();
+    let is_visible = |node: &&NodeIdx| filter.includes_node(&cluster[**node].name);
+    let nodes: Vec<NodeIdx> = cluster.node_order.iter().filter(is_visible).copied().collect();
     if nodes.is_empty() {
         return Vec::new();
     }
@@ -103,7 +103,7 @@ fn node_entry(
     if show.brief
         && resources::selected_resources(cluster, &cluster[node].running, filter).is_empty()
     {
-        // Upstream omits such a node.
+        // In the brief format, upstream omits a node that runs no selected resource.
         return None;
     }
     Some(OutputItem::list(text, vec![OutputItem::list("Resources", inside)]))
@@ -129,8 +129,8 @@ fn state_text(node: &Node) -> &'static str {
 /// The feature set of an online cluster node. Nodes before 3.15.1 do not publish it.
 pub(crate) fn feature_set(node: &Node) -> Option<&str> {
     let member = node.online && node.expected_up && !node.is_remote();
-    let known = sched_model::attributes::get_attr(&node.attrs, "#feature-set");
-    member.then(|| known.unwrap_or("<3.15.1"))
+    let published = sched_model::attributes::get_attr(&node.attrs, "#feature-set");
+    member.then(|| published.unwrap_or("<3.15.1"))
 }
 
 /// The node list for HTML, in which every node has its own line.
@@ -139,8 +139,8 @@ pub fn node_list_for_html(
     filter: &StatusFilter,
     show: ShowOptions,
 ) -> Vec<OutputItem> {
-    let shown = |node: &&NodeIdx| filter.includes_node(&cluster[**node].name);
-    let nodes = cluster.node_order.iter().filter(shown);
+    let is_visible = |node: &&NodeIdx| filter.includes_node(&cluster[**node].name);
+    let nodes = cluster.node_order.iter().filter(is_visible);
     let nodes: Vec<OutputItem> =
         nodes.map(|node| node_for_html(cluster, *node, filter, show)).collect();
     if nodes.is_empty() { Vec::new() } else { vec![OutputItem::list("Node List", nodes)] }
@@ -208,8 +208,8 @@ fn state_spans(
 
 /// The nodes as XML.
 pub fn node_list_xml(cluster: &Cluster, filter: &StatusFilter, show: ShowOptions) -> Element {
-    let shown = |node: &&NodeIdx| filter.includes_node(&cluster[**node].name);
-    let nodes = cluster.node_order.iter().filter(shown);
+    let is_visible = |node: &&NodeIdx| filter.includes_node(&cluster[**node].name);
+    let nodes = cluster.node_order.iter().filter(is_visible);
     Element::new("nodes").with_children(nodes.map(|node| node_xml(cluster, *node, filter, show)))
 }
 

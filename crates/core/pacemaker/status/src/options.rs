@@ -5,21 +5,21 @@
 pub struct ShowOptions {
     /// Include inactive resources.
     pub inactive: bool,
-    /// ShowOptions pending operations, as in `Starting`.
+    /// Show pending operations, as in `Starting`.
     pub pending: bool,
-    /// ShowOptions counts by agent instead of each primitive.
+    /// Show counts by agent instead of each primitive.
     pub brief: bool,
     /// List resources under their nodes.
     pub by_node: bool,
-    /// ShowOptions node IDs and the hosts of guest nodes.
+    /// Show node IDs and the hosts of guest nodes.
     pub node_ids: bool,
     /// List every instance of a clone.
     pub clone_detail: bool,
     /// Include implicit resources, such as a bundle's containers and connections.
     pub implicit: bool,
-    /// ShowOptions each node's feature set.
+    /// Show each node's feature set.
     pub feature_sets: bool,
-    /// ShowOptions the resources' descriptions.
+    /// Show the resources' descriptions.
     pub descriptions: bool,
     /// Omit the nodes on which resources are active.
     pub resource_only: bool,
@@ -28,7 +28,8 @@ pub struct ShowOptions {
 }
 
 impl ShowOptions {
-    /// API version 2.42, which the feature set can require, includes the changes of 2.38.
+    /// Whether XML follows API version 2.38 or later. The cluster's feature set can require version
+    /// 2.42, which includes the changes of 2.38.
     pub(crate) fn has_newer_api(&self, cluster: &sched_model::Cluster) -> bool {
         self.newer_api || cluster.feature_set.has_fencing_names()
     }

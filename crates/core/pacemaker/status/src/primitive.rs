@@ -189,7 +189,7 @@ fn flags(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>, show: ShowOption
 pub(crate) fn failed_probe(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>) -> Option<i32> {
     let outermost = &cluster[cluster.outermost(rsc)];
     let cloned = outermost.as_clone().and(outermost.def.children.first());
-    let name = cloned.map_or(&cluster[rsc].id, |named| &named.id);
+    let name = cloned.map_or(&cluster[rsc].id, |other| &other.id);
     let failed = cluster.failed_ops.iter().find(|failed| {
         // Old history entries do not name their node.
         let Some(on_node) = failed.entry.on_node() else { return false };
@@ -198,7 +198,7 @@ pub(crate) fn failed_probe(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>
         let parts = key.and_then(pcmk_types::key::parse_op_key);
         is_on_node
             && failed.entry.is_masked_probe()
-            && parts.is_some_and(|(named, ..)| named == &**name)
+            && parts.is_some_and(|(other, ..)| other == &**name)
     });
     failed.map(|failed| failed.entry.rc.unwrap_or(0))
 }

@@ -185,7 +185,7 @@ impl StatusReport<'_> {
     /// The report as XML.
     pub fn xml(&self, cluster: &mut Cluster) -> Vec<Element> {
         let has = |sections| self.sections.intersects(sections);
-        let (filter, show, clock) = (&self.filter, self.show, self.formatters);
+        let (filter, show, formatters) = (&self.filter, self.show, self.formatters);
         let mut all: Vec<Element> = self.summary_xml(cluster).into_iter().collect();
         if has(Sections::NODES) {
             all.push(crate::node_list_xml(cluster, filter, show));
@@ -199,10 +199,10 @@ impl StatusReport<'_> {
         if has(Sections::OPERATIONS) {
             all.extend(self.operations_xml(cluster));
         } else if has(Sections::FAIL_COUNTS) {
-            all.extend(crate::fail_count_list_xml(cluster, filter, clock.ctime));
+            all.extend(crate::fail_count_list_xml(cluster, filter, formatters.ctime));
         }
         if has(Sections::FAILURES) {
-            all.extend(crate::failed_action_list_xml(cluster, filter, clock.with_offset));
+            all.extend(crate::failed_action_list_xml(cluster, filter, formatters.with_offset));
         }
         if self.sections.contains(Sections::FENCING) {
             all.extend(self.fencing_xml());

@@ -22,8 +22,8 @@ pub fn resource_list(
     let mut entries = Vec::new();
     if show.brief && !show.by_node {
         has_title = true;
-        let shown = selected_resources(cluster, &cluster.top_level, filter);
-        entries.extend(brief(cluster, &shown, show));
+        let selected = selected_resources(cluster, &cluster.top_level, filter);
+        entries.extend(brief(cluster, &selected, show));
     }
     for rsc in listed(cluster, filter, show) {
         has_title = true;
@@ -104,8 +104,8 @@ pub(crate) fn on_node(
     let running = &cluster[node].running;
     let show = ShowOptions { resource_only: true, ..show };
     if show.brief {
-        let shown = selected_resources(cluster, running, filter);
-        return brief(cluster, &shown, ShowOptions { inactive: false, ..show });
+        let selected = selected_resources(cluster, running, filter);
+        return brief(cluster, &selected, ShowOptions { inactive: false, ..show });
     }
     running.iter().filter_map(|rsc| entry(cluster, *rsc, filter, show)).collect()
 }
@@ -116,12 +116,12 @@ pub(crate) fn selected_resources(
     all: &[RscIdx],
     filter: &StatusFilter,
 ) -> Vec<RscIdx> {
-    let named = |rsc: &RscIdx| {
+    let is_selected = |rsc: &RscIdx| {
         let resource = &cluster[*rsc];
         filter.names_directly(resource)
             || resource.parent.is_some_and(|parent| filter.names_directly(&cluster[parent]))
     };
-    all.iter().copied().filter(named).collect()
+    all.iter().copied().filter(is_selected).collect()
 }
 
 fn group(
@@ -135,10 +135,10 @@ fn group(
     }
     let children = &cluster[rsc].children;
     if show.brief {
-        let shown = selected_resources(cluster, children, filter);
-        let lines = brief(cluster, &shown, ShowOptions { inactive: true, ..show });
+        let selected = selected_resources(cluster, children, filter);
+        let lines = brief(cluster, &selected, ShowOptions { inactive: true, ..show });
         let title = group_title(cluster, rsc, show);
-        return (!shown.is_empty()).then(|| OutputItem::list(title, lines));
+        return (!selected.is_empty()).then(|| OutputItem::list(title, lines));
     }
     let members = shown_members(cluster, rsc, filter, show);
     if members.is_empty() {
@@ -156,13 +156,13 @@ pub(crate) fn shown_members(
     show: ShowOptions,
 ) -> Vec<RscIdx> {
     let is_group_selected = filter.names_directly(&cluster[rsc]);
-    let shown = |child: &RscIdx| {
+    let is_shown = |child: &RscIdx| {
         let is_selected = filter.includes(cluster, *child, false);
         let is_visible = show.inactive || cluster.is_active(*child, false);
         (is_selected && !filter.includes_all_resources())
             || ((is_selected || is_group_selected) && is_visible)
     };
-    cluster[rsc].children.iter().copied().filter(shown).collect()
+    cluster[rsc].children.iter().copied().filter(is_shown).collect()
 }
 
 fn group_title(cluster: &Cluster, rsc: RscIdx, show: ShowOptions) -> String {

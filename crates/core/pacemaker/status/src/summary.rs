@@ -90,8 +90,8 @@ impl StatusReport<'_> {
 
     fn stack(&self, data: &SummaryData<'_>) -> OutputItem {
         let mut spans = vec![(Some("bold"), "Stack: ".into()), (None, data.stack.into())];
-        if let Some(launcher) = self.pacemakerd_state {
-            let words = [" (", launcher.description(), ")"];
+        if let Some(state) = self.pacemakerd_state {
+            let words = [" (", state.description(), ")"];
             spans.extend(words.map(|word| (None, word.to_owned())));
         }
         line(spans)
@@ -121,8 +121,8 @@ impl StatusReport<'_> {
     fn times(&self, data: &SummaryData<'_>, for_html: bool) -> [OutputItem; 2] {
         let now = (self.formatters.ctime)(self.now);
         let mut updated = vec![(Some("bold"), "Last updated: ".into()), (None, now)];
-        if let Some(here) = self.local_node {
-            updated.extend([" on ", here].map(|word| (None, word.to_owned())));
+        if let Some(local_node) = self.local_node {
+            updated.extend([" on ", local_node].map(|word| (None, word.to_owned())));
         }
         let mut changed = String::new();
         for (before, value) in ["", " by ", " via ", " on "].iter().zip(data.changed) {
@@ -153,10 +153,10 @@ impl StatusReport<'_> {
             elements.push(dc_xml(cluster, &data));
         }
         if has(Sections::TIMES) {
-            let here = self.local_node.filter(|_| self.show.has_newer_api(cluster));
+            let local_node = self.local_node.filter(|_| self.show.has_newer_api(cluster));
             let updated =
                 Element::new("last_update").with("time", (self.formatters.ctime)(self.now));
-            elements.push(updated.with_opt("origin", here));
+            elements.push(updated.with_opt("origin", local_node));
             let [time, user, client, origin] = data.changed.map(Option::unwrap_or_default);
             let changed = Element::new("last_change").with("time", time).with("user", user);
             elements.push(changed.with("client", client).with("origin", origin));
@@ -248,8 +248,9 @@ fn options(cluster: &Cluster, for_html: bool) -> Vec<OutputItem> {
         OutputItem::item(format!("No quorum policy: {policy}")),
     ];
     if for_html {
-        let not = |word: &str, why: &str| {
-            let spans = [(None, "Resource management: "), (Some("bold"), word), (None, why)];
+        let not = |word: &str, explanation: &str| {
+            let spans =
+                [(None, "Resource management: "), (Some("bold"), word), (None, explanation)];
             line(spans.map(|(class, text)| (class, text.to_owned())).to_vec())
         };
         entries.push(if options.maintenance {
@@ -276,8 +277,8 @@ fn options_xml(cluster: &Cluster) -> Element {
     let timeout = options.raw_if_valid(&STONITH_TIMEOUT);
     let timeout = pcmk_types::interval::interval_ms_or_zero(Some(timeout));
     let is_renamed = cluster.feature_set.has_fencing_names();
-    let pair = |is_here: bool| {
-        let value = |value: String| is_here.then_some(value);
+    let pair = |is_present: bool| {
+        let value = |value: String| is_present.then_some(value);
         (value(options.fencing_enabled.to_string()), value(timeout.to_string()))
     };
     // API 2.42 moves the old names to the end.

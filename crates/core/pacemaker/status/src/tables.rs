@@ -169,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_come_as_the_reference_hands_them_out() {
+    fn iteration_order_matches_glib() {
         let mut table = GlibHashTable::default();
         for name in ["ta", "tb", "td", "tc"] {
             table.insert(name, ());

@@ -67,9 +67,10 @@ impl StatusReport<'_> {
                 .with("status", if ticket.granted { "granted" } else { "revoked" })
                 .flag("standby", ticket.standby)
                 .with_opt("last-granted", granted);
-            let known = ["last-granted", "expires", "standby", "id", "status"];
+            let reserved = ["last-granted", "expires", "standby", "id", "status"];
             if self.show.has_newer_api(cluster) {
-                let more = ticket_state.attributes.iter().filter(|(name, _)| !known.contains(name));
+                let more =
+                    ticket_state.attributes.iter().filter(|(name, _)| !reserved.contains(name));
                 element = more
                     .fold(element, |element, (name, value)| element.with(name.to_owned(), value));
             }

@@ -47,7 +47,8 @@ fn description(resource: &Resource, show: ShowOptions) -> Option<&str> {
     resource.def.attr("description").filter(|_| show.resource_only || show.descriptions)
 }
 
-/// Schema 2.25 has no such attribute, and pcs refuses output that does not validate.
+/// The value of the `maintenance` attribute, or `None` for API version 2.25. That schema has no
+/// such attribute, and pcs refuses output that does not validate.
 fn maintenance(cluster: &Cluster, resource: &Resource, show: ShowOptions) -> Option<String> {
     show.has_newer_api(cluster).then(|| resource.is(RscFlags::MAINTENANCE).to_string())
 }

@@ -28,7 +28,8 @@ pub trait Executor {
         false
     }
 
-    /// Whether an action that is ready is initiated even after an abort. A refusal is final.
+    /// Whether a ready action is initiated even after an abort. If not, its synapse is abandoned,
+    /// and no later pass asks again.
     fn survives_abort(&self, action: &Action) -> bool {
         action.header.kind == ActionKind::Pseudo
     }
@@ -119,7 +120,7 @@ pub struct GraphExecution {
 struct SynapseState {
     /// The number of distinct inputs that are not confirmed.
     open_inputs: usize,
-    /// An input has failed, or follows a failure itself.
+    /// Whether an action that precedes the synapse, directly or indirectly, has failed.
     follows_failure: bool,
     executed: bool,
     confirmed: bool,
@@ -293,7 +294,8 @@ impl GraphExecution {
         self.fail_actions_on_except(lost_id, None, node_id_of)
     }
 
-    /// As [`GraphExecution::fail_actions_on`], for a node that is completing the `shutdown` action.
+    /// As [`GraphExecution::fail_actions_on`], but spares the action `shutdown`, which the lost
+    /// node is completing by leaving the cluster.
     pub fn fail_actions_on_except(
         &mut self,
         lost_id: &str,
@@ -329,7 +331,7 @@ impl GraphExecution {
     /// [TRANS-12] Fires the ready synapses in graph order. An action that completes immediately
     /// lets later synapses fire in the same pass.
     pub fn run_pass(&mut self, executor: &mut impl Executor) -> (PassStatus, SynapseCounts) {
-        let mut progress = SynapseCounts {
+        let mut counts = SynapseCounts {
             completed: self.confirmed_count,
             pending: self.pending.len(),
             skipped: self.failed_count,
@@ -340,7 +342,7 @@ impl GraphExecution {
         self.ready.resume_all();
         while let Some(synapse) = self.ready.next(from, |node| executor.is_full(node)) {
             let limit = usize::try_from(self.batch_limit).unwrap_or(0);
-            if limit > 0 && progress.pending >= limit {
+            if limit > 0 && counts.pending >= limit {
                 break;
             }
             from = synapse + 1;
@@ -348,19 +350,19 @@ impl GraphExecution {
                 continue;
             }
             match self.fire(synapse, executor) {
-                true => progress.fired += 1,
+                true => counts.fired += 1,
                 false => refused += 1,
             }
-            progress.pending += usize::from(!self.synapses[synapse].confirmed);
+            counts.pending += usize::from(!self.synapses[synapse].confirmed);
         }
-        progress.skipped += self.abandoned.len();
+        counts.skipped += self.abandoned.len();
         let started = self.confirmed_count + self.failed_count + self.pending.len();
-        progress.incomplete = refused + self.synapses.len() - started;
-        (self.conclude_pass(progress), progress)
+        counts.incomplete = refused + self.synapses.len() - started;
+        (self.conclude_pass(counts), counts)
     }
 
-    /// Undoes the initiation of an action that is in flight and alone in its synapse, so that a
-    /// later pass fires it again. Returns whether the action was such a one.
+    /// Undoes the initiation of an action, so that a later pass fires it again. Returns false and
+    /// changes nothing unless the action is in flight and alone in its synapse.
     pub fn undo_initiation(&mut self, at: ActionIndex) -> bool {
         let applies = self.is_in_flight(at) && self.actions[at.synapse].len() == 1;
         if applies {
@@ -373,16 +375,16 @@ impl GraphExecution {
     }
 
     /// [TRANS-16] Derives the status from the counts of a pass, and records the transition's end.
-    fn conclude_pass(&mut self, progress: SynapseCounts) -> PassStatus {
-        if progress.fired > 0 {
+    fn conclude_pass(&mut self, counts: SynapseCounts) -> PassStatus {
+        if counts.fired > 0 {
             return PassStatus::Active;
         }
-        if progress.pending > 0 {
+        if counts.pending > 0 {
             return PassStatus::Pending;
         }
         debug_assert!(self.pending.is_empty(), "a transition ends with nothing in flight");
         self.complete = true;
-        if progress.incomplete > 0 && self.abort.priority <= 0 {
+        if counts.incomplete > 0 && self.abort.priority <= 0 {
             PassStatus::Terminated
         } else {
             PassStatus::Complete
@@ -447,7 +449,8 @@ impl GraphExecution {
         if let Some(mut waiting) = self.waiters.remove(&id) {
             waiting.retain(|synapse| {
                 self.synapses[*synapse].follows_failure |= follows_failure;
-                // [TRANS-11] A failed action leaves most inputs unsatisfied for good.
+                // [TRANS-11] A failed action satisfies only the inputs of harmless synapses with
+                // infinite priority. The others never fire.
                 let is_satisfied = !failed
                     || failure::satisfies_input(self.action(at), &self.graph.synapses[*synapse]);
                 if is_satisfied {

@@ -35,7 +35,7 @@ pub struct GraphSettings {
     pub failed_start_offset: Option<SharedStr>,
     /// Option `batch-limit`.
     pub batch_limit: Option<SharedStr>,
-    /// Option `migration-limit`, if it is a limit.
+    /// Option `migration-limit`, or `None` if migrations are not limited.
     pub migration_limit: Option<SharedStr>,
     /// When the scheduler must run again at the latest, in seconds since the epoch.
     pub recheck_by: Option<i64>,

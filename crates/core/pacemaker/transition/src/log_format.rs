@@ -65,14 +65,14 @@ impl GraphExecution {
     }
 
     /// The log line that summarizes a pass. `source` is the file name of the scheduler input.
-    pub fn summary(&self, pass: PassStatus, progress: SynapseCounts, source: &str) -> String {
+    pub fn summary(&self, pass: PassStatus, counts: SynapseCounts, source: &str) -> String {
         let status = match pass {
             PassStatus::Active | PassStatus::Pending => "In progress",
             PassStatus::Terminated => "Terminated",
-            PassStatus::Complete if progress.skipped > 0 => "Stopped",
+            PassStatus::Complete if counts.skipped > 0 => "Stopped",
             PassStatus::Complete => "Complete",
         };
-        let SynapseCounts { completed, pending, fired, skipped, incomplete } = progress;
+        let SynapseCounts { completed, pending, fired, skipped, incomplete } = counts;
         format!(
             "Transition {} (Complete={completed}, Pending={pending}, Fired={fired}, \
              Skipped={skipped}, Incomplete={incomplete}, Source={source}): {status}",

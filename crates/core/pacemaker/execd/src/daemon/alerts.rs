@@ -14,9 +14,10 @@ use crate::request::Request;
 /// How long a shutdown waits for alerts, beyond their longest timeout.
 const DRAIN_GRACE: Duration = Duration::from_secs(5);
 
-/// How many alert agents run at once. The rest of the driver's children are left to resources.
+/// How many alert agents run at once. The rest of the driver's limit on child processes is reserved
+/// for resource agents.
 const MAX_RUNNING: usize = 512;
-/// How many more may wait for their turn.
+/// How many alerts may be queued in addition to the running ones.
 const MAX_WAITING: usize = 20_000;
 
 /// The running and queued alerts.
@@ -78,7 +79,8 @@ impl Executor {
         0
     }
 
-    /// Starts the oldest waiting alert if there is room. Its timeout begins now.
+    /// Starts the oldest waiting alert, unless [`MAX_RUNNING`] are running. The time in the queue
+    /// does not count towards its timeout.
     fn start_next_alert(&mut self) {
         if self.alerts.running.len() >= MAX_RUNNING {
             return;

@@ -1,4 +1,5 @@
-//! [CLAIM-4] Keeps the claims in files, so that they outlast this process.
+//! [CLAIM-4] Keeps the claims in files, so that they outlast this process. A claim records that a
+//! resource may be active on this node.
 //!
 //! An agent starts only when its claim is stored, and a result is reported only when the change
 //! that it causes is stored.
@@ -20,9 +21,10 @@ use super::op::{Op, OpId};
 
 const FILE_PREFIX: &str = "claim-";
 const TEMPORARY_FILE: &str = "new";
-/// A claim is no larger than the request that caused it.
+/// The size limit for reading a claim's file. A claim is no larger than the request that caused it.
 const MAX_FILE_BYTES: u64 = 32 << 20;
-/// The remote executor numbers its own file programs from 1.
+/// The ID of the executor's first file program. It is high, because pacemaker-remoted numbers its
+/// own file programs from 1.
 const FIRST_PROGRAM: u64 = 1 << 32;
 
 /// What to do when a file program, a sequence of `FileStep`s, has completed.
@@ -60,7 +62,8 @@ impl Executor {
         );
     }
 
-    /// Applies the beginning of an action, or its outcome. Returns whether that changed a claim.
+    /// Updates the resource's claim when an action begins (`outcome` is `None`) or completes.
+    /// Returns whether the claim has changed. Recurring actions change no claim.
     pub(super) fn update_claim(&mut self, id: OpId, outcome: Option<&Outcome>) -> bool {
         let Some(op) = self.ops.get(&id).filter(|op| !op.recurs()) else { return false };
         let (ledger, agent) = (&mut self.claims.ledger, agent_of(op));
@@ -82,7 +85,8 @@ impl Executor {
         ledger.get(&op.rsc) != before.as_ref()
     }
 
-    /// The history of a resource is deleted. Only an administrator's refresh keeps the claim.
+    /// Releases the claim of a resource that is being unregistered. After an administrator's
+    /// refresh (`is_refresh`), the claim is kept until the next probe instead.
     pub(super) fn unregister_claim(&mut self, now: Now, rsc: &str, is_refresh: bool) {
         if self.claims.ledger.get(rsc).is_none() {
             return;
@@ -165,7 +169,8 @@ impl Executor {
     fn restore_claim(&mut self, file: &str, bytes: &[u8]) {
         match Document::parse(bytes).ok().and_then(|xml| claims::xml::read(xml.root())) {
             Some((rsc, mut claim)) => {
-                // This executor has killed the agents of its predecessor (EXE-5).
+                // The unfinished action cannot still be running, because this executor has killed
+                // the agents of its predecessor (EXE-5).
                 if let State::Unfinished { timeout_ms, .. } = &mut claim.state {
                     *timeout_ms = 0;
                 }
@@ -173,8 +178,8 @@ impl Executor {
                 self.claims.ledger.restore(rsc, claim);
             }
             None => {
-                let xml = format!("Ignoring the damaged record {file} of an active resource");
-                self.log(Level::Warning, xml);
+                let text = format!("Ignoring the damaged record {file} of an active resource");
+                self.log(Level::Warning, text);
             }
         }
     }
@@ -190,12 +195,12 @@ impl Executor {
     fn log_storage_failure(&mut self, error: Option<FileError>) {
         let was_failing = std::mem::replace(&mut self.claims.is_failing, error.is_some());
         if let Some(FileError::System(errno)) = error.filter(|_| !was_failing) {
-            let why = pcmk_types::codes::LegacyCode(-errno).text();
-            let xml = format!(
-                "Cannot keep the record of active resources in /run: {why}. Agents still run, but \
-                 if this daemon restarts, only probes and the CIB will show what is active"
+            let reason = pcmk_types::codes::LegacyCode(-errno).text();
+            let text = format!(
+                "Cannot keep the record of active resources in /run: {reason}. Agents still run, \
+                 but if this daemon restarts, only probes and the CIB will show what is active"
             );
-            self.log(Level::Warning, xml);
+            self.log(Level::Warning, text);
         }
     }
 }
@@ -205,7 +210,8 @@ fn agent_of(op: &Op) -> Agent {
     Agent { class: op.agent.class.clone(), provider, name: op.agent.name.clone() }
 }
 
-/// A resource's ID may have any length and characters, so its hash makes the name unique.
+/// The name of a claim's file. A resource ID may have any length and characters, so the name has a
+/// readable part of the ID, and a hash of it that makes the name unique.
 fn file_name(rsc: &str) -> String {
     let plain = rsc.chars().filter(|c| c.is_ascii_alphanumeric() || "-_.".contains(*c));
     let mut name: String = FILE_PREFIX.chars().chain(plain.take(64)).collect();

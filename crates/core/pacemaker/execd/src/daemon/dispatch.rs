@@ -121,16 +121,16 @@ impl Executor {
             rc = errno::EPROTONOSUPPORT;
         }
         let id = self.clients.get(conn).map(|client| client.id.clone()).unwrap_or_default();
-        let mut text = reply(rc, request.call);
-        text.set("lrmd_op", "register").set("lrmd_clientid", &id);
-        text.set("lrmd_protocol_version", PROTOCOL);
-        text.set_number("uptime", seconds(now).saturating_sub(self.started_wall_s));
-        text.set_opt("node_start_state", self.config.start_state.as_deref());
+        let mut xml = reply(rc, request.call);
+        xml.set("lrmd_op", "register").set("lrmd_clientid", &id);
+        xml.set("lrmd_protocol_version", PROTOCOL);
+        xml.set_number("uptime", seconds(now).saturating_sub(self.started_wall_s));
+        xml.set_opt("node_start_state", self.config.start_state.as_deref());
         let is_privileged = self.clients.get(conn).is_some_and(|client| client.privileged);
         if is_privileged && request.attr(WANTS_CLAIMS).is_some() {
-            text.set(HAS_CLAIMS, if self.has_claims() { "true" } else { "false" });
+            xml.set(HAS_CLAIMS, if self.has_claims() { "true" } else { "false" });
         }
-        Response { rc, reply: Some(text), notify: false }
+        Response { rc, reply: Some(xml), notify: false }
     }
 
     fn claims_page(&self, request: &Request) -> XmlBuilder {
@@ -184,7 +184,8 @@ impl Executor {
         xml
     }
 
-    /// Returns EINPROGRESS if an action is running, unless that is a repeat of a recurring action.
+    /// Unregisters a resource, and returns the reply's code. That is EINPROGRESS if an action is
+    /// running, unless the action is a repeat of a recurring one.
     fn unregister_resource(&mut self, now: Now, request: &Request) -> i32 {
         let Some(id) = request.rsc().and_then(|data| data.owned_attr("lrmd_rsc_id")) else {
             return errno::ENODEV;
@@ -231,9 +232,9 @@ impl Executor {
 
     fn cancel_request(&mut self, now: Now, request: &Request) -> i32 {
         let Some(data) = request.rsc() else { return errno::EINVAL };
-        let named =
+        let id_and_action =
             data.owned_attr("lrmd_rsc_id").zip(data.attr("lrmd_rsc_action").map(Task::from));
-        let Some((id, action)) = named else { return errno::EINVAL };
+        let Some((id, action)) = id_and_action else { return errno::EINVAL };
         if !self.resources.contains_key(&id) {
             return errno::ENODEV;
         }

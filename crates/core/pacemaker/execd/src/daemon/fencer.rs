@@ -156,12 +156,12 @@ impl Executor {
     /// Sends a request. With a `purpose`, it asks for an IPC response.
     fn send_to_fencer(&mut self, text: &str, purpose: Option<Purpose>) {
         self.fencer.last_message_id = self.fencer.last_message_id.checked_add(1).unwrap_or(1);
-        let number = self.fencer.last_message_id;
+        let message_id = self.fencer.last_message_id;
         let flags = if purpose.is_some() { Flags::CLIENT_RESPONSE } else { Flags::NONE };
-        match self.fencer.codec.request(number, flags, text.as_bytes()) {
+        match self.fencer.codec.request(message_id, flags, text.as_bytes()) {
             Ok(frame) => {
                 if let Some(purpose) = purpose {
-                    self.fencer.pending_requests.insert(number, purpose);
+                    self.fencer.pending_requests.insert(message_id, purpose);
                 }
                 self.out.push(Output::Frame { conn: self.fencer.conn, frame });
             }
@@ -215,20 +215,20 @@ impl Executor {
 
     /// Handles a response or an event from the fencer.
     pub(super) fn on_fencer_frame(&mut self, now: Now, frame: &Frame) {
-        let read = self.fencer.codec.read(frame).map_err(|why| why.to_string());
+        let read = self.fencer.codec.read(frame).map_err(|error| error.to_string());
         let doc = read.and_then(|read| {
-            Document::parse(&read.text).map(|doc| (read.id, doc)).map_err(|why| why.to_string())
+            Document::parse(&read.text).map(|doc| (read.id, doc)).map_err(|error| error.to_string())
         });
-        let (number, doc) = match doc {
+        let (message_id, doc) = match doc {
             Ok(read) => read,
-            Err(why) => {
-                let text = format!("Could not read message from the fencer: {why}");
+            Err(error) => {
+                let text = format!("Could not read message from the fencer: {error}");
                 return self.log(Level::Error, text);
             }
         };
         let message = Incoming(doc.root());
         if frame.channel == sansio::edge::Channel::Response {
-            if let Some(purpose) = self.fencer.pending_requests.remove(&number) {
+            if let Some(purpose) = self.fencer.pending_requests.remove(&message_id) {
                 self.on_fencer_response(now, purpose, message);
             }
             return;

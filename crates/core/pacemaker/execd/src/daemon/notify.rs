@@ -16,12 +16,12 @@ use crate::request::Request;
 const TRUNCATED_OUTPUT_BYTES: usize = 4096;
 
 impl Executor {
-    pub(super) fn send_reply(&mut self, conn: Conn, number: i32, reply: &XmlBuilder) {
-        match self.clients.response(conn, number, Flags::NONE, &reply.to_bytes()) {
+    pub(super) fn send_reply(&mut self, conn: Conn, message_id: i32, reply: &XmlBuilder) {
+        match self.clients.response(conn, message_id, Flags::NONE, &reply.to_bytes()) {
             Ok(frame) => self.out.push(Output::Frame { conn, frame }),
-            Err(why) => {
+            Err(error) => {
                 let label = self.client_label(conn);
-                self.log(Level::Warning, format!("Reply to client {label} failed: {why}"));
+                self.log(Level::Warning, format!("Reply to client {label} failed: {error}"));
             }
         }
     }
@@ -64,10 +64,10 @@ impl Executor {
         let rsc = request.rsc();
         xml.set_opt("lrmd_rsc_id", rsc.and_then(|data| data.attr("lrmd_rsc_id")));
         let to = self.named_clients();
-        if let Err(why) = self.send_notification(&to, &xml) {
+        if let Err(error) = self.send_notification(&to, &xml) {
             self.log(
                 Level::Warning,
-                format!("Could not notify clients of {}: {why}", request.op()),
+                format!("Could not notify clients of {}: {error}", request.op()),
             );
         }
     }
@@ -94,7 +94,7 @@ impl Executor {
             self.named_clients()
         };
         let text = notification(op, deleted, exec_ms, queue_ms);
-        let Err(why) = self.send_notification(&to, &text) else { return };
+        let Err(error) = self.send_notification(&to, &text) else { return };
         // The message is too large. A result with truncated output is better than no result.
         let full = op.outcome.output.take();
         op.outcome.output = full.as_deref().map(truncate_output);
@@ -104,7 +104,7 @@ impl Executor {
             Err(_) => "no client was notified",
         };
         let text = format!(
-            "The {} result for {} is too large to send, so {consequence} ({why})",
+            "The {} result for {} is too large to send, so {consequence} ({error})",
             op.action, op.rsc
         );
         self.log(Level::Warning, text);

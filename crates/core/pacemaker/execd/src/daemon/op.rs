@@ -59,8 +59,8 @@ pub(super) struct Op {
     pub(super) running: bool,
     /// The action has been cancelled, but may still be running.
     pub(super) cancelled: bool,
-    /// A recurring action that has completed at least once. As upstream, its later runs are not
-    /// timed.
+    /// Whether this is a recurring action that has completed at least once. As upstream, its later
+    /// runs are not timed.
     pub(super) has_run: bool,
     /// The index of the agent's current candidate path.
     pub(super) program_index: usize,

@@ -170,20 +170,20 @@ impl Executor {
     fn spawn(&mut self, now: Now, id: OpId) {
         let Some(op) = self.ops.get(&id) else { return };
         let Some(agent) = op.agent.resolve() else { return };
-        let places = &self.config.places;
-        let programs = agent.candidate_paths(places);
+        let settings = &self.config.places;
+        let programs = agent.candidate_paths(settings);
         let Some(program) = programs.get(op.program_index).cloned() else {
             let reason = format!("{}: No such file or directory", agent.name);
             let outcome = Outcome::failed(ocf::NOT_INSTALLED, ExecStatus::NotInstalled, reason);
             return self.complete_op(now, id, outcome);
         };
         let action = agent.standard.action(&op.action).to_string();
-        let (mut env, mut secrets) = agent.environment(places, &op.rsc, &op.parameters);
+        let (mut env, mut secrets) = agent.environment(settings, &op.rsc, &op.parameters);
         if op.without_secrets {
             let plain = secrets.drain(..);
             env.extend(plain.map(|secret| (secret.variable, standard::SECRET.to_owned())));
         }
-        let care = SpawnOptions {
+        let spawn_options = SpawnOptions {
             stderr_max: MAX_OUTPUT_BYTES,
             user: None,
             secrets,
@@ -204,7 +204,7 @@ impl Executor {
             stdin: Vec::new(),
             timeout_ms,
             stdout_max: MAX_OUTPUT_BYTES,
-            options: care,
+            options: spawn_options,
         }));
     }
 
@@ -315,11 +315,11 @@ impl Executor {
                 self.log(level, format!("{label} {stream} has {} bytes; {limit}", bytes.len()));
             }
             for line in last.iter().rev() {
-                let shown = line
+                let printable = line
                     .chars()
                     .filter(|c| *c == '\t' || !c.is_control())
                     .take(MAX_LOGGED_LINE_CHARS);
-                self.log(level, format!("{label} {stream} [ {} ]", shown.collect::<String>()));
+                self.log(level, format!("{label} {stream} [ {} ]", printable.collect::<String>()));
             }
         }
     }

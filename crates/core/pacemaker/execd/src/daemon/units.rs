@@ -136,18 +136,18 @@ impl Executor {
                 self.send_unit_call(now, id);
             }
             UnitAnswer::State(state) => self.on_unit_state(now, id, &state),
-            UnitAnswer::Refused(UnitError::Unreachable(why)) => {
-                self.on_systemd_unreachable(now, id, &why);
+            UnitAnswer::Refused(UnitError::Unreachable(message)) => {
+                self.on_systemd_unreachable(now, id, &message);
             }
             UnitAnswer::Refused(UnitError::Timeout) => self.on_unit_timeout(now, id),
-            UnitAnswer::Refused(UnitError::InvalidName(why)) => {
-                self.on_invalid_unit_name(now, id, &why);
+            UnitAnswer::Refused(UnitError::InvalidName(message)) => {
+                self.on_invalid_unit_name(now, id, &message);
             }
-            UnitAnswer::Refused(UnitError::NoSuchUnit(why)) => {
-                self.on_no_such_unit(now, id, &why);
+            UnitAnswer::Refused(UnitError::NoSuchUnit(message)) => {
+                self.on_no_such_unit(now, id, &message);
             }
-            UnitAnswer::Refused(UnitError::Other(why)) => {
-                self.log(Level::Warning, format!("{}: {why}", self.unit_label(id)));
+            UnitAnswer::Refused(UnitError::Other(message)) => {
+                self.log(Level::Warning, format!("{}: {message}", self.unit_label(id)));
                 let reason = "Unable to invoke systemd DBus method";
                 let failed = Outcome::failed(ocf::UNKNOWN_ERROR, ExecStatus::Error, reason);
                 self.complete_unit_action(now, id, failed);
@@ -192,7 +192,7 @@ impl Executor {
 
     /// Retries a call that did not reach systemd, or fails the action if it has retried long
     /// enough.
-    fn on_systemd_unreachable(&mut self, now: Now, id: OpId, why: &str) {
+    fn on_systemd_unreachable(&mut self, now: Now, id: OpId, message: &str) {
         let Some(action) = self.ops.get_mut(&id).and_then(|op| op.unit.as_mut()) else { return };
         let since = *action.unreachable_since.get_or_insert(now.mono);
         let waits_for_deadline = self.has_systemd && action.deadline.is_some();
@@ -202,7 +202,10 @@ impl Executor {
             return self.arm(next_poll, Timer::UnitPoll(id));
         }
         let is_script = action.may_be_script;
-        self.log(Level::Error, format!("{}: could not reach systemd: {why}", self.unit_label(id)));
+        self.log(
+            Level::Error,
+            format!("{}: could not reach systemd: {message}", self.unit_label(id)),
+        );
         if is_script {
             return self.report_missing_script(now, id);
         }
@@ -210,8 +213,8 @@ impl Executor {
         self.complete_unit_action(now, id, failed);
     }
 
-    fn on_no_such_unit(&mut self, now: Now, id: OpId, why: &str) {
-        self.log(Level::Info, format!("{}: {why}", self.unit_label(id)));
+    fn on_no_such_unit(&mut self, now: Now, id: OpId, message: &str) {
+        self.log(Level::Info, format!("{}: {message}", self.unit_label(id)));
         let Some(op) = self.ops.get_mut(&id) else { return };
         let Some(action) = op.unit.as_mut() else { return };
         if action.goal == Goal::Stop {
@@ -224,8 +227,8 @@ impl Executor {
         self.complete_unit_action(now, id, failed);
     }
 
-    fn on_invalid_unit_name(&mut self, now: Now, id: OpId, why: &str) {
-        self.log(Level::Warning, format!("{}: {why}", self.unit_label(id)));
+    fn on_invalid_unit_name(&mut self, now: Now, id: OpId, message: &str) {
+        self.log(Level::Warning, format!("{}: {message}", self.unit_label(id)));
         let Some(op) = self.ops.get(&id) else { return };
         if op.unit.as_ref().is_some_and(|action| action.may_be_script) {
             return self.report_missing_script(now, id);
@@ -235,7 +238,8 @@ impl Executor {
         self.complete_unit_action(now, id, failed);
     }
 
-    /// Neither a script nor a unit exists. As upstream, report a missing script.
+    /// Completes an action of the class `service` for which neither an LSB script nor a unit
+    /// exists. As upstream, the result is that of a missing script.
     fn report_missing_script(&mut self, now: Now, id: OpId) {
         self.clear_unit_action(id);
         let missing = ChildEvent::SpawnFailed { errno: 2, found: false };

@@ -5,7 +5,7 @@ use sansio::setup::{self, SetupError};
 /// The settings of pacemaker-remoted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// The executor's settings. Its seed also makes the IDs of proxy sessions, which have to
+    /// The executor's settings. Its seed also generates the IDs of proxy sessions, which must
     /// differ among the remote nodes of a cluster.
     pub executor: crate::Config,
     /// `PCMK_remote_address`. None: listen on all addresses.
@@ -52,7 +52,8 @@ impl Config {
     }
 }
 
-/// The answer to [`sansio::edge::Output::ReadConfig`]: sbd's watchdog timeout, if sbd is running.
+/// Encodes the answer to [`sansio::edge::Output::ReadConfig`]: sbd's watchdog timeout, or `None` if
+/// sbd is not running.
 pub fn encode_sbd_timeout(timeout_ms: Option<u64>) -> Vec<u8> {
     setup::encode(|w| {
         w.put(&timeout_ms);

@@ -23,7 +23,7 @@ use sbd::SbdLink;
 use schemas::SchemaSync;
 use watchdog::WatchdogCheck;
 
-/// The executor's worst case, and as much again for the proxy.
+/// The bound of the outbox: the executor's worst case, and as much again for the proxy.
 const OUTBOX: usize = 1 << 23;
 
 sansio::timers! {
@@ -43,7 +43,8 @@ enum Phase {
     ShutdownRequested(Conn),
     /// This controller has agreed, and disconnects when the resources have stopped.
     ShutdownAcknowledged(Conn),
-    /// The daemon is waiting for sbd, and then the executor for the last alerts.
+    /// The daemon waits until sbd has learned of the exit, and then until the executor has finished
+    /// its last alerts.
     Exiting,
 }
 
@@ -52,7 +53,8 @@ pub struct Remoted {
     executor: Executor,
     phase: Phase,
     port: u16,
-    /// The order to open the port. It waits until the executor has read its claims.
+    /// The output that opens the port. It is held back until the executor is ready, which is after
+    /// it has read its claims.
     listen: Option<Output<NoJob>>,
     /// The authenticated TLS connections.
     peers: BTreeMap<Conn, Peer>,
@@ -100,7 +102,7 @@ impl Remoted {
         self.out.push(Output::Log { part: "remoted", level, text });
     }
 
-    fn listening(&mut self) {
+    fn on_listening(&mut self) {
         if self.phase != Phase::Starting {
             return;
         }
@@ -110,9 +112,9 @@ impl Remoted {
         self.log(Level::Notice, format!("{text} on port {}", self.port));
     }
 
-    fn listen_failed(&mut self, why: &str) {
+    fn listen_failed(&mut self, reason: &str) {
         let text = format!(
-            "Shutting down and staying down: cannot listen on port {}: {why}; check \
+            "Shutting down and staying down: cannot listen on port {}: {reason}; check \
              PCMK_remote_address and PCMK_remote_port",
             self.port
         );
@@ -139,7 +141,7 @@ impl Remoted {
                         self.send_executor_message(conn, &frame);
                     }
                 }
-                // The executor announces that it is ready, which is not true of this daemon yet.
+                // The executor is ready, but this daemon is not until its port is open.
                 Output::Ready => self.listen.take().into_iter().for_each(|it| self.out.push(it)),
                 Output::Log { level: Level::Notice, .. } if self.phase == Phase::Starting => {}
                 Output::Exit { code } => self.on_executor_exit(code),
@@ -155,7 +157,7 @@ impl Core for Remoted {
 
     fn handle(&mut self, now: Now, input: Self::Input) {
         match input {
-            Input::Listening(_) => self.listening(),
+            Input::Listening(_) => self.on_listening(),
             Input::ListenFailed { why, .. } => self.listen_failed(&why),
             Input::Incoming { conn, address, .. } => self.peer_connected(now, conn, address),
             Input::Accepted { conn, service, peer } if service == SBD_SERVICE => {

@@ -3,7 +3,7 @@
 use ha_xml::{Document, EditError, Form, NodeRef, ParseError, ParseOptions};
 use sansio::edge::Frame;
 
-/// The largest message that the peer's side of a stream accepts, with room for the header.
+/// The maximum size of a message: the peer's limit of 20 MiB, less an allowance for the header.
 pub(crate) const MESSAGE_MAX: usize = (20 << 20) - 1024;
 
 /// Parses a message. Character data is kept, because relayed messages must arrive unchanged.
@@ -11,7 +11,7 @@ pub(crate) fn parse(text: &[u8]) -> Result<Document, ParseError> {
     Document::parse_with(text, ParseOptions::keeping_text())
 }
 
-/// An element as it is sent.
+/// Serializes an element for sending.
 pub(crate) fn bytes(node: NodeRef<'_>) -> Vec<u8> {
     node.to_text(Form::UNFORMATTED.with_text()).into_bytes()
 }

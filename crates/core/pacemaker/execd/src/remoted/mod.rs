@@ -28,8 +28,9 @@ pub const DEFAULT_PORT: u16 = 3121;
 /// The only listening socket.
 pub(crate) const LISTENER: ListenerId = ListenerId(1);
 
-/// The IPC services that are relayed to the cluster, each with the name that the controller is
-/// asked for. The executor's own service, [`pcmk_proto::executor::SERVICE`], is served locally.
+/// The IPC services that are relayed to the cluster, each with the name of the service that the
+/// controller connects to. The executor's own service, [`pcmk_proto::executor::SERVICE`], is served
+/// locally.
 pub const PROXIED_SERVICES: [(&str, &str); 6] = [
     ("cib_ro", "cib_ro"),
     ("cib_rw", "cib_rw"),
@@ -39,8 +40,9 @@ pub const PROXIED_SERVICES: [(&str, &str); 6] = [
     ("crmd", "crmd"),
 ];
 
-/// The user that [`sansio::edge::Output::Allow`] admits while a controller is connected. While
-/// even root is not admitted, the driver refuses every client of the proxied services.
+/// The principal that switches the proxied services on and off. The daemon admits root with
+/// [`sansio::edge::Output::Allow`] while a controller is connected. While root is not admitted, the
+/// driver refuses every client of these services.
 pub const PROXY_GATE: Principal = Principal::User(0);
 
 /// The service that only sbd may connect to. Tools conclude from its refusal that they run on a

@@ -8,25 +8,26 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct NodeFacts {
-    /// Its corosync.conf.
+    /// The content of the node's corosync.conf, or `None` if the file could not be read.
     pub corosync: Option<CorosyncFacts>,
-    /// A salted fingerprint of each key that it has, by the key's purpose.
+    /// A salted fingerprint of each of the node's authentication keys, by the key's purpose.
     pub keys: BTreeMap<String, String>,
-    /// What is wrong with its Corosync key, with the remedy.
+    /// What is wrong with the node's Corosync key file, in the form "problem; remedy".
     pub key_warning: Option<String>,
     /// A digest of each configured agent, or `None` if it is not installed.
     pub agents: BTreeMap<String, Option<String>>,
     /// The file systems that the daemons write to.
     pub disks: Vec<DiskFacts>,
-    /// sbd's settings, if it runs.
+    /// sbd's settings, or `None` if sbd is not running.
     pub sbd: Option<SbdFacts>,
-    /// Its links to members that are down, as "link 1 to n2".
+    /// The node's disconnected links to current members, such as "link 1 to n2".
     pub links_down: Vec<String>,
-    /// The devices that its fencer would use for each target.
+    /// The devices that the node's fencer would use, by target.
     pub fence_devices: BTreeMap<String, Vec<String>>,
-    /// How far its clock is ahead of the asking node's, if the difference is certain.
+    /// How far the node's clock is ahead of that of the querying node. It is 0 if the offset is
+    /// within the error of the measurement.
     pub clock_ahead_ms: i64,
-    /// What it could not find out.
+    /// The errors that prevented the collection of some facts.
     pub errors: Vec<String>,
 }
 
@@ -40,7 +41,7 @@ pub struct CorosyncFacts {
     pub token_ms: u32,
     /// The consensus timeout.
     pub consensus_ms: u32,
-    /// Why Corosync would not start with it.
+    /// Why Corosync would refuse to start with this file, if it would.
     pub refusal: Option<String>,
 }
 
@@ -48,7 +49,7 @@ pub struct CorosyncFacts {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct DiskFacts {
-    /// A directory on it.
+    /// A directory on the file system, which identifies it in findings.
     pub path: String,
     /// The share of its blocks that is in use.
     pub used_percent: u64,
@@ -58,7 +59,7 @@ pub struct DiskFacts {
     pub free_mib: u64,
 }
 
-/// The timeouts of sbd.
+/// The settings of sbd.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct SbdFacts {
@@ -76,9 +77,10 @@ pub struct SbdFacts {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct SbdDisk {
-    /// The device.
+    /// The path of the block device.
     pub path: String,
-    /// How long a fencing waits for the target to read its message, if the header was readable.
+    /// How long fencing waits for the target to read its message. `None` if the disk's header could
+    /// not be read.
     pub msgwait_ms: Option<u32>,
 }
 

@@ -14,6 +14,7 @@ use crate::audit::{CorosyncFacts, Evidence, FailureImpact, Report, schedule};
 
 type Services = BTreeMap<String, BTreeSet<NodeIdx>>;
 
+/// Simulates the failure of each online node, and warns about resources that would stop.
 pub(crate) fn check(
     evidence: &Evidence,
     plan: &Plan,
@@ -35,8 +36,10 @@ pub(crate) fn check(
             report.not_checked.push(format!("the failure of {name}: it has no known host"));
             continue;
         };
-        let mut cluster =
-            Cluster::unpack_with_options(&planner::predicted(&cib, evidence.view), evidence.view)?;
+        let mut cluster = Cluster::unpack_with_options(
+            &planner::predicted(&cib, evidence.unpack_options),
+            evidence.unpack_options,
+        )?;
         // The scheduler would plan to reconnect a failed remote node and use it again.
         cluster[node].standby |= plan.is_remote_node(node);
         let is_blocked = unfenceable.contains(&node);
@@ -45,10 +48,10 @@ pub(crate) fn check(
             ..compare(plan, &before, &mut schedule(cluster), node, is_blocked)
         };
         if !impact.stops.is_empty() {
-            let (why, next_step) = obstacle(plan, &impact, is_blocked);
+            let (reason, next_step) = obstacle(plan, &impact, is_blocked);
             report.warn(
                 "node-failure",
-                format!("If {name} failed, {} would stop: {why}.", list(&impact.stops)),
+                format!("If {name} failed, {} would stop: {reason}.", list(&impact.stops)),
                 next_step,
             );
         }
@@ -57,6 +60,8 @@ pub(crate) fn check(
     Ok(())
 }
 
+/// Compares the placement `before` the failure of `node` with the `recovery` plan. `is_blocked`
+/// means that the node cannot be fenced, so its resources cannot be recovered.
 fn compare(
     plan: &Plan,
     before: &Services,
@@ -73,21 +78,26 @@ fn compare(
         changes.filter(|it| it.kind == scheduler::ChangeKind::Restart && it.from != Some(node));
     let mut restarts: BTreeSet<String> =
         restarts.map(|it| recovery[it.rsc].display_id().to_owned()).collect();
-    let is_lost = |place: &NodeIdx| *place == node || host_of(plan, *place) == Some(node);
-    for (service, places) in before {
+    let is_lost = |location: &NodeIdx| *location == node || host_of(plan, *location) == Some(node);
+    for (service, locations) in before {
         // A resource that is about to move is still exposed to the node that it is on.
         let single = plan.find(service).filter(|rsc| plan[*rsc].is(RscFlags::UNIQUE));
         let active = single.map_or(&[][..], |rsc| &plan[rsc].running_on);
-        let from = if active.is_empty() { places } else { &active.iter().copied().collect() };
-        let is_hit = from.iter().all(is_lost) || (single.is_some() && single == container);
-        let is_new = |place| !places.contains(place) && !active.contains(place);
+        let from = if active.is_empty() { locations } else { &active.iter().copied().collect() };
+        let is_affected = from.iter().all(is_lost) || (single.is_some() && single == container);
+        let is_new = |location| !locations.contains(location) && !active.contains(location);
         // A bundle's replica keeps its node name when it moves to another host.
-        let is_same = |place: &NodeIdx| from.contains(place) && !plan.is_bundle_node(*place);
+        let is_same =
+            |location: &NodeIdx| from.contains(location) && !plan.is_bundle_node(*location);
         match after.get(service) {
             None => impact.stops.push(service.clone()),
-            Some(_) if is_blocked => impact.stops.extend(is_hit.then(|| service.clone())),
-            Some(new) if is_hit && new.iter().all(is_same) => _ = restarts.insert(service.clone()),
-            Some(new) if is_hit || new.iter().any(is_new) => impact.moves.push(service.clone()),
+            Some(_) if is_blocked => impact.stops.extend(is_affected.then(|| service.clone())),
+            Some(new) if is_affected && new.iter().all(is_same) => {
+                _ = restarts.insert(service.clone())
+            }
+            Some(new) if is_affected || new.iter().any(is_new) => {
+                impact.moves.push(service.clone())
+            }
             Some(_) => {}
         }
     }
@@ -153,8 +163,9 @@ fn services(plan: &Plan, failed: Option<NodeIdx>) -> Services {
     found
 }
 
-/// Records that a monitor has found a guest's resource stopped, so that its `on-fail` and
-/// `migration-threshold` apply. Without such a monitor, that of the connection notices the failure.
+/// Returns the CIB with a failed monitor of a guest node's container, so that the container's
+/// `on-fail` and `migration-threshold` apply. If the container has no recurring monitor, the
+/// monitor of the connection fails instead.
 fn with_failed_guest(plan: &Plan, guest: NodeIdx, container: RscIdx) -> Option<Document> {
     let monitored = |rsc: RscIdx| {
         let mut ops = plan[rsc].def.ops.iter().filter(|op| op.enabled && op.interval_ms > 0);
@@ -164,7 +175,8 @@ fn with_failed_guest(plan: &Plan, guest: NodeIdx, container: RscIdx) -> Option<D
     with_failed_monitor(plan, rsc, interval_ms, host_of(plan, guest)?)
 }
 
-/// Counts the votes as votequorum does. A quorum device is assumed to vote for the survivors.
+/// Whether the other nodes keep quorum without `failed`. The votes are counted as votequorum does,
+/// and a quorum device is assumed to vote for the survivors.
 fn keeps_quorum(conf: Option<&CorosyncFacts>, plan: &Plan, failed: NodeIdx) -> bool {
     let is_member = |node: &&Node| {
         node.kind == NodeKind::Cluster && !conf.is_some_and(|it| it.excludes(&node.id, &node.name))
@@ -184,18 +196,18 @@ fn keeps_quorum(conf: Option<&CorosyncFacts>, plan: &Plan, failed: NodeIdx) -> b
         };
         entries.iter().find(is_it).map_or(1, votes)
     };
-    let listed = entries.iter().map(votes).sum::<u64>();
+    let listed_votes = entries.iter().map(votes).sum::<u64>();
     let is_lms = conf.settings.get("quorum.device.net.algorithm").is_some_and(|it| it == "lms");
     let device = match conf.number("quorum.device.votes") {
         _ if !conf.has_device() => 0,
         Some(votes) => votes.into(),
-        None if is_lms => listed.saturating_sub(1),
+        None if is_lms => listed_votes.saturating_sub(1),
         None => 1,
     };
-    let left: u64 = survivors().map(|node| votes_of(&node.id)).sum();
-    // The expected votes never stay below those that are present.
-    let present = left + votes_of(&plan[failed].id) + device;
-    let configured = conf.number("quorum.expected_votes").map_or(listed + device, u64::from);
+    let remaining_votes: u64 = survivors().map(|node| votes_of(&node.id)).sum();
+    // votequorum raises the expected votes to at least the votes that are present.
+    let present = remaining_votes + votes_of(&plan[failed].id) + device;
+    let configured = conf.number("quorum.expected_votes").map_or(listed_votes + device, u64::from);
     let expected =
         if conf.is_on("quorum.last_man_standing") { present } else { configured.max(present) };
     let ids = || members().filter_map(|node| node.id.parse::<u32>().ok());
@@ -207,5 +219,5 @@ fn keeps_quorum(conf: Option<&CorosyncFacts>, plan: &Plan, failed: NodeIdx) -> b
     let wins_ties = conf.is_two_node()
         || (conf.is_on("quorum.auto_tie_breaker")
             && survivors().any(|node| node.id.parse().ok() == tie_breaker));
-    left > 0 && 2 * (left + device) + u64::from(wins_ties) > expected
+    remaining_votes > 0 && 2 * (remaining_votes + device) + u64::from(wins_ties) > expected
 }

@@ -25,7 +25,7 @@ struct Fencers<'a> {
     by_node: BTreeMap<&'a str, FencingConfig>,
 }
 
-/// Returns the nodes that cannot be fenced.
+/// Runs the fencing checks, and returns the nodes that cannot be fenced.
 pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) -> BTreeSet<NodeIdx> {
     let mut unfenceable = BTreeSet::new();
     if !plan.options.fencing_enabled {
@@ -60,11 +60,11 @@ pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) -> BT
         .filter(|node| !plan.is_guest(**node) && plan[**node].kind != NodeKind::Ping)
     {
         let name = &*plan[node].name;
-        if let Some(why) = fencers.obstacle(name, report) {
+        if let Some(reason) = fencers.obstacle(name, report) {
             unfenceable.insert(node);
             report.error(
                 "unfenceable-node",
-                format!("No device can fence {name}: {why}."),
+                format!("No device can fence {name}: {reason}."),
                 "Check the devices' pcmk_host_list, pcmk_host_map, target-role and location \
                  constraints, and the fencing levels.",
             );
@@ -75,7 +75,8 @@ pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) -> BT
     unfenceable
 }
 
-/// A later level hides such an error until the day on which that level fails too.
+/// Warns about fencing levels that name an unknown device or apply to no node. A working later
+/// level would hide such an error until that level fails too.
 fn check_levels(evidence: &Evidence, plan: &Plan, report: &mut Report) {
     let configuration = plan.document.root().child("configuration");
     let topology = configuration.and_then(|it| it.child("fencing-topology"));
@@ -94,10 +95,11 @@ fn check_levels(evidence: &Evidence, plan: &Plan, report: &mut Report) {
                 "Correct the level, or configure the device.",
             );
         }
-        if let Some(why) = target_fault(evidence, plan, level).filter(|_| !plan.nodes.is_empty()) {
+        if let Some(reason) = target_fault(evidence, plan, level).filter(|_| !plan.nodes.is_empty())
+        {
             report.warn(
                 "fencing-level",
-                format!("The fencing level {id} applies to no node: {why}."),
+                format!("The fencing level {id} applies to no node: {reason}."),
                 "Correct its target, or remove it. A node without levels is fenced by any one \
                  device.",
             );
@@ -105,6 +107,7 @@ fn check_levels(evidence: &Evidence, plan: &Plan, report: &mut Report) {
     }
 }
 
+/// Why a fencing level applies to no node, or `None` if it applies to at least one.
 fn target_fault(evidence: &Evidence, plan: &Plan, level: NodeRef<'_>) -> Option<String> {
     let mut names = plan.nodes.iter().map(|node| &*node.name);
     if let Some(target) = level.attr("target") {
@@ -124,6 +127,7 @@ fn target_fault(evidence: &Evidence, plan: &Plan, level: NodeRef<'_>) -> Option<
     (!is_known).then(|| format!("none has the permanent attribute {name} with that value"))
 }
 
+/// Reports the pairs of nodes that would fence each other with the same delay after a split.
 fn check_races(fencers: &Fencers<'_>, plan: &Plan, report: &mut Report) {
     let names: Vec<&str> = fencers.by_node.keys().copied().collect();
     let is_two_node =
@@ -178,7 +182,7 @@ impl<'a> Fencers<'a> {
     fn read(evidence: &'a Evidence, plan: &'a Plan) -> Self {
         let members = plan.nodes.iter().filter(|node| node.kind == NodeKind::Cluster);
         let by_node = members.filter_map(|node| {
-            let reading = ReadConfigJob {
+            let job = ReadConfigJob {
                 cib: plan.document.snapshot(),
                 patterns: plan.patterns,
                 node_name: node.name.to_string(),
@@ -187,12 +191,13 @@ impl<'a> Fencers<'a> {
                 // Any value makes a negative stonith-watchdog-timeout count as enabled.
                 sbd_timeout_ms: Some(1),
             };
-            Some((&*node.name, reading.run(&Cancel::new(&|| false)).ok()?))
+            Some((&*node.name, job.run(&Cancel::new(&|| false)).ok()?))
         });
         Self { evidence, by_node: by_node.collect() }
     }
 
-    /// Why the other nodes cannot fence a target. A failed node cannot be relied on to fence itself.
+    /// Why the other nodes cannot fence `target`, or `None` if they can. The target's own devices
+    /// do not count, because a failed node cannot be relied on to fence itself.
     fn obstacle(&self, target: &str, report: &mut Report) -> Option<&'static str> {
         let peers = || self.by_node.iter().filter(|(node, _)| **node != target);
         let (_, configured) = peers().next()?;
@@ -203,9 +208,10 @@ impl<'a> Fencers<'a> {
         let has_watchdog = configured.has_watchdog(target);
         let levels = configured.levels_for(target, self.evidence.matches);
         let works = |trusts_agents: bool| {
-            let usable = devices.iter().filter(|reach| trusts_agents || !reach.needs_agent);
-            let mut ids: Vec<&str> =
-                usable.map(|reach| pcmk_types::key::clone_strip(&reach.device.id)).collect();
+            let usable = devices.iter().filter(|candidate| trusts_agents || !candidate.needs_agent);
+            let mut ids: Vec<&str> = usable
+                .map(|candidate| pcmk_types::key::clone_strip(&candidate.device.id))
+                .collect();
             ids.extend((has_watchdog && !lacks_sbd).then_some(WATCHDOG));
             let fences = |id: &str| {
                 !devices
@@ -238,16 +244,18 @@ impl<'a> Fencers<'a> {
         }
     }
 
-    /// Where a live fencer has asked the agents, its answer settles the open cases.
+    /// The devices that `node` can use to fence `target`. If only a device's agent knows its
+    /// targets, the answer of the live fencer on `node` decides, where there is one.
     fn devices(&self, node: &str, target: &str) -> Vec<CandidateDevice<'_>> {
         let mut devices = self.by_node[node].devices_for(target);
-        // fence_kdump only waits for a crashed node, and takes no node's power.
-        devices.retain(|reach| reach.device.agent != "fence_kdump");
+        // fence_kdump only waits for a crashed node to report, and cannot power a node off.
+        devices.retain(|candidate| candidate.device.agent != "fence_kdump");
         if let Some(confirmed) =
             self.evidence.nodes.get(node).and_then(|facts| facts.fence_devices.get(target))
         {
-            devices.retain_mut(|reach| {
-                !std::mem::take(&mut reach.needs_agent) || confirmed.contains(&reach.device.id)
+            devices.retain_mut(|candidate| {
+                !std::mem::take(&mut candidate.needs_agent)
+                    || confirmed.contains(&candidate.device.id)
             });
         }
         devices
@@ -257,10 +265,13 @@ impl<'a> Fencers<'a> {
     fn delay_s(&self, node: &str, target: &str) -> Option<RangeInclusive<i64>> {
         let devices = self.devices(node, target);
         let levels = self.by_node[node].levels_for(target, self.evidence.matches);
-        let delay = |reach: &CandidateDevice<'_>| {
+        let delay = |candidate: &CandidateDevice<'_>| {
             let own =
-                reach.device.param("delay").and_then(pcmk_types::number::integer).unwrap_or(0);
-            (reach.delay_s.start().saturating_add(own), reach.delay_s.end().saturating_add(own))
+                candidate.device.param("delay").and_then(pcmk_types::number::integer).unwrap_or(0);
+            (
+                candidate.delay_s.start().saturating_add(own),
+                candidate.delay_s.end().saturating_add(own),
+            )
         };
         let of_level = |level: &Vec<String>| {
             // A level with an unusable device is skipped, so its delays do not apply.
@@ -268,11 +279,11 @@ impl<'a> Fencers<'a> {
                 level.iter().map(|id| devices.iter().find(|it| it.device.id == *id).map(delay));
             delays.collect::<Option<Vec<_>>>()?.into_iter().max()
         };
-        let (least, most) = if levels.is_empty() {
+        let (min_s, max_s) = if levels.is_empty() {
             devices.iter().filter(|it| !it.device.agent.starts_with(HEURISTICS)).map(delay).min()
         } else {
             levels.iter().find_map(of_level)
         }?;
-        Some(least..=most)
+        Some(min_s..=max_s)
     }
 }

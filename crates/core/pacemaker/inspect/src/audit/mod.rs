@@ -28,8 +28,8 @@ pub use resources::{agent_name, agents_in};
 pub struct Evidence {
     /// The CIB. Without one, only the facts are checked.
     pub cib: Option<Document>,
-    /// How the scheduler reads it.
-    pub view: UnpackOptions,
+    /// The options with which the scheduler unpacks the CIB.
+    pub unpack_options: UnpackOptions,
     /// Matches the patterns of fencing levels.
     pub matches: fenced::engine::PatternMatcher,
     /// The facts by node name, or by file name.
@@ -53,8 +53,12 @@ impl Evidence {
         let cib = self.cib.as_ref().map(|cib| {
             if self.is_live { cib.snapshot() } else { offline::completed(cib, self.corosync()) }
         });
-        let read =
-            |cib| Cluster::unpack_with_options(&planner::predicted(cib, self.view), self.view);
+        let read = |cib| {
+            Cluster::unpack_with_options(
+                &planner::predicted(cib, self.unpack_options),
+                self.unpack_options,
+            )
+        };
         let mut plan = cib.as_ref().map(|cib| read(cib).map(schedule)).transpose()?;
         timeouts::check(self, plan.as_ref(), &mut report);
         if let Some((cib, plan)) = cib.zip(plan.as_mut()) {
@@ -65,7 +69,7 @@ impl Evidence {
                     "the effect of {}: only a running cluster has the tickets or node attributes",
                     report::list(&ids)
                 ));
-                *plan = schedule(Cluster::unpack_with_options(&rest, self.view)?);
+                *plan = schedule(Cluster::unpack_with_options(&rest, self.unpack_options)?);
             }
             state::check(self, plan, &mut report);
             let unfenceable = fencing::check(self, plan, &mut report);
@@ -77,7 +81,8 @@ impl Evidence {
         Ok(report)
     }
 
-    /// One node's settings stand for all, because a difference is a finding of its own.
+    /// The corosync.conf of the first node that has one. It stands for all nodes, because a
+    /// difference between them is a finding of its own.
     fn corosync(&self) -> Option<&CorosyncFacts> {
         self.nodes.values().find_map(|facts| facts.corosync.as_ref())
     }

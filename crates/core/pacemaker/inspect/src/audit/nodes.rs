@@ -11,14 +11,14 @@ use crate::audit::{CorosyncFacts, Evidence, NodeFacts, Report};
 const LINKS_MAX: u8 = 8;
 const SKEW_MAX_MS: u64 = 1000;
 const USED_MAX_PERCENT: u64 = 90;
-/// A large file system is not nearly full while it has this much room.
+/// A file system with this much free space is not reported as full, whatever its percentage.
 const AMPLE_MIB: u64 = 10 << 10;
 
 pub(crate) fn check(evidence: &Evidence, report: &mut Report) {
-    for (node, why) in &evidence.unanswered {
+    for (node, reason) in &evidence.unanswered {
         report.warn(
             "no-answer",
-            format!("{node} could not be checked: {why}."),
+            format!("{node} could not be checked: {reason}."),
             "Run the check again when the node can answer.",
         );
     }
@@ -92,10 +92,10 @@ fn check_startable(source: &str, conf: &CorosyncFacts, report: &mut Report) {
         }
     }
     // Corosync's own message for a missing address does not name the cause.
-    if let Some(why) = conf.refusal.as_ref().filter(|_| is_complete) {
+    if let Some(reason) = conf.refusal.as_ref().filter(|_| is_complete) {
         report.error(
             "invalid-configuration",
-            format!("{source}: Corosync would not start: {}.", why.trim_end_matches(['.', '!'])),
+            format!("{source}: Corosync would not start: {}.", reason.trim_end_matches(['.', '!'])),
             "Correct the file before any node restarts.",
         );
     }
@@ -163,7 +163,7 @@ fn compare_files(evidence: &Evidence, report: &mut Report) {
 /// The nodes that have each value. The key `None` stands for a missing file or setting.
 type NodesByValue<'a> = BTreeMap<Option<&'a String>, Vec<&'a str>>;
 
-/// Leaves out the nodes for which `value` returns `None`.
+/// Groups the nodes by the result of `value`, and leaves out those for which it returns `None`.
 fn group_by<'a>(
     evidence: &'a Evidence,
     value: impl Fn(&'a NodeFacts) -> Option<Option<&'a String>>,
@@ -177,7 +177,8 @@ fn group_by<'a>(
     groups
 }
 
-/// Describes a difference without printing the fingerprints.
+/// Describes which nodes share a version, without printing the fingerprints. Returns `None` if all
+/// nodes agree.
 fn versions(groups: &NodesByValue<'_>) -> Option<String> {
     let describe = |(value, nodes): (&Option<&String>, &Vec<&str>)| {
         format!("{} on {}", value.map_or("missing", |_| "one version"), list(nodes))
@@ -188,10 +189,10 @@ fn versions(groups: &NodesByValue<'_>) -> Option<String> {
 }
 
 fn check_machine(node: &str, facts: &NodeFacts, report: &mut Report) {
-    for why in &facts.errors {
+    for reason in &facts.errors {
         report.error(
             "unreadable",
-            format!("{node}: {}.", why.trim_end_matches('.')),
+            format!("{node}: {}.", reason.trim_end_matches('.')),
             "Correct this, and run the check again.",
         );
     }

@@ -1,4 +1,4 @@
-//! Completes a CIB file to what a started cluster would have.
+//! Adds to a CIB file the nodes and the status that a newly started cluster would have.
 
 use std::collections::BTreeSet;
 
@@ -9,9 +9,11 @@ use crate::audit::CorosyncFacts;
 const ONLINE: [(&str, &str); 4] =
     [("in_ccm", "true"), ("crmd", "online"), ("join", "member"), ("expected", "member")];
 
+/// Returns the CIB with the nodes of corosync.conf added, and with a status if it has none.
 pub(crate) fn completed(cib: &Document, conf: Option<&CorosyncFacts>) -> Document {
-    let listed = conf.and_then(|conf| with_nodes(cib, conf)).unwrap_or_else(|| cib.snapshot());
-    as_started(&listed).unwrap_or(listed)
+    let with_all_nodes =
+        conf.and_then(|conf| with_nodes(cib, conf)).unwrap_or_else(|| cib.snapshot());
+    as_started(&with_all_nodes).unwrap_or(with_all_nodes)
 }
 
 pub(crate) fn has_status(cib: &Document) -> bool {
@@ -19,7 +21,8 @@ pub(crate) fn has_status(cib: &Document) -> bool {
 }
 
 /// Removes the constraints that need a ticket, or a node attribute that an agent would set, such as
-/// `pingd`. Returns the rest of the CIB and their IDs, if there are any.
+/// `pingd`. Returns the rest of the CIB and the IDs of the removed constraints, or `None` if there
+/// are no such constraints.
 pub(crate) fn without_runtime_constraints(cib: &Document) -> Option<(Document, Vec<&str>)> {
     let permanent = permanent_attributes(cib);
     let is_unknown = |it: NodeRef<'_>| {
@@ -36,7 +39,7 @@ pub(crate) fn without_runtime_constraints(cib: &Document) -> Option<(Document, V
     (!ids.is_empty()).then_some((rest, ids))
 }
 
-/// The DC adds each node of Corosync's node list.
+/// Returns the CIB with a `node` entry for each node of Corosync's node list, as the DC would add.
 fn with_nodes(cib: &Document, conf: &CorosyncFacts) -> Option<Document> {
     let (mut copy, nodes) = (cib.snapshot(), cib.root().child("configuration")?.child("nodes")?);
     for entry in conf.nodes() {
@@ -53,8 +56,8 @@ fn with_nodes(cib: &Document, conf: &CorosyncFacts) -> Option<Document> {
     Some(copy)
 }
 
-/// A CIB without a status, such as cib.xml, as if all its cluster nodes had just joined and could
-/// promote every clone. Returns `None` for a CIB that has a status.
+/// Adds a status to a CIB that has none, such as cib.xml, as if all its cluster nodes had just
+/// joined and could promote every clone. Returns `None` for a CIB that has a status.
 pub fn as_started(cib: &Document) -> Option<Document> {
     let (mut copy, root) = (cib.snapshot(), cib.root());
     let status = match root.child("status") {

@@ -7,7 +7,6 @@ const NAMES_MAX: usize = 8;
 /// All findings, the most severe first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Report {
-    /// What is wrong.
     pub findings: Vec<Finding>,
     /// What the failure of each online node would cause.
     pub node_failures: Vec<FailureImpact>,
@@ -28,9 +27,8 @@ pub enum Severity {
 /// One problem.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Finding {
-    /// How urgent it is.
     pub severity: Severity,
-    /// A stable name for its kind.
+    /// A stable name for the kind of problem, such as `fence-race`.
     pub code: &'static str,
     /// What is wrong, and where.
     pub message: String,
@@ -41,7 +39,6 @@ pub struct Finding {
 /// The simulated failure of one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct FailureImpact {
-    /// The node.
     pub node: String,
     /// Whether the other nodes would have quorum.
     pub keeps_quorum: bool,
@@ -88,7 +85,7 @@ impl FailureImpact {
     }
 }
 
-/// Joins names, and counts those that would make the text too long.
+/// Joins names with commas. Those after the first `NAMES_MAX` are summarized as "and 3 more".
 pub(crate) fn list(names: &[impl AsRef<str>]) -> String {
     let shown: Vec<&str> = names.iter().take(NAMES_MAX).map(AsRef::as_ref).collect();
     match names.len() - shown.len() {

@@ -19,7 +19,7 @@ use crate::audit::{Evidence, Report};
 /// The class, provider and type of an agent.
 type Agent<'a> = (&'a str, Option<&'a str>, &'a str);
 
-/// For example `ocf:heartbeat:IPaddr2`.
+/// The full name of an agent, such as `ocf:heartbeat:IPaddr2`.
 pub fn agent_name((class, provider, name): Agent<'_>) -> String {
     [Some(class), provider, Some(name)].into_iter().flatten().collect::<Vec<_>>().join(":")
 }
@@ -51,11 +51,11 @@ pub(crate) fn check(evidence: &Evidence, cib: &Document, plan: &mut Plan, report
     }
     check_installed(evidence, cib, report);
     let mut short: BTreeMap<String, Vec<Arc<str>>> = BTreeMap::new();
-    let mut unknown = BTreeSet::new();
+    let mut without_metadata = BTreeSet::new();
     for (rsc, agent) in primitives(plan).into_iter().filter(|(_, agent)| agent.starts_with("ocf:"))
     {
         let Some(metadata) = evidence.metadata.get(&agent) else {
-            unknown.insert(agent);
+            without_metadata.insert(agent);
             continue;
         };
         let found = short_timeouts(plan, rsc, metadata);
@@ -66,9 +66,9 @@ pub(crate) fn check(evidence: &Evidence, cib: &Document, plan: &mut Plan, report
                 .push(Arc::clone(&plan[rsc].def.id));
         }
     }
-    for (what, resources) in short {
+    for (advice, resources) in short {
         let message =
-            format!("Operation timeouts of {} are below the advice of {what}.", list(&resources));
+            format!("Operation timeouts of {} are below the advice of {advice}.", list(&resources));
         report.warn(
             "operation-timeout",
             message,
@@ -76,7 +76,7 @@ pub(crate) fn check(evidence: &Evidence, cib: &Document, plan: &mut Plan, report
         );
     }
     report.not_checked.extend(
-        unknown
+        without_metadata
             .iter()
             .map(|agent| format!("the timeouts for {agent}: it has no metadata on this machine")),
     );
@@ -113,9 +113,13 @@ fn check_validity(cib: &Document, plan: &Plan, report: &mut Report) {
 }
 
 fn check_installed(evidence: &Evidence, cib: &Document, report: &mut Report) {
-    // Placement bans a resource from the nodes that it was not given, so only locations may count.
-    let view = sched_model::UnpackOptions { without_status: true, ..evidence.view };
-    let Ok(plan) = Cluster::unpack_with_options(cib, view).map(Plan::with_location_scores) else {
+    // Assignment bans a resource from every node but the chosen one, so use only the scores of the
+    // location constraints.
+    let unpack_options =
+        sched_model::UnpackOptions { without_status: true, ..evidence.unpack_options };
+    let Ok(plan) =
+        Cluster::unpack_with_options(cib, unpack_options).map(Plan::with_location_scores)
+    else {
         return;
     };
     for (rsc, agent) in primitives(&plan).into_iter().filter(|(rsc, _)| !plan.is_bundled(*rsc)) {
@@ -153,7 +157,8 @@ fn primitives(plan: &Plan) -> Vec<(RscIdx, String)> {
     explicit.filter_map(|rsc| Some((*rsc, agent_name(plan[*rsc].def.agent()?)))).collect()
 }
 
-/// Covers the configured operations, and those that the cluster runs with the default timeout.
+/// Describes each timeout of a resource that is shorter than its agent advises. This covers the
+/// configured operations, and those that the cluster runs with the default timeout.
 fn short_timeouts(plan: &mut Plan, rsc: RscIdx, metadata: &Metadata) -> Vec<String> {
     let def = Arc::clone(&plan[rsc].def);
     let mut implied = vec![Task::Start, Task::Stop];
@@ -183,7 +188,8 @@ fn short_timeouts(plan: &mut Plan, rsc: RscIdx, metadata: &Metadata) -> Vec<Stri
     configured.chain(implied).filter_map(compare).collect()
 }
 
-/// The advice for the same role if there is one. Of several depths, the shortest counts.
+/// The timeout that the agent's metadata advises for a task, preferably for the same role. If there
+/// are several entries, such as monitors of different depths, the shortest counts.
 fn advice_ms(metadata: &Metadata, task: &Task, role: Option<&str>) -> Option<u32> {
     let actions = metadata.actions.iter().filter(|action| action.name == task.as_str());
     let ranked = actions.filter_map(|action| {

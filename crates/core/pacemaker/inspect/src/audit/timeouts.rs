@@ -1,6 +1,6 @@
 //! Checks that the timeouts of Corosync, the quorum device, sbd and the fencer fit together.
 
-use pcmk_types::interval::{interval_ms_or_zero, readable_interval as shown, stonith_watchdog_ms};
+use pcmk_types::interval::{interval_ms_or_zero, readable_interval, stonith_watchdog_ms};
 use pcmk_types::options::cluster::{STONITH_TIMEOUT, STONITH_WATCHDOG_TIMEOUT};
 use sched_model::role::NoQuorumPolicy;
 use scheduler::Plan;
@@ -25,12 +25,13 @@ pub(crate) fn check(evidence: &Evidence, plan: Option<&Plan>, report: &mut Repor
         let Some(sbd) = &facts.sbd else { continue };
         evidence.corosync().iter().for_each(|conf| check_watchdog(sbd, conf, report));
         check_disks(sbd, plan, report);
-        if let Some(why) = plan
+        if let Some(reason) = plan
             .filter(|_| relies_on_sbd)
             .and_then(|plan| reset_obstacle(sbd, evidence.corosync(), plan))
         {
-            let message =
-                format!("Watchdog fencing cannot rely on an isolated node to reset itself: {why}.");
+            let message = format!(
+                "Watchdog fencing cannot rely on an isolated node to reset itself: {reason}."
+            );
             report.error(
                 "sbd-no-reset",
                 message,
@@ -42,8 +43,8 @@ pub(crate) fn check(evidence: &Evidence, plan: Option<&Plan>, report: &mut Repor
             let add = if wait_ms <= sbd.watchdog_ms { Report::error } else { Report::warn };
             let message = format!(
                 "stonith-watchdog-timeout ({}) is less than twice sbd's watchdog timeout ({}).",
-                shown(wait_ms),
-                shown(sbd.watchdog_ms)
+                readable_interval(wait_ms),
+                readable_interval(sbd.watchdog_ms)
             );
             add(
                 report,
@@ -62,8 +63,8 @@ fn check_corosync(conf: &CorosyncFacts, report: &mut Report) {
             format!(
                 "The consensus timeout ({}) is less than 1.2 times the token timeout ({} \
                  with token_coefficient).",
-                shown(conf.consensus_ms),
-                shown(conf.token_ms)
+                readable_interval(conf.consensus_ms),
+                readable_interval(conf.token_ms)
             ),
             "Remove totem.consensus or raise it. Otherwise the loss of one node can exclude \
              healthy ones.",
@@ -75,8 +76,8 @@ fn check_corosync(conf: &CorosyncFacts, report: &mut Report) {
             "qdevice-timeout",
             format!(
                 "The quorum device's sync_timeout ({}) is less than its timeout ({}).",
-                shown(sync_ms),
-                shown(timeout_ms)
+                readable_interval(sync_ms),
+                readable_interval(timeout_ms)
             ),
             "Raise sync_timeout. Otherwise a new membership may not wait for the device's vote.",
         );
@@ -84,11 +85,11 @@ fn check_corosync(conf: &CorosyncFacts, report: &mut Report) {
 }
 
 fn check_watchdog(sbd: &SbdFacts, conf: &CorosyncFacts, report: &mut Report) {
-    let too_short = |what: &str, ms: u32| {
+    let too_short = |timeout_name: &str, ms: u32| {
         format!(
-            "sbd's watchdog timeout ({}) is not longer than {what} ({}).",
-            shown(sbd.watchdog_ms),
-            shown(ms)
+            "sbd's watchdog timeout ({}) is not longer than {timeout_name} ({}).",
+            readable_interval(sbd.watchdog_ms),
+            readable_interval(ms)
         )
     };
     // With a disk, sbd feeds the watchdog whatever the state of Corosync.
@@ -110,7 +111,8 @@ fn check_watchdog(sbd: &SbdFacts, conf: &CorosyncFacts, report: &mut Report) {
     }
 }
 
-/// Why an isolated node would not reset itself, although the others assume so.
+/// Why an isolated node would not reset itself, although watchdog fencing assumes that it does.
+/// Returns `None` if nothing prevents the reset, or if sbd has a shared disk.
 fn reset_obstacle(
     sbd: &SbdFacts,
     conf: Option<&CorosyncFacts>,
@@ -122,7 +124,10 @@ fn reset_obstacle(
         (plan.options.no_quorum == NoQuorumPolicy::Ignore, "no-quorum-policy is ignore"),
         (conf.is_some_and(CorosyncFacts::is_two_node), "it keeps quorum with two_node"),
     ];
-    obstacles.into_iter().find(|(applies, _)| *applies && sbd.disks.is_empty()).map(|(_, why)| why)
+    obstacles
+        .into_iter()
+        .find(|(applies, _)| *applies && sbd.disks.is_empty())
+        .map(|(_, reason)| reason)
 }
 
 fn check_disks(sbd: &SbdFacts, plan: Option<&Plan>, report: &mut Report) {
@@ -131,11 +136,11 @@ fn check_disks(sbd: &SbdFacts, plan: Option<&Plan>, report: &mut Report) {
             report.not_checked.push(format!("sbd's msgwait: {} has no readable header", disk.path));
             continue;
         };
-        let msgwait = format!("msgwait of {} ({})", disk.path, shown(msgwait_ms));
+        let msgwait = format!("msgwait of {} ({})", disk.path, readable_interval(msgwait_ms));
         if msgwait_ms / 2 < sbd.watchdog_ms {
             let message = format!(
                 "The {msgwait} is less than twice sbd's watchdog timeout ({}).",
-                shown(sbd.watchdog_ms)
+                readable_interval(sbd.watchdog_ms)
             );
             report.error(
                 "sbd-timeout",
@@ -148,7 +153,7 @@ fn check_disks(sbd: &SbdFacts, plan: Option<&Plan>, report: &mut Report) {
         {
             let message = format!(
                 "stonith-timeout ({}) is less than 1.2 times the {msgwait}.",
-                shown(timeout_ms)
+                readable_interval(timeout_ms)
             );
             report.error(
                 "sbd-timeout",
@@ -159,7 +164,8 @@ fn check_disks(sbd: &SbdFacts, plan: Option<&Plan>, report: &mut Report) {
     }
 }
 
-/// The time that sbd's fence agent gets. The device's own timeout overrides the cluster's.
+/// The fencing timeout that applies to sbd's fence agent. The device's own timeout overrides
+/// `stonith-timeout`.
 fn fencing_timeout_ms(plan: &Plan) -> u32 {
     let mut params = sched_model::attributes::Attrs::new();
     let devices = plan

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 const BOUNDS_MS: [u64; 10] = [10, 50, 250, 1000, 2500, 5000, 15_000, 60_000, 300_000, 1_200_000];
 
-/// The two formats differ only in how they declare a counter.
+/// A text format for metrics. The two formats differ only in how they declare a counter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MetricsFormat {
     /// OpenMetrics 1.0.0.
@@ -61,7 +61,8 @@ impl Histogram {
 }
 
 impl Metrics {
-    /// The exposition. Its last line is a comment in Prometheus's format.
+    /// Formats all metrics as text. The last line, `# EOF`, is required by OpenMetrics and is a
+    /// comment in Prometheus's format.
     pub fn to_text(&self, format: MetricsFormat) -> String {
         let mut text = String::new();
         for Family { name, kind, help, samples } in &self.families {

@@ -16,10 +16,11 @@ pub enum Health {
     NoDc,
     /// A node, link or resource needs attention.
     Degraded,
-    /// Nothing does.
+    /// No node, link or resource needs attention.
     Ok,
 }
 
+/// Returns the overall state, and a sentence that describes it.
 pub(crate) fn assess(
     cluster: &Overview,
     ring: &RingSample,
@@ -52,7 +53,7 @@ pub(crate) fn assess(
     let mut problems: Vec<String> = counts
         .iter()
         .filter(|(_, count)| *count > 0)
-        .map(|(what, count)| format!("{what}: {count}"))
+        .map(|(label, count)| format!("{label}: {count}"))
         .collect();
     problems.extend((!has_controller).then(|| "the local controller does not respond".into()));
     problems.extend(cluster.maintenance.then(|| "maintenance mode is on".into()));

@@ -30,7 +30,7 @@ pub struct TimelineEvent {
     pub start_ms: i64,
     /// Zero for a change of state.
     pub duration_ms: u32,
-    /// The resource or node.
+    /// The name of the resource or node that the event concerns.
     pub subject: String,
     /// What happened.
     pub text: String,
@@ -43,7 +43,7 @@ pub struct TimelineEvent {
 pub struct TransitionRecord {
     /// When it was observed, in milliseconds since the epoch.
     pub time_ms: i64,
-    /// The number of its actions, which may exceed the length of `actions`.
+    /// The number of its actions that change a state, which may exceed the length of `actions`.
     pub action_count: usize,
     /// Its graph.
     pub actions: Vec<GraphAction>,
@@ -62,11 +62,14 @@ pub struct History {
     pub(crate) events: VecDeque<TimelineEvent>,
     pub(crate) operation_durations: BTreeMap<&'static str, Histogram>,
     pub(crate) transition_durations: Histogram,
-    /// The call IDs and times of each node's results. `None` before the first sample.
+    /// The call ID and time of each operation result in the previous CIB, by node. `None` before
+    /// the first sample.
     results: Option<BTreeMap<String, BTreeSet<(i64, i64)>>>,
-    /// Since when the cluster has had actions to execute, and all that it has had.
+    /// While the cluster has actions to execute: when it became busy, and the names of the actions
+    /// in the latest recorded transition.
     busy: Option<(i64, BTreeSet<String>)>,
-    /// The ACLs, and whether they are enabled.
+    /// Whether ACLs may be hiding a part of the CIB, and the text of the ACLs. If they are not
+    /// visible, the CIB's epoch replaces the text.
     access: (bool, String),
 }
 
@@ -108,7 +111,9 @@ impl History {
         self.observe_plan(time_ms, diagnosis);
     }
 
-    /// The fencer records only the end, so the start is that of the transition that planned it.
+    /// The timeline event for a fencing operation, or `None` if it is pending. The fencer records
+    /// only the end, so the event starts at the transition that planned the fencing, if there is
+    /// one.
     pub(crate) fn fencing_event(&self, entry: &HistoryEntry) -> Option<TimelineEvent> {
         let failed = match entry.state {
             HistoryState::Pending(_) => return None,
@@ -128,8 +133,9 @@ impl History {
         Some(TimelineEvent { start_ms, duration_ms, subject: entry.target.clone(), text, failed })
     }
 
-    /// What was recorded under other ACLs may no longer be shown. If the ACLs themselves are
-    /// hidden, any new configuration may have changed them.
+    /// Clears the events and transitions if the ACLs have changed, because the user may no longer
+    /// be allowed to see them. If the ACLs themselves are hidden, any new configuration counts as a
+    /// change.
     fn drop_hidden(&mut self, cib: NodeRef<'_>, overview: &Overview) {
         let acls = cib.child("configuration").and_then(|it| it.child("acls"));
         let version = acls.map_or_else(
@@ -145,16 +151,16 @@ impl History {
     }
 
     fn observe_results(&mut self, time_ms: i64, cib: NodeRef<'_>) {
-        let (known, mut all) = (self.results.take(), BTreeMap::new());
+        let (previous, mut all) = (self.results.take(), BTreeMap::new());
         for state in cib.child("status").into_iter().flat_map(NodeRef::elements) {
             let Some(node) = state.attr("uname") else { continue };
             let (old, mut results) =
-                (known.as_ref().and_then(|known| known.get(node)), BTreeSet::new());
+                (previous.as_ref().and_then(|previous| previous.get(node)), BTreeSet::new());
             for entry in Entry::all_in(state) {
                 let Some(call_id) = entry.call_id() else { continue };
                 let key = (call_id.into(), entry.changed_s().unwrap_or(0));
                 let is_new = results.insert(key) && old.is_none_or(|old| !old.contains(&key));
-                if is_new && known.is_some() {
+                if is_new && previous.is_some() {
                     self.add_result(time_ms, node, entry);
                 }
             }
@@ -171,7 +177,7 @@ impl History {
         let task = entry.task();
         let name = if entry.is_probe() { "probe" } else { task.as_str() };
         let duration_ms = entry.exec_ms().unwrap_or(0);
-        let label = OPERATIONS.into_iter().find(|known| *known == name).unwrap_or("other");
+        let label = OPERATIONS.into_iter().find(|operation| *operation == name).unwrap_or("other");
         self.operation_durations.entry(label).or_default().observe(duration_ms.into());
         let rc = entry.rc().unwrap_or(0);
         let failed = rc != entry.expected_rc().unwrap_or(0) && name != "probe";
@@ -197,9 +203,9 @@ impl History {
             }
             return;
         }
-        // While a transition runs, each new plan is a remainder of it.
-        let (_, known) = self.busy.get_or_insert((time_ms, BTreeSet::new()));
-        if names.is_subset(known) {
+        // While a transition runs, each new plan is a subset of it and is not recorded again.
+        let (_, recorded_names) = self.busy.get_or_insert((time_ms, BTreeSet::new()));
+        if names.is_subset(recorded_names) {
             return;
         }
         let changed = diagnosis.busy_subjects().filter(|subject| diagnosis.is_changed(*subject));
@@ -212,7 +218,7 @@ impl History {
             answers,
         });
         self.transitions.drain(..self.transitions.len().saturating_sub(TRANSITIONS_MAX));
-        *known = names;
+        *recorded_names = names;
     }
 
     fn add(&mut self, event: TimelineEvent) {

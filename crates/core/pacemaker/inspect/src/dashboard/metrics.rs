@@ -91,7 +91,8 @@ fn nodes(out: &mut Metrics, cluster: &Overview) {
     }
 }
 
-/// Instance numbers change from one transition to the next, so the instances are counted.
+/// Adds the metrics of resources. Instances are counted and not listed, because their numbers
+/// change from one transition to the next.
 fn resources(out: &mut Metrics, cluster: &Overview) {
     let mut roles: BTreeMap<[&str; 3], u32> = BTreeMap::new();
     let mut instances: BTreeMap<&str, Vec<&ResourceRow>> = BTreeMap::new();

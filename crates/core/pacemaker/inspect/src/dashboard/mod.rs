@@ -116,7 +116,8 @@ pub struct Dashboard {
     pub fencing: Sampled<Vec<HistoryEntry>>,
     /// Whether the local controller responds.
     pub controller: Sampled<()>,
-    /// What has changed since the collectors started. `None` after a single sample.
+    /// What has changed since the collectors started. `None` for `systole metrics`, which takes a
+    /// single sample.
     pub history: Option<History>,
 }
 
@@ -138,9 +139,12 @@ pub struct Status<'a> {
 impl Dashboard {
     /// The state at `now_ms` on the monotonic clock.
     pub fn status(&self, now_ms: u64) -> Status<'_> {
-        let cib = self.cib.current(now_ms).map_err(|why| format!("The CIB cannot be read: {why}."));
-        let ring =
-            self.ring.current(now_ms).map_err(|why| format!("Corosync cannot be queried: {why}."));
+        let cib =
+            self.cib.current(now_ms).map_err(|error| format!("The CIB cannot be read: {error}."));
+        let ring = self
+            .ring
+            .current(now_ms)
+            .map_err(|error| format!("Corosync cannot be queried: {error}."));
         // Without Corosync, the local CIB is cut off from the cluster.
         match cib.and_then(|cluster| Ok((cluster, ring?))) {
             Ok((cluster, ring)) => {

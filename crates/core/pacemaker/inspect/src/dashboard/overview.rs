@@ -26,16 +26,14 @@ pub struct Overview {
     pub maintenance: bool,
     /// Whether ACLs may be hiding a part of the CIB.
     pub restricted: bool,
-    /// The nodes by name.
+    /// The nodes, sorted by name.
     pub nodes: Vec<NodeRow>,
     /// The primitives and their instances.
     pub resources: Vec<ResourceRow>,
 }
 
-/// A node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct NodeRow {
-    /// Its name.
     pub name: String,
     /// Its Corosync node ID. Remote and guest nodes have none.
     pub id: Option<u32>,
@@ -110,7 +108,9 @@ impl Overview {
         self.nodes.iter().find(|node| node.id == Some(id))
     }
 
-    /// The CIB keeps naming a lost DC until the next one is elected.
+    /// The name of the DC, if that node is up and, in the case of the local node, its controller
+    /// responds. The CIB alone is not enough, because it names a lost DC until the next one is
+    /// elected.
     pub(crate) fn live_dc(&self, ring: &RingSample, has_controller: bool) -> Option<&str> {
         let responds = |node: &NodeRow| has_controller || node.id != Some(ring.local);
         self.nodes

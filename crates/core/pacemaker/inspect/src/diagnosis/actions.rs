@@ -38,6 +38,7 @@ pub struct GraphAction {
     pub after: BTreeSet<u32>,
 }
 
+/// Groups the actions of the transition graph by the resource or node that they act on.
 pub(crate) fn by_subject(plan: &Plan) -> BTreeMap<Subject, Vec<ActionIdx>> {
     let headers =
         plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions).map(|it| &it.header);
@@ -45,15 +46,16 @@ pub(crate) fn by_subject(plan: &Plan) -> BTreeMap<Subject, Vec<ActionIdx>> {
     let is_real = |header: &&ActionHeader| {
         header.kind != ActionKind::Pseudo || header.operation == Task::Stonith
     };
-    let numbers: BTreeSet<u32> = headers.filter(is_real).map(|header| header.id).collect();
+    let graph_ids: BTreeSet<u32> = headers.filter(is_real).map(|header| header.id).collect();
     let mut found: BTreeMap<Subject, Vec<ActionIdx>> = BTreeMap::new();
-    for at in
-        (0..plan.actions.len()).map(ActionIdx::new).filter(|at| numbers.contains(&at.graph_id()))
+    for index in (0..plan.actions.len())
+        .map(ActionIdx::new)
+        .filter(|index| graph_ids.contains(&index.graph_id()))
     {
-        let action = &plan.actions[at];
+        let action = &plan.actions[index];
         if let Some(subject) = action.rsc.map(Subject::Resource).or(action.node.map(Subject::Node))
         {
-            found.entry(subject).or_default().push(at);
+            found.entry(subject).or_default().push(index);
         }
     }
     found
@@ -70,44 +72,45 @@ impl Diagnosis {
         // Fencing stops a resource without an action of its own.
         let is_lost = matches!(subject, Subject::Resource(rsc)
             if self.plan[rsc].running_on.iter().any(|node| self.plan[*node].unclean));
-        is_lost || self.actions_of(subject).iter().any(|at| self.is_change(*at))
+        is_lost || self.actions_of(subject).iter().any(|index| self.is_change(*index))
     }
 
-    /// The actions that change a state. A dependency through other actions becomes a direct one.
+    /// The graph of the first `limit` actions that change a state. A dependency through actions
+    /// that are left out becomes a direct one.
     pub fn graph(&self, limit: usize) -> Vec<GraphAction> {
-        let shown: BTreeMap<u32, (Subject, ActionIdx)> =
+        let vertices: BTreeMap<u32, (Subject, ActionIdx)> =
             self.changes().take(limit).map(|it| (it.1.graph_id(), it)).collect();
         let synapses = self.plan.graph().synapses.iter();
         let inputs: BTreeMap<u32, &[SynapseInput]> = synapses
             .filter_map(|it| Some((it.actions.first()?.header.id, &it.inputs[..])))
             .collect();
-        let vertex = |(&id, &(subject, at)): (&u32, &(Subject, ActionIdx))| {
-            let (mut after, mut open) = (BTreeSet::new(), vec![id]);
-            while let Some(next) = open.pop() {
+        let vertex = |(&id, &(subject, index)): (&u32, &(Subject, ActionIdx))| {
+            let (mut after, mut to_visit) = (BTreeSet::new(), vec![id]);
+            while let Some(next) = to_visit.pop() {
                 for input in inputs.get(&next).copied().unwrap_or_default() {
                     let before = match input {
                         SynapseInput::Action(id) => *id,
                         SynapseInput::Inline(header) => header.id,
                     };
-                    if after.insert(before) && !shown.contains_key(&before) {
-                        open.push(before);
+                    if after.insert(before) && !vertices.contains_key(&before) {
+                        to_visit.push(before);
                     }
                 }
             }
-            after.retain(|id| shown.contains_key(id));
+            after.retain(|id| vertices.contains_key(id));
             GraphAction {
                 id,
-                name: self.action_name(at),
+                name: self.action_name(index),
                 subject: self.name(subject).to_owned(),
                 after,
             }
         };
-        shown.iter().map(vertex).collect()
+        vertices.iter().map(vertex).collect()
     }
 
     /// The names of all actions that change a state.
     pub fn change_names(&self) -> BTreeSet<String> {
-        self.changes().map(|(_, at)| self.action_name(at)).collect()
+        self.changes().map(|(_, index)| self.action_name(index)).collect()
     }
 
     pub(crate) fn actions_of(&self, subject: Subject) -> &[ActionIdx] {
@@ -115,10 +118,10 @@ impl Diagnosis {
     }
 
     pub(crate) fn planned_actions(&self, subject: Subject) -> Vec<PlannedAction> {
-        let planned = |at: &ActionIdx| {
-            let action = &self.plan.actions[*at];
+        let planned = |index: &ActionIdx| {
+            let action = &self.plan.actions[*index];
             let cause = match subject {
-                Subject::Resource(rsc) => self.housekeeping_cause(rsc, *at),
+                Subject::Resource(rsc) => self.housekeeping_cause(rsc, *index),
                 Subject::Node(_) if action.meta("stonith_action") == Some("on") => {
                     Some(Cause::new(
                         "unfencing",
@@ -128,14 +131,14 @@ impl Diagnosis {
                 Subject::Node(_) => None,
             };
             let cause = cause.map(|cause| self.cite(subject, &cause));
-            PlannedAction { id: at.graph_id(), name: self.action_name(*at), cause }
+            PlannedAction { id: index.graph_id(), name: self.action_name(*index), cause }
         };
         self.actions_of(subject).iter().map(planned).collect()
     }
 
     /// The cause of an action that does not follow from the placement of its resource.
-    fn housekeeping_cause(&self, rsc: RscIdx, at: ActionIdx) -> Option<Cause> {
-        let (plan, action) = (&self.plan, &self.plan.actions[at]);
+    fn housekeeping_cause(&self, rsc: RscIdx, index: ActionIdx) -> Option<Cause> {
+        let (plan, action) = (&self.plan, &self.plan.actions[index]);
         let (kind, text) = match action.task {
             Task::Cancel => (
                 "operation",
@@ -164,17 +167,19 @@ impl Diagnosis {
     }
 
     fn changes(&self) -> impl Iterator<Item = (Subject, ActionIdx)> {
-        let all =
-            self.actions.iter().flat_map(|(subject, all)| all.iter().map(|at| (*subject, *at)));
-        all.filter(|(_, at)| self.is_change(*at))
+        let all = self
+            .actions
+            .iter()
+            .flat_map(|(subject, all)| all.iter().map(|index| (*subject, *index)));
+        all.filter(|(_, index)| self.is_change(*index))
     }
 
-    fn is_change(&self, at: ActionIdx) -> bool {
-        CHANGES.contains(&self.plan.actions[at].task)
+    fn is_change(&self, index: ActionIdx) -> bool {
+        CHANGES.contains(&self.plan.actions[index].task)
     }
 
-    fn action_name(&self, at: ActionIdx) -> String {
-        let (action, name) = (&self.plan.actions[at], self.plan.action_name(at));
+    fn action_name(&self, index: ActionIdx) -> String {
+        let (action, name) = (&self.plan.actions[index], self.plan.action_name(index));
         match action.task {
             Task::Stonith if action.meta("stonith_action") == Some("on") => {
                 name.replacen("stonith on", "unfencing of", 1)

@@ -27,7 +27,7 @@ pub struct PlannedAction {
     pub id: u32,
     /// For example "start of web on n1".
     pub name: String,
-    /// Its own cause. Without one, the causes of the answer apply.
+    /// The cause that is specific to this action. If there is none, the causes of the answer apply.
     pub cause: Option<Cause>,
 }
 

@@ -32,8 +32,9 @@ impl From<&HistoryEntry> for Source {
 }
 
 impl Answer {
-    /// The scheduler assumes that fencing will succeed. If the answer depends on one that has
-    /// failed and is not being retried, that becomes its last cause.
+    /// Amends the answer if it depends on fencing or unfencing whose last attempt has failed,
+    /// because the scheduler assumes that fencing will succeed. Failed fencing that is not being
+    /// retried becomes the answer's last cause.
     pub fn note_failed_fencing(&mut self, history: &[HistoryEntry]) {
         self.note_failed_unfencing(history);
         let targets = self.causes.iter().filter(|cause| cause.kind == "fencing");
@@ -42,7 +43,7 @@ impl Answer {
             .filter(|entry| entry.state == HistoryState::Failed)
             .partition(|entry| is_pending(history, &entry.target));
         let Some(&failed) = abandoned.first() else {
-            // The failure may belong to an earlier incident, so it is no cause of this one.
+            // The failed attempt may belong to an earlier incident, so it is not added as a cause.
             if let Some(node) = retried.first().map(|entry| &entry.target) {
                 self.answer += &format!(" An attempt to fence {node} is pending.");
                 self.next_step = format!(

@@ -1,7 +1,6 @@
-//! Answers "why?" for a resource or node, as data that can be printed or sent to another node.
-//!
-//! The scheduler words each decision. This crate follows it through the resources and nodes that
-//! it depends on, and cites the CIB elements where it ends. No answer contains a resource parameter.
+//! The scheduler gives a reason for each decision. This module follows those reasons through the
+//! resources and nodes that the decision depends on, and cites the CIB elements at their root. No
+//! answer contains a resource parameter.
 
 mod actions;
 mod answer;
@@ -35,9 +34,9 @@ impl Diagnosis {
     ///
     /// # Errors
     /// The CIB's feature set is not supported.
-    pub fn new(cib: &Document, view: UnpackOptions) -> Result<Self, FeatureSetTooNew> {
-        let input = planner::predicted(&redact::exit_reasons(cib), view);
-        let cluster = Cluster::unpack_with_reasons(&input, view)?;
+    pub fn new(cib: &Document, options: UnpackOptions) -> Result<Self, FeatureSetTooNew> {
+        let input = planner::predicted(&redact::exit_reasons(cib), options);
+        let cluster = Cluster::unpack_with_reasons(&input, options)?;
         let plan = Plan::make(cluster, ScoreLogOptions::default());
         Ok(Self { actions: actions::by_subject(&plan), plan, cites_lines: false })
     }

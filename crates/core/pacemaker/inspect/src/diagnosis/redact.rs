@@ -6,6 +6,7 @@ use ha_xml::{Document, NodeRef};
 pub(crate) use pcmk_types::secret::MASK;
 use pcmk_types::secret::{Masker, is_secret};
 
+/// Returns a copy of the CIB in which the secrets in all exit reasons are masked.
 pub(crate) fn exit_reasons(cib: &Document) -> Document {
     let mut masked = cib.snapshot();
     let Some(name) = cib.find_name("exit-reason") else { return masked };
@@ -22,11 +23,11 @@ pub(crate) fn exit_reasons(cib: &Document) -> Document {
         let Some(reason) = entry.attr_by(name).filter(|reason| !reason.is_empty()) else {
             continue;
         };
-        let shown = match is_secret(None, reason) {
+        let masked_reason = match is_secret(None, reason) {
             true => "the exit reason is hidden because it may contain a secret".to_owned(),
             false => String::from_utf8_lossy(&secrets.mask_known(reason.as_bytes())).into_owned(),
         };
-        if masked.set_attr(entry.id(), "exit-reason", &shown).is_err() {
+        if masked.set_attr(entry.id(), "exit-reason", &masked_reason).is_err() {
             masked.remove_attr(entry.id(), "exit-reason");
         }
     }

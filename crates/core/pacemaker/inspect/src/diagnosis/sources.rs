@@ -12,11 +12,12 @@ use crate::diagnosis::redact::MASK;
 use crate::diagnosis::{Cause, Diagnosis, Source, SourceKind, Subject};
 
 const SOURCES_MAX: usize = 6;
-/// Attributes that explain nothing. A description is free text.
+/// The attributes that a cited element is printed without. They explain nothing, or are free text.
 const OMITTED: [&str; 3] = ["crm-debug-origin", "description", "node_in_maintenance"];
 const RESOURCES: [&str; 5] = ["primitive", "group", "clone", "master", "bundle"];
 
 impl Diagnosis {
+    /// Converts a cause from the scheduler into that of an answer, which cites CIB elements.
     pub(crate) fn cite(&self, subject: Subject, cause: &reasons::Cause) -> Cause {
         let mut found = self.settings(subject, cause);
         found.extend(cause.origins.iter().flat_map(|origin| self.resolve(origin)));
@@ -101,7 +102,8 @@ impl Diagnosis {
         }
     }
 
-    /// The sources that follow from the kind of a cause, so that the scheduler records none.
+    /// The elements that follow from the kind of a cause, for which the scheduler records no
+    /// origin.
     fn implied(&self, subject: Subject, cause: &reasons::Cause) -> Vec<NodeRef<'_>> {
         if cause.text.contains("no quorum") {
             return vec![self.plan.document.root()];
@@ -140,7 +142,8 @@ impl Diagnosis {
         }
     }
 
-    /// The constraints, or else the group or container, that tie a resource to the one that it depends on.
+    /// The constraints that tie `rsc` to the resource that `cause` depends on, followed by the
+    /// innermost group or container that they share.
     fn links(&self, rsc: RscIdx, cause: &reasons::Cause) -> Vec<NodeRef<'_>> {
         let Some(other) = cause.depends_on else { return Vec::new() };
         let tag = if cause.kind == "order" { "rsc_order" } else { "rsc_colocation" };
@@ -217,6 +220,7 @@ impl Diagnosis {
         self.plan.document.root().child("status")?.child_with_id("node_state", &self.plan[node].id)
     }
 
+    /// A resource, followed by its parents or containers from the inside out.
     fn lineage(&self, rsc: RscIdx) -> impl Iterator<Item = RscIdx> {
         std::iter::successors(Some(rsc), |rsc| {
             self.plan[*rsc].parent.or(self.plan[*rsc].container.filter(|it| it < rsc))
@@ -229,7 +233,8 @@ impl Diagnosis {
     }
 
     fn configured(&self, id: &str) -> Option<NodeRef<'_>> {
-        // A remote node has the ID of its connection, which is the more telling of the two.
+        // A remote node has the same ID as its connection resource. The resource explains more, so
+        // its section is searched first.
         let sections =
             ["resources", "nodes", "constraints", "crm_config"].map(|name| self.section(name));
         sections

@@ -9,14 +9,13 @@ use scheduler::{NO_ACTION, Summary};
 
 use crate::diagnosis::{Answer, Diagnosis, Source};
 
-/// A longer chain is cited by its first and last links.
+/// How many links are cited at each end of a chain of causes. Those in between are left out.
 const CHAIN_ENDS: usize = 4;
 const NAMES_MAX: usize = 10;
 
 /// What a question is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Subject {
-    /// A node.
     Node(NodeIdx),
     /// A resource that contains no others.
     Resource(RscIdx),
@@ -34,8 +33,8 @@ impl Diagnosis {
         node.into_iter().chain(self.primitives().filter(is_within).map(Subject::Resource)).collect()
     }
 
-    /// The resources that contain no others, in the order of the configuration. Those that were
-    /// removed from it are included only while they matter.
+    /// The resources that contain no others, in the order of the configuration. A resource that was
+    /// removed from the configuration is included only while it is active or has an action.
     pub fn primitives(&self) -> impl Iterator<Item = RscIdx> {
         (0..self.plan.resources.len()).map(RscIdx::new).filter(|rsc| {
             let resource = &self.plan[*rsc];
@@ -49,7 +48,8 @@ impl Diagnosis {
     pub fn explain(&self, subject: Subject) -> Answer {
         let Summary { answer, details, mut next_step, causes } = self.summary(subject);
         let mut chain = self.chain(subject, causes);
-        // The remedy of a dependency would only be to ask about the other resource.
+        // A cause that is a dependency has no useful remedy of its own, so take the next step from
+        // the end of the chain.
         let is_indirect = chain[0].1.iter().any(|cause| cause.depends_on.is_some());
         if is_indirect && let [_, .., (root, _)] = &chain[..] {
             next_step = self.indirect_step(subject, &chain[0].1, *root);
@@ -64,7 +64,7 @@ impl Diagnosis {
             let cause = self.cite(about, cause);
             if !causes
                 .iter()
-                .any(|known| known.text == cause.text && known.sources == cause.sources)
+                .any(|existing| existing.text == cause.text && existing.sources == cause.sources)
             {
                 causes.push(cause);
             }
@@ -105,8 +105,8 @@ impl Diagnosis {
         }
     }
 
-    /// The next step for a subject whose `causes` lead to `root`. If the subject cannot run, its
-    /// own obstacles count too, because nothing need be wrong with what it depends on.
+    /// The next step for a subject whose `causes` lead to `root`. If the subject cannot run, the
+    /// remedies for its own obstacles are included, because `root` may have no problem at all.
     fn indirect_step(&self, subject: Subject, causes: &[Cause], root: Subject) -> String {
         let stuck = match subject {
             Subject::Resource(rsc) if self.plan.final_node(rsc).is_none() => Some(rsc),
@@ -136,11 +136,11 @@ impl Diagnosis {
     /// The subject and everything that its causes lead to, nearest first.
     fn chain(&self, subject: Subject, causes: Vec<Cause>) -> Vec<(Subject, Vec<Cause>)> {
         let (mut chain, mut seen) = (Vec::new(), BTreeSet::from([subject]));
-        let mut open = VecDeque::from([(subject, causes)]);
-        while let Some((about, causes)) = open.pop_front() {
+        let mut queue = VecDeque::from([(subject, causes)]);
+        while let Some((about, causes)) = queue.pop_front() {
             for next in causes.iter().filter_map(|cause| self.continuation(cause)) {
                 if seen.insert(next) {
-                    open.push_back((next, self.summary(next).causes));
+                    queue.push_back((next, self.summary(next).causes));
                 }
             }
             chain.push((about, causes));
@@ -148,6 +148,7 @@ impl Diagnosis {
         chain
     }
 
+    /// The resource or node whose state explains a cause further, if there is one.
     fn continuation(&self, cause: &Cause) -> Option<Subject> {
         if let Some(other) = cause.depends_on {
             let unpromoted =
@@ -161,8 +162,9 @@ impl Diagnosis {
         self.plan[node].unclean.then_some(Subject::Node(node)).or(connection.map(Subject::Resource))
     }
 
-    /// An instance that shows why a clone will have no promoted one. It must keep running, because
-    /// the answer for any other instance is about its placement.
+    /// An instance that shows why a clone will have no promoted instance, or `None` if it will have
+    /// one. The instance must stay where it runs, because the answer for any other is about its
+    /// placement.
     fn unpromoted_member(&self, clone: RscIdx) -> Option<RscIdx> {
         let plan = &self.plan;
         let members = || self.primitives().filter(|rsc| plan.is_inside(*rsc, clone));
@@ -181,7 +183,8 @@ impl Diagnosis {
         let plan = &self.plan;
         let members =
             self.primitives().filter(|rsc| *rsc == collective || plan.is_inside(*rsc, collective));
-        // A group is held up by its first stopped member, but a clone counts by its active instances.
+        // A group is blocked by its first stopped member, whereas a clone is represented by an
+        // active instance.
         let is_clone = plan[collective].as_group().is_none();
         let rank = |rsc: &RscIdx| {
             let is_idle = !self.is_changed(Subject::Resource(*rsc));

@@ -52,7 +52,7 @@ struct OpenFailover<'a> {
     is_idle: bool,
     has_lost_node: bool,
     /// Whether a node is being shut down or fenced, and its loss has not been logged yet.
-    expects_departure: bool,
+    expects_node_loss: bool,
 }
 
 impl<'a> OpenFailover<'a> {
@@ -69,7 +69,7 @@ impl<'a> OpenFailover<'a> {
             ClusterEvent::TokenLost { .. }
             | ClusterEvent::MembersLeft { .. }
             | ClusterEvent::NodeLost { .. }
-            | ClusterEvent::DcLost { .. } => self.expects_departure && gap_ms <= MAX_GAP_MS,
+            | ClusterEvent::DcLost { .. } => self.expects_node_loss && gap_ms <= MAX_GAP_MS,
             ClusterEvent::FencingReason { .. } | ClusterEvent::DcElected { .. }
                 if !self.has_fenced =>
             {
@@ -92,7 +92,7 @@ impl<'a> OpenFailover<'a> {
                 // A fenced node will not complete its own requests or its transition either.
                 self.pending_fencing.retain(|nodes| !nodes.contains(&target.as_str()));
                 self.busy_dcs.remove(target.as_str());
-                self.expects_departure |= !self.has_lost_node;
+                self.expects_node_loss |= !self.has_lost_node;
                 // The recovery follows, even if the DC had given up before.
                 (self.has_fenced, self.is_idle) = (true, false);
             }
@@ -103,10 +103,10 @@ impl<'a> OpenFailover<'a> {
             ClusterEvent::DcLost { node } => _ = self.busy_dcs.remove(node.as_str()),
             ClusterEvent::NodeLost { node } => {
                 self.busy_dcs.remove(node.as_str());
-                (self.has_lost_node, self.expects_departure) = (true, false);
+                (self.has_lost_node, self.expects_node_loss) = (true, false);
             }
             ClusterEvent::ShuttingDown { .. } | ClusterEvent::FencingReason { .. } => {
-                self.expects_departure |= !self.has_lost_node;
+                self.expects_node_loss |= !self.has_lost_node;
             }
             ClusterEvent::Idle => {
                 self.busy_dcs.remove(entry.logged_by.as_str());
@@ -114,6 +114,6 @@ impl<'a> OpenFailover<'a> {
             }
             _ => {}
         }
-        debug_assert!(!(self.has_lost_node && self.expects_departure));
+        debug_assert!(!(self.has_lost_node && self.expects_node_loss));
     }
 }

@@ -22,7 +22,7 @@ this is no line of a log
 ";
 
 #[test]
-fn a_lost_node_is_told_from_its_silence_to_the_last_start() {
+fn a_node_failover_spans_from_token_loss_to_the_last_start() {
     let timeline =
         last_failover([parse_log(N3_LOG), parse_log(N1_LOG)].concat()).expect("a node was lost");
     assert_eq!(
@@ -46,7 +46,7 @@ Time until the last resource started: 1.546 s
 }
 
 #[test]
-fn a_failed_resource_begins_a_story_of_its_own() {
+fn a_resource_failure_begins_a_new_failover() {
     let log = |time: &str, text: &str| {
         format!("Dec  8 09:0{time} n1 pacemaker-controld  [6] (controld) \tnotice: {text}\n")
     };
@@ -67,7 +67,7 @@ fn a_failed_resource_begins_a_story_of_its_own() {
 }
 
 #[test]
-fn quiet_logs_tell_nothing() {
+fn logs_without_a_cause_have_no_failover() {
     assert_eq!(last_failover(parse_log("")), None);
     assert_eq!(
         last_failover(parse_log("Feb 30 99:00:00 x\nDec 18\nDec 18 1:2 a b\nFoo 1 00:00:00 a b\n")),

@@ -9,7 +9,8 @@ use super::log_time::LogTime;
 
 /// Equal events that different nodes log within this time are one event.
 const OTHER_NODE_DUPLICATE_MS: u64 = 5_000;
-/// The DC logs a cause on its own node twice within this time.
+/// Equal causes that one node logs within this time are one event. The DC logs a failure on its own
+/// node twice.
 const SAME_NODE_DUPLICATE_MS: u64 = 500;
 
 /// A sequence of events, such as a failover from its cause to its last result.
@@ -79,10 +80,10 @@ enum Operation<'a> {
 }
 
 fn build_timeline(entries: &[LogEntry]) -> Option<EventTimeline> {
-    let shown = || entries.iter().filter(|entry| entry.event != ClusterEvent::Idle);
-    let began = shown().next()?.time;
+    let visible_entries = || entries.iter().filter(|entry| entry.event != ClusterEvent::Idle);
+    let began = visible_entries().next()?.time;
     let mut pending: BTreeMap<Operation<'_>, LogTime> = BTreeMap::new();
-    let steps = shown().map(|entry| {
+    let steps = visible_entries().map(|entry| {
         let initiated_at = match &entry.event {
             ClusterEvent::ActionInitiated { action, node } => {
                 pending.insert(Operation::Action { action, node }, entry.time);

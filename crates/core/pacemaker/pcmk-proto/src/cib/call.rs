@@ -134,7 +134,8 @@ impl<'a, D: CallData> Call<'a, D> {
         ])
     }
 
-    /// The data can be a whole CIB, so it is serialized in place instead of being copied.
+    /// Inserts the call's data into `command`, a serialized empty element. The data can be a whole
+    /// CIB, so it is serialized in place instead of being copied into a document.
     fn append_data(self, mut command: String) -> String {
         if let Some(data) = self.data {
             command.truncate(command.len() - "/>".len());
@@ -174,8 +175,8 @@ pub fn transaction(calls: &[Call<'_>]) -> Document {
     all.into_document()
 }
 
-/// The first request on a connection. The name appears in logs and in `update-client`, and
-/// grants nothing.
+/// The first request on a connection. `client_name` appears in logs and in `update-client`, and
+/// grants no privilege.
 pub fn registration(client_name: &str) -> String {
     let options = CallOptions::SYNC_CALL.bits().to_string();
     let attributes = [
@@ -193,7 +194,7 @@ pub fn subscription(kind: &str, is_enabled: bool) -> String {
 }
 
 /// Turns a kind of notification on, except for the controllers' changes of resource history.
-/// Pacemaker's CIB manager ignores the exception.
+/// Pacemaker's CIB manager does not support this exception, and sends those too.
 pub fn subscription_without_history(kind: &str) -> String {
     subscription_with(kind, true, Some("history"))
 }

@@ -209,8 +209,8 @@ impl Session {
                 edge::Input::Connected { .. } => self.register(now),
                 edge::Input::Frame { frame, .. } => self.on_frame(now, &frame),
                 edge::Input::Closed { why, .. } => self.on_closed(now, why),
-                // Flow control is ignored, because the driver's queue has room for a daemon's
-                // requests.
+                // Flow control is ignored, because the driver's queue is large enough for a
+                // daemon's requests.
                 _ => {}
             }
         }
@@ -320,8 +320,8 @@ impl Session {
         let message = match message {
             Ok(message) => message,
             Err(why) => {
-                // The message may have been a reply or a change, so the session cannot go on as if
-                // it were current.
+                // The lost message may have been a reply or a change notification, so reconnect
+                // instead of continuing with outdated state.
                 return self
                     .disconnect(now, &format!("invalid message from the CIB manager: {why}"));
             }

@@ -203,7 +203,8 @@ const MAX_STORED_TEXT_BYTES: usize = 4096;
 /// `PCMK_EXEC_UNKNOWN`.
 const STATUS_UNKNOWN: i32 = -2;
 
-/// Limits an agent's text, because the fencing history holds hundreds of them.
+/// Cuts an agent's text to [`MAX_STORED_TEXT_BYTES`], because the fencing history holds hundreds of
+/// results.
 fn truncate(text: &str) -> &str {
     &text[..text.floor_char_boundary(MAX_STORED_TEXT_BYTES)]
 }
@@ -259,7 +260,7 @@ mod tests {
 
     #[cfg(debug_assertions)]
     #[test]
-    fn lies_about_agents_are_found() {
+    fn false_success_mutants_are_detected() {
         for mutant in ["FENCE-1/remove", "FENCE-1/weaken"] {
             sansio::mutant::set(Some(mutant));
             let found = std::panic::catch_unwind(assert_only_exit_0_succeeds).is_err();
@@ -269,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn codes_of_old_are_those_of_the_reference() {
+    fn legacy_codes_match_upstream() {
         let of =
             |event| ActionResult::from_child_event("/usr/sbin/fence_x", 20, &event).legacy_code();
         let exited = |stderr| ChildEvent::Exited { code: 1, output: printed("", stderr) };
@@ -296,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn silence_is_no_success() {
+    fn a_missing_result_is_a_failure() {
         let read = |text: &str| {
             let message = Message::parse(text.as_bytes()).expect("XML");
             ActionResult::read(message.node(message.root()))

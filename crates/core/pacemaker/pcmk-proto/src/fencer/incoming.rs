@@ -73,7 +73,8 @@ impl<'a> Incoming<'a> {
         list.into_iter().flat_map(NodeRef::elements).map(HistoryEntry::read)
     }
 
-    /// The operation that a [`NOTIFY_FENCE`] notification reports. The message has its result.
+    /// The operation that a [`NOTIFY_FENCE`] notification reports. [`Incoming::result`] returns its
+    /// result.
     pub fn fence_event(self) -> Option<FenceEvent<'a>> {
         let data = self.0.descendants().find(|node| node.is_element() && node.is(NOTIFY_FENCE))?;
         Some(FenceEvent {

@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn data_is_found_where_it_stands() {
+    fn data_is_found_at_any_depth() {
         let text = "<stonith_command st_op='st_fence' st_timeout='20s'><st_calldata>\
                     <x st_target='n1'/></st_calldata></stonith_command>";
         let message = Message::parse(text.as_bytes()).expect("XML");

@@ -70,7 +70,8 @@ pub enum Command<'a> {
         /// The action's name.
         action: &'a str,
     },
-    /// Reports which nodes have a watchdog. Other versions treat it as a `list` action.
+    /// Reports which nodes have a watchdog. A fencer without this extension treats it as a `list`
+    /// action of the watchdog device.
     ReportWatchdogs(&'a super::WatchdogReport),
     /// Registers a device. A Linux-HA plugin is replaced with its wrapper agent.
     RegisterDevice {

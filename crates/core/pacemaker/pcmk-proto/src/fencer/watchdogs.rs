@@ -14,8 +14,8 @@ pub struct WatchdogReport {
     pub armed: Vec<String>,
     /// The nodes that have failed it.
     pub unarmed: Vec<String>,
-    /// From the DC: the remote nodes that were connected to a host that sends no reports. Such a
-    /// host has them check their watchdogs too.
+    /// Set only by the DC: the remote nodes that were connected to a host that sends no reports.
+    /// They are presumed to have a watchdog, because such a host also requests the check.
     pub presumed: Vec<String>,
 }
 

@@ -128,7 +128,7 @@ fn only_root_and_the_clusters_user_may_ask() {
 }
 
 #[test]
-fn strangers_do_not_calculate() {
+fn unprivileged_clients_cannot_request_a_calculation() {
     only_root_and_the_clusters_user_may_ask();
 }
 
@@ -159,7 +159,7 @@ fn requests_are_worked_on_one_at_a_time_and_numbered() {
 }
 
 #[test]
-fn a_queue_has_an_end_and_goes_with_its_client() {
+fn the_queue_is_bounded_and_drops_requests_of_closed_clients() {
     let mut kit = Kit::started(["", "", ""]);
     kit.connect(CLIENT, ROOT);
     let (_, first) = kit.send(CLIENT, &calculation(0));
@@ -192,7 +192,7 @@ fn a_calculation_that_fails_changes_nothing_and_is_kept() {
 }
 
 #[test]
-fn it_ends_when_inputs_are_on_disk() {
+fn shutdown_waits_until_inputs_are_saved() {
     let mut kit = Kit::started(["", "", ""]);
     kit.connect(CLIENT, ROOT);
     let (_, outputs) = kit.send(CLIENT, &calculation(1));
@@ -208,7 +208,7 @@ fn it_ends_when_inputs_are_on_disk() {
 }
 
 #[test]
-fn a_folder_that_cannot_be_read_ends_it() {
+fn an_unreadable_input_directory_is_fatal() {
     for (errno, code) in [(13, 100), (EAGAIN, 1)] {
         let outcome = Err(FilesFailed { step: 0, error: FileError::System(errno) });
         let outputs = Kit::new().input(Input::FilesDone { id: READ_NUMBERS, outcome });

@@ -30,7 +30,7 @@ Stop       a          (          node1 )  due to no quorum (blocked)
 }
 
 #[test]
-fn roles_are_told_of_promotable_instances() {
+fn roles_are_shown_for_promotable_instances() {
     let promoted = |change, role, next_role, from, to| PlannedChange {
         role,
         next_role,

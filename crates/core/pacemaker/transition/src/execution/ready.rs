@@ -1,7 +1,5 @@
-//! The synapses whose inputs are all confirmed, in one queue for each node.
-//!
 //! Thousands of probes can be ready while their nodes are at the job limit. A pass skips such a
-//! node's whole queue, so its cost follows the actions that it initiates.
+//! node's whole queue, so its cost is proportional to the number of actions that it initiates.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +15,8 @@ pub(super) struct ReadyQueues {
 
 #[derive(Clone, Debug)]
 struct Queue {
-    /// `None` for the synapses that count for no node, or for several.
+    /// The node whose job limit applies. `None` for the synapses that count for no node, or for
+    /// several.
     node: Option<SharedStr>,
     synapses: BTreeSet<usize>,
     is_suspended: bool,
@@ -45,12 +44,14 @@ impl ReadyQueues {
         self.queues[self.queue_of[synapse]].synapses.remove(&synapse);
     }
 
-    /// Begins a pass, in which any node may have room again.
+    /// Resumes all queues at the start of a pass, because any node may be below its job limit
+    /// again.
     pub(super) fn resume_all(&mut self) {
         self.queues.iter_mut().for_each(|queue| queue.is_suspended = false);
     }
 
-    /// The first synapse from `from` on whose node is not full. A node stays full for the pass.
+    /// The first ready synapse at or after index `from` whose node is not at its job limit. The
+    /// queue of a node that is at its limit is suspended for the rest of the pass.
     pub(super) fn next(&mut self, from: usize, is_full: impl Fn(&str) -> bool) -> Option<usize> {
         let mut lowest = None;
         for queue in self.queues.iter_mut().filter(|queue| !queue.is_suspended) {

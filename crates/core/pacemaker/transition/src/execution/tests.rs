@@ -83,7 +83,7 @@ fn execution_with(attributes: &str, lines: &str) -> GraphExecution {
 }
 
 #[test]
-fn what_is_confirmed_lets_others_begin() {
+fn a_confirmed_action_lets_its_dependents_fire() {
     let mut execution = execution("1 start < 2 3\n2 stop\n3 pseudo < 4\n4 pseudo");
     let mut executor = FakeExecutor::default();
     assert_eq!(execution.run_pass(&mut executor).0, PassStatus::Active);
@@ -108,7 +108,7 @@ fn what_is_confirmed_lets_others_begin() {
 }
 
 #[test]
-fn failures_stop_what_waits() {
+fn a_failure_blocks_dependent_actions() {
     let mut execution = execution("1 stop\n2 start < 1\n3 notify 1000000 < 1\n4 start 5");
     let mut executor = FakeExecutor::default();
     execution.run_pass(&mut executor);
@@ -122,7 +122,7 @@ fn failures_stop_what_waits() {
 }
 
 #[test]
-fn an_abort_leaves_what_is_below_its_priority() {
+fn an_abort_skips_synapses_of_lower_priority() {
     let mut execution = execution("1 start 5\n2 start 10\n3 pseudo");
     assert!(execution.abort(7, NextStep::Wait, "one"));
     assert!(!execution.abort(5, NextStep::Wait, "two"));
@@ -165,7 +165,7 @@ fn what_is_not_allowed_waits_for_another_pass() {
 }
 
 #[test]
-fn a_lost_node_fails_what_was_for_it() {
+fn losing_a_node_fails_its_actions() {
     let mut execution = execution("1 start\n2 start < 1\n3 fence\n4 shutdown\n5 pseudo < 4");
     let mut executor = FakeExecutor::default();
     execution.run_pass(&mut executor);
@@ -183,7 +183,7 @@ fn a_lost_node_fails_what_was_for_it() {
 }
 
 #[test]
-fn lines_tell_what_is_waited_for() {
+fn log_lines_list_unconfirmed_inputs() {
     let mut execution = execution_with(r#"batch-limit="5""#, "1 start\n2 stop 3 < 1 9");
     execution.run_pass(&mut FakeExecutor::default());
     let lines = execution.log_lines();

@@ -89,7 +89,7 @@ fn everything_that_a_graph_can_say() {
 }
 
 #[test]
-fn what_is_no_graph() {
+fn invalid_graphs_are_rejected() {
     for text in [
         "<transition_graph/>",
         r#"<transition_graph transition_id="1"/>"#,

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn an_agent_is_looked_for_in_each_folder_and_told_what_to_do() {
+fn each_agent_directory_is_tried_and_the_agent_gets_its_action() {
     let mut bench = Bench::new();
     assert_eq!(bench.register("d", "ocf", "Dummy"), 0);
     let call = bench.exec("d", "start", 0);
@@ -90,7 +90,7 @@ fn cancellation_waits_for_exit() {
 }
 
 #[test]
-fn who_may_not_is_refused() {
+fn unprivileged_clients_are_refused() {
     privileges();
 }
 
@@ -100,7 +100,7 @@ fn a_resource_has_one_action_at_a_time() {
 }
 
 #[test]
-fn what_was_cancelled_stays_until_it_has_ended() {
+fn a_cancelled_action_blocks_its_resource_until_it_exits() {
     cancellation_waits_for_exit();
 }
 
@@ -138,7 +138,7 @@ fn every_mutant_is_found() {
 }
 
 #[test]
-fn recurring_actions_come_again_after_their_end() {
+fn recurring_actions_repeat_after_they_complete() {
     let mut bench = Bench::new();
     bench.register("d", "ocf", "Dummy");
     let call = bench.exec("d", "monitor", 10_000);
@@ -196,7 +196,7 @@ fn a_stop_runs_also_without_its_secret() {
 }
 
 #[test]
-fn a_result_that_is_too_long_is_told_without_its_output() {
+fn an_oversized_result_is_still_reported() {
     let mut bench = Bench::new();
     bench.register("d", "ocf", "Dummy");
     bench.exec("d", "start", 0);

@@ -84,7 +84,7 @@ pub(super) fn a_claim_is_stored_before_the_agent_starts_and_until_it_stops() {
 }
 
 #[test]
-fn a_full_folder_stops_no_agent() {
+fn a_storage_failure_blocks_no_agent() {
     let mut directory = RuntimeDir::default();
     let mut bench = directory.executor();
     directory.is_full = true;

@@ -134,7 +134,7 @@ fn a_repeated_monitor_reports_its_duration() {
 }
 
 #[test]
-fn a_lost_fencer_fails_what_it_was_asked() {
+fn losing_the_fencer_fails_pending_device_actions() {
     let mut bench = Bench::new();
     let conn = bench.start_device();
     let running = bench.exec("f", "monitor", 10_000);
@@ -161,7 +161,7 @@ fn recurring_monitors_outlive_the_fencer() {
 }
 
 #[test]
-fn a_fencer_that_is_not_there_is_looked_for_ten_times() {
+fn connecting_to_the_fencer_is_attempted_ten_times() {
     let mut bench = Bench::new();
     bench.register("f", "stonith", "fence_x");
     let call = bench.exec("f", "start", 0);

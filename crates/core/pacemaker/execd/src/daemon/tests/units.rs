@@ -75,7 +75,7 @@ fn a_start_ends_when_the_unit_is_up() {
 }
 
 #[test]
-fn a_service_that_says_nothing_must_last() {
+fn a_service_without_readiness_signal_must_stay_active() {
     let mut bench = Bench::unit("web");
     bench.exec("u", "start", 0);
     bench.answer(UnitAnswer::Accepted);
@@ -88,7 +88,7 @@ fn a_service_that_says_nothing_must_last() {
 }
 
 #[test]
-fn times_end_what_does_not_end_and_late_answers_are_nobodys() {
+fn actions_time_out_and_late_replies_are_ignored() {
     let mut bench = Bench::unit("web");
     bench.exec("u", "stop", 0);
     bench.answer(UnitAnswer::Accepted);
@@ -102,7 +102,7 @@ fn times_end_what_does_not_end_and_late_answers_are_nobodys() {
 }
 
 #[test]
-fn a_bus_that_comes_back_in_time_is_not_told_of() {
+fn a_short_dbus_outage_is_not_reported() {
     let mut bench = Bench::unit("web");
     bench.exec("u", "monitor", 0);
     bench.answer(unreachable());
@@ -143,7 +143,7 @@ fn a_monitor_times_out_on_a_unit_that_stays_activating() {
 }
 
 #[test]
-fn a_monitor_that_only_looks_can_be_cancelled_at_once() {
+fn a_polling_monitor_can_be_cancelled_at_once() {
     let mut bench = Bench::unit("web");
     bench.exec("u", "monitor", 5000);
     bench.answer(unit_state("activating", "notify"));
@@ -160,7 +160,7 @@ fn a_monitor_that_only_looks_can_be_cancelled_at_once() {
 }
 
 #[test]
-fn what_is_no_script_may_be_a_unit() {
+fn a_service_without_a_script_falls_back_to_a_unit() {
     let mut bench = Bench::new();
     bench.register("u", "service", "web");
     bench.results();

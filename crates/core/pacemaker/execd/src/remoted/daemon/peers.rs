@@ -10,8 +10,8 @@ use sansio::{Core, Now, mutant};
 use super::{Phase, Remoted};
 use crate::remoted::{PROXY_GATE, message};
 
-/// One connection is normal, and two during a takeover. The connections of nodes that have died
-/// remain until TCP gives up.
+/// The maximum number of cluster connections. One is normal, and two while the connection moves to
+/// another node. Those of nodes that have died remain until TCP gives up.
 pub(super) const PEERS_MAX: usize = 32;
 
 /// Frames between this core and the executor pass through no buffer, so none is compressed.
@@ -20,7 +20,8 @@ const UNBOUNDED: Codec = Codec { buffer: usize::MAX };
 /// An authenticated connection.
 pub(super) struct Peer {
     address: String,
-    /// Set while the connection's queue is full: the proxy messages that have to wait for room.
+    /// The proxy messages that wait to be sent. It is `Some` exactly while the connection's send
+    /// queue is full.
     backlog: Option<Vec<Frame>>,
 }
 
@@ -65,15 +66,16 @@ impl Remoted {
         self.exit_if_released(now, conn);
     }
 
-    /// [RMD-2] A node that takes the connection over does not start the monitors again, so they
-    /// have to outlive the connection that requested them.
+    /// [RMD-2] Whether the recurring monitors are to be dropped, which is only when no peer is
+    /// left. A node that takes the connection over does not start the monitors again, so they must
+    /// outlive the connection that requested them.
     fn is_unsupervised(&self) -> bool {
         self.peers.is_empty()
             || mutant::active("RMD-2/remove")
             || (mutant::active("RMD-2/weaken") && self.controllers.is_empty())
     }
 
-    /// The controller that new proxy sessions use. An older one may be dead without our knowing.
+    /// The newest controller, which new proxy sessions use. An older one may have died unnoticed.
     pub(super) fn controller(&self) -> Option<Conn> {
         self.controllers.last().copied()
     }
@@ -82,8 +84,8 @@ impl Remoted {
         let request = match message::parse(&frame.body) {
             Ok(request) => request,
             // Without the request's ID there is nothing to reply to.
-            Err(why) => {
-                let text = format!("Ignoring invalid XML from {}: {why}", self.address(conn));
+            Err(error) => {
+                let text = format!("Ignoring invalid XML from {}: {error}", self.address(conn));
                 return self.log(Level::Warning, text);
             }
         };
@@ -96,7 +98,7 @@ impl Remoted {
                 let attrs = [("lrmd_origin", "remoted"), ("lrmd_rc", "0"), ("lrmd_callid", "0")];
                 let reply = message::element("lrmd_reply", &attrs);
                 self.send(conn, reply.and_then(|reply| message::reply(reply, id)));
-                self.forwarded(now, conn, root);
+                self.on_ipc_forward(now, conn, root);
             }
             _ => {
                 self.sbd.note_request(root);
@@ -163,8 +165,8 @@ impl Remoted {
     fn send(&mut self, conn: Conn, frame: Result<Frame, EditError>) {
         match frame {
             Ok(frame) => self.out.push(Output::Frame { conn, frame }),
-            Err(why) => {
-                let text = format!("Cannot build a message to {}: {why}", self.address(conn));
+            Err(error) => {
+                let text = format!("Cannot build a message to {}: {error}", self.address(conn));
                 self.log(Level::Error, text);
             }
         }
@@ -175,8 +177,9 @@ impl Remoted {
         self.send(conn, message::proxy(op, session, more).and_then(message::notification));
     }
 
-    /// Reports the end of a session, as soon as the connection has room. The backlog is bounded,
-    /// because no session opens on a congested connection.
+    /// Notifies a controller that a session has ended, or queues the notification while the
+    /// connection is congested. The backlog is bounded, because no session opens on a congested
+    /// connection.
     pub(super) fn notify_destroy(&mut self, conn: Conn, session: &str) {
         let frame = message::proxy("destroy", session, &[]).and_then(message::notification);
         match self.peers.get_mut(&conn) {

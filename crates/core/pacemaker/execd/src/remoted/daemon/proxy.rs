@@ -13,10 +13,10 @@ use super::Remoted;
 use super::schemas::FETCHER;
 use crate::remoted::{PROXIED_SERVICES, message};
 
-/// Each session costs the controller a connection of its own.
+/// The maximum number of sessions. Each costs the controller an IPC connection of its own.
 pub(super) const SESSIONS_MAX: usize = 1024;
 
-/// Sets the IDs of sessions apart from those of the executor's clients.
+/// Mixed into the seed, so that the IDs of sessions differ from those of the executor's clients.
 const SEED_MASK: u64 = 0x7072_6f78_7900_0000;
 
 /// The open sessions.
@@ -50,7 +50,8 @@ impl Proxy {
     }
 }
 
-/// The controller replaces the user with the node's name, so a number is enough.
+/// Names every user but root by its UID. No lookup is needed, because the controller replaces the
+/// user with the node's name.
 pub(super) struct NumericUsers;
 
 impl Users for NumericUsers {
@@ -82,9 +83,9 @@ impl fmt::Display for RelayError {
             Self::Congested => f.write_str("the connection to the cluster is congested"),
             Self::TooLarge => f.write_str("the request exceeds the limit of 20 MiB"),
             Self::MissingBody => f.write_str("the controller sent a message without a body"),
-            Self::Ipc(why) => write!(f, "{why}"),
-            Self::Syntax(why) => write!(f, "the request is not valid XML: {why}"),
-            Self::Envelope(why) => write!(f, "the request cannot be relayed: {why}"),
+            Self::Ipc(error) => write!(f, "{error}"),
+            Self::Syntax(error) => write!(f, "the request is not valid XML: {error}"),
+            Self::Envelope(error) => write!(f, "the request cannot be relayed: {error}"),
         }
     }
 }
@@ -104,8 +105,8 @@ impl Remoted {
         service: &str,
         peer: Credentials,
     ) -> Result<(), RelayError> {
-        let known = PROXIED_SERVICES.iter().find(|(local, _)| *local == service);
-        let (_, server) = known.ok_or(RelayError::UnknownService)?;
+        let entry = PROXIED_SERVICES.iter().find(|(local, _)| *local == service);
+        let (_, server) = entry.ok_or(RelayError::UnknownService)?;
         let controller = self.controller().ok_or(RelayError::NoController)?;
         if self.is_congested(controller) {
             return Err(RelayError::Congested);
@@ -129,8 +130,8 @@ impl Remoted {
             let wants_response = request.flags.contains(Flags::CLIENT_RESPONSE);
             self.send_request(conn, request.id, wants_response, body.root())
         });
-        if let Err(why) = sent {
-            self.abort_session(conn, &why);
+        if let Err(error) = sent {
+            self.abort_session(conn, &error);
         }
     }
 
@@ -143,7 +144,7 @@ impl Remoted {
     ) -> Result<(), RelayError> {
         let session = self.proxy.clients.get(conn).zip(self.proxy.controllers.get(&conn));
         let (client, &controller) = session.ok_or(RelayError::NoController)?;
-        // An overflowing queue would cost the cluster connection, and get the node fenced.
+        // An overflowing send queue would close the cluster connection, and get the node fenced.
         if self.is_congested(controller) {
             return Err(RelayError::Congested);
         }
@@ -167,7 +168,7 @@ impl Remoted {
     }
 
     /// Handles a peer's `ipc_fwd` request.
-    pub(super) fn forwarded(&mut self, now: Now, peer: Conn, request: NodeRef<'_>) {
+    pub(super) fn on_ipc_forward(&mut self, now: Now, peer: Conn, request: NodeRef<'_>) {
         let op = request.attr("lrmd_ipc_op").unwrap_or_default();
         match op {
             "shutdown_ack" => return self.shutdown_acknowledged(peer),
@@ -181,7 +182,8 @@ impl Remoted {
         }
         let Some(session) = request.attr("lrmd_ipc_session") else { return };
         let Some(conn) = self.proxy.client_of(peer, session) else {
-            // A destroy is not answered, or two peers that do the same would never finish.
+            // Tell the peer that the session is gone. A `destroy` is not answered, because two
+            // sides that both did so would never finish.
             if op != "destroy" && !self.is_congested(peer) {
                 self.notify_destroy(peer, session);
             }
@@ -193,12 +195,13 @@ impl Remoted {
         let body = request.child("lrmd_ipc_msg").and_then(|wrapper| wrapper.elements().next());
         let response_to = (op == "response").then(|| message::number(request, "lrmd_ipc_msg_id"));
         let body = body.ok_or(RelayError::MissingBody);
-        if let Err(why) = body.and_then(|body| self.deliver(conn, response_to, body)) {
-            self.abort_session(conn, &why);
+        if let Err(error) = body.and_then(|body| self.deliver(conn, response_to, body)) {
+            self.abort_session(conn, &error);
         }
     }
 
-    /// Gives a client a response to the request with this ID, or else an event.
+    /// Sends `body` to a local client: as the response to the request `response_to`, or as an event
+    /// if that is `None`.
     fn deliver(
         &mut self,
         conn: Conn,

@@ -23,11 +23,13 @@ const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) struct SbdLink {
     clients: Clients,
-    /// For each client, whether the cluster has been connected in its time.
+    /// For each sbd client, whether a controller has been connected at any time since the client
+    /// connected.
     has_seen_cluster: BTreeMap<Conn, bool>,
     /// The resources that may be running.
     active: BTreeSet<String>,
-    /// The daemon exits in maintenance mode, where running resources are intended.
+    /// Whether the daemon is exiting in maintenance mode, where resources are meant to keep
+    /// running.
     is_unmanaged: bool,
 }
 
@@ -45,13 +47,15 @@ impl SbdLink {
         self.has_seen_cluster.contains_key(&conn)
     }
 
-    /// The driver admits only sbd to this service.
+    /// Registers a client, which is sbd because the driver admits no other to this service.
+    /// `is_connected` is whether a controller is connected.
     pub(super) fn accept(&mut self, conn: Conn, peer: Credentials, is_connected: bool) {
         self.clients.accepted(conn, crate::remoted::SBD_SERVICE, peer, &NumericUsers);
         self.has_seen_cluster.insert(conn, is_connected);
     }
 
-    /// sbd may begin to guard the node before its next ping.
+    /// Records for all clients that a controller has connected. This cannot wait for sbd's next
+    /// ping, because sbd may begin to guard the node before then.
     pub(super) fn on_controller(&mut self) {
         self.has_seen_cluster.values_mut().for_each(|has_seen| *has_seen = true);
     }
@@ -60,7 +64,8 @@ impl SbdLink {
         self.is_unmanaged = true;
     }
 
-    /// A start counts from its request, because its result is not reported without a connection.
+    /// Marks a resource as active if the request starts, promotes or migrates it here. This cannot
+    /// wait for the result, which is not reported if the connection is lost.
     pub(super) fn note_request(&mut self, request: NodeRef<'_>) {
         let data = request.child("lrmd_calldata").and_then(|data| data.elements().next());
         let activates = |data: &NodeRef<'_>| {
@@ -73,6 +78,7 @@ impl SbdLink {
         self.active.extend(resource.map(str::to_owned));
     }
 
+    /// Updates the active resources from the result of a stop or a probe.
     pub(super) fn note_event(&mut self, event: NodeRef<'_>) {
         let Some(result) = ActionResult::read(event) else { return };
         let is_done = result.status == ExecStatus::Done;
@@ -117,8 +123,9 @@ impl Remoted {
         }
     }
 
-    /// [RMD-12] While the state is `running`, sbd resets the node if it cannot reach the CIB.
-    /// `shutdown_complete` makes it stop guarding the node until the cluster connects again.
+    /// [RMD-12] The `pacemakerd_state` to report to an sbd client. While it is `running`, sbd
+    /// resets the node if it cannot reach the CIB. `shutdown_complete` makes sbd stop guarding the
+    /// node until the cluster connects again.
     fn state_for_sbd(&mut self, conn: Conn) -> &'static str {
         let is_connected = self.controller().is_some() && self.phase != Phase::Exiting;
         let has_seen_cluster = self.sbd.has_seen_cluster.get(&conn) == Some(&true);
@@ -150,7 +157,7 @@ impl Remoted {
 
 fn ping_reply(now: Now, request: NodeRef<'_>, state: &str) -> Result<Document, EditError> {
     let of_request = |name| request.attr(name).unwrap_or_default();
-    let head = [
+    let header = [
         ("t", "crmd"),
         ("version", FeatureSet::DEFAULT_TEXT),
         ("subt", "response"),
@@ -167,5 +174,5 @@ fn ping_reply(now: Now, request: NodeRef<'_>, state: &str) -> Result<Document, E
         ("result", "ok"),
     ];
     let body = message::element("ping_response", &body)?;
-    message::enclose(message::element("create_reply_adv", &head)?, "crm_xml", body.root())
+    message::enclose(message::element("create_reply_adv", &header)?, "crm_xml", body.root())
 }

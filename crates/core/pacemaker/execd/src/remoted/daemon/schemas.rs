@@ -14,11 +14,13 @@ use super::proxy::RelayError;
 use super::{Remoted, Timer};
 use crate::remoted::message;
 
-/// The client of the proxy session. The driver never uses this number.
+/// The connection ID that stands for this daemon as the client of a proxy session. The driver never
+/// uses this number.
 pub(super) const FETCHER: Conn = Conn(0);
 
 const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
-/// Upstream's schemas of all versions together have fewer than 200 files.
+/// The maximum number of files in a response. Upstream's schemas of all versions together have
+/// fewer than 200.
 const FILES_MAX: usize = 1000;
 const NAME_MAX: usize = 128;
 /// The name of a file while it is written. No schema can have it.
@@ -29,8 +31,8 @@ const SYNC_CALL: &str = "4096";
 pub(super) struct SchemaSync {
     newest_installed: Option<String>,
     step: Step,
-    /// The latest program of file steps. The results of earlier ones are ignored.
-    program: FilesId,
+    /// The ID of the latest [`Output::Files`] request. The results of earlier ones are ignored.
+    files_id: FilesId,
 }
 
 enum Step {
@@ -49,7 +51,7 @@ struct SchemaFile {
 
 impl SchemaSync {
     pub(super) fn new(newest_installed: Option<String>) -> Self {
-        Self { newest_installed, step: Step::Idle, program: FilesId(0) }
+        Self { newest_installed, step: Step::Idle, files_id: FilesId(0) }
     }
 }
 
@@ -92,7 +94,9 @@ impl Remoted {
                 let version = self.schemas.newest_installed.clone();
                 return self.call_cib(2, "cib_schemas", version.as_deref());
             }
-            Step::Fetching if response.attr("cib_rc") == Some("0") => self.received(response),
+            Step::Fetching if response.attr("cib_rc") == Some("0") => {
+                self.on_schemas_received(response)
+            }
             Step::Registering | Step::Fetching => {
                 let code = response.attr("cib_rc").or(response.attr("rc")).unwrap_or("none");
                 self.schema_fetch_failed(&format!("the request failed (code {code:.16})"));
@@ -102,7 +106,7 @@ impl Remoted {
         Ok(())
     }
 
-    fn received(&mut self, response: NodeRef<'_>) {
+    fn on_schemas_received(&mut self, response: NodeRef<'_>) {
         let mut files = Vec::new();
         for file in response.descendants().filter(|node| node.is("file")) {
             let name = file.attr("path").unwrap_or_default();
@@ -123,13 +127,13 @@ impl Remoted {
     }
 
     fn run_file_steps(&mut self, steps: Vec<FileStep>) {
-        self.schemas.program.0 += 1;
-        self.out.push(Output::Files { id: self.schemas.program, lane: Lane(0), steps });
+        self.schemas.files_id.0 += 1;
+        self.out.push(Output::Files { id: self.schemas.files_id, lane: Lane(0), steps });
     }
 
     pub(super) fn schema_files_done(&mut self, id: FilesId, outcome: FilesOutcome) {
         let is_awaited = matches!(self.schemas.step, Step::Listing(_) | Step::Writing(_));
-        if id != self.schemas.program || !is_awaited {
+        if id != self.schemas.files_id || !is_awaited {
             return;
         }
         match (std::mem::replace(&mut self.schemas.step, Step::Idle), outcome) {

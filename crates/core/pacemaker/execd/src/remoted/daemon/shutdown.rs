@@ -30,12 +30,13 @@ impl Remoted {
         self.log(Level::Notice, format!("Sending shutdown request to cluster node {address}"));
         self.phase = Phase::ShutdownRequested(controller);
         self.timers.arm(Timer::ShutdownAck, now.mono + ACK_TIMEOUT);
-        // The controller recognizes a proxy message by its session, so this one has a dummy.
+        // The controller recognizes a proxy message by its session ID, so this one has a dummy ID.
         let cause = self.watchdog.has_failed.then_some((LACKS_WATCHDOG, "true"));
         self.notify(controller, "shutdown_req", "0", cause.as_slice());
     }
 
-    /// [RMD-1] Resources may take any time to stop, so the timer ends here.
+    /// [RMD-1] Handles `shutdown_ack`. The timer is disarmed, because resources may take any time
+    /// to stop.
     pub(super) fn shutdown_acknowledged(&mut self, peer: Conn) {
         if self.phase != Phase::ShutdownRequested(peer) {
             return self.log(Level::Debug, "Ignoring unexpected shutdown acknowledgement".into());
@@ -67,17 +68,20 @@ impl Remoted {
         self.exit(now);
     }
 
-    /// [RMD-1] Only the controller that was asked signals, by disconnecting, that it is done.
+    /// [RMD-1] Exits if `closed` is the controller that received the shutdown request, which
+    /// disconnects when it is done. The disconnection of any other peer does not end the wait.
     pub(super) fn exit_if_released(&mut self, now: Now, closed: Conn) {
-        let (Phase::ShutdownRequested(asked) | Phase::ShutdownAcknowledged(asked)) = self.phase
+        let (Phase::ShutdownRequested(controller) | Phase::ShutdownAcknowledged(controller)) =
+            self.phase
         else {
             return;
         };
-        if asked != closed && !mutant::active("RMD-1/weaken") {
+        if controller != closed && !mutant::active("RMD-1/weaken") {
             return;
         }
-        // A newer peer is taking over, and is asked in turn when it registers.
-        if self.peers.range(asked..).any(|(conn, _)| !self.controllers.contains(conn)) {
+        // A newer peer that has not registered yet is taking over. It receives the shutdown request
+        // when it registers.
+        if self.peers.range(controller..).any(|(conn, _)| !self.controllers.contains(conn)) {
             self.timers.arm(Timer::ShutdownAck, now.mono + ACK_TIMEOUT);
         } else {
             self.exit(now);

@@ -16,7 +16,8 @@ use crate::remoted::config::decode_sbd_timeout;
 pub(super) struct WatchdogCheck {
     /// `SBD_WATCHDOG_TIMEOUT`, or 0.
     configured_ms: u32,
-    /// While the driver is looking for sbd: the peer that asked last, and its timeout.
+    /// While the driver is looking for sbd: the peer that requested the latest check, and the
+    /// `stonith-watchdog-timeout` of that request in milliseconds.
     pending: Option<(Conn, u32)>,
     pub(super) has_failed: bool,
 }
@@ -44,6 +45,7 @@ impl Remoted {
         }
     }
 
+    /// Has the executor complete the pending check, given the driver's `answer` about sbd.
     pub(super) fn sbd_located(&mut self, now: Now, answer: Option<&[u8]>) {
         let Some((conn, wanted_ms)) = self.watchdog.pending.take() else { return };
 
@@ -55,7 +57,8 @@ impl Remoted {
         // If the peer has left, the next controller sends its own check.
         if self.peers.contains_key(&conn) {
             self.submit(now, conn, 0, request.as_bytes());
-            // A controller expects no reply, and would take it for that of another request.
+            // The controller expects no reply, and would mistake one for the reply to another
+            // request.
             self.drain_executor_except(|_| true);
         }
         if self.watchdog.has_failed && self.executor.has_claims() {
@@ -63,7 +66,8 @@ impl Remoted {
         }
     }
 
-    /// [RMD-5] After a failed check, the daemon stays until the cluster has stopped its resources.
+    /// [RMD-5] Passes the executor's exit on, unless a check has failed while resources may be
+    /// running. The daemon then stays until the cluster has stopped them.
     pub(super) fn on_executor_exit(&mut self, code: u8) {
         let fatal = ExitCode::FATAL.status();
         self.watchdog.has_failed |= code == fatal;

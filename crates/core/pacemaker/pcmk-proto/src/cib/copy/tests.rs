@@ -147,7 +147,7 @@ fn changes_are_followed() {
 }
 
 #[test]
-fn a_lost_manager_is_looked_for_and_the_copy_stays() {
+fn the_copy_is_kept_while_reconnecting() {
     let mut harness = Harness::with(CIB);
     let conn = harness.conn();
     harness.input(Input::Closed { conn, why: "it ended".into() });

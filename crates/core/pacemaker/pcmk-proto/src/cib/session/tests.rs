@@ -120,7 +120,7 @@ fn calls_are_answered_by_their_number() {
 }
 
 #[test]
-fn nobody_waits_for_ever() {
+fn calls_without_a_reply_fail() {
     let mut manager = Manager::new().ready(100);
     for _ in 0..2 {
         manager.session.call(at(0), Call::new(Operation::Query));
@@ -144,7 +144,7 @@ fn nobody_waits_for_ever() {
 }
 
 #[test]
-fn what_cannot_be_read_ends_the_connection() {
+fn an_unreadable_message_closes_the_connection() {
     let mut manager = Manager::new().ready(100);
     manager.send_event(100, "nonsense");
     assert!(manager.outputs()[0].starts_with("close 100 invalid message from the CIB manager"));
