@@ -93,10 +93,10 @@ fn compare(
             None => impact.stops.push(service.clone()),
             Some(_) if is_blocked => impact.stops.extend(is_affected.then(|| service.clone())),
             Some(new) if is_affected && new.iter().all(is_same) => {
-                _ = restarts.insert(service.clone())
+                _ = restarts.insert(service.clone());
             }
             Some(new) if is_affected || new.iter().any(is_new) => {
-                impact.moves.push(service.clone())
+                impact.moves.push(service.clone());
             }
             Some(_) => {}
         }

@@ -95,7 +95,7 @@ impl Remoted {
                 return self.call_cib(2, "cib_schemas", version.as_deref());
             }
             Step::Fetching if response.attr("cib_rc") == Some("0") => {
-                self.on_schemas_received(response)
+                self.on_schemas_received(response);
             }
             Step::Registering | Step::Fetching => {
                 let code = response.attr("cib_rc").or(response.attr("rc")).unwrap_or("none");
