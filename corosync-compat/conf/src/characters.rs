@@ -9,8 +9,8 @@ use std::fmt;
 
 use crate::files::SourceFile;
 
-/// Keys that accept any value upstream, and on which all nodes must agree. Repairing one in a
-/// file that upstream starts with would separate this node from its upstream peers.
+/// Keys that accept any value upstream, and on which all nodes must agree. Repairing such a value
+/// in a file that upstream accepts would separate this node from its upstream peers.
 const SHARED_KEYS: [&str; 5] =
     ["broadcast", "clear_node_high_bit", "cluster_name", "name", "secauth"];
 /// The value of this key is a secret, so it is never changed or described.
@@ -127,7 +127,7 @@ struct RepairPass {
 }
 
 impl RepairPass {
-    /// The values of `literal_keys` are not repaired.
+    /// Copies `text` and repairs it, except for the values of `literal_keys`.
     fn run(text: &[u8], literal_keys: &[&str]) -> Self {
         let mut pass = Self::default();
         for (number, line) in (1..).zip(text.split_inclusive(|byte| *byte == b'\n')) {
@@ -150,15 +150,15 @@ impl RepairPass {
         }
         let start = self.output.len();
         let mark = line.iter().position(|byte| matches!(byte, b'#' | b':'));
-        let (head, tail) = line.split_at(mark.unwrap_or(line.len()));
-        self.copy(number, head, true);
+        let (before_mark, from_mark) = line.split_at(mark.unwrap_or(line.len()));
+        self.copy(number, before_mark, true);
         let key = self.output[start..].trim_ascii();
-        let is_comment = key.is_empty() && tail.starts_with(b"#");
+        let is_comment = key.is_empty() && from_mark.starts_with(b"#");
         if is_comment || key == SECRET_KEY.as_bytes() {
-            return self.output.extend_from_slice(tail);
+            return self.output.extend_from_slice(from_mark);
         }
         let is_literal = literal_keys.iter().any(|literal| literal.as_bytes() == key);
-        self.copy(number, tail, !is_literal);
+        self.copy(number, from_mark, !is_literal);
     }
 
     fn copy(&mut self, number: u32, bytes: &[u8], may_repair: bool) {
@@ -204,7 +204,7 @@ impl Character {
         self.class()?.1
     }
 
-    /// Whether a reader would overlook it or take it for ASCII.
+    /// Whether a reader would overlook the character or mistake it for ASCII.
     fn is_misleading(self) -> bool {
         self.class().is_some()
     }

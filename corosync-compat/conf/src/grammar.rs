@@ -15,7 +15,8 @@ pub(crate) struct Statement {
     pub(crate) kind: StatementKind,
 }
 
-/// `path` is the name of the section or key, after those of the sections that contain it.
+/// What a statement does. `path` is the dotted name of the section or key, including the sections
+/// that contain it, such as `totem.interface.ttl`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum StatementKind {
     Open { path: String },
@@ -144,8 +145,9 @@ impl Splitter {
     }
 }
 
-/// Upstream reads each line as a C string into 512 bytes. A NUL therefore ends the line and hides
-/// its newline, which makes the line look too long.
+/// Returns the line up to its first NUL, or an error if upstream would find it too long. Upstream
+/// reads each line as a C string into 512 bytes, so a NUL ends the line and hides its newline,
+/// which makes the line look too long.
 fn before_nul(line: &[u8], has_newline: bool) -> Result<&[u8], GrammarError> {
     let too_long = Err(GrammarError::LineTooLong);
     match line.iter().position(|b| *b == 0) {

@@ -183,9 +183,9 @@ impl Host {
 
     /// Resolves the nodes' names and addresses, and compares them with the host's addresses.
     fn position_by_resolver(&self, keys: &Keys) -> Option<u32> {
-        let is_here =
+        let is_local =
             |name: &str| self.all_addresses(name).into_iter().any(|a| self.has_address(a));
-        names(keys).find(|(_, name)| is_here(name)).map(|(position, _)| position)
+        names(keys).find(|(_, name)| is_local(name)).map(|(position, _)| position)
     }
 
     /// The host's address in the network that a 1.x `bindnetaddr` names. The host bits of `network`

@@ -178,7 +178,8 @@ impl LinkReader<'_> {
         })
     }
 
-    /// `is_broadcast` is whether any interface has `broadcast: yes`.
+    /// Builds link `number` from its `interface` section. `is_broadcast` is whether any interface
+    /// has `broadcast: yes`.
     fn link(
         &self,
         number: u8,
@@ -279,7 +280,8 @@ impl LinkReader<'_> {
         name.map(|name| self.resolve(&key, name, label)).transpose()
     }
 
-    /// `label` is what upstream's error message calls this kind of address.
+    /// Resolves `name`, the value of `key`. `label` is what upstream's error message calls this
+    /// kind of address.
     fn resolve(&self, key: &str, name: &str, label: &str) -> Result<IpAddr, ConfigError> {
         self.host.resolve(name, self.ip_version).ok_or_else(|| {
             let reason = format!("failed to parse {label} address '{name}'");

@@ -99,7 +99,7 @@ pub struct LoggingError {
     problem: InvalidValue,
 }
 
-/// The messages are upstream's.
+/// What is wrong with a value. The messages are upstream's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 enum InvalidValue {
     /// Carries the option's name.
@@ -171,7 +171,7 @@ struct LoggerReader<'a> {
 }
 
 impl LoggerReader<'_> {
-    /// The options are validated in upstream's order.
+    /// Reads the options, and validates them in upstream's order.
     fn logger(&self) -> Result<Logger, LoggingError> {
         let to_stderr = self.keyword(&options::TO_STDERR, &ON_OFF_YES_NO)?;
         let to_syslog = self.keyword(&options::TO_SYSLOG, &ON_OFF_YES_NO)?;

@@ -43,8 +43,8 @@ enum InvalidOption {
 }
 
 impl Nozzle {
-    /// The caller logs an error as a warning. As with upstream, the cluster then runs without the
-    /// device.
+    /// Reads the section, and returns `None` if it names no device. The caller logs an error as a
+    /// warning, and the cluster then runs without the device, as with upstream.
     pub(crate) fn of(document: &Document, node: Node) -> Result<Option<Self>, NozzleError> {
         let values = OptionValues::new(&document.keys);
         let Some(name) = values.optional_text(&options::NOZZLE_NAME) else { return Ok(None) };

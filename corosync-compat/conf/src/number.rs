@@ -37,7 +37,7 @@ pub(crate) fn range(value_type: Type) -> (i128, i128) {
     }
 }
 
-/// As with C's `strtoull`, a negative number wraps around.
+/// Parses a decimal `u64`. As with C's `strtoull`, a negative number wraps around.
 fn parse_u64(text: &[u8]) -> Option<u64> {
     let text = skip_space(text)?;
     match text.strip_prefix('-') {

@@ -37,8 +37,8 @@ pub(crate) fn of_key(key: &str) -> Option<&'static OptionSpec> {
 const OPEN_SECTIONS: [&str; 7] =
     ["aisexec.", "amf.", "event.", "pload.", "quorum.device.", "resources.", "service."];
 
-/// Whether a key that is stored under its path in the file has a meaning. The parser itself checks
-/// the options of `interface`, `node` and the logging subsections, which are stored elsewhere.
+/// Whether `path` is a known option, and so causes no warning. The parser itself checks the options
+/// of `interface`, `node` and the logging subsections, whose cmap keys differ from their paths.
 pub(crate) fn is_known(path: &str) -> bool {
     let sections =
         [Section::Totem, Section::Quorum, Section::Logging, Section::System, Section::Nozzle];

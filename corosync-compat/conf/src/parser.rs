@@ -20,7 +20,7 @@ use crate::host::Host;
 use crate::options::{self, OptionSpec, Section, ValueType};
 use crate::{legacy, number};
 
-/// System calls take this ID for "unchanged", so no user or group can have it.
+/// System calls such as `chown` interpret this ID as "unchanged", so no user or group can have it.
 const INVALID_ID: u32 = u32::MAX;
 
 /// Parses the files. The names of users and groups are looked up in `host`.

@@ -11,8 +11,8 @@ use crate::options::{self, OptionSpec, OptionValues};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ExpectedVotes {
     Votes(u32),
-    /// Nothing configures them, so they are the highest number of nodes that any member has ever
-    /// seen, and at least two.
+    /// No option sets the expected votes, so they are the highest number of nodes that any member
+    /// has ever seen, and at least two.
     HighestSeen,
 }
 
@@ -51,7 +51,7 @@ pub struct Quorum {
     pub nodes: u32,
     /// The sum of these nodes' votes.
     pub nodes_votes: u32,
-    /// Whether one of two nodes is quorate.
+    /// Whether one node of a two-node cluster is quorate alone.
     pub two_node: bool,
     /// Whether the first quorum requires all nodes. `None` means the value of `two_node`.
     pub wait_for_all: Option<bool>,
@@ -80,7 +80,8 @@ pub(crate) fn set_implied_provider(keys: &mut Keys, legacy: &Legacy) {
 }
 
 impl Quorum {
-    /// `None` if no provider is set. Every ring is quorate then.
+    /// Reads the settings. Returns `None` if no provider is set, in which case every ring is
+    /// quorate.
     pub(crate) fn of(
         keys: &Keys,
         local: Option<u32>,
@@ -260,7 +261,8 @@ fn device(values: &OptionValues<'_>) -> Option<Device> {
     })
 }
 
-/// `None` if the value is not valid, which disables the tie breaker as it does upstream.
+/// Parses `auto_tie_breaker_node`. Returns `None` if it is invalid, which disables the tie breaker
+/// as it does upstream.
 fn tie_breaker(values: &OptionValues<'_>) -> Option<TieBreaker> {
     match values.text(&options::AUTO_TIE_BREAKER_NODE) {
         "lowest" => Some(TieBreaker::Lowest),

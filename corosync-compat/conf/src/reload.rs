@@ -182,7 +182,8 @@ fn fixed_keys(old: &Config, new: &Config) -> Vec<String> {
     let mut keys: Vec<String> = with_rule(ReloadRule::Fixed).map(|option| option.key()).collect();
     keys.sort();
     if old.totem.transport == Transport::Knet {
-        // The port is the only such option. A link that is added or removed is not affected.
+        // The port is the only option that is fixed per link. A link that is added or removed is
+        // not affected.
         let has_new_port = |link: &&Link| {
             new.links.iter().any(|new| new.number == link.number && new.port != link.port)
         };

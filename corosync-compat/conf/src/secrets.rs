@@ -32,7 +32,7 @@ impl fmt::Debug for KeySource {
 }
 
 impl KeySource {
-    /// `keyfile` takes precedence over `key`.
+    /// Determines where the key comes from. `keyfile` takes precedence over `key`.
     pub(crate) fn of(document: &Document) -> Result<Self, ConfigError> {
         let keys = &document.keys;
         if let Some(file) = keys.text("totem.keyfile") {

@@ -18,7 +18,8 @@ pub fn effective(keys: &Keys, nodes: u32) -> Timing {
 pub(crate) fn runtime_keys(values: &OptionValues<'_>) -> Vec<(String, Value)> {
     let keys = options::in_section(Section::Totem).filter_map(|option| values.runtime_key(option));
     let mut keys: Vec<_> = keys.collect();
-    // Clients that track these keys see this order, so it does not depend on that of the table.
+    // Clients that track these keys see this order, so sort them independently of the table: `u32`
+    // values first, then by name.
     keys.sort_by_cached_key(|(key, value)| (value.value_type() != Type::U32, key.clone()));
     keys
 }

@@ -31,7 +31,8 @@ impl Transport {
     }
 }
 
-/// The value of `crypto_cipher`. The order of the variants is part of the vote on a reload.
+/// The value of `crypto_cipher`. The members compare the discriminants when they vote on a reload,
+/// so the order of the variants must not change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cipher {
     None,
@@ -40,8 +41,8 @@ pub enum Cipher {
     Aes256,
 }
 
-/// The value of `crypto_hash`, which selects an HMAC. The order of the variants is part of the vote
-/// on a reload.
+/// The value of `crypto_hash`, which selects an HMAC. The members compare the discriminants when
+/// they vote on a reload, so the order of the variants must not change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Hash {
     None,
@@ -182,8 +183,9 @@ pub(crate) fn protection(document: &Document, legacy: &Legacy) -> Result<Protect
     let is_on = match Secauth::of(document) {
         Some(Secauth::On) => true,
         Some(Secauth::Off) => false,
-        // Corosync 3 peers run this file in clear text, and encrypting would split the cluster.
-        // They refuse a file without a nodelist, and 1.x took such a value for "on" [CONF-4].
+        // Corosync 3 peers run a file with a nodelist in clear text, so encrypting would split the
+        // cluster. They refuse a file without one, which is therefore for 1.x, where such a value
+        // meant "on" [CONF-4].
         Some(Secauth::Unrecognized) => !document.has_nodelist,
         None => legacy.implies_secauth,
     };

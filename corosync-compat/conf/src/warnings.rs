@@ -63,7 +63,8 @@ pub(crate) fn warnings(
     warnings
 }
 
-/// Watchdogs commonly wait 60 s, and Pacemaker needs a part of that time too.
+/// A larger sum of `token` and `consensus` causes a warning. Watchdogs commonly wait 60 s, and
+/// Pacemaker needs a part of that time too.
 const MAX_RECOVERY_MS: u32 = 45_000;
 
 fn knet_warnings(document: &Document, totem: &Totem) -> impl Iterator<Item = String> {
@@ -88,7 +89,8 @@ fn knet_warnings(document: &Document, totem: &Totem) -> impl Iterator<Item = Str
     slow.into_iter().chain(zstd).chain(mtu).filter(move |_| is_knet)
 }
 
-/// Corosync 3 has no redundant rings with udp and udpu. The warning names the address that is used.
+/// Warns that redundant rings are not supported with udp and udpu, as in Corosync 3, and names the
+/// address that is used.
 fn redundancy_warning(document: &Document, local: &LocalNode) -> Option<String> {
     let mode = document.keys.text("totem.rrp_mode").filter(|mode| *mode != "none");
     let dropped: Vec<String> = document.dropped_rings.iter().map(u8::to_string).collect();
@@ -138,7 +140,7 @@ pub(crate) fn notices(
     notices
 }
 
-/// A `secauth` value that may have been meant as "on" never passes silently [CONF-4].
+/// Warns of an unrecognized `secauth` value, which may have been meant as "on" [CONF-4].
 fn secauth_warning(document: &Document, totem: &Totem) -> Option<String> {
     let key = "totem.secauth";
     if Secauth::of(document) != Some(Secauth::Unrecognized) {
@@ -221,8 +223,8 @@ fn why_ineffective(
     applies.then_some(reason)
 }
 
-/// A key that is not in the option table may still belong to knet or to redundant rings by its
-/// name.
+/// When a key that is not in the option table has no effect, judging by a name that belongs to knet
+/// or to redundant rings.
 fn condition_of_unknown_key(key: &str) -> Option<Ignored> {
     match (key.split_once('.')?.0, key.rsplit_once('.')?.1) {
         ("nozzle", _) => Some(Ignored::WithoutKnet),

@@ -82,9 +82,10 @@ pub(crate) enum Range {
 /// What a reload does with a changed value [CONF-12].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ReloadRule {
-    /// It applies the value.
+    /// The new value is applied.
     Applied,
-    /// It applies the value unless `reload::plan` refuses the whole reload because of it.
+    /// The new value is applied, unless `reload::plan` refuses the whole reload because of the
+    /// change.
     Checked,
     /// The option keeps the value that it had at startup.
     Fixed,
@@ -144,7 +145,7 @@ pub(crate) fn address_link(name: &str) -> Option<u32> {
     name.strip_prefix("ring")?.strip_suffix("_addr")?.parse().ok()
 }
 
-/// The methods that return `Self` are the vocabulary of the table.
+/// The methods that return `Self` are the builders that the table's rows use.
 impl OptionSpec {
     /// An option without a default, which a reload may change.
     pub(super) const fn new(section: Section, name: &'static str, value_type: ValueType) -> Self {

@@ -27,7 +27,7 @@ impl InterfaceSection {
         }
     }
 
-    /// A value that is not a number counts as not set.
+    /// Sets `ringnumber`. A value that is not a number counts as not set.
     pub(super) fn set_ring_number(&mut self, text: &[u8]) {
         self.ring = std::str::from_utf8(text).ok().and_then(|text| text.parse().ok());
     }
@@ -88,8 +88,8 @@ impl LoggerSection {
         Ok(entries)
     }
 
-    /// The options for the daemon `corosync` get the keys that they would have directly in
-    /// `logging` or `logger_subsys`.
+    /// Returns the keys of a `logging_daemon` section. The options for the daemon `corosync` get
+    /// the keys that they would have directly in `logging` or `logger_subsys`.
     pub(super) fn end_logging_daemon(&mut self) -> Result<Vec<Entry>, SyntaxError> {
         let (daemon, line) = self.daemon.clone().ok_or(SyntaxError::MissingDaemonName)?;
         let name = String::from_utf8_lossy(&daemon).into_owned();
@@ -114,8 +114,8 @@ impl LoggerSection {
         Ok(entries)
     }
 
-    /// The items are reversed, because the first value of a repeated key wins in these sections.
-    /// Everywhere else the last one does.
+    /// Returns the items with `prefix` on their keys, in reverse order, because the first value of
+    /// a repeated key wins in these sections. Everywhere else the last one does.
     fn take_items(&mut self, prefix: &str) -> Vec<Entry> {
         let items = self.items.drain(..).rev();
         items.map(|(key, value, line)| (format!("{prefix}.{key}"), value, line)).collect()

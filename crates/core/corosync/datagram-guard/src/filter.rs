@@ -125,8 +125,8 @@ impl DatagramFilter {
         self.rejected[reason as usize] += 1;
         // [CRYPT-9] A node receives its own broadcasts, which is normal and not logged.
         let is_echo = reason == RejectReason::Own && from == self.address;
-        let report = if is_echo { None } else { self.log_limiter.on_rejected(now, from) };
-        Err(Rejection { reason, count_to_log: report })
+        let count_to_log = if is_echo { None } else { self.log_limiter.on_rejected(now, from) };
+        Err(Rejection { reason, count_to_log })
     }
 
     fn check_replay(&mut self, stamp: Stamp) -> Result<(), RejectReason> {

@@ -1,4 +1,5 @@
-//! The sender's side: chooses the start of a new incarnation, and stamps its datagrams.
+//! The sender's side: chooses the *start* of a new incarnation, a number that increases with each
+//! restart, and stamps its datagrams.
 
 use sansio::cluster::Node;
 use sansio::mutant;
@@ -110,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_end() {
+    fn stamps_stop_when_the_counter_is_exhausted() {
         let mut stamper = Stamper { sender: Node(1), start: 1, counter: u64::MAX - 1 };
         assert_eq!(stamper.next_stamp().map(|s| s.counter), Some(u64::MAX));
         assert_eq!(stamper.next_stamp(), None);

@@ -91,17 +91,17 @@ impl ReplayGuard {
         match self.senders.get_mut(&stamp.sender) {
             None if is_full => Verdict::TooManySenders,
             None => self.start_incarnation(stamp),
-            Some(known) if stamp.start > known.start => self.start_incarnation(stamp),
-            Some(known) if stamp.start < known.start => {
+            Some(sender) if stamp.start > sender.start => self.start_incarnation(stamp),
+            Some(sender) if stamp.start < sender.start => {
                 if mutant::active("CRYPT-5/remove") {
                     return self.start_incarnation(stamp);
                 }
-                if mutant::active("CRYPT-5/weaken") && stamp.counter > known.window.highest() {
-                    return known.accept(stamp.counter);
+                if mutant::active("CRYPT-5/weaken") && stamp.counter > sender.window.highest() {
+                    return sender.accept(stamp.counter);
                 }
                 Verdict::EarlierIncarnation
             }
-            Some(known) => known.accept(stamp.counter),
+            Some(sender) => sender.accept(stamp.counter),
         }
     }
 
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_later_life_ends_the_earlier_one() {
+    fn a_later_incarnation_supersedes_the_earlier_one() {
         let mut guard = ReplayGuard::new();
         assert_eq!(guard.admit(stamp(9, 100)), Verdict::Fresh);
         assert_eq!(guard.admit(stamp(10, 1)), Verdict::Fresh);

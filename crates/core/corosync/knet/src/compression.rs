@@ -1,4 +1,4 @@
-//! The compression models. Each message names its own, so a receiver needs all decoders.
+//! The compression models. Each message names its model, so a receiver needs all decoders.
 
 use std::io::{Read, Write};
 
@@ -33,7 +33,8 @@ const MODELS: [(Model, &str); 7] = [
     (Model::Zstd, "zstd"),
 ];
 
-/// No match can reach further back than a message is long, whatever a header asks for.
+/// The size of the LZMA dictionary. No match can reach further back than the longest message, so a
+/// larger dictionary is never needed, whatever a header asks for.
 const DICTIONARY_LEN: u32 = 1 << 16;
 const XZ_HEADER_LEN: usize = 12;
 const ZSTD_WINDOW_MAX: u64 = 1 << 17;
@@ -57,13 +58,14 @@ impl Model {
             }
             Self::Lzo2 => fill_message(|output| lzokay::decompress::decompress(input, output).ok()),
             Self::Lzma => {
-                // The block's header would choose a dictionary of up to 4 GiB.
+                // Skip the block header, which could request a dictionary of up to 4 GiB.
                 let block_header_len = (usize::from(*input.get(XZ_HEADER_LEN)?) + 1) * 4;
                 let block = input.get(XZ_HEADER_LEN + block_header_len..)?;
                 read_message(lzma_rust2::Lzma2Reader::new(block, DICTIONARY_LEN, None))
             }
             Self::Bzip2 => {
-                // The smallest block size holds any message, and takes a ninth of the memory.
+                // Override the stream's block size with the smallest, which holds any message and
+                // takes a ninth of the memory of the largest.
                 let rest = input.strip_prefix(b"BZh")?.get(1..)?;
                 read_message(bzip2::bufread::BzDecoder::new(b"BZh1".chain(rest)))
             }
@@ -92,9 +94,9 @@ fn fill_message(decode: impl FnOnce(&mut [u8]) -> Option<usize>) -> Option<Vec<u
 /// How the local node compresses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Compression {
-    /// The algorithm.
     pub model: Model,
-    /// From 1 to 9 for zlib and lzma. Other values select the default, and other models have none.
+    /// The compression level, from 1 to 9, for zlib and lzma. Other values select the default. The
+    /// other models ignore it.
     pub level: i32,
     /// Only longer messages are compressed.
     pub threshold: usize,
@@ -151,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_message_comes_back_and_one_more_byte_is_a_bomb() {
+    fn decompression_accepts_the_longest_message_and_rejects_longer_ones() {
         for (model, name) in MODELS {
             let longest = text(MESSAGE_MAX);
             assert_eq!(model.decompress(&compress(model, &longest)), Some(longest), "{name}");

@@ -14,7 +14,7 @@ pub struct Config {
     pub node: NodeId,
     /// How several links are used.
     pub mode: LinkMode,
-    /// The links by number, which is below 8.
+    /// The links, keyed by link number. Numbers from 8 up are ignored.
     pub links: BTreeMap<u8, LinkConfig>,
     /// How messages are compressed, if at all.
     pub compression: Option<Compression>,
@@ -24,9 +24,11 @@ pub struct Config {
     pub discovery_interval: Duration,
     /// What the driver's encryption adds to a packet.
     pub overhead: Overhead,
-    /// Whether the driver holds several keys. A probe's size on the wire is then unknown.
+    /// Whether the driver holds several keys. Path MTU discovery is suspended meanwhile, because a
+    /// probe's size on the wire is unknown.
     pub is_changing_key: bool,
-    /// Whether pings and probes too must come from a configured address.
+    /// Whether pings, pongs, probes and probe replies must come from the sender's configured
+    /// address. All other packets always must.
     pub blocks_unlisted: bool,
 }
 
@@ -47,7 +49,7 @@ pub enum LinkMode {
 pub struct LinkConfig {
     /// The address of each node, including the local one.
     pub addresses: BTreeMap<NodeId, SocketAddr>,
-    /// In passive mode the highest wins.
+    /// In passive mode, the link with the highest priority is used.
     pub priority: u8,
     /// The time between the pings of an idle link.
     pub ping_interval: Duration,
@@ -55,7 +57,7 @@ pub struct LinkConfig {
     pub ping_timeout: Duration,
     /// The number of samples in the average latency.
     pub ping_precision: u32,
-    /// A link is up after one pong more than this.
+    /// A link comes up after `pong_count + 1` consecutive pongs.
     pub pong_count: u32,
 }
 
@@ -96,9 +98,9 @@ impl Framing {
 
     /// The longest clear packet that fits into an IP packet of this size.
     pub(crate) fn clear_len(self, mtu: usize) -> usize {
-        let room = mtu.max(self.min_mtu()) - self.headers();
+        let payload_len = mtu.max(self.min_mtu()) - self.headers();
         // PKCS#7 padding takes at least one byte.
-        if self.overhead.has_cipher { (room - BLOCK) / BLOCK * BLOCK - 1 } else { room }
+        if self.overhead.has_cipher { (payload_len - BLOCK) / BLOCK * BLOCK - 1 } else { payload_len }
     }
 
     /// The size of the largest IP packet that can be made and is not larger than `mtu`.
@@ -107,7 +109,7 @@ impl Framing {
         self.clear_len(mtu) + encryption + self.headers()
     }
 
-    /// The next larger size after [`Framing::fit`].
+    /// The smallest possible IP packet size above [`Framing::fit`] of `mtu`.
     pub(crate) fn above(self, mtu: usize) -> usize {
         self.fit(mtu) + if self.overhead.has_cipher { BLOCK } else { 1 }
     }

@@ -46,8 +46,9 @@ impl<K> Keyring<K> {
         self.earlier.clear();
     }
 
-    /// [KNET-21] Tries the keys on a packet. One under the new key activates that key, because
-    /// upstream's nodes drop their old one without waiting for their peers.
+    /// [KNET-21] Calls `try_key` with each key until it opens the packet, and returns its result. A
+    /// packet under the newly loaded key activates that key, because upstream's nodes drop their
+    /// old key without waiting for their peers.
     pub fn open<T>(&mut self, mut try_key: impl FnMut(Option<&K>) -> Option<T>) -> Option<T> {
         let keys = std::iter::once((&self.current, false))
             .chain(self.next.iter().map(|key| (key, true)))

@@ -6,25 +6,27 @@ use sansio::Mono;
 
 /// A message that fits into one Ethernet frame.
 const SMALLEST: usize = 1300;
-/// Four packets, which 1% packet loss hits in 4% of the messages.
+/// The size limit after packet loss. It is four packets, so 1% packet loss affects 4% of the
+/// messages.
 const UNDER_LOSS: usize = 5500;
 const LARGEST: usize = 32 << 10;
 /// The least time between two changes, so that the effect of one can be seen.
 const STEP_INTERVAL: Duration = Duration::from_millis(100);
-/// How long the size does not grow after a sign of trouble.
+/// How long the size does not grow after congestion.
 const RECOVERY: Duration = Duration::from_secs(2);
 /// Queueing delays below and above which the size grows and shrinks.
 const SHORT_DELAY: Duration = Duration::from_millis(25);
 const LONG_DELAY: Duration = Duration::from_millis(100);
 
-/// [KNET-14] Totem counts its window in messages, and repeats a whole message for one lost packet.
-/// Large messages are cheap on a good network, but on a slow one the token times out behind them.
+/// [KNET-14] Adapts the advised message size to the network. Totem counts its window in messages,
+/// and retransmits a whole message for one lost packet. Large messages are cheap on a good network,
+/// but on a slow one the token times out while it is queued behind them.
 #[derive(Clone, Debug)]
 pub(crate) struct Pacing {
     size: usize,
     changed_at: Mono,
     grows_from: Mono,
-    /// Whether a message has come near the size since the last change.
+    /// Whether a message has exceeded half the size since the last change.
     is_used: bool,
 }
 
@@ -43,7 +45,8 @@ impl Pacing {
         self.is_used |= len > self.size / 2;
     }
 
-    /// A ping took this much longer than on the idle link.
+    /// Grows or shrinks the size according to `delay`, the time by which a ping's round trip
+    /// exceeded that of the idle link.
     pub(crate) fn on_queueing_delay(&mut self, now: Mono, delay: Duration) {
         if delay > LONG_DELAY {
             self.on_congestion(now);
@@ -57,8 +60,9 @@ impl Pacing {
         self.change(now, (self.size / 4).max(SMALLEST));
     }
 
-    /// Packets were lost, or a peer has appeared whose link has not carried load yet.
-    pub(crate) fn be_careful(&mut self, now: Mono, duration: Duration) {
+    /// Caps the size at [`UNDER_LOSS`] and stops it from growing for `duration`. This follows
+    /// packet loss, and the appearance of a peer whose link has not carried load yet.
+    pub(crate) fn cap_size(&mut self, now: Mono, duration: Duration) {
         self.grows_from = self.grows_from.max(now + duration);
         self.size = self.size.min(UNDER_LOSS);
     }

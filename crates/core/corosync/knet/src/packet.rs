@@ -18,7 +18,8 @@ const PING: u8 = 0x81;
 const PONG: u8 = 0x82;
 const PROBE: u8 = 0x83;
 const PROBE_REPLY: u8 = 0x84;
-// Systole's own types, which only peers that have identified themselves in a ping get.
+// Systole's own packet types. They are sent only to peers whose pings or pongs identify them as
+// Systole.
 const RELAY: u8 = 0xc0;
 const ROUTE_QUERY: u8 = 0xc1;
 const ROUTE_OFFER: u8 = 0xc2;
@@ -30,7 +31,7 @@ pub(crate) enum Packet {
     Data(DataHeader, Bytes),
     Ping(Heartbeat),
     Pong(Heartbeat),
-    /// A packet with this size on the wire, which it repeats in its sender's byte order.
+    /// A path MTU probe. `size` is its size on the wire, in the sender's byte order.
     Probe {
         link: u8,
         size: [u8; 2],
@@ -83,13 +84,16 @@ pub(crate) struct Heartbeat {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Stamp {
     pub(crate) sent_ns: u64,
-    /// The data packets sent on the link so far, or in a deficit, how many of them did not arrive.
+    /// The number of data packets sent on the link so far or, if `is_deficit` is set, how many of
+    /// them did not arrive.
     pub(crate) count: u32,
-    /// A Systole peer has replaced the count in its pong.
+    /// Set in the pong of a Systole peer, which replaces `count` with the number of missing
+    /// packets.
     pub(crate) is_deficit: bool,
 }
 
-/// These bytes overlay the high half of libknet's seconds, which is zero.
+/// Distinguishes a stamp from libknet's clock. These bytes overlay the high half of libknet's
+/// seconds, which is zero.
 const STAMP_MAGIC: [u8; 3] = *b"sys";
 
 impl Stamp {
@@ -147,10 +151,10 @@ impl Packet {
         Some((u16::from_be_bytes([high, low]), packet))
     }
 
-    /// The caller pads a probe to its size.
+    /// Encodes the packet with its common header. The caller must pad a probe to its size.
     pub(crate) fn encode(&self, sender: NodeId) -> Vec<u8> {
         let with_ids = |kind, nodes: &[NodeId], rest: &[u8]| {
-            let mut packet = begin(kind, sender, 2 * nodes.len() + rest.len());
+            let mut packet = start_packet(kind, sender, 2 * nodes.len() + rest.len());
             packet.extend(nodes.iter().flat_map(|node| node.to_be_bytes()));
             packet.extend_from_slice(rest);
             packet
@@ -173,7 +177,7 @@ impl Packet {
 
 impl DataHeader {
     pub(crate) fn encode(self, sender: NodeId, payload: &[u8]) -> Vec<u8> {
-        let mut packet = begin(DATA, sender, DATA_HEADER_LEN + payload.len());
+        let mut packet = start_packet(DATA, sender, DATA_HEADER_LEN + payload.len());
         let ([high, low], broadcast) = (self.sequence.to_be_bytes(), self.is_broadcast.into());
         packet.extend_from_slice(&[high, low, self.compression, 0, broadcast]);
         packet.extend_from_slice(&[self.fragments, self.index, self.channel]);
@@ -193,7 +197,7 @@ impl Heartbeat {
     }
 
     fn encode(self, kind: u8, sender: NodeId) -> Vec<u8> {
-        let mut packet = begin(kind, sender, PING_LEN);
+        let mut packet = start_packet(kind, sender, PING_LEN);
         packet.push(self.link);
         packet.extend_from_slice(&self.opaque);
         packet.extend_from_slice(&self.sequence.to_be_bytes());
@@ -202,9 +206,9 @@ impl Heartbeat {
     }
 }
 
-/// The common header, with room for more bytes.
-fn begin(kind: u8, sender: NodeId, room: usize) -> Vec<u8> {
-    let mut packet = Vec::with_capacity(6 + room);
+/// Returns a buffer that holds the common header and has capacity for `body_len` more bytes.
+fn start_packet(kind: u8, sender: NodeId, body_len: usize) -> Vec<u8> {
+    let mut packet = Vec::with_capacity(6 + body_len);
     let [high, low] = sender.to_be_bytes();
     packet.extend_from_slice(&[VERSION, kind, high, low, 0, 0]);
     packet

@@ -39,20 +39,20 @@ pub(crate) struct Peer {
     turn: usize,
     /// A node that has offered to relay to this one, and when the offer expires.
     relay: Option<(NodeId, Mono)>,
-    /// The peers that have asked for a route to this one since its last pong.
-    askers: BTreeSet<NodeId>,
+    /// The peers that have sent a route query for this peer since its last pong.
+    route_requesters: BTreeSet<NodeId>,
 }
 
 impl Peer {
-    /// Keeps the state of each link whose address is unchanged.
+    /// Rebuilds the links from `config`, keeping the state of each link whose address is unchanged.
     pub(crate) fn configure(&mut self, node: NodeId, config: &Config) {
         let mut old = std::mem::take(&mut self.links);
-        for (number, own) in config.links.range(..8) {
-            let Some(address) = own.addresses.get(&node).copied() else { continue };
+        for (number, link_config) in config.links.range(..8) {
+            let Some(address) = link_config.addresses.get(&node).copied() else { continue };
             let same = old.iter().position(|l| (l.number(), l.address()) == (*number, address));
             let kept = same.map(|at| old.swap_remove(at));
-            let mut link = kept.unwrap_or_else(|| Link::new(*number, address, own, config));
-            link.reconfigure(own, config);
+            let mut link = kept.unwrap_or_else(|| Link::new(*number, address, link_config, config));
+            link.reconfigure(link_config, config);
             self.links.push(link);
         }
     }
@@ -87,10 +87,12 @@ impl Peer {
         self.links.iter().all(Link::is_silent)
     }
 
-    /// [KNET-11] The links for the next message. If none is trusted, all are tried.
+    /// [KNET-11] Chooses the links for the next message. If all links that are up are suspect, all
+    /// of them are used.
     pub(crate) fn choose_links(&mut self, now: Mono, mode: LinkMode) -> LinkSet {
         let Some(quality) = self.quality(now) else {
-            // Totem may already know of this peer from others, and a lost commit token is costly.
+            // No link is up, so use those that are about to be. Totem may already know of this peer
+            // through other nodes, and a lost commit token is costly.
             return LinkSet::of(self.links.iter().filter(|link| link.is_coming_up(now)));
         };
         let mut best = self.links.iter().filter(|link| link.quality(now) == Some(quality));
@@ -113,7 +115,8 @@ impl Peer {
         up.min_by_key(|link| Reverse((link.quality(now), link.priority())))
     }
 
-    /// The node through which this one is reached, if its own links are silent.
+    /// The node that relays to this peer, if the peer's own links are silent and the offer has not
+    /// expired.
     pub(crate) fn relay(&self, now: Mono) -> Option<NodeId> {
         self.relay.filter(|(_, expiry)| now < *expiry && self.is_silent()).map(|(node, _)| node)
     }
@@ -122,17 +125,18 @@ impl Peer {
         self.relay = Some((node, expiry));
     }
 
-    pub(crate) fn on_route_query(&mut self, asker: NodeId) {
-        self.askers.insert(asker);
+    pub(crate) fn on_route_query(&mut self, requester: NodeId) {
+        self.route_requesters.insert(requester);
         self.links.iter_mut().for_each(Link::confirm_soon);
     }
 
-    pub(crate) fn take_askers(&mut self) -> BTreeSet<NodeId> {
-        std::mem::take(&mut self.askers)
+    pub(crate) fn take_route_requesters(&mut self) -> BTreeSet<NodeId> {
+        std::mem::take(&mut self.route_requesters)
     }
 
-    /// [KNET-4] Pings carry 0 until one is answered. That makes the peer forget the numbers of an
-    /// earlier process, which would otherwise hide new messages as duplicates.
+    /// [KNET-4] The sequence number to put into a ping, which is 0 until the peer has answered one.
+    /// A 0 makes the peer clear its duplicate window, where the numbers of this node's previous
+    /// process would make new messages look like duplicates.
     pub(crate) fn sequence_for_ping(&self, sequence: u16) -> u16 {
         if self.has_answered { sequence } else { 0 }
     }
@@ -140,7 +144,7 @@ impl Peer {
     pub(crate) fn on_ping(&mut self, ping: Heartbeat) {
         self.is_systole = Stamp::decode(&ping.opaque).is_some();
         if ping.sequence == 0 {
-            self.forget_messages();
+            self.clear_messages();
         } else {
             self.window.keep_in_step(ping.sequence);
         }
@@ -150,7 +154,7 @@ impl Peer {
         (self.has_answered, self.is_systole) = (true, stamp.is_deficit);
     }
 
-    pub(crate) fn forget_messages(&mut self) {
+    pub(crate) fn clear_messages(&mut self) {
         self.window.clear();
         self.reassembly.clear();
     }

@@ -9,9 +9,10 @@ use sansio::{Mono, mutant};
 use crate::MESSAGE_MAX;
 use crate::packet::DataHeader;
 
-/// How many messages may be incomplete. One more gives up the oldest.
+/// The maximum number of incomplete messages. Beyond it, the oldest is discarded.
 const PENDING_MAX: usize = 32;
-/// A fragment must be gone before the sender uses its sequence number again.
+/// How long an incomplete message is kept. It must be discarded before the sender reuses its
+/// sequence number.
 const LIFETIME: Duration = Duration::from_secs(2);
 const DISTANCE_MAX: u16 = 4096;
 
@@ -95,7 +96,8 @@ impl Reassembly {
 }
 
 impl PartialMessage {
-    /// All fragments but the last must be equally long, and the last no longer.
+    /// Concatenates the fragments. Returns `None` unless all but the last are equally long and the
+    /// last is no longer than they are.
     fn join(self) -> Option<Bytes> {
         let fragments: Vec<Bytes> = self.fragments.into_iter().flatten().collect();
         let (last, others) = fragments.split_last()?;

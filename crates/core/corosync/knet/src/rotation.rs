@@ -5,16 +5,17 @@ use std::time::Duration;
 
 use sansio::Mono;
 
-/// How long each phase waits for members that do not follow.
+/// How long each phase waits for members that have not announced it.
 const PHASE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// [KNET-20] Each node announces phase 1 when it has loaded the new key, and phase 2 when it sends
-/// with it. Reading the configuration takes time, so a node waits for all members in both phases.
+/// [KNET-20] The state of a key change. Each node announces phase 1 when it has loaded the new key,
+/// and phase 2 when it sends with it. Reading the configuration takes time, so a node waits for all
+/// members in both phases.
 #[derive(Clone, Debug, Default)]
 pub struct Rotation {
     phase: Phase,
     announced: Announcements,
-    /// While the configuration is being read: what was announced since the latest request.
+    /// The announcements since the latest reload request. `None` unless a reload is in progress.
     since_request: Option<Announcements>,
 }
 

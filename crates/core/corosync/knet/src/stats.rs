@@ -6,15 +6,13 @@ use std::time::Duration;
 /// The state of one link to one peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LinkStatus {
-    /// The link's number.
     pub number: u8,
-    /// The peer's address on it.
+    /// The peer's address on this link.
     pub address: SocketAddr,
     /// Whether the peer answers pings.
     pub is_connected: bool,
     /// The payload of one packet, computed as libknet does.
     pub data_mtu: usize,
-    /// The counters.
     pub stats: LinkStats,
 }
 
@@ -23,9 +21,7 @@ pub struct LinkStatus {
 pub struct LinkStats {
     /// Messages and their fragments, also those that are relayed.
     pub data: PacketCounts,
-    /// Pings.
     pub ping: PacketCounts,
-    /// Pongs.
     pub pong: PacketCounts,
     /// MTU probes and their replies.
     pub pmtu: PacketCounts,
@@ -40,13 +36,9 @@ pub struct LinkStats {
 /// The packets of one kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PacketCounts {
-    /// Packets received.
     pub rx_packets: u64,
-    /// Bytes received.
     pub rx_bytes: u64,
-    /// Packets sent.
     pub tx_packets: u64,
-    /// Bytes sent.
     pub tx_bytes: u64,
 }
 
@@ -65,9 +57,7 @@ impl PacketCounts {
 /// Round-trip times. All are zero without a sample.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Latency {
-    /// The shortest.
     pub min: Duration,
-    /// The longest.
     pub max: Duration,
     /// The running mean.
     pub average: Duration,

@@ -1,4 +1,4 @@
-//! Recognizes the messages of one peer that have arrived before, as over a second link.
+//! Detects duplicates among one peer's messages, such as the copies that arrive over a second link.
 
 use std::time::Duration;
 
@@ -6,9 +6,10 @@ use sansio::Mono;
 
 /// How many sequence numbers are remembered.
 const SPAN: u16 = 4096;
-/// Duplicates follow their original closely. After this time without a new message, a known number
-/// comes from a peer that has restarted or whose counter has wrapped.
-const MEMORY: Duration = Duration::from_secs(2);
+/// The window expires after this time without a new message. Duplicates follow their original
+/// closely, so a number that repeats later comes from a peer that has restarted or whose counter
+/// has wrapped.
+const LIFETIME: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Debug)]
 pub(crate) struct DuplicateWindow {
@@ -50,7 +51,8 @@ impl DuplicateWindow {
         self.latest = Some((highest, now));
     }
 
-    /// The peer has counted up to this number, perhaps with messages for other nodes.
+    /// Clears the window if `sequence`, the peer's latest number, is [`SPAN`] or more away from it.
+    /// The peer's messages to other nodes also advance its counter.
     pub(crate) fn keep_in_step(&mut self, sequence: u16) {
         let is_near = |highest: u16| {
             highest.wrapping_sub(sequence) < SPAN || sequence.wrapping_sub(highest) < SPAN
@@ -63,7 +65,7 @@ impl DuplicateWindow {
     }
 
     fn highest(&self, now: Mono) -> Option<u16> {
-        self.latest.filter(|(_, at)| now - *at < MEMORY).map(|(highest, _)| highest)
+        self.latest.filter(|(_, at)| now - *at < LIFETIME).map(|(highest, _)| highest)
     }
 }
 
@@ -94,7 +96,7 @@ mod tests {
         let (mut window, now) = (DuplicateWindow::default(), Mono(1));
         window.insert(now, 9);
         window.keep_in_step(100);
-        assert!(window.contains(now, 9) && !window.contains(now + MEMORY, 9));
+        assert!(window.contains(now, 9) && !window.contains(now + LIFETIME, 9));
         window.keep_in_step(9000);
         assert!(!window.contains(now, 9));
     }

@@ -1,4 +1,4 @@
-//! What the daemon decides about local clients before a service sees their requests.
+//! Checks on local clients that the daemon makes before a service sees their requests.
 
 use std::collections::BTreeMap;
 

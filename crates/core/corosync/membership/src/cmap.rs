@@ -43,7 +43,7 @@ pub(crate) struct ConfigMap {
     trackers: Trackers,
     /// A cache of the names of the message counters, by message ID and direction.
     counter_keys: BTreeMap<(i32, Direction), String>,
-    /// Set while a reload changes the keys. It applies all settings together at its end.
+    /// Set while a reload changes the keys. The reload applies all settings together at its end.
     is_reloading: bool,
 }
 
@@ -90,7 +90,7 @@ pub(crate) enum Direction {
 impl ConfigMap {
     pub(crate) fn new(config: &Config) -> Self {
         let mut store = Store::new();
-        // The trackers come first, so that the daemon also reacts to the keys of the files.
+        // Create the trackers first, so that the daemon also reacts to the keys from the files.
         let mut this = Self {
             trackers: Trackers::new(&mut store),
             store,
@@ -157,8 +157,8 @@ impl ConfigMap {
             return;
         }
         let (service, message_type) = (id >> 16, id & 0xffff);
-        let known = SERVICES.iter().find(|(number, ..)| i32::from(*number) == service);
-        if let Some((_, name, _)) = known {
+        let entry = SERVICES.iter().find(|(number, ..)| i32::from(*number) == service);
+        if let Some((_, name, _)) = entry {
             let key = direction.counter_key(name, message_type);
             if self.store.increment(&key, 1).is_ok() {
                 self.counter_keys.insert((id, direction), key);
@@ -220,8 +220,8 @@ impl ConfigMap {
         is_cancelled.then_some(Reaction::CancelWaitForAll)
     }
 
-    /// Only `runtime.force_gather` is reset to "no". Scripts write a new value to the other keys
-    /// each time.
+    /// Maps a change of a trigger key to its action. Only `runtime.force_gather` is then reset to
+    /// "no", because scripts write a new value to the other keys each time.
     fn react_to_trigger(&mut self, key: &str) -> Option<Reaction> {
         if self.store.text(key) == Some("no") {
             return None;
@@ -236,7 +236,8 @@ impl ConfigMap {
         }
     }
 
-    /// The files set keys below `uidgid.config.`, and clients below `uidgid.`. Either is enough.
+    /// Whether a user or group may connect. The files allow it with a key below `uidgid.config.`,
+    /// and clients with one below `uidgid.`. Either is enough.
     fn is_allowed(&self, account: Principal, id: u32) -> bool {
         let kind = if matches!(account, Principal::User(_)) { "uid" } else { "gid" };
         ["uidgid", "uidgid.config"].iter().any(|prefix| {
@@ -325,7 +326,8 @@ impl ConfigMap {
 
 /// The cmap service's part in a synchronization: the members compare `totem.config_version`.
 impl ConfigMap {
-    /// `continuing` is the number of members that come from this node's previous ring.
+    /// Starts the comparison. `continuing` is the number of members that come from this node's
+    /// previous ring.
     pub(crate) fn begin_version_check(&mut self, continuing: usize) {
         self.version_check.begin(&self.store, continuing);
     }

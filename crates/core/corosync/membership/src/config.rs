@@ -57,7 +57,7 @@ impl Setup {
     /// The bytes were not written by [`Setup::encode`].
     pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
         let mut r = Reader::new(bytes);
-        let reading = ConfigSource::decode(r.blob(bytes.len(), "a configuration")?)?;
+        let source = ConfigSource::decode(r.blob(bytes.len(), "a configuration")?)?;
         let seed = r.u64("a seed")?;
         let datagram_overhead = r.u32("an overhead")?;
         let mut stored = || -> Result<Option<Vec<u8>>, Malformed> {
@@ -71,7 +71,7 @@ impl Setup {
         let cluster_uid = r.u32("a user ID").ok();
         r.end()?;
         Ok(Self {
-            source: reading,
+            source,
             stored_ring_id,
             stored_votes,
             has_run_no_resource_manager,

@@ -212,17 +212,17 @@ mod tests {
     }
 
     #[test]
-    fn a_reading_comes_back() {
+    fn a_source_survives_encoding_and_decoding() {
         assert_eq!(ConfigSource::decode(&sample().encode()), Ok(sample()));
     }
 
     #[test]
     fn a_key_in_the_file_is_replaced_and_the_rest_stays() {
-        let mut reading = sample();
+        let mut source = sample();
         let text =
             |key: &str| format!("totem {{\n  keyfile: /k\n\tkey : {key}\r\n  version: 2\n}}\n");
-        reading.files.main.bytes = text("s3cret of mine").into_bytes();
-        let visible = String::from_utf8(reading.without_key().files.main.bytes).unwrap();
+        source.files.main.bytes = text("s3cret of mine").into_bytes();
+        let visible = String::from_utf8(source.without_key().files.main.bytes).unwrap();
         assert_eq!(visible, text("012345 67 8901"));
     }
 

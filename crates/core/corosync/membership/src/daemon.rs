@@ -223,8 +223,8 @@ impl Membership {
         self.datagram_warnings.warn(now.mono, from, fault, datagram, &self.config, &mut self.out);
     }
 
-    /// Without its interface the node forms a ring of its own, and with it the node looks for
-    /// peers.
+    /// Reports the interface's state to totem. While the interface is down the node forms a ring of
+    /// its own, and when it comes up the node looks for peers.
     fn on_interface_change(&mut self, now: Now, up: bool, reason: &str) {
         if up {
             self.interface.on_up(self.config.local.address, &mut self.out);
@@ -282,8 +282,9 @@ impl Membership {
         }
     }
 
-    /// Reports a new connection once. corosync-notifyd takes the process name from this
-    /// notification, so it waits for the name, or for the client's first action if none comes.
+    /// Notifies the clients that track statistics of a new connection, at most once.
+    /// corosync-notifyd takes the process name from this notification, so it is sent only when the
+    /// name is known, or at the client's first request or disconnection.
     fn announce_connection(&mut self, conn: Conn) {
         if self.statistics.mark_announced(conn) {
             self.notify_connection_stats(KeyEvent::Add, conn);
@@ -301,14 +302,15 @@ impl Membership {
         self.statistics.record_pause(now, ms);
         log_lines::scheduling_pause(now, ms, self.pause_limit().unwrap_or_default(), &mut self.out);
         self.totem.handle(now, totem::Input::Paused { ms });
-        // This input makes votequorum give up quorum until the next ring. After a shorter pause
-        // the others have not excluded this node, so no new ring would form.
+        // `Input::Paused` makes votequorum give up quorum until the next ring. After a pause
+        // shorter than the token timeout the others have not excluded this node, so no new ring
+        // would form.
         if ms >= u64::from(self.config.totem.timing.token_ms) {
             self.services.handle(now, services::Input::Paused);
         }
     }
 
-    /// `errno` is `None` if the write has succeeded.
+    /// Passes the result of a write to its requester. `errno` is `None` if the write has succeeded.
     fn on_write_completed(&mut self, now: Now, id: PersistId, errno: Option<i32>) {
         match (self.writes.complete(id), errno) {
             (Some(Requester::Ring(id)), None) => {
@@ -411,8 +413,8 @@ impl Core for Membership {
             }
             Input::Frame { conn, frame } => self.on_client_request(now, conn, frame),
             Input::Closed { conn, .. } => self.on_client_closed(now, conn),
-            // These only count. The driver bounds every queue, and disconnects a client that does
-            // not read.
+            // These inputs only update the statistics. The driver bounds every queue, and
+            // disconnects a client that does not read.
             Input::Blocked(conn) => self.statistics.set_blocked(conn, true),
             Input::Writable(conn) => self.statistics.set_blocked(conn, false),
             Input::Counters(counters) => self.statistics.set_driver_counters(counters),

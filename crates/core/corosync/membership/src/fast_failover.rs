@@ -37,7 +37,8 @@ pub(crate) struct FastFailover {
     ready: BTreeSet<Node>,
     /// Whether the members will consider this node ready, once its messages are delivered.
     claims_ready: bool,
-    /// The client that has set the fencing permit.
+    /// The client that has set the fencing permit, the cmap key by which the fencer confirms that
+    /// recovery waits for fencing.
     grantor: Option<Conn>,
     /// Whether the driver reports ICMP "port unreachable" messages.
     watches_refusals: bool,
@@ -95,14 +96,15 @@ impl FastFailover {
         self.ready.remove(&from);
         self.ready.extend(is_ready.then_some(from));
         if from == self.me {
-            // A synchronization overtakes queued messages, so this one may be outdated.
+            // Synchronization messages overtake queued ones, so the announcement that was delivered
+            // last may not be the one that was sent last.
             self.claims_ready = is_ready;
         }
         debug_assert!(self.ready.is_subset(&self.announced));
     }
 
-    /// To be called after each request of a cmap client. Returns whether the request has granted or
-    /// withdrawn the permit.
+    /// Records whether a request of the cmap client `conn` has granted or withdrawn the fencing
+    /// permit, and returns true if it has. Call this after each request.
     pub(crate) fn follow_permit(&mut self, conn: Conn, cmap: &ConfigMap) -> bool {
         let is_set = cmap.store().value(FENCING_PERMIT_KEY) == Some(&Value::U8(1));
         let has_changed = is_set != self.grantor.is_some();
@@ -112,8 +114,9 @@ impl FastFailover {
         has_changed
     }
 
-    /// [FAST-3] The permit ends with the connection of its client, because the next fencer may be
-    /// another program. Returns whether this connection had granted it.
+    /// [FAST-3] Revokes the fencing permit if the closed connection `conn` had granted it, and
+    /// returns whether it had. The permit must not outlive its client, because the next fencer may
+    /// be another program.
     pub(crate) fn revoke_permit_of(&mut self, conn: Conn, cmap: &mut ConfigMap) -> bool {
         if self.grantor != Some(conn) || mutant::active("FAST-3/weaken") {
             return false;
@@ -161,7 +164,8 @@ impl FastFailover {
         }
     }
 
-    /// [FAST-3] Why this node must wait for the consensus timeout.
+    /// [FAST-3] The reason why this node cannot use fast failover and must wait for the consensus
+    /// timeout, or `None` if it is ready.
     fn local_obstacle(&self, config: &Config, votes: Option<&VoteQuorum>) -> Option<&'static str> {
         if !config.totem.fast_failover {
             return Some("totem.fast_failover is off");

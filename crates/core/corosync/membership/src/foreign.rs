@@ -42,7 +42,7 @@ pub(crate) enum Fault {
 }
 
 impl Fault {
-    /// Why the ring is going to ignore a udp or udpu datagram because of its header, if it is.
+    /// The fault in the header of a udp or udpu datagram for which totem will ignore it, if any.
     pub(crate) fn of_header(datagram: &[u8], config: &Config) -> Option<Self> {
         match *datagram {
             _ if datagram.len() < HEADER_LEN => Some(Self::TooShort),
@@ -80,7 +80,8 @@ impl Fault {
         }
     }
 
-    /// `datagram` must be the one that has this fault, because its version or type may be quoted.
+    /// The fault as part of a log line. `datagram` must be the one that has this fault, because its
+    /// version or type may be quoted.
     fn describe(self, datagram: &[u8]) -> String {
         match self {
             Self::UnlistedAddress => "is from an address that is not in the nodelist".to_owned(),
@@ -139,7 +140,8 @@ fn listed_members(config: &Config) -> impl Iterator<Item = &Member> {
     config.links.iter().flat_map(|link| &link.members)
 }
 
-/// Guesses from the first bytes. Encrypted knet and 1.x datagrams look random.
+/// Guesses the sender's software from the first bytes. Encrypted knet and 1.x datagrams look
+/// random.
 fn likely_origin(datagram: &[u8]) -> &'static str {
     match datagram {
         [b's', b'y', b's', b'D', ..] => "Systole with secauth or crypto_hash, which are off here",

@@ -18,7 +18,8 @@ impl Outbox {
         self.0.extend(outputs);
     }
 
-    /// `subsystem` is the name that `logger_subsys` in corosync.conf refers to, such as `TOTEM`.
+    /// Queues a log line. `subsystem` is the name that `logger_subsys` in corosync.conf refers to,
+    /// such as `TOTEM`.
     pub(crate) fn log(&mut self, subsystem: &'static str, level: Level, text: impl Into<String>) {
         self.push(Output::Log { part: subsystem, level, text: text.into() });
     }

@@ -31,7 +31,8 @@ pub(crate) struct PacemakerPlugin {
 }
 
 impl PacemakerPlugin {
-    /// To be called when the daemon begins to accept clients.
+    /// Starts Pacemaker if the configuration asks for it. Call this when the daemon begins to
+    /// accept clients.
     pub(crate) fn start(config: &Config, out: &mut Outbox) {
         if !config.legacy.starts_pacemakerd {
             return;

@@ -79,7 +79,8 @@ impl Reloader {
         }
     }
 
-    /// A member has asked all members to reload. They vote on it, if all of them support that.
+    /// Handles a member's request that all members reload. The returned request is for a vote if
+    /// all members support voting, and otherwise for a local reload.
     pub(crate) fn on_cluster_reload(
         &mut self,
         now: Mono,
@@ -92,8 +93,9 @@ impl Reloader {
         }
     }
 
-    /// [CONF-23] A member's join names a node that is not in the nodelist. The file that adds the
-    /// node may have reached this host only after the reload, so it is read again.
+    /// [CONF-23] Handles a member's join that names a node outside the nodelist, and returns a
+    /// rate-limited request to read the files again. The file that adds the node may have reached
+    /// this host only after the last reload.
     pub(crate) fn on_unlisted_node(
         &mut self,
         now: Mono,
@@ -125,8 +127,9 @@ impl Reloader {
         self.start_queued_read(out);
     }
 
-    /// The driver keeps only the crypto key that it has read last. So the files are not read
-    /// between this node's ballot and the end of the vote, which may apply that key.
+    /// Asks the driver to read the files for the queued request, unless a read is in progress or
+    /// this node has voted in the open vote. The driver keeps only the crypto key that it has read
+    /// last, and the vote may still apply that key.
     pub(crate) fn start_queued_read(&mut self, out: &mut Outbox) {
         if self.reading.is_none() && self.queued.is_some() && !self.vote.has_voted() {
             self.reading = self.queued.take();
@@ -139,7 +142,8 @@ impl Reloader {
         self.reading.is_none() && self.vote.open_round().is_none()
     }
 
-    /// Returns `None` if no read was requested.
+    /// Decides what to do with the files that the driver has read. Returns `None` if no read was
+    /// requested.
     pub(crate) fn on_files_read(
         &mut self,
         files: ReadResult,
@@ -177,7 +181,7 @@ impl Reloader {
         self.vote.on_announcement(from, message);
     }
 
-    /// A new ring cancels an open vote.
+    /// Cancels the open vote, if there is one, and returns its conclusion.
     pub(crate) fn on_new_ring(
         &mut self,
         ring_seq: u64,

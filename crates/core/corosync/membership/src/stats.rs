@@ -179,8 +179,8 @@ impl Statistics {
 }
 
 impl ConnectionStats {
-    /// The names are upstream's. Where those contain the address of a connection object, these
-    /// contain the connection's number.
+    /// The keys of this connection, with upstream's names. The connection's number replaces the
+    /// address of upstream's connection object in them.
     fn keys(&self, conn: Conn) -> Vec<(String, Value)> {
         let Service(service) = self.service;
         let (pid, number) = (self.pid, conn.0);

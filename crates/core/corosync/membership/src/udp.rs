@@ -138,7 +138,8 @@ impl UdpTransport {
         self.publish_node_status(config, members, cfg);
     }
 
-    /// Udp and udpu do not monitor links, so a node's link counts as connected if it is a member.
+    /// Gives the cfg service each node's status. Udp and udpu do not monitor links, so a node's
+    /// link counts as connected if the node is a member.
     pub(crate) fn publish_node_status(
         &self,
         config: &Config,
@@ -162,9 +163,9 @@ impl UdpTransport {
         cfg.set_node_status(status.collect());
     }
 
-    /// Records a node's address, and returns whether it has changed. This applies with multicast,
-    /// and without a nodelist: a 1.x member list does not know a `nodeid` that a member sets
-    /// itself.
+    /// Records a node's address, and returns whether it has changed. Addresses are learned only
+    /// with multicast or without a nodelist. A 1.x member list is not enough, because it lacks a
+    /// `nodeid` that a member sets itself.
     fn learn(&mut self, node: Node, from: IpAddr) -> bool {
         let address = SocketAddr::new(from, self.port);
         let may_learn = self.multicast.is_some() || !self.has_nodelist;

@@ -72,7 +72,8 @@ impl Services {
         }
     }
 
-    /// A synchronization does not block votequorum, because it may be waiting for a quorum device.
+    /// The flow control level for a service's clients. A synchronization does not block
+    /// votequorum's clients, because it may be waiting for a quorum device.
     fn flow_control_level(&self, service: Service) -> u8 {
         let is_blocked = self.ring_full || (self.synchronizing && service != Service::VOTEQUORUM);
         if is_blocked { LEVEL_BLOCKED } else { LEVEL_OPEN }

@@ -178,7 +178,7 @@ impl Quorum {
         self.out.push_back(Output::Frame { conn, frame });
     }
 
-    /// Only clients of model 1 get this event.
+    /// Sends the node list to a client, unless it uses model 0, which has no such event.
     fn notify_node_list(&mut self, conn: Conn, joined: Vec<Node>, left: Vec<Node>) {
         if self.clients.get(&conn).is_some_and(|client| client.model != MODEL_V0) {
             let members = to_vec(&self.members);

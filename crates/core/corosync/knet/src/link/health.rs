@@ -6,7 +6,8 @@ use sansio::Mono;
 
 use crate::LinkConfig;
 
-/// The time between the pings of a link that carries traffic while another one could.
+/// The time between pings while traffic on the link needs to be confirmed, for example because
+/// another link could take over.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 /// A ping is overdue after this time, or after four round trips if that is longer.
 const OVERDUE_MIN: Duration = Duration::from_millis(50);
@@ -33,8 +34,8 @@ impl Timing {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
-    /// With the pongs in a row. A damped link has failed beside a working one, and must prove itself
-    /// at the normal ping interval.
+    /// `pongs` counts the consecutive pongs. A link is damped if it failed while another link to
+    /// the peer was up. A damped link is pinged only at the normal interval, so it comes up slowly.
     Down {
         pongs: u32,
         is_damped: bool,
@@ -44,7 +45,7 @@ enum State {
     Suspect,
 }
 
-/// What the timer of a link has found.
+/// The failure that [`Health::check`] has detected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Failure {
     Overdue,
@@ -57,12 +58,13 @@ pub(super) struct Health {
     state: State,
     /// `None` before the first ping.
     last_ping: Option<Mono>,
-    /// The times in the latest ping and in the latest accepted pong. They increase strictly.
+    /// The timestamps in the latest ping and in the latest accepted pong. Each increases strictly.
     sent_ns: u64,
     answered_ns: u64,
     unanswered_since: Option<Mono>,
     retries: u32,
-    /// The next ping is wanted this soon after the last.
+    /// If set, the next ping is sent this long after the last one instead of at the normal
+    /// interval.
     wanted_gap: Option<Duration>,
     last_pong: Mono,
     last_data: Option<Mono>,
@@ -114,22 +116,25 @@ impl Health {
         }
     }
 
-    /// [KNET-11] A ping is to follow the traffic, so that a cut shows soon.
+    /// [KNET-11] Schedules a ping within [`CHECK_INTERVAL`] of the last one, so that a failure of a
+    /// link that carries traffic is detected quickly.
     pub(super) fn confirm_soon(&mut self) {
         self.ping_within(CHECK_INTERVAL);
     }
 
-    /// Another node has found a ping on this link overdue. Returns whether it is now suspect.
+    /// Handles an overdue ping on this link's network: marks the link as suspect and pings at once,
+    /// unless it is not up or has just answered. Returns whether the state changed.
     pub(super) fn on_alarm(&mut self, now: Mono) -> bool {
-        let is_doubted = self.state == State::Up && now - self.last_pong >= CHECK_INTERVAL;
-        if is_doubted {
+        let becomes_suspect = self.state == State::Up && now - self.last_pong >= CHECK_INTERVAL;
+        if becomes_suspect {
             self.state = State::Suspect;
             self.ping_within(Duration::ZERO);
         }
-        is_doubted
+        becomes_suspect
     }
 
-    /// [KNET-10] A peer that pings is listening, so its link need not wait for the next interval.
+    /// [KNET-10] Schedules an early ping if the link is down and not damped, because the peer's
+    /// ping shows that it is listening.
     pub(super) fn on_ping(&mut self) {
         if matches!(self.state, State::Down { is_damped: false, .. }) {
             self.ping_within(HANDSHAKE_GAP);
@@ -140,7 +145,8 @@ impl Health {
         self.last_data = Some(now);
     }
 
-    /// Returns the round-trip time, unless the pong is forged, repeated or too late.
+    /// Records a pong and returns the round-trip time, or `None` if the pong is forged, repeated or
+    /// too late.
     pub(super) fn on_pong(&mut self, now: Mono, sent_ns: u64) -> Option<Duration> {
         let rtt = now - Mono(sent_ns.min(now.0));
         let is_outstanding = self.answered_ns < sent_ns && sent_ns <= self.sent_ns;
@@ -162,7 +168,8 @@ impl Health {
         Some(rtt)
     }
 
-    /// The process did not run for this time, so pongs may be waiting in the socket.
+    /// Extends the wait for an outstanding pong by `pause`, the time for which the process did not
+    /// run. The pong may be waiting in the socket.
     pub(super) fn on_pause(&mut self, now: Mono, pause: Duration) {
         if let Some(since) = &mut self.unanswered_since {
             *since = now.min(*since + pause);
@@ -222,7 +229,9 @@ impl Health {
         OVERDUE_MIN.max(self.smoothed_rtt * 4)
     }
 
-    /// [KNET-10] The timeout counts from the first unanswered ping, or from the last data.
+    /// [KNET-10] When the link will be declared down, or `None` if it is down or no ping is
+    /// outstanding. The timeout counts from the first unanswered ping, or from the last data packet
+    /// if that is later.
     fn down_at(&self) -> Option<Mono> {
         let since = self.unanswered_since.filter(|_| self.is_up())?;
         let sign_of_life = self.last_data.map_or(since, |data| data.max(since));

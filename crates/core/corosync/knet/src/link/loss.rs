@@ -1,4 +1,5 @@
-//! Measures the loss of data packets on one link, from the deficits in a Systole peer's pongs.
+//! Measures the loss of data packets on one link. A Systole peer's pong reports a *deficit*: the
+//! number of data packets sent to it on the link minus the number that it has received.
 
 use std::time::Duration;
 
@@ -42,12 +43,13 @@ impl LossMeter {
         deficit.wrapping_sub(last).cast_signed() > 0
     }
 
-    /// Discards the current sample. What an outage has lost is not random loss.
+    /// Discards the current sample, so that packets lost in an outage do not count as random loss.
     pub(super) fn restart(&mut self) {
         self.baseline = None;
     }
 
-    /// [KNET-13] Both numbers are totals that wrap, so lost pongs do not matter.
+    /// [KNET-13] Updates the sample. If it shows too much loss, marks the link as lossy and returns
+    /// the sample. `deficit` and `total_sent` are wrapping totals, so lost pongs do not matter.
     pub(super) fn on_deficit(&mut self, now: Mono, deficit: u32, total_sent: u32) -> Option<Loss> {
         let (first_deficit, first_sent) = *self.baseline.get_or_insert((deficit, total_sent));
         let (lost, sent) =

@@ -23,7 +23,7 @@ use crate::{Config, LinkConfig, LinkStats, LinkStatus, NodeId, Output};
 /// How long a link may take to come up after a ping from the peer.
 const HANDSHAKE_TIME: Duration = Duration::from_millis(100);
 
-/// How good a link that is up looks. A sender uses the best that it has.
+/// The quality of a link that is up, from worst to best. A sender prefers the best links.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Quality {
     Suspect,
@@ -33,7 +33,8 @@ pub(crate) enum Quality {
 
 /// What an accepted pong has shown.
 pub(crate) struct PongReport {
-    /// How much longer it took than the fastest, if large packets were sent before its ping.
+    /// How much the round trip exceeded the shortest one. `None` unless large packets were sent
+    /// since the previous pong.
     pub(crate) queueing_delay: Option<Duration>,
     pub(crate) has_lost_packet: bool,
     pub(crate) loss: Option<Loss>,
@@ -54,31 +55,32 @@ pub(crate) struct Link {
     health: Health,
     path_mtu: PathMtu,
     loss: LossMeter,
-    /// The data packets in each direction, modulo 2^32. Clearing the statistics leaves them.
+    /// The number of data packets in each direction, modulo 2^32. Clearing the statistics does not
+    /// reset them.
     data_sent: u32,
     data_received: u32,
     /// Whether large packets have been sent since the last pong.
     is_loaded: bool,
-    /// The tests of reachability since the last other message.
+    /// The number of consecutive [`crate::Traffic::Direct`] messages sent on the link.
     direct_in_a_row: u8,
     last_pinged: Option<Mono>,
     stats: LinkStats,
 }
 
 impl Link {
-    pub(crate) fn new(number: u8, address: SocketAddr, own: &LinkConfig, config: &Config) -> Self {
+    pub(crate) fn new(number: u8, address: SocketAddr, link_config: &LinkConfig, config: &Config) -> Self {
         let framing = Framing { overhead: config.overhead, is_ipv6: address.is_ipv6() };
         Self {
             number,
             address,
-            priority: own.priority,
-            ping_precision: own.ping_precision,
-            pong_count: own.pong_count,
+            priority: link_config.priority,
+            ping_precision: link_config.ping_precision,
+            pong_count: link_config.pong_count,
             framing,
             fixed_mtu: config.fixed_mtu,
             discovery_interval: config.discovery_interval,
             is_changing_key: config.is_changing_key,
-            health: Health::new(Timing::of(own)),
+            health: Health::new(Timing::of(link_config)),
             path_mtu: PathMtu::new(framing),
             loss: LossMeter::default(),
             data_sent: 0,
@@ -90,15 +92,15 @@ impl Link {
         }
     }
 
-    pub(crate) fn reconfigure(&mut self, own: &LinkConfig, config: &Config) {
+    pub(crate) fn reconfigure(&mut self, link_config: &LinkConfig, config: &Config) {
         let discovery = (config.overhead, config.fixed_mtu, config.discovery_interval);
         if discovery != (self.framing.overhead, self.fixed_mtu, self.discovery_interval) {
             (self.framing.overhead, self.fixed_mtu, self.discovery_interval) = discovery;
             self.path_mtu.rediscover();
         }
-        (self.priority, self.pong_count) = (own.priority, own.pong_count);
-        (self.ping_precision, self.is_changing_key) = (own.ping_precision, config.is_changing_key);
-        self.health.set_timing(Timing::of(own));
+        (self.priority, self.pong_count) = (link_config.priority, link_config.pong_count);
+        (self.ping_precision, self.is_changing_key) = (link_config.ping_precision, config.is_changing_key);
+        self.health.set_timing(Timing::of(link_config));
     }
 
     pub(crate) fn number(&self) -> u8 {
@@ -144,7 +146,8 @@ impl Link {
         self.framing.clear_len(self.fixed_mtu.unwrap_or(self.path_mtu.get()))
     }
 
-    /// An MTU as libknet shows it: without any header, of which it assumes the longest.
+    /// Converts an IP MTU to the data MTU that libknet reports, which excludes all headers and
+    /// assumes the longest knet header.
     pub(crate) fn data_mtu(&self, mtu: usize) -> usize {
         self.framing.clear_len(mtu) - PING_LEN
     }
@@ -212,8 +215,9 @@ impl Link {
         self.health.on_data(now);
     }
 
-    /// [KNET-10] libknet needs several pongs, and sends a ping only every second or so. After a
-    /// start of either node it gets them all for one ping.
+    /// [KNET-10] Replies to a ping. libknet needs several pongs to bring a link up, but pings only
+    /// about once a second. So its first ping after either node has started is answered with enough
+    /// pongs at once.
     pub(crate) fn answer_ping(
         &mut self,
         now: Mono,
@@ -294,20 +298,20 @@ impl Link {
         failure
     }
 
-    /// Sends a ping if one is due, after a probe if one is due.
+    /// Sends an MTU probe if one is due, and then a ping if one is due or a probe was.
     pub(crate) fn ping_if_due(
         &mut self,
         now: Mono,
         (me, sequence): (NodeId, u16),
         out: &mut VecDeque<Output>,
     ) {
-        let probes = self.probe_deadline().is_some_and(|deadline| deadline <= now);
-        if !probes && now < self.health.next_ping() {
+        let is_probe_due = self.probe_deadline().is_some_and(|deadline| deadline <= now);
+        if !is_probe_due && now < self.health.next_ping() {
             return;
         }
         let sent_ns = self.health.ping(now);
         let (framing, interval) = (self.framing, self.discovery_interval);
-        let size = probes.then(|| self.path_mtu.next_probe(now, sent_ns, framing, interval));
+        let size = is_probe_due.then(|| self.path_mtu.next_probe(now, sent_ns, framing, interval));
         if let Some(size) = size.flatten().and_then(|size| u16::try_from(size).ok()) {
             let mut probe =
                 Packet::Probe { link: self.number, size: size.to_le_bytes() }.encode(me);
@@ -318,7 +322,7 @@ impl Link {
         self.send_ping(me, sequence, Some(sent_ns), out);
     }
 
-    /// A ping without a time is not timed, and its pong is ignored.
+    /// Sends a ping. If `sent_ns` is `None`, the ping is not timed and its pong is ignored.
     pub(crate) fn send_ping(
         &mut self,
         me: NodeId,

@@ -12,7 +12,7 @@ use crate::config::Framing;
 const MTU_MAX: usize = 65_535;
 /// The search tries these sizes first.
 const USUAL: [usize; 3] = [1500, 9000, MTU_MAX];
-/// How many probes of one size must be lost.
+/// How many probes of one size must be lost before that size counts as too large.
 const ATTEMPTS: u32 = 4;
 /// The time between two attempts, in which a reply that was overtaken can still arrive.
 const ATTEMPT_GAP: Duration = Duration::from_millis(10);
@@ -38,11 +38,11 @@ struct Search {
     bad: usize,
     size: usize,
     misses: u32,
-    /// The time in the ping that followed the outstanding probe.
+    /// The timestamp of the ping that followed the outstanding probe.
     ping_ns: Option<u64>,
 }
 
-/// A search has ended with another MTU.
+/// The result of a search that has changed the MTU.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct MtuChange {
     pub(crate) from: usize,
@@ -81,7 +81,8 @@ impl PathMtu {
         }
     }
 
-    /// The size of the probe to send before the ping with this time, if one is due.
+    /// Returns the size of the probe to send, if one is due, and starts a search if necessary.
+    /// `ping_ns` is the timestamp of the ping that will follow the probe.
     pub(super) fn next_probe(
         &mut self,
         now: Mono,
@@ -113,7 +114,8 @@ impl PathMtu {
         self.advance(framing)
     }
 
-    /// [KNET-12] If the MTU in use fails, the link falls back to the minimum at once.
+    /// [KNET-12] Counts the outstanding probe as lost if this pong answers a ping sent after it. If
+    /// the MTU in use fails [`ATTEMPTS`] times, the link falls back to the minimum at once.
     pub(super) fn on_pong(&mut self, ping_ns: u64, framing: Framing) -> Option<MtuChange> {
         let search = self.search.as_mut()?;
         search.ping_ns.take_if(|probed_ns| *probed_ns <= ping_ns)?;
@@ -140,10 +142,11 @@ impl PathMtu {
 }
 
 impl Search {
-    /// Tries the likely results and the sizes just above them, and otherwise bisects.
+    /// The next size to probe, or `None` if the search is complete. Likely MTUs and the sizes just
+    /// above them come first, and then the range is bisected.
     fn next_size(&self, framing: Framing) -> Option<usize> {
-        let known = Some(self.previous).filter(|mtu| *mtu > framing.min_mtu());
-        let likely = known.into_iter().chain(USUAL);
+        let previous = Some(self.previous).filter(|mtu| *mtu > framing.min_mtu());
+        let likely = previous.into_iter().chain(USUAL);
         let likely = likely.flat_map(|mtu| [framing.fit(mtu), framing.above(mtu)]);
         let middle = framing.fit(self.good.midpoint(self.bad));
         let mut sizes = likely.chain([middle, framing.above(self.good)]);

@@ -17,29 +17,29 @@ use crate::{LinkMode, NodeId, Output};
 
 /// A timeout that is handled later than this means that the process did not run.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
-/// How long messages stay small after a loss, and after a peer has appeared.
-const CAREFUL_AFTER_LOSS: Duration = Duration::from_secs(2);
-const CAREFUL_WITH_NEW_PEER: Duration = Duration::from_millis(200);
+/// How long the message size stays capped after packet loss, and after a peer has appeared.
+const SIZE_CAP_AFTER_LOSS: Duration = Duration::from_secs(2);
+const SIZE_CAP_WITH_NEW_PEER: Duration = Duration::from_millis(200);
 
 impl Knet {
     /// Sends the pings and probes that are due, and notices the links that have failed.
     pub fn handle_timeout(&mut self, now: Mono) {
-        let late = now - self.next_timeout.min(now);
+        let lateness = now - self.next_timeout.min(now);
         let mut failures = Vec::new();
         for (node, peer) in &mut self.peers {
             let sender = (self.config.node, peer.sequence_for_ping(self.sequence));
             for link in peer.links_mut() {
-                if late > PAUSE_MIN {
-                    link.on_pause(now, late);
+                if lateness > PAUSE_MIN {
+                    link.on_pause(now, lateness);
                 }
                 let is_loaded = link.is_loaded();
-                failures.extend(link.check(now).map(|how| (*node, link.number(), how, is_loaded)));
+                failures.extend(link.check(now).map(|failure| (*node, link.number(), failure, is_loaded)));
                 link.ping_if_due(now, sender, &mut self.out);
             }
         }
         let mut overdue = Vec::new();
-        for (node, number, how, is_loaded) in failures {
-            if how == Failure::Down {
+        for (node, number, failure, is_loaded) in failures {
+            if failure == Failure::Down {
                 self.on_link_down(node, number);
             } else if self.peers.get(&node).is_some_and(|peer| peer.links_up() > 1) {
                 overdue.push(number);
@@ -54,8 +54,9 @@ impl Knet {
         self.next_timeout = links.map(|link| link.deadline().max(now)).fold(next_query, Mono::min);
     }
 
-    /// [KNET-11] A failed network fails for all nodes. Without the alarm, each node on the token's
-    /// way would lose the token once, and the delays would add up.
+    /// [KNET-11] Marks the `overdue` links as suspect for all peers, and sends the Systole peers an
+    /// alarm over the other links. A failed network usually fails for all nodes. Without the alarm,
+    /// each node in the ring would lose the token once, and the delays would add up.
     fn raise_alarms(&mut self, now: Mono, mut overdue: Vec<u8>) {
         overdue.sort_unstable();
         overdue.dedup();
@@ -78,7 +79,8 @@ impl Knet {
         }
     }
 
-    /// Avoids a link until each peer has answered on it. Returns whether that changes anything.
+    /// Marks link `number` as suspect for each peer with several links up, until that peer answers
+    /// on it. Returns whether any link changed its state.
     fn suspect_everywhere(&mut self, now: Mono, number: u8) -> bool {
         let peers = self.peers.values_mut().filter(|peer| peer.links_up() > 1);
         let links = peers.filter_map(|peer| peer.link_mut(number));
@@ -96,7 +98,8 @@ impl Knet {
         self.log(Level::Warning, format!("host: host: {node} has no active links"));
     }
 
-    /// A link has come up or gone down.
+    /// Reports that a link to `node` has come up or gone down, and in passive mode logs the best
+    /// link.
     fn on_link_change(&mut self, node: NodeId) {
         self.out.push_back(Output::StatusChanged);
         let up = self.peers.get(&node).into_iter().flat_map(Peer::links).filter(|l| l.is_up());
@@ -118,13 +121,13 @@ impl Knet {
         let report = peer.link_mut(number).and_then(|link| link.on_pong(now, stamp));
         let Some(report) = report else { return };
         peer.on_pong(stamp);
-        // Losses on a standby link lower its quality, but do not concern the ring.
+        // Loss on a standby link lowers its quality, but does not affect the ring's traffic.
         let is_in_use = peer.link_mut(number).is_some_and(|link| !link.is_on_standby());
         if peer.links_up() > links_up {
             self.log(Level::Notice, format!("rx: host: {node} link: {number} is up"));
             self.on_link_change(node);
             if links_up == 0 {
-                self.pacing.be_careful(now, CAREFUL_WITH_NEW_PEER);
+                self.pacing.cap_size(now, SIZE_CAP_WITH_NEW_PEER);
                 self.out.push_back(Output::Reachable(node));
             }
         }
@@ -140,7 +143,7 @@ impl Knet {
     }
 
     fn on_loss(&mut self, now: Mono, node: NodeId, number: u8, loss: Loss) {
-        self.pacing.be_careful(now, CAREFUL_AFTER_LOSS);
+        self.pacing.cap_size(now, SIZE_CAP_AFTER_LOSS);
         if loss.is_to_be_logged {
             let Loss { lost, sent, .. } = loss;
             let hint = self.config.fixed_mtu.map_or(String::new(), |mtu| {

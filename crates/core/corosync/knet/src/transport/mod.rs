@@ -34,11 +34,12 @@ pub enum Traffic {
     Ordered,
     /// An Ethernet frame of the nozzle device.
     Nozzle,
-    /// A test of reachability. It takes all links, even those that are down, and no relay.
+    /// A test of reachability. It is sent on all links, even those that are down, and is never
+    /// relayed.
     Direct,
 }
 
-/// The user of a message.
+/// The consumer of a message on the receiving node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Channel {
     /// The ring.
@@ -50,11 +51,9 @@ pub enum Channel {
 /// A whole message from a peer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Delivery {
-    /// Its sender.
     pub from: NodeId,
-    /// Its user.
     pub channel: Channel,
-    /// Its content, decompressed.
+    /// The message, decompressed.
     pub message: Bytes,
 }
 
@@ -80,19 +79,19 @@ pub enum Refusal {
 pub struct Knet {
     config: Config,
     peers: BTreeMap<NodeId, Peer>,
-    /// The number of the latest message. It is never 0.
+    /// The sequence number of the latest message. It is never 0.
     sequence: u16,
     pacing: Pacing,
     compression_stats: CompressionStats,
     /// No deadline of a link is earlier than this.
     next_timeout: Mono,
-    /// The silent peers that the last route query named, and its time.
+    /// The silent peers at the last check, and the time of the last route query.
     queried: (Vec<NodeId>, Mono),
     out: VecDeque<Output>,
 }
 
 impl Knet {
-    /// All links start down, and their first pings are due at once.
+    /// Creates the transport. All links start down, and their first pings are due at once.
     pub fn new(now: Mono, config: Config, seed: u64) -> Self {
         // A random start keeps the numbers apart from those of an earlier process.
         let sequence = u16::try_from(Rng::new(seed).range(1, 65_535)).unwrap_or(1);
@@ -129,7 +128,6 @@ impl Knet {
         &self.config
     }
 
-    /// The next output.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()
     }
@@ -139,7 +137,7 @@ impl Knet {
         Some(self.next_timeout).filter(|_| !self.peers.is_empty())
     }
 
-    /// How long ordered messages should be at most, given the state of the links.
+    /// The advised maximum length of an ordered message, given the state of the links.
     pub fn advised_message_len(&self) -> usize {
         self.pacing.size()
     }
@@ -165,7 +163,7 @@ impl Knet {
         self.peers.values_mut().flat_map(Peer::links_mut).for_each(Link::clear_stats);
     }
 
-    /// Takes account of the deadlines of a peer whose state has changed.
+    /// Brings `next_timeout` forward to the earliest deadline of the links to `node`.
     fn schedule(&mut self, now: Mono, node: NodeId) {
         let links = self.peers.get(&node).into_iter().flat_map(Peer::links);
         let deadlines = links.map(|link| link.deadline().max(now));

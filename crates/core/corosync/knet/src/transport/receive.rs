@@ -79,8 +79,9 @@ impl Knet {
     }
 }
 
-/// [KNET-1] The MAC covers neither the address nor the link, so both are compared with the
-/// configuration. Answers go to the configured address in any case.
+/// [KNET-1] Checks that a packet came from its sender's configured address, and on the link that it
+/// names. The MAC covers neither the source address nor the link on which the packet arrived.
+/// Replies always go to the configured address.
 fn check_origin(
     link: &Link,
     from: IpAddr,
@@ -96,7 +97,7 @@ fn check_origin(
     if must_be_listed && link.address().ip() != from && !mutant::active("KNET-1/remove") {
         return Err(Refusal::WrongAddress);
     }
-    let is_misplaced = named_link.is_some_and(|named| named != link.number());
+    let is_misplaced = named_link.is_some_and(|number| number != link.number());
     if is_misplaced && !mutant::active("KNET-1/weaken") {
         return Err(Refusal::WrongLink);
     }

@@ -16,9 +16,9 @@ use crate::peer::Peer;
 use crate::{NodeId, Output};
 
 const QUERY_INTERVAL: Duration = Duration::from_secs(1);
-/// An offer outlasts one lost query.
+/// How long a route offer is valid. It is long enough to survive one lost query.
 const OFFER_LIFETIME: Duration = Duration::from_millis(2500);
-/// Keeps a query within the smallest MTU.
+/// The maximum number of nodes in a query, which keeps it within the smallest MTU.
 const QUERIED_MAX: usize = 200;
 
 impl Knet {
@@ -43,28 +43,31 @@ impl Knet {
         self.queried.1 + QUERY_INTERVAL
     }
 
-    /// The offer waits for a pong, because the node in question may have just failed altogether.
-    pub(super) fn on_route_query(&mut self, now: Mono, asker: NodeId, nodes: Vec<NodeId>) {
+    /// Records a query for routes to `nodes`. Each route is offered only after that node's next
+    /// pong, because the node may have just failed altogether.
+    pub(super) fn on_route_query(&mut self, now: Mono, requester: NodeId, nodes: Vec<NodeId>) {
         for node in nodes.into_iter().take(QUERIED_MAX) {
             let peer = self.peers.get_mut(&node).filter(|peer| peer.is_systole());
             if let Some(peer) = peer.filter(|peer| peer.quality(now) > Some(Quality::Suspect)) {
-                peer.on_route_query(asker);
+                peer.on_route_query(requester);
                 self.schedule(now, node);
             }
         }
     }
 
-    /// Offers a route to a node that has just answered to the peers that have asked for one.
+    /// Offers a route to `node`, which has just answered a ping, to the peers that have requested
+    /// one.
     pub(super) fn offer_route(&mut self, now: Mono, node: NodeId) {
-        let askers = self.peers.get_mut(&node).map(Peer::take_askers);
-        for asker in askers.into_iter().flatten() {
-            if let Some(link) = self.peers.get_mut(&asker).and_then(|peer| peer.best_link(now)) {
+        let requesters = self.peers.get_mut(&node).map(Peer::take_route_requesters);
+        for requester in requesters.into_iter().flatten() {
+            if let Some(link) = self.peers.get_mut(&requester).and_then(|peer| peer.best_link(now)) {
                 link.send(Packet::RouteOffer(vec![node]).encode(self.config.node), &mut self.out);
             }
         }
     }
 
-    /// A relay that keeps offering stays in use, so that messages keep their order.
+    /// Makes `helper` the relay to each silent peer in `nodes`, unless that peer has another
+    /// working relay. Keeping the same relay preserves the order of messages.
     pub(super) fn on_route_offer(&mut self, now: Mono, helper: NodeId, nodes: &[NodeId]) {
         let mut has_new_route = false;
         for node in nodes.iter().filter(|node| **node != helper) {
@@ -84,7 +87,8 @@ impl Knet {
         self.out.extend(has_new_route.then_some(Output::Resend));
     }
 
-    /// A packet is forwarded only for its origin, so it takes two hops at most.
+    /// Delivers a relayed packet that is addressed to this node, and forwards any other. A packet
+    /// is forwarded only if it came directly from its origin, so it takes at most two hops.
     pub(super) fn on_relayed(
         &mut self,
         now: Mono,

@@ -23,7 +23,8 @@ struct Route {
 }
 
 impl Knet {
-    /// Sends a message of at most [`MESSAGE_MAX`] bytes. It may be lost, and a longer one is.
+    /// Sends a message without any guarantee of delivery. An empty message, or one longer than
+    /// [`MESSAGE_MAX`], is dropped.
     pub fn send(&mut self, now: Mono, target: Target, traffic: Traffic, message: &[u8]) {
         let (routes, packet_max) = self.choose_routes(now, target, traffic);
         if routes.is_empty() || message.is_empty() || message.len() > MESSAGE_MAX {
@@ -85,7 +86,8 @@ impl Knet {
                 let smallest = Framing { overhead: self.config.overhead, is_ipv6: false };
                 packet_max = packet_max.min(smallest.clear_len(0) - RELAY_HEADER_LEN);
             }
-            // [KNET-13] A lost token would stall the ring until totem's retransmission timeout.
+            // [KNET-13] Send control messages twice over a lossy link. A lost token would stall the
+            // ring until totem's retransmission timeout.
             let is_doubled =
                 traffic == Traffic::Control && peer.quality(now) == Some(Quality::Lossy);
             if links != LinkSet::default() || relay.is_some() {

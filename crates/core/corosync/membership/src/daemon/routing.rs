@@ -96,7 +96,8 @@ impl Membership {
         }
     }
 
-    /// The services cannot decode the messages of a node with the other byte order.
+    /// Passes a message to the services. A message from a node with the other byte order is
+    /// dropped, because the services cannot decode it.
     fn deliver(&mut self, now: Now, delivery: &totem::Delivery) {
         if delivery.swapped {
             let text = format!(
@@ -173,11 +174,11 @@ impl Membership {
                 }
                 self.advance_key_change(now);
             }
-            ServiceOutput::ReopenLogs { requester: asker } => {
+            ServiceOutput::ReopenLogs { requester } => {
                 self.out.push(Output::ReopenLogs);
                 let status = Status::Ok;
                 self.services
-                    .handle(now, services::Input::LogsReopened { requester: asker, status });
+                    .handle(now, services::Input::LogsReopened { requester, status });
             }
             ServiceOutput::Shutdown => self.leave(now),
             ServiceOutput::Killed { .. } => self.exit(EXIT_KILLED),
@@ -268,12 +269,12 @@ impl Membership {
 
     fn route_reaction(&mut self, now: Now, reaction: Reaction) {
         match reaction {
-            Reaction::SetAccess(who, allowed) => {
-                self.out.push(Output::Allow { principal: who, allowed });
+            Reaction::SetAccess(principal, allowed) => {
+                self.out.push(Output::Allow { principal, allowed });
             }
             Reaction::CancelWaitForAll => self.services.cancel_wait_for_all(now),
             Reaction::AnnounceVersion => {
-                // Otherwise the first synchronization will send the version.
+                // Before the node is ready, the first synchronization will send the version.
                 if self.ring_status.is_ready() {
                     self.send_version_message(now, Reason::NewVersion);
                 }
@@ -308,7 +309,8 @@ impl Membership {
         }
     }
 
-    /// To be called whenever a condition of fast failover may have changed.
+    /// Announces any change in this node's readiness for fast failover, and starts or stops the
+    /// detector. Call this whenever a condition of fast failover may have changed.
     pub(super) fn review_fast_failover(&mut self, now: Now) {
         if self.ring_status.is_ready()
             && self.fast_failover.must_announce(&self.config, self.services.votequorum())

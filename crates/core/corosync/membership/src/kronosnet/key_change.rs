@@ -43,8 +43,8 @@ impl KeyChange {
         self.rotation.deadline()
     }
 
-    /// A change does not advance while the files are being read, because a faster member may
-    /// already be announcing the next key.
+    /// Suspends the change while the files are being read, because a faster member may already be
+    /// announcing the next key.
     pub(crate) fn pause(&mut self) {
         self.rotation.on_reload_request();
     }

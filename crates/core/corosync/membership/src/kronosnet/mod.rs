@@ -74,7 +74,8 @@ impl KnetTransport {
         self.knet.poll_timeout().into_iter().chain(self.key_change.deadline()).min()
     }
 
-    /// Returns whether a timer of the links was due. Otherwise it was that of the key change.
+    /// Handles the links' timers if one is due, and returns whether one was. The key change has its
+    /// own deadline.
     pub(crate) fn handle_link_timeout(&mut self, now: Mono) -> bool {
         let is_due = self.knet.poll_timeout().is_some_and(|due| due <= now);
         if is_due {

@@ -60,7 +60,8 @@ impl NozzleDevice {
         }
     }
 
-    /// The scripts are optional, so a missing one is not logged.
+    /// Runs the next steps, and logs a failure of the script. The scripts are optional, so a
+    /// missing one is not logged.
     pub(super) fn on_script_exit(&mut self, event: &ChildEvent, out: &mut Outbox) {
         let script = self.running.take().unwrap_or_default();
         self.run_steps(out);
@@ -94,7 +95,9 @@ impl NozzleDevice {
     }
 }
 
-/// The last two bytes of a unicast MAC address are the node ID.
+/// The receivers of an Ethernet frame: all nodes for a multicast address, and otherwise the node
+/// whose ID is in the last two bytes of the destination MAC address. `None` if the frame is too
+/// short.
 pub(super) fn target_of(frame: &[u8]) -> Option<Target> {
     let [first, _, _, _, high, low] = *frame.first_chunk()?;
     Some(if first & 1 == 1 { Target::All } else { Target::Node(u16::from_be_bytes([high, low])) })

@@ -8,7 +8,8 @@ use corosync_conf::totem::{Cipher, Hash};
 use knet::{LinkConfig, NodeId, Overhead};
 use sansio::cluster::Node;
 
-/// During a change of the key, packets leave room for the overhead of the old key too.
+/// Builds knet's configuration. During a key change, packets leave room for `old_overhead`, that of
+/// the old keys, too.
 pub(super) fn knet_config(config: &Config, old_overhead: Option<Overhead>) -> knet::Config {
     knet::Config {
         node: node_id(config.local.node),

@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use sansio::edge::{Link, NetworkCommand};
 
-/// A socket has the number of the first link that uses it.
+/// The local address of each link. A socket has the number of the first link that uses it.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LinkSockets {
     addresses: BTreeMap<u8, SocketAddr>,
@@ -33,7 +33,8 @@ impl LinkSockets {
         self.sharing(number).next().map(Link)
     }
 
-    /// The link of a packet. On a shared socket, the sender's address decides.
+    /// The number of the link on which a packet has arrived. If several links share the socket, it
+    /// is the first one that lists the sender's address.
     pub(super) fn link_of(&self, socket: Link, from: IpAddr, config: &knet::Config) -> u8 {
         let has_sender = |number: &u8| {
             let mut addresses = config.links.get(number).into_iter().flat_map(|l| &l.addresses);

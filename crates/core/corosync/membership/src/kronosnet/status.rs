@@ -56,7 +56,8 @@ fn peer_status(knet: &Knet, peer: NodeId, local: &LocalAddresses) -> NodeStatus 
     NodeStatus { reachable, links, ..NodeStatus::default() }
 }
 
-/// In a cluster of one node, `corosync-cfgtool -s` takes the address of link 0 from here.
+/// The status of the local node, with one loopback link. In a cluster of one node,
+/// `corosync-cfgtool -s` takes the address of link 0 from it.
 fn local_status(local: &LocalAddresses) -> NodeStatus {
     let loopback = local.get(&0).map(|address| LinkStatus {
         enabled: true,

@@ -26,12 +26,13 @@ pub(crate) enum ReloadFailure {
     Invalid(#[from] ConfigError),
     #[error(transparent)]
     Incompatible(#[from] ReloadError),
-    /// The other members apply their files. Carries the reason from this node's ballot.
+    /// This node has refused its files in its ballot, for this reason, but the other members apply
+    /// theirs.
     #[error("Unable to reload config file: {0}")]
     RefusedInVote(String),
 }
 
-/// What new files are compared with.
+/// The running configuration, with which new files are compared.
 #[derive(Clone, Copy)]
 pub(crate) struct Running<'a> {
     pub(crate) config: &'a Config,
@@ -48,7 +49,8 @@ pub(crate) struct PreparedReload {
 }
 
 impl PreparedReload {
-    /// Logs the details of a refused change of a link. The caller reports the error itself.
+    /// Validates the files and plans the reload. If a link has changed in a way that is refused,
+    /// this logs the details, and the caller reports the error itself.
     pub(super) fn new(
         files: ReadResult,
         running: Running<'_>,

@@ -18,7 +18,7 @@ use crate::kronosnet::KnetTransport;
 /// The sections that affect the other members.
 const CLUSTER_SECTIONS: [&str; 3] = ["totem.", "nodelist.", "quorum."];
 
-/// This node's answer for valid files. The caller fills in `has_asked`.
+/// This node's answer for valid files. The caller fills in `is_requester`.
 pub(super) fn answer(old: &Config, new: &PreparedReload, knet: Option<&KnetTransport>) -> Answer {
     match knet.and_then(|knet| unreachable_node(old, &new.config, knet)) {
         Some(Node(id)) => Answer::Refused(format!(
@@ -28,7 +28,8 @@ pub(super) fn answer(old: &Config, new: &PreparedReload, knet: Option<&KnetTrans
     }
 }
 
-/// A listed node whose working links are all removed. If the files add a link, that one may work.
+/// A listed node whose working links the new files all remove. `None` if the files add a link,
+/// because the new link may work.
 fn unreachable_node(old: &Config, new: &Config, knet: &KnetTransport) -> Option<Node> {
     let has_link = |config: &Config, number: u8| config.links.iter().any(|it| it.number == number);
     if !new.links.iter().all(|link| has_link(old, link.number)) {

@@ -21,7 +21,8 @@ use crate::timer::{Timer, Timers};
 
 /// The item in cmap's version message by which a member announces that it votes.
 const VOTER_ITEM: &str = "systole.votes_on_reload";
-/// Longer than a member waits for its name server.
+/// How long a vote may take. It is longer than a member's DNS lookups can block its reading of the
+/// files.
 const VOTE_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Debug)]
@@ -128,7 +129,8 @@ impl ReloadVote {
         self.ballot_message(answer)
     }
 
-    /// The timeout is sent as a ballot too, so that all members end the vote at the same message.
+    /// Returns a ballot that reports the timeout, so that all members end the vote at the same
+    /// message.
     pub(super) fn on_timeout(&self) -> Vec<u8> {
         debug_assert!(self.open.is_some(), "the timer runs only during a vote");
         self.ballot_message(Answer::TimedOut)

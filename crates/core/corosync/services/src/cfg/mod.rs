@@ -175,7 +175,8 @@ impl Cfg {
         }
     }
 
-    /// Only the requester's node replies, and only to a client that has a reload pending.
+    /// Asks the daemon to reload. The requester is passed on only on its own node, and only if it
+    /// still waits for the reply.
     fn on_reload(&mut self, by: Node, requester: Conn) {
         self.log(Level::Notice, format!("Config reload requested by node {}", by.0));
         let requester = (by == self.me && self.reloading.remove(&requester)).then_some(requester);

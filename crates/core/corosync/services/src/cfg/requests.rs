@@ -34,7 +34,8 @@ impl Cfg {
         self.out.extend(reply.map(|frame| Output::Frame { conn, frame }));
     }
 
-    /// Returns the reply, or `None` if it is sent when the operation completes.
+    /// Executes a request. Returns the reply, or `None` if that is sent when the operation
+    /// completes.
     fn execute(&mut self, now: Now, conn: Conn, request: Request) -> Option<Frame> {
         Some(match request {
             Request::RingStatus => self.ring_status(),
@@ -75,7 +76,8 @@ impl Cfg {
         RingStatusReply { interfaces: self.interfaces.iter().map(describe).collect() }.encode()
     }
 
-    /// Only a member can be killed, because the request reaches it through the ring.
+    /// Sends the request to kill `node`. Only a member can be killed, because the request reaches
+    /// it through the ring.
     fn kill(&mut self, node: Node, reason: String) -> Status {
         if !self.members.contains(&node) {
             return Status::NotExist;

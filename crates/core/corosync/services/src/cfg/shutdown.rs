@@ -45,8 +45,8 @@ impl Cfg {
         self.clients.insert(conn, Client::default());
     }
 
-    /// A pending shutdown is cancelled if its requester disconnects. Any other client that
-    /// disconnects loses its vote.
+    /// Removes a client. A pending shutdown is cancelled if the client was its requester, and
+    /// otherwise no longer waits for the client's vote.
     pub fn closed(&mut self, conn: Conn) {
         self.clients.remove(&conn);
         self.reloading.remove(&conn);
@@ -57,7 +57,8 @@ impl Cfg {
         self.count_votes(false);
     }
 
-    /// Returns `None` if the reply is deferred until the clients have voted.
+    /// Handles a shutdown request. Returns the status of the reply, or `None` if the reply is
+    /// deferred until the clients have voted.
     pub(super) fn try_shutdown(
         &mut self,
         now: Now,

@@ -155,7 +155,8 @@ impl CmapService {
         stats: &dyn Stats,
         outputs: &mut Vec<Output>,
     ) -> Result<Frame, Status> {
-        // A replacement character is invalid in a key [CMAP-1], as are the bytes that it replaces.
+        // The lossy conversion cannot make an invalid key valid: a replacement character is invalid
+        // in a key [CMAP-1], as are the bytes that it replaces.
         let text = |key: &[u8]| String::from_utf8_lossy(key).into_owned();
         let client = self.clients.get_mut(&conn).ok_or(Status::BadHandle)?;
         Ok(match request {
@@ -227,7 +228,7 @@ impl CmapService {
         }
     }
 
-    /// A tracker that no client owns is the daemon's.
+    /// Addresses a notice to the client that owns its tracker, or to the daemon if no client does.
     fn route(&self, notice: Notice) -> Output {
         let Some(&(conn, instance)) = self.owners.get(&notice.tracker) else {
             return Output::Notify(notice);
@@ -299,7 +300,8 @@ impl Client {
         Ok(Entry { key: key.into_bytes(), value_len: len as u64, value_type: Some(value_type) })
     }
 
-    /// Open iterators and trackers belong to the current map, so they prevent a switch.
+    /// Switches the client to another map. Open iterators and trackers belong to the current map,
+    /// so they prevent a switch.
     fn select_map(&mut self, code: i32) -> Result<(), Status> {
         if !self.iterations.is_empty() || !self.subscriptions.is_empty() {
             return Err(Status::Busy);

@@ -46,7 +46,8 @@ pub fn cleared_by(key: &str) -> Result<StatsGroup, Status> {
     found.map(|(_, clear)| clear).ok_or(Status::NotSupported)
 }
 
-/// A prefix tracker of statistics gets only additions and deletions, and must request both.
+/// Validates the flags of a tracker of statistics. A prefix tracker gets only additions and
+/// deletions, and must request both.
 pub fn check_track_flags(flags: TrackFlags) -> Result<(), Status> {
     let has_both = flags.contains(TrackFlags::ADD | TrackFlags::DELETE);
     if flags.contains(TrackFlags::PREFIX) && !has_both { Err(Status::NotSupported) } else { Ok(()) }

@@ -102,9 +102,9 @@ impl Store {
     /// Like [`Store::adjust`], for counters that change often. Trackers do not get the old value.
     pub fn increment(&mut self, key: &str, step: i32) -> Result<(), Status> {
         let value = self.keys.get_mut(key).ok_or(Status::NotExist)?;
-        let counted = value.adjusted(step).ok_or(Status::InvalidParam)?;
-        *value = counted.clone();
-        self.notify(Event::Modify, key, Some(&counted), None);
+        let new = value.adjusted(step).ok_or(Status::InvalidParam)?;
+        *value = new.clone();
+        self.notify(Event::Modify, key, Some(&new), None);
         Ok(())
     }
 

@@ -150,7 +150,7 @@ impl Cpg {
         self.out.push_back(Output::Log { part: SUBSYSTEM, level, text });
     }
 
-    /// Returns `false` if the process is already in the group.
+    /// Adds a process to its group. Returns `false` if it is already in the group.
     fn add(&mut self, process: Process) -> bool {
         if self.processes.contains(&process) {
             return false;
@@ -180,7 +180,8 @@ impl Cpg {
         self.release_client(process, reason);
     }
 
-    /// [CPG-9] A local client whose own leave has been delivered may join a group again.
+    /// [CPG-9] Resets a local client whose own leave has been delivered, so that it may join a
+    /// group again.
     fn release_client(&mut self, process: &Process, reason: u32) {
         if process.node != self.me || reason != Reason::Leave.code() {
             return;
@@ -193,7 +194,7 @@ impl Cpg {
         }
     }
 
-    /// [CPG-2] A message is delivered only if the sending node has a process in the group.
+    /// [CPG-2] Whether `node` has a process in `group`. Its messages are delivered only if it has.
     /// Otherwise clients would get messages from a node that their membership events do not show.
     fn has_process_in(&self, node: Node, group: &GroupName) -> bool {
         if sansio::mutant::active("CPG-2/remove") {

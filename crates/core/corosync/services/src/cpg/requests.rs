@@ -65,8 +65,8 @@ impl Cpg {
             Some(Err(RequestError::Malformed(error))) => {
                 let text = format!("Invalid request {} from a cpg client: {error}", frame.id);
                 self.log(Level::Warning, text);
-                // [CPG-7] The client would take a reply to a multicast for that of its next
-                // request.
+                // [CPG-7] A multicast has no reply, so the client would mistake an error reply for
+                // the reply to its next request.
                 (id != Some(RequestId::Mcast)).then(|| error_reply(Status::InvalidParam))
             }
             None => Some(error_reply(Status::InvalidParam)),
@@ -123,8 +123,8 @@ impl Cpg {
         })
     }
 
-    /// A process can be in a group only once, and that includes the time until its leave is
-    /// delivered.
+    /// Handles a join request. A process can be in a group only once, and it counts as being in the
+    /// group until its leave is delivered.
     fn join(&mut self, conn: Conn, group: GroupName, pid: u32, flags: JoinFlags) -> Status {
         let name = group.bytes().strip_suffix(b"\0").unwrap_or(group.bytes());
         if self.clients.get(&conn).is_some_and(|client| client.is_restricted)
@@ -173,9 +173,9 @@ impl Cpg {
         })
     }
 
-    /// [CPG-4] Only a connection that has joined or is joining may send, and only to its own group.
-    /// Its messages are then ordered between its join and its leave, so receivers never see one
-    /// from a process that is not a member. Returns the connection's group and PID.
+    /// [CPG-4] Returns the connection's group and PID if it may send, which is only while it has
+    /// joined or is joining. Its messages are then ordered between its join and its leave, so
+    /// receivers never see one from a process that is not a member.
     fn may_send(&self, conn: Conn) -> Option<(GroupName, u32)> {
         let client = self.clients.get(&conn)?;
         let is_member = matches!(client.state, State::Joining | State::Joined);

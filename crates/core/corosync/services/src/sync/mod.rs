@@ -177,7 +177,8 @@ impl Barrier {
                 Some(())
             }
             (BARRIER, Phase::Processing(_)) => {
-                // The sender is ahead of this node, or the message is a forged one of this node's.
+                // The sender has processed the service before this node. A message in this node's
+                // own name can only be forged.
                 self.record_report(from);
                 Some(())
             }

@@ -185,7 +185,8 @@ pub(super) fn resolve(config: &Config, phase: Phase) -> Result<Resolved, ConfigE
         ..Resolved::default()
     };
     check_two_node(config, phase, &mut resolved)?;
-    // As upstream, two_node implies wait_for_all even if auto_tie_breaker then disables two_node.
+    // As with upstream, two_node implies wait_for_all even if auto_tie_breaker then disables
+    // two_node.
     resolved.wait_for_all = config.wait_for_all.unwrap_or(resolved.two_node);
     resolved.tie_breaker = tie_breaker(config, &mut resolved.warnings);
     check_tie_breaker(config, &mut resolved)?;

@@ -125,8 +125,9 @@ impl VoteQuorum {
         }
         let expected = self.own().expected_votes;
         let is_weakened = mutant::active("VQ-2/weaken") && votes > expected / 2;
-        // [VQ-15] A reduced number can be reached by other nodes than those it was reduced to, so
-        // reaching it does not prove that no other partition is quorate.
+        // [VQ-15] Reduced expected votes can be reached by a different set of nodes than the
+        // partition that reduced them, so reaching them does not prove that no other partition is
+        // quorate.
         let are_all_present =
             votes == expected && !(self.has_reduced_expected_votes() && self.may_be_superseded());
         if are_all_present || is_weakened {
@@ -146,7 +147,8 @@ impl VoteQuorum {
         self.publish("wait_for_all_status", MapValue::U8(is_waiting.into()));
     }
 
-    /// This is the only function in which a node becomes quorate.
+    /// Records and announces the decision. This is the only function in which a node becomes
+    /// quorate.
     fn set_quorate(&mut self, quorate: bool) {
         let changed = quorate != self.quorate;
         if changed && quorate {

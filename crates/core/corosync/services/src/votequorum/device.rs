@@ -16,7 +16,7 @@ use super::{
 /// in that node's flags.
 #[derive(Clone, Debug, Default)]
 pub(super) struct DeviceState {
-    /// The same on all members. It is empty if no device is known.
+    /// The device's name, which is the same on all members. It is empty if no device is known.
     pub(super) name: String,
     pub(super) votes: u32,
     /// `false` if other options contradict the use of a device [VQ-9].
@@ -42,8 +42,8 @@ impl VoteQuorum {
         self.own().flags.contains(NodeFlags::QDEVICE_REGISTERED)
     }
 
-    /// With `master_wins`, the device's vote for any member makes the partition quorate. The device
-    /// is trusted to vote for only one partition.
+    /// Whether `master_wins` makes the partition quorate, which it does if the device votes for any
+    /// member that has the option set. The device is trusted to vote for only one partition.
     pub(super) fn master_wins(&self) -> bool {
         let winning = NodeFlags::QDEVICE_MASTER_WINS | NodeFlags::QDEVICE_CAST_VOTE;
         self.device.master_wins && self.voters().any(|(_, info)| info.flags.contains(winning))
@@ -135,8 +135,8 @@ impl VoteQuorum {
         }
     }
 
-    /// A registration goes through the ring, so that all members agree on the name. Returns `None`
-    /// if the reply is deferred until that message is delivered.
+    /// Sends a registration through the ring, so that all members agree on the name. Returns the
+    /// status of the reply, or `None` if the reply is deferred until that message is delivered.
     pub(super) fn register_device(&mut self, conn: Conn, name: &str) -> Option<Status> {
         if !self.device.can_operate {
             return Some(Status::Access);

@@ -23,8 +23,9 @@ impl VoteQuorum {
         &self.idle
     }
 
-    /// The flag is sent only during a synchronization. At other times, the message could be
-    /// delivered after a controller's later join, and mark a busy node as idle.
+    /// The `IDLE` flag to send for `node`, which is set only during a synchronization. At other
+    /// times, the message could be delivered after a controller's later join, and mark a busy node
+    /// as idle.
     pub(super) fn idle_flag(&self, node: Node) -> NodeFlags {
         let is_idle = self.synchronizing && self.idle.contains(&node);
         if is_idle { NodeFlags::IDLE } else { NodeFlags::empty() }

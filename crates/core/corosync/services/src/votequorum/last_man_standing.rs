@@ -34,7 +34,8 @@ impl VoteQuorum {
         self.timers.arm(Timer::LastManStanding, now.mono + window);
     }
 
-    /// [VQ-5] Quorum is checked again here, because it may have been lost during the window.
+    /// [VQ-5] Lowers the expected votes to the number of members, unless quorum has been lost
+    /// during the window.
     pub(super) fn on_last_man_standing_timeout(&mut self, now: Now) {
         // During a synchronization, `quorate` may still describe the previous ring, and a minority
         // would shrink the cluster to itself.
@@ -47,8 +48,8 @@ impl VoteQuorum {
         }
     }
 
-    /// [VQ-5] The option sets the expected votes to the number of members. That would be too low if
-    /// a node has several votes.
+    /// [VQ-5] Turns the option off because a node has several votes. The option sets the expected
+    /// votes to the number of members, which would then be too low.
     pub(super) fn disable_last_man_standing(&mut self) {
         self.last_man_standing = false;
         self.timers.disarm(Timer::LastManStanding);

@@ -142,7 +142,8 @@ impl VoteQuorum {
         Status::Ok
     }
 
-    /// A client that already tracks still gets the current state, and then an error.
+    /// Subscribes a client to changes. A client that already tracks still gets the current state,
+    /// and then an error.
     fn track_start(&mut self, conn: Conn, context: u64, flags: TrackFlags) -> Status {
         if flags.wants_current_state() {
             let events = [self.node_list_event(context), self.quorum_event(context)];

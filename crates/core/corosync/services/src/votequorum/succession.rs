@@ -65,12 +65,12 @@ impl VoteQuorum {
         }
         // A member that has restarted does not know which nodes it left behind, so it counts as
         // lost.
-        let witnesses = self.voters().filter(|(_, it)| !it.flags.contains(NodeFlags::NO_HISTORY));
-        let witnesses: BTreeSet<Node> = witnesses.map(|(node, _)| node).collect();
+        let members_with_history = self.voters().filter(|(_, it)| !it.flags.contains(NodeFlags::NO_HISTORY));
+        let members_with_history: BTreeSet<Node> = members_with_history.map(|(node, _)| node).collect();
         let is_reported = self.voters().any(|(_, it)| it.flags.contains(NodeFlags::SUPERSEDED));
         let is_reported = is_reported && !mutant::active("VQ-15/weaken");
         // Until all members have reported, any of them could still set the flag.
-        !self.all_reported || is_reported || self.lost_members_can_continue(&witnesses)
+        !self.all_reported || is_reported || self.lost_members_can_continue(&members_with_history)
     }
 
     /// Whether the rest of this node's last quorate partition can be quorate without `kept`.
@@ -104,7 +104,7 @@ impl VoteQuorum {
 
     /// The sum of the last known votes of these nodes, whether or not they are members.
     pub(super) fn votes_of(&self, nodes: &BTreeSet<Node>) -> u32 {
-        let known = nodes.iter().filter_map(|node| self.nodes.get(node));
-        known.map(|info| info.votes).fold(0, u32::saturating_add)
+        let infos = nodes.iter().filter_map(|node| self.nodes.get(node));
+        infos.map(|info| info.votes).fold(0, u32::saturating_add)
     }
 }

@@ -7,9 +7,10 @@ use sansio::mutant;
 use super::{NodeState, TieBreaker, VoteQuorum};
 
 impl VoteQuorum {
-    /// [VQ-4] Half of the expected votes, rounded down, is enough for the partition that has the
-    /// tie-breaker node, because the other half cannot have that node too. The rule does not apply
-    /// if the nodes that left could reach the quorum themselves, as three of five can.
+    /// [VQ-4] Whether the tie breaker makes this partition quorate. Half of the expected votes,
+    /// rounded down, is enough for the partition that has the tie-breaker node, because the other
+    /// half cannot have that node too. The rule does not apply if the nodes that left could reach
+    /// the quorum themselves, as three of five can.
     pub(super) fn wins_tie(&self, votes: u32) -> bool {
         if self.tie_breaker == TieBreaker::None || votes != self.own().expected_votes / 2 {
             return false;
@@ -21,11 +22,11 @@ impl VoteQuorum {
         }
         // Count the nodes that left, and not the amount by which the ring shrank. Nodes that join
         // in the same change would otherwise hide a majority on the other side.
-        let departed_votes = self.votes_of(&(&self.previous_members - &self.members));
+        let lost_votes = self.votes_of(&(&self.previous_members - &self.members));
         // A node that has adopted reduced expected votes may still have the old, higher quorum.
         // The other side may need only the lower one.
         let other_quorum = self.quorum.min(self.own().expected_votes / 2 + 1);
-        if departed_votes >= other_quorum && !mutant::active("VQ-4/weaken") {
+        if lost_votes >= other_quorum && !mutant::active("VQ-4/weaken") {
             return false;
         }
         mutant::active("VQ-4/remove") || (self.has_tie_breaker() && !self.may_be_superseded())

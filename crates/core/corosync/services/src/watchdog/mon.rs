@@ -85,7 +85,7 @@ impl Mon {
         }
     }
 
-    /// One sample serves both monitors.
+    /// Passes a sample to each monitor that has requested one.
     pub(crate) fn on_sample(&mut self, now: Now, machine: MachineLoad, store: &mut Store) {
         for monitor in self.monitors.iter_mut().filter(|monitor| monitor.awaits_sample) {
             monitor.awaits_sample = false;
