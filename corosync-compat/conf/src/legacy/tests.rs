@@ -69,7 +69,7 @@ fn without_the_plugin_nothing_is_added() {
 }
 
 #[test]
-fn what_the_file_says_of_keys_stands() {
+fn explicit_crypto_options_are_kept() {
     for (line, hash) in [("secauth: off", Hash::None), ("crypto_hash: sha1", Hash::Sha1)] {
         let text = MULTICAST.replace("threads: 0", line);
         assert_eq!(config(&format!("{text}{}", plugin(1))).unwrap().totem.protection.hash, hash);

@@ -53,7 +53,7 @@ fn tie_breakers_are_read() {
 }
 
 #[test]
-fn a_device_has_one_vote_less_than_the_nodes_and_few_friends() {
+fn a_device_has_one_vote_less_than_the_nodes_and_conflicts_with_other_options() {
     let q = quorum("device {\nmodel: net\n}", &[1, 1, 1]).unwrap();
     assert_eq!(q.expected, ExpectedVotes::Votes(5));
     let device = "device {\nmodel: net\n}";

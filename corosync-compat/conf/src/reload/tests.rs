@@ -52,7 +52,7 @@ fn a_node_that_goes_leaves_no_gap() {
 }
 
 #[test]
-fn a_node_that_comes_is_told_and_the_token_follows() {
+fn an_added_node_is_reported_and_raises_the_token_timeout() {
     let (old, new) = (config(UDPU, &[A, B], ""), config(UDPU, &[A, B, C], ""));
     let plan = plan(&old, &old.keys, &new, false).unwrap();
     assert_eq!(plan.joined.len(), 1);
@@ -61,7 +61,7 @@ fn a_node_that_comes_is_told_and_the_token_follows() {
 }
 
 #[test]
-fn what_cannot_change_stays_and_is_said() {
+fn fixed_options_keep_their_values_and_are_logged() {
     let old = config(UDPU, &[A], "system {\n priority: 1\n}\n");
     let new = config("transport: udp\ncluster_name: y", &[A], "logging {\n debug: on\n}\n");
     let plan = plan(&old, &old.keys, &new, false).unwrap();

@@ -32,7 +32,7 @@ fn the_corpus_is_read_or_refused_as_meant() {
 }
 
 #[test]
-fn mutations_of_the_corpus_end_nothing() {
+fn mutations_of_the_corpus_never_panic() {
     let mut rng = Rng::new(5);
     let lines: Vec<Vec<u8>> = corpus()
         .iter()

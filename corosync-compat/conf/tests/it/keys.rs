@@ -128,7 +128,7 @@ fn knet_with_two_links() {
 }
 
 #[test]
-fn users_of_a_file_and_of_a_folder() {
+fn users_from_a_file_and_from_a_directory() {
     let conf = "totem {\n version: 2\n transport: udpu\n}\nuidgid {\n uid: daemon\n gid: 77\n}\n\
                 nodelist {\n node {\n  nodeid: 1\n  name: alpha\n  ring0_addr: 10.7.0.1\n }\n}\n";
     let directory = ConfigDirectory::new(conf);

@@ -100,7 +100,11 @@ impl Framing {
     pub(crate) fn clear_len(self, mtu: usize) -> usize {
         let payload_len = mtu.max(self.min_mtu()) - self.headers();
         // PKCS#7 padding takes at least one byte.
-        if self.overhead.has_cipher { (payload_len - BLOCK) / BLOCK * BLOCK - 1 } else { payload_len }
+        if self.overhead.has_cipher {
+            (payload_len - BLOCK) / BLOCK * BLOCK - 1
+        } else {
+            payload_len
+        }
     }
 
     /// The size of the largest IP packet that can be made and is not larger than `mtu`.

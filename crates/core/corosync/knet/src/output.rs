@@ -18,10 +18,7 @@ pub enum Output {
         bytes: Vec<u8>,
     },
     /// Log a line.
-    Log {
-        level: Level,
-        text: String,
-    },
+    Log { level: Level, text: String },
     /// A link has come up or gone down, or has another MTU.
     StatusChanged,
     /// Messages can now reach this peer.

@@ -172,7 +172,7 @@ fn campaign(seed: u64) -> Result<(), String> {
 }
 
 #[test]
-fn nothing_is_taken_twice_nor_after_its_time_and_nobody_is_silenced() {
+fn replays_are_rejected_and_no_sender_is_locked_out() {
     for seed in 0..SEEDS {
         campaign(seed).unwrap();
     }

@@ -68,7 +68,12 @@ pub(crate) struct Link {
 }
 
 impl Link {
-    pub(crate) fn new(number: u8, address: SocketAddr, link_config: &LinkConfig, config: &Config) -> Self {
+    pub(crate) fn new(
+        number: u8,
+        address: SocketAddr,
+        link_config: &LinkConfig,
+        config: &Config,
+    ) -> Self {
         let framing = Framing { overhead: config.overhead, is_ipv6: address.is_ipv6() };
         Self {
             number,
@@ -99,7 +104,8 @@ impl Link {
             self.path_mtu.rediscover();
         }
         (self.priority, self.pong_count) = (link_config.priority, link_config.pong_count);
-        (self.ping_precision, self.is_changing_key) = (link_config.ping_precision, config.is_changing_key);
+        (self.ping_precision, self.is_changing_key) =
+            (link_config.ping_precision, config.is_changing_key);
         self.health.set_timing(Timing::of(link_config));
     }
 

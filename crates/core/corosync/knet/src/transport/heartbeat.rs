@@ -33,7 +33,9 @@ impl Knet {
                     link.on_pause(now, lateness);
                 }
                 let is_loaded = link.is_loaded();
-                failures.extend(link.check(now).map(|failure| (*node, link.number(), failure, is_loaded)));
+                failures.extend(
+                    link.check(now).map(|failure| (*node, link.number(), failure, is_loaded)),
+                );
                 link.ping_if_due(now, sender, &mut self.out);
             }
         }

@@ -60,7 +60,8 @@ impl Knet {
     pub(super) fn offer_route(&mut self, now: Mono, node: NodeId) {
         let requesters = self.peers.get_mut(&node).map(Peer::take_route_requesters);
         for requester in requesters.into_iter().flatten() {
-            if let Some(link) = self.peers.get_mut(&requester).and_then(|peer| peer.best_link(now)) {
+            if let Some(link) = self.peers.get_mut(&requester).and_then(|peer| peer.best_link(now))
+            {
                 link.send(Packet::RouteOffer(vec![node]).encode(self.config.node), &mut self.out);
             }
         }

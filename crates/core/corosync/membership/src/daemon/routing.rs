@@ -177,8 +177,7 @@ impl Membership {
             ServiceOutput::ReopenLogs { requester } => {
                 self.out.push(Output::ReopenLogs);
                 let status = Status::Ok;
-                self.services
-                    .handle(now, services::Input::LogsReopened { requester, status });
+                self.services.handle(now, services::Input::LogsReopened { requester, status });
             }
             ServiceOutput::Shutdown => self.leave(now),
             ServiceOutput::Killed { .. } => self.exit(EXIT_KILLED),

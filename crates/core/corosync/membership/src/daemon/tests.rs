@@ -145,7 +145,7 @@ fn a_contradiction_is_refused_at_the_start_with_its_reason() {
 }
 
 #[test]
-fn the_map_says_who_may_connect() {
+fn cmap_controls_which_users_may_connect() {
     let mut node = running();
     node.core.cmap.set("uidgid.uid.100", services::cmap::Value::U8(1));
     node.core.cmap.set("uidgid.config.uid.100", services::cmap::Value::U8(1));
@@ -253,7 +253,7 @@ fn a_protected_datagram_for_another_node_is_counted_and_goes_no_further() {
 }
 
 #[test]
-fn in_the_clear_the_target_means_nothing() {
+fn the_target_of_an_unprotected_datagram_is_ignored() {
     let mut node = running();
     node.input(join_for(2));
     assert_eq!(statistic(&node.core, Now::default(), "stats.crypto.misdirected"), None);
@@ -277,7 +277,7 @@ fn the_ring_leaves_room_for_the_envelope() {
 }
 
 #[test]
-fn stopping_leaves_in_good_order() {
+fn stopping_leaves_the_ring_cleanly() {
     let mut node = running();
     node.input(Input::Stop);
     let outputs = node.outputs.iter().filter(|output| !matches!(output, Output::Log { .. }));
@@ -287,7 +287,7 @@ fn stopping_leaves_in_good_order() {
 }
 
 #[test]
-fn a_setup_comes_back_and_damage_is_refused() {
+fn a_setup_round_trips_and_damage_is_refused() {
     let setup = Setup { stored_votes: Some(vec![1, 0, 0, 0]), ..setup(CONF) };
     let bytes = setup.encode();
     assert_eq!(Setup::decode(&bytes), Ok(setup));

@@ -51,7 +51,7 @@ fn drain(cfg: &mut Cfg) -> Vec<String> {
 }
 
 #[test]
-fn nobody_is_asked_where_nobody_tracks() {
+fn a_shutdown_without_trackers_needs_no_vote() {
     let mut cfg = with_clients(&[]);
     assert_eq!(request(&mut cfg, 1, TRYSHUTDOWN, 0), ["Shutdown", "1 <- 9 1"]);
     let mut cfg = with_clients(&[1]);
@@ -59,7 +59,7 @@ fn nobody_is_asked_where_nobody_tracks() {
 }
 
 #[test]
-fn immediate_asks_nobody() {
+fn an_immediate_shutdown_needs_no_vote() {
     let mut cfg = with_clients(&[2, 3]);
     assert_eq!(request(&mut cfg, 1, TRYSHUTDOWN, 2), ["Shutdown", "1 <- 9 1"]);
 }
@@ -86,7 +86,7 @@ fn all_yes_or_regardless_ends_the_node() {
 }
 
 #[test]
-fn silence_is_a_no_and_leaving_is_a_yes() {
+fn a_silent_client_vetoes_and_one_that_leaves_does_not() {
     let mut cfg = with_clients(&[2, 3]);
     request(&mut cfg, 1, TRYSHUTDOWN, 0);
     assert_eq!(cfg.poll_timeout(), Some(at(5000).mono));
@@ -100,7 +100,7 @@ fn silence_is_a_no_and_leaving_is_a_yes() {
 }
 
 #[test]
-fn a_vote_ends_with_its_asker() {
+fn a_vote_ends_when_its_requester_disconnects() {
     let mut cfg = with_clients(&[2]);
     request(&mut cfg, 1, TRYSHUTDOWN, 0);
     cfg.closed(Conn(1));
@@ -109,7 +109,7 @@ fn a_vote_ends_with_its_asker() {
 }
 
 #[test]
-fn who_comes_during_a_vote_is_asked_too() {
+fn a_client_that_starts_tracking_during_a_vote_votes_too() {
     let mut cfg = with_clients(&[2]);
     request(&mut cfg, 1, TRYSHUTDOWN, 0);
     assert_eq!(request(&mut cfg, 3, TRACKSTART, 0), ["ask 3 1", "3 <- 2 1"]);
@@ -118,7 +118,7 @@ fn who_comes_during_a_vote_is_asked_too() {
 }
 
 #[test]
-fn only_the_asker_of_this_node_hears_of_its_reload() {
+fn only_a_local_requester_gets_the_reply_to_a_reload() {
     let mut cfg = with_clients(&[]);
     assert_eq!(request(&mut cfg, 1, RELOAD, 0), ["Reload { requester: Conn(1) }"]);
     let message = Message::Reload { requester: Conn(1) };

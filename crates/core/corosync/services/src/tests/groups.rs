@@ -82,7 +82,7 @@ fn three_joined() -> Model {
 }
 
 #[test]
-fn joins_are_told_in_one_order() {
+fn joins_are_reported_in_one_order() {
     let mut model = three_joined();
     let all = [(1, 10, 0), (2, 20, 0), (3, 30, 0)];
     let first: Vec<Change> = changes(&mut model, 1, 7);
@@ -136,7 +136,7 @@ fn a_node_that_restarts_quickly_is_lost_all_the_same() {
 }
 
 #[test]
-fn the_end_of_a_process_is_told() {
+fn the_exit_of_a_process_is_reported() {
     let mut model = three_joined();
     drop(model.events(1, 7));
     model.input(2, Input::Closed(Conn(7)));
@@ -282,7 +282,7 @@ fn assert_same_lists(model: &Model, nodes: &[u32], count: usize) {
 /// After random joins, exits, restarts, partitions and merges, all nodes list exactly the processes
 /// that exist.
 #[test]
-fn random_histories_end_in_the_truth() {
+fn random_histories_converge_on_the_true_membership() {
     for seed in 0..200 {
         history(seed);
     }

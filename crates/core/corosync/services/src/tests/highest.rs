@@ -8,10 +8,10 @@ use super::model::Model;
 
 #[cfg(debug_assertions)]
 pub(crate) const SCENARIOS: &[fn()] = &[
-    one_node_alone_never_acts,
+    one_node_alone_is_never_quorate,
     what_was_seen_is_waited_for_after_a_start,
-    members_tell_what_they_have_seen,
-    nobody_acts_before_the_disk_has_it,
+    members_share_the_highest_votes_seen,
+    no_node_is_quorate_before_the_votes_are_persisted,
 ];
 
 fn unconfigured() -> Config {
@@ -37,7 +37,7 @@ fn stored(model: &Model, node: u32) -> Option<u32> {
 }
 
 #[test]
-fn one_node_alone_never_acts() {
+fn one_node_alone_is_never_quorate() {
     let mut model = Model::new(3, unconfigured());
     model.become_rings(&[&[1], &[2], &[3]]);
     assert_eq!(model.quorate(), []);
@@ -76,7 +76,7 @@ fn what_was_seen_is_waited_for_after_a_start() {
 }
 
 #[test]
-fn members_tell_what_they_have_seen() {
+fn members_share_the_highest_votes_seen() {
     let mut model = formed(5);
     (1..=5).for_each(|node| model.boot(node));
     (6..=7).for_each(|node| model.boot(node));
@@ -111,7 +111,7 @@ fn an_administrator_lowers_it_and_nobody_else() {
 }
 
 #[test]
-fn nobody_acts_before_the_disk_has_it() {
+fn no_node_is_quorate_before_the_votes_are_persisted() {
     let mut model = Model::new(0, unconfigured());
     model.slow_disks = true;
     (1..=3).for_each(|node| model.boot(node));

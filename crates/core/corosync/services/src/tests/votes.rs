@@ -11,7 +11,7 @@ use crate::Input;
 
 #[cfg(debug_assertions)]
 pub(crate) const SCENARIOS: &[fn()] = &[
-    a_majority_acts_and_a_half_does_not,
+    a_majority_is_quorate_and_a_half_is_not,
     wait_for_all_waits_after_a_start_only,
     two_node_goes_on_with_one_and_starts_with_two,
     two_node_means_two_nodes,
@@ -20,7 +20,7 @@ pub(crate) const SCENARIOS: &[fn()] = &[
     the_last_man_stands_after_the_window,
     expected_votes_survive_a_restart,
     what_is_not_on_disk_does_not_count,
-    a_frozen_node_does_not_act,
+    a_paused_node_is_not_quorate,
 ];
 
 fn formed(nodes: u32, config: Config) -> Model {
@@ -31,7 +31,7 @@ fn formed(nodes: u32, config: Config) -> Model {
 }
 
 #[test]
-fn a_majority_acts_and_a_half_does_not() {
+fn a_majority_is_quorate_and_a_half_is_not() {
     let mut model = Model::new(3, equal(3));
     assert_eq!(model.quorate(), [], "nobody acts before there is a ring");
     model.become_rings(&[&[1], &[2], &[3]]);
@@ -131,7 +131,7 @@ fn a_tie_breaker_yields_to_a_possible_majority() {
 /// The nodes that left are counted, and not the amount by which the ring shrank. Here a node that
 /// was partitioned earlier rejoins in the same change.
 #[test]
-fn who_comes_back_does_not_make_up_for_who_is_lost() {
+fn joining_nodes_do_not_offset_lost_nodes() {
     let config = Config { auto_tie_breaker: true, wait_for_all: Some(true), ..equal(5) };
     let mut model = formed(5, config);
     model.become_rings(&[&[1], &[2, 3, 4, 5]]);
@@ -162,7 +162,7 @@ fn the_last_man_stands_after_the_window() {
 }
 
 #[test]
-fn leaving_in_good_order_shrinks_the_cluster_with_allow_downscale() {
+fn a_clean_leave_shrinks_the_cluster_with_allow_downscale() {
     let config = Config { allow_downscale: true, expected_votes: Some(2), ..equal(4) };
     let mut model = formed(4, config);
     let quorum = |model: &Model| model.services(1).votequorum().expect("votes").quorum();
@@ -219,7 +219,7 @@ fn what_is_not_on_disk_does_not_count() {
 }
 
 #[test]
-fn a_frozen_node_does_not_act() {
+fn a_paused_node_is_not_quorate() {
     let mut model = formed(3, equal(3));
     let window = Duration::from_secs(60);
     model.input(3, Input::Paused);
@@ -285,7 +285,7 @@ fn a_device_gives_its_vote_and_takes_it_back_when_silent() {
 }
 
 #[test]
-fn what_contradicts_itself_does_not_start() {
+fn contradictory_options_prevent_the_start() {
     let device = Some(crate::votequorum::Device::default());
     let odd = Config { auto_tie_breaker: true, last_man_standing: true, ..equal(3) };
     for (config, part) in [

@@ -65,8 +65,10 @@ impl VoteQuorum {
         }
         // A member that has restarted does not know which nodes it left behind, so it counts as
         // lost.
-        let members_with_history = self.voters().filter(|(_, it)| !it.flags.contains(NodeFlags::NO_HISTORY));
-        let members_with_history: BTreeSet<Node> = members_with_history.map(|(node, _)| node).collect();
+        let members_with_history =
+            self.voters().filter(|(_, it)| !it.flags.contains(NodeFlags::NO_HISTORY));
+        let members_with_history: BTreeSet<Node> =
+            members_with_history.map(|(node, _)| node).collect();
         let is_reported = self.voters().any(|(_, it)| it.flags.contains(NodeFlags::SUPERSEDED));
         let is_reported = is_reported && !mutant::active("VQ-15/weaken");
         // Until all members have reported, any of them could still set the flag.

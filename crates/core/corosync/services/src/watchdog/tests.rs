@@ -150,7 +150,7 @@ fn process(node: &mut Node, recovery: &str) {
 }
 
 #[test]
-fn a_process_that_is_not_heard_of_silences_the_watchdog() {
+fn a_process_that_stops_reporting_lets_the_watchdog_expire() {
     let mut node = Node::new(&[("resources.watchdog_device", "/dev/watchdog")]);
     process(&mut node, "watchdog");
     let open = WatchdogCommand::Open { device: "/dev/watchdog".into(), timeout_s: 6 };
@@ -170,7 +170,7 @@ fn a_process_that_is_not_heard_of_silences_the_watchdog() {
 }
 
 #[test]
-fn a_process_that_writes_or_goes_is_well() {
+fn a_process_that_reports_or_is_removed_does_not_fail() {
     let mut node = Node::new(&[("resources.watchdog_device", "/dev/watchdog")]);
     process(&mut node, "watchdog");
     for _ in 0..40 {

@@ -40,7 +40,7 @@ impl Evidence {
         }
     }
 
-    /// Whether a probe is overdue, or all links have been refused.
+    /// Whether a probe is overdue, or "port unreachable" has been received on every link.
     pub(crate) fn is_suspicious(&self, now: Mono) -> bool {
         self.refused_at.is_some() || self.first_probe.is_some_and(|at| at + INTERVAL <= now)
     }

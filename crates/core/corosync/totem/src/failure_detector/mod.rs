@@ -142,12 +142,12 @@ impl FailureDetector {
     pub fn handle_timeout(&mut self, now: Mono) {
         let Some(token) = self.ring.as_ref().map(|ring| ring.token) else { return };
         // A timer that expires late shows that this process was paused.
-        let late = now - self.next_round.min(now);
+        let lateness = now - self.next_round.min(now);
         self.next_round = now + INTERVAL;
         self.failed.clear();
         for (node, evidence) in &mut self.evidence {
-            if late > MARGIN {
-                evidence.on_own_pause(now, late);
+            if lateness > MARGIN {
+                evidence.on_own_pause(now, lateness);
             }
             match evidence.complete_at(token) {
                 Some(at) if at <= now => drop(self.failed.insert(*node)),
@@ -194,7 +194,8 @@ impl FailureDetector {
         let mut survivors = self.evidence.keys().filter(|node| !self.failed.contains(node));
         let is_confirmed = match () {
             () if self.failed.is_empty() => false,
-            // A minority is more likely to be cut off itself, and would only break the ring sooner.
+            // If more than half of the members seem to have failed, this node is more likely to be
+            // cut off itself, and excluding them would only break the ring sooner.
             () if self.failed.len() > self.evidence.len().div_ceil(2) => false,
             () if mutant::active("FAST-2/remove") => true,
             () if mutant::active("FAST-2/weaken") => survivors.any(confirms),

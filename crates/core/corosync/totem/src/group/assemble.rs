@@ -232,7 +232,7 @@ mod tests {
 
     #[cfg(debug_assertions)]
     #[test]
-    fn planted_mistakes_in_assembly_are_found() {
+    fn assembly_mutants_are_detected() {
         for mutant in ["TOTEM-8/remove", "TOTEM-8/weaken"] {
             sansio::mutant::set(Some(mutant));
             let holds =
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_left_begins_anew() {
+    fn partial_messages_of_a_node_that_left_are_discarded() {
         let large = frames(&[1000]);
         let mut assembler = Assembler::default();
         receive(&mut assembler, &large[..3]);

@@ -106,8 +106,8 @@ impl SendQueues {
     }
 
     /// Limits the length of the following frames.
-    pub(crate) fn limit_frames(&mut self, room: usize) {
-        self.frame_capacity = room.max(FRAME_HEADER_LEN + 256).min(self.max_frame_capacity);
+    pub(crate) fn limit_frames(&mut self, capacity: usize) {
+        self.frame_capacity = capacity.max(FRAME_HEADER_LEN + 256).min(self.max_frame_capacity);
     }
 
     pub(crate) fn submit(
@@ -153,9 +153,9 @@ impl SendQueues {
 
     /// Builds the next frame, or returns `None` if no queued message may be sent now.
     pub(crate) fn next_frame(&mut self) -> Option<Frame> {
-        let room = self.frame_capacity;
+        let capacity = self.frame_capacity;
         let queue = if self.is_syncing { &mut self.sync } else { &mut self.ordinary };
-        queue.next_frame(room)
+        queue.next_frame(capacity)
     }
 
     /// Holds back ordinary messages until [`Self::sync_done`].
@@ -211,14 +211,14 @@ struct SendQueue {
 }
 
 impl SendQueue {
-    fn next_frame(&mut self, room: usize) -> Option<Frame> {
-        let lens = self.piece_lengths(room - FRAME_HEADER_LEN);
+    fn next_frame(&mut self, capacity: usize) -> Option<Frame> {
+        let lens = self.piece_lengths(capacity - FRAME_HEADER_LEN);
         let last = lens.len().checked_sub(1)?;
         // The offset within its message at which the last piece ends.
         let end = if last == 0 { self.sent_bytes } else { 0 } + usize::from(lens[last]);
         let fragmented =
             if end < self.messages[last].len() { self.next_fragment_number(last) } else { 0 };
-        let mut body = Vec::with_capacity(room);
+        let mut body = Vec::with_capacity(capacity);
         body.extend_from_slice(&[0, 0, 0, 0, fragmented, self.continuation]);
         let count = u16::try_from(lens.len()).expect("a frame has room for fewer");
         body.extend_from_slice(&count.to_le_bytes());
@@ -229,26 +229,26 @@ impl SendQueue {
         self.sent_bytes = if fragmented == 0 { 0 } else { end };
         self.continuation = fragmented;
         self.must_end_alone &= fragmented != 0;
-        debug_assert!(body.len() <= room);
+        debug_assert!(body.len() <= capacity);
         debug_assert_eq!(self.sent_bytes == 0, self.continuation == 0);
         debug_assert_eq!(self.queued_bytes == 0, self.messages.is_empty());
         Some(Frame { safe, body })
     }
 
-    /// The lengths of the pieces that fill `room`. Each piece also needs two bytes for its length.
-    fn piece_lengths(&self, mut room: usize) -> Vec<u16> {
+    /// The lengths of the pieces that fill `free_len`. Each piece also needs two bytes for its length.
+    fn piece_lengths(&self, mut free_len: usize) -> Vec<u16> {
         // A first fragment that is shorter than this is not worth the copy that reassembly costs
         // every receiver.
         const MIN_FRAGMENT_LEN: usize = 64;
         let mut lens = Vec::new();
         for (index, message) in self.messages.iter().enumerate() {
             let rest = message.len() - if index == 0 { self.sent_bytes } else { 0 };
-            let piece = rest.min(room.saturating_sub(2)).min(usize::from(u16::MAX));
+            let piece = rest.min(free_len.saturating_sub(2)).min(usize::from(u16::MAX));
             if piece < rest && index > 0 && piece < MIN_FRAGMENT_LEN {
                 break;
             }
             lens.push(u16::try_from(piece).expect("bounded above"));
-            room -= piece + 2;
+            free_len -= piece + 2;
             if piece < rest || (index == 0 && self.must_end_alone) {
                 break;
             }
@@ -256,8 +256,9 @@ impl SendQueue {
         lens
     }
 
-    /// Fragments are numbered from 1 in each message. The number wraps from 255 to 2, because
-    /// receivers take 1 as the beginning of a message.
+    /// The fragment number of the frame's last piece, whose index is `last`. Fragments are numbered
+    /// from 1 in each message. The number wraps from 255 to 2, because receivers take 1 as the
+    /// beginning of a message.
     fn next_fragment_number(&self, last: usize) -> u8 {
         if last > 0 || self.continuation == 0 {
             return 1;
@@ -320,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn marks_count_on_and_skip_one() {
+    fn fragment_numbers_wrap_from_255_to_2() {
         let mut send_queues = send_queues();
         send_queues.frame_capacity = 12;
         send_queues.submit(MessageClass::Ordinary, message(600)).unwrap();

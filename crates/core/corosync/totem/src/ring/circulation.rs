@@ -209,9 +209,9 @@ impl TokenCirculation {
         sort_queue: &mut SortQueue,
         source: &mut impl MessageSource,
     ) -> bool {
-        let own_room = ctx.timing.max_messages.saturating_sub(self.last_mcast_count);
-        let room = own_room.min(ctx.timing.window_size.saturating_sub(token.fcc));
-        let allowed = limit_to_queue_span(ctx, token, sort_queue, room);
+        let own_limit = ctx.timing.max_messages.saturating_sub(self.last_mcast_count);
+        let limit = own_limit.min(ctx.timing.window_size.saturating_sub(token.fcc));
+        let allowed = limit_to_queue_span(ctx, token, sort_queue, limit);
         let was_complete = token.aru == token.seq;
         let sent = self.send_new(ctx, now, token, sort_queue, source, allowed);
         self.update_flow_control(token, self.last_mcast_count + sent, self.last_backlog);

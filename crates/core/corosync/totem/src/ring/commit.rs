@@ -127,7 +127,8 @@ impl Commit {
     /// Returns to GATHER if a member of the new ring is gathering again, because that member will
     /// not forward the token.
     pub(crate) fn on_join(self: Box<Self>, ctx: &mut NodeContext, now: Mono, join: &Join) -> Phase {
-        // [KNET-16] A member that has found another node since it agreed refuses the commit token.
+        // [KNET-16] A member that has discovered another node since the consensus will refuse the
+        // commit token, so its join counts even with a lower ring sequence.
         let has_found_more = ctx.is_over_knet
             && join.proc_list.iter().any(|node| !self.lists.proc_list.contains(node));
         // A lower ring sequence shows that the member sent the join before it committed.
@@ -168,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn who_lacks_something_is_marked() {
+    fn members_that_lack_messages_are_marked() {
         let ring = RingId { rep: Node(1), seq: 8 };
         let members = vec![Node(1), Node(2), Node(3)];
         let entries = vec![CommitEntry::EMPTY; 3];

@@ -88,7 +88,7 @@ pub(crate) struct NodeContext {
 impl NodeContext {
     pub(crate) fn new(config: Config) -> Self {
         let seq = Reservation::first_seq(config.stored_ring_id.as_deref());
-        let room = frame_capacity(config.netmtu, config.ipv6);
+        let capacity = frame_capacity(config.netmtu, config.ipv6);
         Self {
             me: config.node,
             timing: config.timing,
@@ -99,7 +99,7 @@ impl NodeContext {
             leave_list: BTreeSet::new(),
             merge_backoff: MergeBackoff::default(),
             failed_to_receive: false,
-            send_queues: SendQueues::new(room, config.max_queue_bytes, config.max_message_len),
+            send_queues: SendQueues::new(capacity, config.max_queue_bytes, config.max_message_len),
             expects_more: false,
             assembler: Assembler::syncing(),
             timers: TimerTable::new(),
@@ -258,8 +258,9 @@ impl NodeContext {
         }
     }
 
-    /// The partial messages of departed nodes are discarded only at the regular configuration,
-    /// because their last fragments may follow the transitional one.
+    /// Passes a configuration to the services. The partial messages of nodes that have left are
+    /// discarded only at the regular configuration, because their last fragments may follow the
+    /// transitional one.
     fn deliver_configuration(&mut self, configuration: Configuration) {
         if configuration.kind == ConfigurationKind::Regular {
             for node in std::mem::take(&mut self.departed) {

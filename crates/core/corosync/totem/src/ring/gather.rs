@@ -184,8 +184,8 @@ impl Gather {
         ctx.arm(now, Timer::SendJoin, u32::try_from(delay_ms).unwrap_or(0));
     }
 
-    /// [TOTEM-3] A node sends no join while its reservation does not cover the next ring. The other
-    /// nodes then continue without it instead of waiting for its disk.
+    /// [TOTEM-3] Sends the join, unless the reservation does not cover the next ring. The other
+    /// nodes then continue without this one instead of waiting for its disk.
     fn send_join(&self, ctx: &mut NodeContext, now: Mono) {
         ctx.reserve_ahead();
         if !ctx.has_reservation() {
@@ -319,8 +319,8 @@ impl Gather {
         std::mem::replace(&mut self.lists, lists) != self.lists
     }
 
-    /// [TOTEM-17] This node cannot exchange messages with a node that is missing from its nodelist,
-    /// so it excludes a new one at once.
+    /// [TOTEM-17] Adds the new nodes of `join` that are missing from the nodelist to the failed
+    /// list, because this node cannot exchange messages with them.
     fn exclude_unlisted(&self, ctx: &mut NodeContext, join: &Join, lists: &mut MembershipLists) {
         let is_new = |node: &Node| !self.old_ring.members.contains(node);
         for node in join.proc_list.iter().copied().filter(is_new) {

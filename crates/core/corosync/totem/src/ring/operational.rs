@@ -38,8 +38,8 @@ enum LingerReason {
 }
 
 /// How long the token waits for a local client's next message. A rotation costs each member about
-/// as much, and it is far below every timeout. The token does not wait for a client that sends one
-/// message at a time, unless that has become a streak.
+/// as much time, and the wait is far below every timeout. The token does not wait for a client that
+/// sends one message at a time, unless those messages form a [`SendingStreak`].
 const LINGER: Duration = Duration::from_micros(200);
 
 /// How long the token of a quiet ring rests in each rotation. A Systole member with something to
@@ -190,7 +190,8 @@ impl Operational {
         Phase::Operational(self)
     }
 
-    /// [TOTEM-14] The rest ends before the previous member would retransmit the token.
+    /// [TOTEM-14] How long the token rests in each rotation. The rest ends before the previous
+    /// member would retransmit the token.
     fn rest_duration(&self, ctx: &NodeContext) -> Duration {
         let members = u32::try_from(self.ring.members.len()).unwrap_or(u32::MAX);
         let longest = Duration::from_millis(ctx.timing.hold_ms.into());

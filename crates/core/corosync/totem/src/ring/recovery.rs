@@ -319,7 +319,7 @@ fn messages_to_recover(
     let low_aru = transitional_entries
         .iter()
         .fold(sort_queue.high_seq, |low_aru, entry| earlier(low_aru, entry.aru));
-    // Every member had the messages that this node has released, so a lower aru is false.
+    // Every member had the messages that this node has released, so a lower aru cannot be genuine.
     let mut seq =
         if before(low_aru, sort_queue.released()) { sort_queue.released() } else { low_aru };
     let mut to_send = VecDeque::new();

@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_sequence_counts_as_none() {
+    fn an_invalid_ring_id_file_counts_as_missing() {
         assert_eq!(Reservation::stored_end(None), 0);
         assert_eq!(Reservation::stored_end(Some(&[1, 2, 3])), 0);
         assert_eq!(Reservation::stored_end(Some(&[0xff; 8])), 0);

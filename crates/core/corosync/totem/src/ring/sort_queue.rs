@@ -171,8 +171,8 @@ impl RingState {
 
     /// Stores a member's message, and returns whether it is new.
     ///
-    /// [TOTEM-2] A message from any other node is dropped. Partial messages are freed when their
-    /// sender leaves the ring, which a node that is not a member never does.
+    /// [TOTEM-2] A message from any other node is dropped. Partial messages are freed only when
+    /// their sender leaves the ring, so those of a non-member would never be freed.
     pub(crate) fn insert(&mut self, mcast: Mcast) -> bool {
         self.members.contains(&mcast.sender) && self.sort_queue.insert(mcast)
     }

@@ -1,4 +1,5 @@
-//! [TOTEM-16] Recognizes a node that sends one message after another while no other node sends.
+//! [TOTEM-16] Detects a *streak*: this node sends one message after another while no other node
+//! sends.
 
 use std::time::Duration;
 

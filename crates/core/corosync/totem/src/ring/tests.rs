@@ -59,7 +59,7 @@ fn a_commit_token_that_lies_is_not_taken() {
 
 #[cfg(debug_assertions)]
 #[test]
-fn planted_mistakes_in_agreement_are_found() {
+fn agreement_mutants_are_detected() {
     for mutant in ["TOTEM-7/remove", "TOTEM-7/weaken"] {
         sansio::mutant::set(Some(mutant));
         let holds = only_agreed_members();

@@ -239,7 +239,7 @@ fn a_node_taken_off_the_list_is_left_out() {
 }
 
 #[test]
-fn sixteen_nodes_form_in_foul_weather() {
+fn sixteen_nodes_form_a_ring_on_a_faulty_network() {
     for seed in 0..5 {
         let mut net = Net::new(seed, 16);
         net.faults.loss_per_mille = 20;

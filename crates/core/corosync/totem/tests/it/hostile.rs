@@ -212,7 +212,7 @@ fn a_join_from_the_end_of_sequences_does_not_end_the_cluster() {
 /// [TOTEM-2] Messages from nodes outside the ring are dropped. Their partial messages would never
 /// be freed.
 #[test]
-fn a_stranger_s_message_is_not_delivered() {
+fn a_message_from_a_non_member_is_not_delivered() {
     let mut net = Net::new(9, 3);
     net.capture = Some(Vec::new());
     net.form(&[1, 2, 3]);

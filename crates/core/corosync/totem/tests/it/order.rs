@@ -203,7 +203,7 @@ fn order_and_virtual_synchrony_hold_under_faults() {
 }
 
 #[test]
-fn a_seed_is_a_run() {
+fn a_seed_determines_the_run() {
     let trace = |seed| {
         let mut net = Net::new(seed, 4);
         net.faults.loss_per_mille = 100;

@@ -77,7 +77,7 @@ fn version_1_and_other_files_start_nothing() {
 }
 
 #[test]
-fn what_fails_is_said() {
+fn failures_are_logged() {
     let mut node = started(LEGACY, Some("/usr/bin/systemctl"));
     let event = ChildEvent::Exited {
         code: 5,
@@ -93,7 +93,7 @@ fn what_fails_is_said() {
 }
 
 #[test]
-fn a_stop_stops_it_first() {
+fn pacemaker_is_stopped_before_the_node_leaves() {
     let mut node = started(LEGACY, Some("/usr/sbin/service"));
     node.connect_pacemaker();
     node.input(Input::Stop);
@@ -107,7 +107,7 @@ fn a_stop_stops_it_first() {
 }
 
 #[test]
-fn a_second_stop_waits_for_nobody() {
+fn a_second_stop_request_does_not_wait() {
     let mut node = started(LEGACY, Some("/usr/sbin/service"));
     node.connect_pacemaker();
     node.input(Input::Stop);

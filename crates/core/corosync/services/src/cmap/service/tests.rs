@@ -160,7 +160,7 @@ fn iterations_see_their_prefix_in_order() {
 }
 
 #[test]
-fn trackers_hear_before_the_answer_and_until_they_stop() {
+fn trackers_are_notified_before_the_reply_and_until_they_stop() {
     let mut bench = Bench::new();
     let (_, handle) = bench.reply(OTHER, id::TRACK_ADD, track("a.", 15, 77));
     let inner = bench.store.track(Some("a.key"), 7).unwrap();

@@ -91,7 +91,7 @@ fn trackers_hear_what_they_asked_for_nearest_first() {
 }
 
 #[test]
-fn counting_tells_no_old_value() {
+fn increment_reports_no_old_value() {
     let mut store = Store::new();
     store.set("stat.tx", Value::U64(1)).unwrap();
     store.set("stat.name", Value::text("x")).unwrap();

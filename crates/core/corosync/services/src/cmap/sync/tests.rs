@@ -92,7 +92,7 @@ fn only_the_first_synchronization_with_others_counts() {
 }
 
 #[test]
-fn what_a_node_hears_of_itself_is_kept_but_not_compared() {
+fn the_local_version_is_stored_but_not_compared() {
     let mut store = with_version(3);
     let mut check = VersionCheck::new();
     check.begin(&store, 1);
