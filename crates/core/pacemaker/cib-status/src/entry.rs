@@ -1,4 +1,4 @@
-//! `<lrm_rsc_op>`
+//! Reads `<lrm_rsc_op>`, an entry of a resource's history.
 
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::key::{

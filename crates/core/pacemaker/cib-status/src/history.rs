@@ -1,4 +1,4 @@
-//! `<lrm_resource>`
+//! Reads `<lrm_resource>`, the history of a resource on a node.
 
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::Task;
@@ -9,12 +9,13 @@ use crate::{Entry, NodeState, add};
 #[derive(Clone, Copy, Debug)]
 pub struct History<'a>(pub NodeRef<'a>);
 
-/// A clone action that was announced to an instance, which has not had the post-notification.
+/// A post-notification that a clone instance is still waiting for: the instance has had the
+/// pre-notification of an action, or has started.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OwedNotification<'a> {
     /// The action's name.
     pub task: Task,
-    /// The names of the nodes on which it was to run, separated by spaces.
+    /// The names of the nodes on which the action was to run, separated by spaces.
     pub nodes: &'a str,
 }
 
@@ -54,7 +55,7 @@ impl<'a> History<'a> {
         self.0.child_with_id(Entry::ELEMENT, id).map(Entry)
     }
 
-    /// The entry that each action replaces, unless it recurs or is a migration.
+    /// The `_last_0` entry, which each action replaces unless it recurs or is a migration.
     pub fn last(self) -> Option<Entry<'a>> {
         self.entries().find(|entry| entry.id().ends_with("_last_0"))
     }

@@ -1,4 +1,4 @@
-//! `<node_state>`
+//! Reads `<node_state>`.
 
 use ha_xml::NodeRef;
 use pcmk_types::boolean::is_true;
@@ -34,7 +34,7 @@ impl<'a> NodeState<'a> {
         self.0.xml_id().unwrap_or_default()
     }
 
-    /// Empty in a state that an attribute update has created.
+    /// The node's name. It is empty in a state that an attribute update has created.
     pub fn name(self) -> &'a str {
         self.0.attr("uname").unwrap_or_default()
     }
@@ -44,7 +44,8 @@ impl<'a> NodeState<'a> {
         self.0.attr("remote_node").is_some_and(is_true)
     }
 
-    /// `in_ccm` is a boolean or a timestamp, depending on the feature set.
+    /// Whether the node is a cluster member, or a connected remote node. `in_ccm` is a boolean or a
+    /// timestamp, depending on the feature set.
     pub fn is_member(self) -> bool {
         self.0.attr("in_ccm").is_some_and(|since| since != "false" && since != "0")
     }
@@ -64,7 +65,8 @@ impl<'a> NodeState<'a> {
         self.0.attr("join")
     }
 
-    /// `down` after a clean shutdown or a fencing. `None` if no DC has had the node join.
+    /// The expected state, which is `down` after a clean shutdown or a fencing. `None` if the node
+    /// has never joined a DC.
     pub fn expected(self) -> Option<&'a str> {
         self.0.attr("expected")
     }

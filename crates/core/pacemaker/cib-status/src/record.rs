@@ -84,8 +84,8 @@ impl<'a> Record<'a> {
     /// Updates the entry with this ID in an `<lrm_resource>`, or adds it. The attributes are in
     /// upstream's order.
     pub fn write(&self, doc: &mut Document, history: NodeId) -> NodeId {
-        let known = History(doc.node(history)).entry(self.id).map(|entry| entry.0.id());
-        let entry = known.unwrap_or_else(|| add(doc, history, Entry::ELEMENT, &[]));
+        let existing = History(doc.node(history)).entry(self.id).map(|entry| entry.0.id());
+        let entry = existing.unwrap_or_else(|| add(doc, history, Entry::ELEMENT, &[]));
         let magic = transition_magic(self.status, self.rc, self.transition_key);
         let times = self.times.map(|it| [it.changed_s, it.exec_ms.into(), it.queue_ms.into()]);
         let times = times.map(|all| all.map(|time| time.to_string()));

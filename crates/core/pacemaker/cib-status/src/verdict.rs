@@ -22,7 +22,7 @@ pub struct Verdict {
     pub banned: BTreeMap<String, BTreeSet<String>>,
 }
 
-/// A reason to wait with some actions.
+/// An instruction to keep some actions out of the graph while a node's state is unknown.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hold {
     /// The kind of action.
@@ -31,7 +31,8 @@ pub struct Hold {
     pub resources: Selection,
     /// The node whose state is in doubt.
     pub node: String,
-    /// A clause in which "it" is the resource, or the node that is not fenced.
+    /// The reason for the hold, as a clause in which "it" is the resource, or the node that is not
+    /// fenced.
     pub reason: String,
     /// What the administrator can do, as a full sentence.
     pub remedy: String,
@@ -40,9 +41,7 @@ pub struct Hold {
 /// What a [`Hold`] prevents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Held {
-    /// Starts.
     Start,
-    /// Promotions.
     Promotion,
     /// The fencing of the hold's node.
     Fencing,

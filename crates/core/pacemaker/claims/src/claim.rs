@@ -14,11 +14,11 @@ pub type Parameters = BTreeMap<String, String>;
 pub enum Role {
     /// Started, or unpromoted.
     Started,
-    /// Promoted.
     Promoted,
 }
 
-/// Decides whether a probe is evidence that the resource has stopped.
+/// How the resource's last action ended, which decides whether a probe is evidence that the
+/// resource has stopped.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum State {
     /// The last action succeeded, so the agent's monitor can be trusted.
@@ -51,7 +51,7 @@ pub struct Migration {
 pub struct Claim {
     /// The agent that started or found the resource.
     pub agent: Agent,
-    /// The parameters with which it did, or with which it last reloaded the resource.
+    /// The parameters with which the resource was started, found or last reloaded.
     pub parameters: Parameters,
     /// The highest role that the resource may have.
     pub role: Role,
@@ -64,7 +64,8 @@ pub struct Claim {
     pub awaited_notifications: BTreeMap<Task, String>,
 }
 
-/// Whether two sets of parameters name the same service. The scheduler adds some that do not.
+/// Whether two sets of parameters name the same service. `crm_feature_set` and `OCF_CHECK_LEVEL`
+/// are ignored, because the scheduler adds them.
 pub fn same_parameters(one: &Parameters, other: &Parameters) -> bool {
     let counts = |(name, _): &(&String, &String)| {
         !["crm_feature_set", "OCF_CHECK_LEVEL"].contains(&&***name)

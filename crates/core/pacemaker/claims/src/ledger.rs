@@ -9,7 +9,8 @@ use sansio::mutant;
 use crate::{Agent, Claim, Migration, Parameters, Role, State, same_parameters};
 
 const META: &str = "CRM_meta_";
-/// Marks a probe that follows one which has found nothing with other parameters.
+/// The meta-attribute that marks a second probe, which follows a probe with other parameters that
+/// has found nothing.
 pub const SECOND_PROBE: &str = "CRM_meta_is_second_probe";
 
 /// An action that does not recur.
@@ -105,19 +106,22 @@ impl Ledger {
         }
     }
 
-    /// An administrator has cleaned up or refreshed the resource.
+    /// Marks a claim as refreshed, because an administrator has cleaned up or refreshed the
+    /// resource.
     pub fn refresh(&mut self, rsc: &str) {
         if let Some(claim) = self.0.get_mut(rsc) {
             claim.state = State::Refreshed;
         }
     }
 
-    /// The node was fenced, or the resource has left the cluster's care.
+    /// Removes a claim, because the resource has stopped, the node was fenced, or the cluster no
+    /// longer manages the resource.
     pub fn release(&mut self, rsc: &str) {
         self.0.remove(rsc);
     }
 
-    /// Creates or renews the claim that a call needs. Fence devices change nothing on a node.
+    /// Creates or renews the claim that a call needs. `None` for a fence device, which changes
+    /// nothing on a node.
     fn claim(&mut self, call: &Call<'_>) -> Option<&mut Claim> {
         if call.agent.class.eq_ignore_ascii_case("stonith") {
             return None;
@@ -228,7 +232,7 @@ impl Call<'_> {
         }
     }
 
-    /// With `on-fail=ignore`, the administrator has declared every stop a success.
+    /// Whether a stop counts as successful. With `on-fail=ignore`, every stop does.
     fn has_stopped(&self, outcome: Outcome) -> bool {
         let is_ignored = self.meta("on_fail").is_some_and(|it| it.eq_ignore_ascii_case("ignore"));
         outcome.is_success()

@@ -34,9 +34,9 @@ impl ClientServer {
     /// Evicts a client whose queue is full.
     pub(crate) fn on_blocked(&mut self, rt: &mut Runtime, conn: Conn) {
         if self.clients.closed(conn).is_some() {
-            let why = "it is not reading its messages";
-            rt.log(Level::Warning, format!("Evicting a client because {why}"));
-            rt.push(Output::Close { conn, why: why.into() });
+            let reason = "it is not reading its messages";
+            rt.log(Level::Warning, format!("Evicting a client because {reason}"));
+            rt.push(Output::Close { conn, why: reason.into() });
         }
     }
 
@@ -59,7 +59,8 @@ impl ClientServer {
         // The receiving controller sets the source node, so a client cannot forge it.
         let root = request.root().id();
         request.remove_attr(root, "src");
-        // A request at the XML limits has no room for its user, and would count as privileged.
+        // // If a request is at the XML limits, its user cannot be added, and without a user it
+        // would count as privileged.
         if ["crm_user", "acl_target"].iter().any(|name| request.root().attr(name) != Some(&user)) {
             let text = format!("Rejecting request from user {user}: it has too many attributes");
             rt.log(Level::Warning, text);
@@ -114,7 +115,8 @@ impl ClientServer {
         request
     }
 
-    /// A client states its name and protocol version.
+    /// Records the name in a client's hello, or disconnects the client if that lacks a valid name
+    /// or protocol version.
     fn on_hello(&mut self, rt: &mut Runtime, conn: Conn, hello: NodeRef<'_>) {
         let source = data(hello).unwrap_or(hello);
         let has_version = ["major_version", "minor_version"]
@@ -124,10 +126,10 @@ impl ClientServer {
         if let Some(name) = name.filter(|_| has_version) {
             return self.clients.set_name(conn, name);
         }
-        let why = "its hello message lacks a valid name or version";
-        rt.log(Level::Warning, format!("Rejecting a client: {why}"));
+        let reason = "its hello message lacks a valid name or version";
+        rt.log(Level::Warning, format!("Rejecting a client: {reason}"));
         self.clients.closed(conn);
-        rt.push(Output::Close { conn, why: why.into() });
+        rt.push(Output::Close { conn, why: reason.into() });
     }
 }
 

@@ -10,17 +10,17 @@ use sansio::setup::{self, SetupError};
 /// The default TCP port of Pacemaker Remote.
 pub const REMOTE_PORT: u16 = 3121;
 
-/// What the machine is asked now and then; handed in, as a core cannot ask.
+/// The queries about the local machine. The driver implements them, because a core does no I/O.
 pub trait Machine: CpuTime {
     /// The source of time zone abbreviations for the timestamps of alerts.
     fn zone_name(&self) -> Option<agents::alerts::ZoneName> {
         None
     }
-    /// How many processors there are.
+    /// The number of processors.
     fn processors(&self) -> u32;
-    /// The load over the last minute.
+    /// The load average over the last minute.
     fn load(&self) -> Option<f64>;
-    /// How much time of the processors a daemon of this name has used.
+    /// The CPU time that the daemon with this name has used.
     fn time_of(&self, daemon: &str) -> Option<Duration>;
     /// Whether the watchdog daemon `sbd` runs.
     fn has_sbd(&self) -> bool;
@@ -35,33 +35,34 @@ pub trait Machine: CpuTime {
     }
 }
 
-/// What a controller is made from.
+/// The controller's settings at startup.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The conversation with the membership daemon.
+    /// The settings of the connection to Corosync.
     pub cluster: messaging::cpg::Config,
-    /// How texts travel on local connections.
+    /// The encoding of IPC messages.
     pub codec: Codec,
-    /// The cluster's own user.
+    /// The user ID of the cluster user, `hacluster`.
     pub cluster_uid: Option<u32>,
-    /// Makes the ids of clients, which grant nothing.
+    /// The seed for client IDs, which are not secrets.
     pub seed: u64,
-    /// By which transitions of this life are known; no other life has it.
+    /// Identifies this incarnation of the controller in transition keys. It must be unique.
     pub uuid: String,
-    /// The highest feature set that is spoken.
+    /// The highest feature set that this node supports.
     pub feature_limit: FeatureSet,
-    /// After which time sbd's watchdog ends this node, by the environment.
+    /// `SBD_WATCHDOG_TIMEOUT`: the time after which sbd's watchdog resets this node.
     pub sbd_timeout: Option<String>,
-    /// In which state the node joins for the first time, by the environment:
-    /// `standby`, `online`, or as it was.
+    /// `PCMK_node_start_state`: `standby` or `online` sets the node's state at its first join.
+    /// Otherwise the node keeps the state that the CIB has.
     pub start_state: Option<String>,
-    /// How many actions this node takes at once, by the environment; else by the
-    /// cluster's option.
+    /// `PCMK_node_action_limit`: how many actions this node executes at once. It overrides the
+    /// cluster option `node-action-limit`.
     pub action_limit: Option<u32>,
 }
 
 impl Config {
-    /// The setup for a flight recording, with the names in the environment of agents.
+    /// Encodes the configuration for a flight recording, with the names of the variables in the
+    /// agents' environment.
     pub fn encode(&self, agent_environment: &[(String, String)]) -> Vec<u8> {
         let Self {
             cluster,

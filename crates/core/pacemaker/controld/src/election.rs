@@ -1,4 +1,4 @@
-//! The election of the DC. The `election` crate counts the votes.
+//! The election of the DC. [`messaging::election`] counts the votes.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::fsm::{Fsm, Signal, State};
 use crate::nodes::{LocalNode, Nodes};
 use crate::runtime::Runtime;
 
-/// Does nothing until the local node is known.
+/// This node's part in DC elections. It does nothing until the local node is known.
 #[derive(Default)]
 pub(crate) struct DcElection(Option<Election>);
 
@@ -74,7 +74,8 @@ impl DcElection {
         }
     }
 
-    /// If the voter was the DC, the next election is not delayed by the last lost one.
+    /// Removes the vote of a node that has left. If that node was the DC, the next election is not
+    /// delayed by the last lost one.
     pub(crate) fn remove_voter(&mut self, fsm: &Fsm, name: &str) {
         let Some(election) = &mut self.0 else { return };
         election.remove_voter(name);

@@ -75,7 +75,7 @@ pub(crate) struct Executors {
     /// Added when the local node is known.
     local: Option<Executor>,
     host: Node,
-    /// By node name in lower case.
+    /// The resources of remote nodes, by node name in lower case.
     remote: BTreeMap<String, LocalResources>,
     controller_state: ControllerState,
     codec: Codec,
@@ -83,8 +83,8 @@ pub(crate) struct Executors {
     agent_environment: Vec<(String, String)>,
     alerts: Vec<Alert>,
     metadata: MetadataQueries,
-    /// The nodes, in lower case, that were fenced and have not returned since. Each has
-    /// whether a controller has started on it.
+    /// The nodes, in lower case, that were fenced and have not returned since. The value is whether
+    /// a controller has started on the node since the fencing.
     fenced: BTreeMap<String, bool>,
 }
 
@@ -135,7 +135,8 @@ impl Executors {
         self.remote.get_mut(key)
     }
 
-    /// This controller has connected to a remote node.
+    /// Attaches the resources of a remote node that this controller has connected to. `claims` are
+    /// those that its executor reported, and are released if the node was fenced.
     pub(crate) fn attach_remote(&mut self, rt: &Runtime, name: &str, claims: Ledger) {
         let was_fenced = self.note_return(name);
         let resources = self.remote_or_new(rt, name);
@@ -145,12 +146,14 @@ impl Executors {
         }
     }
 
-    /// [CLAIM-7] A fencing voids the claims that its target may still have when it returns.
+    /// [CLAIM-7] Records that a node was fenced, which voids the claims that it may still have when
+    /// it returns.
     pub(crate) fn note_fencing(&mut self, name: &str) {
         self.fenced.insert(name.to_ascii_lowercase(), false);
     }
 
-    /// Only the DC sees a node join. For the others, the fencing is over with the next controller.
+    /// Records that a node's controller has joined or left the group. Only the DC sees a node's
+    /// join, so the other nodes forget a fencing once the first controller after it has left again.
     pub(crate) fn note_controller(&mut self, name: &str, is_online: bool) {
         let has_started = self.fenced.get_mut(&name.to_ascii_lowercase());
         if has_started.is_some_and(|has_started| std::mem::replace(has_started, is_online)) {
@@ -158,7 +161,8 @@ impl Executors {
         }
     }
 
-    /// Returns whether the node was fenced since it last returned.
+    /// Clears the record of a node's fencing. Returns whether the node was fenced since it last
+    /// returned.
     pub(crate) fn note_return(&mut self, name: &str) -> bool {
         self.fenced.remove(&name.to_ascii_lowercase()).is_some()
     }
@@ -214,7 +218,8 @@ impl Executors {
         self.all().map(|resources| resources.pending_actions()).sum()
     }
 
-    /// False if the action is for a remote node that is not connected here.
+    /// Whether this controller can execute an action: false if it is for a remote node that is not
+    /// connected here.
     pub(crate) fn reaches_node_of(&self, nodes: &Nodes, action: NodeRef<'_>) -> bool {
         remote_target(nodes, action).is_none_or(|name| {
             self.remote.get(&name.to_ascii_lowercase()).is_some_and(LocalResources::is_ready)
@@ -379,7 +384,8 @@ impl Executors {
         }
     }
 
-    /// Remote nodes go first: the results on one precede the result of its connection's stop.
+    /// The next queued output, with the key of its node. Remote nodes go first, so that a node's
+    /// results precede the result of its connection's stop.
     fn next_output(&mut self) -> Option<(String, Output)> {
         let local = self.local.as_mut().map(|executor| (&self.host.name, &mut executor.resources));
         let mut all = self.remote.iter_mut().chain(local);
@@ -391,7 +397,8 @@ impl Executors {
         local.into_iter().chain(self.remote.values_mut())
     }
 
-    /// The key of the local node is its name.
+    /// The resources of the node with this key: the local node's name, or a remote node's name in
+    /// lower case.
     fn by_key(&mut self, key: &str) -> Option<&mut LocalResources> {
         if key == self.host.name { self.local() } else { self.remote(key) }
     }

@@ -131,7 +131,7 @@ impl Fsm {
         self.dc().is_some_and(|dc| dc.eq_ignore_ascii_case(name))
     }
 
-    /// Whether a DC is known and is not this node.
+    /// Whether a DC is known and is a node other than `name`.
     pub(crate) fn dc_is_not(&self, name: &str) -> bool {
         self.dc.is_some() && !self.dc_is(name)
     }
@@ -283,7 +283,8 @@ impl State {
         *self == Self::Member || self.is_scheduling_cycle()
     }
 
-    /// Whether a DC in this state may have a transition. It keeps it during an election.
+    /// Whether a DC in this state may have a transition. A DC keeps its transition during an
+    /// election.
     pub(crate) fn runs_transitions(&self) -> bool {
         *self == Self::Election || self.is_dc_state()
     }

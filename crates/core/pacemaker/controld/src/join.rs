@@ -50,7 +50,8 @@ impl JoinState {
         Self { start_state, ..Self::default() }
     }
 
-    /// Notes where `standby` is set already. A second pair after it would have no effect.
+    /// Records the IDs of the local node's existing `standby` attribute, so that the start state
+    /// overwrites it. A second `nvpair` after it would have no effect.
     pub(crate) fn on_standby_query(&mut self, nodes: &Nodes, reply: &CibReply) {
         let entry = reply.output().zip(nodes.local());
         let entry =
@@ -97,20 +98,21 @@ impl MemberJoin<'_> {
 
     /// Adopts the DC's feature set, and queries the CIB's version for the join request.
     pub(crate) fn on_offer(&mut self, offer: NodeRef<'_>) {
-        let theirs =
+        let dc_feature_set =
             offer.attr("crm_feature_set").map_or(FeatureSet::UNSTATED_DC, FeatureSet::parse);
         let max = self.fsm.max_feature_set();
-        if !theirs.accepts_joiner(max) {
-            let theirs = offer.attr("crm_feature_set").map_or(theirs.to_string(), str::to_owned);
+        if !dc_feature_set.accepts_joiner(max) {
+            let dc_feature_set =
+                offer.attr("crm_feature_set").map_or(dc_feature_set.to_string(), str::to_owned);
             let text = format!(
-                "Local feature set ({max}) is incompatible with DC's ({theirs}): the cluster is \
+                "Local feature set ({max}) is incompatible with DC's ({dc_feature_set}): the cluster is \
                  newer than this node supports, so upgrade the node"
             );
             self.rt.log(Level::Error, text);
             return self.rt.exit(Exit::Fatal);
         }
         if !self.fsm.is_dc() {
-            self.fsm.set_feature_set(theirs);
+            self.fsm.set_feature_set(dc_feature_set);
         }
         if self.accept_dc(offer) {
             if self.state.start_state.is_some() && !self.state.has_joined {
@@ -211,7 +213,7 @@ impl MemberJoin<'_> {
         true
     }
 
-    /// [CTRL-38] Only the DC can keep a node out of the cluster.
+    /// [CTRL-38] Exits and stays down after a rejected join, unless the sender is not the DC.
     fn on_rejection(&mut self, round: &str, from: &str) {
         let is_from_other = if self.fsm.is_dc() {
             !self.nodes.is_local(from)
@@ -259,20 +261,21 @@ impl MemberJoin<'_> {
 
     /// Sets `standby` as `PCMK_node_start_state` demands.
     fn apply_start_state(&mut self) {
-        let Some(wanted) = &self.state.start_state else { return };
-        let standby = match wanted.to_ascii_lowercase().as_str() {
+        let Some(start_state) = &self.state.start_state else { return };
+        let standby = match start_state.to_ascii_lowercase().as_str() {
             "standby" => "true",
             "online" => "false",
             "default" | "" => return,
             _ => {
-                let text = format!("Unrecognized start state '{wanted}', using 'default'");
+                let text = format!("Unrecognized start state '{start_state}', using 'default'");
                 return self.rt.log(Level::Warning, text);
             }
         };
         let Some(local) = self.nodes.local() else { return };
         let (id, name) = (local.id.to_string(), &local.name);
-        let text =
-            format!("Forcing node {name} to join in {wanted} state per configured environment");
+        let text = format!(
+            "Forcing node {name} to join in {start_state} state per configured environment"
+        );
         self.rt.log(Level::Notice, text);
         let new_ids = || (format!("nodes-{id}"), format!("nodes-{id}-standby"));
         let (set_id, pair_id) = self.state.standby_ids.take().unwrap_or_else(new_ids);

@@ -39,7 +39,7 @@ pub(crate) struct Membership<'a> {
 }
 
 impl Membership<'_> {
-    /// Corosync has formed a new ring, or its quorum has changed.
+    /// Handles a new ring or a change of quorum. `id` is the ring's sequence number.
     pub(crate) fn on_view(&mut self, is_quorate: bool, id: u64) {
         self.on_quorum(is_quorate);
         self.nodes.set_membership_id(id);
@@ -177,7 +177,7 @@ impl Membership<'_> {
         let has_changed = self.nodes.is_quorate() != is_quorate;
         self.nodes.set_quorate(is_quorate);
         if has_changed && is_quorate {
-            self.nodes.expect_arrivals(self.rt.now().mono + QUORUM_SETTLES);
+            self.nodes.await_missing_nodes(self.rt.now().mono + QUORUM_SETTLES);
         }
         if !self.fsm.is_dc() || !has_changed {
             return;
@@ -216,8 +216,9 @@ impl Membership<'_> {
         delete_attributes(self.rt, self.cib, name, Some("shutdown"));
     }
 
+    /// Makes the scheduler wait briefly for a member whose controller has left unexpectedly.
     /// pacemakerd respawns a failed controller at once, and the new one reports what runs on its
-    /// node. That is no reason to fence the node.
+    /// node, so the node need not be fenced.
     fn await_respawn(&mut self, peer: &Peer, node: u32) {
         let is_going_down = self.transition.planned_down(&node.to_string()).is_some()
             || self.nodes.roster().get(node).expected == Some(Expected::Down);
@@ -226,12 +227,12 @@ impl Membership<'_> {
         }
     }
 
-    /// Applies the arrival or departure of a node or its controller to the transition and the CIB.
-    fn update_as_dc(&mut self, peer: &Peer, name: &str, has_arrived: bool, mut fields: Fields) {
+    /// Applies the joining or leaving of a node or its controller to the transition and the CIB.
+    fn update_as_dc(&mut self, peer: &Peer, name: &str, is_up: bool, mut fields: Fields) {
         let Some(node) = peer.node.map(|node| node.0).filter(|_| self.fsm.is_dc()) else { return };
         let node_id = node.to_string();
         match self.transition.planned_down(&node_id) {
-            _ if has_arrived => {
+            _ if is_up => {
                 if peer.is_active() {
                     self.fsm.raise_first(Signal::NodeJoin(Some(name.to_owned())));
                 }
@@ -266,7 +267,7 @@ impl Membership<'_> {
         self.write_state(node, fields, format!("Status update for node {name}"));
     }
 
-    /// Applies the arrival or departure of a remote node to the transition and the CIB.
+    /// Applies the connection or loss of a remote node to the transition and the CIB.
     fn update_remote_as_dc(&mut self, name: &str, state: Option<MembershipState>) {
         if !self.fsm.is_dc() {
             return;

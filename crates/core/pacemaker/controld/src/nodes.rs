@@ -32,8 +32,9 @@ pub(crate) struct Nodes {
     has_been_quorate: bool,
     has_kept_quorum: bool,
     /// Until when further nodes are expected, after the partition has gained quorum.
-    arrivals_until: Mono,
-    /// The partition had quorum when this controller started. A node that leaves it has failed.
+    awaits_nodes_until: Mono,
+    /// Whether the partition had quorum when this controller started. Only nodes that were never
+    /// seen are then awaited, because a node that has left has failed.
     awaits_only_unseen: bool,
     /// Unit tests have no Corosync, and read the messages to peers from here.
     #[cfg(test)]
@@ -50,7 +51,7 @@ impl Nodes {
             is_quorate: false,
             has_been_quorate: false,
             has_kept_quorum: false,
-            arrivals_until: Mono(0),
+            awaits_nodes_until: Mono(0),
             awaits_only_unseen: false,
             #[cfg(test)]
             sent: Vec::new(),
@@ -98,7 +99,7 @@ impl Nodes {
         self.local = Some(node);
     }
 
-    /// Empty until the local node is known.
+    /// The local node's name, which is empty until the controller has joined the CPG group.
     pub(crate) fn local_name(&self) -> &str {
         self.local.as_ref().map_or("", |local| &local.name)
     }
@@ -130,13 +131,14 @@ impl Nodes {
         self.has_kept_quorum &= is_quorate;
     }
 
-    pub(crate) fn expect_arrivals(&mut self, until: Mono) {
-        self.arrivals_until = until;
+    /// Makes the scheduler wait for missing nodes until this time, after quorum was gained.
+    pub(crate) fn await_missing_nodes(&mut self, until: Mono) {
+        self.awaits_nodes_until = until;
         self.awaits_only_unseen = self.membership_id == 0;
     }
 
     /// [CTRL-36] [CTRL-71] Until when the scheduler waits for nodes that it would otherwise fence.
-    pub(crate) fn arrival_deadline(&self, now: Mono) -> Option<Mono> {
+    pub(crate) fn node_wait_deadline(&self, now: Mono) -> Option<Mono> {
         let is_missing = |peer: &Peer| {
             let is_down = |node: Node| self.roster.get(node.0).expected == Some(Expected::Down);
             let is_lost = |node: Node| self.awaits_only_unseen && self.has_seen(node.0);
@@ -144,8 +146,8 @@ impl Nodes {
                 && !peer.node.is_some_and(|it| is_down(it) || is_lost(it))
         };
         let is_expected =
-            self.is_quorate && now < self.arrivals_until && self.iter().any(is_missing);
-        self.roster.respawn_deadline(now).max(is_expected.then_some(self.arrivals_until))
+            self.is_quorate && now < self.awaits_nodes_until && self.iter().any(is_missing);
+        self.roster.respawn_deadline(now).max(is_expected.then_some(self.awaits_nodes_until))
     }
 
     /// Whether this node has had quorum ever since its last join.
@@ -210,12 +212,12 @@ impl Nodes {
 
     /// A node's name as the CIB spells it. Clients may use any case, but XPath compares exactly.
     pub(crate) fn canonical_name(&mut self, name: &str) -> String {
-        let known = match self.with_cache(|peers| peers.find_known(0, Some(name), true)) {
+        let spelling = match self.with_cache(|peers| peers.find_known(0, Some(name), true)) {
             Some(KnownNode::Peer(key)) => self.cache().peer(key).and_then(|peer| peer.name.clone()),
             Some(KnownNode::Configured(node)) => Some(node.name),
             None => None,
         };
-        known.unwrap_or_else(|| name.to_owned())
+        spelling.unwrap_or_else(|| name.to_owned())
     }
 
     /// Whether a remote or guest node has this name, which is also its ID.

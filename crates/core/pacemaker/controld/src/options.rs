@@ -50,7 +50,7 @@ pub(crate) struct Options {
     pub(crate) has_fencing: bool,
     /// `startup-fencing`
     pub(crate) fences_unseen: bool,
-    /// As a fraction. With 0, the system load is ignored.
+    /// `load-threshold` as a fraction. With 0, the system load is ignored.
     pub(crate) load_threshold: f64,
     pub(crate) node_action_limit: u32,
     pub(crate) has_cluster_name: bool,
@@ -59,7 +59,7 @@ pub(crate) struct Options {
     /// A warning for each invalid value of an option or an alert.
     invalid: Vec<String>,
     /// For each option, the IDs of its set and of its `nvpair`.
-    places: BTreeMap<String, (String, String)>,
+    nvpair_ids: BTreeMap<String, (String, String)>,
     /// The feature set with which the options were read.
     feature_set: FeatureSet,
 }
@@ -71,7 +71,10 @@ impl Default for Options {
 }
 
 impl Options {
-    fn of(values: &BTreeMap<String, String>, places: BTreeMap<String, (String, String)>) -> Self {
+    fn of(
+        values: &BTreeMap<String, String>,
+        nvpair_ids: BTreeMap<String, (String, String)>,
+    ) -> Self {
         let mut read = OptionReader::new(values);
         let quorum_policy = read.choice(&spec::NO_QUORUM_POLICY);
         Self {
@@ -96,34 +99,34 @@ impl Options {
             has_cluster_name: values.contains_key("cluster-name"),
             watchdog_timeout: read.watchdog_timeout(),
             invalid: read.into_warnings(),
-            places,
+            nvpair_ids,
             feature_set: FeatureSet::DEFAULT,
         }
     }
 
     /// Reads `crm_config`.
     pub(crate) fn read(section: NodeRef<'_>, now: Now, feature_set: FeatureSet) -> Self {
-        let facts = RuleInput { feature_set, ..RuleInput::at(local_time(now)) };
+        let rule_input = RuleInput { feature_set, ..RuleInput::at(local_time(now)) };
         let mut values: BTreeMap<String, String> = BTreeMap::new();
         let sets = AttributeSets::new("cluster_property_set").first(BOOTSTRAP);
-        sets.unpack(section, &facts, &mut Findings::default(), &mut values);
+        sets.unpack(section, &rule_input, &mut Findings::default(), &mut values);
         let (renamed, ignored) = resolve_names(feature_set, |name| values.get(name).cloned());
         values.extend(renamed.into_iter().map(|(name, value)| (name.to_owned(), value)));
-        let mut places = BTreeMap::new();
+        let mut nvpair_ids = BTreeMap::new();
         for set in section.elements().filter(|set| set.is("cluster_property_set")) {
             for pair in set.elements().filter(|pair| pair.is("nvpair")) {
-                if let (Some(name), Some(id), Some(of)) =
+                if let (Some(name), Some(id), Some(set_id)) =
                     (pair.attr("name"), pair.xml_id(), set.xml_id())
                 {
                     // If an option is set twice, update the one that takes precedence.
-                    let place = (of.to_owned(), id.to_owned());
-                    if of == BOOTSTRAP || !places.contains_key(name) {
-                        places.insert(name.to_owned(), place);
+                    let ids = (set_id.to_owned(), id.to_owned());
+                    if set_id == BOOTSTRAP || !nvpair_ids.contains_key(name) {
+                        nvpair_ids.insert(name.to_owned(), ids);
                     }
                 }
             }
         }
-        let mut options = Self { feature_set, ..Self::of(&values, places) };
+        let mut options = Self { feature_set, ..Self::of(&values, nvpair_ids) };
         options.invalid.extend(ignored.iter().map(ToString::to_string));
         options
     }
@@ -173,10 +176,11 @@ impl Options {
             return None;
         };
         let mut options = Self::read(section, rt.now(), feature_set);
-        let facts = RuleInput { feature_set, ..RuleInput::at(local_time(rt.now())) };
+        let rule_input = RuleInput { feature_set, ..RuleInput::at(local_time(rt.now())) };
         let mut findings = Findings::default();
-        let alerts = find("alerts").map(|list| agents::alerts::unpack(list, &facts, &mut findings));
-        options.invalid.extend(findings.issues.into_iter().map(|complaint| complaint.text));
+        let alerts =
+            find("alerts").map(|list| agents::alerts::unpack(list, &rule_input, &mut findings));
+        options.invalid.extend(findings.issues.into_iter().map(|issue| issue.text));
         for warning in options.invalid.iter().filter(|warning| !self.invalid.contains(warning)) {
             rt.log(Level::Warning, warning.clone());
         }
@@ -191,7 +195,7 @@ impl Options {
         let mut sets = BTreeMap::new();
         for (name, value) in values {
             let new = || (BOOTSTRAP.to_owned(), format!("{BOOTSTRAP}-{name}"));
-            let (set, id) = self.places.get(*name).cloned().unwrap_or_else(new);
+            let (set, id) = self.nvpair_ids.get(*name).cloned().unwrap_or_else(new);
             let node = *sets.entry(set.clone()).or_insert_with(|| {
                 add(&mut section, root, "cluster_property_set", &[("id", &set)])
             });
@@ -263,7 +267,7 @@ mod tests {
         assert_eq!(options.transition_delay, Duration::from_secs(2));
         assert_eq!(options.recheck_interval, Duration::from_secs(900));
         assert_eq!(
-            options.places["dc-deadtime"],
+            options.nvpair_ids["dc-deadtime"],
             ("cib-bootstrap-options".to_owned(), "c".to_owned())
         );
         assert!((options.load_threshold - 0.8).abs() < 1e-9);

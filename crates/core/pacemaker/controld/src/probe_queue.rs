@@ -19,7 +19,8 @@ use crate::xml::{add, element, number};
 
 /// The most actions that are pending on a node while it has queued probes.
 pub(crate) const WINDOW: u32 = 32;
-/// The DC sends a node no other action while its probes are queued, so that time is limited.
+/// How long a probe may stay queued. The limit is short, because the DC sends the node no other
+/// action meanwhile.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(3);
 
 /// In a join request: the node understands the following tasks.
@@ -33,7 +34,8 @@ pub(crate) struct QueuedProbes {
     actions: VecDeque<Document>,
     dc: String,
     job_limit: usize,
-    /// So many probes fit the limit by the DC's count. They always start, which ensures progress.
+    /// How many further probes are within the job limit by the DC's count. They always start, which
+    /// ensures progress.
     free: usize,
     deadline: Mono,
 }
@@ -66,7 +68,8 @@ impl ProbeQueue<'_> {
         };
     }
 
-    /// Starts the next probe, or returns all if it could only fail. The result is false if neither is due.
+    /// Starts the next probe, or returns the whole queue to the DC if that probe could only fail.
+    /// Returns false if it did neither.
     pub(crate) fn step(&mut self) -> bool {
         let Some(action) = self.state.actions.front().map(Document::root) else { return false };
         if self.state.free > 0 {
@@ -86,6 +89,7 @@ impl ProbeQueue<'_> {
         true
     }
 
+    /// Empties the queue, and reports its probes to the DC as not started.
     pub(crate) fn return_all(&mut self) {
         let QueuedProbes { actions, dc, .. } = std::mem::take(self.state);
         if actions.is_empty() {

@@ -37,7 +37,9 @@ pub(crate) struct Reconciler<'a> {
 }
 
 impl Reconciler<'_> {
-    /// The DC overwrites every result that is recorded between now and its update.
+    /// Records the revisions of the histories that this node has just sent in its join, and
+    /// schedules a comparison. The DC's update overwrites every result that is recorded in the
+    /// meantime.
     pub(crate) fn on_join_confirmed(&mut self) {
         let connected = self.executors.connected();
         self.schedule.joined_revisions =

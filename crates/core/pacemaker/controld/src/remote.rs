@@ -62,7 +62,8 @@ impl RemoteNode {
     }
 }
 
-/// Nodes are keyed by their names in lower case.
+/// The remote nodes whose connections this controller hosts. A node's key is its name in lower
+/// case.
 #[derive(Debug)]
 pub(crate) struct RemoteNodes {
     by_key: BTreeMap<String, RemoteNode>,
@@ -183,20 +184,20 @@ impl Remote<'_> {
                 node.stream.as_mut()?.register(self.status.rt, &node.name, serves_schemas);
             }
             LinkInput::Frame(frame) => return self.on_frame(key, frame),
-            LinkInput::Closed(why) => {
-                self.lose(key, &format!("Lost connection to remote executor: {why}"));
+            LinkInput::Closed(reason) => {
+                self.lose(key, &format!("Lost connection to remote executor: {reason}"));
             }
         }
         None
     }
 
-    pub(crate) fn on_dial_failed(&mut self, key: &str, error: DialError, why: &str) {
+    pub(crate) fn on_dial_failed(&mut self, key: &str, error: DialError, reason: &str) {
         if error == DialError::Unreachable {
-            return self.lose(key, why);
+            return self.lose(key, reason);
         }
-        let text = format!("Could not connect to Pacemaker Remote node {key}: {why}");
+        let text = format!("Could not connect to Pacemaker Remote node {key}: {reason}");
         self.status.rt.log(Level::Error, text);
-        self.drive(key, |connection, now| connection.on_key_error(now, why));
+        self.drive(key, |connection, now| connection.on_key_error(now, reason));
     }
 
     pub(crate) fn on_timeout(&mut self) {
@@ -211,16 +212,17 @@ impl Remote<'_> {
         }
     }
 
-    /// A fenced node does not close its stream, and the monitor could take long to notice. Without
-    /// a monitor, the scheduler would keep sending it actions, and fence it again when they fail.
+    /// Fails the connection of a node that was fenced. Such a node does not close its stream, and
+    /// the monitor could take long to notice. Without a monitor, the scheduler would keep sending
+    /// it actions, and fence it again when they fail.
     pub(crate) fn on_fenced(&mut self, name: &str) {
-        let why = "Remote node was fenced";
+        let reason = "Remote node was fenced";
         self.executors.note_fencing(name);
         self.drive(&name.to_ascii_lowercase(), |connection, now| {
-            connection.on_lost(now, Loss::Fenced, why);
+            connection.on_lost(now, Loss::Fenced, reason);
         });
         if let Some(local) = self.executors.local() {
-            local.connection_failed(self.status.rt.now(), name, why);
+            local.connection_failed(self.status.rt.now(), name, reason);
         }
     }
 
@@ -270,7 +272,8 @@ impl Remote<'_> {
         }
     }
 
-    /// The connection's probe usually comes first, so the reply arrives before any registration.
+    /// Asks the CIB manager whether it serves schemas. The connection's probe usually triggers
+    /// this, so the reply arrives before any registration.
     fn query_schema_support(&mut self) {
         self.state.serves_schemas = Some(true);
         let version = element("schema", &[("version", "pacemaker-3.10")]);
@@ -313,7 +316,8 @@ impl Remote<'_> {
         self.state.proxy(self.status.rt, key)?.on_message(message, open < SESSIONS_MAX)
     }
 
-    /// After an acknowledgement, the remote executor runs until its connection is stopped.
+    /// Answers a remote executor's request to shut down, which is refused in maintenance mode.
+    /// After an acknowledgement, the executor runs until its connection is stopped.
     fn on_shutdown_request(&mut self, key: &str) {
         let RemoteStatus { rt, attrd, .. } = &mut self.status;
         let Some(RemoteNode { name, stream: Some(stream), is_shutting_down, .. }) =
@@ -335,22 +339,23 @@ impl Remote<'_> {
     }
 
     /// Gives up a stream, or an attempt to open one.
-    fn lose(&mut self, key: &str, why: &str) {
+    fn lose(&mut self, key: &str, reason: &str) {
         let Some(RemoteNode { name, connection, .. }) = self.state.by_key.get(key) else { return };
         let is_unmanaged = self.state.in_maintenance.contains(key);
-        let (level, what) = match (connection.is_active(), is_unmanaged) {
+        let (level, event) = match (connection.is_active(), is_unmanaged) {
             (false, _) => (Level::Info, "Not connected to"),
             (true, false) => (Level::Error, "Lost connection to"),
             (true, true) => (Level::Notice, "Disconnected from unmanaged"),
         };
-        self.status.rt.log(level, format!("{what} Pacemaker Remote node {name}: {why}"));
+        self.status.rt.log(level, format!("{event} Pacemaker Remote node {name}: {reason}"));
         let loss = if is_unmanaged { Loss::Unmanaged } else { Loss::Dropped };
-        self.drive(key, |connection, now| connection.on_lost(now, loss, why));
+        self.drive(key, |connection, now| connection.on_lost(now, loss, reason));
     }
 
-    /// Answers for a connection that cannot exist. Nothing of it is active, so a stop succeeds.
+    /// Completes an action of a connection resource whose ID is invalid. Such a resource is never
+    /// active, so its stop succeeds.
     fn refuse(&mut self, name: &str, request: &ConnectionRequest) {
-        let why = "The ID of a remote connection must be a valid name that no cluster node has";
+        let reason = "The ID of a remote connection must be a valid name that no cluster node has";
         let (call, exit, status) = match request {
             ConnectionRequest::Cancel(call) => (*call, ocf::OK, ExecStatus::Cancelled),
             ConnectionRequest::Execute(action) => match action.task {
@@ -359,7 +364,7 @@ impl Remote<'_> {
                 _ => (action.call, ocf::NOT_CONFIGURED, ExecStatus::Done),
             },
         };
-        let result = ConnectionResult { exit, status, reason: Some(why.to_owned()) };
+        let result = ConnectionResult { exit, status, reason: Some(reason.to_owned()) };
         if let Some(local) = self.executors.local() {
             local.connection_result(self.status.rt.now(), name, call, result);
         }
@@ -432,8 +437,9 @@ impl Remote<'_> {
     }
 }
 
-/// [REM-7] With watchdog fencing, the cluster assumes that a lost node resets itself. A guest is
-/// fenced by stopping its resource instead.
+/// [REM-7] Asks a connected remote node to check its watchdog, because with watchdog fencing the
+/// cluster assumes that a lost node resets itself. A guest is exempt: it is fenced by stopping its
+/// resource.
 fn check_watchdog(status: &mut RemoteStatus<'_>, watchdog: &WatchdogCheck, node: &mut RemoteNode) {
     let is_checked = node.connection.is_active() && !node.connection.is_guest();
     if let Some(stream) = node.stream.as_mut().filter(|_| is_checked)

@@ -50,7 +50,8 @@ sansio::timers! {
         Finalization => "finalization",
         /// `transition-delay`
         TransitionDelay => "delay",
-        /// The wait for a respawned controller is over.
+        /// The wait for a respawned controller, or for missing nodes after quorum was gained, is
+        /// over.
         Respawn => "return",
         /// `cluster-recheck-interval`, or the time that the scheduler asked for.
         Recheck => "recheck",
@@ -156,7 +157,8 @@ impl Runtime {
         self.outputs.pop()
     }
 
-    /// Drops the line if the outputs are nearly full, so that logging never displaces work.
+    /// Logs a line. The line is dropped if the outbox is half full, so that logging never displaces
+    /// work.
     pub(crate) fn log(&mut self, level: Level, text: impl Into<String>) {
         if !self.outputs.is_half_full() {
             self.push(Output::Log { part: "controld", level, text: text.into() });
@@ -208,9 +210,9 @@ impl Runtime {
     }
 
     /// Closes a connection. Inputs that still arrive for it have no owner.
-    pub(crate) fn close(&mut self, conn: Conn, why: &str) {
+    pub(crate) fn close(&mut self, conn: Conn, reason: &str) {
         self.remove_connection(conn);
-        self.push(Output::Close { conn, why: why.into() });
+        self.push(Output::Close { conn, why: reason.into() });
     }
 
     fn add_connection(&mut self, link: LinkId) -> Conn {
@@ -249,7 +251,7 @@ impl Runtime {
         self.exit(if self.must_stay_down { Exit::Fatal } else { status });
     }
 
-    /// Only the first call has an effect.
+    /// Exits with this status. Only the first call has an effect.
     pub(crate) fn exit(&mut self, status: Exit) {
         if !std::mem::replace(&mut self.has_exited, true) {
             self.timers.clear();

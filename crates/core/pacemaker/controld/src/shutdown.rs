@@ -26,7 +26,7 @@ pub(crate) struct Shutdown {
 }
 
 impl Shutdown {
-    /// `shutdown-escalation` has expired.
+    /// Logs that `shutdown-escalation` has expired, and lets the controller stop without approval.
     pub(crate) fn escalate(&mut self, rt: &mut Runtime, fsm: &Fsm) {
         rt.log(
             Level::Error,
@@ -36,14 +36,14 @@ impl Shutdown {
         self.is_escalated = !fsm.is_stopping();
     }
 
-    /// The DC has stopped this node's resources.
+    /// Lets the controller stop, because the DC has stopped this node's resources.
     pub(crate) fn approve(&mut self, fsm: &mut Fsm) {
         self.is_approved = fsm.is_shutting_down();
         fsm.raise(Signal::Stop);
     }
 
-    /// [CTRL-31] Pending actions complete first, then their results reach the CIB, and only then
-    /// does the controller leave the group.
+    /// [CTRL-31] Takes the next step of a shutdown. Pending actions complete first, then their
+    /// results reach the CIB, and only then does the controller leave the group.
     pub(crate) fn advance(
         &self,
         rt: &mut Runtime,
@@ -141,7 +141,8 @@ pub(crate) fn on_approval(
         return rt.log(Level::Warning, text);
     }
     if !fsm.is_shutting_down() {
-        // [CTRL-18] An earlier controller on this node asked. The next one withdraws the request.
+        // // [CTRL-18] An earlier controller on this node requested the shutdown. This one
+        // restarts, and its successor withdraws the request.
         let text = format!("Restarting controller after unexpected shutdown request from {from}");
         rt.log(Level::Error, text);
     }

@@ -19,7 +19,7 @@ use crate::nodes::Roster;
 use crate::options::Options;
 use crate::runtime::{Runtime, Timer};
 
-/// The query fails if the fencer has not seen the option yet, so it is retried.
+/// The delays before retries of the query, which fails if the fencer has not seen the option yet.
 const RETRIES: [Duration; 3] =
     [Duration::from_millis(500), Duration::from_secs(5), Duration::from_secs(5)];
 
@@ -100,7 +100,8 @@ impl WatchdogCheck {
         }
     }
 
-    /// Only the DC follows the connections of other hosts.
+    /// Clears what [`Self::presume_from`] has found. Only the DC reports the connections of other
+    /// hosts.
     pub(crate) fn clear_presumptions(&mut self) {
         self.foreign.clear();
     }
@@ -139,7 +140,8 @@ impl WatchdogCheck {
         self.call == Some(call)
     }
 
-    /// `list` is `None` if the query failed. An empty list means all nodes.
+    /// Checks the local watchdog, given the fencer's list of nodes with watchdog fencing. `list` is
+    /// `None` if the query failed. An empty list means all nodes.
     pub(crate) fn on_reply(
         &mut self,
         rt: &mut Runtime,

@@ -12,11 +12,10 @@ use crate::status::{is_running, may_be_active};
 /// A remote node that is down, and whose connection no graph would start.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Absence {
-    /// The node's name.
     pub node: String,
     /// The address or host name of its remote executor.
     pub server: String,
-    /// `None` for the default.
+    /// The port of its remote executor, or `None` for the default.
     pub port: Option<u16>,
     /// Whether the connection is held because the node has shut down cleanly.
     pub has_shut_down: bool,
@@ -25,6 +24,7 @@ pub struct Absence {
 }
 
 impl Absence {
+    /// The hold that keeps the connection stopped, if the node has shut down cleanly.
     pub(crate) fn hold(&self) -> Option<Hold> {
         let Self { node, server, .. } = self;
         self.has_shut_down.then(|| Hold {
@@ -78,13 +78,15 @@ fn is_zero(interval: &str) -> bool {
     interval.trim().trim_end_matches(char::is_alphabetic).parse() == Ok(0_u32)
 }
 
-/// A rejected key does not count. The node accepts connections all the time then.
+/// Whether the connection's last failure was a start. A rejected authentication key does not count,
+/// because the node's port is then open all the time.
 fn has_failed_start(connection: History<'_>) -> bool {
     connection.last_failure().is_some_and(|failure| {
         failure.task() == Task::Start && failure.rc() != Some(ocf::INVALID_PARAM)
     })
 }
 
+/// Whether any `on-fail` below `parent` is `block` or `stop`.
 fn forbids_retry(parent: NodeRef<'_>) -> bool {
     parent.descendants().filter(|element| element.is_element()).any(|element| {
         let pair = element.attr("value").filter(|_| element.attr("name") == Some("on-fail"));

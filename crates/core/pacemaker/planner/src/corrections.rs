@@ -8,8 +8,9 @@ use pcmk_types::{ExecStatus, Task, ocf};
 use crate::status::{is_failed_probe, may_be_active, runs_on_a_member};
 use crate::{Doubts, Holder};
 
-/// [PLAN-3] The scheduler ignores the history of a node that is down, but not that of a member. A
-/// failure there could never be cleared, because no controller runs.
+/// [PLAN-3] Removes the entries of stopped resources on idle nodes. The scheduler ignores the
+/// history of a node that is down, but not that of a member. A failure there could never be
+/// cleared, because no controller runs.
 pub(crate) fn drop_idle_histories(input: &mut Document, doubts: &Doubts) {
     let idle = nodes(input.root()).filter(|it| doubts.verdict().idle_nodes.contains(it.name()));
     let stopped = idle.flat_map(NodeState::histories).filter(|history| !may_be_active(*history));
@@ -19,9 +20,10 @@ pub(crate) fn drop_idle_histories(input: &mut Document, doubts: &Doubts) {
     }
 }
 
-/// [CTRL-34] The scheduler does not fence a node that has the attribute `shutdown`. The attribute is
-/// deleted when the controller is lost, but that can miss it: a late write brings it back, and a
-/// CIB that has not been synchronized yet has it in a `node_state` without a name.
+/// [CTRL-34] Resets the attribute `shutdown` of nodes that were lost before their shutdown
+/// completed, because the scheduler does not fence a node that has it. The attribute is deleted
+/// when the controller is lost, but may survive that: a late write brings it back, and a CIB that
+/// has not been synchronized yet has it in a `node_state` without a name.
 pub(crate) fn drop_unfinished_shutdowns(input: &mut Document, doubts: &Doubts) {
     let lost = nodes(input.root()).filter(|node| {
         // [REM-25] On a remote node that is down or has lost its host, nothing else would clear
@@ -37,9 +39,10 @@ pub(crate) fn drop_unfinished_shutdowns(input: &mut Document, doubts: &Doubts) {
     }
 }
 
-/// [CTRL-51] A probe that finds a resource active has two entries, and only `_last_0` says which
-/// parameters need a restart. The scheduler would restart the resource because of the other one.
-/// The CIB is left alone: a later failure would be merged into that entry and keep the old digest.
+/// [CTRL-51] Copies a probe's restart digest from `_last_0` to `_last_failure_0`. A probe that
+/// finds a resource active has both entries, and only `_last_0` says which parameters need a
+/// restart. The scheduler would restart the resource because of the other one. The CIB is left
+/// alone: a later failure would be merged into that entry and keep the old digest.
 pub(crate) fn share_restart_digests(input: &mut Document) {
     let mut copies = Vec::new();
     for history in histories(input.root()) {
@@ -61,10 +64,11 @@ pub(crate) fn share_restart_digests(input: &mut Document) {
     }
 }
 
-/// [CTRL-45] With `no-quorum-policy=freeze`, an inquorate partition may recover what it runs. A
-/// failed probe does not show that the resource ran here, and it may run on a lost node, so the
-/// probe counts as "not running". A node that shuts down must still stop the resource: there it
-/// counts as "not configured", after which the resource starts nowhere.
+/// [CTRL-45] Rewrites failed probes as "not running", for an inquorate partition with
+/// `no-quorum-policy=freeze`. Such a partition may recover what it runs, but a failed probe does
+/// not show that the resource ran here, and it may run on a lost node. A node that shuts down must
+/// still stop the resource: there the probe becomes "not configured", after which the resource
+/// starts nowhere.
 pub(crate) fn discount_failed_probes(input: &mut Document) {
     let mut results = Vec::new();
     for node in nodes(input.root()) {

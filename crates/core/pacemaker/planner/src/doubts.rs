@@ -20,18 +20,19 @@ pub struct Doubts {
     /// For each guest node, the resource that contains it.
     containers: BTreeMap<String, String>,
     /// The resources with a pending `migrate_to`.
-    departing: BTreeSet<String>,
+    migrating: BTreeSet<String>,
 }
 
 impl Doubts {
-    /// `unseen` are the remote nodes that may run resources from before the cluster restarted.
+    /// Finds the doubts in a CIB. `unseen` are the remote nodes that may run resources from before
+    /// the cluster restarted.
     pub(crate) fn read(
         cib: &Document,
-        view: UnpackOptions,
+        unpack_options: UnpackOptions,
         unseen: BTreeSet<String>,
         permitted: &mut Permitted,
     ) -> Self {
-        let constraints = Constraints::new(cib, view);
+        let constraints = Constraints::new(cib, unpack_options);
         let mut verdict = members::verdict(cib.root(), &constraints);
         let mut banned_from = |node: &str| {
             let banned = permitted.banned_from(node, &constraints);
@@ -43,8 +44,8 @@ impl Doubts {
         verdict.holds.extend(remotes.holds(members::unprobed(cib.root())));
         let absences = absences::find(cib.root(), &remotes);
         verdict.holds.extend(absences.iter().filter_map(Absence::hold));
-        let departing = crate::migrations::pending_departures(cib);
-        Self { verdict, remotes, absences, containers: guests::containers(cib.root()), departing }
+        let migrating = crate::migrations::pending_migrations(cib);
+        Self { verdict, remotes, absences, containers: guests::containers(cib.root()), migrating }
     }
 
     /// [REM-17] Keeps this partition from taking over nodes that another one may be managing.
@@ -63,8 +64,8 @@ impl Doubts {
     }
 
     /// Whether an earlier transition has begun a migration of the resource that has no result yet.
-    pub fn is_departing(&self, rsc: &str) -> bool {
-        self.departing.contains(rsc)
+    pub fn is_migrating(&self, rsc: &str) -> bool {
+        self.migrating.contains(rsc)
     }
 
     /// The actions that must wait.
@@ -77,7 +78,8 @@ impl Doubts {
         &self.absences
     }
 
-    /// For connected remote nodes, the unprobed resources that may be exempt from probes.
+    /// For each connected remote node, the resources that have an empty history and that the
+    /// configuration may exempt from probes.
     pub fn placeholders(&self) -> &BTreeMap<String, BTreeSet<String>> {
         self.remotes.placeholders()
     }

@@ -33,8 +33,8 @@ pub(crate) fn keep_open_entries(input: &mut Document, now_s: i64) {
     }
 }
 
-/// [PLAN-7] A monitor that has taken over a running one reports no time. Only the times order a
-/// failure after the success of the same call.
+/// [PLAN-7] Dates a monitor's undated success just before the failure of the same call. A monitor
+/// that was merged with a running one reports no time, and only the times order the two entries.
 fn date_merged_monitors(input: &mut Document) {
     let undated = histories(input.root()).filter_map(|history| {
         let failure = history.last_failure().filter(|failure| failure.is_recurring())?;
@@ -49,7 +49,8 @@ fn date_merged_monitors(input: &mut Document) {
     }
 }
 
-/// Logs and tools still show the time that the node recorded.
+/// Sets the `last-rc-change` of an entry. The time that the node recorded is kept in another
+/// attribute, for logs and tools.
 pub(crate) fn advance(input: &mut Document, entry: NodeId, time_s: i64) {
     let element = input.node(entry);
     if let Some(recorded_s) =
@@ -80,8 +81,9 @@ fn connection_loss(history: History<'_>, now_s: i64) -> Option<(NodeId, Vec<Node
     Some((failure.0.id(), times.map(NodeRef::id).collect(), time_s))
 }
 
-/// [CTRL-52] A pending action has not failed, but the scheduler expires it like a failure. It is
-/// old if it is slow, if its node is lost, or if that node's clock is behind.
+/// [CTRL-52] Whether an entry is a pending action other than a monitor. Such an action has not
+/// failed, but the scheduler expires it like a failure. Its entry is old enough for that if the
+/// action is slow, its node is lost, or that node's clock is behind.
 fn is_pending_action(entry: Entry<'_>) -> bool {
     let counts = match entry.task() {
         Task::Monitor => false,
@@ -109,13 +111,13 @@ fn is_failed_action(entry: Entry<'_>) -> bool {
         // A migration has one entry, whatever its result.
         Task::MigrateTo | Task::MigrateFrom => entry.rc() != Some(ocf::OK) && !entry.is_pending(),
         Task::Start | Task::Stop if mutant::active("CTRL-40/weaken") => false,
-        _ => entry.is_last_failure() && leaves_doubt(entry),
+        _ => entry.is_last_failure() && may_leave_active(entry),
     }
 }
 
 /// Whether the failure may have left the resource active. A recurring monitor changes nothing, and
 /// some results of a probe mean that the agent cannot run on the node.
-fn leaves_doubt(entry: Entry<'_>) -> bool {
+fn may_leave_active(entry: Entry<'_>) -> bool {
     entry.task() != Task::Monitor || entry.is_probe() && !matches!(entry.rc(), Some(2..=7))
 }
 

@@ -6,8 +6,9 @@ use cib_status::{History, histories, set};
 use ha_xml::{Document, NodeRef};
 use pcmk_types::Task;
 
-/// [REM-19] `reconnect_interval` counts from the time that the connection's host has recorded. If
-/// its clock was an hour ahead, the node would stay disconnected for that hour.
+/// [REM-19] Remembers the failures of connections whose time is in the DC's future.
+/// `reconnect_interval` counts from the time that the connection's host has recorded. If its clock
+/// was an hour ahead, the node would stay disconnected for that hour.
 #[derive(Debug, Default)]
 pub(crate) struct FutureFailures {
     /// When this DC first saw each failure, by connection and recorded time.

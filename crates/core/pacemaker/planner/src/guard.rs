@@ -27,11 +27,12 @@ pub struct Holder {
 /// The instances that may be active, as a transition proceeds.
 #[derive(Debug, Default)]
 pub struct Guard {
-    /// By the ID of the primitive, without an instance number.
+    /// The instances, by the ID of their primitive without an instance number.
     holders: BTreeMap<String, Vec<Holder>>,
 }
 
 impl Guard {
+    /// Finds the instances that may be active according to a scheduler input.
     pub(crate) fn read(input: NodeRef<'_>, has_fencing: bool) -> Self {
         let has_joined = |node: &NodeState<'_>| {
             node.is_member() && node.has_controller() && node.join() == Some("member")
@@ -42,7 +43,7 @@ impl Guard {
         });
         let needs_no_fencing =
             LazyCell::new(|| configured_with(input, "requires", |it| !it.ends_with("fencing")));
-        let arrivals = crate::migrations::open_arrivals(input);
+        let migration_targets = crate::migrations::unfinished_targets(input);
         let mut guard = Self::default();
         for node in nodes(input) {
             let is_present = has_joined(&node) || node.is_remote() && hosted.contains(node.id());
@@ -50,8 +51,10 @@ impl Guard {
                 && has_fencing
                 && is_configured(input, node)
                 && !mutant::active("PLAN-4/weaken");
-            let is_arriving = |it: History<'_>| arrivals.contains(&(node.name(), it.id()));
-            for history in node.histories().filter(|it| is_held(*it) || is_arriving(*it)) {
+            let is_migration_target =
+                |it: History<'_>| migration_targets.contains(&(node.name(), it.id()));
+            for history in node.histories().filter(|it| is_holder(*it) || is_migration_target(*it))
+            {
                 let has_failed = history.last_failure().map(Entry::call_id)
                     == history.last_action().map(Entry::call_id);
                 let is_ignored = has_failed && ignores_failures.contains(history.id());
@@ -66,7 +69,8 @@ impl Guard {
         guard
     }
 
-    /// The other instances, if there are so many that the action must not run.
+    /// The instances on other nodes, if a start or promotion would exceed the number that the
+    /// resource allows. `None` if the action may run.
     pub fn objection(&self, action: &Action) -> Option<Vec<Holder>> {
         let (rsc, node) =
             instance_of(action).filter(|_| action.header.kind == ActionKind::Resource)?;
@@ -87,7 +91,7 @@ impl Guard {
         (others.len() >= limit.max(1) && !mutant::active("PLAN-4/remove")).then_some(others)
     }
 
-    /// The DC has sent an action to its node.
+    /// Counts the instance of a start or promotion that the DC has sent to its node.
     pub fn on_initiated(&mut self, action: &Action) {
         let task = &action.header.operation;
         let is_guarded = action.header.kind == ActionKind::Resource
@@ -102,9 +106,10 @@ impl Guard {
         }
     }
 
-    /// An action has had its expected result. Of the pseudo-actions, only a guest's fencing counts.
+    /// Removes or demotes the instances that an action with its expected result has ended or
+    /// demoted. Of the pseudo-actions, only a guest's fencing counts.
     pub fn on_success(&mut self, action: &Action) {
-        let Some(node) = action.header.node.as_ref().map(|place| &*place.name) else { return };
+        let Some(node) = action.header.node.as_ref().map(|node| &*node.name) else { return };
         let task = &action.header.operation;
         if *task == Task::Stonith && action.meta("stonith_action") != Some("on") {
             self.holders.values_mut().for_each(|all| all.retain(|holder| holder.node != node));
@@ -145,12 +150,14 @@ fn instance_of(action: &Action) -> Option<(&str, &str)> {
     Some((&action.resource.as_ref()?.id, &action.header.node.as_ref()?.name))
 }
 
-/// Fence devices and remote connections hold nothing on their nodes.
+/// Whether an agent is a fence device or a remote connection, which leave nothing running on their
+/// nodes.
 fn is_exempt(class: Option<&str>, agent: Option<&str>) -> bool {
     class == Some("stonith") || agent == Some("remote")
 }
 
-fn is_held(history: History<'_>) -> bool {
+/// Whether the guard counts a history as an instance that may be active.
+fn is_holder(history: History<'_>) -> bool {
     let Some(last) = history.last_action().filter(|_| may_be_active(history)) else { return false };
     // An unmanaged resource that was stopped by hand has no other record of that.
     let has_ended = history.entries().any(|entry| {
@@ -172,7 +179,8 @@ fn is_configured(cib: NodeRef<'_>, node: NodeState<'_>) -> bool {
     entry.is_some_and(|entry| entry.attr("uname") == Some(node.name()))
 }
 
-/// The primitives to which a selected value of an option might apply, whatever the rules say.
+/// The primitives for which `option` may have a value that `selects` accepts. Rules are not
+/// evaluated and references are not resolved, so the result may include too many.
 fn configured_with(cib: NodeRef<'_>, option: &str, selects: fn(&str) -> bool) -> Selection {
     let has = |scope: NodeRef<'_>| {
         scope.descendants().any(|element| {

@@ -8,6 +8,7 @@
 //! [`simulation`] predicts the CIB that results from an event or from a transition.
 
 mod absences;
+mod connection_hosts;
 mod corrections;
 mod doubts;
 mod expiry;
@@ -22,7 +23,6 @@ mod reach;
 mod remotes;
 pub mod simulation;
 mod status;
-mod takeovers;
 mod unprobed;
 mod unprobed_targets;
 mod unseen;
@@ -95,13 +95,13 @@ pub struct Planner {
 
 impl Planner {
     /// Turns a CIB into the scheduler's input.
-    pub fn prepare(&mut self, cib: Document, view: UnpackOptions) -> Input {
-        let options = options_of(&cib, view);
-        let (mut input, doubts) = self.correct_histories(cib, view, &options);
+    pub fn prepare(&mut self, cib: Document, unpack_options: UnpackOptions) -> Input {
+        let options = options_of(&cib, unpack_options);
+        let (mut input, doubts) = self.correct_histories(cib, unpack_options, &options);
         let guard = Guard::read(input.root(), options.fencing_enabled);
         self.contradicted.retain(|holder| guard.has(holder));
         corrections::present_as_failed(&mut input, &self.contradicted);
-        self.complete(&mut input, view, &doubts);
+        self.complete(&mut input, unpack_options, &doubts);
         let has_claims = cib_status::histories(input.root())
             .any(|history| history.last().is_some_and(|entry| entry.claim().is_some()));
         Input { cib: input, doubts, guard, has_claims }
@@ -110,14 +110,14 @@ impl Planner {
     fn correct_histories(
         &mut self,
         cib: Document,
-        view: UnpackOptions,
+        unpack_options: UnpackOptions,
         options: &ClusterOptions,
     ) -> (Document, Doubts) {
         let lacks_quorum = !is_true(cib.root().attr("have-quorum"));
         let is_frozen = options.no_quorum == NoQuorumPolicy::Freeze && lacks_quorum;
         let mut unseen = self.unseen.update(cib.root());
         unseen.retain(|_| options.fencing_enabled && options.startup_fencing);
-        let mut doubts = Doubts::read(&cib, view, unseen, &mut self.permitted);
+        let mut doubts = Doubts::read(&cib, unpack_options, unseen, &mut self.permitted);
         let mut input = cib;
         corrections::drop_unfinished_shutdowns(&mut input, &doubts);
         corrections::drop_idle_histories(&mut input, &doubts);
@@ -125,25 +125,26 @@ impl Planner {
         if is_frozen {
             corrections::discount_failed_probes(&mut input);
         }
-        takeovers::drop_finished(&mut input);
-        unprobed_targets::assume_arrivals(&mut input);
-        migrations::drop_earlier_arrivals(&mut input);
+        connection_hosts::drop_finished(&mut input);
+        unprobed_targets::assume_reached(&mut input);
+        migrations::drop_stale_migrate_from(&mut input);
         migrations::settle_unanswered(&mut input);
         migrations::assume_started_on_target(&mut input);
         if lacks_quorum && options.no_quorum != NoQuorumPolicy::Ignore {
             migrations::suspend_until_fencing(&mut input);
         }
         if is_frozen {
-            doubts.hold_fencing_of(takeovers::contested(input.root(), &doubts));
+            doubts.hold_fencing_of(connection_hosts::contested(input.root(), &doubts));
         }
         (input, doubts)
     }
 
-    /// Adjusts times and digests, also those of the entries that the corrections have added.
-    fn complete(&mut self, input: &mut Document, view: UnpackOptions, doubts: &Doubts) {
-        expiry::postpone(input, view.now);
+    /// Adjusts times and digests, also those of the entries that the corrections have added, and
+    /// writes the holds into the input.
+    fn complete(&mut self, input: &mut Document, unpack_options: UnpackOptions, doubts: &Doubts) {
+        expiry::postpone(input, unpack_options.now);
         corrections::share_restart_digests(input);
-        self.future_failures.backdate(input, view.now);
+        self.future_failures.backdate(input, unpack_options.now);
         doubts.verdict().write(input);
     }
 
@@ -157,45 +158,46 @@ impl Planner {
 }
 
 /// The input from which a tool predicts the DC's actions. A saved input is returned unchanged.
-pub fn predicted(cib: &Document, view: UnpackOptions) -> Document {
+pub fn predicted(cib: &Document, unpack_options: UnpackOptions) -> Document {
     if is_saved_input(cib) {
         return cib.snapshot();
     }
     let mut planner = Planner::default();
     let (mut input, doubts) =
-        planner.correct_histories(cib.snapshot(), view, &options_of(cib, view));
-    planner.complete(&mut input, view, &doubts);
+        planner.correct_histories(cib.snapshot(), unpack_options, &options_of(cib, unpack_options));
+    planner.complete(&mut input, unpack_options, &doubts);
     input
 }
 
 /// As [`predicted`], but only if the input has a hold.
-pub fn predicted_if_held(cib: &Document, view: UnpackOptions) -> Option<Document> {
-    Some(predicted(cib, view)).filter(|input| !Verdict::read(input.root()).holds.is_empty())
+pub fn predicted_if_held(cib: &Document, unpack_options: UnpackOptions) -> Option<Document> {
+    Some(predicted(cib, unpack_options))
+        .filter(|input| !Verdict::read(input.root()).holds.is_empty())
 }
 
 /// The CIB from which a tool shows the status. It has only the corrections that hide nothing.
-pub fn observed(cib: &Document, view: UnpackOptions) -> Document {
-    let mut shown = cib.snapshot();
+pub fn observed(cib: &Document, unpack_options: UnpackOptions) -> Document {
+    let mut status = cib.snapshot();
     if !is_saved_input(cib) {
-        expiry::keep_open_entries(&mut shown, view.now);
+        expiry::keep_open_entries(&mut status, unpack_options.now);
     }
-    shown
+    status
 }
 
 fn is_saved_input(cib: &Document) -> bool {
     cib.root().attr("execution-date").is_some()
 }
 
-fn options_of(cib: &Document, view: UnpackOptions) -> ClusterOptions {
+fn options_of(cib: &Document, unpack_options: UnpackOptions) -> ClusterOptions {
     let feature_set =
-        view.feature_set.or(sched_model::feature_set_of(cib).ok()).unwrap_or_default();
-    let facts = RuleContext {
-        now: view.now,
-        utc_offset_s: view.utc_offset_s,
+        unpack_options.feature_set.or(sched_model::feature_set_of(cib).ok()).unwrap_or_default();
+    let rule_context = RuleContext {
+        now: unpack_options.now,
+        utc_offset_s: unpack_options.utc_offset_s,
         feature_set,
         ..RuleContext::default()
     };
-    sched_model::options::read(&Arc::new(cib.snapshot()), &facts)
+    sched_model::options::read(&Arc::new(cib.snapshot()), &rule_context)
 }
 
 #[cfg(all(test, debug_assertions))]

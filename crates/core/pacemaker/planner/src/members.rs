@@ -10,9 +10,10 @@ use sansio::mutant;
 use crate::reach::Constraints;
 use crate::status::{is_failed_probe, may_be_promoted, runs_on_a_member};
 
+/// The holds and the idle nodes that result from such members.
 pub(crate) fn verdict(cib: NodeRef<'_>, constraints: &Constraints<'_>) -> Verdict {
     let mut verdict = Verdict::default();
-    for node in unattended(cib).filter(|_| !mutant::active("PLAN-1/remove")) {
+    for node in unjoined(cib).filter(|_| !mutant::active("PLAN-1/remove")) {
         let name = node.name();
         let hold = |held, resources| Hold::for_unknown_member(held, resources, name);
         // Resources keep running when Pacemaker is stopped in maintenance mode.
@@ -39,11 +40,12 @@ pub(crate) fn verdict(cib: NodeRef<'_>, constraints: &Constraints<'_>) -> Verdic
 
 /// A member for whose probes the scheduler waits before it starts any resource.
 pub(crate) fn unprobed(cib: NodeRef<'_>) -> Option<&str> {
-    let mut waiting = unattended(cib).filter(|node| !is_idle(*node));
+    let mut waiting = unjoined(cib).filter(|node| !is_idle(*node));
     waiting.find(|node| node.histories().next().is_none()).map(NodeState::name)
 }
 
-fn unattended(cib: NodeRef<'_>) -> impl Iterator<Item = NodeState<'_>> {
+/// The members whose controller is not running or has not joined the DC.
+fn unjoined(cib: NodeRef<'_>) -> impl Iterator<Item = NodeState<'_>> {
     let members = cluster_nodes(cib).filter(|node| node.is_member());
     members.filter(|node| !node.has_controller() || node.join() == Some("down"))
 }
@@ -68,6 +70,7 @@ fn only_failed_probes(cib: NodeRef<'_>) -> BTreeSet<String> {
     ids(failed.filter(|history| !runs_on_a_member(cib, history.id())))
 }
 
+/// The resource IDs of these histories, without instance numbers.
 pub(crate) fn ids<'a>(histories: impl Iterator<Item = History<'a>>) -> BTreeSet<String> {
     histories.map(|history| clone_strip(history.id()).to_owned()).collect()
 }

@@ -17,39 +17,43 @@ use crate::status::{is_lost, is_running, runs_on_a_member};
 /// lost the `migrate_to`, or [CTRL-44] the target is lost.
 pub(crate) fn assume_started_on_target(input: &mut Document) {
     let pending = entries(input, &Task::MigrateFrom).filter(|(_, entry)| entry.is_pending());
-    let arriving = pending.filter(|(history, entry)| {
+    let orphaned = pending.filter(|(history, entry)| {
         lacks_source_entry(input, *history, *entry) || lost_target(input, *entry).is_some()
     });
     present_as_starts(
-        arriving.map(|(it, entry)| (entry.0.id(), it.id().to_owned())).collect(),
+        orphaned.map(|(it, entry)| (entry.0.id(), it.id().to_owned())).collect(),
         input,
     );
-    for arrival in unrecorded_arrivals(input) {
-        arrival.write(input);
+    for start in starts_on_lost_targets(input) {
+        start.write(input);
     }
 }
 
 /// [PLAN-8] Removes a `migrate_from` that belongs to an earlier migration than the source's
-/// `migrate_to`. The scheduler would take it for the answer, and so the target for stopped.
-pub(crate) fn drop_earlier_arrivals(input: &mut Document) {
+/// `migrate_to`. The scheduler would pair the two, and conclude that the migration has completed
+/// and that the resource has since stopped on the target.
+pub(crate) fn drop_stale_migrate_from(input: &mut Document) {
     let (mut outdated, mut open) = (Vec::new(), Vec::new());
-    for (source, departure) in entries(input, &Task::MigrateTo) {
-        let Some(there) = on_target(input.root(), source, departure) else { continue };
-        let arrival = there.entries().find(|entry| entry.is_success_of(&Task::MigrateFrom));
-        let Some(arrival) = arrival.filter(|_| !is_running(there)) else { continue };
+    for (source, migrate_to) in entries(input, &Task::MigrateTo) {
+        let Some(target_history) = on_target(input.root(), source, migrate_to) else { continue };
+        let migrate_from =
+            target_history.entries().find(|entry| entry.is_success_of(&Task::MigrateFrom));
+        let Some(migrate_from) = migrate_from.filter(|_| !is_running(target_history)) else {
+            continue;
+        };
         let is_last = source.last_action().is_some_and(|last| last.task() == Task::MigrateTo);
-        let is_outdated = match order_of_transitions(arrival, departure) {
+        let is_outdated = match order_of_transitions(migrate_from, migrate_to) {
             Some(order) => order.is_lt(),
             None => {
                 !mutant::active("PLAN-8/weaken")
-                    && (is_last || arrival.changed_s() < departure.changed_s())
+                    && (is_last || migrate_from.changed_s() < migrate_to.changed_s())
             }
         };
         if is_outdated && !mutant::active("PLAN-8/remove") {
-            outdated.push(arrival.0.id());
-            let is_new = |it| order_of_transitions(it, departure).is_some_and(Ordering::is_gt);
-            let is_open = is_last && !there.last_action().is_some_and(is_new);
-            open.extend(time_after(there, departure).filter(|_| is_open));
+            outdated.push(migrate_from.0.id());
+            let is_new = |it| order_of_transitions(it, migrate_to).is_some_and(Ordering::is_gt);
+            let is_open = is_last && !target_history.last_action().is_some_and(is_new);
+            open.extend(time_after(target_history, migrate_to).filter(|_| is_open));
         }
     }
     open.into_iter().for_each(|(entry, time_s)| advance(input, entry, time_s));
@@ -61,51 +65,56 @@ pub(crate) fn drop_earlier_arrivals(input: &mut Document) {
 
 /// The node name and the resource of each migration that has left its source, and that its target
 /// has neither completed nor stopped.
-pub(crate) fn open_arrivals(cib: NodeRef<'_>) -> BTreeSet<(&str, &str)> {
+pub(crate) fn unfinished_targets(cib: NodeRef<'_>) -> BTreeSet<(&str, &str)> {
     let open = histories(cib).filter_map(|source| {
-        let departure = source.last_action().filter(|last| last.is_success_of(&Task::MigrateTo))?;
-        let last = on_target(cib, source, departure)?.last_action()?;
-        let is_open = order_of_transitions(last, departure)?.is_lt();
-        Some((departure.migration_target()?, source.id())).filter(|_| is_open)
+        let migrate_to =
+            source.last_action().filter(|last| last.is_success_of(&Task::MigrateTo))?;
+        let last = on_target(cib, source, migrate_to)?.last_action()?;
+        let is_open = order_of_transitions(last, migrate_to)?.is_lt();
+        Some((migrate_to.migration_target()?, source.id())).filter(|_| is_open)
     });
     open.collect()
 }
 
-pub(crate) fn pending_departures(cib: &Document) -> BTreeSet<String> {
+/// The IDs of the resources with a pending `migrate_to`.
+pub(crate) fn pending_migrations(cib: &Document) -> BTreeSet<String> {
     let pending = entries(cib, &Task::MigrateTo).filter(|(_, entry)| entry.is_pending());
     pending.map(|(history, _)| history.id().to_owned()).collect()
 }
 
+/// The resource's history on the target of a `migrate_to`.
 fn on_target<'a>(
     cib: NodeRef<'a>,
     source: History<'_>,
-    departure: Entry<'_>,
+    migrate_to: Entry<'_>,
 ) -> Option<History<'a>> {
-    nodes(cib).find(|it| Some(it.name()) == departure.migration_target())?.history(source.id())
+    nodes(cib).find(|it| Some(it.name()) == migrate_to.migration_target())?.history(source.id())
 }
 
-/// Transitions can be compared only if one DC has numbered both.
+/// The order of the transitions of two entries. `None` unless the same DC has numbered both.
 fn order_of_transitions(one: Entry<'_>, other: Entry<'_>) -> Option<Ordering> {
     let ((number, dc), (other_number, other_dc)) = one.transition().zip(other.transition())?;
     (dc == other_dc).then(|| number.cmp(&other_number))
 }
 
-/// The time that puts a departure after all entries of its target, unless it is already.
-fn time_after(there: History<'_>, departure: Entry<'_>) -> Option<(NodeId, i64)> {
-    let latest = there.entries().filter_map(Entry::changed_s).max();
-    let latest = latest.filter(|time| Some(*time) >= departure.changed_s())?;
-    Some((departure.0.id(), latest.saturating_add(1)))
+/// The element of a `migrate_to`, and a time that puts it after all entries of its target. `None`
+/// if it is already later than those.
+fn time_after(target_history: History<'_>, migrate_to: Entry<'_>) -> Option<(NodeId, i64)> {
+    let latest = target_history.entries().filter_map(Entry::changed_s).max();
+    let latest = latest.filter(|time| Some(*time) >= migrate_to.changed_s())?;
+    Some((migrate_to.0.id(), latest.saturating_add(1)))
 }
 
-/// [PLAN-6] Corrects a `migrate_to` whose target has no `migrate_from`. The scheduler takes it for
-/// open after a refresh of the target, and for past if the target's clock is ahead.
+/// [PLAN-6] Removes or redates a successful `migrate_to` whose target has no `migrate_from`. The
+/// scheduler would consider a finished migration unfinished after a refresh of the target, and an
+/// unfinished one finished if the target's clock is ahead.
 pub(crate) fn settle_unanswered(input: &mut Document) {
-    let departures =
+    let migrations =
         entries(input, &Task::MigrateTo).filter(|(_, it)| it.is_success_of(&Task::MigrateTo));
     let (mut finished, mut open) = (Vec::new(), Vec::new());
-    for (source, departure) in departures {
-        let Some(there) = on_target(input.root(), source, departure) else { continue };
-        if there.entries().any(|entry| entry.task() == Task::MigrateFrom) {
+    for (source, migrate_to) in migrations {
+        let Some(target_history) = on_target(input.root(), source, migrate_to) else { continue };
+        if target_history.entries().any(|entry| entry.task() == Task::MigrateFrom) {
             continue;
         }
         let has_left = source.last_action().is_some_and(|last| {
@@ -113,11 +122,11 @@ pub(crate) fn settle_unanswered(input: &mut Document) {
                 || last.is_probe() && last.rc() == Some(ocf::NOT_RUNNING)
         });
         let is_earlier =
-            |entry| order_of_transitions(entry, departure).is_some_and(Ordering::is_le);
-        if has_left && is_running(there) {
-            finished.push(departure.0.id());
-        } else if there.last_action().is_some_and(is_earlier) {
-            open.extend(time_after(there, departure));
+            |entry| order_of_transitions(entry, migrate_to).is_some_and(Ordering::is_le);
+        if has_left && is_running(target_history) {
+            finished.push(migrate_to.0.id());
+        } else if target_history.last_action().is_some_and(is_earlier) {
+            open.extend(time_after(target_history, migrate_to));
         }
     }
     for entry in finished {
@@ -130,13 +139,13 @@ pub(crate) fn settle_unanswered(input: &mut Document) {
 /// [PLAN-11] Presents a lost source's pending `migrate_to` as a pending start there, once its
 /// target has stopped the resource. Every graph would repeat that stop until the source is fenced.
 pub(crate) fn suspend_until_fencing(input: &mut Document) {
-    let pending = entries(input, &Task::MigrateTo).filter(|(source, departure)| {
-        let stop = on_target(input.root(), *source, *departure).and_then(History::last_action);
-        let follows = |stop: Entry<'_>| match order_of_transitions(stop, *departure) {
+    let pending = entries(input, &Task::MigrateTo).filter(|(source, migrate_to)| {
+        let stop = on_target(input.root(), *source, *migrate_to).and_then(History::last_action);
+        let follows = |stop: Entry<'_>| match order_of_transitions(stop, *migrate_to) {
             Some(order) => order.is_gt(),
-            None => stop.changed_s() >= departure.changed_s(),
+            None => stop.changed_s() >= migrate_to.changed_s(),
         };
-        departure.is_pending()
+        migrate_to.is_pending()
             && source.node().is_some_and(is_lost)
             && stop.is_some_and(|stop| stop.is_success_of(&Task::Stop) && follows(stop))
     });
@@ -153,11 +162,12 @@ fn present_as_starts(entries: Vec<(NodeId, String)>, input: &mut Document) {
     }
 }
 
-fn lacks_source_entry(input: &Document, history: History<'_>, arrival: Entry<'_>) -> bool {
+/// Whether no history has a `migrate_to` on the source that a `migrate_from` names.
+fn lacks_source_entry(input: &Document, history: History<'_>, migrate_from: Entry<'_>) -> bool {
     let all = nodes(input.root()).filter_map(|node| node.history(history.id()));
     let is_known = all.flat_map(History::entries).any(|entry| {
         (entry.task() == Task::MigrateTo || mutant::active("CTRL-43/weaken"))
-            && entry.node_name() == arrival.migration_source()
+            && entry.node_name() == migrate_from.migration_source()
     });
     !is_known && !mutant::active("CTRL-43/remove")
 }
@@ -167,8 +177,9 @@ fn lost_target<'a>(input: &'a Document, migration: Entry<'_>) -> Option<NodeStat
     nodes(input.root()).find(|node| node.name() == name).filter(|node| is_lost(*node))
 }
 
-/// A migration whose target was lost before it recorded a `migrate_from`.
-struct UnrecordedArrival {
+/// The pending start that is assumed on a migration's target, which was lost before it recorded a
+/// `migrate_from`.
+struct AssumedStart {
     /// The `<lrm_resource>` on the target.
     resource: NodeId,
     name: String,
@@ -176,30 +187,30 @@ struct UnrecordedArrival {
     key: String,
 }
 
-fn unrecorded_arrivals(input: &Document) -> Vec<UnrecordedArrival> {
+fn starts_on_lost_targets(input: &Document) -> Vec<AssumedStart> {
     // Even a failed `migrate_to` may have moved the resource.
-    let departures = entries(input, &Task::MigrateTo)
+    let migrations = entries(input, &Task::MigrateTo)
         .filter(|(_, entry)| !entry.is_pending() && !mutant::active("CTRL-44/weaken"));
-    let unrecorded = departures.filter_map(|(history, departure)| {
-        let (name, target) = (history.id(), lost_target(input, departure)?);
-        let there = target.history(name)?;
+    let unrecorded = migrations.filter_map(|(history, migrate_to)| {
+        let (name, target) = (history.id(), lost_target(input, migrate_to)?);
+        let target_history = target.history(name)?;
         let is_recorded = |entry: Entry<'_>| {
-            entry.migration_source().is_some_and(|source| departure.node_name() == Some(source))
+            entry.migration_source().is_some_and(|source| migrate_to.node_name() == Some(source))
         };
         // A `migrate_to` stays in the history long after the resource has been recovered.
-        (!there.entries().any(is_recorded) && !runs_on_a_member(input.root(), name)).then(|| {
-            UnrecordedArrival {
-                resource: there.0.id(),
+        (!target_history.entries().any(is_recorded) && !runs_on_a_member(input.root(), name)).then(
+            || AssumedStart {
+                resource: target_history.0.id(),
                 name: name.to_owned(),
                 target: target.name().to_owned(),
-                key: departure.transition_key().unwrap_or_default().to_owned(),
-            }
-        })
+                key: migrate_to.transition_key().unwrap_or_default().to_owned(),
+            },
+        )
     });
     unrecorded.collect()
 }
 
-impl UnrecordedArrival {
+impl AssumedStart {
     /// Adds a pending start.
     fn write(&self, input: &mut Document) {
         let id = op_key(&self.name, &Task::MigrateFrom, 0);
@@ -254,7 +265,7 @@ pub(crate) mod tests {
 
     #[test]
     fn a_lost_sources_migration_is_suspended_after_the_targets_stop() {
-        for (stopped_s, departures) in [(6, 1), (8, 0)] {
+        for (stopped_s, migrations) in [(6, 1), (8, 0)] {
             let leaving = LEAVES.replace("op-status='0'", "op-status='-1'");
             let cib = format!(
                 "<cib><status><node_state uname='n1' in_ccm='false'><lrm><lrm_resources>\
@@ -265,13 +276,13 @@ pub(crate) mod tests {
             );
             let mut cib = Document::parse(cib.as_bytes()).expect("XML");
             suspend_until_fencing(&mut cib);
-            assert_eq!(pending_departures(&cib).len(), departures);
+            assert_eq!(pending_migrations(&cib).len(), migrations);
         }
     }
 
     /// Whether n2's `migrate_from` stays, and whether the guard expects an arrival there. Each
     /// argument is a transition's number and DC.
-    fn after_return(arrival: &str, stop: &str, departure: &str) -> (bool, bool) {
+    fn after_return(migrate_from: &str, stop: &str, migrate_to: &str) -> (bool, bool) {
         let entry = |task: &str, call: u32, transition: &str| {
             let (number, dc) = transition.split_once(' ').expect("two words");
             format!(
@@ -286,12 +297,12 @@ pub(crate) mod tests {
                  </lrm_resource></lrm_resources></lrm></node_state>"
             )
         };
-        let status = state("n1", entry("migrate_to", 5, departure))
-            + &state("n2", entry("migrate_from", 1, arrival) + &entry("stop", 2, stop));
+        let status = state("n1", entry("migrate_to", 5, migrate_to))
+            + &state("n2", entry("migrate_from", 1, migrate_from) + &entry("stop", 2, stop));
         let cib = format!("<cib><status>{status}</status></cib>");
         let mut cib = Document::parse(cib.as_bytes()).expect("XML");
-        drop_earlier_arrivals(&mut cib);
-        (entries(&cib, &Task::MigrateFrom).count() == 1, !open_arrivals(cib.root()).is_empty())
+        drop_stale_migrate_from(&mut cib);
+        (entries(&cib, &Task::MigrateFrom).count() == 1, !unfinished_targets(cib.root()).is_empty())
     }
 
     #[test]
@@ -308,7 +319,7 @@ pub(crate) mod tests {
                 "<lrm_rsc_op operation='{task}' interval='0' call-id='9' rc-code='{rc}' op-status='0'/>"
             )
         };
-        for (task, rc, departures) in [("stop", 0, 0), ("monitor", 7, 0), ("monitor", 0, 1)] {
+        for (task, rc, migrations) in [("stop", 0, 0), ("monitor", 7, 0), ("monitor", 0, 1)] {
             let state = |node: &str, entries: String| {
                 format!(
                     "<node_state uname='{node}'><lrm><lrm_resources><lrm_resource id='vm'>\
@@ -320,7 +331,7 @@ pub(crate) mod tests {
             let cib = format!("<cib><status>{status}</status></cib>");
             let mut cib = Document::parse(cib.as_bytes()).expect("XML");
             settle_unanswered(&mut cib);
-            assert_eq!(entries(&cib, &Task::MigrateTo).count(), departures, "{task} {rc}");
+            assert_eq!(entries(&cib, &Task::MigrateTo).count(), migrations, "{task} {rc}");
         }
     }
 

@@ -21,6 +21,7 @@ pub(crate) fn find(
     if !found.is_empty() && limits_probes(cib) { found } else { BTreeMap::new() }
 }
 
+/// Whether any setting in the configuration may exempt a resource from probes on some node.
 pub(crate) fn limits_probes(cib: NodeRef<'_>) -> bool {
     let mut configuration = cib.child("configuration").into_iter().flat_map(NodeRef::descendants);
     configuration.any(|element| {

@@ -10,13 +10,13 @@ use scheduler::{Plan, Reach};
 /// Reads the constraints when they are first needed, because most inputs have no node in doubt.
 pub(crate) struct Constraints<'a> {
     cib: &'a Document,
-    view: UnpackOptions,
+    unpack_options: UnpackOptions,
     plan: OnceCell<Option<Plan>>,
 }
 
 impl<'a> Constraints<'a> {
-    pub(crate) fn new(cib: &'a Document, view: UnpackOptions) -> Self {
-        Self { cib, view, plan: OnceCell::new() }
+    pub(crate) fn new(cib: &'a Document, unpack_options: UnpackOptions) -> Self {
+        Self { cib, unpack_options, plan: OnceCell::new() }
     }
 
     /// The primitives that are neither allowed nor probed on a node.
@@ -27,15 +27,17 @@ impl<'a> Constraints<'a> {
 
     fn reach_on(&self, node: &str) -> BTreeMap<String, Reach> {
         let read = || {
-            Cluster::unpack_with_options(&without_status(self.cib), self.view).ok().map(Plan::check)
+            Cluster::unpack_with_options(&without_status(self.cib), self.unpack_options)
+                .ok()
+                .map(Plan::check)
         };
         let plan = self.plan.get_or_init(read).as_ref();
         plan.and_then(|plan| Some(plan.reach_on(plan.node_named(node)?))).unwrap_or_default()
     }
 }
 
-/// For each remote node in doubt, the primitives that were allowed there at any time since. A ban
-/// that is added later does not stop what the node may be running.
+/// For each remote node without a host, the primitives that were allowed there at any time since it
+/// lost its host. A ban that is added later does not stop what the node may be running.
 #[derive(Debug, Default)]
 pub(crate) struct Permitted(BTreeMap<String, BTreeSet<String>>);
 

@@ -14,7 +14,8 @@ use crate::status::{connections, is_unprobed, running_on};
 #[derive(Debug, Default)]
 pub(crate) struct Remotes {
     hostless: BTreeMap<String, Hostless>,
-    /// The IDs of the resources that run on nodes with a working controller, if any is hostless.
+    /// The IDs of the resources that run on nodes with a working controller or host. Empty unless
+    /// some node is hostless.
     supervised: BTreeSet<String>,
     placeholders: BTreeMap<String, BTreeSet<String>>,
 }
@@ -23,13 +24,14 @@ pub(crate) struct Remotes {
 struct Hostless {
     /// The resources that the lost host may have started or promoted.
     suspects: Selection,
-    /// Those whose entries were erased for probes that have not run.
+    /// The resources whose entries were erased for probes that have not run.
     unprobed: BTreeSet<String>,
 }
 
 impl Remotes {
-    /// [REM-8] The scheduler takes a remote node without a host and without history entries for
-    /// offline and empty, and neither probes nor fences it. [REM-27] The same goes for `unseen`.
+    /// Finds the remote nodes without a host. [REM-8] The scheduler considers such a node offline
+    /// and empty if it has no history entries, and neither probes nor fences it. [REM-27] The same
+    /// goes for the nodes in `unseen`, about which the status section has nothing.
     pub(crate) fn read(
         cib: NodeRef<'_>,
         unseen: BTreeSet<String>,
@@ -65,8 +67,9 @@ impl Remotes {
         found
     }
 
-    /// While `unprobed_member` is set, the scheduler starts no connection. [REM-9] The graph then
-    /// has no reconnect that promotions could wait for.
+    /// The holds for the nodes without a host. `unprobed_member` is a cluster member for whose
+    /// probes the scheduler waits, so that it starts no connection. [REM-9] Promotions are then
+    /// held too, because the graph has no reconnect that they could wait for.
     pub(crate) fn holds(&self, unprobed_member: Option<&str>) -> Vec<Hold> {
         let mut holds = Vec::new();
         for (node, Hostless { suspects, unprobed }) in &self.hostless {
@@ -100,7 +103,8 @@ impl Remotes {
         self.hostless.contains_key(node)
     }
 
-    /// The lost host cannot have started a resource that still runs elsewhere.
+    /// Whether the lost host of `node` may have started the resource there, or with `as_promoted`
+    /// promoted it. It cannot have started a resource that still runs elsewhere.
     pub(crate) fn may_be_on(&self, node: &str, rsc: &str, as_promoted: bool) -> bool {
         self.hostless.get(node).is_some_and(|hostless| hostless.suspects.contains(rsc))
             && (as_promoted || !self.supervised.contains(rsc))

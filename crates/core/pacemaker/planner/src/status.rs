@@ -26,8 +26,10 @@ pub(crate) fn is_unprobed(history: History<'_>) -> bool {
     history.entries().all(|entry| entry.is_probe() && entry.is_pending() && entry.claim().is_none())
 }
 
+/// Whether an entry is a probe whose error makes the scheduler recover the resource.
 pub(crate) fn is_failed_probe(entry: Entry<'_>) -> bool {
-    // The scheduler takes 2 and 5 for "not running", and starts nothing after 6.
+    // The scheduler treats "invalid parameter" (2) and "not installed" (5) as "not running", and
+    // starts nothing after "not configured" (6).
     let is_failure = !matches!(entry.rc(), Some(0 | 2 | 5..=9 | 190 | 191 | 193));
     let is_missed = mutant::active("CTRL-45/weaken") && entry.rc() != Some(ocf::UNKNOWN_ERROR);
     entry.is_probe() && is_failure && !is_missed && !mutant::active("CTRL-45/remove")
@@ -46,6 +48,7 @@ pub(crate) fn running_on<'a>(
     nodes.flat_map(NodeState::histories).filter(|history| is_running(*history)).map(History::id)
 }
 
+/// Whether a resource's latest action has left it running, or is a claim.
 pub(crate) fn is_running(history: History<'_>) -> bool {
     history.last_action().is_some_and(|entry| {
         let is_active = matches!(entry.rc(), Some(ocf::OK | ocf::PROMOTED));
@@ -74,19 +77,24 @@ pub(crate) fn may_be_promoted(history: History<'_>) -> bool {
     })
 }
 
-/// [CLAIM-8] The claim that keeps what the CIB has shown about a resource, if the history that
-/// its node reports at a join does not account for that.
-pub fn carried_claim(shown: History<'_>, reported: Option<History<'_>>) -> Option<ClaimEntry> {
-    let last = shown.last_action().filter(|_| may_be_active(shown) && !shown.is_fence_device())?;
-    let mut entries = reported.into_iter().flat_map(History::entries).peekable();
+/// [CLAIM-8] The claim to record at a join if `cib_history` shows that a resource may be active,
+/// and the history that the node reports is missing or older than a pending action in the CIB.
+pub fn carried_claim(
+    cib_history: History<'_>,
+    node_history: Option<History<'_>>,
+) -> Option<ClaimEntry> {
+    let last = cib_history
+        .last_action()
+        .filter(|_| may_be_active(cib_history) && !cib_history.is_fence_device())?;
+    let mut entries = node_history.into_iter().flat_map(History::entries).peekable();
     let is_missing = entries.peek().is_none();
     let is_outdated = last.is_pending()
         && matches!(last.task(), Task::Start | Task::Promote | Task::MigrateFrom)
         && entries.all(|entry| precedes(entry, last));
     let is_refreshed = last.claim().is_some_and(|claim| claim.is_refreshed);
-    let claim = ClaimEntry { is_promoted: may_be_promoted(shown), is_refreshed };
+    let claim = ClaimEntry { is_promoted: may_be_promoted(cib_history), is_refreshed };
     // A connection ends with its controller.
-    (is_missing && !shown.is_connection() || is_outdated && !is_missing).then_some(claim)
+    (is_missing && !cib_history.is_connection() || is_outdated && !is_missing).then_some(claim)
 }
 
 /// Whether an entry is older than a pending one of the same node.

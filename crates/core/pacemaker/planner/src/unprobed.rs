@@ -8,8 +8,9 @@ use sansio::mutant;
 use crate::Doubts;
 use crate::status::is_unprobed;
 
-/// [REM-16] Removes the states of such nodes. The scheduler takes a node without active resources
-/// for empty, but it fences one that it has never seen, unless it can start the connection.
+/// [REM-16] Removes the states of such nodes. The scheduler considers a node without active
+/// resources empty, but it fences a node that it has never seen, unless it can start the
+/// connection.
 pub(crate) fn present_as_unseen(input: &mut Document, doubts: &Doubts) {
     let hostless = nodes(input.root()).filter(|node| {
         node.is_remote()
@@ -17,7 +18,7 @@ pub(crate) fn present_as_unseen(input: &mut Document, doubts: &Doubts) {
             && !node.is_in_maintenance()
             && doubts.has_no_host(node.id())
     });
-    let unknown = hostless.filter(|node| is_incomplete(*node) && is_idle(*node));
+    let unknown = hostless.filter(|node| is_incomplete(*node) && is_all_stopped(*node));
     for state in unknown.map(|node| node.0.id()).collect::<Vec<_>>() {
         if !mutant::active("REM-16/remove") {
             // Only the root element cannot be removed.
@@ -32,8 +33,9 @@ fn is_incomplete(node: NodeState<'_>) -> bool {
     has_no_history || node.histories().any(is_unprobed)
 }
 
-/// Whether all probed resources are stopped. Any other gets the node fenced as it is.
-fn is_idle(node: NodeState<'_>) -> bool {
+/// Whether all probed resources are stopped. With an active resource, the scheduler fences the node
+/// anyway.
+fn is_all_stopped(node: NodeState<'_>) -> bool {
     let probed = node.histories().filter(|history| !is_unprobed(*history));
     probed.flat_map(History::entries).all(|entry| {
         let found_nothing = matches!(entry.rc(), Some(ocf::NOT_INSTALLED | ocf::NOT_RUNNING));

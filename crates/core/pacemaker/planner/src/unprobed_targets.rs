@@ -13,31 +13,33 @@ use crate::migrations::entries;
 use crate::placeholders::limits_probes;
 use crate::status::runs_on_a_member;
 
-struct Arrival {
+/// A migration's target that has no history of the resource.
+struct UnprobedTarget {
     rsc: String,
     /// The attributes of the source's `<lrm_resource>`, which name the agent.
     agent: Vec<(&'static str, String)>,
     /// The target's `<node_state>`.
     state: NodeId,
-    departed_s: i64,
+    /// The time of the `migrate_to`, in seconds since 1970.
+    migrated_s: i64,
     /// The source has stopped since, so the migration cannot continue.
     is_abandoned: bool,
 }
 
 /// Gives each such target the entry from which the scheduler concludes that the resource may be
 /// active there.
-pub(crate) fn assume_arrivals(input: &mut Document) {
-    let departures = entries(input, &Task::MigrateTo).filter(|(_, entry)| !entry.is_pending());
-    let found = departures.filter_map(|(source, entry)| Arrival::find(input, source, entry));
-    let arrivals: Vec<Arrival> = found.collect();
-    if !arrivals.is_empty() && limits_probes(input.root()) && !mutant::active("PLAN-9/remove") {
-        arrivals.iter().for_each(|arrival| arrival.write(input));
+pub(crate) fn assume_reached(input: &mut Document) {
+    let migrations = entries(input, &Task::MigrateTo).filter(|(_, entry)| !entry.is_pending());
+    let found = migrations.filter_map(|(source, entry)| UnprobedTarget::find(input, source, entry));
+    let targets: Vec<UnprobedTarget> = found.collect();
+    if !targets.is_empty() && limits_probes(input.root()) && !mutant::active("PLAN-9/remove") {
+        targets.iter().for_each(|target| target.write(input));
     }
 }
 
-impl Arrival {
-    fn find(input: &Document, source: History<'_>, departure: Entry<'_>) -> Option<Self> {
-        let is_target = |node: &NodeState<'_>| Some(node.name()) == departure.migration_target();
+impl UnprobedTarget {
+    fn find(input: &Document, source: History<'_>, migrate_to: Entry<'_>) -> Option<Self> {
+        let is_target = |node: &NodeState<'_>| Some(node.name()) == migrate_to.migration_target();
         let target = nodes(input.root()).find(is_target).filter(|node| node.is_member())?;
         let is_known = target.history(source.id()).is_some_and(|it| it.entries().next().is_some());
         let is_abandoned = source.last_action()?.task() != Task::MigrateTo;
@@ -51,12 +53,12 @@ impl Arrival {
             rsc: source.id().to_owned(),
             agent: ["id", "class", "provider", "type"].into_iter().filter_map(attribute).collect(),
             state: target.0.id(),
-            departed_s: departure.changed_s().unwrap_or(0),
+            migrated_s: migrate_to.changed_s().unwrap_or(0),
             is_abandoned,
         })
     }
 
-    /// Adds a probe from before the departure, or a pending start if the migration is abandoned.
+    /// Adds a probe from before the `migrate_to`, or a pending start if the migration is abandoned.
     fn write(&self, input: &mut Document) {
         let (task, rc) = if self.is_abandoned {
             (Task::Start, ocf::OK)
@@ -66,7 +68,7 @@ impl Arrival {
         let (id, key) = (format!("{}_last_0", self.rsc), op_key(&self.rsc, &task, 0));
         let transition = unplanned_transition_key(0, rc);
         let pending = Record::pending(&id, &key, &task, &transition);
-        let times = Some(Times::at(self.departed_s.saturating_sub(1)));
+        let times = Some(Times::at(self.migrated_s.saturating_sub(1)));
         let probe = Record { call_id: 0, rc, status: ExecStatus::Done, times, ..pending };
         let history = self.history(input);
         if self.is_abandoned { pending } else { probe }.write(input, history);
@@ -121,7 +123,7 @@ pub(crate) mod tests {
              <node_state uname='n2' in_ccm='true'/></status></cib>"
         );
         let mut cib = Document::parse(cib.as_bytes()).expect("XML");
-        assume_arrivals(&mut cib);
+        assume_reached(&mut cib);
         Some(nodes(cib.root()).nth(1)?.history("vm")?.last()?.task().to_string())
     }
 

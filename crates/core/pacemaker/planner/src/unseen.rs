@@ -14,7 +14,7 @@ use crate::status::connections;
 pub(crate) struct UnseenRemotes {
     /// The connections in the previous scheduler input, once this DC has had one.
     configured: Option<BTreeSet<String>>,
-    /// Those that were added since the first input, and have never been started.
+    /// The connections that were added since the first input, and have never been started.
     added: BTreeSet<String>,
 }
 
@@ -36,8 +36,9 @@ impl UnseenRemotes {
     }
 }
 
-/// Only a successful start of the connection and a fencing write `node_fenced`. The stop after a
-/// failed start writes `in_ccm`, although it shows nothing about the node.
+/// Whether a remote node was connected or fenced since the cluster started. Only those two events
+/// write `node_fenced`. `in_ccm` is no evidence, because the stop after a failed start writes it
+/// too.
 fn is_seen(node: NodeState<'_>) -> bool {
     let is_tried = mutant::active("REM-27/weaken") && node.has_left();
     node.is_fenced().is_some() || is_tried

@@ -69,7 +69,7 @@ impl Controller {
     pub(super) fn on_left_group(&mut self, left: &[messaging::cluster::MemberChange]) {
         for leaving in left {
             self.membership().on_left_group(leaving);
-            // After a lost node, the new view has the votes counted again.
+            // // After a lost node, the election is checked when the new view arrives.
             if leaving.reason != ChangeReason::NodeDown {
                 self.election.check(&self.fsm, &self.nodes);
             }
@@ -182,11 +182,11 @@ impl Controller {
             }
             Purpose::SchemaSupport => self.remotes.on_schema_reply(reply),
             Purpose::Essential(_) | Purpose::Update(_) if reply.is_ok() => {}
-            Purpose::Essential(what) => {
-                rt.fail(Level::Error, format!("{what} failed: {}", reply.error()));
+            Purpose::Essential(description) => {
+                rt.fail(Level::Error, format!("{description} failed: {}", reply.error()));
             }
-            Purpose::Update(what) => {
-                rt.log(Level::Warning, format!("{what} failed: {}", reply.error()));
+            Purpose::Update(description) => {
+                rt.log(Level::Warning, format!("{description} failed: {}", reply.error()));
             }
         }
     }
@@ -278,7 +278,7 @@ impl Controller {
             "Could not update node attributes: cannot connect to the attribute manager: {reason}"
         );
         if self.fsm.is_dc() {
-            // Another node may be a working DC.
+            // // Exit, so that a node with a working attribute manager can become DC.
             self.rt.log(Level::Critical, text);
             self.rt.exit(Exit::Fatal);
         } else {

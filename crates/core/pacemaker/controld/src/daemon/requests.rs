@@ -17,7 +17,8 @@ use crate::route::{Envelope, Route, route};
 use crate::xml::{element, number, parse, set_root};
 use crate::{probe_queue, queries, reconcile, shutdown};
 
-/// A direct reply has one result, and perhaps its copy as a failure.
+/// The most history entries that are read from a direct reply. It normally has one result, and
+/// perhaps its copy as a failure.
 const RESULTS_MAX: usize = 16;
 
 impl Controller {

@@ -312,7 +312,7 @@ impl Controller {
             if self.transition.has_unsent_notifications() {
                 self.dc_join().request_owed_notifications();
             }
-            for holder in self.transition.take_obstacles() {
+            for holder in self.transition.take_blocking_instances() {
                 if self.planner.contradict(holder) && next == NextStep::Done {
                     next = NextStep::Restart;
                 }
@@ -359,7 +359,8 @@ impl Controller {
         }
     }
 
-    /// A new DC may not have seen this node's shutdown request.
+    /// Sends this node's shutdown request again, if it has one, because a new DC may not have seen
+    /// it.
     fn repeat_shutdown_request(&mut self) {
         if self.fsm.is_shutting_down() {
             shutdown::request_approval(&mut self.rt, &self.fsm, &mut self.nodes);

@@ -42,7 +42,8 @@ pub(crate) struct CibDiff<'a> {
 }
 
 impl<'a> CibDiff<'a> {
-    /// `has_refreshes` is set if the CIB manager reports replacements separately.
+    /// Classifies a notification. `has_refreshes` is set if the CIB manager reports replacements in
+    /// separate `cib_refresh_notify` notifications.
     pub(crate) fn read(notification: NodeRef<'a>, has_refreshes: bool) -> Self {
         if notification.attr("subt") == Some("cib_refresh_notify") {
             let sections = number(notification, "cib_change_section").unwrap_or(NODES_OR_STATUS);
@@ -62,7 +63,8 @@ impl<'a> CibDiff<'a> {
         let is_untrusted = notification.attr("cib_clientname").is_some_and(|client| {
             !TRUSTED_CLIENTS.contains(&client) && !client.starts_with("pacemaker")
         });
-        let root = changes.iter().find(|change| change.steps.is(&["cib"]) && change.yields("cib"));
+        let root =
+            changes.iter().find(|change| change.steps.is(&["cib"]) && change.writes_element("cib"));
         let feature_set = root
             .filter(|_| notification.attr("cib_op") == Some("cib_modify"))
             .and_then(|change| change.element?.attr("crm_feature_set"))
@@ -144,10 +146,10 @@ impl<'a> Change<'a> {
             ChangeKind::Irrelevant
         } else if steps.starts_with(&["cib", "configuration"]) {
             ChangeKind::Configuration
-        } else if steps.contains("tickets") || self.yields("tickets") {
+        } else if steps.contains("tickets") || self.writes_element("tickets") {
             ChangeKind::Tickets
         } else if steps.id_of("transient_attributes").is_some()
-            || self.yields("transient_attributes")
+            || self.writes_element("transient_attributes")
         {
             ChangeKind::TransientAttributes
         } else if !self.is_deletion() {
@@ -173,7 +175,8 @@ impl<'a> Change<'a> {
         self.steps.contains("crm_config") || self.steps.contains("alerts")
     }
 
-    fn yields(&self, name: &str) -> bool {
+    /// Whether the change creates or modifies an element with this name.
+    fn writes_element(&self, name: &str) -> bool {
         self.element.is_some_and(|element| element.is(name))
     }
 }

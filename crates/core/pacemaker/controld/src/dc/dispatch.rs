@@ -32,25 +32,27 @@ impl Dispatcher<'_> {
         let router = &self.transition.router_of(&action).to_owned();
         self.log_initiation(&action, router);
         self.transition.await_result(self.rt, index, Duration::ZERO);
-        if let Some(arrival) = self.transition.arrival_of(&action) {
-            self.announce_arrival(arrival);
+        if let Some(migrate_from) = self.transition.migrate_from_after(&action) {
+            self.announce_migration(migrate_from);
         }
         if !self.invoke("lrm_invoke", router, &xml) {
             self.fail_unsent(index);
         }
     }
 
-    /// [CLAIM-12] Sends the target of a migration the parameters of the service that will arrive.
-    fn announce_arrival(&mut self, index: ActionIndex) {
+    /// [CLAIM-12] Sends a migration's `migrate_from` action to its target in advance, so that the
+    /// target knows the parameters with which the resource is migrating.
+    fn announce_migration(&mut self, index: ActionIndex) {
         let Some((action, xml)) = self.with_key(index) else { return };
         let router = &self.transition.router_of(&action).to_owned();
-        // Other versions would execute the action.
+        // // A controller of another version would execute the action at once.
         if self.nodes.id_of(router).is_some_and(|node| self.nodes.roster().get(node).reconciles) {
             self.invoke(EXPECT_ARRIVAL, router, &xml);
         }
     }
 
-    /// Returns false if the request could not be sent.
+    /// Passes a request to the executor of the node `router`. Returns false if it could not be
+    /// sent.
     fn invoke(&mut self, task: &str, router: &str, xml: &Document) -> bool {
         if self.nodes.is_local(router) {
             let requester =
@@ -106,7 +108,8 @@ impl Dispatcher<'_> {
         }
     }
 
-    /// Any controller may host the connection to a remote node, so all get the list.
+    /// Broadcasts the list of remote nodes that enter or leave maintenance mode. Every controller
+    /// gets it, because any of them may host the connection to such a node.
     pub(crate) fn broadcast_maintenance(&mut self, index: ActionIndex) {
         let xml = self.transition.action(index).and_then(|action| self.transition.xml_of(action));
         let Some(xml) = xml else { return };

@@ -22,7 +22,7 @@ enum RaiseError {
     Lower,
     NoNodeList,
     DcChanged,
-    /// Nodes that prevent it, each with its highest feature set if it has joined.
+    /// The nodes that prevent the raise, each with its highest feature set if it has joined.
     Nodes(Vec<(String, Option<FeatureSet>)>),
     /// The CIB manager's description of the error.
     Update(String),
@@ -48,7 +48,8 @@ impl fmt::Display for RaiseError {
     }
 }
 
-/// Each method returns the response to the client, once there is one.
+/// The request to raise the feature set that is in progress, if any. Each method returns the
+/// response to the client, or `None` while that is not known yet.
 #[derive(Debug, Default)]
 pub(crate) struct FeatureSetRaise {
     request: Option<Document>,
@@ -162,6 +163,7 @@ pub(crate) fn adopt_raised(
     true
 }
 
+/// Checks that every cluster node in the `<nodes>` section has joined and supports `wanted`.
 fn check_nodes(nodes: &Nodes, list: NodeRef<'_>, wanted: FeatureSet) -> Result<(), RaiseError> {
     let blocking = list.elements().filter(|entry| is_cluster_node(*entry)).filter_map(|entry| {
         let node = entry.xml_id().and_then(|id| id.parse().ok()).unwrap_or(0);

@@ -25,8 +25,9 @@ use crate::xml::set_root;
 
 pub(crate) use self::notification::send_alert;
 
-/// After each run of this many failed attempts to connect, queued requests fail.
-const ATTEMPTS: u32 = 30;
+/// Queued requests fail each time that this many further attempts to connect to the fencer have
+/// failed.
+const CONNECT_ATTEMPTS: u32 = 30;
 /// How long after the fencing timeout the fencer itself is considered to have failed.
 const GRACE: Duration = Duration::from_secs(60);
 /// The delay before an unfencing that found no device is retried.
@@ -40,7 +41,8 @@ struct PendingFence {
     deadline: Mono,
 }
 
-/// [CTRL-68] A partition that cannot fence itself stops its resources before it tries again.
+/// [CTRL-68] The progress of the fallback for `no-quorum-policy=fence`: a partition that cannot
+/// fence itself stops its resources before it tries again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fallback {
     Unneeded,
@@ -93,7 +95,8 @@ impl FencingState {
         self.fallback == Fallback::Due
     }
 
-    /// A graph has completed. Returns whether it was that one.
+    /// Records that a graph has completed. Returns whether it was the graph that stopped the
+    /// resources in place of self-fencing.
     pub(crate) fn finish_fallback(&mut self) -> bool {
         let was_due = self.fallback == Fallback::Due;
         self.fallback = if was_due { Fallback::Done } else { self.fallback };
@@ -122,7 +125,8 @@ impl FencingState {
         self.unrecorded.retain(|other| keeps || !other.eq_ignore_ascii_case(name));
     }
 
-    /// Another node has become the DC, and has recorded the fenced nodes itself.
+    /// Clears the fenced nodes that await recording, because another node has become the DC and has
+    /// recorded them itself.
     pub(crate) fn clear_unrecorded(&mut self) {
         self.unrecorded.clear();
     }
@@ -136,7 +140,7 @@ impl FencingState {
         self.failures.remove(&name.to_ascii_lowercase());
     }
 
-    /// Returns the new count.
+    /// Counts a failed attempt to fence or unfence a node, and returns the new count.
     fn count_failure(&mut self, name: &str) -> u32 {
         let count = self.failures.entry(name.to_ascii_lowercase()).or_default();
         *count += 1;
@@ -144,8 +148,9 @@ impl FencingState {
     }
 }
 
-/// [CTRL-65] If no transition follows a failed fencing, this one executes the actions that do not
-/// depend on it. Otherwise an unrelated shutdown or recovery would stop halfway.
+/// [CTRL-65] The lowest synapse priority that continues after a failed fencing. If no transition
+/// follows, the current one executes all actions that do not depend on the fencing. Otherwise an
+/// unrelated shutdown or recovery would stop halfway.
 fn abort_priority(next: NextStep, is_exhausted: bool) -> i32 {
     let continues = next == NextStep::Wait
         && !mutant::active("CTRL-65/remove")
@@ -173,15 +178,17 @@ impl Fencing<'_> {
             self.state.queued.push(reference);
             return self.link.connect(self.rt, self.fsm);
         }
-        let Some(walk) = self.transition.walk().filter(|walk| walk.is_in_flight(index)) else {
+        let Some(execution) =
+            self.transition.execution().filter(|execution| execution.is_in_flight(index))
+        else {
             return;
         };
-        let action = walk.action(index);
+        let action = execution.action(index);
         let delay = action.meta("priority-fencing-delay").and_then(|text| text.parse().ok());
         let request = FenceRequest {
             target: target(action),
             action: action.meta("stonith_action").unwrap_or("reboot"),
-            timeout_s: u64::from(walk.graph().settings.fencing_timeout_ms()) / 1000,
+            timeout_s: u64::from(execution.graph().settings.fencing_timeout_ms()) / 1000,
             delay_s: delay.unwrap_or(0),
             allows_self_fencing: self.nodes.roster().count(JoinPhase::Confirmed) == 1,
         };
@@ -206,7 +213,7 @@ impl Fencing<'_> {
 
     pub(crate) fn on_connect_failed(&mut self, attempts: u32, reason: &str) {
         // A transition that kept waiting for the fencer would block every join and calculation.
-        if attempts.is_multiple_of(ATTEMPTS) {
+        if attempts.is_multiple_of(CONNECT_ATTEMPTS) {
             for index in self.take_queued() {
                 let node =
                     self.transition.action(index).map(target).filter(|name| !name.is_empty());
@@ -219,7 +226,7 @@ impl Fencing<'_> {
                 self.fail_action(index, NextStep::Restart, None);
             }
         }
-        let level = if attempts % ATTEMPTS == 1 { Level::Notice } else { Level::Debug };
+        let level = if attempts % CONNECT_ATTEMPTS == 1 { Level::Notice } else { Level::Debug };
         self.rt.log(level, format!("Fencer connection failed (will retry): {reason}"));
     }
 
@@ -246,7 +253,8 @@ impl Fencing<'_> {
         }
     }
 
-    /// [CTRL-25] Only a success confirms the action, and only in the graph that requested it.
+    /// [CTRL-25] Handles the fencer's reply to a request. Only a success confirms the action, and
+    /// only in the graph that requested it.
     pub(crate) fn on_result(&mut self, call: i32, result: &FenceResult) {
         let Some(fence) = self.state.pending.remove(&call) else { return };
         let (index, target) = (fence.action.index(), fence.target.as_str());
@@ -266,8 +274,8 @@ impl Fencing<'_> {
         self.state.clear_failures(target);
         if is_unfencing {
             self.record_unfenced(target, &action);
-        } else if let Some(place) = &action.header.node {
-            self.record_fenced(target, &place.uuid);
+        } else if let Some(node) = &action.header.node {
+            self.record_fenced(target, &node.uuid);
             // [CTRL-37] Promotions may have been held back because of this node.
             if self.transition.has_holds() {
                 let abort = Abort::restart("Node fenced while promotions were deferred");
@@ -317,7 +325,8 @@ impl Fencing<'_> {
         self.fail_action(index, next, Some(target));
     }
 
-    /// After `stonith-max-attempts` failures, fencing is not retried until something changes.
+    /// Fails a fencing action and aborts the transition. After `stonith-max-attempts` failures,
+    /// fencing is not retried until something changes.
     fn fail_action(&mut self, index: ActionIndex, mut next: NextStep, target: Option<&str>) {
         self.transition.confirm(index, true);
         let exhausted = self.state.failures.iter().find(|(name, count)| {
@@ -343,7 +352,8 @@ impl Fencing<'_> {
         );
     }
 
-    /// The digests show the scheduler with which device parameters the node was unfenced.
+    /// Sets the node attributes that record an unfencing. The digests show the scheduler with which
+    /// device parameters the node was unfenced.
     fn record_unfenced(&mut self, target: &str, action: &Action) {
         let time = self.rt.epoch_s().to_string();
         for (name, value) in [
@@ -375,7 +385,8 @@ impl Fencing<'_> {
         }
     }
 
-    /// `node_fenced` keeps the scheduler from fencing the node again for its failed connection.
+    /// Marks a remote node as down in the CIB. `node_fenced` keeps the scheduler from fencing the
+    /// node again for its failed connection.
     fn record_remote_fenced(&mut self, name: &str) {
         self.nodes.set_remote(self.rt.now(), name, MembershipState::Lost, None);
         let mut state = remote_state(self.rt, self.fsm, name, Some(MembershipState::Lost));
@@ -383,8 +394,9 @@ impl Fencing<'_> {
         write_down(self.rt, self.cib, name, &state);
     }
 
-    /// [CTRL-17] Whether a node may have rebooted before the result of its fencing arrived. No
-    /// join completes during the transition that fences it, so then it would still be joining.
+    /// [CTRL-17] Whether a node may have rebooted before the result of its fencing arrived. If the
+    /// current transition has fenced the node, a rebooted node would still be joining, because no
+    /// join completes during that transition.
     fn may_be_back(&self, node: u32) -> bool {
         let is_planned =
             self.transition.planned_down(&node.to_string()) == Some(PlannedDown::Fencing);

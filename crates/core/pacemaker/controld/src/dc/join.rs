@@ -50,7 +50,8 @@ pub(crate) struct JoinRound {
     deadline: Mono,
     /// Nodes that got an offer although they were fenced.
     fenced: Vec<u32>,
-    /// By node name: a history that waits for the CIB query with this call ID.
+    /// By node name: the call ID of a CIB query, and the incomplete history that is written once
+    /// that query is answered.
     incomplete: BTreeMap<String, (i32, Document)>,
     /// Consecutive rounds in which the node with the best CIB was unreachable.
     sync_retries: u32,
@@ -61,7 +62,7 @@ pub(crate) struct JoinRound {
 }
 
 impl JoinRound {
-    /// A node whose CIB could not be synchronized gets another chance after it has left.
+    /// Readmits a node whose CIB could not be synchronized, because it has left the cluster.
     pub(crate) fn on_node_left(&mut self, name: &str) {
         self.admission.clear_failed_sync(name);
     }
@@ -150,8 +151,8 @@ impl DcJoin<'_> {
         self.log_outstanding();
     }
 
-    /// [CTRL-17] A fenced node may be hung, and the recovery of its resources must not wait for
-    /// the full integration timeout.
+    /// [CTRL-17] Gives a fenced node only a short time to answer its offer. It may be hung, and the
+    /// recovery of its resources must not wait for the full integration timeout.
     pub(crate) fn limit_wait_for_fenced(&mut self, name: &str) {
         if *self.fsm.state() == State::Integration {
             self.round.fenced.extend(self.nodes.id_of(name));
@@ -159,10 +160,13 @@ impl DcJoin<'_> {
         }
     }
 
-    /// [CTRL-35] For a node that was lost together with the previous DC, the CIB holds what that
-    /// DC expected. If the CIB has nothing, the node may be the DC of another partition, and must
-    /// be fenced. So must a node that was lost with a controller that no DC had admitted yet,
-    /// because its entry may be older than that controller.
+    /// [CTRL-35] Decides, from the CIB's node states, which lost nodes are expected to be members
+    /// and so must be fenced.
+    ///
+    /// For a node that was lost together with the previous DC, the CIB holds what that DC expected.
+    /// If the CIB has nothing, the node may be the DC of another partition, and must be fenced. So
+    /// must a node that was lost with a controller that no DC had admitted yet, because its entry
+    /// may be older than that controller.
     pub(crate) fn on_expected_states(&mut self, reply: &CibReply) {
         let root = reply.output();
         let all = root.into_iter().flat_map(|root| std::iter::once(root).chain(root.descendants()));
@@ -181,21 +185,23 @@ impl DcJoin<'_> {
         }
     }
 
-    /// An incompatible node exits when it gets an offer, and only its own log would show why.
+    /// Logs a warning if the announcing node has an incompatible feature set. Such a node exits
+    /// when it gets an offer, and otherwise only its own log would show why.
     pub(crate) fn warn_if_incompatible(&mut self, announcement: NodeRef<'_>) {
-        let ours = self.fsm.feature_set();
-        if let Some((name, theirs)) = announcement.attr("src").zip(announcement.attr("version"))
-            && !ours.accepts_joiner(FeatureSet::parse(theirs))
+        let cluster = self.fsm.feature_set();
+        if let Some((name, joiner)) = announcement.attr("src").zip(announcement.attr("version"))
+            && !cluster.accepts_joiner(FeatureSet::parse(joiner))
         {
             let text = format!(
-                "Node {name} cannot join: its feature set {theirs} is incompatible with the \
-                 cluster's ({ours}). Upgrade the node"
+                "Node {name} cannot join: its feature set {joiner} is incompatible with the \
+                 cluster's ({cluster}). Upgrade the node"
             );
             self.rt.log(Level::Warning, text);
         }
     }
 
-    /// [CTRL-10] Only a request of the current round counts.
+    /// [CTRL-10] Admits or rejects the sender of a join request. Requests of other rounds are
+    /// ignored.
     pub(crate) fn on_request(&mut self, request: NodeRef<'_>) {
         let Some((node, name)) = self.nodes.sender(request) else {
             return self.rt.log(Level::Error, "Ignoring invalid join request without node name");
@@ -211,8 +217,8 @@ impl DcJoin<'_> {
         if self.nodes.roster().get(node).join == JoinPhase::None && self.nodes.is_active(node) {
             return self.offer_new(Some(name));
         }
-        let theirs = request.attr("crm_feature_set");
-        let max = request.attr(FEATURE_LIMIT).or(theirs).map(FeatureSet::parse);
+        let joiner = request.attr("crm_feature_set");
+        let max = request.attr(FEATURE_LIMIT).or(joiner).map(FeatureSet::parse);
         self.nodes.roster_mut().set_max_feature_set(node, max);
         let queues_probes = request.attr(crate::probe_queue::SUPPORTED).is_some();
         self.nodes.roster_mut().set_queues_probes(node, queues_probes);
@@ -222,10 +228,11 @@ impl DcJoin<'_> {
                 self.round.tickets.record(name, request);
                 (JoinPhase::Integrated, Expected::Member)
             }
-            Err(why) => {
-                let text = format!("Rejecting join-{round} request from node {name} because {why}");
+            Err(rejection) => {
+                let text =
+                    format!("Rejecting join-{round} request from node {name} because {rejection}");
                 self.rt.log(Level::Error, text);
-                let understands = FeatureSet::parse_or_zero(theirs).has_join_nack();
+                let understands = FeatureSet::parse_or_zero(joiner).has_join_nack();
                 (if understands { JoinPhase::Nack } else { JoinPhase::NackQuiet }, Expected::Banned)
             }
         };
@@ -240,8 +247,9 @@ impl DcJoin<'_> {
         self.rt.arm(Timer::Integration, timeout.min(NEWCOMER_TIMEOUT));
     }
 
-    /// [CTRL-12] No action begins during a join, so only a node that has been a working member
-    /// gets the full timeout. Leaving that one out would get it fenced.
+    /// [CTRL-12] Drops the unresponsive nodes that the CIB's status does not show as joined. No
+    /// action begins during a join, so only a node that has been a working member gets the full
+    /// timeout: leaving such a node out would get it fenced.
     pub(crate) fn on_joined_nodes(&mut self, reply: &CibReply) {
         let roster = self.nodes.roster();
         if *self.fsm.state() != State::Integration || roster.count(JoinPhase::Integrated) == 0 {
@@ -258,7 +266,8 @@ impl DcJoin<'_> {
         self.check();
     }
 
-    /// The round continues with the nodes that have answered.
+    /// Continues the round with the nodes that have answered, once `join-integration-timeout` has
+    /// expired. Before that, it queries the status for [`Self::on_joined_nodes`].
     pub(crate) fn on_integration_timeout(&mut self) {
         let left = self.round.deadline.since(self.rt.now().mono);
         if !left.is_zero() {
@@ -272,7 +281,8 @@ impl DcJoin<'_> {
         self.fsm.raise(Signal::Integrated);
     }
 
-    /// [CTRL-17] Only fenced nodes are dropped. All others keep their full timeout.
+    /// [CTRL-17] Drops the fenced nodes that have not answered their offers. All other nodes keep
+    /// their full timeout.
     pub(crate) fn on_fenced_timeout(&mut self) {
         let mut silent = std::mem::take(&mut self.round.fenced);
         silent.retain(|node| self.nodes.roster().get(*node).join == JoinPhase::Welcomed);

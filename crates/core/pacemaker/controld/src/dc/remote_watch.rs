@@ -28,23 +28,23 @@ pub(crate) const OPEN_TASK: &str = "remote_listens";
 
 /// The time between checks.
 const PERIOD: Duration = Duration::from_secs(3);
-/// A check has ended before the next one begins.
+/// The timeout of a check. It is shorter than [`PERIOD`], so checks do not overlap.
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause between two cleanups of one connection doubles from the first value to the second.
 const CLEANUP_PAUSE: (Duration, Duration) = (Duration::from_secs(120), Duration::from_secs(3600));
 
-/// The DC's state.
+/// The remote nodes that the DC is checking, and their earlier cleanups.
 #[derive(Debug, Default)]
 pub(crate) struct Absences {
     watched: Vec<Absence>,
     /// For the nodes that have stayed down since a cleanup: its time, and the pause after it.
     cleanups: BTreeMap<String, (Mono, Duration)>,
-    /// Selects the member that checks beside the DC.
+    /// Counts the checks, to rotate through the members that check in addition to the DC.
     round: usize,
 }
 
 impl Absences {
-    /// Takes the nodes from a scheduler input.
+    /// Replaces the watched nodes with those that the planner has found in a scheduler input.
     pub(crate) fn update(&mut self, rt: &mut Runtime, cib: NodeRef<'_>, watched: &[Absence]) {
         let is_down =
             |name: &str| cib_status::nodes(cib).any(|it| it.id() == name && !it.is_member());
@@ -76,7 +76,8 @@ pub(crate) struct Watch<'a> {
 }
 
 impl Watch<'_> {
-    /// The DC checks each node. So does one member after the other, in case the DC has no route.
+    /// Checks the port of each watched node that is due. One other member checks too, a different
+    /// one each time, in case the DC has no route to the node.
     pub(crate) fn on_timer(&mut self) {
         if !self.fsm.is_dc() {
             *self.state = Absences::default();
@@ -107,7 +108,7 @@ impl Watch<'_> {
         }
     }
 
-    /// The port has accepted this controller's connection.
+    /// Handles a check that has connected to the port of `node`, and reports that to the DC.
     pub(crate) fn on_connected(&mut self, conn: Conn, node: &str) {
         self.rt.close(conn, "the remote node accepts connections");
         if self.fsm.is_dc() {
@@ -147,7 +148,8 @@ impl Watch<'_> {
         self.nodes.send(self.rt, host, &request);
     }
 
-    /// Only controllers of this version know the message.
+    /// The other member whose turn it is to check. Only controllers of this version are chosen,
+    /// because others do not know [`CHECK_TASK`].
     fn next_member(&self) -> Option<String> {
         let roster = self.nodes.roster();
         let joined = roster.in_phase(JoinPhase::Confirmed).into_iter();

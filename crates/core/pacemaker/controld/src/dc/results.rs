@@ -148,7 +148,8 @@ impl Results<'_> {
         }
     }
 
-    /// A new claim needs its probe. [CLAIM-11] An action that is queued needs more time.
+    /// Handles a pending history entry. A claim aborts the transition, so that the next one probes
+    /// the resource. [CLAIM-11] An action that reports a queue time gets a longer timeout.
     fn on_pending(&mut self, entry: NodeRef<'_>, key: &str, operation: &str) {
         if cib_status::Entry(entry).claim().is_some() {
             return self.abort(Abort::restart("Unverified claim").by(operation));
@@ -194,8 +195,9 @@ impl Results<'_> {
         }
     }
 
-    /// [CTRL-21] The history that the action with this key was to delete is gone. That confirms
-    /// only an `lrm_delete` of the current transition. Returns false if the key is invalid.
+    /// [CTRL-21] Handles the report that the action with this key has deleted a history. That
+    /// confirms only an `lrm_delete` of the current transition. Returns false if the key is
+    /// invalid.
     pub(crate) fn on_deletion(&mut self, key: &str) -> bool {
         let Some((id, number, _, uuid)) = parse_transition_key(key) else { return false };
         let transition = &mut *self.transition;
@@ -226,27 +228,29 @@ impl Results<'_> {
     /// [CTRL-60] Whether a recurring action has failed after its first result confirmed it. It
     /// reports every result with the key of the transition that started it.
     fn is_later_failure(&self, result: &ActionResult<'_>, id: i64, target_rc: i32) -> bool {
-        let Some((walk, index)) = self.transition.walk().zip(self.transition.find(id)) else {
+        let Some((execution, index)) = self.transition.execution().zip(self.transition.find(id))
+        else {
             return false;
         };
         let is_missed = mutant::active("CTRL-60/remove")
             || (mutant::active("CTRL-60/weaken") && result.rc != ocf::NOT_RUNNING);
-        let has_succeeded = walk.is_confirmed(index) && !walk.is_failed(index);
+        let has_succeeded = execution.is_confirmed(index) && !execution.is_failed(index);
         has_succeeded
-            && walk.action(index).interval_ms() > 0
+            && execution.action(index).interval_ms() > 0
             && result.rc != target_rc
             && !is_missed
     }
 
     /// Handles a result that has the number of the running transition.
     fn on_expected(&mut self, result: &ActionResult<'_>, id: i64, target_rc: i32) {
-        let Some((walk, index)) = self.transition.walk().zip(self.transition.find(id)) else {
+        let Some((execution, index)) = self.transition.execution().zip(self.transition.find(id))
+        else {
             return self.abort(Abort::restart("Unknown event").by(result.key));
         };
-        if walk.is_confirmed(index) {
+        if execution.is_confirmed(index) {
             return;
         }
-        let action = walk.action(index);
+        let action = execution.action(index);
         // A resource's history must never confirm a fencing or a shutdown.
         if action.header.kind != ActionKind::Resource {
             let abort = Abort::restart("Resource result for a non-resource action");
@@ -258,7 +262,7 @@ impl Results<'_> {
         if is_unexecuted
             || (result.rc != target_rc && !(is_ignored && may_ignore(action, result.rc)))
         {
-            let priority = abort_priority(action, walk.priority(index));
+            let priority = abort_priority(action, execution.priority(index));
             // [CTRL-58] After a refresh, each active resource would otherwise cost a transition.
             let is_discovery = action.is_probe()
                 && !is_unexecuted
@@ -310,7 +314,7 @@ impl Results<'_> {
         }
     }
 
-    /// Returns whether the transition has an action that cancels this operation.
+    /// Confirms the action that cancels this operation. Returns false if the transition has none.
     fn confirm_cancellation(&mut self, key: &str, node_id: Option<&str>) -> bool {
         let Some(index) = self.transition.cancellation(key, node_id) else { return false };
         self.transition.confirm(index, false);
@@ -318,7 +322,8 @@ impl Results<'_> {
         true
     }
 
-    /// [CTRL-64] A cancelled monitor carries the key of the DC that started it.
+    /// [CTRL-64] Confirms a cancellation whose result has another DC's key, and returns whether it
+    /// did. A cancelled monitor carries the key of the DC that started it.
     fn confirm_foreign_cancellation(&mut self, result: &ActionResult<'_>) -> bool {
         let is_ignored =
             mutant::active("CTRL-64/remove") || result.rc != 0 && mutant::active("CTRL-64/weaken");
@@ -339,9 +344,9 @@ impl Results<'_> {
         }
         let value = if interval == 0 && self.is_fatal(&task) { "INFINITY" } else { "value++" };
         let (suffix, time) = (format!("{resource}#{task}_{interval}"), self.rt.epoch_s());
-        let what = if counting == Counting::Ignored { "last failure" } else { "failcount" };
+        let attribute = if counting == Counting::Ignored { "last failure" } else { "failcount" };
         let text = format!(
-            "Updating {what} for {resource} on {node} after failed {task}: rc={} (update={value}, \
+            "Updating {attribute} for {resource} on {node} after failed {task}: rc={} (update={value}, \
              time={time})",
             result.rc
         );
@@ -358,10 +363,10 @@ impl Results<'_> {
 
     /// Whether one failure of this action sets the fail count to infinity.
     fn is_fatal(&self, task: &Task) -> bool {
-        let Some(walk) = self.transition.walk() else { return false };
+        let Some(execution) = self.transition.execution() else { return false };
         let offset = match task {
-            Task::Start => &walk.graph().settings.failed_start_offset,
-            Task::Stop => &walk.graph().settings.failed_stop_offset,
+            Task::Start => &execution.graph().settings.failed_start_offset,
+            Task::Stop => &execution.graph().settings.failed_stop_offset,
             _ => return false,
         };
         offset.as_deref().is_none_or(|offset| parse_score(offset) == Some(INFINITY))
@@ -382,9 +387,10 @@ impl Results<'_> {
     }
 }
 
-/// [CTRL-62] Whether `on-fail=ignore` lets the graph continue after an unexpected result. The graph
-/// assumes the role that a probe expects, and may start the resource on another node next. A
-/// failed probe is ignored, because every further transition would only repeat it.
+/// [CTRL-62] Whether `on-fail=ignore` lets the graph continue after an unexpected result. It does
+/// not if a probe has found another role than expected, because the graph assumes that role and may
+/// start the resource on another node next. A probe that returns an error is ignored, because every
+/// further transition would only repeat it.
 fn may_ignore(action: &Action, rc: i32) -> bool {
     !(action.is_probe() && matches!(rc, ocf::OK | ocf::PROMOTED | ocf::NOT_RUNNING))
         || mutant::active("CTRL-62/remove")

@@ -22,11 +22,12 @@ pub(crate) struct DcView<'a> {
 
 pub(crate) struct SchedulerInput {
     pub(crate) cib: Document,
-    /// Node states that the input has and the real CIB must get: of nodes that are absent.
+    /// The corrected states of absent nodes. The input has them, and the caller must write them to
+    /// the real CIB, like those of the next two fields.
     pub(crate) absent: Vec<Document>,
-    /// Likewise, of members that the CIB wrongly expects to be down.
+    /// The corrected states of members that the CIB wrongly expects to be down.
     pub(crate) rejoined: Vec<Document>,
-    /// Likewise, of idle nodes. Their histories and attributes must be deleted too.
+    /// The corrected states of idle nodes, whose histories and attributes must be deleted too.
     pub(crate) idle: Vec<Document>,
 }
 

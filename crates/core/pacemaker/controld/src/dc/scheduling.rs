@@ -31,7 +31,8 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 /// The delay if the scheduler asks for a recheck at a time that has passed.
 const RECHECK_MIN: Duration = Duration::from_millis(500);
 
-/// Saves the CIB after a scheduler crash, only once because it may crash on every attempt.
+/// Whether the CIB has been requested for saving after a scheduler crash. That is done only once,
+/// because the scheduler may crash on every attempt.
 #[derive(Debug, Default)]
 pub(crate) struct CrashReport {
     is_requested: bool,
@@ -68,7 +69,7 @@ impl Scheduler<'_> {
         if !self.link.is_ready() {
             return self.connect();
         }
-        if let Some(deadline) = self.nodes.arrival_deadline(self.rt.now().mono) {
+        if let Some(deadline) = self.nodes.node_wait_deadline(self.rt.now().mono) {
             return self.rt.arm_at(Timer::Respawn, deadline);
         }
         if is_settled && self.rt.deadline(Timer::TransitionDelay).is_none() {
@@ -105,15 +106,15 @@ impl Scheduler<'_> {
         if self.fencing.must_stop_resources(self.nodes.is_quorate()) {
             sched_input::set_option(&mut observed.cib, "no-quorum-policy", "stop");
         }
-        let view = sched_model::UnpackOptions {
+        let unpack_options = sched_model::UnpackOptions {
             now: self.rt.epoch_s(),
             utc_offset_s: self.rt.now().utc_offset_s,
             patterns: self.rt.machine().patterns(),
             ..sched_model::UnpackOptions::default()
         };
-        let input = self.planner.prepare(observed.cib, view);
+        let input = self.planner.prepare(observed.cib, unpack_options);
         self.absences.update(self.rt, cib, input.doubts.absences());
-        self.transition.set_knowledge(input.doubts, input.guard, input.has_claims);
+        self.transition.set_planner_findings(input.doubts, input.guard, input.has_claims);
         let header = Header { to: system::SCHEDULER, ..Header::to_controllers("pe_calc") };
         let request = CrmMessage::request(self.rt, self.fsm, header).with_data(input.cib.root());
         if let Err(error) = self.link.send(self.rt, &request) {
@@ -168,7 +169,8 @@ impl Scheduler<'_> {
         }
     }
 
-    /// pacemakerd respawns the scheduler, and the request is repeated after the reconnect.
+    /// Handles the loss of the scheduler. pacemakerd respawns it, and the request is repeated after
+    /// the reconnect.
     fn on_disconnected(&mut self) {
         let State::Scheduling(step) = self.fsm.state() else { return };
         let was_calculating = matches!(step, Scheduling::Calculating { .. });
@@ -241,8 +243,9 @@ pub(crate) fn arm_recheck(
     }
 }
 
-/// The recheck timer is monotonic, but rules and failure timeouts follow the wall clock.
-/// This check runs every `period` and catches a forward step of that clock.
+/// Whether a forward step of the wall clock has made the recheck overdue. The recheck timer is
+/// monotonic, but rules and failure timeouts follow the wall clock. The caller checks this every
+/// `period`.
 pub(crate) fn has_clock_stepped(rt: &Runtime, transition: &Transition, period: Duration) -> bool {
     let is_overdue = transition.recheck_by().is_some_and(|time| time <= rt.epoch_s());
     is_overdue && rt.deadline(Timer::Recheck).is_some_and(|at| at > rt.now().mono + period)

@@ -45,7 +45,8 @@ impl Mode {
         }
     }
 
-    /// The thresholds are in ascending order.
+    /// The mode for a load. `thresholds` are the loads above which each higher mode begins, in
+    /// ascending order.
     fn of(load: f64, thresholds: [f64; 4]) -> Self {
         let above = thresholds.iter().filter(|threshold| load > **threshold).count();
         Self::ALL[above]
@@ -55,7 +56,7 @@ impl Mode {
 /// The local load, and which measure decided it.
 struct Reading {
     mode: Mode,
-    what: &'static str,
+    metric: &'static str,
     load: f64,
 }
 
@@ -97,7 +98,7 @@ impl Throttle {
     }
 
     /// How many actions may be pending in the cluster. A value of 0 or less is no limit.
-    pub(crate) fn batch_limit(&self, wanted: i32, nodes: usize) -> i32 {
+    pub(crate) fn batch_limit(&self, configured: i32, nodes: usize) -> i32 {
         let nodes = i32::try_from(nodes).unwrap_or(i32::MAX);
         let share = |mode: Mode| match mode {
             Mode::Extreme => Some((nodes / 4).max(1)),
@@ -105,10 +106,11 @@ impl Throttle {
             Mode::Medium | Mode::Low | Mode::Negligible => None,
         };
         let shares = self.nodes.values().filter_map(|node| share(node.mode));
-        shares.fold(wanted, |limit, share| if limit == 0 { share } else { limit.min(share) })
+        shares.fold(configured, |limit, share| if limit == 0 { share } else { limit.min(share) })
     }
 
-    /// A node whose controller has left must not throttle the recovery of its resources.
+    /// Caps the recorded load of a node whose controller has left, so that it does not throttle the
+    /// recovery of that node's resources.
     pub(crate) fn clear_overload(&mut self, node: &str) {
         if let Some(node) = self.nodes.get_mut(&node.to_ascii_lowercase()) {
             node.mode = node.mode.min(Mode::Low);
@@ -119,14 +121,15 @@ impl Throttle {
         let processors = machine.processors();
         let used = machine.time_of("pacemaker-based");
         let last = std::mem::replace(&mut self.cib_cpu_time, used.map(|used| (used, now.mono)));
-        let mut reading = Reading { mode: Mode::Negligible, what: "CIB load", load: 0.0 };
+        let mut reading = Reading { mode: Mode::Negligible, metric: "CIB load", load: 0.0 };
         if let (Some(used), Some((before, at))) = (used, last)
             && now.mono > at
         {
             let share = used.saturating_sub(before).as_secs_f64() / (now.mono - at).as_secs_f64();
-            let most = if processors == 1 { 0.4 } else { 0.95 };
-            let most = if target > 0.0 && target < most { target } else { most };
-            reading.mode = Mode::of(share, [0.8 * most, 0.9 * most, most, 1.5 * most]);
+            let max_share = if processors == 1 { 0.4 } else { 0.95 };
+            let max_share = if target > 0.0 && target < max_share { target } else { max_share };
+            reading.mode =
+                Mode::of(share, [0.8 * max_share, 0.9 * max_share, max_share, 1.5 * max_share]);
             reading.load = share;
         }
         if target > 0.0
@@ -135,7 +138,7 @@ impl Throttle {
             let scale = target * if processors == 1 { 0.6 } else { f64::from(processors) };
             let mode = Mode::of(load, [1.2 * scale, 1.6 * scale, 2.0 * scale, f64::MAX]);
             if mode >= reading.mode {
-                reading = Reading { mode, what: "CPU load", load };
+                reading = Reading { mode, metric: "CPU load", load };
             }
         }
         reading
@@ -158,7 +161,7 @@ impl Throttle {
 
     /// Measures the local load. Returns whether its mode has changed and must be reported.
     pub(crate) fn update_mode(&mut self, rt: &mut Runtime, options: &Options) -> bool {
-        let Reading { mode, what, load } =
+        let Reading { mode, metric, load } =
             self.measure(rt.now(), &**rt.machine(), options.load_threshold);
         let previous = self.reported.replace(mode);
         if previous == Some(mode) {
@@ -166,7 +169,7 @@ impl Throttle {
         }
         if mode >= Mode::High {
             let text = format!(
-                "High {what} detected: {load:.2}; limiting this node to one action at a time"
+                "High {metric} detected: {load:.2}; limiting this node to one action at a time"
             );
             rt.log(Level::Notice, text);
         }
@@ -182,7 +185,8 @@ impl Throttle {
         std::mem::replace(&mut self.default_max, max) != max && self.reported.is_some()
     }
 
-    /// A new DC assumes low load and its own limit. Whether that is wrong for this node.
+    /// Whether this node must report its load when it joins. A new DC assumes low load and its own
+    /// job limit for a node that has not reported.
     pub(crate) fn must_report_at_join(&self) -> bool {
         self.configured_max.is_some() || self.reported.is_some_and(|mode| mode != Mode::Low)
     }

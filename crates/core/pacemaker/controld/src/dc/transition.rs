@@ -53,7 +53,7 @@ pub(crate) struct ActionRef {
 }
 
 impl ActionRef {
-    /// Meaningful only if [`Transition::is_current`].
+    /// The action's index, which is meaningful only if [`Transition::is_current`].
     pub(crate) fn index(self) -> ActionIndex {
         self.index
     }
@@ -79,8 +79,8 @@ enum GraphError {
 
 /// A graph, and the progress of its execution.
 #[derive(Debug)]
-struct Execution {
-    walk: GraphExecution,
+struct LoadedGraph {
+    exec: GraphExecution,
     /// The graph as the scheduler wrote it. Nodes get their actions from it verbatim.
     xml: Document,
     elements: BTreeMap<u32, NodeId>,
@@ -92,19 +92,19 @@ struct Execution {
     deadlines: BTreeMap<ActionIndex, Mono>,
     /// Actions were pending after the last pass.
     is_busy: bool,
-    /// Set by an abort: the time from which probes are no longer initiated either.
+    /// Set by an abort: the time after which no more probes are initiated.
     probes_until: Option<Mono>,
     /// The pending probes that were sent to a queue and have not been recalled.
     queued: BTreeSet<ActionIndex>,
-    /// How often each node has returned probes. Each time halves its batches.
+    /// How often each node has returned probes unstarted. Each return halves its batch size.
     returns: BTreeMap<String, u32>,
     guard: Guard,
     /// The actions that the guard has refused in the last pass, with the instances in their way.
     refusals: BTreeMap<u32, Vec<Holder>>,
 }
 
-impl Execution {
-    /// The transition gets a number of at least `first_unused`.
+impl LoadedGraph {
+    /// Reads the scheduler's reply. The transition gets a number of at least `first_unused`.
     fn new(
         reply: NodeRef<'_>,
         first_unused: u32,
@@ -124,11 +124,11 @@ impl Execution {
                 elements.entry(id).or_insert(action.id());
             }
         }
-        let walk = GraphExecution::new(graph);
+        let exec = GraphExecution::new(graph);
         Ok(Self {
-            reconnects: Reconnects::new(walk.graph(), doubts),
-            index: GraphIndex::new(&walk),
-            walk,
+            reconnects: Reconnects::new(exec.graph(), doubts),
+            index: GraphIndex::new(&exec),
+            exec,
             xml,
             elements,
             source: reply.attr("crm-tgraph-in").unwrap_or("unknown").to_owned(),
@@ -143,13 +143,14 @@ impl Execution {
         })
     }
 
+    /// The log lines for a pass that has ended the transition, or none for any other pass.
     fn report(&self, state: PassStatus, progress: SynapseCounts) -> Vec<String> {
-        let summary = || self.walk.summary(state, progress, &self.source);
+        let summary = || self.exec.summary(state, progress, &self.source);
         match state {
             PassStatus::Active | PassStatus::Pending => Vec::new(),
             PassStatus::Complete => vec![summary()],
             PassStatus::Terminated => {
-                std::iter::once(summary()).chain(self.walk.log_lines()).collect()
+                std::iter::once(summary()).chain(self.exec.log_lines()).collect()
             }
         }
     }
@@ -159,10 +160,10 @@ impl Execution {
 pub(crate) struct Transition {
     /// Identifies this incarnation of the controller in transition keys.
     uuid: String,
-    /// `transition-delay`
+    /// The value of `transition-delay`.
     delay: Duration,
     /// The running graph, or the last one.
-    current: Option<Execution>,
+    current: Option<LoadedGraph>,
     /// Counts the graphs of this incarnation. A restarted scheduler repeats its own numbers.
     serial: u64,
     next_number: u32,
@@ -213,7 +214,7 @@ impl Transition {
     }
 
     /// Sets what the planner has found in the input of the next graph.
-    pub(crate) fn set_knowledge(&mut self, doubts: Doubts, guard: Guard, has_claims: bool) {
+    pub(crate) fn set_planner_findings(&mut self, doubts: Doubts, guard: Guard, has_claims: bool) {
         (self.doubts, self.next_guard, self.has_claims) = (doubts, guard, has_claims);
     }
 
@@ -224,15 +225,15 @@ impl Transition {
     /// Starts the graph in the scheduler's reply.
     pub(crate) fn start(&mut self, rt: &mut Runtime, reply: NodeRef<'_>) {
         let guard = std::mem::take(&mut self.next_guard);
-        let execution = match Execution::new(reply, self.next_number, &self.doubts, guard) {
-            Ok(execution) => execution,
+        let current = match LoadedGraph::new(reply, self.next_number, &self.doubts, guard) {
+            Ok(current) => current,
             Err(error) => {
                 let text = format!("Ignoring invalid scheduler reply (will retry): {error}");
                 rt.log(Level::Error, text);
                 return rt.arm(Timer::TransitionDelay, RETRY);
             }
         };
-        let (number, source) = (execution.walk.graph().settings.id, &execution.source);
+        let (number, source) = (current.exec.graph().settings.id, &current.source);
         let reference = reply.attr("reference").unwrap_or_default();
         let text = format!("Processing graph {number} (ref={reference}) derived from {source}");
         rt.log(Level::Info, text);
@@ -240,12 +241,12 @@ impl Transition {
         // actions still report with the keys of earlier transitions. Keys hold an i32.
         self.next_number = (number + 1) % i32::MAX.unsigned_abs();
         self.discard();
-        (self.current, self.needs_pass) = (Some(execution), true);
+        (self.current, self.needs_pass) = (Some(current), true);
     }
 
     /// Deletes the placeholders for the remote probes that the current graph has left out.
     pub(crate) fn delete_obsolete_placeholders(&self, rt: &mut Runtime, cib: &mut CibLink) {
-        let graph = self.walk().filter(|walk| !walk.is_complete()).map(GraphExecution::graph);
+        let graph = self.execution().filter(|exec| !exec.is_complete()).map(GraphExecution::graph);
         if let Some(xpath) = graph.and_then(|graph| placeholders::obsolete(graph, &self.doubts)) {
             cib.update(rt, CibRequest::delete_all(&xpath), "Deletion of empty resource histories");
         }
@@ -258,35 +259,35 @@ impl Transition {
         self.external_actions.clear();
     }
 
-    pub(crate) fn walk(&self) -> Option<&GraphExecution> {
-        self.current.as_ref().map(|execution| &execution.walk)
+    pub(crate) fn execution(&self) -> Option<&GraphExecution> {
+        self.current.as_ref().map(|current| &current.exec)
     }
 
     pub(crate) fn is_complete(&self) -> bool {
-        self.walk().is_none_or(GraphExecution::is_complete)
+        self.execution().is_none_or(GraphExecution::is_complete)
     }
 
     pub(crate) fn is_busy(&self) -> bool {
-        self.current.as_ref().is_some_and(|execution| execution.is_busy)
+        self.current.as_ref().is_some_and(|current| current.is_busy)
     }
 
     /// The transition's number, or 0 without a graph.
     pub(crate) fn number(&self) -> u32 {
-        self.walk().map_or(0, |walk| walk.graph().settings.id)
+        self.execution().map_or(0, |exec| exec.graph().settings.id)
     }
 
     /// When the scheduler wants to run again at the latest, in seconds since 1970.
     pub(crate) fn recheck_by(&self) -> Option<i64> {
-        self.walk()?.graph().settings.recheck_by
+        self.execution()?.graph().settings.recheck_by
     }
 
     pub(crate) fn action(&self, index: ActionIndex) -> Option<&Action> {
-        self.walk().map(|walk| walk.action(index))
+        self.execution().map(|exec| exec.action(index))
     }
 
     /// The action with this ID from a transition key.
     pub(crate) fn find(&self, id: i64) -> Option<ActionIndex> {
-        self.walk()?.find(u32::try_from(id).ok()?)
+        self.execution()?.find(u32::try_from(id).ok()?)
     }
 
     pub(crate) fn reference(&self, index: ActionIndex) -> ActionRef {
@@ -299,9 +300,9 @@ impl Transition {
 
     /// An action's XML, as a document of its own.
     pub(crate) fn xml_of(&self, action: &Action) -> Option<Document> {
-        let execution = self.current.as_ref()?;
-        let element = *execution.elements.get(&action.header.id)?;
-        Some(Document::from_node(execution.xml.node(element)))
+        let current = self.current.as_ref()?;
+        let element = *current.elements.get(&action.header.id)?;
+        Some(Document::from_node(current.xml.node(element)))
     }
 
     /// The key that ties a result to its action.
@@ -310,43 +311,43 @@ impl Transition {
         transition_key(action.header.id, self.number(), expected, &self.uuid)
     }
 
-    /// Whether an action that has been initiated takes down the node with this ID.
+    /// How the graph takes down the node with this ID, if it has initiated such an action.
     pub(crate) fn planned_down(&self, node_id: &str) -> Option<PlannedDown> {
-        let Execution { walk, index, .. } = self.current.as_ref()?;
+        let LoadedGraph { exec, index, .. } = self.current.as_ref()?;
         let index = index
-            .downing
+            .node_downs
             .get(node_id)
-            .find(|index| walk.is_in_flight(*index) || walk.is_confirmed(*index))?;
-        let is_fencing = walk.action(index).header.operation.eq_ignore_case(&Task::Stonith);
+            .find(|index| exec.is_in_flight(*index) || exec.is_confirmed(*index))?;
+        let is_fencing = exec.action(index).header.operation.eq_ignore_case(&Task::Stonith);
         Some(if is_fencing { PlannedDown::Fencing } else { PlannedDown::Shutdown(index) })
     }
 
     /// [REM-15] The cluster node that gets an action. The graph names the old host for the stop
     /// of a migrating resource, even if the connection has moved by then.
     pub(crate) fn router_of<'a>(&'a self, action: &'a Action) -> &'a str {
-        let execution = self.current.as_ref().filter(|_| action.header.router.is_some());
-        let new_host = execution.and_then(|Execution { walk, index, .. }| {
-            let at = index.takeovers.get(target(action)).next()?;
-            (walk.is_confirmed(at) && !walk.is_failed(at)).then(|| target(walk.action(at)))
+        let current = self.current.as_ref().filter(|_| action.header.router.is_some());
+        let new_host = current.and_then(|LoadedGraph { exec, index, .. }| {
+            let at = index.connection_moves.get(target(action)).next()?;
+            (exec.is_confirmed(at) && !exec.is_failed(at)).then(|| target(exec.action(at)))
         });
         new_host.unwrap_or(router(action))
     }
 
-    /// Whether another probe of this graph has found the resource, which may run only once.
+    /// Whether another probe of the same resource, which is not a clone, had an unexpected result.
     pub(crate) fn is_found_elsewhere(&self, probe: &Action) -> bool {
-        let Some((execution, resource)) = self.current.as_ref().zip(probe.resource.as_ref()) else {
+        let Some((current, resource)) = self.current.as_ref().zip(probe.resource.as_ref()) else {
             return false;
         };
-        let mut probes = execution.index.probes_of.get(&gate::clone_name(resource));
-        probe.meta("clone_max").is_none() && probes.any(|at| execution.walk.is_failed(at))
+        let mut probes = current.index.probes_of.get(&gate::clone_name(resource));
+        probe.meta("clone_max").is_none() && probes.any(|at| current.exec.is_failed(at))
     }
 
     /// The action that cancels a recurring operation, on the node with this ID.
     pub(crate) fn cancellation(&self, key: &str, node_id: Option<&str>) -> Option<ActionIndex> {
-        let Execution { walk, index, .. } = self.current.as_ref()?;
+        let LoadedGraph { exec, index, .. } = self.current.as_ref()?;
         index.cancellations.get(key).find(|at| {
-            let place = walk.action(*at).header.node.as_ref();
-            node_id.is_none_or(|id| place.is_some_and(|place| *place.uuid == *id))
+            let node = exec.action(*at).header.node.as_ref();
+            node_id.is_none_or(|id| node.is_some_and(|node| *node.uuid == *id))
         })
     }
 
@@ -370,17 +371,17 @@ impl Transition {
         if !std::mem::take(&mut self.needs_pass) || !may_run || self.is_complete() {
             return None;
         }
-        let execution = self.current.as_mut()?;
-        let Execution { walk, reconnects, index, jobs, guard, .. } = execution;
-        let configured = walk.graph().settings.batch_limit();
+        let current = self.current.as_mut()?;
+        let LoadedGraph { exec, reconnects, index, jobs, guard, .. } = current;
+        let configured = exec.graph().settings.batch_limit();
         let batch_limit = limits.throttle.batch_limit(configured, limits.active_nodes);
-        walk.set_batch_limit(batch_limit);
-        let has_stopped_probing = execution.probes_until.is_some_and(|until| until <= now);
+        exec.set_batch_limit(batch_limit);
+        let has_stopped_probing = current.probes_until.is_some_and(|until| until <= now);
         // One node's queue could use up the whole batch limit.
         let queues_probes = limits.queues_probes
             && batch_limit <= 0
             && !has_stopped_probing
-            && !index.is_recovering(walk);
+            && !index.is_recovering(exec);
         let limits = Limits { queues_probes, ..limits };
         let mut gate = Gate::new(
             limits,
@@ -388,19 +389,19 @@ impl Transition {
             reconnects,
             index,
             jobs,
-            &execution.returns,
-            walk,
+            &current.returns,
+            exec,
         );
-        gate.spares_probes = execution.probes_until.is_some_and(|until| now < until);
-        let (state, progress) = walk.run_pass(&mut gate);
-        execution.refusals = std::mem::take(&mut gate.refusals);
+        gate.spares_probes = current.probes_until.is_some_and(|until| now < until);
+        let (state, progress) = exec.run_pass(&mut gate);
+        current.refusals = std::mem::take(&mut gate.refusals);
         let (mut orders, probes) = gate.into_orders();
-        execution.queued.extend(probes.values().flat_map(|batch| &batch.probes[batch.free..]));
-        if has_stopped_probing && !std::mem::take(&mut execution.queued).is_empty() {
+        current.queued.extend(probes.values().flat_map(|batch| &batch.probes[batch.free..]));
+        if has_stopped_probing && !std::mem::take(&mut current.queued).is_empty() {
             orders.push(Order::RecallProbes);
         }
-        execution.is_busy = progress.pending > 0 || progress.fired > 0;
-        Some(PassResult { orders, probes, state, report: execution.report(state, progress) })
+        current.is_busy = progress.pending > 0 || progress.fired > 0;
+        Some(PassResult { orders, probes, state, report: current.report(state, progress) })
     }
 
     /// If the pass has ended the transition, logs that and returns what must happen next.
@@ -418,16 +419,16 @@ impl Transition {
             rt.log(Level::Warning, format!("A {task} action is held because {reason}. {remedy}"));
         }
         self.log_refusals(rt);
-        let (next, reason) = self.walk()?.next_step();
+        let (next, reason) = self.execution()?.next_step();
         let (number, reason) = (self.number(), reason.unwrap_or("unspecified reason"));
         rt.log(Level::Debug, format!("Transition {number} status: {next:?} - {reason}"));
         Some(next)
     }
 
     fn log_refusals(&self, rt: &mut Runtime) {
-        let Some(Execution { walk, refusals, .. }) = &self.current else { return };
+        let Some(LoadedGraph { exec, refusals, .. }) = &self.current else { return };
         for (action, holders) in
-            refusals.iter().filter_map(|(id, all)| Some((walk.action(walk.find(*id)?), all)))
+            refusals.iter().filter_map(|(id, all)| Some((exec.action(exec.find(*id)?), all)))
         {
             let nodes = Vec::from_iter(holders.iter().map(|holder| &*holder.node)).join(", ");
             let (key, node) = (&action.header.key, target(action));
@@ -439,22 +440,22 @@ impl Transition {
     }
 
     /// The instances for which the guard has refused an action of the transition that has ended.
-    pub(crate) fn take_obstacles(&mut self) -> Vec<Holder> {
+    pub(crate) fn take_blocking_instances(&mut self) -> Vec<Holder> {
         let refusals = self.current.as_mut().map(|it| std::mem::take(&mut it.refusals));
         refusals.into_iter().flat_map(BTreeMap::into_values).flatten().collect()
     }
 
     /// Whether an instance may be left waiting for a post-notification.
     pub(crate) fn has_unsent_notifications(&self) -> bool {
-        self.walk().is_some_and(notifications::are_incomplete)
+        self.execution().is_some_and(notifications::are_incomplete)
     }
 
     /// Starts the timeout of a pending action, which allows for `cluster-delay` and a `wait` on its node.
     pub(crate) fn await_result(&mut self, rt: &Runtime, index: ActionIndex, wait: Duration) {
-        let Some(Execution { walk, deadlines, .. }) = &mut self.current else { return };
-        if walk.is_in_flight(index) {
-            let delay_ms = u64::from(walk.graph().settings.network_delay_ms());
-            let timeout_ms = Some(walk.action(index).timeout_ms()).filter(|ms| *ms > 0);
+        let Some(LoadedGraph { exec, deadlines, .. }) = &mut self.current else { return };
+        if exec.is_in_flight(index) {
+            let delay_ms = u64::from(exec.graph().settings.network_delay_ms());
+            let timeout_ms = Some(exec.action(index).timeout_ms()).filter(|ms| *ms > 0);
             let total = Duration::from_millis(timeout_ms.unwrap_or(delay_ms) + delay_ms);
             deadlines.insert(index, rt.now().mono + wait + total);
         }
@@ -464,7 +465,7 @@ impl Transition {
         self.current.as_ref()?.deadlines.values().min().copied()
     }
 
-    /// One action whose timeout has expired.
+    /// Removes the deadline of one action whose timeout has expired, and returns that action.
     pub(crate) fn pop_timed_out(&mut self, now: Mono) -> Option<ActionIndex> {
         let deadlines = &mut self.current.as_mut()?.deadlines;
         let (&index, _) = deadlines.iter().find(|(_, deadline)| **deadline <= now)?;
@@ -473,20 +474,21 @@ impl Transition {
 
     /// Records the completion of an action.
     pub(crate) fn confirm(&mut self, index: ActionIndex, has_failed: bool) {
-        let Some(Execution { walk, jobs, deadlines, queued, guard, .. }) = &mut self.current else {
+        let Some(LoadedGraph { exec, jobs, deadlines, queued, guard, .. }) = &mut self.current
+        else {
             return;
         };
         if !has_failed {
-            guard.on_success(walk.action(index));
+            guard.on_success(exec.action(index));
         }
         deadlines.remove(&index);
         queued.remove(&index);
-        if walk.is_in_flight(index) && walk.action(index).header.kind == ActionKind::Resource {
-            jobs.on_confirmed(walk.action(index));
+        if exec.is_in_flight(index) && exec.action(index).header.kind == ActionKind::Resource {
+            jobs.on_confirmed(exec.action(index));
         }
-        walk.confirm(index, has_failed);
+        exec.confirm(index, has_failed);
         self.needs_pass = true;
-        let task = walk.action(index).header.operation.clone();
+        let task = exec.action(index).header.operation.clone();
         self.has_failed_role_change |= has_failed
             && (task == Task::Promote || task == Task::Demote && !mutant::active("CTRL-66/weaken"));
     }
@@ -500,27 +502,29 @@ impl Transition {
     /// [CLAIM-6] Whether the completed transition may have verified a claim. Only the probe's
     /// result shows whether the resource's parameters are current.
     pub(crate) fn has_probed_claims(&self) -> bool {
-        let has_probed = |walk: &GraphExecution| {
-            walk.actions().any(|(at, it)| it.is_probe() && walk.is_confirmed(at))
+        let has_probed = |exec: &GraphExecution| {
+            exec.actions().any(|(at, it)| it.is_probe() && exec.is_confirmed(at))
         };
-        self.has_claims && self.walk().is_some_and(has_probed)
+        self.has_claims && self.execution().is_some_and(has_probed)
     }
 
     /// Makes pending probes ready again, because their node has not started them.
     pub(crate) fn take_back_probes(&mut self, rt: &mut Runtime, mut probes: Vec<ActionIndex>) {
-        let Some(Execution { walk, jobs, deadlines, queued, returns, .. }) = &mut self.current
+        let Some(LoadedGraph { exec, jobs, deadlines, queued, returns, .. }) = &mut self.current
         else {
             return;
         };
-        probes.retain(|index| walk.action(*index).is_probe() && walk.undo_initiation(*index));
-        let Some(node) = probes.first().map(|index| router(walk.action(*index))) else { return };
+        probes.retain(|index| exec.action(*index).is_probe() && exec.undo_initiation(*index));
+        let Some(node) = probes.first().map(|index| router(exec.action(*index))) else {
+            return;
+        };
         rt.log(
             Level::Info,
             format!("{node} returned {} probes without starting them", probes.len()),
         );
         *returns.entry(node.to_owned()).or_default() += 1;
         for index in probes {
-            jobs.on_confirmed(walk.action(index));
+            jobs.on_confirmed(exec.action(index));
             deadlines.remove(&index);
             queued.remove(&index);
         }
@@ -539,11 +543,13 @@ impl Transition {
             Some(PlannedDown::Shutdown(action)) => Some(action),
             _ => None,
         };
-        let Some(Execution { walk, jobs, deadlines, .. }) = &mut self.current else { return };
+        let Some(LoadedGraph { exec, jobs, deadlines, .. }) = &mut self.current else {
+            return;
+        };
         let id_of = |name: &str| nodes.id_of(name).map(|id| id.to_string());
-        let failed = walk.fail_actions_on_except(node_id, shutdown, id_of);
+        let failed = exec.fail_actions_on_except(node_id, shutdown, id_of);
         for index in &failed {
-            let action = walk.action(*index);
+            let action = exec.action(*index);
             if deadlines.remove(index).is_some() {
                 jobs.on_confirmed(action);
             }
@@ -558,7 +564,7 @@ impl Transition {
         }
     }
 
-    /// Initiates no more actions. If none is pending, the scheduler runs again.
+    /// Stops initiating actions below the abort's priority, or recalculates if the graph is done.
     pub(crate) fn abort(&mut self, rt: &mut Runtime, fsm: &mut Fsm, abort: Abort<'_>) {
         let Abort { next, reason, source, priority, spares_probes } = abort;
         if !fsm.is_dc() || !fsm.state().runs_transitions() {
@@ -568,11 +574,11 @@ impl Transition {
         rt.disarm(Timer::QuorumSettled);
         let (number, is_complete) = (self.number(), self.is_complete());
         let mut level = Level::Info;
-        if let Some(execution) = self.current.as_mut().filter(|_| !is_complete) {
-            let grace = spares_probes.then(|| execution.index.probing_after_abort());
+        if let Some(current) = self.current.as_mut().filter(|_| !is_complete) {
+            let grace = spares_probes.then(|| current.index.probing_after_abort());
             let until = rt.now().mono + grace.unwrap_or_default();
-            execution.probes_until = Some(execution.probes_until.map_or(until, |at| at.min(until)));
-            if execution.walk.abort(priority, next, reason) {
+            current.probes_until = Some(current.probes_until.map_or(until, |at| at.min(until)));
+            if current.exec.abort(priority, next, reason) {
                 level = Level::Notice;
             }
             self.needs_pass = true;

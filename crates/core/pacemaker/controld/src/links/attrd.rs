@@ -24,7 +24,8 @@ pub(crate) enum AttrdEvent {
 #[derive(Debug)]
 struct Update {
     text: String,
-    /// An update is repeated only once, in case it is what makes the daemon exit.
+    /// Whether the update is being resent after a lost connection. That is done only once, in case
+    /// the update is what makes the daemon exit.
     is_repeat: bool,
 }
 
@@ -111,7 +112,8 @@ impl AttrdLink {
         None
     }
 
-    /// The daemon acknowledges requests in order, so earlier ones have arrived too.
+    /// Removes an acknowledged update and all earlier ones, because the daemon handles them in
+    /// order.
     fn on_acknowledgement(&mut self, frame: &Frame) {
         let index = self.in_flight.iter().position(|(id, _)| *id == frame.id);
         if let Some(index) = index.filter(|_| frame.channel == Channel::Response) {

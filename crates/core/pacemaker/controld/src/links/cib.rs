@@ -200,8 +200,8 @@ impl CibLink {
         self.send_now(rt, request, Purpose::Resources(requests));
     }
 
-    /// Only the DC needs notifications of action results. The change applies before the CIB
-    /// manager reads any later request.
+    /// Sets whether notifications include action results, which only the DC needs. The change
+    /// applies before the CIB manager reads any later request.
     pub(crate) fn follow_history(&mut self, rt: &mut Runtime, is_wanted: bool) {
         let text = match is_wanted {
             true => subscription(DIFF_NOTIFY, true),
@@ -240,7 +240,8 @@ impl CibLink {
 
     fn register(&mut self, rt: &mut Runtime) {
         self.ipc.mark_registering();
-        // A new CIB manager does not acknowledge what its predecessor was asked.
+        // // A new CIB manager does not acknowledge the subscriptions that were sent to its
+        // predecessor.
         self.pending_subscriptions = 0;
         self.ipc.send(rt, Flags::CLIENT_RESPONSE, &registration("crmd"));
     }

@@ -112,7 +112,7 @@ impl FencerLink {
         self.ipc.is_ready()
     }
 
-    /// Returns the call ID of the reply.
+    /// Requests a fencing or unfencing. Returns the call ID of the reply.
     pub(crate) fn fence(&mut self, rt: &mut Runtime, request: FenceRequest<'_>) -> i32 {
         let FenceRequest { target, action, timeout_s, delay_s, allows_self_fencing } = request;
         let command = Command::Fence(Fencing { target, action, tolerance_s: 0, delay_s });
@@ -127,7 +127,7 @@ impl FencerLink {
         self.call(rt, Request { command, options: 0, timeout_s: QUERY_TIMEOUT_S })
     }
 
-    /// The reply is of no interest.
+    /// Reports which nodes have a working watchdog. The reply is ignored.
     pub(crate) fn report_watchdogs(&mut self, rt: &mut Runtime, report: &WatchdogReport) {
         let command = Command::ReportWatchdogs(report);
         self.call(rt, Request { command, options: 0, timeout_s: QUERY_TIMEOUT_S });

@@ -122,7 +122,7 @@ impl IpcLink {
         (self.stage, self.attempts) = (Stage::Ready, 0);
     }
 
-    /// Returns whether the connection had been ready.
+    /// Records that the connection has closed. Returns whether it had been ready.
     pub(crate) fn mark_closed(&mut self, rt: &mut Runtime) -> bool {
         rt.remove_connection(self.conn);
         std::mem::replace(&mut self.stage, Stage::Closed) == Stage::Ready

@@ -52,8 +52,8 @@ impl LocalResources {
         }
         self.cib_requests.pending.remove(&id);
         if rc < 0 {
-            let why = LegacyCode(rc).text();
-            self.log(Level::Warning, format!("Resource history update {id} failed: {why}"));
+            let reason = LegacyCode(rc).text();
+            self.log(Level::Warning, format!("Resource history update {id} failed: {reason}"));
         }
     }
 
@@ -147,8 +147,8 @@ impl LocalResources {
 
     /// Deletes the entry with the ID `key`. If `call` is positive, its call ID must match too.
     pub(crate) fn delete_entry(&mut self, rsc: &str, key: &str, call: i32) {
-        let named = quoted(&self.node.name).zip(quoted(rsc)).zip(quoted(key));
-        let Some(((node, rsc), key)) = named else { return };
+        let literals = quoted(&self.node.name).zip(quoted(rsc)).zip(quoted(key));
+        let Some(((node, rsc), key)) = literals else { return };
         let call = if call > 0 { format!(" and @call-id='{call}'") } else { String::new() };
         let xpath = format!(
             "/cib/status/node_state[@uname={node}]/lrm/lrm_resources/lrm_resource[@id={rsc}]\

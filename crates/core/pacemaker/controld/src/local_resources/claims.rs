@@ -25,14 +25,21 @@ impl LocalResources {
         let rsc = action.and_then(|action| action.child("primitive")?.xml_id());
         if let Some((action, rsc)) = action.zip(rsc) {
             let parameters = Op::read(action, rsc, &Task::MigrateFrom, None).agent_parameters();
-            self.arrivals.insert(rsc.to_owned(), parameters);
+            self.incoming_migrations.insert(rsc.to_owned(), parameters);
         }
     }
 
-    /// The parameters for an action that completes or undoes an announced migration.
-    pub(crate) fn take_arrival(&mut self, rsc: &str, task: &Task) -> Option<Parameters> {
+    /// Removes the parameters of a migration that was announced to this node, and returns them if
+    /// `task` is the `migrate_from` or a stop. A start only discards them.
+    pub(crate) fn take_migration_parameters(
+        &mut self,
+        rsc: &str,
+        task: &Task,
+    ) -> Option<Parameters> {
         let ends_migration = matches!(task, Task::MigrateFrom | Task::Stop | Task::Start);
-        ends_migration.then(|| self.arrivals.remove(rsc))?.filter(|_| *task != Task::Start)
+        ends_migration
+            .then(|| self.incoming_migrations.remove(rsc))?
+            .filter(|_| *task != Task::Start)
     }
 
     /// Reads a page of the executor's claims. The connection is ready after the last one.
@@ -59,7 +66,8 @@ impl LocalResources {
         self.reported_notifications = self.awaited_notifications().collect();
     }
 
-    /// [CLAIM-7] The node was fenced, so its claims from before the fencing are void.
+    /// [CLAIM-7] Releases the unverified claims of a node that was fenced, because they predate the
+    /// fencing.
     pub(crate) fn release_claims(&mut self) {
         for rsc in self.unverified_claims() {
             self.claims.release(&rsc);
@@ -186,9 +194,14 @@ impl LocalResources {
         self.withdraw_notifications(&op.rsc);
     }
 
-    /// [CLAIM-5] Chooses the parameters for the probe of a claimed resource. If they differ from
-    /// the configured ones, it returns the others, for a second probe.
-    pub(crate) fn aim_probe(&self, probe: &mut Op, agent: &Agent) -> Option<Parameters> {
+    /// [CLAIM-5] Chooses the parameters for the probe of a claimed resource. If the claim's
+    /// parameters differ from the configured ones, `probe` gets one set, and the other is returned
+    /// for a second probe.
+    pub(crate) fn choose_probe_parameters(
+        &self,
+        probe: &mut Op,
+        agent: &Agent,
+    ) -> Option<Parameters> {
         let claim = self.claims.get(&probe.rsc).filter(|_| probe.is_probe())?;
         let configured = probe.agent_parameters();
         if same_parameters(&claim.parameters, &configured)
@@ -263,16 +276,16 @@ impl LocalResources {
     /// resource.
     pub(crate) fn announce_wait(&mut self, now: Now, request: &Op) {
         let earlier = self.in_flight(&request.rsc).filter(|op| op.interval_ms == 0);
-        let known = earlier
+        let queued_ms = earlier
             .fold(0, |sum: i32, op| sum.saturating_add(op.timeout_ms).saturating_add(op.delay_ms));
         // Only the claim shows an action that an earlier controller has requested.
-        let inherited = match self.claims.get(&request.rsc).map(|claim| &claim.state) {
+        let inherited_ms = match self.claims.get(&request.rsc).map(|claim| &claim.state) {
             Some(State::Unfinished { timeout_ms, .. }) => i32::try_from(*timeout_ms).unwrap_or(0),
             _ => 0,
         };
-        if known.max(inherited) > 0 && request.transition_key.is_some() {
-            let mut notice = Op { queue_ms: known.max(inherited), ..request.clone() };
-            mark_pending(&mut notice, seconds(now));
+        if queued_ms.max(inherited_ms) > 0 && request.transition_key.is_some() {
+            let mut pending = Op { queue_ms: queued_ms.max(inherited_ms), ..request.clone() };
+            mark_pending(&mut pending, seconds(now));
             self.reply_to_dc(&notice, None);
         }
     }

@@ -23,7 +23,7 @@ pub(crate) struct ConnectionAction {
     pub(crate) task: Task,
     /// Zero for an action that does not recur.
     pub(crate) interval: Duration,
-    /// Zero if the action has none.
+    /// The action's timeout, or zero if it has none.
     pub(crate) timeout: Duration,
     /// `start-delay`
     pub(crate) delay: Duration,
@@ -94,17 +94,18 @@ impl LocalResources {
         (op.exit, op.status, op.reason) = (result.exit, Some(result.status), result.reason);
         // A monitor's failure has the call ID of its success, so the scheduler orders them by time.
         let recurring = self.history.get(rsc).into_iter().flat_map(|record| &record.recurring);
-        let earlier =
-            recurring.filter(|known| known.call_id == call).map(|known| known.changed_s + 1);
+        let earlier = recurring
+            .filter(|success| success.call_id == call)
+            .map(|success| success.changed_s + 1);
         op.changed_s = earlier.fold(seconds(now), i64::max);
         self.on_result(now, op, None, None);
     }
 
     /// Records a failure of a connection that the history shows as healthy. It has no recurring
     /// monitor that could report the failure, or the monitor has not been started yet.
-    pub(crate) fn connection_failed(&mut self, now: Now, name: &str, why: &str) {
-        let known = self.history.iter().find(|(rsc, _)| rsc.eq_ignore_ascii_case(name));
-        let Some((rsc, record)) = known.filter(|(_, record)| record.agent.is_connection()) else {
+    pub(crate) fn connection_failed(&mut self, now: Now, name: &str, reason: &str) {
+        let found = self.history.iter().find(|(rsc, _)| rsc.eq_ignore_ascii_case(name));
+        let Some((rsc, record)) = found.filter(|(_, record)| record.agent.is_connection()) else {
             return;
         };
         let call = |op: &Option<Op>| op.as_ref().map(|op| op.call_id);
@@ -126,7 +127,7 @@ impl LocalResources {
             changed_s: seconds(now),
             ..Op::default()
         };
-        op.set_result(ocf::UNKNOWN_ERROR, ExecStatus::Error, Some(why));
+        op.set_result(ocf::UNKNOWN_ERROR, ExecStatus::Error, Some(reason));
         self.on_result(now, op, Some(agent), None);
     }
 
@@ -146,8 +147,8 @@ impl LocalResources {
         self.on_result(now, op, agent, None);
     }
 
-    /// The controller has connected to this remote node's executor and has registered there. The
-    /// history and metadata of an earlier connection are dropped.
+    /// Starts using a remote node's executor, with which the controller has registered. The history
+    /// and metadata of an earlier connection are dropped.
     pub(crate) fn attach(&mut self, node: Node, claims: Ledger) {
         self.node = node;
         self.adopt_claims(claims);
@@ -219,17 +220,20 @@ impl LocalResources {
         self.active.retain(|(name, _), active| name != rsc || active.op.interval_ms == 0);
     }
 
-    /// A remote node cannot host a connection. A start fails in a way that makes the scheduler
-    /// try another node instead of fencing this one.
+    /// Completes a connection's action on a remote node, which cannot host a connection. A start
+    /// fails in a way that makes the scheduler try another node instead of fencing this one.
     pub(crate) fn refuse_connection(&mut self, now: Now, queued: &QueuedRequest) {
-        const WHY: &str = "A remote node cannot host the connection to another remote node";
-        self.log(Level::Info, format!("Not executing {} of {}: {WHY}", queued.task(), queued.rsc));
-        let (exit, status, why) = match queued.task() {
+        const REASON: &str = "A remote node cannot host the connection to another remote node";
+        self.log(
+            Level::Info,
+            format!("Not executing {} of {}: {REASON}", queued.task(), queued.rsc),
+        );
+        let (exit, status, reason) = match queued.task() {
             Task::Monitor if queued.interval_ms() == 0 => (ocf::NOT_RUNNING, ExecStatus::Done, ""),
             Task::Stop => (ocf::OK, ExecStatus::Done, ""),
-            _ => (ocf::NOT_INSTALLED, ExecStatus::NotInstalled, WHY),
+            _ => (ocf::NOT_INSTALLED, ExecStatus::NotInstalled, REASON),
         };
-        self.complete_unexecuted(now, queued, exit, status, why);
+        self.complete_unexecuted(now, queued, exit, status, reason);
     }
 
     /// The next call ID for a connection resource. The scheduler sorts a history by call ID, so it

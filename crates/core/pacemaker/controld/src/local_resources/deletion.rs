@@ -184,8 +184,8 @@ impl LocalResources {
                 self.erase_history(now, Some(&rsc), user);
             }
         } else {
-            let why = LegacyCode(rc).text();
-            self.log(Level::Warning, format!("Could not delete '{rsc}' from executor: {why}"));
+            let reason = LegacyCode(rc).text();
+            self.log(Level::Warning, format!("Could not delete '{rsc}' from executor: {reason}"));
         }
         let Some((requester, mut op)) = reply_to else { return };
         let host = requester.host.as_deref().unwrap_or("localhost");
@@ -214,9 +214,9 @@ impl LocalResources {
         // Write the deferred results first. Otherwise they would reappear after the erasure.
         self.flush_deferred(now, |_| true);
         self.log(Level::Notice, "Forcing the status of all resources to be redetected".to_owned());
-        let mut known: BTreeSet<String> = self.history.keys().cloned().collect();
-        known.extend(self.unverified_claims());
-        for rsc in known {
+        let mut resources: BTreeSet<String> = self.history.keys().cloned().collect();
+        resources.extend(self.unverified_claims());
+        for rsc in resources {
             // A connection stays registered, because otherwise its remote node would leave the
             // cluster.
             if self.recorded_agent(&rsc).is_some_and(|agent| agent.is_connection()) {

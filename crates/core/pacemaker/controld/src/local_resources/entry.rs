@@ -76,7 +76,7 @@ impl EntryWriter<'_> {
         task: &Task,
         reason: Option<&str>,
     ) -> NodeId {
-        let level =
+        let feature_set =
             op.parameters.get("crm_feature_set").map_or(FeatureSet::DEFAULT_TEXT, String::as_str);
         let key = op
             .transition_key
@@ -97,7 +97,7 @@ impl EntryWriter<'_> {
             rc: op.exit,
             status: op.status.unwrap_or(ExecStatus::Pending),
             origin: Some(self.origin),
-            feature_set: Some(level),
+            feature_set: Some(feature_set),
             reason: Some(reason.unwrap_or_default()),
             on_node: Some(self.node),
             times: (times != Times::default() || op.changed_s != 0).then_some(times),

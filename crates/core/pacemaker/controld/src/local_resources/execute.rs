@@ -22,6 +22,7 @@ const MAX_AWAITED_DELAY_MS: i32 = 5000;
 const FALLBACK_CALL_ID: i32 = 999_999_999;
 
 impl Op {
+    /// Whether this is a recurring action whose start delay is too long for a transition to await.
     pub(crate) fn is_postponed(&self) -> bool {
         self.interval_ms > 0 && self.delay_ms > MAX_AWAITED_DELAY_MS
     }
@@ -40,8 +41,8 @@ impl LocalResources {
         let action = queued.action.root();
         let rsc = queued.rsc.as_str();
         let task = self.task_for_agent(queued.task(), agent);
-        let arrival = self.take_arrival(rsc, &task);
-        let parameters = self.active_parameters(rsc, &task).or(arrival);
+        let migrating_parameters = self.take_migration_parameters(rsc, &task);
+        let parameters = self.active_parameters(rsc, &task).or(migrating_parameters);
         let mut op = Op::read(action, rsc, &task, parameters.as_ref());
         self.log(
             Level::Notice,
@@ -54,8 +55,8 @@ impl LocalResources {
                 op.op_key()
             ),
         );
-        if let Some(why) = self.refusal_reason(&task) {
-            return self.refuse_action(op, agent, why);
+        if let Some(reason) = self.refusal_reason(&task) {
+            return self.refuse_action(op, agent, reason);
         }
         if self.is_already_postponed(&op) {
             return self.confirm_postponed(&op);
@@ -70,7 +71,7 @@ impl LocalResources {
         if self.should_query_metadata(agent, &task) {
             self.query_metadata(agent);
         }
-        let second_probe = self.aim_probe(&mut op, agent);
+        let second_probe = self.choose_probe_parameters(&mut op, agent);
         self.announce_wait(now, &op);
         self.record_pending(now, &op, agent);
         self.update_claim(&Op { started_s: seconds(now), ..op.clone() }, agent);
@@ -88,8 +89,9 @@ impl LocalResources {
         self.link.execute(&mut self.out, active);
     }
 
-    /// [LRM-17] Every transition requests a monitor until it has run. Replacing it would restart
-    /// its delay, so frequent transitions would keep it from ever running.
+    /// [LRM-17] Whether an equivalent monitor is already waiting for its start delay. Every
+    /// transition requests a monitor until it has run. Replacing it would restart its delay, so
+    /// frequent transitions would keep it from ever running.
     fn is_already_postponed(&self, request: &Op) -> bool {
         let is_agent_parameter = |(name, _): &(&String, &String)| !name.starts_with("CRM_meta_");
         let mut waiting = self.active.values().filter(|it| !it.has_result && !it.is_cancelled);
@@ -143,8 +145,8 @@ impl LocalResources {
         if !task.is_reload() {
             return task;
         }
-        let known = self.metadata.get(&agent.key());
-        let is_old = known.is_some_and(agents::Metadata::supports_legacy_reload);
+        let metadata = self.metadata.get(&agent.key());
+        let is_old = metadata.is_some_and(agents::Metadata::supports_legacy_reload);
         if is_old { Task::Reload } else { Task::ReloadAgent }
     }
 
@@ -165,17 +167,18 @@ impl LocalResources {
         (!is_allowed).then_some("Controller cannot attempt actions at this time")
     }
 
-    /// [LRM-14] A join waits for the transition, whose notifications no later one repeats.
+    /// [LRM-14] Whether a task is a notification, which runs in any state: a join waits for the
+    /// transition, and no later transition repeats its notifications.
     fn accepts_notification(&self, task: &Task) -> bool {
         let is_dropped = self.controller_state.is_shutting_down && mutant::active("LRM-14/weaken");
         *task == Task::Notify && !is_dropped && !mutant::active("LRM-14/remove")
     }
 
-    fn refuse_action(&mut self, mut op: Op, agent: &Agent, why: &str) {
+    fn refuse_action(&mut self, mut op: Op, agent: &Agent, reason: &str) {
         let text =
-            format!("Discarding attempt to perform action {} on {}: {why}", op.action, op.rsc);
+            format!("Discarding attempt to perform action {} on {}: {reason}", op.action, op.rsc);
         self.log(Level::Notice, text);
-        op.set_result(ocf::UNKNOWN_ERROR, ExecStatus::Invalid, Some(why));
+        op.set_result(ocf::UNKNOWN_ERROR, ExecStatus::Invalid, Some(reason));
         self.reply_to_dc(&op, Some(agent));
     }
 
@@ -196,13 +199,13 @@ impl LocalResources {
     pub(crate) fn on_execute_reply(&mut self, now: Now, mut active: ActiveOp, rc: i32) {
         let op = &mut active.op;
         if rc <= 0 {
-            let why = LegacyCode(rc).text();
+            let reason = LegacyCode(rc).text();
             let text = format!(
-                "Could not initiate {} action for resource {} on {}: {why}",
+                "Could not initiate {} action for resource {} on {}: {reason}",
                 op.action, op.rsc, self.node.name
             );
             self.log(Level::Error, text.clone());
-            self.synthesize_result(now, op, ocf::UNKNOWN_ERROR, ExecStatus::NotConnected, &why);
+            self.synthesize_result(now, op, ocf::UNKNOWN_ERROR, ExecStatus::NotConnected, &reason);
             self.on_result(now, active.op, None, None);
             if !self.node.is_remote {
                 self.out.push_back(Output::Failed { why: text });
@@ -235,8 +238,8 @@ impl LocalResources {
         }
         op.changed_s = op.started_s;
         op.timeout_ms = 0;
-        let why = "Action was pending when executor connection was dropped";
-        op.set_result(ocf::UNKNOWN_ERROR, ExecStatus::NotConnected, Some(why));
+        let reason = "Action was pending when executor connection was dropped";
+        op.set_result(ocf::UNKNOWN_ERROR, ExecStatus::NotConnected, Some(reason));
         self.on_result(now, op, agent, active);
     }
 
@@ -256,8 +259,8 @@ impl LocalResources {
             let text = format!("{user} does not have permission to fail {}", queued.rsc);
             self.log(Level::Error, text);
             let (exit, status) = (ocf::INSUFFICIENT_PRIV, ExecStatus::Error);
-            let why = "Unprivileged user cannot fail resources";
-            self.synthesize_result(now, &mut op, exit, status, why);
+            let reason = "Unprivileged user cannot fail resources";
+            self.synthesize_result(now, &mut op, exit, status, reason);
         }
         self.reply(&queued.requester, &op, None);
     }
@@ -270,13 +273,13 @@ impl LocalResources {
         queued: &QueuedRequest,
         exit: i32,
         status: ExecStatus,
-        why: &str,
+        reason: &str,
     ) {
         let mut op = Op::read(queued.action.root(), &queued.rsc, &queued.task(), None);
         if op.action == Task::Notify {
             self.synthesize_result(now, &mut op, ocf::OK, ExecStatus::Done, "");
         } else {
-            self.synthesize_result(now, &mut op, exit, status, why);
+            self.synthesize_result(now, &mut op, exit, status, reason);
         }
         let agent = queued.action.root().child("primitive").and_then(Agent::read);
         self.on_result(now, op, agent, None);
@@ -284,11 +287,18 @@ impl LocalResources {
 
     /// Sets a synthesized result. Its call ID follows the resource's last one, because the
     /// scheduler would ignore a failure that is sorted before the start.
-    fn synthesize_result(&self, now: Now, op: &mut Op, exit: i32, status: ExecStatus, why: &str) {
+    fn synthesize_result(
+        &self,
+        now: Now,
+        op: &mut Op,
+        exit: i32,
+        status: ExecStatus,
+        reason: &str,
+    ) {
         let last = self.history.get(&op.rsc).map(|record| record.last_call);
         op.call_id = last.map_or(FALLBACK_CALL_ID, |last| last.checked_add(1).unwrap_or(1));
         (op.started_s, op.changed_s) = (seconds(now), seconds(now));
-        op.set_result(exit, status, Some(why).filter(|why| !why.is_empty()));
+        op.set_result(exit, status, Some(reason).filter(|reason| !reason.is_empty()));
     }
 
     /// Handles a request to cancel a recurring action.

@@ -86,7 +86,7 @@ impl ResourceHistory {
     }
 
     fn drop_recurring(&mut self, op: &Op) {
-        self.recurring.retain(|known| known.op_key() != op.op_key());
+        self.recurring.retain(|other| other.op_key() != op.op_key());
     }
 }
 
@@ -231,8 +231,8 @@ impl LocalResources {
             is_remote: action.attr("router_node").is_some(),
         });
         let key = task.map(|task| op_key(rsc, &task, interval_ms));
-        let named = quoted(node).zip(quoted(rsc)).zip(quoted(&last_failure_id(rsc)));
-        if let Some(((node, rsc), last)) = named {
+        let literals = quoted(node).zip(quoted(rsc)).zip(quoted(&last_failure_id(rsc)));
+        if let Some(((node, rsc), last)) = literals {
             let key = key.as_deref().and_then(quoted);
             let key = key.map(|key| format!(" and @operation_key={key}")).unwrap_or_default();
             let xpath = format!(

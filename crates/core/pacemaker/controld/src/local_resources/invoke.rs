@@ -160,13 +160,13 @@ impl LocalResources {
                     None => {
                         let text = format!("Invalid resource definition for {}", queued.rsc);
                         self.log(Level::Error, text);
-                        let why = "Invalid resource definition";
+                        let reason = "Invalid resource definition";
                         self.complete_unexecuted(
                             now,
                             &queued,
                             ocf::NOT_CONFIGURED,
                             ExecStatus::Error,
-                            why,
+                            reason,
                         );
                     }
                 }
@@ -211,10 +211,10 @@ impl LocalResources {
         if rc == 0 {
             return;
         }
-        let why = LegacyCode(rc).text();
+        let reason = LegacyCode(rc).text();
         self.registered.remove(rsc);
         let text = format!(
-            "Could not register resource {rsc} with the executor on {}: {why}",
+            "Could not register resource {rsc} with the executor on {}: {reason}",
             self.node.name
         );
         self.log(Level::Error, text);
@@ -228,11 +228,11 @@ impl LocalResources {
     }
 
     /// Fails a request that cannot be passed to the executor.
-    fn refuse(&mut self, now: Now, queued: &QueuedRequest, why: &str) {
+    fn refuse(&mut self, now: Now, queued: &QueuedRequest, reason: &str) {
         match queued.kind {
             RequestKind::Execute => {
                 let status = ExecStatus::NotConnected;
-                self.complete_unexecuted(now, queued, ocf::UNKNOWN_ERROR, status, why);
+                self.complete_unexecuted(now, queued, ocf::UNKNOWN_ERROR, status, reason);
             }
             // [REM-12] A remote node's recurring actions have ended with its connection. In
             // maintenance mode, a failed cancel would be scheduled again at once, without end.
@@ -243,7 +243,7 @@ impl LocalResources {
                 let task =
                     if queued.kind == RequestKind::Delete { Task::Delete } else { queued.task() };
                 let mut op = Op::read(queued.action.root(), &queued.rsc, &task, None);
-                op.set_result(ocf::UNKNOWN_ERROR, ExecStatus::NotConnected, Some(why));
+                op.set_result(ocf::UNKNOWN_ERROR, ExecStatus::NotConnected, Some(reason));
                 self.reply(&queued.requester, &op, None);
             }
         }

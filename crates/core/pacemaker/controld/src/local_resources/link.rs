@@ -72,10 +72,14 @@ impl Link {
     /// Whether a result could belong to a requested action that has no call ID yet.
     pub(crate) fn is_unconfirmed(&self, op: &Op) -> bool {
         self.pending.values().any(|request| match request {
-            PendingRequest::Execute(known) => {
-                let known = &known.op;
-                (&known.rsc, &known.action, known.interval_ms, &known.transition_key)
-                    == (&op.rsc, &op.action, op.interval_ms, &op.transition_key)
+            PendingRequest::Execute(requested) => {
+                let requested = &requested.op;
+                (
+                    &requested.rsc,
+                    &requested.action,
+                    requested.interval_ms,
+                    &requested.transition_key,
+                ) == (&op.rsc, &op.action, op.interval_ms, &op.transition_key)
             }
             _ => false,
         })

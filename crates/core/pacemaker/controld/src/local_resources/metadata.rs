@@ -101,8 +101,13 @@ impl LocalResources {
         let (names, arguments, stdin, env) = match standard {
             Some(Standard::Ocf) if is_plain(&agent.name) && is_plain(provider) => {
                 let program = AgentProgram { standard: Standard::Ocf, provider, name: &agent.name };
-                let (env, _) = program.environment(&self.places, &agent.name, &[]);
-                (program.candidate_paths(&self.places), vec![Task::MetaData.to_string()], "", env)
+                let (env, _) = program.environment(&self.agent_settings, &agent.name, &[]);
+                (
+                    program.candidate_paths(&self.agent_settings),
+                    vec![Task::MetaData.to_string()],
+                    "",
+                    env,
+                )
             }
             Some(Standard::Stonith) if linux_ha::is_plugin(&agent.name) => {
                 // cluster-glue passes the name of an external plugin to a shell.
@@ -111,12 +116,12 @@ impl LocalResources {
                     return Vec::new();
                 }
                 let arguments = vec!["-t".to_owned(), agent.name.clone(), "-m".to_owned()];
-                let env = self.places.environment.clone();
+                let env = self.agent_settings.environment.clone();
                 (vec![format!("{FENCE_AGENT_DIR}/stonith")], arguments, "", env)
             }
             Some(Standard::Stonith) if is_plain(&agent.name) => {
                 let program = format!("{FENCE_AGENT_DIR}/{}", agent.name);
-                let env = self.places.environment.clone();
+                let env = self.agent_settings.environment.clone();
                 (vec![program], Vec::new(), "action=metadata\n", env)
             }
             _ => return Vec::new(),
@@ -148,8 +153,8 @@ impl LocalResources {
                 }
                 self.metadata.insert(agent, parsed.metadata);
             }
-            Err(why) => {
-                let text = format!("Unable to update metadata for {label}: {why}");
+            Err(error) => {
+                let text = format!("Unable to update metadata for {label}: {error}");
                 self.log(Level::Warning, text);
             }
         }
@@ -214,8 +219,8 @@ fn parse_output(
     event: &ChildEvent,
 ) -> Result<agents::ParsedMetadata, QueryError> {
     match event {
-        ChildEvent::Exited { code: 0, output: said } => {
-            let text = String::from_utf8_lossy(&said.stdout);
+        ChildEvent::Exited { code: 0, output } => {
+            let text = String::from_utf8_lossy(&output.stdout);
             Ok(Metadata::parse(standard, &text)?)
         }
         ChildEvent::Exited { code, .. } => Err(QueryError::Exited(*code)),

@@ -81,7 +81,6 @@ pub(crate) enum Output {
 /// A query of an agent's metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct MetadataQuery {
-    /// The query's ID.
     pub(crate) id: u64,
     /// The commands to try in order, until one exists. The owner assigns their child IDs.
     pub(crate) programs: Vec<Spawn>,

@@ -30,9 +30,9 @@ impl LocalResources {
         let in_cib = lrm.into_iter().flat_map(History::all_in);
         let in_cib: BTreeMap<&str, History<'_>> = in_cib.map(|it| (it.id(), it)).collect();
         let claimed = self.claims.iter().map(|(rsc, _)| rsc);
-        let known = self.history.keys().map(String::as_str).chain(claimed);
+        let recorded = self.history.keys().map(String::as_str).chain(claimed);
         let all: BTreeSet<String> =
-            known.chain(in_cib.keys().copied()).map(str::to_owned).collect();
+            recorded.chain(in_cib.keys().copied()).map(str::to_owned).collect();
         for rsc in all {
             let entries = Vec::from_iter(in_cib.get(&*rsc).into_iter().flat_map(|it| it.entries()));
             // The DC records an action whose result it did not receive, and recovers from that
@@ -66,8 +66,8 @@ impl LocalResources {
             || self.queue.iter().any(|queued| queued.rsc == rsc)
     }
 
-    /// The IDs of the entries from which the scheduler would conclude that a monitor is running.
-    /// A remote node's monitors can belong to its previous host.
+    /// The IDs of the entries from which the scheduler would wrongly conclude that a monitor is
+    /// running. A remote node has none, because its monitors can belong to its previous host.
     fn obsolete_monitors(&self, rsc: &str, entries: &[Entry<'_>]) -> Vec<String> {
         let last_call =
             entries.iter().filter(|it| !it.is_recurring()).filter_map(|it| it.call_id());

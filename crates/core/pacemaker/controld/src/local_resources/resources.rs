@@ -125,7 +125,7 @@ pub(crate) struct LocalResources {
     /// The node of this controller. It differs from `node` if that is a remote node.
     pub(crate) host: Node,
     pub(crate) controller_state: ControllerState,
-    pub(crate) places: AgentSettings,
+    pub(crate) agent_settings: AgentSettings,
     pub(crate) link: Link,
     pub(crate) registered: BTreeMap<String, Registration>,
     /// The requests that cannot be executed yet, in the order of their arrival.
@@ -140,7 +140,7 @@ pub(crate) struct LocalResources {
     pub(crate) history: BTreeMap<String, ResourceHistory>,
     pub(crate) claims: Ledger,
     /// The parameters of the services that are migrating here, by resource.
-    pub(crate) arrivals: BTreeMap<String, Parameters>,
+    pub(crate) incoming_migrations: BTreeMap<String, Parameters>,
     /// The awaited notifications that the CIB shows, by resource and task, with their nodes.
     pub(crate) reported_notifications: BTreeMap<(String, Task), String>,
     /// Whether the executor keeps claims. Upstream's does not.
@@ -169,7 +169,7 @@ impl LocalResources {
     pub(crate) fn reached_from(host: Node, node: Node) -> Self {
         let root = "/usr/lib/ocf".to_owned();
         let path = ("PATH".to_owned(), "/sbin:/bin:/usr/sbin:/usr/bin".to_owned());
-        let places = AgentSettings {
+        let agent_settings = AgentSettings {
             ocf_path: format!("{root}/resource.d"),
             ocf_root: root,
             environment: vec![path],
@@ -179,7 +179,7 @@ impl LocalResources {
             node,
             host,
             controller_state: ControllerState::default(),
-            places,
+            agent_settings,
             link: Link::default(),
             registered: BTreeMap::new(),
             queue: VecDeque::new(),
@@ -188,7 +188,7 @@ impl LocalResources {
             deferred_results: Vec::new(),
             history: BTreeMap::new(),
             claims: Ledger::default(),
-            arrivals: BTreeMap::new(),
+            incoming_migrations: BTreeMap::new(),
             reported_notifications: BTreeMap::new(),
             executor_keeps_claims: false,
             executor_is_new: false,
@@ -208,10 +208,10 @@ impl LocalResources {
     pub(crate) fn inherit_environment(&mut self, variables: &[(String, String)]) {
         for (name, value) in variables {
             if name == "OCF_RA_PATH" && !value.is_empty() {
-                self.places.ocf_path.clone_from(value);
+                self.agent_settings.ocf_path.clone_from(value);
             }
-            self.places.environment.retain(|(known, _)| known != name);
-            self.places.environment.push((name.clone(), value.clone()));
+            self.agent_settings.environment.retain(|(existing, _)| existing != name);
+            self.agent_settings.environment.push((name.clone(), value.clone()));
         }
     }
 
@@ -231,8 +231,8 @@ impl LocalResources {
 
     /// Handles the loss of the local executor. Its pending actions have failed, unless the node is
     /// shutting down. [LRM-18] A monitor has not, because the next controller probes each claim.
-    pub(crate) fn on_disconnected(&mut self, now: Now, why: &str) {
-        self.log(Level::Warning, format!("Lost connection to the executor: {why}"));
+    pub(crate) fn on_disconnected(&mut self, now: Now, reason: &str) {
+        self.log(Level::Warning, format!("Lost connection to the executor: {reason}"));
         let is_shutting_down = self.controller_state.is_shutting_down;
         let spares_monitors = self.executor_keeps_claims;
         self.close_link(now, |op| {
@@ -358,14 +358,14 @@ impl LocalResources {
         if (self.link.state == State::Off && !self.node.is_remote) || self.alerts.is_empty() {
             return;
         }
-        let here = LocalClock { epoch_s: seconds(now), utc_offset_s: now.utc_offset_s };
+        let clock = LocalClock { epoch_s: seconds(now), utc_offset_s: now.utc_offset_s };
         let microseconds = now.wall.0.rem_euclid(1_000_000_000) / 1000;
-        let moment = Timestamp {
-            time: Time::at(here),
+        let timestamp = Timestamp {
+            time: Time::at(clock),
             microseconds: u32::try_from(microseconds).unwrap_or(0),
-            zone: &agents::alerts::zone_abbreviation(Time::at(here), self.zone_name),
+            zone: &agents::alerts::zone_abbreviation(Time::at(clock), self.zone_name),
         };
-        for invocation in agents::alerts::alert_invocations(&self.alerts, event, &moment) {
+        for invocation in agents::alerts::alert_invocations(&self.alerts, event, &timestamp) {
             self.log(Level::Info, invocation.log_line(event));
             if self.node.is_remote {
                 self.out.push_back(Output::Alert(invocation));

@@ -83,8 +83,8 @@ impl LocalResources {
 
     /// Adapts a result's statuses to what the DC's scheduler expects.
     fn translate_status(&self, op: &mut Op) {
-        let level = self.controller_state.dc_feature_set.as_str();
-        let is_old = !FeatureSet::parse(level).has_not_connected_status();
+        let feature_set = self.controller_state.dc_feature_set.as_str();
+        let is_old = !FeatureSet::parse(feature_set).has_not_connected_status();
         let exit = match op.status {
             Some(ExecStatus::NotConnected) if is_old => CONNECTION_DIED,
             Some(ExecStatus::Invalid) if is_old => NOT_ATTEMPTED,
@@ -108,8 +108,8 @@ impl LocalResources {
             self.write_entry(op, agent, active.map_or(0, |active| active.lock_s));
             return true;
         }
-        let why = "resource information was removed since it was initiated";
-        let text = format!("Not recording {} result in CIB because {why}", op.op_key());
+        let reason = "resource information was removed since it was initiated";
+        let text = format!("Not recording {} result in CIB because {reason}", op.op_key());
         self.log(Level::Notice, text);
         false
     }
@@ -140,8 +140,9 @@ impl LocalResources {
         op.is_deleted
     }
 
-    /// [LRM-16] A degraded result is stored as the last failure, but the scheduler reads it as the
-    /// success of a monitor that is still active. Returns whether the cancelled monitor had one.
+    /// [LRM-16] Deletes the degraded result of a cancelled monitor, and returns whether it had one.
+    /// Such a result is stored as the last failure, but the scheduler reads it as the success of a
+    /// monitor that is still active.
     fn delete_degraded_result(&mut self, cancelled: &Op) -> bool {
         let is_degraded = |op: &mut Op| {
             op.op_key() == cancelled.op_key()

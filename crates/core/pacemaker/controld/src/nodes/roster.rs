@@ -8,7 +8,7 @@ use sansio::Mono;
 /// How far a node has joined, as the DC sees it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum JoinPhase {
-    /// Rejected without a reply, which the node is too old to understand.
+    /// Rejected without a reply, because the node is too old to understand one.
     NackQuiet,
     /// Rejected.
     Nack,
@@ -164,7 +164,7 @@ impl Roster {
         self.entry(node).reconciles = is_supported;
     }
 
-    /// Whether every node that has joined or is joining has a probe queue.
+    /// Whether every node in the join round has completed its join and has a probe queue.
     pub(crate) fn all_queue_probes(&self) -> bool {
         let mut joined = self.0.values().filter(|record| record.join > JoinPhase::None);
         joined.all(|record| record.join == JoinPhase::Confirmed && record.queues_probes)
@@ -181,15 +181,16 @@ impl Roster {
         (record.lost_controller, record.lost_with_controller) = (false, false);
     }
 
-    /// Returns whether the node's attributes were kept for a respawn and must now be deleted.
+    /// Records that a node has left the membership. Returns whether its attributes were kept for a
+    /// respawn and must now be deleted.
     pub(crate) fn mark_lost(&mut self, node: u32) -> bool {
         let record = self.entry(node);
         (record.respawn_deadline, record.was_idle) = (None, false);
         std::mem::take(&mut record.keeps_attributes)
     }
 
-    /// What was expected of an earlier controller on the node does not apply to this one. Only
-    /// the DC learns that it joins, so every node clears the value now.
+    /// Records that a node's controller has joined the group, and clears what was expected of the
+    /// earlier controller. Every node clears it at this point, because only the DC sees the join.
     pub(crate) fn mark_controller_started(&mut self, node: u32, now: Mono) {
         let record = self.entry(node);
         (record.respawn_deadline, record.expected, record.keeps_attributes) = (None, None, false);

@@ -58,7 +58,8 @@ pub(crate) fn node_state(nodes: &Nodes, fsm: &Fsm, node: u32, fields: Fields) ->
         if is_up { since_s.max(1) } else { 0 }.to_string()
     };
     if fields.has(Fields::MEMBER) {
-        // The time 1 keeps the scheduler from treating the node as newly joining.
+        // // A node that has lost its controller gets the time 1, which keeps the scheduler from
+        // treating it as newly joining.
         let since = peer.when_member.filter(|_| !record.lost_controller);
         set("in_ccm", &value(is_member, since, ["false", "true"]));
     }

@@ -15,7 +15,7 @@ const OVERHEAD: usize = 512;
 /// An `ipc_fwd` request, and the text of the element that it carries.
 #[derive(Debug)]
 pub(super) struct Forward {
-    pub(super) head: Document,
+    pub(super) request: Document,
     pub(super) body: Option<Vec<u8>>,
 }
 
@@ -63,8 +63,8 @@ impl Backlog {
         self.waiting_bytes > WAITING_MAX
     }
 
-    /// Drops the waiting responses and events. The messages that end sessions stay, because
-    /// clients would wait for ever without them, unless they alone take half of the room.
+    /// Drops the waiting responses and events. The messages that end sessions stay, up to half of
+    /// [`WAITING_MAX`], because clients would wait for ever without them.
     pub(super) fn discard_bodies(&mut self) {
         self.waiting.retain(|message| message.body.is_none());
         self.waiting.truncate(WAITING_MAX / OVERHEAD / 2);

@@ -32,7 +32,7 @@ pub(super) enum Effect {
     Close,
     /// Actions for the node may be sent over the stream.
     Attach,
-    /// They may not be sent any more.
+    /// Actions for the node may not be sent any more.
     Detach(PendingActions),
     NodeUp,
     /// The node stays up, and its connection has migrated here.
@@ -54,9 +54,9 @@ pub(super) enum Loss {
     Fenced,
 }
 
-/// How far a migration to another cluster node has come.
+/// How far the connection's migration to another cluster node has come.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Takeover {
+enum Migration {
     #[default]
     None,
     Expected,
@@ -69,14 +69,14 @@ enum Wait {
     Registration,
     Retry,
     Poke,
-    Takeover,
+    Migration,
 }
 
 #[derive(Debug)]
 struct Queued {
     action: ConnectionAction,
     due: Mono,
-    /// A recurring monitor reports only its first success.
+    /// Whether a recurring monitor has succeeded before. It reports only its first success.
     has_succeeded: bool,
 }
 
@@ -94,7 +94,7 @@ struct Running {
 pub(super) struct Connection {
     is_connected: bool,
     is_guest: bool,
-    takeover: Takeover,
+    migration: Migration,
     queue: Vec<Queued>,
     running: Option<Running>,
     effects: VecDeque<Effect>,
@@ -107,16 +107,16 @@ impl Connection {
 
     /// Whether this controller is in charge of the node.
     pub(super) fn is_active(&self) -> bool {
-        self.is_connected && self.takeover != Takeover::Complete
+        self.is_connected && self.migration != Migration::Complete
     }
 
     pub(super) fn is_guest(&self) -> bool {
         self.is_guest
     }
 
-    /// Whether it behaves like a new one.
+    /// Whether the state equals that of a new connection, so that it can be dropped.
     pub(super) fn is_unused(&self) -> bool {
-        !self.is_connected && self.takeover == Takeover::None && self.deadline().is_none()
+        !self.is_connected && self.migration == Migration::None && self.deadline().is_none()
     }
 
     pub(super) fn deadline(&self) -> Option<Mono> {
@@ -152,21 +152,26 @@ impl Connection {
     }
 
     /// An attempt has failed because of the key, which a retry would not change.
-    pub(super) fn on_key_error(&mut self, now: Mono, why: &str) {
+    pub(super) fn on_key_error(&mut self, now: Mono, reason: &str) {
         let Some(running) = self.take_waiting(Wait::Registration) else { return };
         self.effects.push_back(Effect::Close);
-        self.report(running.queued.action.call, ocf::INVALID_PARAM, ExecStatus::Error, Some(why));
+        self.report(
+            running.queued.action.call,
+            ocf::INVALID_PARAM,
+            ExecStatus::Error,
+            Some(reason),
+        );
         self.advance(now);
     }
 
     /// The stream could not be opened, or has become unusable.
-    pub(super) fn on_lost(&mut self, now: Mono, loss: Loss, why: &str) {
+    pub(super) fn on_lost(&mut self, now: Mono, loss: Loss, reason: &str) {
         if self.is_connected {
-            self.lose(loss, why);
+            self.lose(loss, reason);
         } else if loss != Loss::Fenced
             && let Some(running) = self.take_waiting(Wait::Registration)
         {
-            self.retry(now, running, why);
+            self.retry(now, running, reason);
         }
         self.advance(now);
     }
@@ -183,10 +188,11 @@ impl Connection {
         self.advance(now);
     }
 
-    /// Another controller has announced that it hosts the node. If the node has not reported that
-    /// takeover itself, it may have rebooted or cancelled its monitors before the new connection.
+    /// Handles another controller's announcement that it hosts the node. If the node has not
+    /// reported that new client itself, it may have rebooted or cancelled its monitors before the
+    /// new connection.
     pub(super) fn on_announced_host(&mut self, now: Mono) {
-        if self.takeover == Takeover::Expected {
+        if self.migration == Migration::Expected {
             self.effects.push_back(Effect::Reprobe);
         }
         self.on_other_host(now);
@@ -195,14 +201,14 @@ impl Connection {
     /// [REM-2] Another controller has connected to the node. Returns false if no migration
     /// explains that: the caller must then give the connection up.
     pub(super) fn on_other_host(&mut self, now: Mono) -> bool {
-        if self.takeover == Takeover::None {
+        if self.migration == Migration::None {
             return mutant::active("REM-2/remove");
         }
         if self.is_active() && !mutant::active("REM-2/weaken") {
             self.effects.push_back(Effect::Detach(PendingActions::Discard));
         }
-        self.takeover = Takeover::Complete;
-        if let Some(running) = self.take_waiting(Wait::Takeover) {
+        self.migration = Migration::Complete;
+        if let Some(running) = self.take_waiting(Wait::Migration) {
             self.stop(running.queued.action.call);
         }
         self.advance(now);
@@ -216,7 +222,7 @@ impl Connection {
             match running.wait {
                 Wait::Registration => self.retry(now, running, SILENT),
                 Wait::Retry => self.dial(now, running.queued, running.expiry),
-                Wait::Takeover => self.stop(call),
+                Wait::Migration => self.stop(call),
                 // [REM-3] A frozen or unreachable node does not close the stream.
                 Wait::Poke if mutant::active("REM-3/weaken") => self.succeed(call),
                 Wait::Poke => {
@@ -238,7 +244,8 @@ impl Connection {
         }
     }
 
-    /// Actions that do not recur go first, so that the monitors cannot starve them.
+    /// The index of the next action that is due. Actions that do not recur go first, so that the
+    /// monitors cannot starve them.
     fn next_due(&self, now: Mono) -> Option<usize> {
         let due = self.queue.iter().enumerate().filter(|(_, queued)| queued.due <= now);
         due.min_by_key(|(_, queued)| !queued.action.interval.is_zero()).map(|(index, _)| index)
@@ -251,7 +258,7 @@ impl Connection {
         match queued.action.task {
             Task::Start | Task::MigrateFrom => {
                 self.disconnect(PendingActions::Fail);
-                (self.takeover, self.is_guest) = (Takeover::None, is_guest);
+                (self.migration, self.is_guest) = (Migration::None, is_guest);
                 self.dial(now, queued, expiry);
             }
             Task::Monitor if self.is_connected => {
@@ -259,23 +266,23 @@ impl Connection {
                 self.running = Some(Running { queued, wait: Wait::Poke, deadline: expiry, expiry });
             }
             Task::Monitor => {
-                let why = Some("Remote connection inactive");
-                self.report(call, ocf::NOT_RUNNING, ExecStatus::Done, why);
+                let reason = Some("Remote connection inactive");
+                self.report(call, ocf::NOT_RUNNING, ExecStatus::Done, reason);
             }
-            Task::Stop if self.takeover == Takeover::Expected => {
+            Task::Stop if self.migration == Migration::Expected => {
                 let deadline = now + timeout / 2;
-                self.running = Some(Running { queued, wait: Wait::Takeover, deadline, expiry });
+                self.running = Some(Running { queued, wait: Wait::Migration, deadline, expiry });
             }
             Task::Stop => self.stop(call),
             Task::MigrateTo => {
-                self.takeover = Takeover::Expected;
+                self.migration = Migration::Expected;
                 self.succeed(call);
             }
             // The only reloadable parameter, `reconnect_interval`, is for the scheduler.
             Task::Reload | Task::ReloadAgent => self.succeed(call),
             _ => {
-                let why = Some("Remote connections do not support this action");
-                self.report(call, ocf::UNIMPLEMENT_FEATURE, ExecStatus::Done, why);
+                let reason = Some("Remote connections do not support this action");
+                self.report(call, ocf::UNIMPLEMENT_FEATURE, ExecStatus::Done, reason);
             }
         }
     }
@@ -288,29 +295,30 @@ impl Connection {
         self.running = Some(Running { queued, wait: Wait::Registration, deadline, expiry });
     }
 
-    fn retry(&mut self, now: Mono, running: Running, why: &str) {
+    fn retry(&mut self, now: Mono, running: Running, reason: &str) {
         self.effects.push_back(Effect::Close);
         if remaining(now, running.expiry) > RETRY_MIN {
             let deadline = now + RETRY_DELAY;
             self.running = Some(Running { wait: Wait::Retry, deadline, ..running });
         } else {
             let call = running.queued.action.call;
-            self.report(call, ocf::UNKNOWN_ERROR, ExecStatus::Timeout, Some(why));
+            self.report(call, ocf::UNKNOWN_ERROR, ExecStatus::Timeout, Some(reason));
         }
     }
 
     fn stop(&mut self, call: i32) {
         self.disconnect(PendingActions::Fail);
-        if std::mem::take(&mut self.takeover) != Takeover::Complete {
+        if std::mem::take(&mut self.migration) != Migration::Complete {
             self.effects.push_back(Effect::NodeDown);
         }
         self.succeed(call);
     }
 
-    /// [REM-3] The monitors fail at once. The node's resources are not monitored any more, and
-    /// only a failure makes the scheduler reconnect or fence.
-    fn lose(&mut self, loss: Loss, why: &str) {
-        let is_stop = loss == Loss::Unmanaged && self.takeover == Takeover::None;
+    /// [REM-3] Ends an established connection, and fails its monitors at once. The node's resources
+    /// are not monitored any more, and only a failure makes the scheduler reconnect or fence. In
+    /// maintenance mode, the loss is recorded as a stop instead.
+    fn lose(&mut self, loss: Loss, reason: &str) {
+        let is_stop = loss == Loss::Unmanaged && self.migration == Migration::None;
         // The DC erases the history of a fenced node, and a later entry would have it fenced again.
         let is_fenced = loss == Loss::Fenced;
         self.disconnect(if is_fenced { PendingActions::Discard } else { PendingActions::Fail });
@@ -323,7 +331,7 @@ impl Connection {
             } else if is_stop {
                 self.report(call, ocf::OK, ExecStatus::Cancelled, None);
             } else if !mutant::active("REM-3/remove") {
-                self.report(call, ocf::UNKNOWN_ERROR, ExecStatus::Error, Some(why));
+                self.report(call, ocf::UNKNOWN_ERROR, ExecStatus::Error, Some(reason));
             }
         }
         if is_stop {

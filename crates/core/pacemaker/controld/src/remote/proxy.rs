@@ -20,7 +20,7 @@ const SESSIONS_MAX: usize = 1024;
 const SESSION_ID_MAX: usize = 128;
 /// The requests that may wait for a session's connection. Clients await a response to the first.
 const QUEUE_MAX: usize = 16;
-/// A stream's limit of 20 MiB, less room for the proxy's own element.
+/// The largest message that is relayed: a stream's limit of 20 MiB, less the proxy's own element.
 const RELAY_MAX: usize = (20 << 20) - 4096;
 /// The prefix of the client IDs of sessions with the controller.
 const CLIENT_PREFIX: &str = "remote:";
@@ -51,7 +51,8 @@ impl Sessions {
         self.0.len()
     }
 
-    /// The stream has ended, and the node drops its side by itself.
+    /// Closes the local side of all sessions after the stream has ended. The node drops its side
+    /// itself.
     pub(super) fn close(&mut self, rt: &mut Runtime) {
         std::mem::take(&mut self.0).into_values().for_each(|session| session.close(rt));
     }
@@ -80,11 +81,11 @@ pub(super) struct Proxy<'a> {
 
 impl Proxy<'_> {
     /// Handles a message from the node. Returns a request that the controller must route.
-    /// `has_room` is false if all nodes together have reached their limit of sessions.
-    pub(super) fn on_message(&mut self, message: NodeRef<'_>, has_room: bool) -> Option<Document> {
+    /// `may_open` is false if all nodes together have reached their limit of sessions.
+    pub(super) fn on_message(&mut self, message: NodeRef<'_>, may_open: bool) -> Option<Document> {
         let id = message.attr("lrmd_ipc_session").filter(|id| id.len() <= SESSION_ID_MAX)?;
         match message.attr("lrmd_ipc_op")? {
-            "new" => self.open(id, message.attr("lrmd_ipc_server").unwrap_or_default(), has_room),
+            "new" => self.open(id, message.attr("lrmd_ipc_server").unwrap_or_default(), may_open),
             "destroy" => self.sessions.0.remove(id)?.close(self.rt),
             "request" => return self.on_request(id, message),
             _ => {}
@@ -119,27 +120,28 @@ impl Proxy<'_> {
 
     /// Sends a message to a client of the controller. Returns whether that is still connected.
     pub(super) fn send_to_client(&mut self, client: &str, message: &Document) -> bool {
-        let is_it = |session: &Session| matches!(session, Session::Controller(id) if id == client);
-        let found = self.sessions.0.iter().find(|(_, session)| is_it(session));
+        let is_client =
+            |session: &Session| matches!(session, Session::Controller(id) if id == client);
+        let found = self.sessions.0.iter().find(|(_, session)| is_client(session));
         let Some(id) = found.map(|(id, _)| id.clone()) else { return false };
         self.relay(&id, None, message.to_text(Form::UNFORMATTED).as_bytes());
         true
     }
 
     /// Ends a session and logs why.
-    pub(super) fn refuse(&mut self, id: &str, why: &str) {
-        let text = format!("Ending a proxied IPC session of remote node {}: {why}", self.node);
+    pub(super) fn refuse(&mut self, id: &str, reason: &str) {
+        let text = format!("Ending a proxied IPC session of remote node {}: {reason}", self.node);
         self.rt.log(Level::Warning, text);
         self.end(id);
     }
 
-    /// [REM-5] Any other service would take the node for the cluster user. The executor would
-    /// then run any agent as root.
-    fn open(&mut self, id: &str, service: &str, has_room: bool) {
+    /// [REM-5] Opens a session with the controller or one of [`SERVICES`]. Any other service would
+    /// treat the node as the cluster user, and the executor would then run any agent as root.
+    fn open(&mut self, id: &str, service: &str, may_open: bool) {
         if self.sessions.0.contains_key(id) {
             return self.refuse(id, "its ID is in use");
         }
-        if !has_room || self.sessions.len() >= SESSIONS_MAX {
+        if !may_open || self.sessions.len() >= SESSIONS_MAX {
             return self.refuse(id, "too many sessions are open");
         }
         let key = self.node.to_ascii_lowercase();
@@ -193,7 +195,8 @@ impl Proxy<'_> {
         None
     }
 
-    /// [CTRL-46] A remote node may make only the requests that tools make.
+    /// [CTRL-46] Prepares a request to the controller for routing. `None` unless it is one that
+    /// tools make.
     fn for_controller(&mut self, client: &str, mut request: Document) -> Option<Document> {
         let root = request.root();
         let task = root.attr("crm_task").unwrap_or_default();
@@ -205,8 +208,8 @@ impl Proxy<'_> {
             self.rt.log(Level::Warning, text);
             return None;
         }
-        let names_nobody = number(root, "id").unwrap_or(0) <= 0 && root.attr("uname").is_none();
-        let (asks_for_itself, root) = (task == "node-info" && names_nobody, root.id());
+        let names_no_node = number(root, "id").unwrap_or(0) <= 0 && root.attr("uname").is_none();
+        let (asks_for_itself, root) = (task == "node-info" && names_no_node, root.id());
         if asks_for_itself {
             set_root(&mut request, "uname", self.node);
         }
@@ -241,9 +244,9 @@ impl Proxy<'_> {
     }
 }
 
-/// [REM-5] Makes the node's name the user of a request and of the requests within it. The daemons
-/// believe any user that the controller names, and take a request without one for the controller's
-/// own. So this returns false if a request at the XML limits has no room for the user.
+/// [REM-5] Makes the node's name the user of a request and of the requests within it. Returns false
+/// if the request is at the XML limits, so that the user cannot be added. It must then be refused:
+/// the daemons treat a request without a user as the controller's own.
 fn set_user(request: &mut Document, node: &str) -> bool {
     let is_reserved = ["root", "hacluster"].iter().any(|name| node.eq_ignore_ascii_case(name));
     let user = if is_reserved && !mutant::active("REM-5/weaken") { "#unprivileged" } else { node };
@@ -259,7 +262,8 @@ fn set_user(request: &mut Document, node: &str) -> bool {
     fields.into_iter().all(|(part, field)| request.set_attr(part, field, user).is_ok())
 }
 
-/// The attribute manager would apply an update without a host to its own node.
+/// Names the remote node in an attribute update that has no host. The attribute manager would
+/// otherwise apply the update to its own node.
 fn name_attribute_host(request: &mut Document, node: &str) {
     let root = request.root();
     let is_update = matches!(root.attr("task"), Some("update" | "update-both" | "update-delay"));

@@ -47,8 +47,8 @@ impl RemoteStatus<'_> {
         if !mutant::active("REM-4/remove") {
             self.force_probes(name);
         }
-        if let Some(wanted) = &greeting.start_state {
-            self.apply_start_state(name, wanted);
+        if let Some(start_state) = &greeting.start_state {
+            self.apply_start_state(name, start_state);
         }
         let mut state = self.announce(name, MembershipState::Member);
         if !mutant::active("REM-4/weaken") {
@@ -155,18 +155,19 @@ impl RemoteStatus<'_> {
     }
 
     /// Sets `standby` before the result of the start lets the scheduler use the node.
-    fn apply_start_state(&mut self, name: &str, wanted: &str) {
-        let standby = match wanted.to_ascii_lowercase().as_str() {
+    fn apply_start_state(&mut self, name: &str, start_state: &str) {
+        let standby = match start_state.to_ascii_lowercase().as_str() {
             "standby" => "true",
             "online" => "false",
             "default" | "" => return,
             _ => {
-                let text = format!("Unrecognized start state '{wanted:.64}' of node {name}");
+                let text = format!("Unrecognized start state '{start_state:.64}' of node {name}");
                 return self.rt.log(Level::Warning, text);
             }
         };
-        let text =
-            format!("Forcing node {name} to join in {wanted} state per configured environment");
+        let text = format!(
+            "Forcing node {name} to join in {start_state} state per configured environment"
+        );
         self.rt.log(Level::Notice, text);
         let description = format!("Update of the start state of {name}");
         // A pair with another ID could take precedence.

@@ -22,18 +22,18 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 /// The remote executor's reply to the registration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Greeting {
-    /// Missing before Pacemaker 2.1.6.
+    /// The executor's uptime. Versions before Pacemaker 2.1.6 do not report it.
     pub(super) uptime: Option<Duration>,
     /// `PCMK_node_start_state` on the node.
     pub(super) start_state: Option<String>,
-    /// Empty with upstream's executor.
+    /// The node's claims. Upstream's executor has none.
     pub(super) claims: Ledger,
 }
 
 #[derive(Debug)]
 pub(super) enum Received {
     Registered(Greeting),
-    /// The reply to the request with this number of the node's resources.
+    /// The reply to a request of the node's `LocalResources`, with the number that those gave it.
     Reply(i32),
     /// An action has completed.
     ActionResult,
@@ -80,7 +80,7 @@ pub(super) struct Stream {
 }
 
 impl Stream {
-    /// `key` identifies the node to the controller.
+    /// Opens a stream. `key` identifies the node to the controller.
     pub(super) fn dial(
         rt: &mut Runtime,
         key: &str,
@@ -110,7 +110,8 @@ impl Stream {
         self.deadline
     }
 
-    /// Version 1.2 makes the node ask the CIB manager for schemas, which older ones do not serve.
+    /// Registers with the remote executor. Protocol version 1.2 makes the node ask the CIB manager
+    /// for schemas, so it is offered only if that serves them.
     pub(super) fn register(&mut self, rt: &mut Runtime, name: &str, serves_schemas: bool) {
         let mut hello = command("register");
         set_root(&mut hello, "lrmd_clientname", name);
@@ -133,7 +134,8 @@ impl Stream {
         self.deadline = None;
     }
 
-    /// The monitor's own timeout covers the answer, which is a notification.
+    /// Sends a monitor's liveness check. The answer is a notification, which the monitor's own
+    /// timeout covers.
     pub(super) fn poke(&mut self, rt: &mut Runtime) {
         self.send(rt, with_data(command("lrmd_rsc_poke"), "lrmd_rsc", &[]), None);
     }
@@ -156,8 +158,8 @@ impl Stream {
         attributes: &[(&str, &str)],
         body: Option<&[u8]>,
     ) {
-        let (head, body) = (proxy_message(attributes), body.map(<[u8]>::to_vec));
-        self.backlog.push(Forward { head, body });
+        let (request, body) = (proxy_message(attributes), body.map(<[u8]>::to_vec));
+        self.backlog.push(Forward { request, body });
         self.send_backlog(rt);
     }
 
@@ -231,12 +233,12 @@ impl Stream {
     fn send_backlog(&mut self, rt: &mut Runtime) {
         while let Some(message) = self.backlog.pop() {
             let size = message.size();
-            let id = self.send(rt, message.head, message.body.as_deref());
+            let id = self.send(rt, message.request, message.body.as_deref());
             self.backlog.on_sent(id, size);
         }
     }
 
-    /// Returns the message's ID. A message with a `body` must have no children.
+    /// Sends a message and returns its ID. A message with a `body` must have no children.
     fn send(&mut self, rt: &mut Runtime, mut message: Document, body: Option<&[u8]>) -> i32 {
         self.last_id = self.last_id.checked_add(1).unwrap_or(1);
         set_root(&mut message, "lrmd_remote_msg_id", &self.last_id.to_string());

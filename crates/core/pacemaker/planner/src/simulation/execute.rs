@@ -35,7 +35,7 @@ impl SimulatedCib {
         let cluster = plan.cluster();
         let mut executor =
             SimulatedExecutor { cib: self, cluster, failures, now_s, observer, error: None };
-        let last_pass = walk_to_end(&mut GraphExecution::new(plan.graph().clone()), &mut executor);
+        let last_pass = run_to_end(&mut GraphExecution::new(plan.graph().clone()), &mut executor);
         executor.error.map_or(Ok(last_pass), Err)
     }
 }
@@ -43,17 +43,17 @@ impl SimulatedCib {
 /// If actions of the graph wait for each other in a loop, returns the IDs of the resources whose
 /// actions can never be executed.
 pub fn deadlocked_resources(graph: &Graph) -> Option<BTreeSet<String>> {
-    let mut walk = GraphExecution::new(graph.clone());
-    (walk_to_end(&mut walk, &mut AlwaysSucceeds) == PassStatus::Terminated).then(|| {
-        let stuck = walk.actions().filter(|(at, _)| !walk.is_confirmed(*at));
+    let mut execution = GraphExecution::new(graph.clone());
+    (run_to_end(&mut execution, &mut AlwaysSucceeds) == PassStatus::Terminated).then(|| {
+        let stuck = execution.actions().filter(|(at, _)| !execution.is_confirmed(*at));
         stuck.filter_map(|(_, action)| Some(action.resource.as_ref()?.id.to_string())).collect()
     })
 }
 
 /// Makes passes over the graph until one initiates no action, and returns its state.
-fn walk_to_end(walk: &mut GraphExecution, executor: &mut impl Executor) -> PassStatus {
+fn run_to_end(execution: &mut GraphExecution, executor: &mut impl Executor) -> PassStatus {
     loop {
-        let (pass, _) = walk.run_pass(executor);
+        let (pass, _) = execution.run_pass(executor);
         if pass != PassStatus::Active {
             return pass;
         }

@@ -33,7 +33,7 @@ fn a_deleted_history_confirms_no_fencing() {
 }
 
 #[test]
-fn who_is_fenced_by_hand_and_hangs_is_not_waited_for() {
+fn a_hung_node_that_was_fenced_manually_is_not_awaited() {
     let mut kit = Kit::idle_dc();
     kit.silent.insert(2);
     kit.event("stonith-ng", &notice("n2", 0));
@@ -63,7 +63,7 @@ fn a_state_that_an_administrator_deleted_is_written_again() {
 }
 
 #[test]
-fn no_patience_is_the_default_and_attempts_may_be_infinite() {
+fn a_zero_timeout_gives_the_default_and_attempts_may_be_infinite() {
     let mut kit = Kit::member();
     let options = "<crm_config><cluster_property_set id='s'>\
          <nvpair id='a' name='shutdown-escalation' value='0'/>\
@@ -77,7 +77,7 @@ fn no_patience_is_the_default_and_attempts_may_be_infinite() {
 }
 
 #[test]
-fn a_fencing_takes_no_time_from_others_that_join() {
+fn a_fencing_does_not_shorten_the_join_timeout_of_other_nodes() {
     let mut kit = Kit::new();
     kit.silent.extend([2, 3]);
     kit.win_election();
@@ -87,7 +87,7 @@ fn a_fencing_takes_no_time_from_others_that_join() {
 }
 
 #[test]
-fn the_log_says_for_whom_a_promotion_waits() {
+fn the_log_names_the_node_that_holds_a_promotion() {
     let mut kit = Kit::idle_dc();
     kit.states =
         "<node_state id='3' uname='n3' in_ccm='true' crmd='online' join='down' expected='banned'/>"

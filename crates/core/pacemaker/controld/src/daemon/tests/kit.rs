@@ -375,8 +375,8 @@ impl Kit {
 
     /// Whether an action of the current transition is pending.
     pub(super) fn is_action_pending(&self, id: u32) -> bool {
-        let walk = self.core.transition.walk().expect("there is a plan");
-        walk.is_in_flight(walk.find(id).expect("it is in the plan"))
+        let execution = self.core.transition.execution().expect("there is a plan");
+        execution.is_in_flight(execution.find(id).expect("it is in the plan"))
     }
 
     /// Performs the controller's outputs until none is left.

@@ -31,7 +31,7 @@ fn the_feature_set_is_raised_when_all_nodes_can_follow() {
 }
 
 #[test]
-fn the_log_names_who_is_too_old_to_join() {
+fn the_log_names_a_node_that_is_too_old_to_join() {
     let mut kit = Kit::idle_dc();
     let announce = message("join_announce", "crm_sys_to=\"dc\" crm_sys_from=\"crmd\"", "");
     kit.receive(3, &announce);

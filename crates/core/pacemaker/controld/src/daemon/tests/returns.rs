@@ -34,7 +34,7 @@ fn a_cib_manager_that_starts_a_moment_later_is_retried_at_once() {
 }
 
 #[test]
-fn a_cib_that_was_not_reached_keeps_nobody_out() {
+fn an_unreachable_cib_does_not_exclude_its_node() {
     let refusal = ["join_ack_nack=\"false\""];
     let kit = after_a_sync(-214);
     assert_eq!((kit.join_of(2), kit.count("peer", &refusal)), (JoinPhase::Confirmed, 0));
@@ -42,7 +42,7 @@ fn a_cib_that_was_not_reached_keeps_nobody_out() {
 }
 
 #[test]
-fn who_is_back_before_the_news_of_its_fencing_joins_anew() {
+fn a_node_that_returns_before_its_fencing_result_joins_again() {
     let mut kit = fencing();
     kit.lose_node(3);
     kit.add_node(3);
@@ -52,7 +52,7 @@ fn who_is_back_before_the_news_of_its_fencing_joins_anew() {
 }
 
 #[test]
-fn the_wish_of_an_earlier_life_keeps_nobody_down() {
+fn an_earlier_controllers_shutdown_request_keeps_no_node_down() {
     let mut kit = Kit::member();
     assert_eq!(kit.count("attrd", &["attr_name=\"shutdown\""]), 1);
     assert_eq!(kit.count("attrd", &["attr_name=\"shutdown\"", "attr_value"]), 0);
@@ -62,7 +62,7 @@ fn the_wish_of_an_earlier_life_keeps_nobody_down() {
 }
 
 #[test]
-fn who_was_not_let_go_says_no_good_bye() {
+fn an_unapproved_shutdown_does_not_leave_the_group_cleanly() {
     let mut kit = Kit::member();
     kit.input(Input::Stop);
     kit.core.escalate_shutdown();
@@ -81,7 +81,7 @@ fn a_member_follows_no_stray_offer() {
 }
 
 #[test]
-fn who_declines_an_action_is_asked_to_join_anew() {
+fn a_node_that_refuses_an_action_must_join_again() {
     let mut kit = Kit::idle_dc();
     kit.plan(&plan(50, &start(1, 2, "")));
     kit.sent.clear();
@@ -91,7 +91,7 @@ fn who_declines_an_action_is_asked_to_join_anew() {
 }
 
 #[test]
-fn a_late_word_of_the_last_dc_keeps_no_member_idle() {
+fn a_late_update_of_the_previous_dc_leaves_no_member_unused() {
     let mut kit = Kit::idle_dc();
     kit.sent.clear();
     kit.states = "<node_state id='2' uname='n2' join='member' expected='down'/>".into();
@@ -138,7 +138,7 @@ fn attributes_outlast_a_controller_but_not_its_node() {
 }
 
 #[test]
-fn a_voter_that_ends_is_not_waited_for() {
+fn a_voter_that_exits_is_not_awaited() {
     let mut kit = Kit::new();
     kit.lose_node(3);
     kit.core.fsm.raise(Signal::Elect("test".into()));
@@ -149,7 +149,7 @@ fn a_voter_that_ends_is_not_waited_for() {
 }
 
 #[test]
-fn a_cib_manager_that_died_in_the_sign_on_leaves_no_debts() {
+fn a_cib_manager_lost_during_registration_leaves_no_pending_subscriptions() {
     let mut kit = Kit::starting();
     kit.ignores_subscriptions = true;
     kit.reconnect_cib();

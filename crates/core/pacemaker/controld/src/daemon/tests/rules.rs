@@ -92,7 +92,7 @@ fn the_best_cib_goes_to_all() {
 }
 
 #[test]
-fn a_join_waits_for_what_is_under_way() {
+fn a_join_waits_for_pending_actions() {
     let mut kit = Kit::idle_dc();
     kit.plan(&plan(50, &start(1, 2, "")));
     assert!(kit.is_action_pending(1));
@@ -108,7 +108,7 @@ fn a_join_waits_for_what_is_under_way() {
 }
 
 #[test]
-fn a_join_of_nobody_waits_for_what_is_under_way() {
+fn an_empty_join_round_waits_for_pending_actions() {
     let mut kit = Kit::idle_dc();
     kit.plan(&plan(50, &start(1, 2, "")));
     let plans = kit.count("pengine", &[]);
@@ -132,7 +132,7 @@ fn the_scheduler_sees_all_of_our_changes() {
 }
 
 #[test]
-fn a_plan_for_an_old_cib_is_not_carried_out() {
+fn a_graph_for_an_outdated_cib_is_not_executed() {
     for delay_s in [0, 3] {
         old_plans(delay_s);
     }
@@ -207,7 +207,7 @@ fn a_transition_number_is_not_used_twice() {
 }
 
 #[test]
-fn nothing_is_promoted_while_it_is_looked_for() {
+fn nothing_is_promoted_while_it_is_probed() {
     let mut kit = Kit::idle_dc();
     let promotion = action(1, "promote", "id=\"db\" long-id=\"db:0\"", 3, "");
     let probe = action(2, "monitor", "id=\"db\" long-id=\"db:1\"", 2, "");
@@ -261,7 +261,7 @@ fn nothing_is_promoted_beside_what_a_node_left_running() {
 }
 
 #[test]
-fn who_is_absent_and_did_not_leave_in_order_is_fenced() {
+fn an_absent_node_that_did_not_leave_cleanly_is_fenced() {
     let (there, gone) = ("in_ccm=\"5\" crmd=\"5\"", "in_ccm=\"0\" crmd=\"0\" join=\"down\"");
     for (id, state, more, is_told) in [
         (4, there, "", true),
@@ -283,7 +283,7 @@ fn who_is_absent_and_did_not_leave_in_order_is_fenced() {
 /// A late offer names a former DC. A node that kept that DC could not join the next one, and both
 /// would repeat their messages indefinitely.
 #[test]
-fn who_decided_once_is_forgotten() {
+fn a_former_dc_is_cleared() {
     let head = "crm_sys_to=\"crmd\" crm_sys_from=\"dc\" join_id=\"7\" crm_feature_set=\"3.19.6\"";
     let offer = message("join_offer", head, "");
     let mut kit = Kit::new();
@@ -298,7 +298,7 @@ fn who_decided_once_is_forgotten() {
 }
 
 #[test]
-fn only_who_decides_turns_a_node_away() {
+fn only_the_dc_can_reject_a_join() {
     let head = "crm_sys_to=\"crmd\" crm_sys_from=\"dc\" join_id=\"7\" crm_feature_set=\"3.19.6\"";
     let verdict = message("join_ack_nack", &format!("{head} join_ack_nack=\"false\""), "");
     let mut waits = Kit::new();
@@ -337,7 +337,7 @@ pub(super) fn notice(target: &str, rc: i32) -> String {
 }
 
 #[test]
-fn who_is_fenced_goes_on_with_nothing() {
+fn a_fenced_controller_exits() {
     for mut kit in [Kit::idle_dc(), Kit::member()] {
         kit.event("stonith-ng", &notice("n1", 1));
         assert_eq!(kit.exit, None);
@@ -347,7 +347,7 @@ fn who_is_fenced_goes_on_with_nothing() {
 }
 
 #[test]
-fn only_who_was_fenced_and_is_not_back_is_written_down_as_gone() {
+fn only_a_fenced_node_that_has_not_returned_is_recorded_as_down() {
     let gone = ["cib_delete", "n2", "]/*"];
     let mut kit = Kit::member();
     kit.lose_node(2);
@@ -370,7 +370,7 @@ fn only_who_was_fenced_and_is_not_back_is_written_down_as_gone() {
 }
 
 #[test]
-fn a_node_leaves_when_the_one_who_decides_lets_it_go() {
+fn a_node_leaves_when_the_dc_approves() {
     let mut kit = Kit::member();
     kit.input(Input::Stop);
     assert_eq!((kit.state().clone(), kit.exit), (State::Member, None));
@@ -384,7 +384,7 @@ fn a_node_leaves_when_the_one_who_decides_lets_it_go() {
 }
 
 #[test]
-fn who_decides_while_he_leaves_says_so_before_he_plans() {
+fn a_leaving_dc_requests_its_shutdown_before_scheduling() {
     let mut kit = Kit::member();
     kit.input(Input::Stop);
     kit.lose_node(2);
@@ -396,7 +396,7 @@ fn who_decides_while_he_leaves_says_so_before_he_plans() {
 }
 
 #[test]
-fn who_is_lost_while_it_leaves_may_run_something() {
+fn a_node_lost_during_its_shutdown_may_run_resources() {
     for (reason, expected) in [(ChangeReason::NodeDown, "member"), (ChangeReason::Leave, "down")] {
         let mut kit = Kit::idle_dc();
         kit.receive(2, &message("req_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"crmd\"", ""));
@@ -410,7 +410,7 @@ fn who_is_lost_while_it_leaves_may_run_something() {
 }
 
 #[test]
-fn the_wish_to_leave_goes_with_the_node() {
+fn a_shutdown_request_is_deleted_when_its_node_leaves() {
     let mut kit = Kit::idle_dc();
     kit.sent.clear();
     kit.receive(2, &message("req_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"crmd\"", ""));
@@ -422,7 +422,7 @@ fn the_wish_to_leave_goes_with_the_node() {
 }
 
 #[test]
-fn who_is_lost_with_the_last_dc_is_what_that_one_expected() {
+fn a_node_lost_with_the_previous_dc_keeps_its_expected_state() {
     let wants = message("req_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"crmd\"", "");
     let goodbye = |kit: &mut Kit| {
         kit.receive(3, &wants);
@@ -463,7 +463,7 @@ fn who_is_lost_with_the_last_dc_is_what_that_one_expected() {
 }
 
 #[test]
-fn who_comes_and_is_lost_before_it_joined_may_run_something() {
+fn a_node_lost_before_its_join_may_run_resources() {
     for (reason, expected) in
         [(ChangeReason::NodeDown, Some("member")), (ChangeReason::Leave, None)]
     {
@@ -487,7 +487,7 @@ fn who_comes_and_is_lost_before_it_joined_may_run_something() {
 }
 
 #[test]
-fn a_node_does_not_go_while_anything_is_looked_for_there() {
+fn a_shutdown_waits_for_the_probes_on_its_node() {
     let mut kit = Kit::idle_dc();
     let goes = "<crm_event id=\"1\" operation=\"do_shutdown\" operation_key=\"do_shutdown-n2\" \
                 on_node=\"n2\" on_node_uuid=\"2\"><attributes/></crm_event>";
@@ -533,7 +533,7 @@ fn a_node_leaves_when_its_actions_have_ended_and_are_written() {
 }
 
 #[test]
-fn without_its_executor_or_cib_a_controller_begins_anew() {
+fn a_controller_restarts_without_its_executor_or_cib_manager() {
     for service in ["lrmd", "cib_shm"] {
         let mut kit = Kit::idle_dc();
         kit.disconnect(service);
@@ -546,29 +546,29 @@ fn without_its_executor_or_cib_a_controller_begins_anew() {
 #[test]
 fn every_mutant_is_found() {
     let rules: [fn(); 23] = [
-        who_is_absent_and_did_not_leave_in_order_is_fenced,
-        a_node_does_not_go_while_anything_is_looked_for_there,
-        who_comes_and_is_lost_before_it_joined_may_run_something,
-        only_who_decides_turns_a_node_away,
-        nothing_is_promoted_while_it_is_looked_for,
+        an_absent_node_that_did_not_leave_cleanly_is_fenced,
+        a_shutdown_waits_for_the_probes_on_its_node,
+        a_node_lost_before_its_join_may_run_resources,
+        only_the_dc_can_reject_a_join,
+        nothing_is_promoted_while_it_is_probed,
         nothing_is_promoted_while_a_member_is_unknown,
-        who_is_lost_with_the_last_dc_is_what_that_one_expected,
-        who_is_lost_while_it_leaves_may_run_something,
+        a_node_lost_with_the_previous_dc_keeps_its_expected_state,
+        a_node_lost_during_its_shutdown_may_run_resources,
         nothing_starts_before_fencing_is_confirmed,
         an_earlier_fencing_confirms_nothing,
         answers_of_an_earlier_round_do_not_count,
         the_best_cib_goes_to_all,
-        a_join_waits_for_what_is_under_way,
-        a_join_of_nobody_waits_for_what_is_under_way,
+        a_join_waits_for_pending_actions,
+        an_empty_join_round_waits_for_pending_actions,
         the_scheduler_sees_all_of_our_changes,
-        a_plan_for_an_old_cib_is_not_carried_out,
+        a_graph_for_an_outdated_cib_is_not_executed,
         results_of_others_confirm_nothing,
         a_lost_result_is_a_failure,
-        who_is_fenced_goes_on_with_nothing,
-        only_who_was_fenced_and_is_not_back_is_written_down_as_gone,
-        a_node_leaves_when_the_one_who_decides_lets_it_go,
+        a_fenced_controller_exits,
+        only_a_fenced_node_that_has_not_returned_is_recorded_as_down,
+        a_node_leaves_when_the_dc_approves,
         a_node_leaves_when_its_actions_have_ended_and_are_written,
-        without_its_executor_or_cib_a_controller_begins_anew,
+        a_controller_restarts_without_its_executor_or_cib_manager,
     ];
     let elsewhere: [fn(); 13] = [
         super::tickets::the_quorate_partition_keeps_its_tickets,

@@ -255,7 +255,7 @@ fn a_fencer_that_does_not_come_ends_the_transition() {
 }
 
 #[test]
-fn the_wish_to_leave_is_written_again_where_it_was_lost() {
+fn a_lost_shutdown_request_is_written_again() {
     let mut kit = Kit::idle_dc();
     kit.receive(2, &message("req_shutdown", "crm_sys_to='crmd' crm_sys_from='crmd'", ""));
     kit.plan(&plan(50, &start(1, 2, "")));

@@ -13,7 +13,7 @@ fn says(kit: &mut Kit, uid: u32, text: &str) {
 }
 
 #[test]
-fn users_run_no_agents_and_send_nobody_away() {
+fn users_cannot_run_agents_or_shut_nodes_down() {
     let stop = "<rsc_op operation='stop'>\
          <primitive id='evil' class='ocf' provider='heartbeat' type='Dummy'/></rsc_op>";
     for (request, service, word) in [
@@ -60,7 +60,7 @@ fn results_come_from_executors() {
 }
 
 #[test]
-fn a_flood_of_results_ends_nobody() {
+fn a_flood_of_results_does_not_stop_the_controller() {
     let mut kit = Kit::idle_dc();
     let results = "<lrm_rsc_op transition-key='x'/>".repeat(140_000);
     kit.receive(2, &message("lrm_invoke", "crm_sys_to='tengine' crm_sys_from='lrmd'", &results));

@@ -12,7 +12,8 @@ use crate::nodes::JoinPhase;
 use crate::runtime::{Exit, Runtime};
 
 impl Fencing<'_> {
-    /// [CTRL-67] Whether a success concerns a node that has started again since the operation began.
+    /// [CTRL-67] Whether a successful fencing concerns a node that has started again since the
+    /// operation began. If so, this also logs that and clears the node's fencing failures.
     pub(crate) fn is_of_earlier_boot(
         &mut self,
         event: &FenceNotification,
@@ -103,7 +104,8 @@ impl Fencing<'_> {
         self.nodes.roster_mut().mark_down(node);
     }
 
-    /// Without a DC nothing is recorded, and the next one fences the node again if it must.
+    /// Handles the fencing of a remote node. Only the DC records it in the CIB. If there is no DC,
+    /// the next one fences the node again if necessary.
     fn on_remote_fenced(&mut self, target: &str, client: &str) {
         let name = self.nodes.canonical_name(target);
         if self.fsm.is_dc() {

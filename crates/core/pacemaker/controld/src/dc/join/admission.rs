@@ -47,7 +47,8 @@ impl fmt::Display for Rejection<'_> {
 pub(super) struct Admission {
     /// The node with the newest CIB of this round.
     best: Option<(String, Generation)>,
-    /// The feature set that this CIB is known to have had before the round, if it was 3.20 or higher.
+    /// The feature set that the newest CIB is known to have had before the round, if it was 3.20 or
+    /// higher.
     best_feature_set: Option<FeatureSet>,
     /// The nodes whose CIB could not be synchronized, in lower case, with the round.
     failed_syncs: BTreeMap<String, i32>,
@@ -74,7 +75,8 @@ impl Admission {
         self.failed_syncs.remove(&name.to_ascii_lowercase());
     }
 
-    /// [CTRL-15] Checks a request. The CIB of an admitted node competes for the best.
+    /// [CTRL-15] Checks a join request, and records its node as the best if its CIB is the newest
+    /// so far.
     pub(super) fn admit<'a>(
         &mut self,
         nodes: &Nodes,

@@ -89,8 +89,9 @@ impl DcJoin<'_> {
         None
     }
 
-    /// [FL-6] A node with a new CIB wins the election if its feature set is lower. The cluster
-    /// then returns to that of the best CIB, because options and defaults depend on it.
+    /// [FL-6] Restores the feature set that the best CIB had, if all admitted nodes support it. A
+    /// node with an empty CIB and a lower feature set wins the election, but options and defaults
+    /// depend on the former feature set.
     fn restore_feature_set(&mut self) {
         let (current, roster) = (self.fsm.feature_set(), self.nodes.roster());
         let Some(former) = self.round.admission.best_feature_set() else { return };
@@ -135,7 +136,8 @@ impl DcJoin<'_> {
         };
         let is_complete = message.attr(IS_COMPLETE).map(is_true);
         self.nodes.roster_mut().set_reconciles(node, is_complete.is_some());
-        // [CLAIM-8] What the CIB shows of a node that has been idle since is outdated.
+        // // [CLAIM-8] If the node has been idle, what the CIB shows of it is outdated, so its own
+        // history counts as complete.
         let was_idle = self.nodes.roster().get(node).was_idle;
         self.record_history(name, state, is_complete.is_some_and(|it| it || was_idle));
     }
@@ -161,8 +163,9 @@ impl DcJoin<'_> {
         }
     }
 
-    /// [CTRL-16] An unusable CIB keeps its node out of later rounds. An unreachable one does not:
-    /// the node may be gone, or its CIB manager may not have joined the others yet.
+    /// [CTRL-16] Retries a failed sync or restarts the round. A node whose CIB is unusable is kept
+    /// out of later rounds. An unreachable node is retried first: it may be gone, or its CIB
+    /// manager may not have joined the others yet.
     fn on_sync_failed(&mut self, from: &str, reply: &CibReply) -> Option<RestartRound> {
         let (round, error) = (self.round.id, reply.error());
         let level = if reply.rc == OLD_DATA { Level::Warning } else { Level::Error };

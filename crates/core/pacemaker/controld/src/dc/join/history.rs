@@ -16,7 +16,9 @@ use crate::xml::add;
 const MAY_BE_ACTIVE: &str = "lrm_rsc_op[not(@rc-code='7')]";
 
 impl DcJoin<'_> {
-    /// A history is complete if its controller has joined before, and lists its pending actions.
+    /// Writes a joined node's history to the CIB. A history is complete if its controller has
+    /// joined before and lists its pending actions. Any other is first compared with the CIB in
+    /// [`Self::on_shown_history`].
     pub(super) fn record_history(&mut self, name: &str, state: Document, is_complete: bool) {
         if is_complete || mutant::active("CLAIM-8/remove") {
             return self.replace_history(name, &state);
@@ -45,20 +47,22 @@ impl DcJoin<'_> {
             .output()
             .into_iter()
             .flat_map(|root| std::iter::once(root).chain(root.elements()));
-        for shown in found.filter(|element| element.is("lrm_resource")).map(History) {
-            let reported = NodeState(state.root()).history(shown.id());
-            let is_missed = mutant::active("CLAIM-8/weaken") && reported.is_some();
-            let Some(claim) = planner::carried_claim(shown, reported).filter(|_| !is_missed) else {
+        for cib_history in found.filter(|element| element.is("lrm_resource")).map(History) {
+            let node_history = NodeState(state.root()).history(cib_history.id());
+            let is_missed = mutant::active("CLAIM-8/weaken") && node_history.is_some();
+            let Some(claim) =
+                planner::carried_claim(cib_history, node_history).filter(|_| !is_missed)
+            else {
                 continue;
             };
-            let outdated = reported.map(|history| history.0.id());
+            let outdated = node_history.map(|history| history.0.id());
             let list = state.root().child("lrm").and_then(|lrm| lrm.child("lrm_resources"));
             let Some(list) = list.map(NodeRef::id) else { continue };
             // Only the root element cannot be removed.
             let _ = outdated.map(|history| state.remove(history));
-            let attributes = Vec::from_iter(shown.0.attrs().map(|it| (it.name, it.value)));
+            let attributes = Vec::from_iter(cib_history.0.attrs().map(|it| (it.name, it.value)));
             let history = add(&mut state, list, "lrm_resource", &attributes);
-            claim.write(&mut state, history, shown.id(), name, self.rt.epoch_s());
+            claim.write(&mut state, history, cib_history.id(), name, self.rt.epoch_s());
         }
         self.replace_history(name, &state);
     }
@@ -78,7 +82,8 @@ impl DcJoin<'_> {
         self.check();
     }
 
-    /// [CLAIM-10] Has the nodes report the notifications that they are still waiting for.
+    /// [CLAIM-10] Asks the joined nodes to report the post-notifications that their clone instances
+    /// are still waiting for.
     pub(crate) fn request_owed_notifications(&mut self) {
         for node in self.nodes.roster().in_phase(JoinPhase::Confirmed) {
             let name =

@@ -21,7 +21,8 @@ const NO_SUCH_OBJECT: i32 = -6;
 
 #[derive(Debug, Default)]
 pub(super) struct TicketSources {
-    /// By node name, what the join requests of this round have reported. Upstream's omit it.
+    /// By node name, whether the node has kept quorum, according to its join request in this round.
+    /// Upstream's nodes do not report that.
     has_kept_quorum: BTreeMap<String, bool>,
     /// The call ID of the query for which the sync waits.
     query: Option<i32>,
@@ -33,7 +34,8 @@ impl TicketSources {
         self.has_kept_quorum.extend(stated.map(|it| (node.to_owned(), it)));
     }
 
-    /// A node whose tickets must replace those of `source`.
+    /// A node that has kept quorum, if `source` has not. Its tickets must replace those of
+    /// `source`.
     fn better_than(&self, source: &str) -> Option<&str> {
         self.has_kept_quorum.get(source).filter(|it| !**it)?;
         self.has_kept_quorum.iter().find(|(_, it)| **it).map(|(node, _)| node.as_str())
@@ -41,7 +43,8 @@ impl TicketSources {
 }
 
 impl DcJoin<'_> {
-    /// The tickets are corrected before the sync, because an election may follow it at once.
+    /// Starts the sync of the CIB of `source`, or first queries a node with better ticket states.
+    /// The tickets are corrected before the sync, because an election may follow the sync at once.
     pub(super) fn sync_with_tickets(&mut self, source: &str) {
         let host = self.round.tickets.better_than(source);
         if host.is_none() || mutant::active("CTRL-69/remove") {

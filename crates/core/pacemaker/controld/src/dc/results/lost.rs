@@ -20,7 +20,7 @@ pub(super) fn timeout_entry(
 ) -> Option<(String, Document)> {
     let header = &action.header;
     let unrecorded = [Task::Cancel, Task::Delete, Task::Notify, Task::MetaData];
-    let (Some(place), Some(rsc)) = (&header.node, &action.resource) else { return None };
+    let (Some(node), Some(rsc)) = (&header.node, &action.resource) else { return None };
     if unrecorded.contains(&header.operation) {
         return None;
     }
@@ -33,11 +33,11 @@ pub(super) fn timeout_entry(
         _ if interval > 0 => vec![failure],
         _ => vec![format!("{}_last_0", rsc.id), failure],
     };
-    let router = header.router.as_deref().unwrap_or(&place.name);
+    let router = header.router.as_deref().unwrap_or(&node.name);
     let reason = format!("Controller on {router} did not return result in time");
-    let mut state = element("node_state", &[("id", &place.uuid), ("uname", &place.name)]);
+    let mut state = element("node_state", &[("id", &node.uuid), ("uname", &node.name)]);
     let root = state.root().id();
-    let lrm = add(&mut state, root, "lrm", &[("id", &place.uuid)]);
+    let lrm = add(&mut state, root, "lrm", &[("id", &node.uuid)]);
     let list = add(&mut state, lrm, "lrm_resources", &[]);
     let resource = add(&mut state, list, "lrm_resource", &[("id", &rsc.id)]);
     for (name, value) in [("type", &rsc.agent), ("class", &rsc.class), ("provider", &rsc.provider)]
@@ -54,7 +54,7 @@ pub(super) fn timeout_entry(
             origin: Some("controller"),
             feature_set: Some(&feature_set),
             reason: Some(&reason),
-            on_node: Some(&place.name),
+            on_node: Some(&node.name),
             times: Some(Times::at(time_s)),
             // Without both ends of a migration the scheduler would stop the resource at one only.
             migration: ["migrate_source", "migrate_target"].map(|end| action.meta(end)),

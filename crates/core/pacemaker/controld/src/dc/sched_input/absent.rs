@@ -58,7 +58,8 @@ fn is_idle(nodes: &Nodes, state: NodeState<'_>) -> bool {
     is_reported && (state.expected() != Some("down") || state.histories().any(may_be_active))
 }
 
-/// [CTRL-41] A node that became DC alone may have a CIB that lists members it has never seen.
+/// [CTRL-41] Whether the CIB lists a node as a member that this controller has never seen. That
+/// happens if a node becomes DC alone.
 fn is_unseen(nodes: &Nodes, state: NodeState<'_>) -> bool {
     let is_unseen = node_id(state).is_some_and(|node| !nodes.has_seen(node));
     state.is_member() && is_unseen && !mutant::active("CTRL-41/remove")
@@ -75,8 +76,8 @@ fn is_unknown(state: NodeState<'_>) -> bool {
 
 /// [CTRL-53] The states, marked for fencing, of nodes that only an inherited CIB shows as down.
 ///
-/// Such a node may have started again behind the split, with a CIB that shows this node as
-/// down. Each would fence the other's companions and then start the same resources.
+/// Such a node may have started again in another partition, with a CIB that shows this node as
+/// down. Each of the two would fence only the remaining nodes, and then start the same resources.
 fn unconfirmed_down(view: DcView<'_>, options: &Options, cib: NodeRef<'_>) -> Vec<Document> {
     let acts_without_quorum = options.ignores_quorum && !view.nodes.is_quorate();
     // Nodes that all left cleanly are no sign of a split.

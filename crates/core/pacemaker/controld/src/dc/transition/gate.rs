@@ -20,9 +20,9 @@ use crate::probe_queue::WINDOW;
 /// An action that a pass has initiated. The caller sends it after the pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Order {
-    /// For an executor.
+    /// A resource action, which goes to an executor.
     Resource(ActionIndex),
-    /// For a controller.
+    /// A cluster action other than fencing, which goes to a controller.
     Controller(ActionIndex),
     Fence(ActionIndex),
     /// Remote nodes have entered or left maintenance mode.
@@ -39,7 +39,7 @@ pub(crate) enum Order {
 #[derive(Debug)]
 pub(crate) struct ProbeBatch {
     pub(crate) probes: Vec<ActionIndex>,
-    /// How many of them are within the job limit.
+    /// How many of the first probes are within the job limit, and so start at once.
     pub(crate) free: usize,
     pub(crate) job_limit: u32,
 }
@@ -60,6 +60,7 @@ pub(crate) struct Limits<'a> {
     pub(crate) is_disconnected: &'a dyn Fn(&str) -> bool,
 }
 
+/// The rules that one pass applies to each ready action, and the orders that result.
 pub(super) struct Gate<'a> {
     limits: Limits<'a>,
     doubts: &'a Doubts,
@@ -69,14 +70,16 @@ pub(super) struct Gate<'a> {
     reconnects: &'a Reconnects,
     index: &'a GraphIndex,
     jobs: &'a mut JobCounts,
+    /// How often each node has returned probes unstarted.
     returns: &'a BTreeMap<String, u32>,
     /// The remote nodes without a host that the graph has yet to reconnect or fence.
     awaited_remotes: Vec<String>,
     /// A probe of a remote connection is pending or ready.
     probes_connection: bool,
-    /// The remote nodes with a pending action, and those whose connection is being taken over.
+    /// The remote nodes with a pending action.
     busy_remotes: BTreeSet<String>,
-    moving_remotes: BTreeSet<String>,
+    /// The remote nodes whose connection has a pending `migrate_from`.
+    migrating_remotes: BTreeSet<String>,
     orders: Vec<Order>,
     batches: BTreeMap<String, ProbeBatch>,
     /// The transition is aborted, but its probes continue.
@@ -91,11 +94,12 @@ impl<'a> Gate<'a> {
         index: &'a GraphIndex,
         jobs: &'a mut JobCounts,
         returns: &'a BTreeMap<String, u32>,
-        walk: &GraphExecution,
+        execution: &GraphExecution,
     ) -> Self {
-        let probes_connection = index.connection_probes.iter().any(|at| is_due(walk, *at));
+        let probes_connection =
+            index.connection_probes.iter().any(|at| is_pending_or_ready(execution, *at));
         let awaited =
-            reconnects.outstanding(walk).filter(|node| !(limits.has_fencing_failed)(node));
+            reconnects.outstanding(execution).filter(|node| !(limits.has_fencing_failed)(node));
         let mut gate = Self {
             limits,
             doubts,
@@ -108,16 +112,17 @@ impl<'a> Gate<'a> {
             index,
             probes_connection,
             busy_remotes: BTreeSet::new(),
-            moving_remotes: BTreeSet::new(),
+            migrating_remotes: BTreeSet::new(),
             orders: Vec::new(),
             batches: BTreeMap::new(),
             spares_probes: false,
         };
-        walk.pending_actions().for_each(|action| gate.note_pending(action));
+        execution.pending_actions().for_each(|action| gate.note_pending(action));
         gate
     }
 
-    /// A node's probes form a batch only if they exceed its job limit.
+    /// The orders of the pass, and the probe batches by node. A node's probes form a batch only if
+    /// they exceed its job limit, and are ordinary orders otherwise.
     pub(super) fn into_orders(mut self) -> (Vec<Order>, BTreeMap<String, ProbeBatch>) {
         self.batches.retain(|_, batch| batch.probes.len() > batch.free);
         let batched: BTreeSet<_> = self.batches.values().flat_map(|batch| &batch.probes).collect();
@@ -125,28 +130,32 @@ impl<'a> Gate<'a> {
         (self.orders, self.batches)
     }
 
-    /// [CTRL-59] A node that had room for one probe in this pass has room for a whole batch.
+    /// [CTRL-59] How many actions may be pending on a node. Once this pass has begun a batch for
+    /// the node, the limit for further probes is the size of a whole batch.
     fn job_limit(&self, node: &str, is_for_queue: bool) -> u32 {
         let limit = self.limits.throttle.job_limit(node);
         let window = WINDOW.unbounded_shr(self.returns.get(node).copied().unwrap_or(0));
         if is_for_queue && self.batches.contains_key(node) { limit.max(window) } else { limit }
     }
 
+    /// Whether an action is a probe that may be sent in a batch, ahead of its node's job limit.
     fn may_queue(&self, action: &Action) -> bool {
         self.limits.queues_probes
             && action.is_probe()
             && !is_connection(action)
-            && self.index.takeovers.get(target(action)).next().is_none()
+            && self.index.connection_moves.get(target(action)).next().is_none()
     }
 
-    /// [CTRL-59] A monitor between two batches would cost its node a round trip and a CIB update.
-    fn yields_to_probes(&self, walk: &GraphExecution, action: &Action) -> bool {
-        let is_unsent = |at| is_due(walk, at) && !walk.is_in_flight(at);
+    /// [CTRL-59] Whether an action is a recurring monitor that must wait until its node's probes
+    /// have been sent. A monitor between two batches would cost the node a round trip and a CIB
+    /// update.
+    fn yields_to_probes(&self, execution: &GraphExecution, action: &Action) -> bool {
+        let is_unsent = |at| is_pending_or_ready(execution, at) && !execution.is_in_flight(at);
         self.limits.queues_probes
             && action.interval_ms() > 0
             && action.header.operation == Task::Monitor
             && (self.index.probes_on.get(&router(action).to_lowercase()).rev())
-                .any(|at| is_unsent(at) && self.may_queue(walk.action(at)))
+                .any(|at| is_unsent(at) && self.may_queue(execution.action(at)))
     }
 
     fn add_to_batch(&mut self, at: ActionIndex, node: &str) {
@@ -157,15 +166,17 @@ impl<'a> Gate<'a> {
         batch.free += usize::from(self.jobs.pending_on(node) < job_limit);
     }
 
-    /// [CTRL-37] After a controller restart, only a probe shows what is promoted on its node.
-    /// The graph orders starts after probes, but not promotions.
-    fn may_promote(&self, walk: &GraphExecution, action: &Action) -> bool {
+    /// [CTRL-37] Returns false for a promotion that must wait for probes of its clone. After a
+    /// controller restart, only a probe shows what is promoted on that node, and the graph orders
+    /// starts after probes, but not promotions.
+    fn may_promote(&self, execution: &GraphExecution, action: &Action) -> bool {
         let resource =
             action.resource.as_ref().filter(|_| action.header.operation == Task::Promote);
         resource.is_none_or(|resource| {
             let clone = clone_name(resource);
-            let mut probes = self.index.probes_of.get(&clone).filter(|at| walk.is_outstanding(*at));
-            probes.all(|at| walk.is_waiting(at) && !self.awaits(action, walk.action(at)))
+            let mut probes =
+                self.index.probes_of.get(&clone).filter(|at| execution.is_outstanding(*at));
+            probes.all(|at| execution.is_waiting(at) && !self.awaits(action, execution.action(at)))
         })
     }
 
@@ -193,27 +204,33 @@ impl<'a> Gate<'a> {
         })
     }
 
-    /// [PLAN-4] Asks the guard, when nothing else keeps an action from being initiated.
+    /// [PLAN-4] Whether the guard refuses an action. A refusal is recorded as an error, so this
+    /// must be the last of the checks.
     fn is_refused(&mut self, action: &Action) -> bool {
         let objection = self.guard.objection(action);
         objection.map(|holders| self.refusals.insert(action.header.id, holders)).is_some()
     }
 
     fn note_pending(&mut self, action: &Action) {
-        self.moving_remotes.extend(taken_over(action).map(str::to_owned));
+        self.migrating_remotes.extend(moved_connection(action).map(str::to_owned));
         if action.header.router.is_some() {
             self.busy_remotes.insert(target(action).to_owned());
         }
     }
 
-    /// [REM-15] The old host gets no more results after a takeover, so no action may span it.
-    fn spans_takeover(&self, action: &Action) -> bool {
+    /// [REM-15] Whether an action would overlap the migration of a remote connection: it runs on a
+    /// node whose connection is migrating, or it migrates the connection of a node with pending
+    /// actions. The old host receives no more results once the new host has connected.
+    fn overlaps_connection_move(&self, action: &Action) -> bool {
         let is_for_moving =
-            action.header.router.is_some() && self.moving_remotes.contains(target(action));
-        is_for_moving || taken_over(action).is_some_and(|node| self.busy_remotes.contains(node))
+            action.header.router.is_some() && self.migrating_remotes.contains(target(action));
+        is_for_moving
+            || moved_connection(action).is_some_and(|node| self.busy_remotes.contains(node))
     }
 
-    /// [REM-8] [REM-9] The graph does not wait for a remote node whose history may be incomplete.
+    /// [REM-8] [REM-9] Whether a start or promotion must wait for the probe of a connection, or for
+    /// a remote node without a host on which the resource may be active. The graph itself does not
+    /// wait for a remote node whose history may be incomplete.
     fn awaits_remote_node(&self, action: &Action) -> bool {
         let operation = &action.header.operation;
         let activates = matches!(operation, Task::Start | Task::Promote);
@@ -226,30 +243,38 @@ impl<'a> Gate<'a> {
         })
     }
 
-    /// [REM-16] After `crm_resource --refresh`, a healthy node has no host until its connection
-    /// is probed. A probe that finds the connection aborts the transition.
+    /// [REM-16] Returns false for the fencing of a remote node without a host while a connection is
+    /// being probed. After `crm_resource --refresh`, a healthy node has no host until that probe. A
+    /// probe that finds the connection aborts the transition.
     fn may_fence(&self, action: &Action) -> bool {
         let is_fencing = action.header.operation == Task::Stonith;
         let awaits_probe = self.probes_connection && self.doubts.has_no_host(target(action));
         !(is_fencing && awaits_probe)
     }
 
-    /// [CTRL-55] Agents such as fence_scsi unfence on the target itself, so they need its fencer.
+    /// [CTRL-55] Returns false for the unfencing of a cluster node without a controller, or of a
+    /// disconnected remote node that the graph does not connect. Agents such as fence_scsi unfence
+    /// on the target itself, so they need its fencer.
     fn may_unfence(&self, action: &Action) -> bool {
         let node = target(action);
         // The scheduler does not see the unfencing of a remote node that has never been connected.
-        let stays_away =
+        let stays_disconnected =
             || (self.limits.is_disconnected)(node) && !self.index.connecting.contains(node);
-        !is_unfencing(action) || !(self.limits.lacks_controller)(node) && !stays_away()
+        !is_unfencing(action) || !(self.limits.lacks_controller)(node) && !stays_disconnected()
     }
 
-    /// [CTRL-39] What a probe finds must be stopped before its node shuts down. The graph orders
-    /// the shutdown only after the stops of known resources.
-    fn may_shut_down(&self, walk: &GraphExecution, action: &Action) -> bool {
+    /// [CTRL-39] Returns false for the shutdown of a node that has pending or ready probes. What a
+    /// probe finds must be stopped first, but the graph orders the shutdown only after the stops of
+    /// known resources.
+    fn may_shut_down(&self, execution: &GraphExecution, action: &Action) -> bool {
         let is_shutdown = action.header.operation == Task::DoShutdown
             && (!mutant::active("CTRL-39/weaken") || self.is_local(action));
         !is_shutdown
-            || !self.index.probes_on.get(&router(action).to_lowercase()).any(|at| is_due(walk, at))
+            || !self
+                .index
+                .probes_on
+                .get(&router(action).to_lowercase())
+                .any(|at| is_pending_or_ready(execution, at))
     }
 
     fn is_local(&self, action: &Action) -> bool {
@@ -258,23 +283,24 @@ impl<'a> Gate<'a> {
 }
 
 impl Executor for Gate<'_> {
-    fn allows(&mut self, walk: &GraphExecution, action: &Action) -> bool {
+    fn allows(&mut self, execution: &GraphExecution, action: &Action) -> bool {
         if self.is_held(action) {
             return false;
         } else if action.header.kind == ActionKind::Pseudo {
             return self.may_fence(action);
         }
         let limit = |node: &str| self.job_limit(node, self.may_queue(action));
-        let may_promote = self.may_promote(walk, action) || mutant::active("CTRL-37/remove");
-        let may_shut_down = self.may_shut_down(walk, action) || mutant::active("CTRL-39/remove");
+        let may_promote = self.may_promote(execution, action) || mutant::active("CTRL-37/remove");
+        let may_shut_down =
+            self.may_shut_down(execution, action) || mutant::active("CTRL-39/remove");
         may_promote
             && may_shut_down
             && self.may_fence(action)
             && self.may_unfence(action)
             && !self.awaits_remote_node(action)
-            && !self.spans_takeover(action)
-            && !self.yields_to_probes(walk, action)
-            && self.jobs.allows(action, limit, walk.graph().settings.migration_limit())
+            && !self.overlaps_connection_move(action)
+            && !self.yields_to_probes(execution, action)
+            && self.jobs.allows(action, limit, execution.graph().settings.migration_limit())
             && !self.is_refused(action)
     }
 
@@ -282,8 +308,9 @@ impl Executor for Gate<'_> {
         self.jobs.pending_on(node) >= self.job_limit(node, true)
     }
 
-    /// [CTRL-70] The scheduler restarts a resource whose migration it cannot continue to the same
-    /// target. [REM-15] For a connection, it also fences the healthy node.
+    /// Pseudo-actions, spared probes and the rest of a migration continue after an abort. [CTRL-70]
+    /// The scheduler would restart a resource whose migration it cannot continue to the same
+    /// target. [REM-15] For a connection, it would also fence the healthy node.
     fn survives_abort(&self, action: &Action) -> bool {
         action.header.kind == ActionKind::Pseudo
             || self.index.completes_migration(action)
@@ -337,8 +364,8 @@ impl Executor for Gate<'_> {
 }
 
 /// Whether an action is pending or ready.
-fn is_due(walk: &GraphExecution, at: ActionIndex) -> bool {
-    walk.is_outstanding(at) && !walk.is_waiting(at)
+fn is_pending_or_ready(execution: &GraphExecution, at: ActionIndex) -> bool {
+    execution.is_outstanding(at) && !execution.is_waiting(at)
 }
 
 /// The name that all instances of a clone share.
@@ -351,7 +378,7 @@ pub(super) fn clone_name(resource: &ActionResource) -> String {
 
 /// The node that an action concerns, or an empty string.
 pub(crate) fn target(action: &Action) -> &str {
-    action.header.node.as_ref().map_or("", |place| &place.name)
+    action.header.node.as_ref().map_or("", |node| &node.name)
 }
 
 /// The cluster node whose controller gets an action.
@@ -375,8 +402,8 @@ pub(crate) fn is_connection(action: &Action) -> bool {
     })
 }
 
-/// The remote node whose connection an action takes over from another host.
-pub(super) fn taken_over(action: &Action) -> Option<&str> {
-    let is_takeover = is_connection(action) && action.header.operation == Task::MigrateFrom;
-    action.resource.as_ref().filter(|_| is_takeover).map(|resource| &*resource.id)
+/// The remote node whose connection an action migrates, if it is a connection's `migrate_from`.
+pub(super) fn moved_connection(action: &Action) -> Option<&str> {
+    let is_move = is_connection(action) && action.header.operation == Task::MigrateFrom;
+    action.resource.as_ref().filter(|_| is_move).map(|resource| &*resource.id)
 }

@@ -8,8 +8,9 @@ use transition::{Action, ActionKind, Graph, SynapseInput};
 use super::gate::target;
 use super::reconnects::prerequisites;
 
-/// [REM-18] A container seems stopped while its probes are outstanding, as after a restart of its
-/// host's controller. The graph then takes the guest for fenced at once, although it may be running.
+/// [REM-18] Adds the probes of a guest's container to the inputs of the guest's fencing. A
+/// container seems stopped while its probes are outstanding, as after a restart of its host's
+/// controller. The graph would then consider the guest fenced at once, although it may be running.
 pub(super) fn order_fencing_after_probes(graph: &mut Graph, doubts: &Doubts) {
     let is_guest_fencing = |action: &&Action| {
         action.header.kind == ActionKind::Pseudo && action.header.operation == Task::Stonith

@@ -6,8 +6,8 @@ use std::time::Duration;
 use pcmk_types::Task;
 use transition::{Action, ActionIndex, GraphExecution};
 
-use super::gate::{clone_name, is_connection, is_unfencing, router, taken_over};
-use super::{Execution, Transition};
+use super::gate::{clone_name, is_connection, is_unfencing, moved_connection, router};
+use super::{LoadedGraph, Transition};
 
 /// The bounds of [`GraphIndex::probing_after_abort`], in milliseconds.
 const PROBING_MS: (u64, u64) = (5_000, 20_000);
@@ -28,20 +28,20 @@ impl ActionTable {
 
 #[derive(Debug, Default)]
 pub(super) struct GraphIndex {
-    /// By the name of the resource or clone.
+    /// The probes, by the name of their resource or clone.
     pub(super) probes_of: ActionTable,
-    /// By the cluster node that gets them, in lower case.
+    /// The probes, by the lower-case name of the cluster node to which they are sent.
     pub(super) probes_on: ActionTable,
     pub(super) connection_probes: Vec<ActionIndex>,
     /// The `migrate_from` actions of connections, by remote node.
-    pub(super) takeovers: ActionTable,
+    pub(super) connection_moves: ActionTable,
     /// The `migrate_from` actions of the other resources, by resource and source node.
-    departures: BTreeMap<(String, String), ActionIndex>,
+    migrations: BTreeMap<(String, String), ActionIndex>,
     /// The remote nodes whose connections the graph starts.
     pub(super) connecting: BTreeSet<String>,
-    /// By the ID of the node that they fence or shut down.
-    pub(super) downing: ActionTable,
-    /// By operation key.
+    /// The fencing and shutdown actions, by the ID of the node that they take down.
+    pub(super) node_downs: ActionTable,
+    /// The `cancel` actions, by the key of the operation that they cancel.
     pub(super) cancellations: ActionTable,
     /// The `delete` actions of the resources that the graph does not start, by resource.
     deletions: ActionTable,
@@ -54,29 +54,29 @@ impl Transition {
     /// [CTRL-72] Whether this unfinished transition has asked the node with this ID to delete the
     /// history of a resource that it does not start again.
     pub(crate) fn deletes_history(&self, resource: &str, node_id: &str) -> bool {
-        let execution = self.current.as_ref().filter(|_| !self.is_complete());
-        execution.is_some_and(|Execution { walk, index, .. }| {
+        let current = self.current.as_ref().filter(|_| !self.is_complete());
+        current.is_some_and(|LoadedGraph { exec, index, .. }| {
             let is_there =
-                |at| walk.action(at).header.node.as_ref().is_some_and(|it| *it.uuid == *node_id);
-            let is_initiated = |at| walk.is_in_flight(at) || walk.is_confirmed(at);
+                |at| exec.action(at).header.node.as_ref().is_some_and(|it| *it.uuid == *node_id);
+            let is_initiated = |at| exec.is_in_flight(at) || exec.is_confirmed(at);
             index.deletions.get(resource).any(|at| is_there(at) && is_initiated(at))
         })
     }
 
-    /// The `migrate_from` that follows an action, if that is a `migrate_to`. One that repeats a
-    /// pending migration may have other parameters than the service that is on its way.
-    pub(crate) fn arrival_of(&self, action: &Action) -> Option<ActionIndex> {
-        let execution =
-            self.current.as_ref().filter(|_| action.header.operation == Task::MigrateTo);
-        let resource = execution.and(action.resource.as_ref())?;
-        execution?.index.arrival_after(action).filter(|_| !self.doubts.is_departing(&resource.id))
+    /// The `migrate_from` that follows `action`, if that is a `migrate_to`. `None` if an earlier
+    /// transition's migration of the resource is still pending, because its parameters may differ
+    /// from this action's.
+    pub(crate) fn migrate_from_after(&self, action: &Action) -> Option<ActionIndex> {
+        let current = self.current.as_ref().filter(|_| action.header.operation == Task::MigrateTo);
+        let resource = current.and(action.resource.as_ref())?;
+        current?.index.migration_away(action).filter(|_| !self.doubts.is_migrating(&resource.id))
     }
 }
 
 impl GraphIndex {
-    pub(super) fn new(walk: &GraphExecution) -> Self {
-        let (mut tables, mut started) = (Self::default(), Vec::new());
-        for (index, action) in walk.actions() {
+    pub(super) fn new(exec: &GraphExecution) -> Self {
+        let (mut tables, mut started_ids) = (Self::default(), Vec::new());
+        for (index, action) in exec.actions() {
             if action.is_probe() {
                 tables.probe_count += 1;
                 tables.probes_on.add(router(action).to_lowercase(), index);
@@ -84,12 +84,12 @@ impl GraphIndex {
                 if let Some(resource) = &action.resource {
                     tables.probes_of.add(clone_name(resource), index);
                 }
-            } else if let Some(node) = taken_over(action) {
-                tables.takeovers.add(node.to_owned(), index);
+            } else if let Some(node) = moved_connection(action) {
+                tables.connection_moves.add(node.to_owned(), index);
             } else if action.header.operation == Task::MigrateFrom {
                 let ends = action.resource.as_ref().zip(action.meta("migrate_source"));
-                let departure = ends.map(|(it, node)| (it.id.to_string(), node.to_owned()));
-                tables.departures.extend(departure.zip(Some(index)));
+                let key = ends.map(|(it, node)| (it.id.to_string(), node.to_owned()));
+                tables.migrations.extend(key.zip(Some(index)));
             } else if is_connection(action) && action.header.operation == Task::Start {
                 tables.connecting.extend(action.resource.iter().map(|it| it.id.to_string()));
             } else if action.header.operation.eq_ignore_case(&Task::Cancel) {
@@ -97,34 +97,35 @@ impl GraphIndex {
             } else if let Some(resource) = &action.resource {
                 match action.header.operation {
                     Task::Delete => tables.deletions.add(resource.id.to_string(), index),
-                    Task::Start => started.push(&*resource.id),
+                    Task::Start => started_ids.push(&*resource.id),
                     _ => {}
                 }
             }
             for node in &action.downed {
-                tables.downing.add(node.to_string(), index);
+                tables.node_downs.add(node.to_string(), index);
             }
         }
-        for resource in started {
+        for resource in started_ids {
             tables.deletions.0.remove(resource);
         }
-        tables.recovery = tables.find_recovery(walk);
+        tables.recovery = tables.find_recovery(exec);
         tables
     }
 
-    /// [CTRL-70] Whether an action follows a `migrate_to`: the arrival, or the stop on the source.
+    /// [CTRL-70] Whether an action follows a `migrate_to`: the `migrate_from`, or the stop on the
+    /// source.
     pub(super) fn completes_migration(&self, action: &Action) -> bool {
         match action.header.operation {
             Task::MigrateFrom => true,
-            Task::Stop => self.arrival_after(action).is_some(),
+            Task::Stop => self.migration_away(action).is_some(),
             _ => false,
         }
     }
 
     /// The `migrate_from` that takes an action's resource away from the action's node.
-    pub(super) fn arrival_after(&self, action: &Action) -> Option<ActionIndex> {
+    pub(super) fn migration_away(&self, action: &Action) -> Option<ActionIndex> {
         let (resource, node) = action.resource.as_ref().zip(action.header.node.as_ref())?;
-        self.departures.get(&(resource.id.to_string(), node.name.to_string())).copied()
+        self.migrations.get(&(resource.id.to_string(), node.name.to_string())).copied()
     }
 
     /// [CTRL-58] How long probes continue after one of them has found an active resource. Each
@@ -135,15 +136,16 @@ impl GraphIndex {
     }
 
     /// [CTRL-59] Whether an action is outstanding that must not wait behind a batch of probes.
-    pub(super) fn is_recovering(&mut self, walk: &GraphExecution) -> bool {
-        while self.recovery.pop_if(|at| !walk.is_outstanding(*at)).is_some() {}
+    pub(super) fn is_recovering(&mut self, exec: &GraphExecution) -> bool {
+        while self.recovery.pop_if(|at| !exec.is_outstanding(*at)).is_some() {}
         !self.recovery.is_empty()
     }
 
-    /// The start of a resource that is still being probed belongs to the probing, unless it follows
-    /// a stop or the fencing of a node.
-    fn find_recovery(&self, walk: &GraphExecution) -> Vec<ActionIndex> {
-        let actions = || walk.actions().map(|(_, action)| action);
+    /// The stops, demotions and migrations of the graph, and the starts and promotions that are
+    /// part of a recovery. The start or promotion of a resource that the graph probes counts only
+    /// if the graph also stops that resource or fences a node.
+    fn find_recovery(&self, exec: &GraphExecution) -> Vec<ActionIndex> {
+        let actions = || exec.actions().map(|(_, action)| action);
         let has_fencing = actions()
             .any(|action| action.header.operation == Task::Stonith && !is_unfencing(action));
         let stops = actions().filter(|action| action.header.operation == Task::Stop);
@@ -161,6 +163,6 @@ impl GraphIndex {
                 _ => false,
             }
         };
-        walk.actions().filter(|(_, action)| is_recovery(action)).map(|(at, _)| at).collect()
+        exec.actions().filter(|(_, action)| is_recovery(action)).map(|(at, _)| at).collect()
     }
 }

@@ -12,13 +12,15 @@ use super::gate::{is_connection, target};
 /// What one graph does to reconnect, fence and probe remote nodes.
 #[derive(Debug, Default)]
 pub(super) struct Reconnects {
-    /// For each such node, the IDs of the actions that start its connection or fence it.
+    /// For each remote node without a host, the IDs of the actions that start its connection or
+    /// fence it.
     recoveries: BTreeMap<String, Vec<u32>>,
-    /// The actions that these wait for, directly or not. Holding one back would be a deadlock.
+    /// The actions in `recoveries` and all that they wait for. Holding one back would be a
+    /// deadlock.
     prerequisites: BTreeSet<u32>,
-    /// Likewise, the actions that the probes on remote nodes wait for.
+    /// The probes on remote nodes and all actions that they wait for.
     before_probes: BTreeSet<u32>,
-    /// The guests that the graph connects to. Their probes wait for a boot.
+    /// The guests that the graph connects to. Their probes must wait until they have booted.
     booting: BTreeSet<String>,
 }
 
@@ -58,12 +60,12 @@ impl Reconnects {
     /// started resources there whose results reached no surviving node.
     pub(super) fn outstanding<'a>(
         &'a self,
-        walk: &'a GraphExecution,
+        execution: &'a GraphExecution,
     ) -> impl Iterator<Item = &'a str> {
         let is_done = |id: &u32| {
-            walk.find(*id).is_some_and(|at| {
-                let is_early = mutant::active("REM-9/weaken") && walk.is_in_flight(at);
-                is_early || (walk.is_confirmed(at) && !walk.is_failed(at))
+            execution.find(*id).is_some_and(|at| {
+                let is_early = mutant::active("REM-9/weaken") && execution.is_in_flight(at);
+                is_early || (execution.is_confirmed(at) && !execution.is_failed(at))
             })
         };
         let open = self.recoveries.iter().filter(move |(_, ids)| !ids.iter().any(is_done));

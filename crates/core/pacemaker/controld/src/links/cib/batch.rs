@@ -31,7 +31,7 @@ pub(crate) type RequestId = (String, u64);
 pub(crate) struct HistoryUpdate(Document);
 
 impl HistoryUpdate {
-    /// `None` if the update records another action.
+    /// Copies an update that may be batched. `None` unless it records a monitor or a start.
     pub(crate) fn of(status: &Document) -> Option<Self> {
         let first = cib_status::Entry(entry(status)?);
         // A claim or a correction has other parts, and must not be replaced while it waits.
@@ -97,13 +97,15 @@ impl HistoryBatch {
             .any(|held| held.has_same_resource(update) && !held.is_replaced_by(update))
     }
 
-    /// A pending start is never delayed: after a crash, it is the only sign that the resource may
-    /// be active. Its result is delayed only during a surge.
+    /// Whether an update may wait in the batch. A monitor always may. A pending start never does:
+    /// after a crash, it is the only sign that the resource may be active. The result of a start
+    /// waits only during a surge.
     pub(super) fn accepts(&self, now: Mono, update: &HistoryUpdate) -> bool {
         update.is_monitor() || (!update.is_pending() && self.recent_probes(now) >= SURGE_PROBES)
     }
 
-    /// Afterwards, the deadline is `now` if waiting would gain nothing.
+    /// Adds an update, in place of its pending entry. Afterwards, the deadline is `now` if waiting
+    /// would gain nothing.
     pub(super) fn add(&mut self, now: Now, nodes: u32, update: HistoryUpdate, request: RequestId) {
         let is_pending = update.is_pending();
         let is_probe = update.is_monitor() && update.attr("interval") == Some("0");
@@ -166,7 +168,8 @@ fn resource(status: &Document) -> Option<NodeRef<'_>> {
     resource_list(status.root().child("node_state")?)?.child("lrm_resource")
 }
 
-/// A probe with an unexpected result has two entries, and the first is the last failure.
+/// The last history entry of an update. A probe with an unexpected result has two entries, and the
+/// first is its copy as the last failure.
 fn entry(status: &Document) -> Option<NodeRef<'_>> {
     resource(status)?.elements().last()
 }

@@ -98,8 +98,8 @@ impl fmt::Display for Purpose {
             Self::Resources(_) => f.write_str("Update of the resource history"),
             Self::NameConflicts => f.write_str("Query for conflicting node names"),
             Self::SchemaSupport => f.write_str("Query of the schemas for remote nodes"),
-            Self::Essential(what) => f.write_str(what),
-            Self::Update(what) => f.write_str(what),
+            Self::Essential(description) => f.write_str(description),
+            Self::Update(description) => f.write_str(description),
         }
     }
 }

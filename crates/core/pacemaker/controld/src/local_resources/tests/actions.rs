@@ -8,7 +8,7 @@ use crate::local_resources::op::{Agent, Op};
 const LISTS: &str = "op-force-restart=root op-secure-params=key";
 
 #[test]
-fn an_agent_is_asked_what_it_is_while_it_starts() {
+fn metadata_is_queried_while_the_resource_starts() {
     let mut bench = Bench::new();
     bench.execute("start", "port='80'");
     assert_eq!(
@@ -25,7 +25,7 @@ fn an_agent_is_asked_what_it_is_while_it_starts() {
 }
 
 #[test]
-fn an_agent_that_says_nothing_costs_only_the_lists() {
+fn missing_metadata_only_omits_the_parameter_lists() {
     let mut bench = Bench::new();
     bench.execute("start", "");
     bench.exit_agent(0);
@@ -54,7 +54,7 @@ pub(super) fn what_is_asked_of_a_resource_is_done_in_that_order() {
 }
 
 #[test]
-fn a_failure_is_there_twice_and_stays() {
+fn a_failure_has_two_entries_and_is_kept() {
     let mut bench = Bench::new().running();
     bench.execute("monitor", "CRM_meta_interval='10000'");
     bench.exit_agent(0);
@@ -155,7 +155,7 @@ fn a_delayed_monitor_is_confirmed_at_once_and_leaves_no_pending_entry() {
 }
 
 #[test]
-fn a_transition_hears_of_the_end_of_what_had_failed() {
+fn the_cancellation_of_a_failed_monitor_is_confirmed() {
     let mut bench = Bench::new().running();
     bench.execute("monitor", "CRM_meta_interval='10000'");
     bench.exit_agent(1);
@@ -207,7 +207,7 @@ pub(super) fn nothing_begins_in_a_node_that_leaves_or_has_no_cluster() {
 }
 
 #[test]
-fn a_resource_that_says_too_little_is_refused() {
+fn an_incomplete_resource_definition_is_refused() {
     let mut bench = Bench::new();
     let text = "<rsc_op operation='start' transition-key='1:1:0:dc'><primitive id='x' class='ocf' \
                 type='Web'/><attributes/></rsc_op>";

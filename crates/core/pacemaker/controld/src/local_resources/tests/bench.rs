@@ -42,13 +42,13 @@ impl Bench {
     pub(super) fn new() -> Self {
         let now = Now { mono: Mono(1), wall: Wall(1_700_000_000_000_000_000), utc_offset_s: 0 };
         let codec = Codec::default();
-        let places = AgentSettings {
+        let agent_settings = AgentSettings {
             ocf_path: "/ocf".into(),
             ocf_root: "/ocf".into(),
             secrets: "/secrets".into(),
             environment: Vec::new(),
         };
-        let config = Config { places, buffer: codec.buffer, ..Config::default() };
+        let config = Config { agent_settings, buffer: codec.buffer, ..Config::default() };
         let node = Node { name: "n1".into(), id: "1".into(), is_remote: false };
         let mut bench = Self {
             resources: LocalResources::new(node),

@@ -31,7 +31,7 @@ fn delete() -> String {
 }
 
 #[test]
-fn a_cleanup_forgets_the_resource_and_has_the_scheduler_look() {
+fn a_cleanup_deletes_the_history_and_triggers_the_scheduler() {
     let mut bench = stopped();
     bench.send("lrm_delete", "crm_resource", None, &delete());
     let done = "tell crm_resource@n2 web_last_0 delete 0:0";
@@ -57,7 +57,7 @@ fn a_cleanup_ends_the_first_run_of_a_monitor() {
 }
 
 #[test]
-fn a_resource_that_is_busy_goes_when_it_is_not() {
+fn a_busy_resource_is_deleted_when_its_action_completes() {
     let mut bench = Bench::new().running();
     bench.execute("stop", "");
     bench.outputs();
@@ -88,7 +88,7 @@ fn users_delete_what_they_may() {
 }
 
 #[test]
-fn a_made_up_failure_looks_like_a_true_one() {
+fn a_simulated_failure_is_recorded_like_a_real_one() {
     let mut bench = Bench::new().running();
     bench.send("lrm_fail", "crm_resource", None, &action("web", "x", 0, ""));
     let outputs = bench.outputs();

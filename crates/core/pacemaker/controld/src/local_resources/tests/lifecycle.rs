@@ -31,7 +31,7 @@ pub(super) fn joins_hear_of_what_is_under_way() {
 }
 
 #[test]
-fn joins_hear_that_what_is_being_demoted_is_promoted() {
+fn a_join_reports_a_demoting_instance_as_promoted() {
     let mut bench = Bench::new().running();
     bench.execute("promote", "");
     bench.exit_agent(0);
@@ -54,7 +54,7 @@ pub(super) fn joins_hear_of_what_the_executor_has_not_confirmed() {
 }
 
 #[test]
-fn joins_hear_of_a_start_whose_resource_is_being_forgotten() {
+fn a_join_reports_the_start_of_a_resource_that_is_being_deleted() {
     let mut bench = Bench::new();
     bench.execute("start", "");
     bench.complete_metadata(AGENT);
@@ -65,7 +65,7 @@ fn joins_hear_of_a_start_whose_resource_is_being_forgotten() {
 /// A failed start stays in the history after its failure is cleared, because it may have left
 /// something running.
 #[test]
-fn joins_hear_of_what_failed_last() {
+fn a_join_reports_the_last_failure() {
     let mut bench = Bench::new().running();
     bench.execute("stop", "");
     bench.exit_agent(0);
@@ -83,7 +83,7 @@ fn joins_hear_of_what_failed_last() {
 }
 
 #[test]
-fn what_was_under_way_has_failed_when_the_executor_is_gone() {
+fn pending_actions_fail_when_the_executor_is_lost() {
     let mut bench = Bench::new().running();
     bench.execute("monitor", "CRM_meta_interval='10000'");
     bench.exit_agent(0);

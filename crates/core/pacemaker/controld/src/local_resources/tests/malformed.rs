@@ -6,7 +6,7 @@ use super::bench::{Bench, action};
 
 /// Randomly corrupted messages cause no panic, not even in a valid request that follows them.
 #[test]
-fn what_is_garbled_harms_nobody_else() {
+fn malformed_messages_do_not_affect_other_resources() {
     let mut rng = Rng::new(7);
     let event = "<lrmd_notify lrmd_op='lrmd_rsc_exec' lrmd_rsc_id='web' lrmd_callid='2' \
                  lrmd_rsc_action='start' lrmd_exec_rc='0' lrmd_exec_op_status='0' \

@@ -125,7 +125,7 @@ fn attributes(entry: NodeRef<'_>) -> Entry {
 }
 
 #[test]
-fn the_history_is_the_references() {
+fn the_history_matches_upstreams() {
     let doc = Document::parse(RECORDED.as_bytes()).expect("XML");
     let metadata = RECORDED.lines().filter(|line| line.starts_with("<resource-agent"));
     let names = doc.root().elements().filter(|node| node.is("resource-agent")).map(|agent| {

@@ -32,7 +32,7 @@ pub(super) fn a_guest_is_fenced_after_all_probes_of_its_container() {
     let after_fencing = action(6, "monitor", "id=\"box\"", 1, "2");
     kit.plan(&plan(50, &(recovery(true) + &probes.concat() + &after_fencing)));
     assert!(kit.is_action_pending(3) && !kit.is_action_pending(2));
-    let graph = kit.core.transition.walk().expect("a transition").graph();
+    let graph = kit.core.transition.execution().expect("a transition").graph();
     assert_eq!(graph.synapses[0].inputs.iter().map(SynapseInput::id).collect::<Vec<_>>(), [3, 4]);
 }
 
@@ -69,7 +69,12 @@ fn an_abort_does_not_leave_a_connection_half_migrated() {
             + &action(2, "migrate_from", "id=\"far\"", 3, "1");
         kit.plan(&plan(50, &migration.replace("heartbeat", "pacemaker").replace("Dummy", agent)));
         kit.core.abort(Abort::restart("Configuration change"));
-        let first = kit.core.transition.walk().and_then(|walk| walk.find(1)).expect("an action");
+        let first = kit
+            .core
+            .transition
+            .execution()
+            .and_then(|execution| execution.find(1))
+            .expect("an action");
         kit.core.transition.confirm(first, false);
         kit.run();
         assert_eq!(kit.count("peer", &["lrm_invoke", "migrate_from"]), 1);

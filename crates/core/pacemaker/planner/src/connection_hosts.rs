@@ -10,12 +10,12 @@ use sansio::mutant;
 use crate::Doubts;
 use crate::status::{is_lost, may_be_active};
 
-/// Removes each `migrate_to` of a connection that has been stopped on that node since, and perhaps
-/// returned there. It has no effect on its target, but the scheduler would take the connection for
-/// active there if the target's clock is behind.
+/// Removes each successful `migrate_to` of a connection that has since been stopped on the source
+/// node, and perhaps started there again. The scheduler would otherwise consider the connection
+/// active on the target, if the target's clock is behind.
 pub(crate) fn drop_finished(input: &mut Document) {
-    let known = cluster_nodes(input.root()).flat_map(NodeState::histories);
-    let finished = known.filter(|history| history.is_connection()).flat_map(|connection| {
+    let histories = cluster_nodes(input.root()).flat_map(NodeState::histories);
+    let finished = histories.filter(|history| history.is_connection()).flat_map(|connection| {
         let is_stopped = connection.last_action().is_some_and(|last| {
             [Task::Stop, Task::Start, Task::MigrateFrom].iter().any(|task| last.is_success_of(task))
         });
@@ -34,7 +34,7 @@ pub(crate) fn drop_finished(input: &mut Document) {
 /// migration towards a lost node as a start there (CTRL-44).
 pub(crate) fn contested(input: NodeRef<'_>, doubts: &Doubts) -> BTreeSet<String> {
     let hosts = || cluster_nodes(input);
-    let mut here: BTreeSet<&str> =
+    let mut in_partition: BTreeSet<&str> =
         hosts().filter(|node| node.is_member()).flat_map(active).collect();
     let mut elsewhere: BTreeSet<&str> =
         hosts().filter(|node| is_lost(*node)).flat_map(active).collect();
@@ -43,10 +43,10 @@ pub(crate) fn contested(input: NodeRef<'_>, doubts: &Doubts) -> BTreeSet<String>
     remotes.sort_by_key(|node| doubts.container_of(node.id()).is_some());
     let mut found = BTreeSet::new();
     for node in remotes {
-        let anchor = doubts.container_of(node.id()).unwrap_or(node.id());
-        let is_hosted = here.contains(anchor) || mutant::active("REM-17/weaken");
-        if (is_hosted && !elsewhere.contains(anchor)) || mutant::active("REM-17/remove") {
-            here.extend(active(node));
+        let carrier_id = doubts.container_of(node.id()).unwrap_or(node.id());
+        let is_hosted = in_partition.contains(carrier_id) || mutant::active("REM-17/weaken");
+        if (is_hosted && !elsewhere.contains(carrier_id)) || mutant::active("REM-17/remove") {
+            in_partition.extend(active(node));
         } else {
             elsewhere.extend(active(node));
             found.insert(node.id().to_owned());
