@@ -79,7 +79,7 @@ enum GraphError {
 
 /// A graph, and the progress of its execution.
 #[derive(Debug)]
-struct LoadedGraph {
+struct GraphRun {
     exec: GraphExecution,
     /// The graph as the scheduler wrote it. Nodes get their actions from it verbatim.
     xml: Document,
@@ -103,7 +103,7 @@ struct LoadedGraph {
     refusals: BTreeMap<u32, Vec<Holder>>,
 }
 
-impl LoadedGraph {
+impl GraphRun {
     /// Reads the scheduler's reply. The transition gets a number of at least `first_unused`.
     fn new(
         reply: NodeRef<'_>,
@@ -163,7 +163,7 @@ pub(crate) struct Transition {
     /// The value of `transition-delay`.
     delay: Duration,
     /// The running graph, or the last one.
-    current: Option<LoadedGraph>,
+    current: Option<GraphRun>,
     /// Counts the graphs of this incarnation. A restarted scheduler repeats its own numbers.
     serial: u64,
     next_number: u32,
@@ -225,7 +225,7 @@ impl Transition {
     /// Starts the graph in the scheduler's reply.
     pub(crate) fn start(&mut self, rt: &mut Runtime, reply: NodeRef<'_>) {
         let guard = std::mem::take(&mut self.next_guard);
-        let current = match LoadedGraph::new(reply, self.next_number, &self.doubts, guard) {
+        let current = match GraphRun::new(reply, self.next_number, &self.doubts, guard) {
             Ok(current) => current,
             Err(error) => {
                 let text = format!("Ignoring invalid scheduler reply (will retry): {error}");
@@ -313,7 +313,7 @@ impl Transition {
 
     /// How the graph takes down the node with this ID, if it has initiated such an action.
     pub(crate) fn planned_down(&self, node_id: &str) -> Option<PlannedDown> {
-        let LoadedGraph { exec, index, .. } = self.current.as_ref()?;
+        let GraphRun { exec, index, .. } = self.current.as_ref()?;
         let index = index
             .node_downs
             .get(node_id)
@@ -326,7 +326,7 @@ impl Transition {
     /// of a migrating resource, even if the connection has moved by then.
     pub(crate) fn router_of<'a>(&'a self, action: &'a Action) -> &'a str {
         let current = self.current.as_ref().filter(|_| action.header.router.is_some());
-        let new_host = current.and_then(|LoadedGraph { exec, index, .. }| {
+        let new_host = current.and_then(|GraphRun { exec, index, .. }| {
             let at = index.connection_moves.get(target(action)).next()?;
             (exec.is_confirmed(at) && !exec.is_failed(at)).then(|| target(exec.action(at)))
         });
@@ -344,7 +344,7 @@ impl Transition {
 
     /// The action that cancels a recurring operation, on the node with this ID.
     pub(crate) fn cancellation(&self, key: &str, node_id: Option<&str>) -> Option<ActionIndex> {
-        let LoadedGraph { exec, index, .. } = self.current.as_ref()?;
+        let GraphRun { exec, index, .. } = self.current.as_ref()?;
         index.cancellations.get(key).find(|at| {
             let node = exec.action(*at).header.node.as_ref();
             node_id.is_none_or(|id| node.is_some_and(|node| *node.uuid == *id))
@@ -372,7 +372,7 @@ impl Transition {
             return None;
         }
         let current = self.current.as_mut()?;
-        let LoadedGraph { exec, reconnects, index, jobs, guard, .. } = current;
+        let GraphRun { exec, reconnects, index, jobs, guard, .. } = current;
         let configured = exec.graph().settings.batch_limit();
         let batch_limit = limits.throttle.batch_limit(configured, limits.active_nodes);
         exec.set_batch_limit(batch_limit);
@@ -426,7 +426,7 @@ impl Transition {
     }
 
     fn log_refusals(&self, rt: &mut Runtime) {
-        let Some(LoadedGraph { exec, refusals, .. }) = &self.current else { return };
+        let Some(GraphRun { exec, refusals, .. }) = &self.current else { return };
         for (action, holders) in
             refusals.iter().filter_map(|(id, all)| Some((exec.action(exec.find(*id)?), all)))
         {
@@ -452,7 +452,7 @@ impl Transition {
 
     /// Starts the timeout of a pending action, which allows for `cluster-delay` and a `wait` on its node.
     pub(crate) fn await_result(&mut self, rt: &Runtime, index: ActionIndex, wait: Duration) {
-        let Some(LoadedGraph { exec, deadlines, .. }) = &mut self.current else { return };
+        let Some(GraphRun { exec, deadlines, .. }) = &mut self.current else { return };
         if exec.is_in_flight(index) {
             let delay_ms = u64::from(exec.graph().settings.network_delay_ms());
             let timeout_ms = Some(exec.action(index).timeout_ms()).filter(|ms| *ms > 0);
@@ -474,8 +474,7 @@ impl Transition {
 
     /// Records the completion of an action.
     pub(crate) fn confirm(&mut self, index: ActionIndex, has_failed: bool) {
-        let Some(LoadedGraph { exec, jobs, deadlines, queued, guard, .. }) = &mut self.current
-        else {
+        let Some(GraphRun { exec, jobs, deadlines, queued, guard, .. }) = &mut self.current else {
             return;
         };
         if !has_failed {
@@ -510,14 +509,12 @@ impl Transition {
 
     /// Makes pending probes ready again, because their node has not started them.
     pub(crate) fn take_back_probes(&mut self, rt: &mut Runtime, mut probes: Vec<ActionIndex>) {
-        let Some(LoadedGraph { exec, jobs, deadlines, queued, returns, .. }) = &mut self.current
+        let Some(GraphRun { exec, jobs, deadlines, queued, returns, .. }) = &mut self.current
         else {
             return;
         };
         probes.retain(|index| exec.action(*index).is_probe() && exec.undo_initiation(*index));
-        let Some(node) = probes.first().map(|index| router(exec.action(*index))) else {
-            return;
-        };
+        let Some(node) = probes.first().map(|index| router(exec.action(*index))) else { return };
         rt.log(
             Level::Info,
             format!("{node} returned {} probes without starting them", probes.len()),
@@ -543,9 +540,7 @@ impl Transition {
             Some(PlannedDown::Shutdown(action)) => Some(action),
             _ => None,
         };
-        let Some(LoadedGraph { exec, jobs, deadlines, .. }) = &mut self.current else {
-            return;
-        };
+        let Some(GraphRun { exec, jobs, deadlines, .. }) = &mut self.current else { return };
         let id_of = |name: &str| nodes.id_of(name).map(|id| id.to_string());
         let failed = exec.fail_actions_on_except(node_id, shutdown, id_of);
         for index in &failed {

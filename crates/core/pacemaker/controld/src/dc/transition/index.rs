@@ -7,7 +7,7 @@ use pcmk_types::Task;
 use transition::{Action, ActionIndex, GraphExecution};
 
 use super::gate::{clone_name, is_connection, is_unfencing, moved_connection, router};
-use super::{LoadedGraph, Transition};
+use super::{GraphRun, Transition};
 
 /// The bounds of [`GraphIndex::probing_after_abort`], in milliseconds.
 const PROBING_MS: (u64, u64) = (5_000, 20_000);
@@ -55,7 +55,7 @@ impl Transition {
     /// history of a resource that it does not start again.
     pub(crate) fn deletes_history(&self, resource: &str, node_id: &str) -> bool {
         let current = self.current.as_ref().filter(|_| !self.is_complete());
-        current.is_some_and(|LoadedGraph { exec, index, .. }| {
+        current.is_some_and(|GraphRun { exec, index, .. }| {
             let is_there =
                 |at| exec.action(at).header.node.as_ref().is_some_and(|it| *it.uuid == *node_id);
             let is_initiated = |at| exec.is_in_flight(at) || exec.is_confirmed(at);
