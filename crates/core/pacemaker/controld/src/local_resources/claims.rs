@@ -286,7 +286,7 @@ impl LocalResources {
         if queued_ms.max(inherited_ms) > 0 && request.transition_key.is_some() {
             let mut pending = Op { queue_ms: queued_ms.max(inherited_ms), ..request.clone() };
             mark_pending(&mut pending, seconds(now));
-            self.reply_to_dc(&notice, None);
+            self.reply_to_dc(&pending, None);
         }
     }
 

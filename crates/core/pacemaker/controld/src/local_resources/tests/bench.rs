@@ -48,7 +48,7 @@ impl Bench {
             secrets: "/secrets".into(),
             environment: Vec::new(),
         };
-        let config = Config { agent_settings, buffer: codec.buffer, ..Config::default() };
+        let config = Config { places: agent_settings, buffer: codec.buffer, ..Config::default() };
         let node = Node { name: "n1".into(), id: "1".into(), is_remote: false };
         let mut bench = Self {
             resources: LocalResources::new(node),
