@@ -25,9 +25,8 @@ fn a_short_campaign_finds_nothing() {
     assert_eq!((summary.seeds, summary.failed), (6, vec![]));
 }
 
-/// Seeds that found something once: a client of a transaction that was shared with
-/// older peers was answered twice (1), so was one on the primary whose upgrade was
-/// refused (3).
+/// Regression seeds, in which a client received two replies: to a transaction that was shared with
+/// older peers (1), and to a rejected upgrade on the primary (3).
 #[test]
 fn seeds_that_found_something_find_nothing_any_more() {
     for seed in [1, 3] {

@@ -1,5 +1,4 @@
-//! The membership daemon in the simulator: seeds, replay, sizes, what a frozen node
-//! says, and datagrams that nobody should send.
+//! Corosync in the simulator: determinism, replay, large rings, frozen nodes and invalid datagrams.
 
 use sansio::observe::{Event, Node, RingId};
 use sim::campaign::{self, Extent, Plan, Subject};
@@ -20,8 +19,8 @@ pub(crate) fn world(seed: u64, nodes: u32, shape: Shape) -> World {
     world
 }
 
-/// The last membership and verdict of a node.
-pub(crate) fn standing(world: &World, node: Node) -> (Option<(RingId, usize)>, bool) {
+/// The node's last ring with its size, and whether the node has quorum.
+pub(crate) fn ring_and_quorum(world: &World, node: Node) -> (Option<(RingId, usize)>, bool) {
     let mut last = (None, false);
     for seen in world.observations().iter().filter(|seen| seen.node == node) {
         match &seen.event {
@@ -33,20 +32,20 @@ pub(crate) fn standing(world: &World, node: Node) -> (Option<(RingId, usize)>, b
     last
 }
 
-/// Lets time pass until all nodes are in one quorate ring; gives how long it took.
+/// Runs until all nodes are in one quorate ring, and returns the elapsed time.
 pub(crate) fn form(world: &mut World, within_ns: u64) -> u64 {
-    let begun = world.now();
+    let start = world.now();
     let nodes = world.nodes();
-    let whole = |world: &World| {
-        let all: Vec<_> = nodes.iter().map(|node| standing(world, *node)).collect();
+    let is_formed = |world: &World| {
+        let all: Vec<_> = nodes.iter().map(|node| ring_and_quorum(world, *node)).collect();
         all.iter().all(|one| *one == all[0] && one.1)
             && all[0].0.is_some_and(|(_, count)| count == nodes.len())
     };
-    while !whole(world) {
-        assert!(world.now() < begun + within_ns, "no ring of all in {within_ns} ns");
-        world.run_until_observed(begun + within_ns);
+    while !is_formed(world) {
+        assert!(world.now() < start + within_ns, "no ring of all in {within_ns} ns");
+        world.run_until_observed(start + within_ns);
     }
-    world.now() - begun
+    world.now() - start
 }
 
 #[test]
@@ -70,9 +69,10 @@ fn a_short_campaign_finds_nothing() {
     assert_eq!((summary.seeds, summary.failed), (12, vec![]));
 }
 
-/// Seeds that found something once: a repeated token that was used while the first
-/// one waited (200, 10460), half of the votes with one that had just come back (57),
-/// a ring of before a pause that was completed behind it (10091).
+/// Regression seeds:
+/// - 200 and 10460: a retransmitted token was used while the original was being held.
+/// - 57: a partition had half of the votes, including a node that had just rejoined.
+/// - 10091: a ring that began to form before a pause was installed after it.
 #[test]
 fn seeds_that_found_something_find_nothing_any_more() {
     for seed in [200, 10460, 57, 10091] {
@@ -92,71 +92,71 @@ fn recordings_replay_to_the_same_outputs() {
     }
 }
 
-/// All at once, with a token timeout of 500 ms.
+/// All nodes start at once, with a token timeout of 500 ms.
 #[test]
 fn thirty_two_nodes_form_one_ring() {
     let took = form(&mut world(1, 32, Shape::plain()), 15 * SECOND);
     assert!(took < 5 * SECOND, "{took} ns");
 }
 
-/// [VQ-7] Others have gone on without it and may have fenced it.
+/// [VQ-7] The other nodes have formed a ring without it, and may have fenced it.
 #[test]
 fn a_frozen_node_that_thaws_claims_no_quorum() {
     for seed in 1..=5 {
         let mut world = world(seed, 3, Shape::plain());
         form(&mut world, 10 * SECOND);
         let frozen = Node(u32::try_from(seed % 3).unwrap() + 1);
-        let (ring, was_quorate) = standing(&world, frozen);
+        let (ring, was_quorate) = ring_and_quorum(&world, frozen);
         assert!(was_quorate);
         world.freeze(frozen);
         world.run_until(world.now() + 5 * SECOND);
         let others = world.nodes().into_iter().filter(|node| *node != frozen);
-        assert!(others.into_iter().all(|node| standing(&world, node) != (ring, true)));
+        assert!(others.into_iter().all(|node| ring_and_quorum(&world, node) != (ring, true)));
         let thawed = world.now();
         world.thaw(frozen);
         world.run_until(thawed + 1);
-        assert!(!standing(&world, frozen).1, "seed {seed}: it still calls itself quorate");
+        assert!(!ring_and_quorum(&world, frozen).1, "seed {seed}: it still calls itself quorate");
         form(&mut world, 10 * SECOND);
-        // Within the instant of the thaw, what was due before comes first.
+        // At the instant of the thaw, outputs that were already due come first, so ignore those.
         let old = ring.map(|(ring, _)| ring);
-        let lied = world.observations().iter().find(|seen| {
+        let stale_quorum = world.observations().iter().find(|seen| {
             let of_old =
                 matches!(&seen.event, Event::Quorum { ring, quorate: true } if Some(*ring) == old);
             seen.at > thawed && seen.node == frozen && of_old
         });
-        let said = world.observations().iter().filter(|seen| seen.node == frozen);
-        let said: Vec<String> = said.map(ToString::to_string).collect();
-        assert_eq!(lied, None, "seed {seed}, thawed at {thawed}: {said:#?}");
+        let history = world.observations().iter().filter(|seen| seen.node == frozen);
+        let history: Vec<String> = history.map(ToString::to_string).collect();
+        assert_eq!(stale_quorum, None, "seed {seed}, thawed at {thawed}: {history:#?}");
     }
 }
 
-/// Less than the others wait for: nothing has happened.
+/// The pause is shorter than the token timeout.
 #[test]
 fn a_short_pause_costs_no_quorum() {
     let mut world = world(1, 3, Shape::plain());
     form(&mut world, 10 * SECOND);
     world.run_until(world.now() + SECOND);
-    let before = standing(&world, Node(2));
+    let before = ring_and_quorum(&world, Node(2));
     world.freeze(Node(2));
     world.run_until(world.now() + SECOND * 3 / 10);
     world.thaw(Node(2));
     world.run_until(world.now() + 5 * SECOND);
-    assert_eq!(standing(&world, Node(2)), before);
+    assert_eq!(ring_and_quorum(&world, Node(2)), before);
 }
 
-/// [TOTEM-2] Spoilt and repeated datagrams change nothing in a ring that stands.
+/// [TOTEM-2] Corrupted and replayed datagrams do not affect an operational ring.
 #[test]
 fn hostile_datagrams_change_nothing() {
     let mut world = world(3, 3, Shape::plain());
     form(&mut world, 10 * SECOND);
     world.run_until(world.now() + SECOND);
-    let (before, _) = standing(&world, Node(1));
+    let (before, _) = ring_and_quorum(&world, Node(1));
     for (from, to) in [(1, 2), (2, 3), (3, 1)] {
         world.inject(Node(from), Node(to), 300, 5 * SECOND);
     }
     world.run_until(world.now() + 10 * SECOND);
     for node in world.nodes() {
-        assert_eq!(standing(&world, node), (before, true), "{node}");
+        assert_eq!(ring_and_quorum(&world, node), (before, true), "{node}");
     }
     let kinds = world.counters.things.keys().filter(|name| name.starts_with("hostile: "));
     assert_eq!(kinds.count(), 5);

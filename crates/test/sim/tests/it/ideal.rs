@@ -6,7 +6,7 @@ use sim::stacks::corosync::shape::{Shape, configuration};
 use sim::stacks::corosync::{CLIENT, DAEMON};
 use sim::{Keep, World};
 
-use crate::corosync::{form, standing, world};
+use crate::corosync::{form, ring_and_quorum, world};
 
 const MS: u64 = 1_000_000;
 const SECOND: u64 = 1000 * MS;
@@ -24,7 +24,7 @@ fn wait(world: &mut World, ns: u64) {
 
 /// The size of the node's ring, and whether the node has quorum.
 fn status(world: &World, node: u32) -> (usize, bool) {
-    let (ring, is_quorate) = standing(world, Node(node));
+    let (ring, is_quorate) = ring_and_quorum(world, Node(node));
     (ring.map_or(0, |(_, size)| size), is_quorate)
 }
 
@@ -94,12 +94,12 @@ fn a_clean_stop_needs_no_timeout() {
 fn only_an_interruption_longer_than_the_token_causes_a_new_ring() {
     for (length_ms, is_kept) in [(300, true), (800, false)] {
         let mut world = formed(true);
-        let before = standing(&world, Node(1));
+        let before = ring_and_quorum(&world, Node(1));
         isolate_third(&mut world);
         wait(&mut world, length_ms * MS);
         world.network.heal();
         wait(&mut world, 5 * SECOND);
-        assert_eq!(standing(&world, Node(1)) == before, is_kept);
+        assert_eq!(ring_and_quorum(&world, Node(1)) == before, is_kept);
         assert_eq!(status(&world, 1), (3, true));
     }
 }
@@ -118,7 +118,7 @@ fn a_one_way_cut_splits_the_ring_until_it_heals() {
 fn a_reload_on_one_node_changes_the_nodelist_of_all_members() {
     for ideal in [false, true] {
         let mut world = formed(ideal);
-        for (number, size) in [(configuration::WITHOUT_LAST, 2), (configuration::FIRST, 3)] {
+        for (number, size) in [(configuration::WITHOUT_LAST, 2), (configuration::INITIAL, 3)] {
             world.nodes().into_iter().for_each(|node| world.configure(node, number));
             world.reload_corosync(Node(2));
             wait(&mut world, 5 * SECOND);

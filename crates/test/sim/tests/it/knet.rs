@@ -44,7 +44,7 @@ fn on_link_0(world: &mut World, hit: &[u32], fault: &LinkFault) {
     }
 }
 
-/// What node 1 sees in a period.
+/// What node 1 observes in a period.
 #[derive(Debug)]
 struct Period {
     longest_stall_ms: u64,
@@ -69,13 +69,13 @@ fn watch(world: &mut World, seconds: u64, mut meanwhile: impl FnMut(&mut World, 
     }
 }
 
-fn quietly(world: &mut World, seconds: u64) -> Period {
+fn watch_idle(world: &mut World, seconds: u64) -> Period {
     watch(world, seconds, |_, _| {})
 }
 
-fn logged(world: &World, node: u32, text: &str) -> usize {
-    let place = format!(" n{node} {DAEMON} ");
-    world.trace().lines().filter(|line| line.contains(&place) && line.contains(text)).count()
+fn count_logged(world: &World, node: u32, text: &str) -> usize {
+    let prefix = format!(" n{node} {DAEMON} ");
+    world.trace().lines().filter(|line| line.contains(&prefix) && line.contains(text)).count()
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn cutting_one_of_two_links_stalls_the_ring_for_at_most_300_ms() {
         let mut world = ring(seed, 8, shape(8, knet, Work { mean_ms: 40, ..SMALL_MESSAGES }));
         let hit: &[u32] = if seed % 2 == 0 { &[3] } else { &[1, 2, 3, 4, 5, 6, 7, 8] };
         on_link_0(&mut world, hit, &LinkFault::Cut);
-        let period = quietly(&mut world, 2);
+        let period = watch_idle(&mut world, 2);
         assert!(period.longest_stall_ms <= 300 && period.memberships == 0, "{seed}: {period:?}");
     }
 }
@@ -96,10 +96,10 @@ fn an_mtu_black_hole_delays_delivery_by_at_most_2_s_and_is_logged() {
         let knet = KnetShape { mtu, ..KnetShape::usual(links) };
         let mut world = ring(1, 3, shape(3, knet, LARGE_MESSAGES));
         on_link_0(&mut world, &[2], &LinkFault::Mtu(1300));
-        let period = quietly(&mut world, 5);
+        let period = watch_idle(&mut world, 5);
         assert!(period.longest_stall_ms <= 2000 && period.memberships == 0, "{mtu}: {period:?}");
-        assert_eq!(logged(&world, 1, "Link 0 to node 2 has stopped carrying packets"), 1);
-        assert_eq!(logged(&world, 1, "now uses at most 1292"), 1);
+        assert_eq!(count_logged(&world, 1, "Link 0 to node 2 has stopped carrying packets"), 1);
+        assert_eq!(count_logged(&world, 1, "now uses at most 1292"), 1);
     }
 }
 
@@ -111,7 +111,11 @@ fn a_daemon_that_pauses_for_a_second_takes_no_link_down() {
         fault(Node(2), DAEMON).apply(world);
     });
     assert_eq!(
-        (period.memberships, logged(&world, 1, "is down"), logged(&world, 2, "is down")),
+        (
+            period.memberships,
+            count_logged(&world, 1, "is down"),
+            count_logged(&world, 2, "is down")
+        ),
         (0, 0, 0)
     );
 }
@@ -139,7 +143,7 @@ fn the_others_keep_delivering_while_a_slow_node_restarts() {
     assert!(
         seen.filter(|seen| is_recent(seen.at)).any(|s| matches!(s.event, Event::Deliver { .. }))
     );
-    assert_eq!(logged(&world, 1, "A processor failed"), 0);
+    assert_eq!(count_logged(&world, 1, "A processor failed"), 0);
 }
 
 #[test]
@@ -148,9 +152,9 @@ fn cutting_one_direction_of_one_pair_changes_no_membership() {
         for (from, to) in [(1, 2), (1, 3)] {
             let mut world = ring(1, 3, shape(3, KnetShape::usual(links), SMALL_MESSAGES));
             Fault::OnLink(Node(from), Node(to), Link(0), LinkFault::Cut).apply(&mut world);
-            let period = quietly(&mut world, 12);
+            let period = watch_idle(&mut world, 12);
             assert!(period.memberships == 0 && period.longest_stall_ms < 2000, "{period:?}");
-            assert_eq!(logged(&world, 1, "sending through node"), usize::from(links == 1));
+            assert_eq!(count_logged(&world, 1, "sending through node"), usize::from(links == 1));
         }
     }
 }
@@ -160,8 +164,8 @@ fn cutting_one_direction_of_one_pair_changes_no_membership() {
 fn no_node_offers_a_route_to_a_frozen_one() {
     let mut world = ring(1, 3, shape(3, KnetShape::usual(1), SMALL_MESSAGES));
     Fault::Pause(Node(3), DAEMON).apply(&mut world);
-    assert!(quietly(&mut world, 12).memberships > 0);
-    assert_eq!([1, 2].map(|node| logged(&world, node, "sending through node")), [0, 0]);
+    assert!(watch_idle(&mut world, 12).memberships > 0);
+    assert_eq!([1, 2].map(|node| count_logged(&world, node, "sending through node")), [0, 0]);
 }
 
 #[test]
@@ -169,12 +173,12 @@ fn one_percent_of_loss_is_logged_once_and_leaves_half_the_throughput() {
     for links in [1, 2] {
         let saturating = Work { mean_ms: 2, bulk: 100, parts: 0, leaves: 0 };
         let mut world = ring(1, 3, shape(3, KnetShape::usual(links), saturating));
-        let before = quietly(&mut world, 2);
+        let before = watch_idle(&mut world, 2);
         on_link_0(&mut world, &[2], &LinkFault::Loss(10));
-        let after = quietly(&mut world, 2);
+        let after = watch_idle(&mut world, 2);
         assert!(after.deliveries * 2 >= before.deliveries, "{links}: {before:?} {after:?}");
-        assert_eq!(logged(&world, 1, "Link 0 to node 2 lost"), 1);
-        assert!(logged(&world, 1, "Notice: Retransmit List") <= 1);
+        assert_eq!(count_logged(&world, 1, "Link 0 to node 2 lost"), 1);
+        assert!(count_logged(&world, 1, "Notice: Retransmit List") <= 1);
     }
 }
 
@@ -185,7 +189,7 @@ fn thirty_two_nodes_start_together_and_lose_nobody_with_either_coefficient() {
         let shape =
             Shape { token_ms: 3000 + 30 * coefficient, ..shape(32, KnetShape::usual(1), work) };
         let mut world = ring(1, 32, shape);
-        let period = quietly(&mut world, 8);
+        let period = watch_idle(&mut world, 8);
         assert!(period.memberships == 0 && period.deliveries > 100, "{period:?}");
     }
 }
@@ -196,7 +200,7 @@ fn a_node_that_restarts_within_100_ms_is_heard_at_once() {
     for _ in 0..3 {
         world.kill_daemon(Node(2), DAEMON).unwrap();
         world.start(Node(2));
-        let period = quietly(&mut world, 2);
+        let period = watch_idle(&mut world, 2);
         assert!(period.memberships > 0 && period.longest_stall_ms < 1000, "{period:?}");
         form(&mut world, MILLI);
     }

@@ -4,30 +4,32 @@ use std::fmt::Write;
 
 use super::shape::configuration;
 
-/// A cluster's links.
+/// The knet options of a cluster, and the properties of its links.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KnetShape {
-    /// How many there are.
+    /// The number of links.
     pub links: u8,
     /// `link_mode`.
     pub mode: &'static str,
     /// `knet_compression_model`.
     pub compression: Option<&'static str>,
-    /// Whether the first configuration has a key.
+    /// Whether the initial configuration has a key.
     pub is_encrypted: bool,
     /// The MTU of the healthy network.
     pub mtu: usize,
-    /// Whether the faults always leave a way between all nodes, so that the membership must hold.
+    /// Whether the faults always leave a path between all nodes, so that the membership must not
+    /// change.
     pub must_stay_whole: bool,
 }
 
 impl KnetShape {
-    /// What pcs sets up, with this many links.
+    /// The defaults of pcs, with this many links.
     pub fn usual(links: u8) -> Self {
         let (mode, is_encrypted) = ("passive", true);
         Self { links, mode, compression: None, is_encrypted, mtu: 1500, must_stay_whole: false }
     }
 
+    /// The ID of the key in the configuration `number`, or `None` without encryption.
     pub(super) fn key(&self, number: u32) -> Option<u32> {
         match number {
             configuration::OTHER_KEY => Some(2),
@@ -43,7 +45,7 @@ impl KnetShape {
         }
     }
 
-    /// Its lines in the totem section.
+    /// The knet lines of the `totem` section in the configuration `number`.
     pub(super) fn totem_lines(&self, number: u32) -> String {
         let mut text = format!(" link_mode: {}\n", self.mode);
         // Writing to a string cannot fail.

@@ -1,5 +1,4 @@
-//! The stack of the membership daemon: the whole of corosync as one core, and a
-//! client that uses all its services.
+//! The `corosync` stack: Corosync as one core, and a client that uses all its services.
 
 pub(super) mod campaign;
 mod client;
@@ -18,13 +17,13 @@ use crate::engine::machine::Driven;
 use crate::engine::stack::{AgentCall, Boot, Coverage, DaemonSpec, Layout, Stack};
 
 use client::Client;
-use refusal::Refusal;
+use refusal::FailedStart;
 use shape::Shape;
 
-/// The stack `corosync`.
+/// The `corosync` stack.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Corosync=CorosyncStack"]
 pub struct Corosync {
-    /// What the cluster is like.
     pub shape: Shape,
 }
 
@@ -81,17 +80,17 @@ impl Stack for Corosync {
     }
 
     fn configuration(&self, node: Node, layout: &Layout, number: u32) -> Result<Vec<u8>, String> {
-        let reading = self.shape.reading(node, layout, number);
-        // As the process does, which judges before it hands anything on.
-        reading.config().map_err(|refused| refused.to_string())?;
-        Ok(reading.encode())
+        let source = self.shape.config_source(node, layout, number);
+        // Like the real process, validate the configuration before passing it to the core.
+        source.config().map_err(|error| error.to_string())?;
+        Ok(source.encode())
     }
 }
 
 impl Corosync {
     fn daemon(&self, boot: &Boot<'_>) -> Box<dyn Machine> {
         let setup = Setup {
-            source: self.shape.reading(boot.node, boot.layout, boot.configuration),
+            source: self.shape.config_source(boot.node, boot.layout, boot.configuration),
             stored_ring_id: (boot.read)(&membership::ring_id_file(boot.node)),
             stored_votes: (boot.read)(membership::VOTES_FILE),
             has_run_no_resource_manager: boot.is_runtime_empty,
@@ -103,7 +102,7 @@ impl Corosync {
         if self.shape.ideal {
             return match IdealDaemon::new(boot.now, setup) {
                 Ok(daemon) => Box::new(daemon),
-                Err(why) => Box::new(Refusal::new(why)),
+                Err(error) => Box::new(FailedStart::new(error)),
             };
         }
         match Membership::new(boot.now, setup.clone()) {
@@ -111,7 +110,7 @@ impl Corosync {
                 let shadow = boot.shadow.then(|| core.clone());
                 Box::new(Driven::new(core, shadow))
             }
-            Err(why) => Box::new(Refusal::new(why.to_string())),
+            Err(error) => Box::new(FailedStart::new(error.to_string())),
         }
     }
 }

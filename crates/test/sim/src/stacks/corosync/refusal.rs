@@ -1,4 +1,4 @@
-//! A daemon that does not start: it says why and ends.
+//! A daemon that fails to start: it logs the reason and exits.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -8,21 +8,21 @@ use sansio::{JobId, Mono, NoJob, Now};
 
 use crate::Machine;
 
-/// Exit status of a daemon whose configuration is refused.
+/// Corosync's exit status for an invalid configuration.
 const EXIT_CONFIGURATION: u8 = 8;
 
-pub(super) struct Refusal {
+pub(super) struct FailedStart {
     out: VecDeque<Output<&'static str>>,
 }
 
-impl Refusal {
-    pub(super) fn new(why: String) -> Self {
-        let log = Output::Log { part: "MAIN", level: Level::Error, text: why };
+impl FailedStart {
+    pub(super) fn new(reason: String) -> Self {
+        let log = Output::Log { part: "MAIN", level: Level::Error, text: reason };
         Self { out: [log, Output::Exit { code: EXIT_CONFIGURATION }].into() }
     }
 }
 
-impl Machine for Refusal {
+impl Machine for FailedStart {
     fn handle(&mut self, _: Now, _: Input<NoJob>) {}
 
     fn end_job(&mut self, _: Now, _: JobId, _: Option<&str>) {}

@@ -1,5 +1,4 @@
-//! What a cluster of the membership daemon is like: its configuration, and what
-//! its clients do.
+//! The parameters of a simulated Corosync cluster, and the corosync.conf that they produce.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -14,16 +13,17 @@ use super::knet::KnetShape;
 use crate::engine::network::address;
 use crate::engine::stack::Layout;
 
-/// What clients do: a mean time between turns, and shares per mille.
+/// The clients' workload. A client acts at random intervals, called turns.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Work {
     /// Mean time between turns, in milliseconds.
     pub mean_ms: u64,
-    /// Messages that need more than one frame, up to 1 MB.
+    /// The share of messages, per mille, that need more than one frame. They have up to 1 MB.
     pub bulk: u32,
-    /// Messages in parts, up to 2.5 MB.
+    /// The share of messages, per mille, that are sent in CPG fragments. They have up to 2.5 MB.
     pub parts: u32,
-    /// Turns in which it leaves the group instead, to join at its next one.
+    /// The share of turns, per mille, in which the client leaves the group. It rejoins at its next
+    /// turn.
     pub leaves: u32,
 }
 
@@ -39,11 +39,11 @@ impl Work {
 pub struct Shape {
     /// Whether the world's ideal ring replaces totem.
     pub ideal: bool,
-    /// Transport udp instead of udpu.
+    /// Whether the transport is udp instead of udpu.
     pub multicast: bool,
-    /// Transport knet instead of either.
+    /// If set, the transport is knet.
     pub knet: Option<KnetShape>,
-    /// Whether a nodelist names the nodes; without one the transport is udp.
+    /// Whether there is a nodelist. Without one, the transport must be udp.
     pub listed: bool,
     /// The nodes whose name is not `n` and their number.
     pub names: BTreeMap<Node, String>,
@@ -59,16 +59,15 @@ pub struct Shape {
     pub netmtu: u32,
     /// The nodes that have `fast_failover: yes`.
     pub fast_failover: BTreeSet<Node>,
-    /// Nodes with other votes than one.
+    /// The nodes whose `quorum_votes` is set. The others have one vote.
     pub votes: BTreeMap<Node, u32>,
-    /// Further lines of the section `quorum`.
+    /// Additional lines of the `quorum` section.
     pub quorum: Vec<String>,
-    /// What clients do.
     pub work: Work,
 }
 
 impl Shape {
-    /// Equal votes, no options, udpu.
+    /// One vote for each node, no quorum options, and udpu.
     pub fn plain() -> Self {
         Self {
             ideal: false,
@@ -88,7 +87,7 @@ impl Shape {
         }
     }
 
-    /// Whether the section `quorum` has this line.
+    /// Whether the `quorum` section has this line.
     pub fn has(&self, option: &str) -> bool {
         self.quorum.iter().any(|line| line == option)
     }
@@ -104,17 +103,16 @@ impl Shape {
     }
 }
 
-/// What a node's files can hold, by number; anything else is a text that is no
-/// configuration.
+/// The numbered variants of corosync.conf that a plan can install on a node.
 pub mod configuration {
-    /// What the cluster was made from.
-    pub const FIRST: u32 = 0;
-    /// The token timeout is half as long again.
+    /// The configuration that the cluster starts with.
+    pub const INITIAL: u32 = 0;
+    /// The token timeout is 50% longer.
     pub const SLOWER: u32 = 1;
-    /// The last node is not listed any more, but in its own files.
+    /// The last node is removed from every nodelist except its own.
     pub const WITHOUT_LAST: u32 = 2;
-    /// An option that makes no sense.
-    pub const WRONG: u32 = 3;
+    /// The `token` option has an invalid value.
+    pub const INVALID: u32 = 3;
     /// With knet: another key.
     pub const OTHER_KEY: u32 = 4;
     /// With knet: link 0 is removed, and one is added after the last.
@@ -122,11 +120,11 @@ pub mod configuration {
 }
 
 impl Shape {
-    /// corosync.conf of a node.
+    /// The variant `number` of a node's corosync.conf.
     pub(super) fn text(&self, node: Node, layout: &Layout, number: u32) -> String {
         let mut text = String::from("totem {\n version: 2\n cluster_name: sim\n");
-        let wrong = number == configuration::WRONG;
-        let version_line = if wrong { " token: soon\n" } else { "" };
+        let is_invalid = number == configuration::INVALID;
+        let invalid_line = if is_invalid { " token: soon\n" } else { "" };
         let token_ms = match number {
             configuration::SLOWER => self.token_ms / 2 * 3,
             _ => self.token_ms,
@@ -141,7 +139,7 @@ impl Shape {
             text,
             " transport: {transport}\n token: {token_ms}\n token_coefficient: 0\n \
              seqno_unchanged_const: {unchanged}\n netmtu: {mtu}\n \
-             send_join: {send_join}\n{version_line}"
+             send_join: {send_join}\n{invalid_line}"
         );
         if self.fast_failover.contains(&node) {
             text.push_str(" fast_failover: yes\n");
@@ -191,8 +189,8 @@ impl Shape {
         text.push_str("}\n");
     }
 
-    /// The same as the daemon reads it.
-    pub(super) fn reading(&self, node: Node, layout: &Layout, number: u32) -> ConfigSource {
+    /// The file and the host's properties, as the daemon's process passes them to its core.
+    pub(super) fn config_source(&self, node: Node, layout: &Layout, number: u32) -> ConfigSource {
         let address = layout.addresses[&node][0].ip();
         let interface = Interface { address, prefix_len: 24, name: None };
         let host =

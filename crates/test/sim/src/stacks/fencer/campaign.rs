@@ -1,4 +1,4 @@
-//! Campaigns of the fencer.
+//! The `fencer` campaign: random fencing requests, device failures and partitions.
 
 use std::collections::BTreeSet;
 
@@ -9,9 +9,9 @@ use crate::Stack;
 use crate::campaign::draw::{MILLI, SECOND};
 use crate::campaign::{AnyShape, Fault, Plan, Runner, Subject, Timed};
 use crate::stacks::fencer::shape::Profile;
-use crate::stacks::fencer::{Fencers, Manner, NAME};
+use crate::stacks::fencer::{DeviceBehaviour, FencerStack, NAME};
 
-/// Fencers in a room of their own: [`crate::stacks::fencer`].
+/// The campaign for the [`fencer`](crate::stacks::fencer) stack.
 pub(in crate::stacks) struct FencerCampaign;
 
 impl Subject for FencerCampaign {
@@ -26,7 +26,7 @@ impl Subject for FencerCampaign {
     }
 
     fn runner(&self) -> Runner<'_> {
-        Runner::Own(|plan, keep| super::live(plan, plan.shape.get(), keep))
+        Runner::Own(|plan, keep| super::run_plan(plan, plan.shape.get(), keep))
     }
 
     fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
@@ -35,7 +35,7 @@ impl Subject for FencerCampaign {
     }
 
     fn stack(&self, _: &Plan) -> Box<dyn Stack> {
-        Box::new(Fencers)
+        Box::new(FencerStack)
     }
 
     fn shape(&self, plan: &Plan) -> String {
@@ -47,14 +47,14 @@ impl Subject for FencerCampaign {
     }
 
     fn mutants(&self) -> Vec<&'static str> {
-        let met = |mutant: &&str| !HARDLY_MET.iter().any(|(name, _)| name == mutant);
-        fenced::MUTANTS.iter().copied().filter(met).collect()
+        let is_triggered = |mutant: &&str| !RARELY_TRIGGERED.iter().any(|(name, _)| name == mutant);
+        fenced::MUTANTS.iter().copied().filter(is_triggered).collect()
     }
 }
 
 /// Mutants that a campaign rarely triggers, each with the reason. This stack's unit tests detect
 /// them.
-const HARDLY_MET: &[(&str, &str)] = &[
+const RARELY_TRIGGERED: &[(&str, &str)] = &[
     ("FENCE-2/remove", "only a peer of the reference leaves the choice of devices to who does it"),
     ("FENCE-2/weaken", "only a peer of the reference leaves the choice of devices to who does it"),
     ("FENCE-28/remove", "a fencer is always respawned at once"),
@@ -100,36 +100,41 @@ fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
     let mut shape = profile.shape(nodes, &mut rng);
     shape.waits_for_all = Rng::new(seed).fork(0x00fe_9ce3).chance(500);
     let all: Vec<Node> = (1..=nodes).map(Node).collect();
-    let mut maker =
-        Maker { parts: vec![all.iter().copied().collect()], all, profile, rng, faults: Vec::new() };
-    let mut at = maker.rng.below(10) * SECOND;
-    for _ in 0..4 + maker.rng.below(12) {
-        match maker.rng.below(3) {
-            0 => maker.fault(at),
-            _ => maker.wish(at),
+    let mut builder = PlanBuilder {
+        partitions: vec![all.iter().copied().collect()],
+        all,
+        profile,
+        rng,
+        faults: Vec::new(),
+    };
+    let mut at = builder.rng.below(10) * SECOND;
+    for _ in 0..4 + builder.rng.below(12) {
+        match builder.rng.below(3) {
+            0 => builder.fault(at),
+            _ => builder.request_fencing(at),
         }
         let pauses = [10, 500, 3_000, 30_000];
-        let most_ms = maker.rng.pick(&pauses).copied().unwrap_or(500);
-        at += (1 + maker.rng.below(most_ms)) * MILLI;
+        let max_ms = builder.rng.pick(&pauses).copied().unwrap_or(500);
+        at += (1 + builder.rng.below(max_ms)) * MILLI;
     }
-    let mut faults = maker.faults;
+    let mut faults = builder.faults;
     faults.sort_by_key(|timed| timed.at);
     let (local_bound, shadow) = (0, false);
     let shape = AnyShape::new(shape);
     Plan { seed, nodes, subject: &FencerCampaign, shape, local_bound, shadow, faults, heal_at: at }
 }
 
-/// Draws what happens in a room.
-struct Maker {
+/// Draws the requests and faults of a plan.
+struct PlanBuilder {
     all: Vec<Node>,
-    /// The network's parts, as last cut.
-    parts: Vec<BTreeSet<Node>>,
+    /// The current network partitions.
+    partitions: Vec<BTreeSet<Node>>,
     profile: Profile,
     rng: Rng,
     faults: Vec<Timed>,
 }
 
-impl Maker {
+impl PlanBuilder {
     fn add(&mut self, at: u64, fault: Fault) {
         self.faults.push(Timed { at, fault });
     }
@@ -138,20 +143,21 @@ impl Maker {
         self.rng.pick(&self.all).copied().unwrap_or(Node(1))
     }
 
-    /// A node is told to end itself, hangs, and is lost only then: its watchdog begins late.
+    /// A node is asked to self-fence, but hangs. It is partitioned only later, so its watchdog
+    /// timeout starts late.
     fn late_watchdog(&mut self, at: u64) {
         let target = self.node();
-        let by = self.all.iter().copied().find(|node| *node != target).unwrap_or(target);
+        let requester = self.all.iter().copied().find(|node| *node != target).unwrap_or(target);
         self.add(at, Fault::Order(target, "device panic hangs".into()));
-        self.add(at + SECOND, Fault::Order(by, format!("reboot n{}", target.0)));
+        self.add(at + SECOND, Fault::Order(requester, format!("reboot n{}", target.0)));
         let rest = self.all.iter().copied().filter(|node| *node != target).collect();
         let when = at + self.rng.range(1_500, 11_000) * MILLI;
-        self.parts = vec![rest, BTreeSet::from([target])];
-        self.add(when, Fault::Cut(self.parts.clone()));
+        self.partitions = vec![rest, BTreeSet::from([target])];
+        self.add(when, Fault::Cut(self.partitions.clone()));
     }
 
     fn fault(&mut self, at: u64) {
-        if self.profile.is_watched() && self.rng.chance(250) {
+        if self.profile.has_watchdog() && self.rng.chance(250) {
             return self.late_watchdog(at);
         }
         let node = self.node();
@@ -160,15 +166,19 @@ impl Maker {
             1 => self.add(at, Fault::KillDaemon(node, NAME)),
             2 => {
                 let (one, two) = self.all.split_at(usize::try_from(node.0 - 1).unwrap_or(0));
-                self.parts = [one, two].map(|part| part.iter().copied().collect()).into();
-                self.add(at, Fault::Cut(self.parts.clone()));
+                self.partitions =
+                    [one, two].map(|partition| partition.iter().copied().collect()).into();
+                self.add(at, Fault::Cut(self.partitions.clone()));
             }
             3 => {
-                self.parts = vec![self.all.iter().copied().collect()];
+                self.partitions = vec![self.all.iter().copied().collect()];
                 self.add(at, Fault::HealNetwork);
             }
             _ => {
-                let manner = self.rng.pick(&Manner::ALL).map_or("works", |manner| manner.word());
+                let behaviour = self
+                    .rng
+                    .pick(&DeviceBehaviour::ALL)
+                    .map_or("works", |behaviour| behaviour.as_str());
                 let devices: &[&str] = match self.profile {
                     Profile::Watchdogs => &["a", "b", "panic"],
                     Profile::OnlyWatchdogs => &["panic"],
@@ -176,31 +186,32 @@ impl Maker {
                     _ => &["a", "a", "b", "c", "metadata"],
                 };
                 let device = self.rng.pick(devices).copied().unwrap_or("a");
-                self.add(at, Fault::Order(node, format!("device {device} {manner}")));
+                self.add(at, Fault::Order(node, format!("device {device} {behaviour}")));
             }
         }
     }
 
-    /// Somebody wants somebody fenced; mostly whom he cannot see.
-    fn wish(&mut self, at: u64) {
-        let (by, mut target) = (self.node(), self.node());
-        let hidden = |part: &&BTreeSet<Node>| !part.contains(&by);
-        if let Some(other) = self.parts.iter().find(hidden).and_then(BTreeSet::first) {
+    /// Requests fencing, preferably of a node in another partition. A forged message sometimes
+    /// follows.
+    fn request_fencing(&mut self, at: u64) {
+        let (requester, mut target) = (self.node(), self.node());
+        let is_remote_side = |partition: &&BTreeSet<Node>| !partition.contains(&requester);
+        if let Some(other) = self.partitions.iter().find(is_remote_side).and_then(BTreeSet::first) {
             target = *other;
         }
-        let verb = match (self.profile, self.rng.below(10)) {
+        let action = match (self.profile, self.rng.below(10)) {
             (Profile::Unfencing, 0..6) => "on",
             (_, 0) => "confirm",
             (_, 1..5) => "off",
             _ => "reboot",
         };
-        self.add(at, Fault::Order(by, format!("{verb} n{}", target.0)));
+        self.add(at, Fault::Order(requester, format!("{action} n{}", target.0)));
         if self.rng.chance(250) {
             let from = self.node();
-            let lies = ["end", "result", "watchdog"];
-            let lie = self.rng.pick(&lies).copied().unwrap_or("end");
+            let forgeries = ["end", "result", "watchdog"];
+            let forgery = self.rng.pick(&forgeries).copied().unwrap_or("end");
             let when = at + (1 + self.rng.below(2_000)) * MILLI;
-            self.add(when, Fault::Order(from, format!("forge {lie}")));
+            self.add(when, Fault::Order(from, format!("forge {forgery}")));
         }
     }
 }

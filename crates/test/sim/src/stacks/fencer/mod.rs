@@ -1,13 +1,12 @@
-//! The stack `fencer`: fencers that talk to each other, in a room whose power switches know
-//! the truth.
+//! The `fencer` stack: a cluster of fencer engines, with power switches that record what really
+//! happened to each node.
 //!
-//! The room is small: no daemon but the fencer's engine, no sockets, a ring that delivers in
-//! one order. So a seed costs milliseconds, and thousands of lives are lived where whole
-//! clusters manage some. The whole fencer stands in `whole`.
+//! There are no other daemons and no sockets, and messages are delivered in one total order. A seed
+//! therefore takes milliseconds, so this stack runs thousands of seeds in the time that `whole`
+//! needs for a few. The complete fencer daemon is tested in `whole`.
 //!
-//! A model of the controller stands in each node: where it has the majority it has the lost
-//! node fenced that ran the service, and starts the service elsewhere when it is told that
-//! this was done.
+//! Each node has a model of the controller. In a quorate partition it requests fencing of the lost
+//! node that ran the service, and starts the service elsewhere once the fencer reports success.
 
 pub(super) mod campaign;
 mod life;
@@ -27,16 +26,17 @@ use sansio::observe::Node;
 use crate::Machine;
 use crate::engine::stack::{AgentCall, Boot, Coverage, DaemonSpec, Stack};
 
-pub(crate) use life::live;
-pub(crate) use room::Manner;
+pub(crate) use life::run_plan;
+pub(crate) use room::DeviceBehaviour;
 
 /// The daemon's name in plans and counters.
 pub const NAME: &str = "fencer";
 
-/// What is counted of the fencers; they live in a room of their own, not in a [`crate::World`].
-pub(crate) struct Fencers;
+/// Declares the fencer's states and timers for coverage. The fencers run in a
+/// [`FencerCluster`](room::FencerCluster), not in a [`crate::World`].
+pub(crate) struct FencerStack;
 
-impl Stack for Fencers {
+impl Stack for FencerStack {
     fn name(&self) -> &'static str {
         NAME
     }
@@ -58,12 +58,11 @@ impl Stack for Fencers {
     }
 }
 
-/// As the fencers know a node.
 fn name(node: Node) -> String {
     format!("n{}", node.0)
 }
 
-/// A device of the room's switches.
+/// A fence device, whose agent depends on its ID.
 fn device(id: &str, pairs: &[(&str, &str)]) -> DeviceDefinition {
     let agent = match id {
         "watchdog" => "fence_watchdog",
@@ -76,7 +75,7 @@ fn device(id: &str, pairs: &[(&str, &str)]) -> DeviceDefinition {
 }
 
 fn level(target: &str, index: i32, devices: &[&str]) -> TopologyLevel {
-    let whom = Some(LevelTarget::Name(target.into()));
+    let level_target = Some(LevelTarget::Name(target.into()));
     let devices = devices.iter().map(|id| (*id).to_owned()).collect();
-    TopologyLevel { target: whom, index, id: Some(format!("{target}-{index}")), devices }
+    TopologyLevel { target: level_target, index, id: Some(format!("{target}-{index}")), devices }
 }

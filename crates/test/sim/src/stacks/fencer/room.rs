@@ -1,5 +1,5 @@
-//! A room of nodes with fencers and power, a ring in one order, agents that switch the power
-//! or say so, and clients that want nodes fenced.
+//! A minimal simulated cluster: nodes with a fencer and a power supply, totally ordered messaging,
+//! fence agents that can misbehave, and clients that request fencing.
 
 mod membership;
 mod outputs;
@@ -17,36 +17,35 @@ use sansio::{Mono, Now, Wall};
 use crate::Counters;
 use crate::{Keep, Trace};
 
-/// From a sender to all.
+/// The delivery time of a message between nodes.
 const LATENCY: Duration = Duration::from_millis(1);
-/// Until others notice that a node is gone, or back.
-pub(super) const NOTICE: Duration = Duration::from_secs(1);
-/// From power to a fencer that serves.
-const BOOT: Duration = Duration::from_secs(8);
+/// The time until the other nodes notice that a node has left or joined.
+pub(super) const DETECTION_TIME: Duration = Duration::from_secs(1);
+/// The default of [`FencerCluster::boot_time`].
+const BOOT_TIME: Duration = Duration::from_secs(8);
 
-/// How a fence device does what it is told.
+/// How a fence device responds to an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Manner {
-    /// It does.
+pub(crate) enum DeviceBehaviour {
     Works,
-    /// It fails, and says so.
+    /// The agent exits with an error.
     Fails,
-    /// It fails the first time.
+    /// The first action on each target fails.
     FailsOnce,
-    /// It never ends.
+    /// The agent runs until it times out.
     Hangs,
-    /// It does nothing, and says that it did.
+    /// The agent reports success without switching the power.
     Lies,
-    /// It prints what nobody can read, and dies.
+    /// The agent prints garbage and crashes.
     Rants,
 }
 
-impl Manner {
+impl DeviceBehaviour {
     pub(crate) const ALL: [Self; 6] =
         [Self::Works, Self::Fails, Self::FailsOnce, Self::Hangs, Self::Lies, Self::Rants];
 
-    /// As plans have it.
-    pub(crate) fn word(self) -> &'static str {
+    /// The name in a plan's commands.
+    pub(crate) fn as_str(self) -> &'static str {
         match self {
             Self::Works => "works",
             Self::Fails => "fails",
@@ -58,7 +57,8 @@ impl Manner {
     }
 }
 
-/// What a client was told.
+/// A fencer's reply to a client, with the cluster's real state at that moment. Failure messages
+/// print it with `Debug`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Told {
     pub(super) at: Mono,
@@ -67,52 +67,51 @@ pub(super) struct Told {
     pub(super) ok: bool,
     pub(super) status: String,
     pub(super) reason: String,
-    /// Who is said to have done it.
+    /// The node that reportedly executed the action.
     pub(super) delegate: String,
-    /// How each node was by then.
     pub(super) truth: BTreeMap<String, Truth>,
-    /// What the switches had done by then.
+    /// The length of the power log.
     pub(super) deeds: usize,
-    /// Operations in it, if it is a history.
+    /// The number of operations, if this is a reply to a history request.
     pub(super) entries: usize,
 }
 
-/// How a node is.
+/// A node's real power state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Truth {
-    /// How often it has lost its power.
+    /// The number of power losses.
     pub(super) boots: u32,
     pub(super) powered: bool,
-    /// It has booted and has not been one of the majority since: it runs nothing.
+    /// The node has rebooted and has not had quorum since, so it runs no resources.
     pub(super) idle: bool,
 }
 
-/// An operation as the wire shows it.
+/// A fencing operation, reconstructed from the messages between the nodes.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Overheard {
+pub(super) struct ObservedOperation {
     pub(super) id: String,
     pub(super) origin: String,
     pub(super) target: String,
-    /// Who was told to carry it out.
-    pub(super) asked: BTreeSet<String>,
+    /// The nodes that were asked to execute it.
+    pub(super) delegates: BTreeSet<String>,
 }
 
-/// What happens later.
+/// A scheduled event. One with an `incarnation` is dropped if that fencer has exited.
 #[derive(Clone, Debug)]
 enum Event {
     Deliver {
         to: String,
-        life: u32,
+        incarnation: u32,
         from: String,
         text: String,
     },
     Child {
         node: String,
-        life: u32,
+        incarnation: u32,
         child: Child,
         event: ChildEvent,
     },
-    /// A device cuts a node's power, or gives it back.
+    /// A device switches a node's power off or on.
     Switch {
         target: String,
         on: bool,
@@ -121,14 +120,14 @@ enum Event {
     },
     Boot {
         node: String,
-        life: u32,
+        incarnation: u32,
     },
-    /// A fencer has the configuration.
+    /// A fencer receives its first configuration.
     Configure {
         node: String,
-        life: u32,
+        incarnation: u32,
     },
-    /// The members that a node knows of.
+    /// The nodes learn the current membership.
     Members,
     Watchdog {
         node: String,
@@ -137,86 +136,86 @@ enum Event {
 }
 
 impl Node {
-    pub(super) fn end_fencer(&mut self) {
+    pub(super) fn drop_engine(&mut self) {
         let known = self.engine.take().and_then(|engine| engine.known_watchdogs().cloned());
         self.watchdogs.extend(known.into_iter().flatten());
     }
 }
 
-/// A node.
 pub(super) struct Node {
     pub(super) engine: Option<Engine>,
     /// What the fencer has stored about the nodes' watchdogs.
     watchdogs: BTreeMap<String, bool>,
-    /// Its fencer's.
-    life: u32,
-    /// Counts times without power.
+    /// Increases whenever the node's fencer exits.
+    incarnation: u32,
+    /// The number of power losses.
     pub(super) boots: u32,
     pub(super) powered: bool,
-    /// It has booted: the others see it, also while its fencer is started anew.
+    /// The node has booted and is a Corosync member, even while its fencer restarts.
     pub(super) up: bool,
-    /// In which part of the network it is.
-    part: u32,
-    /// How often devices have cut its power, and when.
-    pub(super) cuts: Vec<Mono>,
-    /// The switches that feed it: it has power while one of them is on. None: any switch
-    /// takes all.
+    /// The index of the node's network partition.
+    partition: u32,
+    /// The times at which devices have cut the node's power.
+    pub(super) power_cuts: Vec<Mono>,
+    /// The switches that feed the node, which has power while any of them is on. If this is empty,
+    /// any switch cuts the power.
     pub(super) feeds: Vec<String>,
-    off: BTreeSet<String>,
-    /// It runs a watchdog that ends it when it is without the majority.
+    switched_off: BTreeSet<String>,
+    /// The timeout after which the node's watchdog, if any, resets a node without quorum.
     pub(super) watchdog: Option<Duration>,
-    alone_since: Option<Mono>,
-    /// Whether it has been one of the majority since it booted.
-    pub(super) met: bool,
-    /// When its fencer began.
-    begun: Mono,
+    inquorate_since: Option<Mono>,
+    /// Whether the node has had quorum since it booted.
+    pub(super) had_quorum: bool,
+    /// When the node's fencer started.
+    fencer_started_at: Mono,
 }
 
-/// See the module's header.
-pub(super) struct Room {
+/// The nodes, their power switches and the event queue.
+pub(super) struct FencerCluster {
     pub(super) now: Mono,
     pub(super) nodes: BTreeMap<String, Node>,
-    pub(super) configured: BTreeMap<String, FencingConfig>,
-    pub(super) manners: BTreeMap<String, Manner>,
-    /// How long an agent takes.
-    pub(super) takes: Duration,
-    /// From power to a fencer that serves.
-    pub(super) boots_in: Duration,
+    pub(super) configs: BTreeMap<String, FencingConfig>,
+    pub(super) behaviours: BTreeMap<String, DeviceBehaviour>,
+    /// The run time of an agent.
+    pub(super) agent_time: Duration,
+    /// The time from power-on until the fencer runs.
+    pub(super) boot_time: Duration,
     /// How long a fencer waits for its first configuration.
-    pub(super) reads: Duration,
-    pub(super) told: Vec<Told>,
-    /// By call: how long the client was told to wait, in seconds.
-    pub(super) limits: BTreeMap<String, u64>,
-    /// Which device did what to whom.
-    pub(super) deeds: Vec<String>,
-    pub(super) notes: Vec<String>,
-    /// How often devices were asked for their targets.
-    pub(super) lists: usize,
+    pub(super) config_delay: Duration,
+    pub(super) replies: Vec<Told>,
+    /// The timeout that the fencer has reported for each call ID, in seconds.
+    pub(super) timeouts: BTreeMap<String, u64>,
+    /// Each action on a node's power, as `DEVICE on|off|lie TARGET`. For self-fencing, the device
+    /// is `panic` or `watchdog`.
+    pub(super) power_log: Vec<String>,
+    pub(super) notifications: Vec<String>,
+    /// The number of `list` actions that agents have run.
+    pub(super) list_count: usize,
     failed_once: BTreeSet<String>,
     events: BTreeMap<(Mono, u64), Event>,
-    last: u64,
+    sequence: u64,
     calls: u32,
     seed: u64,
-    /// The operation that was begun last.
-    pub(super) overheard: Overheard,
+    /// The most recently started operation.
+    pub(super) last_operation: ObservedOperation,
     pub(super) trace: Trace,
     pub(super) counters: Counters,
 }
 
-impl Room {
-    /// So many nodes, all up, with these devices on all of them.
+impl FencerCluster {
+    /// A cluster of `count` running nodes, all of which have these devices.
     #[cfg(test)]
     pub(super) fn new(count: usize, seed: u64, devices: &[DeviceDefinition]) -> Self {
-        Self::with(count, seed, devices, Duration::ZERO, Keep::Hash)
+        Self::with_config_delay(count, seed, devices, Duration::ZERO, Keep::Hash)
     }
 
-    /// So many nodes, all up, with these devices on all of them, whose fencers wait so long for
-    /// their first configuration.
-    pub(super) fn with(
+    /// A cluster of `count` running nodes, all of which have these devices. Each fencer receives
+    /// its first configuration after `config_delay`.
+    pub(super) fn with_config_delay(
         count: usize,
         seed: u64,
         devices: &[DeviceDefinition],
-        reads: Duration,
+        config_delay: Duration,
         keep: Keep,
     ) -> Self {
         let names: Vec<String> = (1..=count).map(|number| format!("n{number}")).collect();
@@ -231,52 +230,52 @@ impl Room {
         let node = || Node {
             engine: None,
             watchdogs: BTreeMap::new(),
-            life: 0,
+            incarnation: 0,
             boots: 0,
             powered: true,
             up: false,
-            met: false,
-            part: 0,
-            cuts: Vec::new(),
+            had_quorum: false,
+            partition: 0,
+            power_cuts: Vec::new(),
             feeds: Vec::new(),
-            off: BTreeSet::new(),
+            switched_off: BTreeSet::new(),
             watchdog: None,
-            alone_since: None,
-            begun: Mono(0),
+            inquorate_since: None,
+            fencer_started_at: Mono(0),
         };
-        let mut world = Self {
+        let mut cluster = Self {
             now: Mono(1_000_000_000),
             nodes: names.iter().map(|name| (name.clone(), node())).collect(),
-            configured: names.iter().map(|name| (name.clone(), configured.clone())).collect(),
-            manners: BTreeMap::new(),
-            takes: Duration::from_millis(500),
-            boots_in: BOOT,
-            reads,
-            told: Vec::new(),
-            limits: BTreeMap::new(),
-            deeds: Vec::new(),
-            notes: Vec::new(),
-            lists: 0,
+            configs: names.iter().map(|name| (name.clone(), configured.clone())).collect(),
+            behaviours: BTreeMap::new(),
+            agent_time: Duration::from_millis(500),
+            boot_time: BOOT_TIME,
+            config_delay,
+            replies: Vec::new(),
+            timeouts: BTreeMap::new(),
+            power_log: Vec::new(),
+            notifications: Vec::new(),
+            list_count: 0,
             failed_once: BTreeSet::new(),
             events: BTreeMap::new(),
-            last: 0,
+            sequence: 0,
             calls: 0,
             seed,
-            overheard: Overheard::default(),
+            last_operation: ObservedOperation::default(),
             trace: Trace::new(keep),
             counters: Counters::default(),
         };
         for name in &names {
-            world.start(name);
+            cluster.start(name);
         }
-        world.members();
-        world
+        cluster.update_membership();
+        cluster
     }
 
     /// Changes the configuration of all nodes.
     pub(super) fn configure(&mut self, change: impl Fn(&str, &mut FencingConfig)) {
-        let now = self.time();
-        for (name, configured) in &mut self.configured {
+        let now = self.current_time();
+        for (name, configured) in &mut self.configs {
             change(name, configured);
             let engine = self.nodes.get_mut(name).and_then(|node| node.engine.as_mut());
             if let Some(engine) = engine {
@@ -286,112 +285,112 @@ impl Room {
         self.drain_all();
     }
 
-    fn time(&self) -> Now {
+    fn current_time(&self) -> Now {
         let wall = i64::try_from(self.now.0).expect("short") + 1_700_000_000_000_000_000;
         Now { mono: self.now, wall: Wall(wall), utc_offset_s: 0 }
     }
 
     fn start(&mut self, name: &str) {
         let Some(node) = self.nodes.get_mut(name) else { return };
-        self.last += 1;
+        self.sequence += 1;
         let settings = Settings {
             node_name: name.into(),
-            pid: 100 + node.life,
+            pid: 100 + node.incarnation,
             stand_alone: false,
             environment: Vec::new(),
-            seed: self.seed.wrapping_mul(1_000_003).wrapping_add(self.last),
+            seed: self.seed.wrapping_mul(1_000_003).wrapping_add(self.sequence),
             pattern_matcher: |pattern, text| Some(text.contains(pattern)),
             sbd_timeout_ms: None,
         };
         let mut engine = Engine::new(settings);
         engine.restore_watchdogs(node.watchdogs.clone());
-        node.begun = self.now;
+        node.fencer_started_at = self.now;
         node.up = true;
-        let life = node.life;
-        let now = self.time();
+        let incarnation = node.incarnation;
+        let now = self.current_time();
         engine.await_first_config(now);
         if let Some(node) = self.nodes.get_mut(name) {
             node.engine = Some(engine);
         }
-        if self.reads.is_zero() {
-            self.has_configuration(name);
+        if self.config_delay.is_zero() {
+            self.load_config(name);
         } else {
-            self.at(self.reads, Event::Configure { node: name.into(), life });
+            self.schedule(self.config_delay, Event::Configure { node: name.into(), incarnation });
         }
     }
 
-    fn has_configuration(&mut self, name: &str) {
-        let configured = self.configured.get(name).cloned();
-        let now = self.time();
+    fn load_config(&mut self, name: &str) {
+        let configured = self.configs.get(name).cloned();
+        let now = self.current_time();
         if let Some(engine) = self.nodes.get_mut(name).and_then(|node| node.engine.as_mut()) {
             engine.apply_config(now, configured);
         }
         self.drain(name);
     }
 
-    fn at(&mut self, after: Duration, event: Event) {
-        self.last += 1;
-        self.events.insert((self.now + after, self.last), event);
+    fn schedule(&mut self, after: Duration, event: Event) {
+        self.sequence += 1;
+        self.events.insert((self.now + after, self.sequence), event);
     }
 
-    /// Cuts the network into parts; names that are not listed are in the first.
-    pub(super) fn cut(&mut self, parts: &[&[&str]]) {
+    /// Partitions the network. Nodes that are not listed are in the first partition.
+    pub(super) fn partition(&mut self, parts: &[&[&str]]) {
         for (name, node) in &mut self.nodes {
             let part = parts.iter().position(|part| part.contains(&name.as_str()));
-            node.part = u32::try_from(part.unwrap_or(0)).expect("few");
+            node.partition = u32::try_from(part.unwrap_or(0)).expect("few");
         }
-        self.at(NOTICE, Event::Members);
+        self.schedule(DETECTION_TIME, Event::Members);
     }
 
-    /// Takes a node's power as a broken cable does.
+    /// Cuts a node's power without a fence device.
     pub(super) fn kill(&mut self, name: &str) {
         self.power_off(name);
-        self.at(NOTICE, Event::Members);
+        self.schedule(DETECTION_TIME, Event::Members);
     }
 
     fn power_off(&mut self, name: &str) {
         if let Some(node) = self.nodes.get_mut(name) {
             node.boots += u32::from(std::mem::replace(&mut node.powered, false));
-            node.life += 1;
-            node.end_fencer();
+            node.incarnation += 1;
+            node.drop_engine();
             node.up = false;
-            node.alone_since = None;
-            node.met = false;
+            node.inquorate_since = None;
+            node.had_quorum = false;
         }
     }
 
     fn power_on(&mut self, name: &str) {
-        let after = self.boots_in;
+        let after = self.boot_time;
         let Some(node) = self.nodes.get_mut(name) else { return };
         if !node.powered {
             node.powered = true;
-            let event = Event::Boot { node: name.into(), life: node.life };
-            self.at(after, event);
+            let event = Event::Boot { node: name.into(), incarnation: node.incarnation };
+            self.schedule(after, event);
         }
     }
 
-    /// Ends a fencer; its node goes on, and pacemakerd starts another one.
+    /// Kills a node's fencer. The node stays up, and pacemakerd respawns the fencer.
     pub(super) fn crash(&mut self, name: &str) {
         let Some(node) = self.nodes.get_mut(name).filter(|node| node.engine.is_some()) else {
             return;
         };
-        let event = Event::Boot { node: name.into(), life: node.life + 1 };
-        self.at(Duration::from_millis(100), event);
+        let event = Event::Boot { node: name.into(), incarnation: node.incarnation + 1 };
+        self.schedule(Duration::from_millis(100), event);
         self.stop_fencer(name);
     }
 
-    /// A client asks for something; the answer comes in `told` under the number.
-    pub(super) fn ask(&mut self, node: &str, op: &str, options: i32, data: &str) -> String {
-        self.ask_as(node, op, options, data, "controller", true)
+    /// Sends a request as the node's controller. Returns the call ID for [`Self::reply`].
+    pub(super) fn request(&mut self, node: &str, op: &str, options: i32, data: &str) -> String {
+        self.request_as(node, op, options, data, "controller", true)
     }
 
-    pub(super) fn ask_as(
+    pub(super) fn request_as(
         &mut self,
         node: &str,
         op: &str,
         options: i32,
         data: &str,
-        who: &str,
+        client_name: &str,
         privileged: bool,
     ) -> String {
         self.calls += 1;
@@ -401,9 +400,12 @@ impl Room {
              st_timeout='20'><st_calldata>{data}</st_calldata></stonith_command>"
         );
         let message = Message::parse(text.as_bytes()).expect("XML");
-        let client =
-            Client { id: format!("{who}-on-{node}"), name: format!("{who}.{node}"), privileged };
-        let now = self.time();
+        let client = Client {
+            id: format!("{client_name}-on-{node}"),
+            name: format!("{client_name}.{node}"),
+            privileged,
+        };
+        let now = self.current_time();
         if let Some(engine) = self.nodes.get_mut(node).and_then(|node| node.engine.as_mut()) {
             engine.handle_client_message(now, &client, &message);
         }
@@ -411,84 +413,87 @@ impl Room {
         call
     }
 
-    /// A peer says something that no fencer of ours would.
-    pub(super) fn peer_says(&mut self, to: &str, from: &str, message: Message) {
-        let now = self.time();
+    /// Delivers a peer's message immediately, for tests of messages that Systole never sends.
+    pub(super) fn inject_message(&mut self, to: &str, from: &str, message: Message) {
+        let now = self.current_time();
         if let Some(engine) = self.nodes.get_mut(to).and_then(|node| node.engine.as_mut()) {
             engine.handle_peer_message(now, from, message);
         }
         self.drain(to);
     }
 
-    /// Wants a node fenced.
+    /// Requests fencing, and returns the call ID.
     pub(super) fn fence(&mut self, node: &str, target: &str, action: &str) -> String {
         let data = format!("<f st_target='{target}' st_device_action='{action}' st_timeout='20'/>");
-        self.ask(node, "st_fence", pcmk_proto::fencer::options::SELF_FENCING, &data)
+        self.request(node, "st_fence", pcmk_proto::fencer::options::SELF_FENCING, &data)
     }
 
-    /// The number of the last request.
+    /// The call ID of the last request.
     pub(super) fn last_call(&self) -> String {
         self.calls.to_string()
     }
 
-    /// The nodes that serve, by the parts of the network that they are in.
-    pub(super) fn parts(&self) -> Vec<Vec<String>> {
+    /// The nodes with a running fencer, by partition.
+    pub(super) fn partitions(&self) -> Vec<Vec<String>> {
         let mut parts: BTreeMap<u32, Vec<String>> = BTreeMap::new();
         for (name, node) in self.nodes.iter().filter(|(_, node)| node.engine.is_some()) {
-            parts.entry(node.part).or_default().push(name.clone());
+            parts.entry(node.partition).or_default().push(name.clone());
         }
         parts.into_values().collect()
     }
 
-    /// What a client was told of a call.
-    pub(super) fn answer(&self, call: &str) -> Option<&Told> {
-        self.told.iter().find(|told| told.call == call)
+    /// The reply to a call, if it has arrived.
+    pub(super) fn reply(&self, call: &str) -> Option<&Told> {
+        self.replies.iter().find(|told| told.call == call)
     }
 
-    /// Somebody gives a node its power back.
+    /// Restores a node's power, as an operator would.
     pub(super) fn restore(&mut self, name: &str) {
         if let Some(node) = self.nodes.get_mut(name) {
-            node.off.clear();
+            node.switched_off.clear();
         }
         self.power_on(name);
     }
 
-    /// Whether a node's fencer has lived since then: who asked an earlier one waits in vain.
+    /// Whether the node's fencer has been running since `since`. A request to an earlier
+    /// incarnation never gets a reply.
     pub(super) fn is_same_fencer(&self, name: &str, since: Mono) -> bool {
-        self.nodes.get(name).is_some_and(|node| node.engine.is_some() && node.begun <= since)
+        self.nodes
+            .get(name)
+            .is_some_and(|node| node.engine.is_some() && node.fencer_started_at <= since)
     }
 
-    /// Lets time pass.
+    /// Advances the simulation by `span`.
     pub(super) fn run(&mut self, span: Duration) {
         let end = self.now + span;
-        while let Some(at) = self.next().filter(|at| *at <= end) {
+        while let Some(at) = self.next_event_time().filter(|at| *at <= end) {
             self.now = self.now.max(at);
             self.step();
         }
         self.now = end;
     }
 
-    /// Lets time pass until a call is answered; how long it took.
-    pub(super) fn wait(&mut self, call: &str, most: Duration) -> Option<Duration> {
-        let (begun, end) = (self.now, self.now + most);
-        while self.answer(call).is_none() {
-            let at = self.next().filter(|at| *at <= end)?;
+    /// Runs until the call has a reply. Returns the elapsed time, or `None` on a timeout.
+    pub(super) fn wait(&mut self, call: &str, timeout: Duration) -> Option<Duration> {
+        let (start, end) = (self.now, self.now + timeout);
+        while self.reply(call).is_none() {
+            let at = self.next_event_time().filter(|at| *at <= end)?;
             self.now = self.now.max(at);
             self.step();
         }
-        Some(self.now - begun)
+        Some(self.now - start)
     }
 
-    fn next(&self) -> Option<Mono> {
-        let alarms = self.nodes.values().filter_map(|node| node.engine.as_ref()?.poll_timeout());
-        self.events.keys().next().map(|(at, _)| *at).into_iter().chain(alarms).min()
+    fn next_event_time(&self) -> Option<Mono> {
+        let timeouts = self.nodes.values().filter_map(|node| node.engine.as_ref()?.poll_timeout());
+        self.events.keys().next().map(|(at, _)| *at).into_iter().chain(timeouts).min()
     }
 
     fn step(&mut self) {
-        let now = self.time();
+        let now = self.current_time();
         let due = |engine: &Engine| engine.poll_timeout().is_some_and(|at| at <= now.mono);
-        let late = self.nodes.iter().find(|(_, node)| node.engine.as_ref().is_some_and(due));
-        if let Some(name) = late.map(|(name, _)| name.clone()) {
+        let due_node = self.nodes.iter().find(|(_, node)| node.engine.as_ref().is_some_and(due));
+        if let Some(name) = due_node.map(|(name, _)| name.clone()) {
             if let Some(engine) = self.nodes.get_mut(&name).and_then(|node| node.engine.as_mut()) {
                 engine.handle_timeout(now);
                 if let Some(timer) = engine.last_timer() {
@@ -498,72 +503,72 @@ impl Room {
             return self.drain(&name);
         }
         if let Some((_, event)) = self.events.pop_first() {
-            self.happen(event);
+            self.handle_event(event);
         }
     }
 
-    fn alive(&mut self, name: &str, life: u32) -> Option<&mut Engine> {
-        let node = self.nodes.get_mut(name).filter(|node| node.life == life)?;
+    fn engine_of(&mut self, name: &str, incarnation: u32) -> Option<&mut Engine> {
+        let node = self.nodes.get_mut(name).filter(|node| node.incarnation == incarnation)?;
         node.engine.as_mut()
     }
 
-    fn happen(&mut self, event: Event) {
-        let now = self.time();
+    fn handle_event(&mut self, event: Event) {
+        let now = self.current_time();
         match event {
-            Event::Deliver { to, life, from, text } => {
+            Event::Deliver { to, incarnation, from, text } => {
                 let message = Message::parse(text.as_bytes()).expect("peers write XML");
-                if let Some(engine) = self.alive(&to, life) {
+                if let Some(engine) = self.engine_of(&to, incarnation) {
                     engine.handle_peer_message(now, &from, message);
                 }
                 self.drain(&to);
             }
-            Event::Child { node, life, child, event } => {
-                if let Some(engine) = self.alive(&node, life) {
+            Event::Child { node, incarnation, child, event } => {
+                if let Some(engine) = self.engine_of(&node, incarnation) {
                     engine.handle_child_event(now, child, &event);
                 }
                 self.drain(&node);
             }
             Event::Switch { target, on, reboot, by } => {
-                self.done(format!("{by} {} {target}", if on { "on" } else { "off" }));
+                self.log_power_action(format!("{by} {} {target}", if on { "on" } else { "off" }));
                 let Some(node) = self.nodes.get_mut(&target) else { return };
                 if on {
-                    node.off.remove(&by);
+                    node.switched_off.remove(&by);
                     return self.power_on(&target);
                 }
-                node.off.insert(by.clone());
-                let fed = node.feeds.iter().any(|feed| !node.off.contains(feed));
+                node.switched_off.insert(by.clone());
+                let fed = node.feeds.iter().any(|feed| !node.switched_off.contains(feed));
                 if reboot {
-                    node.off.remove(&by);
+                    node.switched_off.remove(&by);
                 }
                 if fed {
                     return;
                 }
-                node.cuts.push(now.mono);
+                node.power_cuts.push(now.mono);
                 self.kill(&target);
                 if reboot {
                     self.power_on(&target);
                 }
             }
-            Event::Boot { node, life } => {
-                let is_up = |node: &&mut Node| node.life == life && node.powered;
+            Event::Boot { node, incarnation } => {
+                let is_up = |node: &&mut Node| node.incarnation == incarnation && node.powered;
                 if self.nodes.get_mut(&node).filter(is_up).is_some() {
                     self.start(&node);
-                    self.at(NOTICE, Event::Members);
+                    self.schedule(DETECTION_TIME, Event::Members);
                 }
             }
-            Event::Configure { node, life } => {
-                if self.alive(&node, life).is_some() {
-                    self.has_configuration(&node);
+            Event::Configure { node, incarnation } => {
+                if self.engine_of(&node, incarnation).is_some() {
+                    self.load_config(&node);
                 }
             }
-            Event::Members => self.members(),
+            Event::Members => self.update_membership(),
             Event::Watchdog { node, boots } => {
-                // It bites whatever has become of the fencer.
+                // The watchdog fires even if the fencer has exited.
                 let same = self.nodes.get(&node).filter(|node| node.boots == boots);
-                let since = same.and_then(|node| node.alone_since);
+                let since = same.and_then(|node| node.inquorate_since);
                 let timeout = self.nodes.get(&node).and_then(|n| n.watchdog).unwrap_or_default();
                 if since.is_some_and(|since| since + timeout <= self.now) {
-                    self.done(format!("watchdog off {node}"));
+                    self.log_power_action(format!("watchdog off {node}"));
                     self.kill(&node);
                     self.power_on(&node);
                 }

@@ -1,64 +1,60 @@
-//! What a room of fencers is made of, drawn from a seed.
+//! The parameters of a cluster of fencers, drawn from a seed.
 
 use agents::fence::DeviceDefinition;
 use sansio::Rng;
 
 use super::device;
 
-/// What is at stake in a room.
+/// The feature that a seed concentrates on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Profile {
-    /// Anything.
+    /// Ordinary fence devices.
     Plain,
-    /// Nodes end themselves by watchdogs.
+    /// Fence devices, and self-fencing by watchdog.
     Watchdogs,
-    /// They do, and there is nothing else; one of them may have no watchdog.
+    /// Watchdogs without any other device. One node may lack a watchdog.
     OnlyWatchdogs,
-    /// Nodes are switched on by devices that ask for it.
+    /// Devices that require unfencing.
     Unfencing,
-    /// Two nodes that have lost each other fence each other.
+    /// The nodes of a split two-node cluster fence each other.
     Race,
 }
 
 /// The fencing topology.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Topology {
-    /// There is none.
     None,
-    /// The second device where the first one fails.
+    /// Two levels: the second device is used if the first fails.
     Fallback,
-    /// Nodes have two feeds, one for each of two devices.
+    /// One level with two devices, each of which switches one of a node's two power feeds.
     TwoFeeds,
 }
 
-/// See the module's header.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Shape {
-    /// What is at stake.
     pub profile: Profile,
-    /// Fence devices, all of them on every node.
+    /// The fence devices. Every node can use all of them.
     pub devices: Vec<DeviceDefinition>,
-    /// Which of them are tried in which order.
     pub topology: Topology,
-    /// How long an agent takes.
+    /// The run time of an agent.
     pub takes_ms: u64,
     /// How long a fencer waits for its first configuration.
     pub reads_ms: u64,
-    /// The nodes' own watchdogs: they keep their contract, and are shorter than the wait.
+    /// The timeout of the nodes' watchdogs. They always fire, and do so within
+    /// [`WATCHDOG_TIMEOUT_MS`].
     pub watchdog_ms: u64,
-    /// The node that has none, as the configuration says.
+    /// The node that has no watchdog, and is missing from the watchdog device's host list.
     pub unwatched: Option<u32>,
-    /// In a race: how long the first node's end is put off, in seconds.
+    /// In a race, the delay before the first node is fenced, in seconds.
     pub delay_s: u64,
     /// `wait_for_all`. Without it, one of two nodes has quorum as soon as it has booted.
     pub waits_for_all: bool,
 }
 
-/// What the cluster waits for a watchdog.
-pub(crate) const WAIT_MS: u64 = 12_000;
+/// `stonith-watchdog-timeout`.
+pub(crate) const WATCHDOG_TIMEOUT_MS: u64 = 12_000;
 
 impl Profile {
-    /// The kind of a seed.
     pub(crate) fn draw(rng: &mut Rng) -> Self {
         match rng.below(10) {
             0..5 => Self::Plain,
@@ -69,12 +65,12 @@ impl Profile {
         }
     }
 
-    /// Whether nodes have watchdogs that end them.
-    pub(crate) fn is_watched(self) -> bool {
+    /// Whether nodes self-fence by watchdog.
+    pub(crate) fn has_watchdog(self) -> bool {
         matches!(self, Self::Watchdogs | Self::OnlyWatchdogs)
     }
 
-    /// The kind in which a mistake shows.
+    /// The profile that is most likely to reveal this mutant.
     pub(crate) fn for_mutant(mutant: &str) -> Self {
         match mutant.split('/').next() {
             Some("FENCE-4") => Self::Watchdogs,
@@ -83,7 +79,8 @@ impl Profile {
         }
     }
 
-    /// Of two nodes the one that is left would end itself by its watchdog.
+    /// Draws the cluster's size. Watchdogs need three nodes, because the survivor of two would lose
+    /// quorum and self-fence.
     pub(crate) fn nodes(self, rng: &mut Rng) -> u32 {
         let sizes: &[u32] = match self {
             Self::Race => &[2],
@@ -112,8 +109,8 @@ impl Profile {
         };
         let reads_ms = [0, 0, 300, 7_000][usize::try_from(rng.below(4)).unwrap_or(0)];
         let watchdog_ms = 3_000 + rng.below(6_000);
-        let some = self == Self::OnlyWatchdogs && rng.chance(400);
-        let unwatched = some.then(|| 1 + u32::try_from(rng.below(nodes.into())).unwrap_or(0));
+        let is_partial = self == Self::OnlyWatchdogs && rng.chance(400);
+        let unwatched = is_partial.then(|| 1 + u32::try_from(rng.below(nodes.into())).unwrap_or(0));
         let profile = self;
         let mut shape = Shape {
             profile,
@@ -127,24 +124,23 @@ impl Profile {
             waits_for_all: true,
         };
         if unwatched.is_some() {
-            let have: Vec<String> = (1..=nodes)
-                .filter(|node| shape.is_watched(*node))
+            let covered: Vec<String> = (1..=nodes)
+                .filter(|node| shape.has_watchdog(*node))
                 .map(|n| format!("n{n}"))
                 .collect();
-            shape.devices = vec![device("watchdog", &[("pcmk_host_list", &have.join(" "))])];
+            shape.devices = vec![device("watchdog", &[("pcmk_host_list", &covered.join(" "))])];
         }
         shape
     }
 }
 
 impl Shape {
-    /// Whether a node has a watchdog that ends it.
-    pub(crate) fn is_watched(&self, node: u32) -> bool {
-        self.profile.is_watched() && self.unwatched != Some(node)
+    pub(crate) fn has_watchdog(&self, node: u32) -> bool {
+        self.profile.has_watchdog() && self.unwatched != Some(node)
     }
 }
 
-/// A device that does what it is told to the switch of its own name.
+/// A device that controls the power switch of the same name.
 fn switch(id: &str, more: &[(&str, &str)]) -> DeviceDefinition {
     device(id, &[&[("switch", id)], more].concat())
 }

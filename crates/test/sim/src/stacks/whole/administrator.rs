@@ -1,18 +1,18 @@
-//! An administrator on each node, who does as a plan says.
+//! A simulated administrator on each node, which executes a plan's commands.
 //!
-//! | order | what he does |
+//! | command | effect |
 //! |---|---|
-//! | `standby on`, `standby off` | his node takes no resources |
-//! | `standby-until-reboot` | sets the transient attribute `standby` of the node |
+//! | `standby on`, `standby off` | sets the node's `standby` attribute |
+//! | `standby-until-reboot` | sets the node's transient `standby` attribute |
 //! | `attribute N` | sets a transient attribute of the node that no rule refers to |
-//! | `maintenance on`, `maintenance off` | the cluster leaves all resources alone |
-//! | `ticket true`, `ticket false` | the ticket is granted, or revoked |
-//! | `move ID` | the resource may not run on his node |
-//! | `ban ID NODE` | the resource may not run on that node |
-//! | `edit N` | a parameter of the one resource has another value |
-//! | `refresh ID` | what is known of the resource on his node is forgotten, as by `crm_resource` |
-//! | `level` | the feature set that all nodes speak |
-//! | `well` | whatever he did is undone |
+//! | `maintenance on`, `maintenance off` | sets the cluster's `maintenance-mode` |
+//! | `ticket true`, `ticket false` | grants or revokes the ticket |
+//! | `move ID` | bans the resource from this node |
+//! | `ban ID NODE` | bans the resource from that node |
+//! | `edit N` | changes a parameter of the main resource |
+//! | `refresh ID` | clears the resource's history on this node, like `crm_resource --refresh` |
+//! | `level` | sets the CIB's feature set to the highest that all nodes support |
+//! | `well` | ends standby and maintenance mode, grants the ticket and removes all bans |
 
 use std::time::Duration;
 
@@ -30,16 +30,15 @@ use crate::stacks::whole::remotes;
 use crate::stacks::whole::shape::TICKET;
 use crate::stacks::whole::tools::Tools;
 
-/// Before what was to be undone is undone once more: parts of the cluster that meet keep
-/// one CIB of two.
-const AGAIN: Duration = Duration::from_secs(10);
-const OUTPUTS_MAX: usize = 1 << 12;
+/// The minimum interval between two runs of `well`. It must be repeated, because merging partitions
+/// keep only one of their CIBs.
+const UNDO_INTERVAL: Duration = Duration::from_secs(10);
+const MAX_OUTPUTS: usize = 1 << 12;
 
-/// See the module's header.
 pub(crate) struct Administrator {
     node: Node,
     rsc: String,
-    /// The feature set that all nodes speak.
+    /// The highest feature set that all nodes support.
     level: FeatureSet,
     session: Session,
     tools: Tools,
@@ -52,7 +51,7 @@ impl Administrator {
         let tools = Tools::new(codec, node);
         let mut session = Session::new(codec, "administrator", &[], 1);
         session.start();
-        let mut out = Outbox::with_bound(OUTPUTS_MAX);
+        let mut out = Outbox::with_bound(MAX_OUTPUTS);
         out.push(Output::Ready);
         let mut administrator = Self { node, rsc, level, session, tools, undone_at: None, out };
         administrator.drain();
@@ -64,7 +63,7 @@ impl Administrator {
             match output.route() {
                 Routed::Output(output) => self.out.push(output),
                 Routed::Event(Event::Reply { rc, .. }) if rc != 0 => {
-                    // It may not have been done.
+                    // The failed call may have been part of an undo, so allow another at once.
                     self.undone_at = None;
                 }
                 Routed::Event(_) => {}
@@ -132,7 +131,9 @@ impl Administrator {
     }
 
     fn undo(&mut self, now: Now) {
-        if !self.session.is_ready() || self.undone_at.is_some_and(|at| now.mono < at + AGAIN) {
+        if !self.session.is_ready()
+            || self.undone_at.is_some_and(|at| now.mono < at + UNDO_INTERVAL)
+        {
             return;
         }
         self.undone_at = Some(now.mono);
@@ -147,8 +148,8 @@ impl Administrator {
         self.session.call(now, call);
     }
 
-    fn ordered(&mut self, now: Now, order: &str) {
-        match order.split_once(' ').unwrap_or((order, "")) {
+    fn execute(&mut self, now: Now, command: &str) {
+        match command.split_once(' ').unwrap_or((command, "")) {
             ("standby", value) => self.standby(now, value),
             ("maintenance", value) => self.maintenance(now, value == "on"),
             ("ticket", value) => self.ticket(now, value),
@@ -176,7 +177,7 @@ impl Administrator {
                 self.session.call(now, call);
             }
             ("well", _) => self.undo(now),
-            _ => unreachable!("plans give orders that are known: {order}"),
+            _ => unreachable!("plans give orders that are known: {command}"),
         }
     }
 }
@@ -186,13 +187,13 @@ impl Core for Administrator {
     type Output = Output<NoJob>;
 
     fn handle(&mut self, now: Now, input: Self::Input) {
-        if let Some(outputs) = self.tools.take(&input) {
+        if let Some(outputs) = self.tools.try_handle(&input) {
             return outputs.into_iter().for_each(|output| self.out.push(output));
         }
         match self.session.try_handle(now, input) {
-            Some(Input::ConfigRead(Ok(order))) => {
-                let order = String::from_utf8(order).expect("orders are texts");
-                self.ordered(now, &order);
+            Some(Input::ConfigRead(Ok(command))) => {
+                let command = String::from_utf8(command).expect("orders are texts");
+                self.execute(now, &command);
             }
             Some(Input::Stop) => self.out.push(Output::Exit { code: 0 }),
             _ => {}

@@ -1,38 +1,37 @@
-//! A controller that tells when it begins to decide, and when it ends.
+//! A wrapper that reports when a controller becomes the DC, and when it ceases to be.
 
 use sansio::edge::{Level, Output};
 use sansio::observe::Event;
 
 use crate::{Around, Machine};
 
-/// What it tells.
-pub(crate) const DECIDES: &str = "decides";
-pub(crate) const FOLLOWS: &str = "follows";
+/// The texts of the marks for becoming the DC and for not being the DC.
+pub(crate) const DC_MARK: &str = "decides";
+pub(crate) const NOT_DC_MARK: &str = "follows";
 
-/// The states of one that decides.
-const LEADS: [&str; 5] =
+/// The controller states of a DC.
+const DC_STATES: [&str; 5] =
     ["S_INTEGRATION", "S_FINALIZE_JOIN", "S_POLICY_ENGINE", "S_TRANSITION_ENGINE", "S_IDLE"];
 
-/// The exit status after which `pacemakerd` does not start it again, and the one reason for it
-/// that faults may give.
-const FOR_GOOD: u8 = 100;
-const FENCED: &str = "We were allegedly just fenced";
+/// The exit status after which `pacemakerd` does not respawn the controller. The only cause that
+/// faults may produce is [`FENCED_MESSAGE`].
+const EXIT_FATAL: u8 = 100;
+const FENCED_MESSAGE: &str = "We were allegedly just fenced";
 
-/// See the module's header.
-pub(crate) struct Deciding {
+pub(crate) struct DcReporter {
     inner: Box<dyn Machine>,
-    told: Option<bool>,
-    /// The last error in its log.
-    complaint: String,
+    reported: Option<bool>,
+    /// The last error that the controller logged.
+    last_error: String,
 }
 
-impl Deciding {
+impl DcReporter {
     pub(crate) fn new(inner: Box<dyn Machine>) -> Self {
-        Self { inner, told: None, complaint: String::new() }
+        Self { inner, reported: None, last_error: String::new() }
     }
 }
 
-impl Around for Deciding {
+impl Around for DcReporter {
     type Inner = dyn Machine;
 
     fn inner(&self) -> &Self::Inner {
@@ -44,20 +43,24 @@ impl Around for Deciding {
     }
 
     fn says(&mut self) -> Option<Output<&'static str>> {
-        let decides = LEADS.contains(&self.inner.state());
-        if self.told.replace(decides) != Some(decides) {
-            let text = if decides { DECIDES } else { FOLLOWS }.into();
+        let is_dc = DC_STATES.contains(&self.inner.state());
+        if self.reported.replace(is_dc) != Some(is_dc) {
+            let text = if is_dc { DC_MARK } else { NOT_DC_MARK }.into();
             return Some(Output::Observe(Event::Mark { text }));
         }
         let output = self.inner.poll_output();
         match &output {
             Some(Output::Log { level: Level::Error | Level::Critical, text, .. }) => {
-                self.complaint.clone_from(text);
+                self.last_error.clone_from(text);
             }
-            Some(Output::Exit { code: FOR_GOOD }) => {
-                // The world starts it again, and so would hide a node that is lost to its cluster.
-                let why = &self.complaint;
-                assert!(why.starts_with(FENCED), "stays-down: a controller ends for good: {why}");
+            Some(Output::Exit { code: EXIT_FATAL }) => {
+                // The world would respawn the controller, and so hide that the cluster has lost
+                // this node.
+                let why = &self.last_error;
+                assert!(
+                    why.starts_with(FENCED_MESSAGE),
+                    "stays-down: a controller ends for good: {why}"
+                );
             }
             _ => {}
         }

@@ -1,6 +1,8 @@
-//! A scheduler whose inputs are kept for whoever looks for a cause: with
-//! `WHOLE_INPUTS=FOLDER` each goes there as `crm_simulate` reads them, under its node, the
-//! life of the daemon as the trace numbers them, the node's uptime, and its name.
+//! Saves the scheduler's inputs for debugging.
+//!
+//! With `WHOLE_INPUTS=DIR`, each input is written to that directory in the format that
+//! `crm_simulate` reads. The file name consists of the node, the daemon's incarnation as numbered
+//! in the trace, the node's uptime and the input's own name.
 
 use std::path::PathBuf;
 
@@ -11,41 +13,43 @@ use schedulerd::Schedulerd;
 use crate::stacks::whole::driven;
 use crate::{Around, Boot, Machine};
 
-/// See the module's header.
-pub(crate) struct Inputs {
+pub(crate) struct InputSaver {
     inner: Box<dyn Machine>,
-    folder: PathBuf,
-    whose: String,
+    directory: PathBuf,
+    prefix: String,
     now: Mono,
 }
 
-impl Inputs {
+impl InputSaver {
     /// Wraps a scheduler if `WHOLE_INPUTS` is set. Otherwise it saves a placeholder, because
     /// bzip2 costs several times as much as the calculation.
-    pub(crate) fn wanted(core: Schedulerd, boot: &Boot<'_>) -> Box<dyn Machine> {
-        let whose = format!("{}-life{:04}", boot.node, boot.epoch);
+    pub(crate) fn wrap(core: Schedulerd, boot: &Boot<'_>) -> Box<dyn Machine> {
+        let prefix = format!("{}-life{:04}", boot.node, boot.epoch);
         match std::env::var_os("WHOLE_INPUTS") {
-            Some(folder) => {
-                Box::new(Self { inner: driven(core), folder: folder.into(), whose, now: Mono(0) })
-            }
+            Some(directory) => Box::new(Self {
+                inner: driven(core),
+                directory: directory.into(),
+                prefix,
+                now: Mono(0),
+            }),
             None => driven(core.with_input_encoder(|_, date| date.to_le_bytes().into())),
         }
     }
 
-    fn keep(&self, steps: &[FileStep]) {
+    fn save(&self, steps: &[FileStep]) {
         for step in steps {
             if let FileStep::Create { name, bytes, .. } = step
                 && name.ends_with(".bz2")
             {
                 let seconds = self.now.0 as f64 / 1e9;
-                let file = self.folder.join(format!("{}-{seconds:08.3}-{name}", self.whose));
+                let file = self.directory.join(format!("{}-{seconds:08.3}-{name}", self.prefix));
                 std::fs::write(file, bytes).expect("the folder is there");
             }
         }
     }
 }
 
-impl Around for Inputs {
+impl Around for InputSaver {
     type Inner = dyn Machine;
 
     fn inner(&self) -> &Self::Inner {
@@ -63,7 +67,7 @@ impl Around for Inputs {
     fn says(&mut self) -> Option<Output<&'static str>> {
         let output = self.inner.poll_output();
         if let Some(Output::Files { steps, .. }) = &output {
-            self.keep(steps);
+            self.save(steps);
         }
         output
     }

@@ -1,6 +1,5 @@
-//! Simulated clusters of the whole resource manager: on each node the membership
-//! daemon and the six of the resource manager, with agents and a power switch that
-//! know the truth.
+//! The `whole` stack: each node runs Corosync and Pacemaker's six daemons. The simulated agents and
+//! power switch record what really happens.
 //!
 //! ```text
 //!   World ─ node ─┬─ corosync ── based, fenced, execd, attrd, schedulerd, controld
@@ -9,7 +8,7 @@
 //!
 //! Remote and guest nodes run `pacemaker-remoted` in place of all these daemons.
 //!
-//! An administrator on each node does as a plan says; nobody else needs him.
+//! Each node also has an administrator, which only executes a plan's commands.
 
 mod administrator;
 pub mod campaign;
@@ -43,19 +42,19 @@ use sansio::observe::Node;
 use schedulerd::Schedulerd;
 use schema::Version;
 
-use crate::stacks::corosync::shape::Shape as Ring;
+use crate::stacks::corosync::shape::Shape as CorosyncShape;
 use crate::stacks::corosync::{CLIENT, Corosync};
 use crate::{
     AgentCall, Boot, Coverage, DaemonSpec, Driven, Layout, Machine, RemoteNode, Stack, Verb,
 };
 use administrator::Administrator;
-use deciding::Deciding;
-use inputs::Inputs;
+use deciding::DcReporter;
+use inputs::InputSaver;
 pub use remotes::Remotes;
 pub use run::run_scenario;
 pub use shape::{Part, Shape};
-use silent::Silent;
-use telling::Telling;
+use silent::Opaque;
+use telling::CibReporter;
 
 /// The daemons of a cluster node, in the order in which they start.
 const DAEMONS: &[DaemonSpec] = &[
@@ -108,42 +107,39 @@ static WITH_REMOTED: LazyLock<Vec<DaemonSpec>> = LazyLock::new(|| {
     daemons
 });
 
-/// The agent of the power switch, and how it describes itself.
-const FENCE: &str = "/usr/sbin/fence_sim";
-const ABOUT_FENCE: &str = "<resource-agent name=\"fence_sim\"><parameters>\
+/// The fence agent of the power switch.
+const FENCE_AGENT: &str = "/usr/sbin/fence_sim";
+const FENCE_METADATA: &str = "<resource-agent name=\"fence_sim\"><parameters>\
      <parameter name=\"port\"/></parameters><actions><action name=\"reboot\"/>\
      <action name=\"off\"/><action name=\"monitor\"/></actions></resource-agent>";
 
-/// How the agents of all resources describe themselves.
-const ABOUT_AGENT: &str = "<resource-agent name=\"sim\"><version>1.0</version><parameters>\
+/// The metadata of every resource agent.
+const AGENT_METADATA: &str = "<resource-agent name=\"sim\"><version>1.0</version><parameters>\
      <parameter name=\"state\" unique=\"1\"/></parameters><actions><action name=\"start\"/>\
      <action name=\"stop\"/><action name=\"monitor\"/></actions></resource-agent>";
 
-/// The one of them that decides.
 const CONTROLLER: &str = "pacemaker-controld";
 const REMOTED: &str = "pacemaker-remoted";
 
-/// The resource that the cluster keeps running.
+/// The default ID of the main resource.
 pub const RESOURCE: &str = "web";
 
-/// The stack.
-pub struct Whole {
-    /// The configuration of the membership daemon.
-    pub ring: Corosync,
-    /// That of the cluster.
+/// The `whole` stack.
+pub struct WholeStack {
+    pub corosync: Corosync,
+    /// Pacemaker's configuration.
     pub shape: Shape,
-    /// Its remote and guest nodes.
     pub remotes: Remotes,
-    /// The id of the one resource that is always there.
+    /// The ID of the main resource, which every configuration has.
     pub resource: String,
     /// Whether each `State` observation carries the CIB's digest, as the `state` checker requires.
     pub reports_digests: bool,
 }
 
-impl Default for Whole {
+impl Default for WholeStack {
     fn default() -> Self {
         Self {
-            ring: Corosync { shape: Ring::plain() },
+            corosync: Corosync { shape: CorosyncShape::plain() },
             shape: Shape::default(),
             remotes: Remotes::default(),
             resource: RESOURCE.into(),
@@ -165,36 +161,36 @@ fn codec() -> Codec {
 }
 
 /// Every client is root.
-struct Root;
+struct RootOnly;
 
-impl Users for Root {
+impl Users for RootOnly {
     fn name(&self, uid: u32) -> Option<String> {
         (uid == 0).then(|| "root".to_string())
     }
 }
 
-/// Patterns are plain names here.
-struct Names;
+/// Matches a pattern as a literal name.
+struct LiteralMatcher;
 
-impl attrd::PatternMatcher for Names {
+impl attrd::PatternMatcher for LiteralMatcher {
     fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, attrd::PatternError> {
         Ok(names.iter().map(|name| *name == pattern).collect())
     }
 }
 
-/// A machine with nothing else to do; the one that has run longer is older.
+/// A host with a low, constant load. All nodes report the same CPU time in elections.
 #[derive(Debug)]
-struct Idle {
+struct IdleHost {
     has_sbd: bool,
 }
 
-impl messaging::election::CpuTime for Idle {
+impl messaging::election::CpuTime for IdleHost {
     fn user_time(&self) -> Duration {
         Duration::from_millis(20)
     }
 }
 
-impl controld::Machine for Idle {
+impl controld::Machine for IdleHost {
     fn processors(&self) -> u32 {
         2
     }
@@ -216,13 +212,14 @@ impl controld::Machine for Idle {
     }
 }
 
-impl Whole {
-    fn limit(&self, node: Node) -> FeatureSet {
+impl WholeStack {
+    /// The highest feature set that the node supports.
+    fn feature_limit(&self, node: Node) -> FeatureSet {
         let index = usize::try_from(node.0).unwrap_or(1).saturating_sub(1);
         self.shape.limits.get(index).copied().unwrap_or(FeatureSet::HIGHEST)
     }
 
-    fn cluster(boot: &Boot<'_>, kind: DaemonType) -> messaging::cpg::Config {
+    fn cpg_config(boot: &Boot<'_>, kind: DaemonType) -> messaging::cpg::Config {
         messaging::cpg::Config {
             kind: Some(kind),
             pid: pid(boot),
@@ -240,15 +237,15 @@ impl Whole {
         random[..4].copy_from_slice(&boot.node.0.to_le_bytes());
         random[4..12].copy_from_slice(&boot.epoch.to_le_bytes());
         let config = based::Config {
-            cluster: Some(Self::cluster(boot, DaemonType::CIB)),
+            cluster: Some(Self::cpg_config(boot, DaemonType::CIB)),
             codec: codec(),
             cluster_uid: None,
             seed: seed(boot),
-            feature_limit: self.limit(boot.node),
+            feature_limit: self.feature_limit(boot.node),
             newest_schema: Version::new(3, 9),
             files: based::StorageConfig::new(Path::new("/cib"), random),
         };
-        Based::new(boot.now, config, Arc::new(Root))
+        Based::new(boot.now, config, Arc::new(RootOnly))
     }
 
     fn executor_config(boot: &Boot<'_>) -> execd::Config {
@@ -279,7 +276,7 @@ impl Whole {
             sbd_timeout_ms,
         };
         let config = fenced::Config {
-            cluster: Some(Self::cluster(boot, DaemonType::STONITH_NG)),
+            cluster: Some(Self::cpg_config(boot, DaemonType::STONITH_NG)),
             with_cib: true,
             codec: codec(),
             cluster_uid: None,
@@ -287,40 +284,40 @@ impl Whole {
             reset: Reset::Reboot,
             flush: false,
         };
-        Fencer::new(boot.now, config, Arc::new(Root))
+        Fencer::new(boot.now, config, Arc::new(RootOnly))
             .with_patterns(&system_libs::regex::PosixMatcher)
     }
 
     fn attrd_config(&self, boot: &Boot<'_>) -> attrd::Config {
         attrd::Config {
-            cluster: Self::cluster(boot, DaemonType::ATTRD),
+            cluster: Self::cpg_config(boot, DaemonType::ATTRD),
             stand_alone: false,
             codec: codec(),
             cluster_uid: None,
             seed: seed(boot),
-            feature_limit: self.limit(boot.node),
-            cpu_time: Arc::new(Idle { has_sbd: false }),
-            patterns: Arc::new(Names),
-            users: Arc::new(Root),
+            feature_limit: self.feature_limit(boot.node),
+            cpu_time: Arc::new(IdleHost { has_sbd: false }),
+            patterns: Arc::new(LiteralMatcher),
+            users: Arc::new(RootOnly),
         }
     }
 
     fn controller(&self, boot: &Boot<'_>, sbd_timeout_ms: Option<u64>) -> Controller {
         let config = controld::Config {
-            cluster: Self::cluster(boot, DaemonType::CRMD),
+            cluster: Self::cpg_config(boot, DaemonType::CRMD),
             codec: codec(),
             cluster_uid: None,
             seed: seed(boot),
             uuid: format!("{:08x}-0000-4000-8000-{:012x}", boot.node.0, boot.epoch),
-            feature_limit: self.limit(boot.node),
+            feature_limit: self.feature_limit(boot.node),
             sbd_timeout: sbd_timeout_ms.map(|ms| format!("{ms}ms")),
             start_state: None,
             action_limit: None,
         };
         Controller::new(
             config,
-            Arc::new(Idle { has_sbd: sbd_timeout_ms.is_some() }),
-            Arc::new(Root),
+            Arc::new(IdleHost { has_sbd: sbd_timeout_ms.is_some() }),
+            Arc::new(RootOnly),
         )
     }
 
@@ -332,10 +329,10 @@ impl Whole {
 
 /// Wraps a core that reports no states, for use in a simulated node.
 pub fn driven<D: sansio::edge::Daemon + 'static>(core: D) -> Box<dyn Machine> {
-    Box::new(Driven::new(Silent(core), None))
+    Box::new(Driven::new(Opaque(core), None))
 }
 
-impl Stack for Whole {
+impl Stack for WholeStack {
     fn name(&self) -> &'static str {
         "whole"
     }
@@ -345,11 +342,11 @@ impl Stack for Whole {
     }
 
     fn knet_mtu(&self) -> Option<usize> {
-        self.ring.knet_mtu()
+        self.corosync.knet_mtu()
     }
 
     fn key(&self, configuration: u32) -> Option<u32> {
-        self.ring.key(configuration)
+        self.corosync.key(configuration)
     }
 
     fn remote_nodes(&self) -> Vec<RemoteNode> {
@@ -369,10 +366,11 @@ impl Stack for Whole {
 
     fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
         match self.daemons()[slot].name {
-            "corosync" => self.ring.boot(0, boot),
-            "pacemaker-based" => {
-                Box::new(Driven::new(Telling::new(self.based(boot), self.reports_digests), None))
-            }
+            "corosync" => self.corosync.boot(0, boot),
+            "pacemaker-based" => Box::new(Driven::new(
+                CibReporter::new(self.based(boot), self.reports_digests),
+                None,
+            )),
             "pacemaker-execd" => driven(Executor::new(boot.now, Self::executor_config(boot))),
             REMOTED => {
                 let config = execd::remoted::Config::new(Self::executor_config(boot));
@@ -384,10 +382,10 @@ impl Stack for Whole {
                     cluster_user: None,
                     seed: seed(boot),
                 };
-                Inputs::wanted(Schedulerd::new(config, &system_libs::regex::PosixMatcher), boot)
+                InputSaver::wrap(Schedulerd::new(config, &system_libs::regex::PosixMatcher), boot)
             }
             CONTROLLER => {
-                Box::new(Deciding::new(Box::new(Driven::new(self.controller(boot, None), None))))
+                Box::new(DcReporter::new(Box::new(Driven::new(self.controller(boot, None), None))))
             }
             CLIENT => Box::new(Driven::new(self.administrator(boot), None)),
             "pacemaker-fenced" => driven(Self::fencer(boot, None)),
@@ -407,17 +405,17 @@ impl Stack for Whole {
     }
 
     fn agent(&self, spawn: &Spawn) -> Option<AgentCall> {
-        if spawn.program == FENCE {
+        if spawn.program == FENCE_AGENT {
             return fence_call(&spawn.stdin);
         }
         let verb = match spawn.args.last()?.as_str() {
-            // A simulated service that migrates is away between these two.
+            // A migrating service is simulated as stopped between `migrate_to` and `migrate_from`.
             "start" | "migrate_from" => Verb::Start,
             "stop" | "migrate_to" => Verb::Stop,
             "monitor" => Verb::Monitor,
             "promote" => Verb::Promote,
             "demote" => Verb::Demote,
-            "meta-data" => return Some(AgentCall::Says { text: ABOUT_AGENT.into() }),
+            "meta-data" => return Some(AgentCall::Says { text: AGENT_METADATA.into() }),
             "notify" => return Some(AgentCall::Says { text: String::new() }),
             _ => return None,
         };
@@ -434,7 +432,7 @@ impl Stack for Whole {
     }
 
     fn first_files(&self, _: Node) -> Vec<(&'static str, &'static str, Vec<u8>)> {
-        let cib = self.shape.first_cib(&self.resource, &self.remotes);
+        let cib = self.shape.initial_cib(&self.resource, &self.remotes);
         vec![("pacemaker-based", "cib.xml", cib.into_bytes())]
     }
 
@@ -442,7 +440,7 @@ impl Stack for Whole {
         if remotes::is_remote(node) {
             return Ok(execd::remoted::encode_sbd_timeout(None));
         }
-        self.ring.configuration(node, layout, number)
+        self.corosync.configuration(node, layout, number)
     }
 }
 
@@ -452,7 +450,7 @@ fn fence_call(input: &[u8]) -> Option<AgentCall> {
         |name: &str| text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='));
     let action = option("action")?;
     match action {
-        "metadata" => Some(AgentCall::Says { text: ABOUT_FENCE.into() }),
+        "metadata" => Some(AgentCall::Says { text: FENCE_METADATA.into() }),
         "reboot" | "off" => {
             let target = option("port")?.strip_prefix('n')?.parse().ok().map(Node)?;
             Some(AgentCall::Fence { target, reboot: action == "reboot" })

@@ -1,44 +1,44 @@
-//! What a cluster is like: what each node speaks, what is configured, and what must run
-//! when all is well.
+//! The parameters of a simulated Pacemaker cluster: its feature sets, its initial CIB, and the
+//! resources that must run when it is healthy.
 
 use pcmk_types::FeatureSet;
 use sansio::Rng;
 use sansio::observe::Node;
 
-use crate::stacks::corosync::shape::Shape as Ring;
+use crate::stacks::corosync::shape::Shape as CorosyncShape;
 use crate::stacks::whole::Remotes;
 
 /// A cluster's configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Shape {
-    /// The feature set of the CIB that all begin with.
+    /// The feature set of the initial CIB.
     pub level: FeatureSet,
-    /// The highest feature set of each node, from node 1 on; others have no limit.
+    /// The highest feature set of each node, starting with node 1. Further nodes have no limit.
     pub limits: Vec<FeatureSet>,
-    /// What stands in `crm_config`, name and value.
+    /// The cluster properties, as names and values.
     pub options: Vec<(String, String)>,
-    /// What there is beside the one resource.
+    /// The resources in addition to the main one.
     pub parts: Vec<Part>,
-    /// Two nodes of which one is enough (`two_node`).
+    /// Whether `two_node` is set, so that either node has quorum alone.
     pub either: bool,
 }
 
-/// Resources with their constraints.
+/// An optional resource, with its constraints.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part {
-    /// Three in a group, which avoids the one resource.
+    /// A group of three, which prefers a different node than the main resource.
     Group,
-    /// A clone that the one resource needs.
+    /// A clone that must start before the main resource.
     Clone,
-    /// A clone of which one is promoted; the one resource is with it.
+    /// A promotable clone. The main resource is colocated with its promoted instance.
     Promotable,
-    /// It needs a ticket; what happens when that is lost.
+    /// A resource that depends on a ticket, with this `loss-policy`.
     Ticket(&'static str),
-    /// It migrates.
+    /// A resource with `allow-migrate`.
     Migrating,
 }
 
-/// The ticket.
+/// The ID of the only ticket.
 pub(crate) const TICKET: &str = "site";
 
 impl Default for Shape {
@@ -53,8 +53,8 @@ impl Default for Shape {
     }
 }
 
-/// Patience that ends while a fault lasts.
-const IMPATIENT: [(&str, &str); 5] = [
+/// Timeouts that are short enough to expire during a fault.
+const SHORT_TIMEOUTS: [(&str, &str); 5] = [
     ("join-integration-timeout", "4s"),
     ("join-finalization-timeout", "6s"),
     ("node-pending-timeout", "5s"),
@@ -62,10 +62,9 @@ const IMPATIENT: [(&str, &str); 5] = [
     ("transition-delay", "1s"),
 ];
 
-const POLICIES: [&str; 6] = ["stop", "stop", "stop", "freeze", "demote", "ignore"];
+const NO_QUORUM_POLICIES: [&str; 6] = ["stop", "stop", "stop", "freeze", "demote", "ignore"];
 
 impl Shape {
-    /// The shape of a seed.
     pub(crate) fn draw(rng: &mut Rng, nodes: u32) -> Self {
         let levels = [
             FeatureSet::LOWEST,
@@ -77,14 +76,15 @@ impl Shape {
         let level = rng.pick(&levels).copied().unwrap_or(FeatureSet::HIGHEST);
         let above: Vec<FeatureSet> = levels.into_iter().filter(|above| *above >= level).collect();
         let limits = (0..nodes).map(|_| rng.pick(&above).copied().unwrap_or(level)).collect();
-        // Fencing that was given up is tried again when the cluster is looked at anew.
+        // The short recheck interval makes the DC retry fencing that it has given up on.
         let mut options = vec![
             ("dc-deadtime", "2s"),
             ("stonith-timeout", "20s"),
             ("cluster-recheck-interval", "25s"),
         ];
-        options.extend(IMPATIENT.iter().filter(|_| rng.chance(300)));
-        options.push(("no-quorum-policy", rng.pick(&POLICIES).copied().unwrap_or("stop")));
+        options.extend(SHORT_TIMEOUTS.iter().filter(|_| rng.chance(300)));
+        options
+            .push(("no-quorum-policy", rng.pick(&NO_QUORUM_POLICIES).copied().unwrap_or("stop")));
         let policies = ["stop", "fence", "freeze"];
         let ticket = Part::Ticket(rng.pick(&policies).copied().unwrap_or("stop"));
         let parts = [Part::Group, Part::Clone, Part::Promotable, ticket, Part::Migrating];
@@ -97,25 +97,25 @@ impl Shape {
         }
     }
 
-    /// The configuration of its membership daemon.
-    pub(crate) fn ring(&self) -> Ring {
+    /// Corosync's configuration for this cluster.
+    pub(crate) fn corosync_shape(&self) -> CorosyncShape {
         let quorum = if self.either { vec!["two_node: 1".into()] } else { Vec::new() };
-        Ring { quorum, ..Ring::plain() }
+        CorosyncShape { quorum, ..CorosyncShape::plain() }
     }
 
-    /// The highest feature set that all nodes speak.
+    /// The highest feature set that all nodes support.
     pub(crate) fn common_limit(&self) -> FeatureSet {
         self.limits.iter().copied().min().unwrap_or(FeatureSet::HIGHEST)
     }
 
-    /// The value of an option.
+    /// The value of a cluster property.
     pub(crate) fn option(&self, name: &str) -> Option<&str> {
         let mut found = self.options.iter().filter(|(other, _)| other == name);
         found.next().map(|(_, value)| value.as_str())
     }
 
-    /// The CIB that all begin with, with `rsc` as the one resource.
-    pub(crate) fn first_cib(&self, rsc: &str, remotes: &Remotes) -> String {
+    /// The CIB that all nodes start with. `rsc` is the ID of the main resource.
+    pub(crate) fn initial_cib(&self, rsc: &str, remotes: &Remotes) -> String {
         let option = |(name, value): &(String, String)| {
             format!("<nvpair id=\"o-{name}\" name=\"{name}\" value=\"{value}\"/>")
         };
@@ -141,8 +141,9 @@ impl Shape {
         )
     }
 
-    /// What runs on exactly one node each when all is well, as observations name it.
-    pub(crate) fn at_rest(&self, rsc: &str, nodes: &[Node]) -> Vec<String> {
+    /// The resources and instances that are active on exactly one node each in a healthy cluster,
+    /// by their names in observations.
+    pub(crate) fn expected_active(&self, rsc: &str, nodes: &[Node]) -> Vec<String> {
         let each = |name: &str| nodes.iter().map(|node| format!("{name}:{node}")).collect();
         let mut all = vec![rsc.to_string()];
         for part in &self.parts {
@@ -162,7 +163,7 @@ impl Shape {
     }
 }
 
-/// Whether each node may run one of that name.
+/// Whether the resource is cloned, and so may run on every node.
 pub(crate) fn is_cloned(rsc: &str) -> bool {
     matches!(rsc, "ping" | "db")
 }
@@ -221,7 +222,7 @@ impl Part {
                     "<rsc_order id=\"online\" first=\"pings\" then=\"{rsc}\" score=\"INFINITY\"/>"
                 )
             }
-            // The agent of a real database says itself how well it is.
+            // A real database agent would set its own promotion score.
             Self::Promotable => format!(
                 "<rsc_location id=\"healthy\" rsc=\"dbs\"><rule id=\"healthy-rule\" role=\"Promoted\" \
                  score=\"50\"><expression id=\"healthy-all\" attribute=\"#uname\" \

@@ -1,12 +1,12 @@
-//! Daemons that say nothing of their states, as daemons of a simulated node.
+//! An adapter that lets the simulator drive a core that does not implement [`Inspect`].
 
 use sansio::edge::{Daemon, Input, Output};
 use sansio::{Core, Elided, Inspect, Job, Mono, Now, Record, RecordError, Recorded, Secrets};
 
-/// A daemon in one state.
-pub(crate) struct Silent<D>(pub(crate) D);
+/// Reports the single state `running`, and no timers.
+pub(crate) struct Opaque<D>(pub(crate) D);
 
-impl<D: Daemon> Core for Silent<D> {
+impl<D: Daemon> Core for Opaque<D> {
     type Input = Input<<D::Jobs as Job>::Outcome>;
     type Output = Output<D::Jobs>;
 
@@ -27,7 +27,7 @@ impl<D: Daemon> Core for Silent<D> {
     }
 }
 
-impl<D: Daemon> Recorded for Silent<D> {
+impl<D: Daemon> Recorded for Opaque<D> {
     fn redact(input: &Self::Input, secrets: &mut Secrets) -> Record {
         D::redact(input, secrets)
     }
@@ -49,11 +49,11 @@ impl<D: Daemon> Recorded for Silent<D> {
     }
 }
 
-impl<D: Daemon> Daemon for Silent<D> {
+impl<D: Daemon> Daemon for Opaque<D> {
     type Jobs = D::Jobs;
 }
 
-impl<D> Inspect for Silent<D> {
+impl<D> Inspect for Opaque<D> {
     fn states() -> &'static [&'static str] {
         &["running"]
     }

@@ -1,4 +1,4 @@
-//! A CIB manager that tells the checkers what its copy is.
+//! A wrapper that reports each new version of a CIB manager's CIB to the checkers.
 
 use std::collections::VecDeque;
 
@@ -9,21 +9,19 @@ use sansio::{Core, Elided, Inspect, Job, Mono, Now, Record, RecordError, Recorde
 
 type Jobs = <Based as Daemon>::Jobs;
 
-/// What its log says when another CIB took the place of its own, perhaps one of the same
-/// version.
-const WHOLE: &str = "Completed cib_replace operation for section 'all': OK";
+/// The log message for a replacement of the whole CIB, which may keep the same version.
+const REPLACED_MESSAGE: &str = "Completed cib_replace operation for section 'all': OK";
 
-/// See the module's header.
-pub(crate) struct Telling {
+pub(crate) struct CibReporter {
     core: Based,
     reports_digests: bool,
-    told: Option<(u64, u64, u64)>,
+    reported_version: Option<(u64, u64, u64)>,
     out: VecDeque<Output<Jobs>>,
 }
 
-impl Telling {
+impl CibReporter {
     pub(crate) fn new(core: Based, reports_digests: bool) -> Self {
-        Self { core, reports_digests, told: None, out: VecDeque::new() }
+        Self { core, reports_digests, reported_version: None, out: VecDeque::new() }
     }
 
     /// The digest of the current CIB, which includes its version.
@@ -31,24 +29,24 @@ impl Telling {
         self.core.cib().digest(pcmk_types::FeatureSet::HIGHEST)
     }
 
-    fn look(&mut self) {
+    fn report_version(&mut self) {
         let [admin, epoch, updates] = self.core.cib().version().0;
         let number = |part: i32| u64::try_from(part).unwrap_or(0);
         let version = (number(admin), number(epoch), number(updates));
-        if self.told.replace(version) != Some(version) {
+        if self.reported_version.replace(version) != Some(version) {
             let digest = if self.reports_digests { self.digest() } else { String::new() };
             self.out.push_back(Output::Observe(Event::State { version, digest }));
         }
     }
 }
 
-impl Core for Telling {
+impl Core for CibReporter {
     type Input = Input<<Jobs as Job>::Outcome>;
     type Output = Output<Jobs>;
 
     fn handle(&mut self, now: Now, input: Self::Input) {
         self.core.handle(now, input);
-        self.look();
+        self.report_version();
     }
 
     fn handle_timeout(&mut self, now: Now) {
@@ -61,10 +59,10 @@ impl Core for Telling {
         }
         let output = self.core.poll_output();
         if let Some(Output::Log { text, .. }) = &output
-            && text.starts_with(WHOLE)
+            && text.starts_with(REPLACED_MESSAGE)
         {
-            self.told = None;
-            self.look();
+            self.reported_version = None;
+            self.report_version();
         }
         output
     }
@@ -74,7 +72,7 @@ impl Core for Telling {
     }
 }
 
-impl Recorded for Telling {
+impl Recorded for CibReporter {
     fn redact(input: &Self::Input, secrets: &mut Secrets) -> Record {
         Based::redact(input, secrets)
     }
@@ -88,11 +86,11 @@ impl Recorded for Telling {
     }
 }
 
-impl Daemon for Telling {
+impl Daemon for CibReporter {
     type Jobs = Jobs;
 }
 
-impl Inspect for Telling {
+impl Inspect for CibReporter {
     fn states() -> &'static [&'static str] {
         Based::states()
     }

@@ -12,7 +12,7 @@ use testkit::disk::Folder;
 type CaseResult<T = ()> = Result<T, Box<dyn std::error::Error>>;
 pub(crate) type Case = fn() -> CaseResult;
 
-/// All cases, each of which must hold.
+/// Every case, with its description.
 pub(crate) const ALL: &[(&str, Case)] = &[
     ("a file that was changed behind the daemon's back", file_modified),
     ("a digest that was changed behind the daemon's back", digest_modified),
@@ -32,7 +32,8 @@ fn all_cases_hold() {
     }
 }
 
-fn file(cib: &str, disk: &mut Folder) -> text::BaseText {
+/// Writes `cib.xml` and its digest.
+fn write_cib(cib: &str, disk: &mut Folder) -> text::BaseText {
     let file = text::base_text(&Document::parse(cib.as_bytes()).expect("it is written well"));
     disk.put(names::XML, &file.text);
     disk.put(names::SIG, file.digest.as_bytes());
@@ -41,7 +42,7 @@ fn file(cib: &str, disk: &mut Folder) -> text::BaseText {
 
 fn started() -> CaseResult<Bench> {
     let mut disk = Folder::new();
-    file(CONFIGURED_CIB, &mut disk);
+    write_cib(CONFIGURED_CIB, &mut disk);
     let mut bench = Bench::start(disk, 1)?;
     bench.feed(Input::Validated { valid: true });
     Ok(bench)
@@ -100,7 +101,7 @@ fn replaced() -> CaseResult {
     ensure(bench.is_durable() && bench.disk.content(names::JOURNAL).is_some(), "no journal")?;
     let mut disk = bench.disk.clone();
     let other = CONFIGURED_CIB.replace("uname=\"n1\"", "uname=\"other\"");
-    let other = file(&other, &mut disk);
+    let other = write_cib(&other, &mut disk);
     let mut next = restarted(disk, 2)?;
     let found = text::base_text(&next.started().cib);
     ensure(found.text == other.text, "a change was carried out on what it was not made on")?;
@@ -114,7 +115,7 @@ fn replaced() -> CaseResult {
 /// Two clusters start with the same empty configuration.
 fn journal_of_another_cluster() -> CaseResult {
     let mut disk = Folder::new();
-    let empty = file(EMPTY_CIB, &mut disk);
+    let empty = write_cib(EMPTY_CIB, &mut disk);
     let digest = text::read(Some(&empty.text), None).map_err(|why| format!("{why:?}"))?.digest;
     let base = Base { digest, number: 0 };
     let (mut bytes, check) =
@@ -132,7 +133,7 @@ fn journal_of_another_cluster() -> CaseResult {
 
 fn wrong_digest() -> CaseResult {
     let mut disk = Folder::new();
-    file(CONFIGURED_CIB, &mut disk);
+    write_cib(CONFIGURED_CIB, &mut disk);
     let good = disk.content(names::XML).unwrap_or_default().to_vec();
     let sig = disk.content(names::SIG).unwrap_or_default().to_vec();
     disk.put("cib-4.raw", &good);
@@ -158,7 +159,7 @@ const NEWER: [u8; 16] = [1, 1, 1, 1, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2];
 /// After an interrupted write, the same blocks still hold an older journal's records.
 fn older_blocks() -> CaseResult {
     let mut disk = Folder::new();
-    let xml = file(CONFIGURED_CIB, &mut disk);
+    let xml = write_cib(CONFIGURED_CIB, &mut disk);
     let digest = text::read(Some(&xml.text), None).map_err(|why| format!("{why:?}"))?.digest;
     let head = |id| Header { id, base: Base { digest, number: 0 }, version: Version([1, 4, 0]) };
     let record = |number: u64, epoch: i32, cib: &str| {

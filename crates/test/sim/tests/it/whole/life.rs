@@ -2,15 +2,15 @@
 
 use sansio::observe::{Event, Node, PowerCause, Step};
 use scenario::Scenario;
-use sim::stacks::whole::campaign::DECIDES;
-use sim::stacks::whole::{RESOURCE, Whole, run_scenario};
+use sim::stacks::whole::campaign::ELECTION_AND_DC_STATES;
+use sim::stacks::whole::{RESOURCE, WholeStack, run_scenario};
 use sim::{Config, Keep, Outcome, World};
 
 use crate::scenario_files;
 
 const SECOND: u64 = 1_000_000_000;
 
-/// How many seeds each test plays; more by `WHOLE_SEEDS`.
+/// The seeds of each test. `WHOLE_SEEDS` sets their number.
 fn seeds() -> std::ops::RangeInclusive<u64> {
     let count = std::env::var("WHOLE_SEEDS").ok().and_then(|text| text.parse().ok());
     1..=count.unwrap_or(4)
@@ -20,7 +20,8 @@ fn scenario(name: &str) -> Scenario {
     scenario_files::read(&scenario_files::directory("").join(name))
 }
 
-fn write_down<'a>(lines: impl Iterator<Item = &'a str>) {
+/// Saves the trace if `WHOLE_TRACE` is set. The test's name is appended to that path.
+fn save_trace<'a>(lines: impl Iterator<Item = &'a str>) {
     if let Ok(file) = std::env::var("WHOLE_TRACE") {
         let lines: Vec<&str> = lines.collect();
         let name = std::thread::current().name().unwrap_or("x").replace("::", ".");
@@ -29,15 +30,15 @@ fn write_down<'a>(lines: impl Iterator<Item = &'a str>) {
     }
 }
 
-fn plays(name: &str) {
+fn assert_file_passes(name: &str) {
     for seed in seeds() {
-        passes(&scenario(name), seed);
+        assert_passes(&scenario(name), seed);
     }
 }
 
-fn passes(scenario: &Scenario, seed: u64) -> Outcome {
+fn assert_passes(scenario: &Scenario, seed: u64) -> Outcome {
     let outcome = run_scenario(scenario, seed, Keep::All).expect("it can be simulated");
-    write_down(outcome.lines.iter().map(String::as_str));
+    save_trace(outcome.lines.iter().map(String::as_str));
     let (title, Outcome { failure, violations, missed, .. }) = (&scenario.title, &outcome);
     assert!(
         outcome.passed(),
@@ -48,37 +49,37 @@ fn passes(scenario: &Scenario, seed: u64) -> Outcome {
 
 #[test]
 fn nodes_form_a_cluster() {
-    plays("01-quorum.scn");
+    assert_file_passes("01-quorum.scn");
 }
 
 #[test]
 fn a_service_starts() {
-    plays("02-service.scn");
+    assert_file_passes("02-service.scn");
 }
 
 #[test]
 fn a_killed_node_is_fenced_and_comes_back() {
-    plays("03-node-killed.scn");
+    assert_file_passes("03-node-killed.scn");
 }
 
 #[test]
 fn a_minority_is_fenced() {
-    plays("04-minority-cut.scn");
+    assert_file_passes("04-minority-cut.scn");
 }
 
 #[test]
 fn a_minority_gives_its_resources_up() {
-    plays("05-minority-no-fencing.scn");
+    assert_file_passes("05-minority-no-fencing.scn");
 }
 
 #[test]
 fn each_daemon_is_killed() {
-    plays("daemons/01-killed.scn");
+    assert_file_passes("daemons/01-killed.scn");
 }
 
 #[test]
 fn nodes_stop_and_start() {
-    plays("daemons/02-stop-and-start.scn");
+    assert_file_passes("daemons/02-stop-and-start.scn");
 }
 
 fn three_nodes(text: &str) -> Scenario {
@@ -87,7 +88,7 @@ fn three_nodes(text: &str) -> Scenario {
 
 #[test]
 fn the_members_of_a_group_start_in_order() {
-    let trace = passes(&scenario("02-service.scn"), 1).trace;
+    let trace = assert_passes(&scenario("02-service.scn"), 1).trace;
     let starts = trace.iter().filter_map(|seen| match &seen.event {
         Event::Start { rsc, step } => Some(format!("{rsc} {step:?}")),
         _ => None,
@@ -110,7 +111,7 @@ fn clones_run_everywhere_and_a_lost_promoted_instance_is_replaced() {
         kill $victim
         within 60s fenced $victim
         within 60s active b@promoted";
-    passes(&three_nodes(text), 1);
+    assert_passes(&three_nodes(text), 1);
 }
 
 #[test]
@@ -126,7 +127,7 @@ fn a_header_changes_the_result() {
         ("fencing off because test", "start all\npass 10s\nkill n3\nhold 20s down n3".into()),
         ("pacemaker off", "start all\npass 10s\nkill n3\nhold 20s down n3".into()),
     ] {
-        passes(&three_nodes(&format!("{header}\n{rest}")), 1);
+        assert_passes(&three_nodes(&format!("{header}\n{rest}")), 1);
         let without = run_scenario(&three_nodes(&rest), 1, Keep::Hash).unwrap();
         assert!(without.failure.is_some(), "{header}");
     }
@@ -136,7 +137,7 @@ fn a_header_changes_the_result() {
 fn each_transport_forms_a_ring_with_its_own_packets() {
     let [knet, udpu, udp] = ["knet", "udpu", "udp"].map(|transport| {
         let text = format!("transport {transport}\npacemaker off\nstart all\nwithin 20s view all");
-        passes(&three_nodes(&text), 1).hash
+        assert_passes(&three_nodes(&text), 1).hash
     });
     assert!(knet != udpu && udpu != udp && udp != knet);
 }
@@ -144,7 +145,7 @@ fn each_transport_forms_a_ring_with_its_own_packets() {
 #[test]
 fn only_the_chosen_nodes_write() {
     let text = "start all\npass 10s\nwrite n2\npass 3s\nwrite nobody\npass 6s";
-    let mut writes = passes(&three_nodes(text), 1).trace;
+    let mut writes = assert_passes(&three_nodes(text), 1).trace;
     writes.retain(|seen| matches!(seen.event, Event::Write { step: Step::Ok, .. }));
     assert!((5..10).contains(&writes.len()), "{writes:?}");
     assert!(writes.iter().all(|seen| seen.node == Node(2)), "{writes:?}");
@@ -176,19 +177,19 @@ fn what_cannot_be_simulated_is_an_error() {
     }
 }
 
-/// Lets time pass until `is`, in steps that are shorter than the steps of a join.
-fn until(world: &mut World, seconds: u64, what: &str, is: impl Fn(&World) -> bool) {
+/// Runs until `condition` holds, in steps that are shorter than the phases of a join.
+fn wait_until(world: &mut World, seconds: u64, what: &str, condition: impl Fn(&World) -> bool) {
     let end = world.now() + seconds * SECOND;
-    while !is(world) {
+    while !condition(world) {
         if world.now() >= end {
-            write_down(world.trace().lines());
+            save_trace(world.trace().lines());
             panic!("{what}: not within {seconds} s");
         }
         world.run_until(world.now() + 20_000);
     }
 }
 
-/// The one that decides is idle, and all others follow.
+/// Whether one controller is an idle DC, and all others have joined it.
 fn is_settled(world: &World) -> bool {
     let nodes = world.nodes();
     let state = |node: &Node| world.daemon_state(*node, "pacemaker-controld");
@@ -200,7 +201,7 @@ fn is_settled(world: &World) -> bool {
 fn killed_in(state: &str, kill: impl Fn(&mut World, Node)) {
     for seed in seeds() {
         let config = Config { keep: Keep::All, ..Config::new(seed, 3, RESOURCE) };
-        let mut world = World::new(config, Box::new(Whole::default()));
+        let mut world = World::new(config, Box::new(WholeStack::default()));
         world.nodes().into_iter().for_each(|node| world.start(node));
         let find = |world: &World| {
             let nodes = world.nodes();
@@ -208,16 +209,17 @@ fn killed_in(state: &str, kill: impl Fn(&mut World, Node)) {
                 .into_iter()
                 .find(|node| world.daemon_state(*node, "pacemaker-controld") == Some(state))
         };
-        until(&mut world, 60, state, |world| find(world).is_some());
+        wait_until(&mut world, 60, state, |world| find(world).is_some());
         let victim = find(&world).expect("it is in this state");
         kill(&mut world, victim);
         world.run_until(world.now() + 10 * SECOND);
-        // Nobody fences a node that was lost before it had ever joined.
+        // A node that was lost before it had ever joined is not fenced, so nothing else powers it
+        // on.
         if !world.has_power(victim) {
             world.power_on(victim, PowerCause::Operator);
             world.run_until(world.now() + SECOND);
         }
-        until(&mut world, 120, &format!("seed {seed}: settled after {state}"), is_settled);
+        wait_until(&mut world, 120, &format!("seed {seed}: settled after {state}"), is_settled);
         let violations = scenario::checkers::check(
             &scenario::checkers::Settings::majority(3),
             world.observations(),
@@ -228,14 +230,14 @@ fn killed_in(state: &str, kill: impl Fn(&mut World, Node)) {
 
 #[test]
 fn the_dc_loses_its_power_in_each_state() {
-    for state in DECIDES {
+    for state in ELECTION_AND_DC_STATES {
         killed_in(state, |world, node| world.power_off(node, PowerCause::Fault));
     }
 }
 
 #[test]
 fn the_dc_process_is_killed_in_each_state() {
-    for state in DECIDES {
+    for state in ELECTION_AND_DC_STATES {
         killed_in(state, |world, node| {
             world.kill_daemon(node, "pacemaker-controld").expect("it is a daemon");
         });
@@ -252,9 +254,9 @@ fn holders(world: &World) -> Vec<Node> {
 #[test]
 fn transient_attributes_survive_a_respawn_of_attrd_but_not_a_reboot() {
     for seed in seeds() {
-        let mut world = World::new(Config::new(seed, 3, RESOURCE), Box::new(Whole::default()));
+        let mut world = World::new(Config::new(seed, 3, RESOURCE), Box::new(WholeStack::default()));
         world.nodes().into_iter().for_each(|node| world.start(node));
-        until(&mut world, 60, "a settled cluster", is_settled);
+        wait_until(&mut world, 60, "a settled cluster", is_settled);
         for node in world.nodes() {
             world.order(node, sim::stacks::corosync::CLIENT, "standby-until-reboot").unwrap();
         }

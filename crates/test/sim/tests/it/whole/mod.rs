@@ -1,4 +1,4 @@
-//! Clusters of the whole resource manager in a simulated world.
+//! Simulated clusters that run Corosync and Pacemaker.
 
 mod ideal;
 mod life;

@@ -19,11 +19,11 @@ const HOUR_MS: i64 = 3_600_000;
 
 type Results = BTreeMap<Node, Result<Answer, QueryFailure>>;
 
-/// A responder, and a command that runs once it is ordered to.
+/// A responder, and a query that starts when the test requests it.
 struct QueryNode {
     node: Node,
     responder: Responder,
-    inquiry: Option<PeerQuery>,
+    query: Option<PeerQuery>,
     report: Sender<(Node, Option<Results>)>,
 }
 
@@ -34,32 +34,28 @@ impl Core for QueryNode {
     fn handle(&mut self, now: Now, input: Self::Input) {
         if let Input::ConfigRead(Ok(question)) = input {
             let timeout = Duration::from_secs(TIMEOUT_S);
-            self.inquiry = Some(PeerQuery::new(now, 2, self.node.0.into(), question, timeout));
+            self.query = Some(PeerQuery::new(now, 2, self.node.0.into(), question, timeout));
         } else if self.responder.owns(&input) {
             self.responder.handle(now, input);
-        } else if let Some(inquiry) = &mut self.inquiry {
-            inquiry.handle(now, input);
+        } else if let Some(query) = &mut self.query {
+            query.handle(now, input);
         }
     }
 
     fn handle_timeout(&mut self, now: Now) {
         self.responder.handle_timeout(now);
-        self.inquiry.iter_mut().for_each(|inquiry| inquiry.handle_timeout(now));
+        self.query.iter_mut().for_each(|query| query.handle_timeout(now));
     }
 
     fn poll_output(&mut self) -> Option<Self::Output> {
-        if let Some(done) = self.inquiry.take_if(|inquiry| inquiry.poll_timeout().is_none()) {
+        if let Some(done) = self.query.take_if(|query| query.poll_timeout().is_none()) {
             self.report.send((self.node, done.into_results())).unwrap();
         }
-        self.responder.poll_output().or_else(|| self.inquiry.as_mut()?.poll_output())
+        self.responder.poll_output().or_else(|| self.query.as_mut()?.poll_output())
     }
 
     fn poll_timeout(&self) -> Option<Mono> {
-        self.inquiry
-            .iter()
-            .filter_map(Core::poll_timeout)
-            .chain(self.responder.poll_timeout())
-            .min()
+        self.query.iter().filter_map(Core::poll_timeout).chain(self.responder.poll_timeout()).min()
     }
 }
 
@@ -99,7 +95,7 @@ impl Stack for QueryStack {
         sim::stacks::whole::driven(QueryNode {
             node: boot.node,
             responder,
-            inquiry: None,
+            query: None,
             report: self.1.clone(),
         })
     }
@@ -114,8 +110,9 @@ impl Stack for QueryStack {
     }
 }
 
-/// Four nodes ask at once, which is more than a responder runs. The fifth suffers a fault.
-fn play(seed: u64) -> Vec<(Node, Option<Results>)> {
+/// Four nodes send a query at once, which exceeds a responder's concurrency. The fifth node suffers
+/// a fault.
+fn run_queries(seed: u64) -> Vec<(Node, Option<Results>)> {
     let (report, reports) = channel();
     let stack = QueryStack(Corosync { shape: Shape::plain() }, report);
     let mut world = World::new(Config::new(seed, NODES, "none"), Box::new(stack));
@@ -142,18 +139,22 @@ fn play(seed: u64) -> Vec<(Node, Option<Results>)> {
 fn every_healthy_node_answers_its_own_question() {
     let mut failures = Vec::new();
     for seed in 0..100 {
-        let reports = play(seed);
+        let reports = run_queries(seed);
         assert_eq!(reports.len(), 4, "seed {seed}: an inquiry did not complete");
-        for (asker, results) in reports {
+        for (requester, results) in reports {
             let mut results = results.expect("the group was joined");
             failures.extend(results.remove(&Node(NODES)).and_then(Result::err));
             assert_eq!(results.len(), 4, "seed {seed}");
             for (node, result) in results {
                 let answer = result.unwrap_or_else(|why| panic!("seed {seed}, {node}: {why}"));
-                assert_eq!(answer.bytes, format!("{node} to {asker}").as_bytes(), "seed {seed}");
-                let is_skewed = (node == Node(2)) != (asker == Node(2));
+                assert_eq!(
+                    answer.bytes,
+                    format!("{node} to {requester}").as_bytes(),
+                    "seed {seed}"
+                );
+                let is_skewed = (node == Node(2)) != (requester == Node(2));
                 assert_eq!(answer.clock.exceeds(500 * HOUR_MS), is_skewed, "seed {seed}");
-                assert!(node != asker || !answer.clock.exceeds(0), "seed {seed}");
+                assert!(node != requester || !answer.clock.exceeds(0), "seed {seed}");
             }
         }
     }

@@ -1,10 +1,10 @@
-//! Seeds with random faults; `WHOLE_SEEDS` for more. `cargo xtask sim --stack whole` runs
-//! the same ones, faster, and repeats one.
+//! Seeds with random faults, and regression seeds. `WHOLE_SEEDS` sets the number of random ones.
+//! `cargo xtask sim --stack whole` runs the same seeds faster, and can repeat one.
 
 use sim::campaign::{Extent, campaign, never_reached};
 use sim::stacks::whole::campaign::{Cluster, Failover, RemoteCluster};
 
-/// From so many seeds on everything must have occurred.
+/// A campaign of this many seeds must reach every state, timer and fault.
 const ENOUGH_TO_REACH_ALL: u64 = 300;
 
 fn number(name: &str) -> Option<u64> {
@@ -31,7 +31,7 @@ fn every_failover_trial_passes_with_and_without_the_option() {
     }
 }
 
-/// Administrators who set the same again and again kept the copies from being compared.
+/// Repeated identical updates kept the CIB managers from comparing their copies.
 #[test]
 fn copies_that_went_apart_in_a_join_become_equal() {
     let summary = campaign(&Cluster, 1721, Extent::Seeds(1), None, |_| {});

@@ -1,4 +1,4 @@
-//! Campaigns of the membership daemon over knet.
+//! The `knet` campaign: Corosync with the knet transport.
 //!
 //! Half of the seeds add link faults to those of [`CorosyncCampaign`]. The others have only faults
 //! that knet must hide, one at a time, and their membership must never change.
@@ -9,7 +9,7 @@ use sansio::observe::{Event, Node, Observation};
 use scenario::Picture;
 
 use super::profile::Profile;
-use super::{CorosyncCampaign, plan_of};
+use super::{CorosyncCampaign, build_plan};
 use crate::campaign::draw::{Draw, MILLI, Maker, SECOND};
 use crate::campaign::{Fault, LinkFault, Plan, Recovery, Runner, Subject};
 use crate::stacks::corosync::knet::KnetShape;
@@ -26,11 +26,11 @@ impl Subject for KnetCampaign {
         "knet"
     }
 
-    fn plan(&self, seed: u64, wanted: Option<u32>) -> Plan {
+    fn plan(&self, seed: u64, requested_nodes: Option<u32>) -> Plan {
         let mut rng = Rng::new(seed).fork(0x6e7);
         let (profile, nodes, mut shape) = loop {
-            let profile = Profile::draw(&mut rng, wanted);
-            let nodes = wanted.unwrap_or(profile.nodes);
+            let profile = Profile::draw(&mut rng, requested_nodes);
+            let nodes = requested_nodes.unwrap_or(profile.nodes);
             let shape = profile.shape(&mut rng, nodes);
             if shape.listed && (profile.any_size || nodes == profile.nodes) {
                 break (profile, nodes, shape);
@@ -40,11 +40,11 @@ impl Subject for KnetCampaign {
         (shape.multicast, shape.netmtu, shape.knet) = (false, 65_536, Some(knet.clone()));
         if knet.must_stay_whole {
             shape.token_ms = shape.token_ms.max(1000);
-            return plan_of(seed, rng, (nodes, shape), |maker| hidden_faults(maker, &knet));
+            return build_plan(seed, rng, (nodes, shape), |maker| add_masked_faults(maker, &knet));
         }
         let mut menu = profile.menu(&shape);
         menu.extend([cut_link as Draw, lose_packets, flap, shrink_mtu, slow_node]);
-        plan_of(seed, rng, (nodes, shape), |maker| maker.make(&menu))
+        build_plan(seed, rng, (nodes, shape), |maker| maker.make(&menu))
     }
 
     fn runner(&self) -> Runner<'_> {
@@ -79,7 +79,8 @@ impl Subject for KnetCampaign {
         ]
     }
 
-    /// Knet's sockets outlast their interfaces, so nothing checks those.
+    /// Knet's sockets outlast their interfaces, so the `downcheck` timer is never armed. The other
+    /// timers are unreachable for the same reasons as in [`CorosyncCampaign`].
     fn unreachable(&self) -> &'static [(&'static str, &'static str)] {
         &[
             ("corosync", "downcheck"),
@@ -161,8 +162,9 @@ fn draw_links(rng: &mut Rng) -> KnetShape {
     }
 }
 
-/// Each fault has ended, and its link is up again, before the next begins.
-fn hidden_faults(maker: &mut Maker, knet: &KnetShape) {
+/// Adds faults that knet must hide. Each has ended, and its link is up again, before the next
+/// begins.
+fn add_masked_faults(maker: &mut Maker, knet: &KnetShape) {
     let mut menu = vec![cut_link as Draw, lose_packets, flap, shrink_mtu, change_key];
     menu.push(change_unevenly);
     menu.extend((maker.nodes.len() > 2).then_some(cut_pair as Draw));
@@ -178,64 +180,66 @@ fn hidden_faults(maker: &mut Maker, knet: &KnetShape) {
     }
 }
 
-/// Link 0 or 1 fails for all nodes, for one node, or in one direction from or to one node.
-fn on_link(maker: &mut Maker, fault: &LinkFault) -> Vec<Fault> {
+/// Applies `fault` to link 0 or 1: for all nodes, for one node, or in one direction from or to one
+/// node.
+fn link_faults(maker: &mut Maker, fault: &LinkFault) -> Vec<Fault> {
     let (node, link) = (maker.node(), Link(maker.rng.chance(300).into()));
     let kind = maker.rng.below(4);
-    let is_hit = |from: Node, to: Node| match kind {
+    let is_affected = |from: Node, to: Node| match kind {
         0 => true,
         1 => from == node || to == node,
         2 => from == node,
         _ => to == node,
     };
     let pairs = maker.nodes.iter().flat_map(|from| maker.nodes.iter().map(move |to| (*from, *to)));
-    let pairs = pairs.filter(|(from, to)| from != to && is_hit(*from, *to));
+    let pairs = pairs.filter(|(from, to)| from != to && is_affected(*from, *to));
     pairs.map(|(from, to)| Fault::OnLink(from, to, link, fault.clone())).collect()
 }
 
-fn for_a_while(maker: &mut Maker, at: u64, faults: Vec<Fault>) {
+/// Adds the faults, and heals the network up to 5 s later.
+fn add_until_healed(maker: &mut Maker, at: u64, faults: Vec<Fault>) {
     faults.into_iter().for_each(|fault| maker.add(at, fault));
     let end = maker.later(at, 200, 5_000);
     maker.add(end, Fault::HealNetwork);
 }
 
 fn cut_link(maker: &mut Maker, at: u64) {
-    let faults = on_link(maker, &LinkFault::Cut);
-    for_a_while(maker, at, faults);
+    let faults = link_faults(maker, &LinkFault::Cut);
+    add_until_healed(maker, at, faults);
 }
 
 fn lose_packets(maker: &mut Maker, at: u64) {
     let loss = maker.rng.pick(&[10, 10, 50, 200]).copied().unwrap_or(10);
-    let faults = on_link(maker, &LinkFault::Loss(loss));
-    for_a_while(maker, at, faults);
+    let faults = link_faults(maker, &LinkFault::Loss(loss));
+    add_until_healed(maker, at, faults);
 }
 
 fn shrink_mtu(maker: &mut Maker, at: u64) {
     let mtu = usize::try_from(maker.rng.range(576, 1450)).unwrap_or(576);
-    let faults = on_link(maker, &LinkFault::Mtu(mtu));
-    for_a_while(maker, at, faults);
+    let faults = link_faults(maker, &LinkFault::Mtu(mtu));
+    add_until_healed(maker, at, faults);
 }
 
 fn flap(maker: &mut Maker, mut at: u64) {
-    let faults = on_link(maker, &LinkFault::Cut);
-    let most_ms = maker.rng.pick(&[20, 200, 700]).copied().unwrap_or(200);
+    let faults = link_faults(maker, &LinkFault::Cut);
+    let max_ms = maker.rng.pick(&[20, 200, 700]).copied().unwrap_or(200);
     for _ in 0..maker.rng.range(2, 6) {
         faults.iter().for_each(|fault| maker.add(at, fault.clone()));
-        at = maker.later(at, 1, most_ms);
+        at = maker.later(at, 1, max_ms);
         maker.add(at, Fault::HealNetwork);
-        at = maker.later(at, 1, most_ms);
+        at = maker.later(at, 1, max_ms);
     }
 }
 
 /// One direction between two nodes fails on all links.
 fn cut_pair(maker: &mut Maker, at: u64) {
     let (from, to) = (maker.node(), maker.node());
-    for_a_while(maker, at, vec![Fault::OneWay(from, to)]);
+    add_until_healed(maker, at, vec![Fault::OneWay(from, to)]);
 }
 
 fn slow_node(maker: &mut Maker, at: u64) {
     let node = maker.node();
-    for_a_while(maker, at, vec![Fault::Throttle(node, 100_000)]);
+    add_until_healed(maker, at, vec![Fault::Throttle(node, 100_000)]);
 }
 
 fn change_key(maker: &mut Maker, at: u64) {
@@ -245,12 +249,12 @@ fn change_key(maker: &mut Maker, at: u64) {
 /// One node has missed a new key or new links, or cannot use its files.
 fn change_unevenly(maker: &mut Maker, at: u64) {
     let number = maker.rng.pick(&[configuration::OTHER_KEY, configuration::SHIFTED_LINKS]).copied();
-    let own = maker.rng.pick(&[configuration::FIRST, configuration::WRONG]).copied();
+    let own = maker.rng.pick(&[configuration::INITIAL, configuration::INVALID]).copied();
     let odd = maker.node();
-    maker.read_unevenly(at, number.unwrap_or_default(), odd, own.unwrap_or_default());
+    maker.reload_unevenly(at, number.unwrap_or_default(), odd, own.unwrap_or_default());
     // The phases of a key change time out after 10 s.
     let end = maker.later(at, 1_000, 15_000);
-    maker.read_again(end, configuration::FIRST);
+    maker.reload_config(end, configuration::INITIAL);
 }
 
 fn shift_links(maker: &mut Maker, at: u64) {
@@ -258,7 +262,7 @@ fn shift_links(maker: &mut Maker, at: u64) {
 }
 
 fn reload_and_revert(maker: &mut Maker, at: u64, number: u32) {
-    maker.read_again(at, number);
+    maker.reload_config(at, number);
     let end = maker.later(at, 1_000, 3_000);
-    maker.read_again(end, configuration::FIRST);
+    maker.reload_config(end, configuration::INITIAL);
 }

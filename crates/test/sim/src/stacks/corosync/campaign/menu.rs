@@ -1,5 +1,4 @@
-//! What can happen to a cluster of the membership daemon beyond what can happen
-//! to any.
+//! Fault generators for Corosync clusters, in addition to those that all stacks share.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +10,7 @@ use crate::campaign::draw::{MILLI, Maker, SECOND};
 use crate::stacks::corosync::{DAEMON, shape::configuration};
 
 impl Maker {
-    /// Datagrams that nobody should send.
+    /// Injects corrupted and replayed datagrams.
     pub(super) fn hostile(&mut self, at: u64) {
         let (from, to) = (self.node(), self.node());
         let count = u32::try_from(self.rng.range(20, 150)).unwrap_or(20);
@@ -29,7 +28,7 @@ impl Maker {
         self.add(end, Fault::Disk(node, DiskWeather::default()));
     }
 
-    /// A disk that does not answer for longer than the daemon waits.
+    /// A disk takes longer than the daemon's write timeout.
     pub(in crate::stacks) fn hanging_disk(&mut self, at: u64) {
         let node = self.node();
         let hung = DiskWeather { latency_ns: (4 * SECOND, 9 * SECOND), ..DiskWeather::default() };
@@ -41,12 +40,13 @@ impl Maker {
         self.add(end, Fault::Disk(node, DiskWeather::default()));
     }
 
-    /// One node has another file than the others at a reload, and reads it alone too.
+    /// At a cluster-wide reload, one node has a different corosync.conf than the others. That node
+    /// then reloads by itself.
     pub(super) fn reconfigure_unevenly(&mut self, at: u64) {
         let odd = self.node();
         let can_shrink = self.nodes.len() >= 4;
-        let own = if can_shrink { configuration::WITHOUT_LAST } else { configuration::WRONG };
-        self.read_unevenly(at, configuration::SLOWER, odd, own);
+        let own = if can_shrink { configuration::WITHOUT_LAST } else { configuration::INVALID };
+        self.reload_unevenly(at, configuration::SLOWER, odd, own);
         let alone = self.later(at, 2, 2_000);
         self.add(alone, Fault::Reload(odd));
         if self.rng.chance(500) {
@@ -54,36 +54,36 @@ impl Maker {
             self.add(again, Fault::KillDaemon(node, DAEMON));
         }
         let end = self.later(alone, 3_000, 9_000);
-        self.read_again(end, configuration::FIRST);
+        self.reload_config(end, configuration::INITIAL);
     }
 
-    /// A reload for which `odd` has the files `own`, and the other nodes have `number`.
-    pub(super) fn read_unevenly(&mut self, at: u64, number: u32, odd: Node, own: u32) {
-        let asker = self.node();
+    /// Reloads with the configuration `own` on the node `odd`, and `number` on all other nodes.
+    pub(super) fn reload_unevenly(&mut self, at: u64, number: u32, odd: Node, own: u32) {
+        let requester = self.node();
         for node in self.nodes.clone() {
             self.add(at, Fault::Configure(node, if node == odd { own } else { number }));
         }
-        self.add(at + MILLI, Fault::Order(asker, "reload".into()));
+        self.add(at + MILLI, Fault::Order(requester, "reload".into()));
     }
 
-    /// Another configuration, on all nodes or on some, and the order to read it;
-    /// later the first one again.
+    /// Reloads a different configuration on all nodes, and later restores the initial one.
     pub(super) fn reconfigure(&mut self, at: u64) {
         let can_shrink = self.nodes.len() >= 4;
-        let numbers = [configuration::SLOWER, configuration::WRONG, configuration::WITHOUT_LAST];
+        let numbers = [configuration::SLOWER, configuration::INVALID, configuration::WITHOUT_LAST];
         let numbers = if can_shrink { &numbers[..] } else { &numbers[..2] };
         let number = self.rng.pick(numbers).copied().unwrap_or(configuration::SLOWER);
-        self.read_again(at, number);
+        self.reload_config(at, number);
         let end = self.later(at, 1_000, 8_000);
-        self.read_again(end, configuration::FIRST);
+        self.reload_config(end, configuration::INITIAL);
     }
 
-    pub(super) fn read_again(&mut self, at: u64, number: u32) {
-        let asker = self.node();
+    /// Installs the configuration `number` on all nodes, and requests a reload on one of them.
+    pub(super) fn reload_config(&mut self, at: u64, number: u32) {
+        let requester = self.node();
         for node in self.nodes.clone() {
             self.add(at, Fault::Configure(node, number));
         }
-        self.add(at + MILLI, Fault::Order(asker, "reload".into()));
+        self.add(at + MILLI, Fault::Order(requester, "reload".into()));
     }
 
     /// `corosync-quorumtool -e`.
@@ -93,15 +93,15 @@ impl Maker {
         self.add(at, Fault::Order(node, format!("expected {votes}")));
     }
 
-    /// `corosync-cfgtool -H`, with all that can be said to others.
+    /// `corosync-cfgtool -H`, in a random shutdown mode.
     pub(super) fn shut_down(&mut self, at: u64) {
         let (node, flags) = (self.node(), self.rng.below(3));
         self.add(at, Fault::Order(node, format!("shutdown {flags}")));
     }
 
-    /// A daemon starts while its disk is slow, and is killed before the disk has
-    /// answered; when it comes back, it is alone.
-    pub(super) fn killed_at_its_start(&mut self, at: u64) {
+    /// Corosync starts while its disk is slow, and is killed before the write completes. The node
+    /// is partitioned from the others, so it restarts alone.
+    pub(super) fn kill_during_startup(&mut self, at: u64) {
         let node = self.node();
         let mut weather =
             DiskWeather { latency_ns: (400 * MILLI, 2 * SECOND), ..DiskWeather::default() };
@@ -122,8 +122,8 @@ impl Maker {
         self.add(when + 5 * SECOND, Fault::HealNetwork);
     }
 
-    /// All nodes start anew, and find each other in two parts.
-    pub(super) fn start_apart(&mut self, at: u64) {
+    /// Corosync restarts on all nodes while the network is split in two.
+    pub(super) fn restart_partitioned(&mut self, at: u64) {
         let sides = self.two_sides();
         self.add(at, Fault::Cut(sides));
         for node in self.nodes.clone() {
@@ -134,9 +134,8 @@ impl Maker {
         self.add(end, Fault::HealNetwork);
     }
 
-    /// A cut for long enough that a window for the last man is over, then
-    /// another one within the part that was left; those who were cut off start
-    /// anew.
+    /// Partitions the cluster for longer than `last_man_standing_window`, and then splits the
+    /// larger partition again. The nodes that were cut off restart Corosync.
     pub(super) fn shrink_and_start(&mut self, at: u64) {
         let order = self.shuffled();
         let count = order.len();
@@ -157,8 +156,7 @@ impl Maker {
         self.add(end, Fault::HealNetwork);
     }
 
-    /// Some leave in good order, one after the other, and start anew by
-    /// themselves.
+    /// Some nodes leave cleanly, one after the other, and then restart in a partition of their own.
     pub(super) fn leave_and_start(&mut self, at: u64) {
         let order = self.shuffled();
         let stay = self.rng.range(1, order.len() as u64 / 2 + 1);
@@ -194,7 +192,7 @@ impl Maker {
         order
     }
 
-    /// A cut into two parts for as long as it takes both to find themselves.
+    /// Splits the network in two for long enough that both sides form a ring.
     pub(in crate::stacks) fn long_cut(&mut self, at: u64) {
         let sides = self.two_sides();
         self.add(at, Fault::Cut(sides));
@@ -202,7 +200,7 @@ impl Maker {
         self.add(end, Fault::HealNetwork);
     }
 
-    /// A node stands still for longer than the others wait for it.
+    /// Freezes a node for longer than the token timeout.
     pub(in crate::stacks) fn long_freeze(&mut self, at: u64) {
         let node = self.node();
         self.add(at, Fault::Freeze(node));

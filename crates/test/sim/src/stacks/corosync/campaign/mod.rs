@@ -1,4 +1,4 @@
-//! Campaigns of the membership daemon.
+//! The `corosync` campaign: random faults on Corosync and all its services.
 
 mod knet;
 mod menu;
@@ -21,7 +21,7 @@ use crate::{Stack, World};
 pub(in crate::stacks) use knet::KnetCampaign;
 use profile::Profile;
 
-/// The membership daemon with all its services.
+/// The `corosync` campaign: random faults on Corosync and all its services.
 pub(in crate::stacks) struct CorosyncCampaign;
 
 impl Subject for CorosyncCampaign {
@@ -73,42 +73,43 @@ impl Recovery for CorosyncCampaign {
         let shape: &Shape = plan.shape.get();
         settings.votes.extend(shape.votes.iter().map(|(node, votes)| (*node, *votes)));
         let total: u32 = settings.votes.values().sum();
-        // A node that is not listed any more has no vote.
-        let by_number = shape.quorum.is_empty() && !leaves_out(plan);
-        settings.quorum = if by_number { total / 2 + 1 } else { 0 };
+        // A node that was removed from the nodelist has no vote.
+        let is_simple_majority = shape.quorum.is_empty() && !removes_node(plan);
+        settings.quorum = if is_simple_majority { total / 2 + 1 } else { 0 };
         settings.may_split = may_split(plan, shape);
-        settings.wait_for_all = waits(plan, shape);
+        settings.wait_for_all = waits_for_all(plan, shape);
         settings.watched = true;
         settings.may_restart_lower = settings.votes.keys().copied().collect();
-        // As long as the others wait, with the longer token that a reload may have set.
+        // The consensus and token timeouts let the other nodes wait this long for a paused node. It
+        // allows for the longer token timeout that a reload may set.
         settings.pause_ns = u64::from(shape.token_ms) * MILLI / 5 * 8;
         if settings.may_split {
             settings.quorum = 0;
         }
     }
 
-    /// Detection, agreement with all and then without, a ring and its
-    /// synchronization; a node alone may look for others in between.
+    /// Allows for failure detection, a failed and a successful consensus, and the synchronization
+    /// of the new ring. An isolated node may start another gather phase in between.
     fn settle_ns(&self, plan: &Plan) -> Option<u64> {
         let shape: &Shape = plan.shape.get();
         Some(3 * u64::from(shape.token_ms + shape.consensus_ms()) * MILLI + SECOND)
     }
 
-    /// As long as it takes a few times: rings of parts merge with each other, and
-    /// daemons that gave up on their disk start again.
+    /// Allows for several membership changes: the partitions' rings merge, and daemons that exited
+    /// because of their disk restart.
     fn converge_ns(&self, plan: &Plan) -> u64 {
         30 * SECOND + 4 * self.settle_ns(plan).unwrap_or(0)
     }
 
     fn heal(&self, world: &mut World) {
         for node in world.nodes() {
-            world.configure(node, configuration::FIRST);
+            world.configure(node, configuration::INITIAL);
             world.reload(node);
         }
     }
 
-    /// One quorate ring of all, in which everybody is delivered something of
-    /// everybody.
+    /// The cluster has converged when all nodes are in one quorate ring, and each has received a
+    /// message from every node.
     fn obstacle(
         &self,
         _: &Plan,
@@ -144,33 +145,33 @@ impl Recovery for CorosyncCampaign {
 /// Whether an option of the table in docs/spec/quorum.md lets two partitions act.
 fn may_split(plan: &Plan, shape: &Shape) -> bool {
     let waits = shape.has("wait_for_all: 1");
-    let ordered = |timed: &Timed| match &timed.fault {
+    let is_set_expected = |timed: &Timed| match &timed.fault {
         Fault::Order(_, order) => order.starts_with("expected"),
         _ => false,
     };
     shape.has("two_node: 1")
         || !waits && (shape.has("last_man_standing: 1") || shape.has("allow_downscale: 1"))
-        || plan.faults.iter().any(ordered)
+        || plan.faults.iter().any(is_set_expected)
 }
 
-/// Whether nobody acts before all were there; where the number that is expected
-/// can become smaller, all are fewer.
-fn waits(plan: &Plan, shape: &Shape) -> bool {
+/// Whether the `wait_for_all` rule can be checked: no node has quorum until it has seen all nodes.
+/// That does not apply if the expected votes can decrease.
+fn waits_for_all(plan: &Plan, shape: &Shape) -> bool {
     let shrinks = shape.has("last_man_standing: 1") || shape.has("allow_downscale: 1");
     let waits = shape.has("wait_for_all: 1") || shape.has("two_node: 1");
-    let one_way = shrinks || leaves_out(plan);
+    let may_shrink = shrinks || removes_node(plan);
     let listed_all = shape.listed;
-    waits && !one_way && listed_all && !may_be_ordered(plan)
+    waits && !may_shrink && listed_all && !sets_expected_votes(plan)
 }
 
-/// Whether some configuration lists one node less.
-fn leaves_out(plan: &Plan) -> bool {
+/// Whether the plan removes a node from the nodelist.
+fn removes_node(plan: &Plan) -> bool {
     let is_shorter =
         |timed: &Timed| matches!(timed.fault, Fault::Configure(_, configuration::WITHOUT_LAST));
     plan.faults.iter().any(is_shorter)
 }
 
-fn may_be_ordered(plan: &Plan) -> bool {
+fn sets_expected_votes(plan: &Plan) -> bool {
     plan.faults.iter().any(|timed| match &timed.fault {
         Fault::Order(_, order) => order.starts_with("expected"),
         _ => false,
@@ -181,10 +182,10 @@ fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
     let nodes = nodes.filter(|_| profile.any_size).unwrap_or(profile.nodes);
     let shape = profile.shape(&mut rng, nodes);
     let menu = profile.menu(&shape);
-    plan_of(seed, rng, (nodes, shape), |maker| maker.make(&menu))
+    build_plan(seed, rng, (nodes, shape), |maker| maker.make(&menu))
 }
 
-fn plan_of(
+fn build_plan(
     seed: u64,
     mut rng: Rng,
     (nodes, shape): (u32, Shape),
@@ -253,10 +254,13 @@ const FAULTS: &[&str] = &[
     "order: shutdown",
 ];
 
-/// The heartbeat is off, no client is a quorum device, nobody but the client that
-/// asks for a shutdown could object to it, a ring that has stopped is gone with
-/// its process, only with a file of 1.x votes are written again, and no member takes long to read
-/// its files.
+/// Timers that no plan reaches:
+/// - The heartbeat is disabled.
+/// - No client is a quorum device.
+/// - Only the client that requests a shutdown could veto it.
+/// - The process exits as soon as its ring has stopped.
+/// - The votes file is rewritten only if it has Corosync 1.x's format.
+/// - No member is slow to read its configuration.
 const UNREACHABLE: &[(&str, &str)] = &[
     ("corosync", "heartbeat"),
     ("corosync", "quorum-device"),

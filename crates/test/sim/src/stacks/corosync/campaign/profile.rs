@@ -1,4 +1,4 @@
-//! Kinds of clusters: which options they have, and what happens to them.
+//! The kinds of Corosync cluster in a campaign, each with its quorum options and faults.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,44 +8,44 @@ use sansio::observe::Node;
 use crate::campaign::draw::{Draw, Maker};
 use crate::stacks::corosync::shape::{Shape, Work};
 
-/// A kind of cluster.
+/// A kind of cluster, with its size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Profile {
     kind: Kind,
     pub(super) nodes: u32,
-    /// Whether it can have any number of nodes.
+    /// Whether `--nodes` may override the size.
     pub(super) any_size: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
-    /// No options.
+    /// No quorum options.
     Plain,
-    /// No options, and a ring under load: long messages, a bad network.
+    /// No quorum options, large messages and an unreliable network.
     Busy,
-    /// Ring ids are what is at stake: disks and starts.
+    /// Disk faults and restarts, which test the stored ring ID.
     Disks,
-    /// Nodes with more votes, or none.
+    /// Some nodes have several votes, or none.
     Weighted,
     WaitForAll,
     TwoNode,
-    /// two_node where no nodelist contradicts it, and there are three.
+    /// Three nodes with `two_node`, which is possible only without a nodelist.
     TwoNodeOfThree,
     TieBreaker,
-    LastMan {
+    LastManStanding {
         waits: bool,
     },
     Downscale {
         waits: bool,
     },
-    /// No nodelist: what was seen is on disk.
-    Tracking,
-    /// An administrator who lowers what is expected.
-    Expected,
+    /// `expected_votes_tracking` without a nodelist, so the highest vote count is stored on disk.
+    VotesTracking,
+    /// An administrator lowers the expected votes.
+    SetExpectedVotes,
 }
 
 impl Profile {
-    /// The kind of a seed.
+    /// Draws a profile. The weights are per mille, and the remainder goes to [`Kind::Expected`].
     pub(super) fn draw(rng: &mut Rng, nodes: Option<u32>) -> Self {
         let kinds = [
             (200, Kind::Plain),
@@ -56,11 +56,11 @@ impl Profile {
             (60, Kind::TwoNode),
             (30, Kind::TwoNodeOfThree),
             (80, Kind::TieBreaker),
-            (40, Kind::LastMan { waits: false }),
-            (50, Kind::LastMan { waits: true }),
+            (40, Kind::LastManStanding { waits: false }),
+            (50, Kind::LastManStanding { waits: true }),
             (25, Kind::Downscale { waits: false }),
             (35, Kind::Downscale { waits: true }),
-            (40, Kind::Tracking),
+            (40, Kind::VotesTracking),
         ];
         let mut share = rng.below(1000);
         for (weight, kind) in kinds {
@@ -69,10 +69,10 @@ impl Profile {
             }
             share -= weight;
         }
-        Self::of(Kind::Expected, rng, nodes)
+        Self::of(Kind::SetExpectedVotes, rng, nodes)
     }
 
-    /// The kind in which a mistake shows; None: any.
+    /// The profile that is most likely to reveal this mutant.
     pub(super) fn for_mutant(mutant: &str, rng: &mut Rng) -> Option<Self> {
         let kind = match mutant.split('/').next()? {
             "TOTEM-3" => Kind::Disks,
@@ -80,17 +80,17 @@ impl Profile {
             "VQ-2" => Kind::WaitForAll,
             "VQ-3" if mutant.ends_with("weaken") => Kind::TwoNodeOfThree,
             "VQ-4" | "VQ-15" => Kind::TieBreaker,
-            "VQ-5" => Kind::LastMan { waits: true },
-            "VQ-6" => Kind::Tracking,
+            "VQ-5" => Kind::LastManStanding { waits: true },
+            "VQ-6" => Kind::VotesTracking,
             _ => Kind::Plain,
         };
         let profile = Self::of(kind, rng, None);
-        // Only where two of five can be half of the votes.
+        // This mutant shows only where two of five nodes can count as half of the votes.
         let odd = mutant == "VQ-4/weaken";
         Some(if odd { Self { nodes: 5, ..profile } } else { profile })
     }
 
-    fn of(kind: Kind, rng: &mut Rng, wanted: Option<u32>) -> Self {
+    fn of(kind: Kind, rng: &mut Rng, requested_nodes: Option<u32>) -> Self {
         let sizes: &[u32] = match kind {
             Kind::Plain => &[2, 3, 3, 3, 4, 5, 5, 6, 7, 9, 16],
             Kind::Busy => &[2, 3, 3, 3, 4, 5, 5, 6, 8],
@@ -99,18 +99,21 @@ impl Profile {
             Kind::TwoNode => &[2],
             Kind::TwoNodeOfThree => &[3],
             Kind::TieBreaker => &[2, 3, 4, 4, 4, 5, 5, 6],
-            Kind::LastMan { .. } | Kind::Downscale { .. } | Kind::Expected => &[4, 5, 5, 6],
-            Kind::Tracking => &[4, 5, 6],
+            Kind::LastManStanding { .. } | Kind::Downscale { .. } | Kind::SetExpectedVotes => {
+                &[4, 5, 5, 6]
+            }
+            Kind::VotesTracking => &[4, 5, 6],
         };
         let nodes = rng.pick(sizes).copied().unwrap_or(3);
         let any_size = matches!(kind, Kind::Plain | Kind::Busy);
-        let nodes = if any_size && wanted.is_none() && rng.chance(12) { 32 } else { nodes };
+        let nodes =
+            if any_size && requested_nodes.is_none() && rng.chance(12) { 32 } else { nodes };
         Self { kind, nodes, any_size }
     }
 
-    /// The configuration of such a cluster.
+    /// Draws the cluster's configuration.
     pub(super) fn shape(self, rng: &mut Rng, nodes: u32) -> Shape {
-        let unlisted = matches!(self.kind, Kind::Tracking | Kind::TwoNodeOfThree);
+        let unlisted = matches!(self.kind, Kind::VotesTracking | Kind::TwoNodeOfThree);
         let large = nodes > 8;
         let tokens = if large { [800, 1000, 1000] } else { [300, 500, 1000] };
         let unchanged = if large { [3, 3, 4] } else { [3, 5, 30] };
@@ -140,7 +143,7 @@ impl Profile {
                 votes.insert(Node(node), u32::try_from(rng.range(0, 3)).unwrap_or(1));
             }
         }
-        // Somebody must have a vote.
+        // At least one node must have a vote.
         votes.remove(&Node(1));
         votes
     }
@@ -148,7 +151,9 @@ impl Profile {
     fn options(self, rng: &mut Rng, nodes: u32) -> Vec<String> {
         let waits = "wait_for_all: 1";
         let lines: Vec<&str> = match self.kind {
-            Kind::Plain | Kind::Busy | Kind::Disks | Kind::Weighted | Kind::Expected => vec![],
+            Kind::Plain | Kind::Busy | Kind::Disks | Kind::Weighted | Kind::SetExpectedVotes => {
+                vec![]
+            }
             Kind::WaitForAll => vec![waits],
             Kind::TwoNode => vec!["two_node: 1"],
             Kind::TwoNodeOfThree => vec!["two_node: 1", "expected_votes: 2"],
@@ -163,7 +168,7 @@ impl Profile {
                 }
                 return lines;
             }
-            Kind::LastMan { waits: is_on } => {
+            Kind::LastManStanding { waits: is_on } => {
                 let mut lines = vec!["last_man_standing: 1", "last_man_standing_window: 1500"];
                 lines.extend(is_on.then_some(waits));
                 lines
@@ -173,7 +178,7 @@ impl Profile {
                 lines.extend(is_on.then_some(waits));
                 lines
             }
-            Kind::Tracking => vec!["expected_votes: 2", "expected_votes_tracking: 1"],
+            Kind::VotesTracking => vec!["expected_votes: 2", "expected_votes_tracking: 1"],
         };
         lines.into_iter().map(str::to_owned).collect()
     }
@@ -183,7 +188,7 @@ impl Profile {
         let nodes = u64::from(nodes);
         let per_node = if busy { rng.range(15, 120) } else { rng.range(60, 500) };
         let small = nodes <= 5;
-        let share = |rng: &mut Rng, most: u64| u32::try_from(rng.below(most)).unwrap_or(0);
+        let share = |rng: &mut Rng, max: u64| u32::try_from(rng.below(max)).unwrap_or(0);
         Work {
             mean_ms: per_node * nodes,
             bulk: if busy { share(rng, 250) } else { 5 },
@@ -196,7 +201,7 @@ impl Profile {
         }
     }
 
-    /// What happens to such a cluster.
+    /// The fault generators for this profile.
     pub(super) fn menu(self, shape: &Shape) -> Vec<Draw> {
         let mut menu = self.own_menu();
         if !shape.listed {
@@ -236,18 +241,20 @@ impl Profile {
                 Maker::hanging_disk,
                 Maker::start_on_failing_disk,
                 Maker::crash_while_writing,
-                Maker::killed_at_its_start,
-                Maker::killed_at_its_start,
+                Maker::kill_during_startup,
+                Maker::kill_during_startup,
             ],
             Kind::Weighted => vec![Maker::cut, Maker::long_cut, Maker::leave_and_start],
-            Kind::WaitForAll => vec![Maker::start_apart, Maker::long_cut, Maker::start_apart],
-            Kind::TwoNode => vec![Maker::cut, Maker::start_apart],
+            Kind::WaitForAll => {
+                vec![Maker::restart_partitioned, Maker::long_cut, Maker::restart_partitioned]
+            }
+            Kind::TwoNode => vec![Maker::cut, Maker::restart_partitioned],
             Kind::TwoNodeOfThree => vec![Maker::kill_daemon, Maker::leave],
-            Kind::TieBreaker => vec![Maker::long_cut, Maker::start_apart, Maker::long_cut],
-            Kind::LastMan { .. } => vec![Maker::shrink_and_start, Maker::long_cut],
+            Kind::TieBreaker => vec![Maker::long_cut, Maker::restart_partitioned, Maker::long_cut],
+            Kind::LastManStanding { .. } => vec![Maker::shrink_and_start, Maker::long_cut],
             Kind::Downscale { .. } => vec![Maker::leave_and_start, Maker::long_cut],
-            Kind::Tracking => vec![Maker::start_apart],
-            Kind::Expected => vec![Maker::expected_votes, Maker::long_cut],
+            Kind::VotesTracking => vec![Maker::restart_partitioned],
+            Kind::SetExpectedVotes => vec![Maker::expected_votes, Maker::long_cut],
         }
     }
 }

@@ -28,7 +28,7 @@ fn an_option_of_the_table_excuses_two_partitions_and_nothing_else() {
             Fault::Order(_, order) => order.starts_with("expected"),
             _ => false,
         });
-        if shape.quorum.is_empty() && !ordered && !leaves_out(&plan) {
+        if shape.quorum.is_empty() && !ordered && !removes_node(&plan) {
             assert!(!settings.may_split && settings.quorum > 0, "{}", plan.seed);
         }
         assert!(!(settings.may_split && settings.quorum > 0), "{}", plan.seed);

@@ -1,4 +1,4 @@
-//! What the fencers want done, and what becomes of it: messages, answers, agents.
+//! Executes the fencers' outputs: messages to peers, replies to clients and agent runs.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -8,17 +8,17 @@ use fenced::engine::EngineOutput;
 use pcmk_proto::fencer::Message;
 use sansio::edge::{ChildEvent, ChildOutput, Spawn};
 
-use super::{Event, LATENCY, Manner, Overheard, Room, Told, Truth};
+use super::{DeviceBehaviour, Event, FencerCluster, LATENCY, ObservedOperation, Told, Truth};
 use crate::stacks::fencer::NAME;
 
-const POWER: &str = "<resource-agent><parameters><parameter name='plug'/></parameters><actions>\
+const POWER_METADATA: &str = "<resource-agent><parameters><parameter name='plug'/></parameters><actions>\
     <action name='on'/><action name='off'/><action name='reboot'/><action name='list'/>\
     <action name='status'/><action name='monitor'/></actions></resource-agent>";
-const SCSI: &str = "<resource-agent><parameters><parameter name='plug'/></parameters><actions>\
+const SCSI_METADATA: &str = "<resource-agent><parameters><parameter name='plug'/></parameters><actions>\
     <action name='on' automatic='1' on_target='1'/><action name='off'/><action name='monitor'/>\
     </actions></resource-agent>";
 
-impl Room {
+impl FencerCluster {
     pub(super) fn drain_all(&mut self) {
         for name in self.nodes.keys().cloned().collect::<Vec<_>>() {
             self.drain(&name);
@@ -26,22 +26,23 @@ impl Room {
     }
 
     pub(super) fn drain(&mut self, name: &str) {
-        while let Some(deed) = self
+        while let Some(output) = self
             .nodes
             .get_mut(name)
             .and_then(|node| node.engine.as_mut())
             .and_then(Engine::poll_output)
         {
-            match deed {
+            match output {
                 EngineOutput::Send { to, text } => self.send(name, to.as_deref(), &text),
-                EngineOutput::Reply { text, .. } => self.answered(name, &text),
+                EngineOutput::Reply { text, .. } => self.record_reply(name, &text),
                 EngineOutput::Notify { notice, .. } => {
-                    self.notes.push(format!("{name} {}", notice.name()));
+                    self.notifications.push(format!("{name} {}", notice.name()));
                 }
-                EngineOutput::Spawn(spawn) => self.spawned(name, &spawn),
-                EngineOutput::Panic if self.manners.get("panic") == Some(&Manner::Hangs) => {}
+                EngineOutput::Spawn(spawn) => self.run_agent(name, &spawn),
+                EngineOutput::Panic
+                    if self.behaviours.get("panic") == Some(&DeviceBehaviour::Hangs) => {}
                 EngineOutput::Panic => {
-                    self.done(format!("panic off {name}"));
+                    self.log_power_action(format!("panic off {name}"));
                     self.kill(name);
                     self.power_on(name);
                 }
@@ -56,45 +57,47 @@ impl Room {
         }
     }
 
-    /// The switches, or a node's own watchdog, do something.
-    pub(super) fn done(&mut self, deed: String) {
-        self.trace.line(format_args!("{} {deed}", self.now));
-        self.deeds.push(deed);
+    /// Records an action of a switch, or a node's self-fencing.
+    pub(super) fn log_power_action(&mut self, entry: String) {
+        self.trace.line(format_args!("{} {entry}", self.now));
+        self.power_log.push(entry);
     }
 
-    /// What a node says to another one, or to all.
+    /// Sends a message to one node, or to all nodes of the sender's partition.
     pub(in crate::stacks::fencer) fn send(&mut self, from: &str, to: Option<&str>, text: &str) {
-        self.overhear(to, text);
-        let Some(part) = self.nodes.get(from).map(|node| node.part) else { return };
-        let heard: Vec<(String, u32)> = self
+        self.track_operation(to, text);
+        let Some(part) = self.nodes.get(from).map(|node| node.partition) else { return };
+        let recipients: Vec<(String, u32)> = self
             .nodes
             .iter()
-            .filter(|(name, node)| node.part == part && to.is_none_or(|to| to == *name))
-            .map(|(name, node)| (name.clone(), node.life))
+            .filter(|(name, node)| node.partition == part && to.is_none_or(|to| to == *name))
+            .map(|(name, node)| (name.clone(), node.incarnation))
             .collect();
-        for (name, life) in heard {
+        for (name, incarnation) in recipients {
             let (from, text) = (from.to_owned(), text.to_owned());
-            self.at(LATENCY, Event::Deliver { to: name, life, from, text });
+            self.schedule(LATENCY, Event::Deliver { to: name, incarnation, from, text });
         }
     }
 
-    fn overhear(&mut self, to: Option<&str>, text: &str) {
+    /// Tracks the latest operation, so that plans can forge messages about it.
+    fn track_operation(&mut self, to: Option<&str>, text: &str) {
         let message = Message::parse(text.as_bytes()).expect("peers write XML");
         let attr = |what: &str| message.attr(what).unwrap_or_default().to_owned();
         let id = attr("st_remote_op");
         match message.attr("st_op") {
             Some("st_query") if to.is_none() => {
                 let (origin, target) = (attr("st_origin"), attr("st_target"));
-                self.overheard = Overheard { id, origin, target, asked: BTreeSet::new() };
+                self.last_operation =
+                    ObservedOperation { id, origin, target, delegates: BTreeSet::new() };
             }
-            Some("st_fence") if id == self.overheard.id => {
-                self.overheard.asked.extend(to.map(str::to_owned));
+            Some("st_fence") if id == self.last_operation.id => {
+                self.last_operation.delegates.extend(to.map(str::to_owned));
             }
             _ => {}
         }
     }
 
-    fn answered(&mut self, name: &str, text: &str) {
+    fn record_reply(&mut self, name: &str, text: &str) {
         let message = Message::parse(text.as_bytes()).expect("clients are told XML");
         self.trace.bytes(text.as_bytes());
         let attr = |what: &str| message.attr(what).unwrap_or_default().to_owned();
@@ -102,10 +105,10 @@ impl Room {
         if message.attr("t") == Some("stonith-ng") && of_client {
             let ok = attr("rc-code") == "0" && attr("op-status") == "0";
             let truth = self.nodes.iter().map(|(name, n)| {
-                let idle = n.boots > 0 && !n.met;
+                let idle = n.boots > 0 && !n.had_quorum;
                 (name.clone(), Truth { boots: n.boots, powered: n.powered, idle })
             });
-            self.told.push(Told {
+            self.replies.push(Told {
                 at: self.now,
                 node: name.into(),
                 call: attr("st_callid"),
@@ -114,18 +117,18 @@ impl Room {
                 reason: attr("exit-reason"),
                 delegate: attr("st_delegate"),
                 truth: truth.collect(),
-                deeds: self.deeds.len(),
+                deeds: self.power_log.len(),
                 entries: text.matches("<st_execute ").count(),
             });
         } else if let (Some("st-async-timeout-value"), Ok(limit_s)) =
             (message.attr("t"), attr("st_timeout").parse())
         {
-            self.limits.insert(attr("st_callid"), limit_s);
+            self.timeouts.insert(attr("st_callid"), limit_s);
         }
     }
 
-    /// An agent runs: what it says is not always what it does.
-    fn spawned(&mut self, name: &str, spawn: &Spawn) {
+    /// Simulates a fence agent. Its exit status need not match what it does to the power.
+    fn run_agent(&mut self, name: &str, spawn: &Spawn) {
         let input = String::from_utf8(spawn.stdin.clone()).expect("text");
         let value = |key: &str| {
             let mut lines = input.lines().filter_map(|line| line.split_once('='));
@@ -134,21 +137,22 @@ impl Room {
         let (action, target) =
             (value("action").unwrap_or_default(), value("plug").unwrap_or_default());
         let by = value("switch").unwrap_or_else(|| "power".into());
-        let manner = self.manners.get(&by).copied().unwrap_or(Manner::Works);
-        let said = |text: &str| ChildOutput { pid: 9, stdout: text.into(), stderr: Vec::new() };
-        let exited = |code, text: &str| ChildEvent::Exited { code, output: said(text) };
-        let fails =
-            manner == Manner::FailsOnce && self.failed_once.insert(format!("{by} {target}"));
-        self.lists += usize::from(action == "list");
-        let acts = matches!(&*action, "off" | "on" | "reboot");
-        let event = match (&*action, manner) {
-            ("metadata", _) if self.manners.get("metadata") == Some(&Manner::Fails) => {
+        let behaviour = self.behaviours.get(&by).copied().unwrap_or(DeviceBehaviour::Works);
+        let output_of =
+            |text: &str| ChildOutput { pid: 9, stdout: text.into(), stderr: Vec::new() };
+        let exited = |code, text: &str| ChildEvent::Exited { code, output: output_of(text) };
+        let fails = behaviour == DeviceBehaviour::FailsOnce
+            && self.failed_once.insert(format!("{by} {target}"));
+        self.list_count += usize::from(action == "list");
+        let switches_power = matches!(&*action, "off" | "on" | "reboot");
+        let event = match (&*action, behaviour) {
+            ("metadata", _) if self.behaviours.get("metadata") == Some(&DeviceBehaviour::Fails) => {
                 exited(1, "")
             }
-            ("metadata", _) if spawn.program.ends_with("scsi") => exited(0, SCSI),
-            ("metadata", _) => exited(0, POWER),
-            (_, Manner::Hangs) => ChildEvent::TimedOut { output: said("") },
-            (_, Manner::Rants) => {
+            ("metadata", _) if spawn.program.ends_with("scsi") => exited(0, SCSI_METADATA),
+            ("metadata", _) => exited(0, POWER_METADATA),
+            (_, DeviceBehaviour::Hangs) => ChildEvent::TimedOut { output: output_of("") },
+            (_, DeviceBehaviour::Rants) => {
                 let noise = ChildOutput {
                     pid: 9,
                     stdout: vec![0xff; 1 << 16],
@@ -156,8 +160,8 @@ impl Room {
                 };
                 ChildEvent::Signalled { signal: 11, output: noise }
             }
-            (_, Manner::Fails) => exited(1, ""),
-            _ if fails && acts => exited(1, ""),
+            (_, DeviceBehaviour::Fails) => exited(1, ""),
+            _ if fails && switches_power => exited(1, ""),
             ("list", _) => {
                 let all: Vec<&str> = self.nodes.keys().map(String::as_str).collect();
                 exited(0, &all.join("\n"))
@@ -167,18 +171,19 @@ impl Room {
         let timeout = Duration::from_millis(spawn.timeout_ms);
         let takes = match event {
             ChildEvent::TimedOut { .. } => timeout,
-            _ => self.takes.min(timeout),
+            _ => self.agent_time.min(timeout),
         };
-        let works = matches!(event, ChildEvent::Exited { code: 0, .. }) && manner != Manner::Lies;
-        if works && acts {
+        let works = matches!(event, ChildEvent::Exited { code: 0, .. })
+            && behaviour != DeviceBehaviour::Lies;
+        if works && switches_power {
             let reboot = action == "reboot";
             let event = Event::Switch { target, on: action == "on", reboot, by };
-            self.at(takes / 2, event);
-        } else if manner == Manner::Lies && acts {
-            self.done(format!("{by} lie {target}"));
+            self.schedule(takes / 2, event);
+        } else if behaviour == DeviceBehaviour::Lies && switches_power {
+            self.log_power_action(format!("{by} lie {target}"));
         }
-        let life = self.nodes.get(name).map_or(0, |node| node.life);
+        let incarnation = self.nodes.get(name).map_or(0, |node| node.incarnation);
         let child = spawn.child;
-        self.at(takes, Event::Child { node: name.into(), life, child, event });
+        self.schedule(takes, Event::Child { node: name.into(), incarnation, child, event });
     }
 }

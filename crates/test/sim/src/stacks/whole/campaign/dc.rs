@@ -1,4 +1,4 @@
-//! At most one decides in each partition.
+//! Checks that each partition has at most one DC.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,31 +8,31 @@ use scenario::checkers::{Interval, Settings};
 use super::menu::SECOND;
 use crate::stacks::whole::deciding;
 
-/// Two that decide must find out in this time: a message, an election, and a process
-/// that stood still.
-const FOUND_OUT_NS: u64 = 45 * SECOND;
+/// Two DCs must detect each other within this time. It allows for a message, an election and a
+/// paused process.
+const MAX_DUAL_DC_NS: u64 = 45 * SECOND;
 
-/// Who has decided beside whom, and since when.
+/// Tracks which pairs of nodes are DCs in the same ring, and since when.
 #[derive(Default)]
-struct Watch {
+struct DcTracker {
     rings: BTreeMap<Node, RingId>,
-    deciding: BTreeSet<Node>,
+    dcs: BTreeSet<Node>,
     since: BTreeMap<(Node, Node), u64>,
 }
 
-/// Two that decided in one partition for longer than it takes to find out, not counting
-/// the time in which one of them could not act.
-pub(super) fn two_decide(seen: &[Observation], settings: &Settings) -> Option<String> {
-    let mut watch = Watch::default();
+/// Describes two nodes that were DCs in one partition for longer than [`MAX_DUAL_DC_NS`]. Time in
+/// which either could not act does not count.
+pub(super) fn duplicate_dc(seen: &[Observation], settings: &Settings) -> Option<String> {
+    let mut tracker = DcTracker::default();
     let judge = |(one, other): (Node, Node), from: u64, to: u64| {
         let idle = |node| unable_ns(&settings.unable, node, from, to);
         let together = (to - from).saturating_sub(idle(one) + idle(other));
         let text = format!("{one} and {other} decide since {} s", from / SECOND);
-        (together >= FOUND_OUT_NS).then_some(text)
+        (together >= MAX_DUAL_DC_NS).then_some(text)
     };
     for observation in seen {
-        if watch.apply(observation) {
-            let ended = watch.pairs(observation.at);
+        if tracker.apply(observation) {
+            let ended = tracker.update_pairs(observation.at);
             if let Some(text) =
                 ended.into_iter().find_map(|(pair, since)| judge(pair, since, observation.at))
             {
@@ -41,7 +41,7 @@ pub(super) fn two_decide(seen: &[Observation], settings: &Settings) -> Option<St
         }
     }
     let end = seen.last()?.at;
-    watch.since.into_iter().find_map(|(pair, since)| judge(pair, since, end))
+    tracker.since.into_iter().find_map(|(pair, since)| judge(pair, since, end))
 }
 
 fn unable_ns(unable: &[Interval], node: Node, from: u64, to: u64) -> u64 {
@@ -49,8 +49,8 @@ fn unable_ns(unable: &[Interval], node: Node, from: u64, to: u64) -> u64 {
     mine.map(|interval| interval.to.min(to).saturating_sub(interval.from.max(from))).sum()
 }
 
-impl Watch {
-    /// Takes the next observation; false if it is about something else.
+impl DcTracker {
+    /// Applies an observation. Returns false if it is irrelevant.
     fn apply(&mut self, seen: &Observation) -> bool {
         let node = seen.node;
         match &seen.event {
@@ -62,24 +62,25 @@ impl Watch {
             }
             Event::Power { target, on: false, .. } => {
                 self.rings.remove(target);
-                self.deciding.remove(target);
+                self.dcs.remove(target);
             }
-            Event::Mark { text } if text == deciding::DECIDES => {
-                self.deciding.insert(node);
+            Event::Mark { text } if text == deciding::DC_MARK => {
+                self.dcs.insert(node);
             }
-            Event::Mark { text } if text == deciding::FOLLOWS => {
-                self.deciding.remove(&node);
+            Event::Mark { text } if text == deciding::NOT_DC_MARK => {
+                self.dcs.remove(&node);
             }
             _ => return false,
         }
         true
     }
 
-    /// Who decides beside whom from now on; gives those who did and do not any more.
-    fn pairs(&mut self, at: u64) -> BTreeMap<(Node, Node), u64> {
+    /// Updates the pairs of DCs that share a ring. Returns the pairs that have ended, with their
+    /// start times.
+    fn update_pairs(&mut self, at: u64) -> BTreeMap<(Node, Node), u64> {
         let mut before = std::mem::take(&mut self.since);
-        for one in &self.deciding {
-            for other in self.deciding.range(*one..).skip(1) {
+        for one in &self.dcs {
+            for other in self.dcs.range(*one..).skip(1) {
                 let ring = self.rings.get(one);
                 if ring.is_some() && ring == self.rings.get(other) {
                     let pair = (*one, *other);
@@ -95,7 +96,7 @@ impl Watch {
 mod tests {
     use super::*;
 
-    /// Both in one ring; n1 decides all the time, n2 from 10 s on until `end`.
+    /// Both nodes are in one ring. n1 is always a DC, and n2 from 10 s until `end`.
     fn verdict(end: u64, unable: Vec<Interval>) -> Option<String> {
         let text = format!(
             "1 n1 view 1.1 1,2\n1 n2 view 1.1 1,2\n2 n1 mark decides\n{} n2 mark decides\n\
@@ -105,7 +106,7 @@ mod tests {
             200 * SECOND
         );
         let seen: Vec<Observation> = text.lines().map(|line| line.parse().unwrap()).collect();
-        two_decide(&seen, &Settings { unable, ..Settings::majority(2) })
+        duplicate_dc(&seen, &Settings { unable, ..Settings::majority(2) })
     }
 
     #[test]

@@ -12,16 +12,17 @@ use scenario::checkers::Settings;
 
 use self::trial::{BEGIN_NS, TOKEN_MS, Trial};
 use super::menu::SECOND;
-use super::{CONVERGE_NS, Cluster, dc, disunion, homeless, size_and_rest};
+use super::{CONVERGE_NS, Cluster, dc, membership_problem, misplaced_resource, size_and_rng};
 use crate::campaign::{AnyShape, Maker, Plan, RSC, Recovery, Runner, Subject};
 use crate::stacks::corosync::Corosync;
 use crate::stacks::corosync::knet::KnetShape;
-use crate::stacks::corosync::shape::Shape as Ring;
-use crate::stacks::whole::{Shape, Whole};
+use crate::stacks::corosync::shape::Shape as CorosyncShape;
+use crate::stacks::whole::{Shape, WholeStack};
 use crate::{Stack, World};
 
 /// Clusters with power fencing, in which one node fails or only seems to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:Failover=FailoverCampaign"]
 pub enum Failover {
     /// With the option.
     Fast,
@@ -38,7 +39,7 @@ impl Subject for Failover {
     }
 
     fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
-        let (nodes, rng) = size_and_rest(seed, nodes);
+        let (nodes, rng) = size_and_rng(seed, nodes);
         let (all, daemons) = ((1..=nodes).map(Node).collect(), vec!["corosync"]);
         let mut maker = Maker { nodes: all, daemons, rng, faults: Vec::new(), length: 0 };
         Trial::of(seed).draw(&mut maker);
@@ -75,12 +76,17 @@ impl Subject for Failover {
         shape.options.extend(options.map(|(name, value)| (name.into(), value.into())));
         let supporters = plan.nodes - u32::from(Trial::of(plan.seed) == Trial::MixedRing);
         let fast_failover = (1..=supporters).map(Node).filter(|_| *self == Self::Fast).collect();
-        let ring = Ring { token_ms: TOKEN_MS, knet: knet(plan), fast_failover, ..shape.ring() };
-        Box::new(Whole {
-            ring: Corosync { shape: ring },
+        let ring = CorosyncShape {
+            token_ms: TOKEN_MS,
+            knet: knet(plan),
+            fast_failover,
+            ..shape.corosync_shape()
+        };
+        Box::new(WholeStack {
+            corosync: Corosync { shape: ring },
             shape,
             resource: RSC.into(),
-            ..Whole::default()
+            ..WholeStack::default()
         })
     }
 
@@ -113,7 +119,7 @@ impl Recovery for Failover {
 
     fn judge(&self, plan: &Plan, seen: &[Observation], settings: &Settings) -> Option<String> {
         let (trial, eviction_ms) = (Trial::of(plan.seed), first_eviction_ms(plan, seen));
-        dc::two_decide(seen, settings).or_else(|| {
+        dc::duplicate_dc(seen, settings).or_else(|| {
             (!trial.allows(eviction_ms, *self == Self::Fast))
                 .then(|| format!("{trial:?}: the first eviction came after {eviction_ms:?} ms"))
         })
@@ -129,7 +135,7 @@ impl Recovery for Failover {
     }
 
     fn obstacle(&self, _: &Plan, world: &World, picture: &Picture, _: usize) -> Option<String> {
-        disunion(world, picture).or_else(|| homeless(picture, vec![RSC.into()]))
+        membership_problem(world, picture).or_else(|| misplaced_resource(picture, vec![RSC.into()]))
     }
 }
 

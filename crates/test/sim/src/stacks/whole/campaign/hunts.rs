@@ -1,17 +1,18 @@
-//! Where planted mistakes matter: the kind of cluster and the faults in which each is looked for.
+//! The controller's mutants that a campaign can detect, each with the cluster and faults that
+//! reveal it.
 //!
-//! Most mistakes of the controller are not here: in a whole cluster another rule makes up for
-//! them, or they need several faults at once. The tests of their cores find every one.
+//! Most of the controller's mutants are not listed: in a whole cluster another rule masks them, or
+//! they need several faults at once. The tests of the cores detect all of them.
 
 use super::menu::SECOND;
 use super::moments;
 use crate::campaign::{Draw, Maker, Plan};
 use crate::stacks::whole::{Part, Shape};
 
-/// A mutant, the clusters in which it matters, and what must happen to them.
-type Ground = (&'static str, fn(&Shape) -> bool, Draw);
+/// A mutant, a predicate for the clusters in which it matters, and the faults that reveal it.
+type Hunt = (&'static str, fn(&Shape) -> bool, Draw);
 
-const GROUNDS: &[Ground] = &[
+const HUNTS: &[Hunt] = &[
     ("CTRL-23/remove", any, moments::result_never_comes),
     ("CTRL-25/remove", any, moments::fencers_die),
     ("CTRL-28/remove", any, moments::fencers_die),
@@ -25,7 +26,7 @@ const GROUNDS: &[Ground] = &[
     ("LRM-2/remove", any, moments::controller_dies_in_a_move),
 ];
 
-/// Seeds among which one is looked for whose cluster is of the wanted kind.
+/// Each hunting seed starts its search for a suitable cluster at a multiple of this.
 const STRIDE: u64 = 1000;
 
 fn any(_: &Shape) -> bool {
@@ -49,13 +50,13 @@ fn migrates_and_freezes(shape: &Shape) -> bool {
 }
 
 pub(super) fn mutants() -> Vec<&'static str> {
-    GROUNDS.iter().map(|(mutant, ..)| *mutant).collect()
+    HUNTS.iter().map(|(mutant, ..)| *mutant).collect()
 }
 
-/// A cluster that has come to rest, and then one fault.
+/// A plan that lets the cluster settle, and then applies the mutant's faults.
 pub(super) fn plan(mutant: &str, seed: u64) -> Plan {
-    let ground = GROUNDS.iter().find(|(name, ..)| *name == mutant);
-    let (_, fits, draw) = ground.expect("only what has a ground is hunted");
+    let hunt = HUNTS.iter().find(|(name, ..)| *name == mutant);
+    let (_, fits, draw) = hunt.expect("only what has a ground is hunted");
     let once = |maker: &mut Maker, _: &Shape| {
         maker.length = 16 * SECOND;
         draw(maker, 5 * SECOND);

@@ -6,8 +6,9 @@ use super::Cluster;
 use crate::Stack;
 use crate::campaign::{Plan, Runner, Subject};
 
-/// The stack `whole-ideal`.
+/// The `whole-ideal` campaign.
 #[derive(Clone, Copy, Debug)]
+#[deprecated = "later:IdealCluster=IdealCampaign"]
 pub struct IdealCluster;
 
 /// Plans reach these counters through totem's datagrams and its ring ID file. A full disk under
@@ -39,7 +40,7 @@ impl Subject for IdealCluster {
 
     fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
         let mut whole = super::whole(plan);
-        whole.ring.shape.ideal = true;
+        whole.corosync.shape.ideal = true;
         Box::new(whole)
     }
 

@@ -1,4 +1,4 @@
-//! What can happen to a cluster of the whole resource manager.
+//! Fault generators for clusters that run Corosync and Pacemaker.
 
 use sansio::Rng;
 use scenario::PowerMode;
@@ -10,11 +10,11 @@ use crate::stacks::whole::{CONTROLLER, Part, Shape};
 
 pub(super) const SECOND: u64 = 1_000_000_000;
 const MILLI: u64 = 1_000_000;
-/// The longest call of an agent that is well.
-pub(super) const QUICK_AGENT: u64 = 200 * MILLI;
+/// The longest run time of a healthy agent.
+pub(super) const HEALTHY_AGENT_NS: u64 = 200 * MILLI;
 
-/// The states in which a controller decides, or may be about to.
-pub const DECIDES: [&str; 6] = [
+/// The controller states of a DC, preceded by that of an election.
+pub const ELECTION_AND_DC_STATES: [&str; 6] = [
     "S_ELECTION",
     "S_INTEGRATION",
     "S_FINALIZE_JOIN",
@@ -23,34 +23,34 @@ pub const DECIDES: [&str; 6] = [
     "S_IDLE",
 ];
 
-/// What can happen to a cluster of this shape.
-pub(super) fn of(shape: &Shape) -> Vec<Draw> {
+/// The fault generators for a cluster of this shape.
+pub(super) fn for_shape(shape: &Shape) -> Vec<Draw> {
     let own = shape.parts.iter().filter_map(|part| match part {
         Part::Ticket(_) => Some(ticket as Draw),
         Part::Migrating => Some(migrate),
         Part::Group | Part::Clone | Part::Promotable => None,
     });
-    MENU.iter().chain(moments::ALL).copied().chain(own).collect()
+    RANDOM_FAULTS.iter().chain(moments::ALL).copied().chain(own).collect()
 }
 
-/// Few faults, alone or in pairs, with time to recover. Where one follows the other all the time
-/// little runs, and no fault meets a demotion or a migration.
-pub(super) fn calmly(maker: &mut Maker, shape: &Shape) {
-    let mut aimed = moments::ALL.to_vec();
+/// Adds a few faults, alone or in pairs, with time to recover. Under continuous faults few
+/// resources run, so no fault would coincide with a demotion or a migration.
+pub(super) fn add_sparse_faults(maker: &mut Maker, shape: &Shape) {
+    let mut targeted = moments::ALL.to_vec();
     for part in &shape.parts {
         match part {
-            Part::Promotable => aimed.extend([moments::dc_dies_in_a_demotion as Draw; 6]),
-            Part::Migrating => aimed.extend([migrate as Draw; 3]),
+            Part::Promotable => targeted.extend([moments::dc_dies_in_a_demotion as Draw; 6]),
+            Part::Migrating => targeted.extend([migrate as Draw; 3]),
             Part::Group | Part::Clone | Part::Ticket(_) => {}
         }
     }
     maker.length = 50 * SECOND;
     for at in [7 * SECOND, 32 * SECOND] {
-        if let Some(draw) = maker.rng.pick(&aimed).copied() {
+        if let Some(draw) = maker.rng.pick(&targeted).copied() {
             draw(maker, at);
         }
         if maker.rng.chance(600)
-            && let Some(draw) = maker.rng.pick(MENU).copied()
+            && let Some(draw) = maker.rng.pick(RANDOM_FAULTS).copied()
         {
             let meanwhile = maker.later(at, 1, 3_000);
             draw(maker, meanwhile);
@@ -58,11 +58,11 @@ pub(super) fn calmly(maker: &mut Maker, shape: &Shape) {
     }
 }
 
-/// What administrators do to a healthy cluster.
+/// Routine administration of a healthy cluster.
 pub(super) const ROUTINE: &[Draw] =
-    &[Maker::leave, edit, level, moments::leaves_unprobed, refresh, standby];
+    &[Maker::leave, edit, raise_feature_set, moments::leaves_unprobed, refresh, standby];
 
-const MENU: &[Draw] = &[
+const RANDOM_FAULTS: &[Draw] = &[
     Maker::all_apart,
     Maker::cut,
     Maker::disk,
@@ -74,37 +74,39 @@ const MENU: &[Draw] = &[
     Maker::one_way,
     Maker::pause,
     Maker::slow_local,
-    agents,
-    all_leave,
-    calendar,
-    deaf,
+    flaky_agents,
+    restart_cluster,
+    clock_jump,
+    lose_dc_while_paused,
     edit,
-    level,
+    raise_feature_set,
     lose_dc,
     lose_dc,
     maintenance,
     refresh,
     standby,
-    switch,
+    switch_fails,
     weather,
 ];
 
-fn share(rng: &mut Rng, most: u64) -> u32 {
-    if rng.chance(500) { u32::try_from(rng.below(most)).unwrap_or(0) } else { 0 }
+/// A rate per mille: zero half of the time, and otherwise below `max`.
+fn share(rng: &mut Rng, max: u64) -> u32 {
+    if rng.chance(500) { u32::try_from(rng.below(max)).unwrap_or(0) } else { 0 }
 }
 
-/// Without keys nobody can tell what was garbled on its way.
+/// Loses, duplicates, reorders and delays datagrams. None is corrupted, because Corosync cannot
+/// detect that without a key.
 fn weather(maker: &mut Maker, at: u64) {
     let rng = &mut maker.rng;
     let (loss, duplicate, reorder) = (share(rng, 300), share(rng, 300), share(rng, 500));
-    let most = rng.pick(&[300_000, 5 * MILLI, 60 * MILLI]).copied().unwrap_or(MILLI);
-    let weather = Weather { loss, duplicate, reorder, garble: 0, delay_ns: (50_000, most) };
+    let max = rng.pick(&[300_000, 5 * MILLI, 60 * MILLI]).copied().unwrap_or(MILLI);
+    let weather = Weather { loss, duplicate, reorder, garble: 0, delay_ns: (50_000, max) };
     maker.add(at, Fault::Weather(weather));
     let end = maker.later(at, 500, 10_000);
     maker.add(end, Fault::HealNetwork);
 }
 
-/// Something is to be decided, and who decides is lost while he does.
+/// Loses the DC in a random state, often just after giving it something to react to.
 fn lose_dc(maker: &mut Maker, at: u64) {
     let node = maker.node();
     match maker.rng.below(3) {
@@ -112,14 +114,16 @@ fn lose_dc(maker: &mut Maker, at: u64) {
         1 => maker.leave(at),
         _ => {}
     }
-    let state = maker.rng.pick(&DECIDES).copied().unwrap_or(DECIDES[0]);
+    let state =
+        maker.rng.pick(&ELECTION_AND_DC_STATES).copied().unwrap_or(ELECTION_AND_DC_STATES[0]);
     let loss = if maker.rng.chance(500) { Loss::Power } else { Loss::Process };
     let when = maker.later(at, 1, 1_000);
     maker.add(when, Fault::LoseIn(CONTROLLER, state, loss));
 }
 
-/// Who decides is lost, and a node does not hear of it, or cannot join.
-fn deaf(maker: &mut Maker, at: u64) {
+/// The DC is lost while a daemon on one node is paused, so that node misses the election or cannot
+/// join.
+fn lose_dc_while_paused(maker: &mut Maker, at: u64) {
     let node = maker.node();
     let daemon = if maker.rng.chance(500) {
         CONTROLLER
@@ -135,9 +139,9 @@ fn deaf(maker: &mut Maker, at: u64) {
 }
 
 /// The whole cluster is shut down and started again, and stops may fail.
-fn all_leave(maker: &mut Maker, at: u64) {
+fn restart_cluster(maker: &mut Maker, at: u64) {
     let shares = [0, share(&mut maker.rng, 900), 0, 0];
-    maker.add(at, Fault::Agents(shares, QUICK_AGENT));
+    maker.add(at, Fault::Agents(shares, HEALTHY_AGENT_NS));
     for node in maker.nodes.clone() {
         let when = maker.later(at, 1, 1_500);
         maker.add(when, Fault::Stop(node));
@@ -145,24 +149,25 @@ fn all_leave(maker: &mut Maker, at: u64) {
         maker.add(start, Fault::Start(node));
     }
     let end = maker.later(at, 3_000, 8_000);
-    maker.add(end, Fault::Agents([0; 4], QUICK_AGENT));
+    maker.add(end, Fault::Agents([0; 4], HEALTHY_AGENT_NS));
 }
 
-fn agents(maker: &mut Maker, at: u64) {
+/// Agents are slow or fail for a while, and a node may shut down meanwhile.
+fn flaky_agents(maker: &mut Maker, at: u64) {
     let rng = &mut maker.rng;
     let shares = [share(rng, 400), share(rng, 400), share(rng, 400), share(rng, 200)];
-    let most = rng.pick(&[QUICK_AGENT, SECOND, 6 * SECOND]).copied().unwrap_or(SECOND);
-    maker.add(at, Fault::Agents(shares, most));
+    let max = rng.pick(&[HEALTHY_AGENT_NS, SECOND, 6 * SECOND]).copied().unwrap_or(SECOND);
+    maker.add(at, Fault::Agents(shares, max));
     if maker.rng.chance(500) {
         let when = maker.later(at, 1, 1_000);
         maker.leave(when);
     }
     let end = maker.later(at, 1_000, 12_000);
-    maker.add(end, Fault::Agents([0; 4], QUICK_AGENT));
+    maker.add(end, Fault::Agents([0; 4], HEALTHY_AGENT_NS));
 }
 
-/// A node is lost while its switch does not do what it should.
-fn switch(maker: &mut Maker, at: u64) {
+/// A node is lost while its power switch fails or hangs.
+fn switch_fails(maker: &mut Maker, at: u64) {
     let node = maker.node();
     let mode = if maker.rng.chance(500) { PowerMode::Fail } else { PowerMode::Hang };
     maker.add(at, Fault::Switch(node, mode));
@@ -172,13 +177,13 @@ fn switch(maker: &mut Maker, at: u64) {
     maker.add(end, Fault::Switch(node, PowerMode::Ok));
 }
 
-fn calendar(maker: &mut Maker, at: u64) {
+fn clock_jump(maker: &mut Maker, at: u64) {
     let node = maker.node();
     let by = i64::try_from(maker.rng.below(200 * SECOND)).unwrap_or(0) - 100_000_000_000;
     maker.add(at, Fault::Calendar(node, by));
 }
 
-/// The administrator of a node does something, and undoes it later.
+/// Has a node's administrator execute a command, and undo it later.
 fn order(maker: &mut Maker, at: u64, order: &str, undo: &str) {
     let node = maker.node();
     maker.add(at, Fault::Order(node, order.into()));
@@ -198,7 +203,7 @@ fn ticket(maker: &mut Maker, at: u64) {
     order(maker, at, "ticket true", "ticket false");
 }
 
-/// What migrates may not stay, and something may happen to either node meanwhile.
+/// Bans the migrating resource from some nodes, and sometimes kills a node during the migration.
 fn migrate(maker: &mut Maker, at: u64) {
     for node in maker.nodes.clone() {
         if maker.rng.chance(500) {
@@ -216,13 +221,13 @@ fn edit(maker: &mut Maker, at: u64) {
     maker.add(at, Fault::Order(node, format!("edit {value}")));
 }
 
-/// After an upgrade of the last node all speak what it can.
-fn level(maker: &mut Maker, at: u64) {
+/// Raises the CIB's feature set, as after the upgrade of the last node.
+fn raise_feature_set(maker: &mut Maker, at: u64) {
     let node = maker.node();
     maker.add(at, Fault::Order(node, "level".into()));
 }
 
-/// What a node knows of a resource is forgotten, perhaps while something is done to it.
+/// Clears a resource's history on a node, possibly while an action is in flight.
 fn refresh(maker: &mut Maker, at: u64) {
     let node = maker.node();
     let rsc = maker.rng.pick(&[RSC, RSC, "db", "vm", "ping", "app"]).copied().unwrap_or(RSC);

@@ -1,5 +1,5 @@
-//! Random faults on clusters of the whole resource manager: a phase in which only safety
-//! counts, then everything heals and the cluster must be whole in bounded time.
+//! Campaigns on clusters that run Corosync and Pacemaker. During the faults only safety is checked.
+//! Then all faults are removed, and the cluster must converge within a bounded time.
 
 mod dc;
 mod disks;
@@ -18,54 +18,61 @@ use scenario::Picture;
 use scenario::checkers::Settings;
 
 use crate::campaign::{AnyShape, Fault, Maker, Plan, RSC, Recovery, Runner, Subject};
-use crate::stacks::corosync::shape::Shape as Ring;
+use crate::stacks::corosync::shape::Shape as CorosyncShape;
 use crate::stacks::corosync::{CLIENT, Corosync};
-use crate::stacks::whole::telling::Telling;
-use crate::stacks::whole::{CONTROLLER, DAEMONS, Shape, Whole};
+use crate::stacks::whole::telling::CibReporter;
+use crate::stacks::whole::{CONTROLLER, DAEMONS, Shape, WholeStack};
 use crate::{Stack, World};
 
 pub use crate::stacks::whole::generated::Generated;
 pub use failover::Failover;
 pub use ideal::IdealCluster;
-pub use menu::DECIDES;
+pub use menu::ELECTION_AND_DC_STATES;
 use menu::SECOND;
 pub use remote::RemoteCluster;
 
-/// Clusters of the whole resource manager.
+/// The `whole` campaign.
 #[derive(Clone, Copy, Debug)]
+#[deprecated = "later:Cluster=WholeCampaign"]
 pub struct Cluster;
 
-/// Every so many seeds one lives twice.
-const TWICE: u64 = 10;
-/// Fencing that failed is tried again when the cluster is looked at anew, failures are
-/// forgotten after a while, and actions that hang end by their timeout.
+/// One seed in this many is run twice, to check determinism.
+const RERUN_PERIOD: u64 = 10;
+/// Long enough for a recheck to retry failed fencing, for failures to expire, and for hung actions
+/// to time out.
 const CONVERGE_NS: u64 = 300 * SECOND;
-/// In so many of 1000 clusters nothing fails.
+/// The share of seeds, per mille, that have only routine administration and no failures.
 const ROUTINE_SHARE: u32 = 100;
-/// Every so many seeds one has few faults.
-const CALM: u64 = 3;
-/// Sizes of clusters.
+/// One seed in this many has few faults.
+const SPARSE_PERIOD: u64 = 3;
 const SIZES: [u32; 7] = [3, 3, 3, 3, 4, 5, 2];
 
-fn size_and_rest(seed: u64, nodes: Option<u32>) -> (u32, Rng) {
+/// The cluster's size, and the generator for the rest of the plan.
+fn size_and_rng(seed: u64, nodes: Option<u32>) -> (u32, Rng) {
     let mut rng = Rng::new(seed).fork(0x00c0_ffee);
     let drawn = rng.pick(&SIZES).copied().unwrap_or(3);
     (nodes.unwrap_or(drawn), rng)
 }
 
 fn shape(plan: &Plan) -> Shape {
-    Shape::draw(&mut size_and_rest(plan.seed, None).1, plan.nodes)
+    Shape::draw(&mut size_and_rng(plan.seed, None).1, plan.nodes)
 }
 
-fn whole(plan: &Plan) -> Whole {
+fn whole(plan: &Plan) -> WholeStack {
     let shape = shape(plan);
-    let ring = Corosync { shape: shape.ring() };
+    let ring = Corosync { shape: shape.corosync_shape() };
     // The `state` checker is off, and `obstacle` compares the CIBs themselves.
-    Whole { ring, shape, resource: RSC.into(), reports_digests: false, ..Whole::default() }
+    WholeStack {
+        corosync: ring,
+        shape,
+        resource: RSC.into(),
+        reports_digests: false,
+        ..WholeStack::default()
+    }
 }
 
 fn plan(seed: u64, nodes: Option<u32>, draw: impl Fn(&mut Maker, &Shape)) -> Plan {
-    let (nodes, mut rng) = size_and_rest(seed, nodes);
+    let (nodes, mut rng) = size_and_rng(seed, nodes);
     let shape = Shape::draw(&mut rng, nodes);
     let length = rng.range(15, 45) * SECOND;
     let mut maker = Maker {
@@ -101,8 +108,8 @@ impl Subject for Cluster {
             _ if disks::is_drawn(seed) => disks::draw(maker),
             _ if late_fencing::is_drawn(seed) => late_fencing::draw(maker),
             true => maker.make(menu::ROUTINE),
-            false if seed.is_multiple_of(CALM) => menu::calmly(maker, shape),
-            false => maker.make(&menu::of(shape)),
+            false if seed.is_multiple_of(SPARSE_PERIOD) => menu::add_sparse_faults(maker, shape),
+            false => maker.make(&menu::for_shape(shape)),
         })
     }
 
@@ -111,7 +118,7 @@ impl Subject for Cluster {
     }
 
     fn lives_twice(&self, seed: u64) -> bool {
-        seed.is_multiple_of(TWICE)
+        seed.is_multiple_of(RERUN_PERIOD)
     }
 
     fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
@@ -146,20 +153,20 @@ impl Subject for Cluster {
 
 impl Recovery for Cluster {
     fn settings(&self, plan: &Plan, settings: &mut Settings) {
-        common_settings(settings, Ring::plain().token_ms, shape(plan).either);
-        // The resource that is always there starts after them.
+        common_settings(settings, CorosyncShape::plain().token_ms, shape(plan).either);
+        // The main resource is ordered after these.
         settings.held_up = ["ping", "db"].map(str::to_owned).into();
-        let keeps =
+        let runs_without_quorum =
             matches!(shape(plan).option("no-quorum-policy"), Some("freeze" | "demote" | "ignore"));
-        let rests = |fault: &Fault| matches!(fault, Fault::Order(_, order) if order.starts_with("maintenance"));
-        if keeps || plan.faults.iter().any(|timed| rests(&timed.fault)) {
+        let is_maintenance = |fault: &Fault| matches!(fault, Fault::Order(_, order) if order.starts_with("maintenance"));
+        if runs_without_quorum || plan.faults.iter().any(|timed| is_maintenance(&timed.fault)) {
             let why = "the configuration says that resources go on without quorum";
             settings.off.insert("minority-stops", why.into());
         }
     }
 
     fn judge(&self, plan: &Plan, seen: &[Observation], settings: &Settings) -> Option<String> {
-        dc::two_decide(seen, settings)
+        dc::duplicate_dc(seen, settings)
             .or_else(|| routine::needless_fencing(plan, seen, routine::FORMED_NS))
             .or_else(|| disks::lost_member(plan, seen))
             .or_else(|| disks::exited_daemon(plan, settings))
@@ -180,17 +187,19 @@ impl Recovery for Cluster {
     }
 
     fn obstacle(&self, plan: &Plan, world: &World, picture: &Picture, _: usize) -> Option<String> {
-        let at_rest = || shape(plan).at_rest(RSC, &world.nodes());
-        disunion(world, picture).or_else(|| homeless(picture, at_rest())).or_else(|| {
-            let nodes = world.nodes();
-            let differs = |node: &&Node| picture.state(**node) != picture.state(nodes[0]);
-            let other = nodes.iter().find(differs).or_else(|| {
-                let digest = |node| world.core::<Telling>(node).map(Telling::digest);
-                let first = digest(nodes[0]);
-                nodes[1..].iter().find(|node| digest(**node) != first)
-            })?;
-            Some(format!("the CIBs of {} and {other} differ", nodes[0]))
-        })
+        let at_rest = || shape(plan).expected_active(RSC, &world.nodes());
+        membership_problem(world, picture)
+            .or_else(|| misplaced_resource(picture, at_rest()))
+            .or_else(|| {
+                let nodes = world.nodes();
+                let differs = |node: &&Node| picture.state(**node) != picture.state(nodes[0]);
+                let other = nodes.iter().find(differs).or_else(|| {
+                    let digest = |node| world.core::<CibReporter>(node).map(CibReporter::digest);
+                    let first = digest(nodes[0]);
+                    nodes[1..].iter().find(|node| digest(**node) != first)
+                })?;
+                Some(format!("the CIBs of {} and {other} differ", nodes[0]))
+            })
     }
 }
 
@@ -205,8 +214,8 @@ fn common_settings(settings: &mut Settings, token_ms: u32, is_two_node: bool) {
     settings.off.insert("state", why.into());
 }
 
-/// What keeps the nodes from being one cluster in which one decides and has nothing to do.
-fn disunion(world: &World, picture: &Picture) -> Option<String> {
+/// Why the nodes are not yet one cluster with a single idle DC.
+fn membership_problem(world: &World, picture: &Picture) -> Option<String> {
     let nodes = world.nodes();
     for node in &nodes {
         let members = picture.members(*node).map_or(0, |members| members.len());
@@ -222,8 +231,8 @@ fn disunion(world: &World, picture: &Picture) -> Option<String> {
         .then(|| format!("controllers are {}", states.join(", ")))
 }
 
-/// What is not active on exactly one node.
-fn homeless(picture: &Picture, at_rest: Vec<String>) -> Option<String> {
+/// Describes an expected resource that is not active on exactly one node.
+fn misplaced_resource(picture: &Picture, at_rest: Vec<String>) -> Option<String> {
     let rsc = at_rest.into_iter().find(|rsc| picture.holders(rsc).len() != 1)?;
     Some(format!("{rsc} is active on {:?}", picture.holders(&rsc)))
 }
@@ -263,8 +272,8 @@ const FAULTS: &[&str] = &[
     "order: ticket",
 ];
 
-/// Timers that no plan reaches: no node has sbd, actions end before patience with them does,
-/// and who loses the membership daemon ends.
+/// Timers that no plan reaches: no node has sbd, actions complete before the controller's own
+/// timeout, and a controller exits when it loses Corosync.
 const UNREACHABLE: &[(&str, &str)] = &[
     (CONTROLLER, "exit"),
     (CONTROLLER, "group"),

@@ -1,11 +1,12 @@
-//! What administrators do to a healthy cluster costs no node its power.
+//! Checks that routine administration of a healthy cluster never causes fencing.
 
 use sansio::observe::{Event, Node, Observation, PowerCause};
 
 use super::menu::SECOND;
 use crate::campaign::{Fault, HostFault, Plan};
 
-/// By then a cluster has formed; who leaves before is fenced as one that was never seen.
+/// By this time the cluster has formed. A node that leaves earlier is fenced, because the cluster
+/// has never seen it.
 pub(super) const FORMED_NS: u64 = 3 * SECOND;
 
 /// A node that was fenced although nothing had failed, in a cluster that has formed by `formed_ns`.
@@ -31,9 +32,10 @@ fn is_routine(plan: &Plan, formed_ns: u64) -> bool {
         other => matches!(other, Fault::Stop(_) | Fault::Start(_)),
     };
     let stops = |node| plan.faults.iter().filter(|it| it.fault == Fault::Stop(Node(node))).count();
-    // One that stays remembers who has left in order; a second order to stop is not waited for.
-    let is_in_order = (1..=plan.nodes).any(|node| stops(node) == 0)
+    // One node must stay, to remember which nodes have left cleanly. A node's second stop may
+    // interrupt its first.
+    let are_stops_clean = (1..=plan.nodes).any(|node| stops(node) == 0)
         && (1..=plan.nodes).all(|node| stops(node) <= 1)
         && super::shape(plan).option("shutdown-escalation").is_none();
-    is_in_order && plan.faults.iter().all(|it| it.at >= formed_ns && is_harmless(&it.fault))
+    are_stops_clean && plan.faults.iter().all(|it| it.at >= formed_ns && is_harmless(&it.fault))
 }

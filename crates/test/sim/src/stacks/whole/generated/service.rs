@@ -117,7 +117,7 @@ impl Instance {
     }
 }
 
-/// Whether a probe with this code tells the cluster that the service is not active.
+/// Whether the cluster takes this probe result to mean that the service is not active.
 pub(super) fn means_inactive(code: i32) -> bool {
     matches!(code, ocf::NOT_RUNNING | ocf::NOT_INSTALLED | ocf::INVALID_PARAM)
 }

@@ -16,10 +16,10 @@ use super::client::Client;
 use super::config::{Config, NodeKind, SECOND};
 use super::tap::{Process, Tap, Tapped};
 use super::xml;
-use crate::stacks::corosync::shape::Shape as Ring;
+use crate::stacks::corosync::shape::Shape as CorosyncShape;
 use crate::stacks::corosync::{CLIENT, Corosync, DAEMON as COROSYNC};
 use crate::stacks::whole::remotes::is_remote;
-use crate::stacks::whole::{CONTROLLER, DAEMONS, REMOTED, REMOTED_SPEC, Whole, driven};
+use crate::stacks::whole::{CONTROLLER, DAEMONS, REMOTED, REMOTED_SPEC, WholeStack, driven};
 use crate::{AgentCall, Boot, Coverage, DaemonSpec, Driven, Layout, Machine, RemoteNode, Stack};
 
 pub(super) const BASED: &str = "pacemaker-based";
@@ -41,7 +41,7 @@ pub(super) struct Shared {
 }
 
 pub(super) struct GeneratedStack {
-    whole: Whole,
+    whole: WholeStack,
     daemons: Vec<DaemonSpec>,
     config: Config,
     site: Site,
@@ -56,7 +56,8 @@ pub(super) fn has_sbd(config: &Config, site: &Site, node: Node) -> bool {
 
 impl GeneratedStack {
     pub(super) fn new(case: &Case, installed: &Config) -> Self {
-        let mut shape = Ring { ideal: !case.site.has(Trait::Totem), ..Ring::plain() };
+        let mut shape =
+            CorosyncShape { ideal: !case.site.has(Trait::Totem), ..CorosyncShape::plain() };
         let count = installed.cluster_nodes().count();
         if count == 2 {
             shape.quorum.push("two_node: 1".into());
@@ -66,7 +67,7 @@ impl GeneratedStack {
         let mut daemons = DAEMONS.to_vec();
         daemons[1..].rotate_right(1);
         daemons.push(REMOTED_SPEC);
-        let mut whole = Whole::default();
+        let mut whole = WholeStack::default();
         whole.shape.level = case.site.feature_set.unwrap_or(FeatureSet::DEFAULT);
         whole.shape.limits = vec![whole.shape.level; count + 1];
         let (events, corosync_only) = Default::default();
@@ -85,7 +86,7 @@ impl GeneratedStack {
             COROSYNC => self.shared.borrow().ring.boot(0, boot),
             CLIENT => Box::<Client>::default(),
             BASED => Box::new(Driven::new(self.whole.based(boot), None)),
-            FENCER => driven(Whole::fencer(boot, sbd_timeout_ms)),
+            FENCER => driven(WholeStack::fencer(boot, sbd_timeout_ms)),
             CONTROLLER => Box::new(Driven::new(self.whole.controller(boot, sbd_timeout_ms), None)),
             ATTRD => {
                 let patterns = Arc::new(Regexes);
@@ -93,7 +94,7 @@ impl GeneratedStack {
                 driven(AttributeManager::new(config).respawned(boot.is_respawn))
             }
             REMOTED => {
-                let config = execd::Config { sbd_timeout_ms, ..Whole::executor_config(boot) };
+                let config = execd::Config { sbd_timeout_ms, ..WholeStack::executor_config(boot) };
                 Box::new(Driven::new(
                     Remoted::new(boot.now, execd::remoted::Config::new(config)),
                     None,

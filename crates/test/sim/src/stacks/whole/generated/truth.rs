@@ -51,7 +51,7 @@ pub(super) struct NodeTruth {
     pub software: Software,
     /// `None` while the node has no power.
     pub booted_at: Option<u64>,
-    /// Pacemaker was told to stop, and has not exited yet.
+    /// Pacemaker was asked to stop, and has not exited yet.
     pub is_stopping: bool,
     pub daemons: BTreeSet<&'static str>,
     pub controller_state: &'static str,
@@ -183,6 +183,6 @@ impl NodeTruth {
     }
 
     pub(super) fn is_dc(&self) -> bool {
-        crate::stacks::whole::campaign::DECIDES[1..].contains(&self.controller_state)
+        crate::stacks::whole::campaign::ELECTION_AND_DC_STATES[1..].contains(&self.controller_state)
     }
 }

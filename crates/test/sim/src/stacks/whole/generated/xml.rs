@@ -11,7 +11,7 @@ use super::config::{
 };
 use crate::stacks::whole::shape::TICKET;
 
-/// The cluster property that tells the checkers which version of the configuration a CIB has.
+/// The cluster property from which the checkers read the version of a CIB's configuration.
 pub(super) const VERSION_PROPERTY: &str = "sim-version";
 /// The monitor interval, monitor timeout and start timeout of a remote connection.
 pub(super) const CONNECTION_TIMES_S: [u64; 3] = [10, 20, 60];

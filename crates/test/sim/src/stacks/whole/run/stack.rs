@@ -11,16 +11,16 @@ use super::corosync::CorosyncConf;
 use super::initial_cib;
 use super::writer::CibWriter;
 use crate::stacks::corosync::{CLIENT, DAEMON as COROSYNC};
-use crate::stacks::whole::Whole;
+use crate::stacks::whole::WholeStack;
 use crate::{AgentCall, Boot, Coverage, DaemonSpec, Layout, Machine, Stack};
 
 pub(super) const CIB_MANAGER: &str = "pacemaker-based";
 const WRITER: &str = "cib-writer";
 
-/// [`Whole`] with a scenario's files. A CPG client takes the administrator's place, because the
+/// [`WholeStack`] with a scenario's files. A CPG client takes the administrator's place, because the
 /// checker `order` needs deliveries.
 pub(super) struct ScenarioStack {
-    whole: Whole,
+    whole: WholeStack,
     daemons: Vec<DaemonSpec>,
     /// `None` without Pacemaker.
     cib: Option<String>,
@@ -32,9 +32,9 @@ pub(super) struct ScenarioStack {
 
 impl ScenarioStack {
     pub(super) fn new(scenario: &Scenario) -> Result<Self, String> {
-        let whole = Whole::default();
+        let whole = WholeStack::default();
         let mut daemons =
-            if scenario.pacemaker { whole.daemons() } else { whole.ring.daemons() }.to_vec();
+            if scenario.pacemaker { whole.daemons() } else { whole.corosync.daemons() }.to_vec();
         if scenario.steps.iter().any(|step| matches!(step.kind, StepKind::Do(Action::Write(_)))) {
             daemons.push(DaemonSpec { name: WRITER, services: &[], datagrams: false });
         }
@@ -77,7 +77,7 @@ impl Stack for ScenarioStack {
     fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
         match self.daemons[slot].name {
             COROSYNC => self.corosync.boot(boot),
-            CLIENT => self.whole.ring.boot(1, boot),
+            CLIENT => self.whole.corosync.boot(1, boot),
             WRITER => Box::new(CibWriter::new(boot, Rc::clone(&self.writers))),
             _ => self.whole.boot(slot, boot),
         }

@@ -4,8 +4,8 @@ use scenario::{Action, Nodes, Plant, Resource, Scenario, StepKind};
 
 const STATEFUL: &str = "ocf:pacemaker:Stateful";
 
-/// The agents that the world's mock agent can stand in for, each with the parameters that do not
-/// change its timing or its results.
+/// The agents that the world's mock agent can replace, each with the parameters that do not change
+/// its timing or its results.
 const AGENTS: &[(&str, &[&str])] = &[
     ("ocf:heartbeat:Dummy", &["state", "fake"]),
     ("ocf:heartbeat:IPaddr2", &["ip", "cidr_netmask", "nic"]),

@@ -1,4 +1,4 @@
-//! What happens in a seed of the failover campaigns, and when it may cause an eviction.
+//! The faults of one seed in the failover campaigns, and when they may cause an eviction.
 
 use sansio::edge::Link;
 use sansio::observe::Node;
@@ -124,8 +124,8 @@ impl Trial {
     }
 }
 
-fn pause(maker: &mut Maker, node: Node, at: u64, (least_ms, most_ms): (u64, u64)) {
-    let end = maker.later(at, least_ms, most_ms);
+fn pause(maker: &mut Maker, node: Node, at: u64, (min_ms, max_ms): (u64, u64)) {
+    let end = maker.later(at, min_ms, max_ms);
     let (stop, resume) = match maker.rng.chance(500) {
         true => (Fault::Freeze(node), Fault::Thaw(node)),
         false => (Fault::Pause(node, COROSYNC), Fault::Resume(node, COROSYNC)),

@@ -5,7 +5,7 @@ use scenario::PowerMode;
 
 use super::CONNECTED_NS;
 use crate::campaign::{Draw, Fault, HostFault, Maker};
-use crate::stacks::whole::campaign::menu::{self, QUICK_AGENT, SECOND};
+use crate::stacks::whole::campaign::menu::{self, HEALTHY_AGENT_NS, SECOND};
 use crate::stacks::whole::remotes::{container, service};
 use crate::stacks::whole::{CONTROLLER, REMOTED, Shape};
 
@@ -39,10 +39,10 @@ pub(super) fn draw(maker: &mut Maker, shape: &Shape, remotes: &[Node]) {
     match maker.rng.below(10) {
         0 => spaced(maker, remotes, ROUTINE, &[]),
         1..=3 => spaced(maker, remotes, &all, &[]),
-        4..=6 => spaced(maker, remotes, &all, &menu::of(shape)),
+        4..=6 => spaced(maker, remotes, &all, &menu::for_shape(shape)),
         _ => {
             if maker.rng.chance(600) {
-                maker.make(&menu::of(shape));
+                maker.make(&menu::for_shape(shape));
             }
             dense(maker, remotes, &all);
         }
@@ -59,8 +59,8 @@ fn spaced(maker: &mut Maker, remotes: &[Node], own: &[RemoteDraw], cluster: &[Dr
         let remote = maker.rng.pick(remotes).copied().expect("there is a remote node");
         draw_one(maker, remote, own, at);
         if maker.rng.chance(600) {
-            let most_ms = maker.rng.pick(&[50, 1_000, 10_000]).copied().unwrap_or(50);
-            let meanwhile = maker.later(at, 0, most_ms);
+            let max_ms = maker.rng.pick(&[50, 1_000, 10_000]).copied().unwrap_or(50);
+            let meanwhile = maker.later(at, 0, max_ms);
             draw_one(maker, remote, own, meanwhile);
         }
         if let Some(draw) = maker.rng.pick(cluster).copied() {
@@ -101,17 +101,17 @@ fn place_in_partitions(maker: &mut Maker, remotes: &[Node]) {
 
 /// The end of a fault, which may or may not outlast the monitor of a connection.
 fn end_of(maker: &mut Maker, at: u64) -> u64 {
-    let most_ms = maker.rng.pick(&[3_000, 15_000, 45_000]).copied().unwrap_or(3_000);
-    maker.later(at, 50, most_ms)
+    let max_ms = maker.rng.pick(&[3_000, 15_000, 45_000]).copied().unwrap_or(3_000);
+    maker.later(at, 50, max_ms)
 }
 
 /// A fault and its end. Half of the time the resources of the remote node are moving, so that the
 /// fault meets actions in flight.
-fn for_a_while(maker: &mut Maker, remote: Node, at: u64, faults: Vec<Fault>, ends: Vec<Fault>) {
+fn add_with_repair(maker: &mut Maker, remote: Node, at: u64, faults: Vec<Fault>, ends: Vec<Fault>) {
     let mut at = at;
     if maker.rng.chance(500) {
         maker.add(at, Fault::Agents([0; 4], SECOND));
-        maker.add(at + 5 * SECOND, Fault::Agents([0; 4], QUICK_AGENT));
+        maker.add(at + 5 * SECOND, Fault::Agents([0; 4], HEALTHY_AGENT_NS));
         maker.add(at, Fault::Order(remote, "standby on".into()));
         let back = maker.later(at, 100, 2_000);
         maker.add(back, Fault::Order(remote, "standby off".into()));
@@ -123,7 +123,7 @@ fn for_a_while(maker: &mut Maker, remote: Node, at: u64, faults: Vec<Fault>, end
 }
 
 pub(super) fn kill(maker: &mut Maker, remote: Node, at: u64) {
-    for_a_while(maker, remote, at, vec![Fault::Kill(remote)], vec![Fault::Boot(remote)]);
+    add_with_repair(maker, remote, at, vec![Fault::Kill(remote)], vec![Fault::Boot(remote)]);
 }
 
 /// The node is back before the monitor of its connection can time out.
@@ -134,32 +134,32 @@ pub(super) fn reboot(maker: &mut Maker, remote: Node, at: u64) {
 }
 
 fn freeze(maker: &mut Maker, remote: Node, at: u64) {
-    for_a_while(maker, remote, at, vec![Fault::Freeze(remote)], vec![Fault::Thaw(remote)]);
+    add_with_repair(maker, remote, at, vec![Fault::Freeze(remote)], vec![Fault::Thaw(remote)]);
 }
 
 fn kill_remoted(maker: &mut Maker, remote: Node, at: u64) {
-    for_a_while(maker, remote, at, vec![Fault::KillDaemon(remote, REMOTED)], Vec::new());
+    add_with_repair(maker, remote, at, vec![Fault::KillDaemon(remote, REMOTED)], Vec::new());
 }
 
 fn pause_remoted(maker: &mut Maker, remote: Node, at: u64) {
     let (pause, resume) = (Fault::Pause(remote, REMOTED), Fault::Resume(remote, REMOTED));
-    for_a_while(maker, remote, at, vec![pause], vec![resume]);
+    add_with_repair(maker, remote, at, vec![pause], vec![resume]);
 }
 
-/// No cluster node reaches the remote node, or hears it, or both.
+/// Cuts the remote node off from all cluster nodes, in one direction or both.
 fn cut_off(maker: &mut Maker, remote: Node, at: u64) {
     let directions = maker.rng.pick(&[0..2, 0..2, 0..1, 1..2]).cloned().unwrap_or(0..2);
     let cuts = maker.nodes.iter().flat_map(|node| {
         [Fault::OneWay(*node, remote), Fault::OneWay(remote, *node)][directions.clone()].to_vec()
     });
     let cuts = cuts.collect();
-    for_a_while(maker, remote, at, cuts, vec![Fault::HealNetwork]);
+    add_with_repair(maker, remote, at, cuts, vec![Fault::HealNetwork]);
 }
 
 /// Another cluster node can take the connection over, and the old host's data arrives late.
 fn cut_from_host(maker: &mut Maker, remote: Node, at: u64) {
     let cut = Fault::OnHost(remote, HostFault::CutFromRemote);
-    for_a_while(maker, remote, at, vec![cut], vec![Fault::HealNetwork]);
+    add_with_repair(maker, remote, at, vec![cut], vec![Fault::HealNetwork]);
 }
 
 /// The node is lost while its power switch does not work.
@@ -184,7 +184,7 @@ fn on_host(
     end: impl Fn(Node) -> Fault,
 ) {
     let ends = maker.nodes.iter().copied().map(end).collect();
-    for_a_while(maker, remote, at, vec![Fault::OnHost(remote, fault)], ends);
+    add_with_repair(maker, remote, at, vec![Fault::OnHost(remote, fault)], ends);
 }
 
 fn host_killed(maker: &mut Maker, remote: Node, at: u64) {
@@ -202,7 +202,7 @@ fn host_leaves(maker: &mut Maker, remote: Node, at: u64) {
 /// The host loses the other cluster nodes, and both sides still reach the remote node.
 fn host_cut_off(maker: &mut Maker, remote: Node, at: u64) {
     let cut = Fault::OnHost(remote, HostFault::CutFromCluster);
-    for_a_while(maker, remote, at, vec![cut], vec![Fault::HealNetwork]);
+    add_with_repair(maker, remote, at, vec![cut], vec![Fault::HealNetwork]);
 }
 
 fn host_daemon(maker: &mut Maker) -> &'static str {
@@ -212,7 +212,7 @@ fn host_daemon(maker: &mut Maker) -> &'static str {
 
 fn host_loses_daemon(maker: &mut Maker, remote: Node, at: u64) {
     let kill = Fault::OnHost(remote, HostFault::KillDaemon(host_daemon(maker)));
-    for_a_while(maker, remote, at, vec![kill], Vec::new());
+    add_with_repair(maker, remote, at, vec![kill], Vec::new());
 }
 
 fn host_pauses_daemon(maker: &mut Maker, remote: Node, at: u64) {

@@ -11,15 +11,16 @@ use scenario::Picture;
 use scenario::checkers::Settings;
 
 use super::menu::SECOND;
-use super::{Cluster, dc, homeless, routine};
+use super::{Cluster, dc, misplaced_resource, routine};
 use crate::campaign::{Plan, RSC, Recovery, Runner, Subject};
 use crate::stacks::corosync::CLIENT;
-use crate::stacks::whole::Whole;
+use crate::stacks::whole::WholeStack;
 use crate::stacks::whole::remotes::{self, Remotes};
 use crate::{Stack, World};
 
-/// Clusters of the whole resource manager with remote and guest nodes.
+/// The `remote` campaign: Corosync and Pacemaker with remote and guest nodes.
 #[derive(Clone, Copy, Debug)]
+#[deprecated = "later:RemoteCluster=RemoteCampaign"]
 pub struct RemoteCluster;
 
 /// By this time the cluster has connected to its remote nodes. One that leaves earlier is fenced,
@@ -62,7 +63,7 @@ impl Subject for RemoteCluster {
     }
 
     fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
-        Box::new(Whole { remotes: remotes(plan.seed), ..super::whole(plan) })
+        Box::new(WholeStack { remotes: remotes(plan.seed), ..super::whole(plan) })
     }
 
     fn faults(&self) -> &'static [&'static str] {
@@ -88,7 +89,7 @@ impl Recovery for RemoteCluster {
     }
 
     fn judge(&self, plan: &Plan, seen: &[Observation], settings: &Settings) -> Option<String> {
-        dc::two_decide(seen, settings)
+        dc::duplicate_dc(seen, settings)
             .or_else(|| routine::needless_fencing(plan, seen, CONNECTED_NS))
     }
 
@@ -115,19 +116,19 @@ impl Recovery for RemoteCluster {
     ) -> Option<String> {
         let nodes = remotes(plan.seed).nodes();
         let at_rest = || {
-            let mut all = super::shape(plan).at_rest(RSC, &world.all_nodes());
+            let mut all = super::shape(plan).expected_active(RSC, &world.all_nodes());
             all.extend(nodes.iter().copied().filter_map(remotes::container));
             all
         };
         Cluster
             .obstacle(plan, world, picture, healed)
-            .or_else(|| nodes.iter().find_map(|node| unused(world, picture, *node)))
-            .or_else(|| homeless(picture, at_rest()))
+            .or_else(|| nodes.iter().find_map(|node| remote_node_problem(world, picture, *node)))
+            .or_else(|| misplaced_resource(picture, at_rest()))
     }
 }
 
 /// What keeps a remote or guest node from having one connection and running its resource.
-fn unused(world: &World, picture: &Picture, node: Node) -> Option<String> {
+fn remote_node_problem(world: &World, picture: &Picture, node: Node) -> Option<String> {
     let hosts = world.connected_to(node);
     if hosts.len() != 1 {
         return Some(format!("{node} has connections from {hosts:?}"));

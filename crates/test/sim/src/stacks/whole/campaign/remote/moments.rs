@@ -5,7 +5,7 @@ use sansio::observe::Node;
 use super::menu::RemoteDraw;
 use crate::campaign::{Fault, HostFault, Loss, Maker};
 use crate::stacks::whole::CONTROLLER;
-use crate::stacks::whole::campaign::menu::{QUICK_AGENT, SECOND};
+use crate::stacks::whole::campaign::menu::{HEALTHY_AGENT_NS, SECOND};
 use crate::stacks::whole::remotes::service;
 
 pub(super) const ALL: &[RemoteDraw] =
@@ -48,7 +48,7 @@ fn host_lost_before_probes(maker: &mut Maker, remote: Node, at: u64) {
     maker.add(at, Fault::OnHost(remote, HostFault::Kill));
     let second = maker.later(at, 3_000, 12_000);
     maker.add(second, Fault::OnHost(remote, HostFault::Kill));
-    maker.add(second, Fault::Agents([0; 4], QUICK_AGENT));
+    maker.add(second, Fault::Agents([0; 4], HEALTHY_AGENT_NS));
     ban_from(maker, remote, second);
     on_cluster_nodes(maker, second + 2 * SECOND, Fault::Boot);
 }
@@ -68,7 +68,7 @@ pub(super) fn start_goes_unrecorded(maker: &mut Maker, remote: Node, at: u64) {
     let pause = maker.later(returns, 20, 200);
     maker.add(pause, Fault::OnHost(remote, HostFault::Pause("pacemaker-based")));
     let lost = returns + 3 * SECOND;
-    maker.add(lost, Fault::Agents([0; 4], QUICK_AGENT));
+    maker.add(lost, Fault::Agents([0; 4], HEALTHY_AGENT_NS));
     maker.add(lost, Fault::LoseIn(CONTROLLER, "S_TRANSITION_ENGINE", Loss::Process));
     maker.add(lost, Fault::OnHost(remote, HostFault::Kill));
     ban_from(maker, remote, lost + SECOND / 2);

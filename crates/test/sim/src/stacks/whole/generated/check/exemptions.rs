@@ -220,8 +220,8 @@ const EXEMPTIONS: &[Exemption] = &[
             })
         },
     },
-    // Without probes and claims, a refresh or a restart of all cluster nodes tells the cluster that
-    // the resource is stopped.
+    // Without probes and claims, the cluster considers the resource stopped after a refresh or a
+    // restart of all cluster nodes.
     Exemption { gives_up: CONTROL, scope: Scope::Related, applies: is_refreshed_blindly },
     Exemption {
         gives_up: &[InstanceCount, PromotionCount, NeedlessStop, Status],

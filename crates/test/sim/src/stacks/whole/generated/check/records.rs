@@ -50,7 +50,7 @@ fn wrong_role(
     let shown = partition.status.role(node, member.id())?;
     let working = here.iter().filter(|it| it.serves(Role::Started)).map(|it| it.role).max();
     let real = working.unwrap_or(Role::Stopped);
-    // The entry of `migrate_to` on the source stands for an arriving instance.
+    // The entry of `migrate_to` on the source represents an arriving instance.
     (shown != real && !here.iter().any(|it| it.is_arriving)).then(|| {
         let real = if working.is_none() && !here.is_empty() {
             "Failed".into()

@@ -123,7 +123,9 @@ impl Generator {
             3 | 4 => Trigger::DuringAction(index),
             5 => Trigger::AfterAction(index),
             6 => Trigger::DuringVerb(self.pick(&Verb::ALL[..4])),
-            _ => Trigger::InState(self.pick(&crate::stacks::whole::campaign::DECIDES)),
+            _ => {
+                Trigger::InState(self.pick(&crate::stacks::whole::campaign::ELECTION_AND_DC_STATES))
+            }
         }
     }
 
