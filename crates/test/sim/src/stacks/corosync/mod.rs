@@ -2,8 +2,8 @@
 
 pub(super) mod campaign;
 mod client;
+mod failed_start;
 pub mod knet;
-mod refusal;
 pub mod shape;
 
 use membership::{Membership, Setup};
@@ -17,7 +17,7 @@ use crate::engine::machine::Driven;
 use crate::engine::stack::{AgentCall, Boot, Coverage, DaemonSpec, Layout, Stack};
 
 use client::Client;
-use refusal::FailedStart;
+use failed_start::FailedStart;
 use shape::Shape;
 
 /// The `corosync` stack.

@@ -9,10 +9,10 @@
 //! node that ran the service, and starts the service elsewhere once the fencer reports success.
 
 pub(super) mod campaign;
-mod life;
+mod cluster;
 #[cfg(test)]
 mod rejoins;
-mod room;
+mod runner;
 pub mod shape;
 #[cfg(test)]
 mod talks;
@@ -26,14 +26,14 @@ use sansio::observe::Node;
 use crate::Machine;
 use crate::engine::stack::{AgentCall, Boot, Coverage, DaemonSpec, Stack};
 
-pub(crate) use life::run_plan;
-pub(crate) use room::DeviceBehaviour;
+pub(crate) use cluster::DeviceBehaviour;
+pub(crate) use runner::run_plan;
 
 /// The daemon's name in plans and counters.
 pub const NAME: &str = "fencer";
 
 /// Declares the fencer's states and timers for coverage. The fencers run in a
-/// [`FencerCluster`](room::FencerCluster), not in a [`crate::World`].
+/// [`FencerCluster`](cluster::FencerCluster), not in a [`crate::World`].
 pub(crate) struct FencerStack;
 
 impl Stack for FencerStack {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use pcmk_proto::fencer::options;
 
-use super::room::{DETECTION_TIME, FencerCluster};
+use super::cluster::{DETECTION_TIME, FencerCluster};
 use super::talks::{power, wait_for_success};
 
 /// [FENCE-33]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use agents::fence::DeviceDefinition;
 use pcmk_proto::fencer::{Message, options};
 
-use super::room::{DETECTION_TIME, DeviceBehaviour, FencerCluster};
+use super::cluster::{DETECTION_TIME, DeviceBehaviour, FencerCluster};
 use super::{device, level};
 
 const MINUTE: Duration = Duration::from_secs(60);

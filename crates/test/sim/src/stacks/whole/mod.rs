@@ -12,14 +12,14 @@
 
 mod administrator;
 pub mod campaign;
-mod deciding;
+mod cib_reporter;
+mod dc_reporter;
 mod generated;
-mod inputs;
+mod input_saver;
+mod opaque;
 mod remotes;
 mod run;
 mod shape;
-mod silent;
-mod telling;
 mod tools;
 
 use std::path::Path;
@@ -48,13 +48,13 @@ use crate::{
     AgentCall, Boot, Coverage, DaemonSpec, Driven, Layout, Machine, RemoteNode, Stack, Verb,
 };
 use administrator::Administrator;
-use deciding::DcReporter;
-use inputs::InputSaver;
+use cib_reporter::CibReporter;
+use dc_reporter::DcReporter;
+use input_saver::InputSaver;
+use opaque::Opaque;
 pub use remotes::Remotes;
 pub use run::run_scenario;
 pub use shape::{Part, Shape};
-use silent::Opaque;
-use telling::CibReporter;
 
 /// The daemons of a cluster node, in the order in which they start.
 const DAEMONS: &[DaemonSpec] = &[

@@ -1,7 +1,7 @@
 //! The `corosync` campaign: random faults on Corosync and all its services.
 
+mod faults;
 mod knet;
-mod menu;
 mod profile;
 #[cfg(test)]
 mod tests;

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use sansio::observe::{Event, Node, Observation, RingId};
 use scenario::checkers::{Interval, Settings};
 
-use super::menu::SECOND;
-use crate::stacks::whole::deciding;
+use super::faults::SECOND;
+use crate::stacks::whole::dc_reporter;
 
 /// Two DCs must detect each other within this time. It allows for a message, an election and a
 /// paused process.
@@ -64,10 +64,10 @@ impl DcTracker {
                 self.rings.remove(target);
                 self.dcs.remove(target);
             }
-            Event::Mark { text } if text == deciding::DC_MARK => {
+            Event::Mark { text } if text == dc_reporter::DC_MARK => {
                 self.dcs.insert(node);
             }
-            Event::Mark { text } if text == deciding::NOT_DC_MARK => {
+            Event::Mark { text } if text == dc_reporter::NOT_DC_MARK => {
                 self.dcs.remove(&node);
             }
             _ => return false,

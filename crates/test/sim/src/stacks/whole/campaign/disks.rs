@@ -4,7 +4,7 @@
 use sansio::observe::{Event, Node, Observation, PowerCause};
 use scenario::checkers::Settings;
 
-use super::menu::SECOND;
+use super::faults::SECOND;
 use crate::DiskWeather;
 use crate::campaign::{Fault, Maker, Plan};
 

@@ -11,7 +11,7 @@ use scenario::Picture;
 use scenario::checkers::Settings;
 
 use self::trial::{BEGIN_NS, TOKEN_MS, Trial};
-use super::menu::SECOND;
+use super::faults::SECOND;
 use super::{CONVERGE_NS, Cluster, dc, membership_problem, misplaced_resource, size_and_rng};
 use crate::campaign::{AnyShape, Maker, Plan, RSC, Recovery, Runner, Subject};
 use crate::stacks::corosync::Corosync;

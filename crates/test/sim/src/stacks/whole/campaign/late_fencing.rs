@@ -3,7 +3,7 @@
 
 use sansio::observe::Node;
 
-use super::menu::SECOND;
+use super::faults::SECOND;
 use crate::campaign::{Fault, Maker};
 
 const FENCER: &str = "pacemaker-fenced";

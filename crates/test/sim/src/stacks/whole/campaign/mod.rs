@@ -4,11 +4,11 @@
 mod dc;
 mod disks;
 mod failover;
-mod hunts;
+mod faults;
 mod ideal;
 mod late_fencing;
-mod menu;
-mod moments;
+mod mutants;
+mod races;
 mod remote;
 mod routine;
 
@@ -20,15 +20,15 @@ use scenario::checkers::Settings;
 use crate::campaign::{AnyShape, Fault, Maker, Plan, RSC, Recovery, Runner, Subject};
 use crate::stacks::corosync::shape::Shape as CorosyncShape;
 use crate::stacks::corosync::{CLIENT, Corosync};
-use crate::stacks::whole::telling::CibReporter;
+use crate::stacks::whole::cib_reporter::CibReporter;
 use crate::stacks::whole::{CONTROLLER, DAEMONS, Shape, WholeStack};
 use crate::{Stack, World};
 
 pub use crate::stacks::whole::generated::Generated;
 pub use failover::Failover;
+pub use faults::ELECTION_AND_DC_STATES;
+use faults::SECOND;
 pub use ideal::IdealCluster;
-pub use menu::ELECTION_AND_DC_STATES;
-use menu::SECOND;
 pub use remote::RemoteCluster;
 
 /// The `whole` campaign.
@@ -107,9 +107,9 @@ impl Subject for Cluster {
         plan(seed, nodes, |maker, shape| match maker.rng.chance(ROUTINE_SHARE) {
             _ if disks::is_drawn(seed) => disks::draw(maker),
             _ if late_fencing::is_drawn(seed) => late_fencing::draw(maker),
-            true => maker.make(menu::ROUTINE),
-            false if seed.is_multiple_of(SPARSE_PERIOD) => menu::add_sparse_faults(maker, shape),
-            false => maker.make(&menu::for_shape(shape)),
+            true => maker.make(faults::ROUTINE),
+            false if seed.is_multiple_of(SPARSE_PERIOD) => faults::add_sparse_faults(maker, shape),
+            false => maker.make(&faults::for_shape(shape)),
         })
     }
 
@@ -143,11 +143,11 @@ impl Subject for Cluster {
     }
 
     fn mutants(&self) -> Vec<&'static str> {
-        hunts::mutants()
+        mutants::mutants()
     }
 
     fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
-        hunts::plan(mutant, seed)
+        mutants::plan(mutant, seed)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use sansio::observe::{Event, Node, Observation, PowerCause};
 
-use super::menu::SECOND;
+use super::faults::SECOND;
 use crate::campaign::{Fault, HostFault, Plan};
 
 /// By this time the cluster has formed. A node that leaves earlier is fenced, because the cluster

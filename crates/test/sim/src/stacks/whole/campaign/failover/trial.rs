@@ -5,7 +5,7 @@ use sansio::observe::Node;
 
 use crate::Weather;
 use crate::campaign::{Fault, Maker};
-use crate::stacks::whole::campaign::menu::SECOND;
+use crate::stacks::whole::campaign::faults::SECOND;
 
 pub(super) const TOKEN_MS: u32 = 1000;
 /// By then the cluster has formed and runs its resource.

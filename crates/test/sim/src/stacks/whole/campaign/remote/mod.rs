@@ -1,16 +1,16 @@
 //! Random faults on clusters with remote and guest nodes. The cluster nodes, their configuration
 //! and their faults are those of [`Cluster`].
 
-mod hunts;
-mod menu;
-mod moments;
+mod faults;
+mod mutants;
+mod races;
 
 use sansio::Rng;
 use sansio::observe::{Node, Observation};
 use scenario::Picture;
 use scenario::checkers::Settings;
 
-use super::menu::SECOND;
+use super::faults::SECOND;
 use super::{Cluster, dc, misplaced_resource, routine};
 use crate::campaign::{Plan, RSC, Recovery, Runner, Subject};
 use crate::stacks::corosync::CLIENT;
@@ -39,10 +39,10 @@ impl Subject for RemoteCluster {
     fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
         let remotes = remotes(seed).nodes();
         let plan = super::plan(seed, nodes, |maker, shape| {
-            if !moments::is_drawn(seed) {
-                return menu::draw(maker, shape, &remotes);
+            if !races::is_drawn(seed) {
+                return faults::draw(maker, shape, &remotes);
             }
-            let draw = maker.rng.pick(moments::ALL).copied().expect("there are some");
+            let draw = maker.rng.pick(races::ALL).copied().expect("there are some");
             let remote = maker.rng.pick(&remotes).copied().expect("there is a remote node");
             maker.length = 60 * SECOND;
             draw(maker, remote, CONNECTED_NS);
@@ -71,12 +71,12 @@ impl Subject for RemoteCluster {
     }
 
     fn mutants(&self) -> Vec<&'static str> {
-        hunts::mutants()
+        mutants::mutants()
     }
 
     fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
         let remote = remotes(seed).nodes()[0];
-        let plan = super::plan(seed, None, |maker, _| hunts::draw(maker, mutant, remote));
+        let plan = super::plan(seed, None, |maker, _| mutants::draw(maker, mutant, remote));
         Plan { subject: &RemoteCluster, ..plan }
     }
 }

@@ -4,8 +4,8 @@
 //! Most of the controller's mutants are not listed: in a whole cluster another rule masks them, or
 //! they need several faults at once. The tests of the cores detect all of them.
 
-use super::menu::SECOND;
-use super::moments;
+use super::faults::SECOND;
+use super::races;
 use crate::campaign::{Draw, Maker, Plan};
 use crate::stacks::whole::{Part, Shape};
 
@@ -13,17 +13,17 @@ use crate::stacks::whole::{Part, Shape};
 type Hunt = (&'static str, fn(&Shape) -> bool, Draw);
 
 const HUNTS: &[Hunt] = &[
-    ("CTRL-23/remove", any, moments::result_never_comes),
-    ("CTRL-25/remove", any, moments::fencers_die),
-    ("CTRL-28/remove", any, moments::fencers_die),
-    ("CTRL-28/weaken", any, moments::fencers_die),
-    ("CTRL-29/weaken", any, moments::fencers_die),
+    ("CTRL-23/remove", any, races::result_never_comes),
+    ("CTRL-25/remove", any, races::fencers_die),
+    ("CTRL-28/remove", any, races::fencers_die),
+    ("CTRL-28/weaken", any, races::fencers_die),
+    ("CTRL-29/weaken", any, races::fencers_die),
     ("CTRL-30/remove", any, Maker::leave),
-    ("CTRL-35/remove", needs_no_quorum, moments::controllers_begin_apart),
-    ("CTRL-39/remove", any, moments::leaves_unprobed),
-    ("CTRL-44/remove", migrates_and_freezes, moments::split_in_a_move),
-    ("CTRL-45/remove", freezes, moments::probes_fail_apart),
-    ("LRM-2/remove", any, moments::controller_dies_in_a_move),
+    ("CTRL-35/remove", needs_no_quorum, races::controllers_begin_apart),
+    ("CTRL-39/remove", any, races::leaves_unprobed),
+    ("CTRL-44/remove", migrates_and_freezes, races::split_in_a_move),
+    ("CTRL-45/remove", freezes, races::probes_fail_apart),
+    ("LRM-2/remove", any, races::controller_dies_in_a_move),
 ];
 
 /// Each hunting seed starts its search for a suitable cluster at a multiple of this.

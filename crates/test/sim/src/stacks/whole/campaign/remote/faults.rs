@@ -5,7 +5,7 @@ use scenario::PowerMode;
 
 use super::CONNECTED_NS;
 use crate::campaign::{Draw, Fault, HostFault, Maker};
-use crate::stacks::whole::campaign::menu::{self, HEALTHY_AGENT_NS, SECOND};
+use crate::stacks::whole::campaign::faults::{self, HEALTHY_AGENT_NS, SECOND};
 use crate::stacks::whole::remotes::{container, service};
 use crate::stacks::whole::{CONTROLLER, REMOTED, Shape};
 
@@ -39,10 +39,10 @@ pub(super) fn draw(maker: &mut Maker, shape: &Shape, remotes: &[Node]) {
     match maker.rng.below(10) {
         0 => spaced(maker, remotes, ROUTINE, &[]),
         1..=3 => spaced(maker, remotes, &all, &[]),
-        4..=6 => spaced(maker, remotes, &all, &menu::for_shape(shape)),
+        4..=6 => spaced(maker, remotes, &all, &faults::for_shape(shape)),
         _ => {
             if maker.rng.chance(600) {
-                maker.make(&menu::for_shape(shape));
+                maker.make(&faults::for_shape(shape));
             }
             dense(maker, remotes, &all);
         }

@@ -11,7 +11,7 @@ use pcmk_proto::fencer::{Message, options};
 use sansio::Mono;
 use sansio::observe::Node;
 
-use super::room::{DETECTION_TIME, DeviceBehaviour, FencerCluster, Told, Truth};
+use super::cluster::{DETECTION_TIME, DeviceBehaviour, FencerCluster, Told, Truth};
 use super::shape::{Profile, Shape, Topology, WATCHDOG_TIMEOUT_MS};
 use super::{level, name};
 use crate::Keep;

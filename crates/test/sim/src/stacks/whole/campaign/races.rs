@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use sansio::observe::Node;
 use scenario::PowerMode;
 
-use super::menu::{HEALTHY_AGENT_NS, SECOND};
+use super::faults::{HEALTHY_AGENT_NS, SECOND};
 use crate::campaign::{Draw, Fault, Loss, Maker, RSC};
 use crate::stacks::whole::CONTROLLER;
 

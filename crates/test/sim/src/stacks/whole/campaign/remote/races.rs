@@ -2,10 +2,10 @@
 
 use sansio::observe::Node;
 
-use super::menu::RemoteDraw;
+use super::faults::RemoteDraw;
 use crate::campaign::{Fault, HostFault, Loss, Maker};
 use crate::stacks::whole::CONTROLLER;
-use crate::stacks::whole::campaign::menu::{HEALTHY_AGENT_NS, SECOND};
+use crate::stacks::whole::campaign::faults::{HEALTHY_AGENT_NS, SECOND};
 use crate::stacks::whole::remotes::service;
 
 pub(super) const ALL: &[RemoteDraw] =

@@ -3,7 +3,7 @@
 use sansio::Rng;
 use scenario::PowerMode;
 
-use super::moments;
+use super::races;
 use crate::Weather;
 use crate::campaign::{Draw, Fault, Loss, Maker, RSC};
 use crate::stacks::whole::{CONTROLLER, Part, Shape};
@@ -30,16 +30,16 @@ pub(super) fn for_shape(shape: &Shape) -> Vec<Draw> {
         Part::Migrating => Some(migrate),
         Part::Group | Part::Clone | Part::Promotable => None,
     });
-    RANDOM_FAULTS.iter().chain(moments::ALL).copied().chain(own).collect()
+    RANDOM_FAULTS.iter().chain(races::ALL).copied().chain(own).collect()
 }
 
 /// Adds a few faults, alone or in pairs, with time to recover. Under continuous faults few
 /// resources run, so no fault would coincide with a demotion or a migration.
 pub(super) fn add_sparse_faults(maker: &mut Maker, shape: &Shape) {
-    let mut targeted = moments::ALL.to_vec();
+    let mut targeted = races::ALL.to_vec();
     for part in &shape.parts {
         match part {
-            Part::Promotable => targeted.extend([moments::dc_dies_in_a_demotion as Draw; 6]),
+            Part::Promotable => targeted.extend([races::dc_dies_in_a_demotion as Draw; 6]),
             Part::Migrating => targeted.extend([migrate as Draw; 3]),
             Part::Group | Part::Clone | Part::Ticket(_) => {}
         }
@@ -60,7 +60,7 @@ pub(super) fn add_sparse_faults(maker: &mut Maker, shape: &Shape) {
 
 /// Routine administration of a healthy cluster.
 pub(super) const ROUTINE: &[Draw] =
-    &[Maker::leave, edit, raise_feature_set, moments::leaves_unprobed, refresh, standby];
+    &[Maker::leave, edit, raise_feature_set, races::leaves_unprobed, refresh, standby];
 
 const RANDOM_FAULTS: &[Draw] = &[
     Maker::all_apart,

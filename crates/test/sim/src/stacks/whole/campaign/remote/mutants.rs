@@ -5,16 +5,16 @@
 
 use sansio::observe::Node;
 
-use super::menu::{self, RemoteDraw};
-use super::{CONNECTED_NS, moments};
+use super::faults::{self, RemoteDraw};
+use super::{CONNECTED_NS, races};
 use crate::campaign::{Fault, Maker};
-use crate::stacks::whole::campaign::menu::SECOND;
+use crate::stacks::whole::campaign::faults::SECOND;
 
 const HUNTS: &[(&str, RemoteDraw)] = &[
-    ("REM-3/remove", menu::reboot),
-    ("REM-3/weaken", menu::kill),
-    ("REM-9/remove", moments::start_goes_unrecorded),
-    ("REM-9/weaken", moments::start_goes_unrecorded),
+    ("REM-3/remove", faults::reboot),
+    ("REM-3/weaken", faults::kill),
+    ("REM-9/remove", races::start_goes_unrecorded),
+    ("REM-9/weaken", races::start_goes_unrecorded),
     ("RMD-1/remove", leave_slowly),
 ];
 
