@@ -202,7 +202,7 @@ fn build_plan(
     draw(&mut maker);
     let Maker { mut rng, mut faults, length, .. } = maker;
     if !shape.listed {
-        // What nobody has seen yet nobody can count with.
+        // Without a nodelist, the nodes must have met before they can count each other's votes.
         faults.retain(|timed| timed.at > 3 * SECOND);
     }
     faults.sort_by_key(|timed| timed.at);
