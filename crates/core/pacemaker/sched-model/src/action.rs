@@ -180,17 +180,17 @@ impl Actions {
 
     /// Orders `first` before `then`, and returns whether an ordering was added. None is added if
     /// the pair already has any of these flags.
-    pub fn order(&mut self, first: ActionIdx, then: ActionIdx, how: OrderingFlags) -> bool {
-        if how.is_empty() {
+    pub fn order(&mut self, first: ActionIdx, then: ActionIdx, relation: OrderingFlags) -> bool {
+        if relation.is_empty() {
             return false;
         }
         let existing = self.pairs.entry((first, then)).or_default();
-        if existing.intersects(how) {
+        if existing.intersects(relation) {
             return false;
         }
-        existing.insert(how);
-        self[first].after.push(RelatedAction { action: then, relation: how, in_graph: false });
-        self[then].before.push(RelatedAction { action: first, relation: how, in_graph: false });
+        existing.insert(relation);
+        self[first].after.push(RelatedAction { action: then, relation, in_graph: false });
+        self[then].before.push(RelatedAction { action: first, relation, in_graph: false });
         true
     }
 
@@ -240,8 +240,8 @@ impl Actions {
         matches_key: impl Fn(&str) -> bool,
         node: NodeIdx,
     ) -> Vec<ActionIdx> {
-        let is =
+        let is_match =
             |index: &ActionIdx| self[*index].node == Some(node) && matches_key(&self[*index].key);
-        among.iter().copied().filter(is).collect()
+        among.iter().copied().filter(is_match).collect()
     }
 }

@@ -120,9 +120,9 @@ impl AttrSets {
     }
 
     /// The names that the applicable sets reset with the value `#default`.
-    pub fn names_reset_to_default(&self, facts: &RuleContext<'_>) -> Vec<Arc<str>> {
+    pub fn names_reset_to_default(&self, context: &RuleContext<'_>) -> Vec<Arc<str>> {
         let mut names = Vec::new();
-        for set in self.0.iter().filter(|set| set.has_default_value && set.applies(facts)) {
+        for set in self.0.iter().filter(|set| set.has_default_value && set.applies(context)) {
             let pairs = set.pairs.iter().filter(|(_, value)| is_default(value));
             names.extend(pairs.map(|(name, _)| Arc::clone(name)));
         }
@@ -130,37 +130,37 @@ impl AttrSets {
     }
 
     /// Adds the pairs of the applicable sets. Values that are already in `into` are kept.
-    pub fn fill(&self, into: &mut Attrs, facts: &RuleContext<'_>) {
-        self.fill_first(into, facts, None);
+    pub fn fill(&self, into: &mut Attrs, context: &RuleContext<'_>) {
+        self.fill_first(into, context, None);
     }
 
     /// As [`AttrSets::fill`], but the set whose ID is `first` takes precedence over all others.
-    pub fn fill_first(&self, into: &mut Attrs, facts: &RuleContext<'_>, first: Option<&str>) {
+    pub fn fill_first(&self, into: &mut Attrs, context: &RuleContext<'_>, first: Option<&str>) {
         let is_first = |set: &&AttrSet| Some(&*set.id) == first;
         for set in self.0.iter().filter(is_first).chain(self.0.iter().filter(|s| !is_first(s))) {
-            set.apply(into, facts, false);
+            set.apply(into, context, false);
         }
     }
 
     /// Adds the pairs of the applicable sets, replacing values that are already in `into`.
-    pub fn overwrite(&self, into: &mut Attrs, facts: &RuleContext<'_>) {
+    pub fn overwrite(&self, into: &mut Attrs, context: &RuleContext<'_>) {
         // Apply the lowest score first, so that the highest wins. The sort is stable, so among
         // equal scores the earlier set in the XML is applied last and wins.
         let mut sets: Vec<&AttrSet> = self.0.iter().collect();
         sets.sort_by_key(|set| set.score);
         for set in sets {
-            set.apply(into, facts, true);
+            set.apply(into, context, true);
         }
     }
 }
 
 impl AttrSet {
-    fn applies(&self, facts: &RuleContext<'_>) -> bool {
-        self.element.as_ref().is_none_or(|element| rules::applies(element.get(), facts))
+    fn applies(&self, context: &RuleContext<'_>) -> bool {
+        self.element.as_ref().is_none_or(|element| rules::applies(element.get(), context))
     }
 
-    fn apply(&self, into: &mut Attrs, facts: &RuleContext<'_>, overwrite: bool) {
-        if !self.applies(facts) {
+    fn apply(&self, into: &mut Attrs, context: &RuleContext<'_>, overwrite: bool) {
+        if !self.applies(context) {
             return;
         }
         for (name, value) in &self.pairs {

@@ -394,7 +394,8 @@ pub fn read(
     Some(bundle)
 }
 
-/// [SCHED-8] Each replica adds a node, so a mistyped count could exhaust memory.
+/// [SCHED-8] The limit of `replicas`. Each replica adds a node, so a mistyped count could exhaust
+/// memory.
 const MAX_REPLICAS: i32 = 200;
 
 fn bounded_replicas(name: &str, replicas: i32, reports: &Reports) -> i32 {

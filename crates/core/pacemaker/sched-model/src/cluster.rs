@@ -44,7 +44,8 @@ pub struct ParamCheck {
     pub last_failure: bool,
 }
 
-/// A resource that may be active on a node, and that a probe has yet to verify there.
+/// A claim that a probe has yet to verify. A claim is a history entry which states that a resource
+/// may be active on a node.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct PendingClaim {
     pub(crate) node: NodeIdx,
@@ -97,7 +98,7 @@ pub struct Cluster {
     pub(crate) unread_claims: Vec<(NodeIdx, RscHistory, ClaimEntry)>,
     /// The histories of instances that are waiting for post-notifications.
     pub owed_notifications: Vec<(NodeIdx, RscHistory)>,
-    /// What the planner has added to the input.
+    /// The planner's additions to the input, such as its holds.
     pub verdict: Verdict,
     /// The failed operations that status output lists.
     pub failed_ops: Vec<crate::history::FailedOp>,
@@ -126,30 +127,30 @@ pub struct Cluster {
 impl std::ops::Index<RscIdx> for Cluster {
     type Output = Resource;
     #[inline]
-    fn index(&self, at: RscIdx) -> &Resource {
-        &self.resources[at.index()]
+    fn index(&self, index: RscIdx) -> &Resource {
+        &self.resources[index.index()]
     }
 }
 
 impl std::ops::IndexMut<RscIdx> for Cluster {
     #[inline]
-    fn index_mut(&mut self, at: RscIdx) -> &mut Resource {
-        &mut self.resources[at.index()]
+    fn index_mut(&mut self, index: RscIdx) -> &mut Resource {
+        &mut self.resources[index.index()]
     }
 }
 
 impl std::ops::Index<NodeIdx> for Cluster {
     type Output = Node;
     #[inline]
-    fn index(&self, at: NodeIdx) -> &Node {
-        &self.nodes[at.index()]
+    fn index(&self, index: NodeIdx) -> &Node {
+        &self.nodes[index.index()]
     }
 }
 
 impl std::ops::IndexMut<NodeIdx> for Cluster {
     #[inline]
-    fn index_mut(&mut self, at: NodeIdx) -> &mut Node {
-        &mut self.nodes[at.index()]
+    fn index_mut(&mut self, index: NodeIdx) -> &mut Node {
+        &mut self.nodes[index.index()]
     }
 }
 
@@ -157,14 +158,14 @@ impl std::ops::IndexMut<NodeIdx> for Cluster {
 impl Cluster {
     /// Finds a node by name, ignoring case.
     pub fn node_named(&self, name: &str) -> Option<NodeIdx> {
-        let is = |node: &NodeIdx| self[*node].name.eq_ignore_ascii_case(name);
-        self.node_order.iter().copied().find(is)
+        let is_match = |node: &NodeIdx| self[*node].name.eq_ignore_ascii_case(name);
+        self.node_order.iter().copied().find(is_match)
     }
 
     /// Finds a node by ID, or else by name.
     pub fn find_node(&self, id: &str, name: Option<&str>) -> Option<NodeIdx> {
-        let is = |node: &NodeIdx| self[*node].id.eq_ignore_ascii_case(id);
-        let by_id = self.node_order.iter().copied().find(is);
+        let is_match = |node: &NodeIdx| self[*node].id.eq_ignore_ascii_case(id);
+        let by_id = self.node_order.iter().copied().find(is_match);
         by_id.or_else(|| name.and_then(|name| self.node_named(name)))
     }
 
@@ -216,7 +217,8 @@ impl Cluster {
                 || (self[node].online && !self.may_belong_to_other_partition(node)))
     }
 
-    /// Whether a remote node is spared because an offline node may host its connection.
+    /// Whether a remote node must not be fenced without quorum, because an offline node may host
+    /// its connection.
     fn may_belong_to_other_partition(&self, node: NodeIdx) -> bool {
         let connection =
             self[node].connection.filter(|_| !self.options.fence_remote_without_quorum);

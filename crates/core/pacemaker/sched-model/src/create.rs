@@ -45,9 +45,9 @@ impl Cluster {
         if let (Some(node), Some(op)) = (current.node, current.op)
             && !current.is(ActionFlags::ATTRS_EVALUATED)
         {
-            let facts = RuleContext { node: Some(&self[node].attrs), ..self.rule_context() };
+            let context = RuleContext { node: Some(&self[node].attrs), ..self.rule_context() };
             let mut params = Attrs::new();
-            self[rsc].def.ops[op].params.fill(&mut params, &facts);
+            self[rsc].def.ops[op].params.fill(&mut params, &context);
             self.actions[action].params = params;
             self.actions[action].flags.insert(ActionFlags::ATTRS_EVALUATED);
         }
@@ -190,8 +190,8 @@ impl Cluster {
         action.fail_role = self.role_after_failure(rsc, &action.task, action.on_fail, &action.meta);
     }
 
-    /// Once an action is required it stays required. A non-recurring action of an unmanaged
-    /// resource is the exception: it is always optional.
+    /// Makes an action required unless `optional` is set. A required action never becomes optional
+    /// again, except that a non-recurring action of an unmanaged resource is always optional.
     fn update_optional(&mut self, action: ActionIdx, optional: bool) {
         let current = &self.actions[action];
         let unmanaged = current.rsc.is_some_and(|rsc| !self[rsc].is(RscFlags::MANAGED));
@@ -523,12 +523,12 @@ impl Cluster {
     }
 
     /// Schedules the clearing of a resource's fail count on a node, and logs the reason.
-    pub fn clear_failcount(&mut self, rsc: RscIdx, node: NodeIdx, why: &str) -> ActionIdx {
+    pub fn clear_failcount(&mut self, rsc: RscIdx, node: NodeIdx, reason: &str) -> ActionIdx {
         let action = self.task_action(rsc, Task::ClearFailcount, Some(node), false);
         self.actions[action].set_meta("op_no_wait", "true");
         let (id, host) = (&self[rsc].id, &self[node].name);
         let key = op_key(id, &Task::ClearFailcount, 0);
-        let text = format!("Clearing failure of {id} on {host} because {why} | {key}");
+        let text = format!("Clearing failure of {id} on {host} because {reason} | {key}");
         self.reports.notice("pe__clear_failcount", text);
         action
     }

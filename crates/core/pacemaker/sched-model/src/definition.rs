@@ -246,7 +246,7 @@ fn read_ops(
     }
 }
 
-/// An operation overrides one of the template that has the same name and role.
+/// The name and role by which a resource's operation overrides an operation of its template.
 fn template_key(op: &OpConfig) -> (Option<Task>, Option<String>) {
     let role = op.role.as_deref().filter(|role| {
         !["Started", "Unpromoted", "Slave"].iter().any(|r| role.eq_ignore_ascii_case(r))
@@ -254,7 +254,8 @@ fn template_key(op: &OpConfig) -> (Option<Task>, Option<String>) {
     (op.name.clone(), role.map(str::to_owned))
 }
 
-/// Pacemaker 2.1.5 ignores the case of a standard action, so the timeout of `Start` applies.
+/// Converts the name of a standard action to lower case. Pacemaker 2.1.5 ignores its case, so the
+/// timeout of an operation named `Start` applies to `start`.
 fn standard_spelling(name: Task) -> Task {
     const STANDARD: [Task; 8] = [
         Task::Start,

@@ -169,7 +169,7 @@ impl Cluster {
         secure: bool,
     ) -> OpDigests {
         let first_instance = self[rsc].first_instance;
-        let (verdict, all) = self.all_parameters(rsc, (task, interval_ms), node, &[]);
+        let (comparison, all) = self.all_parameters(rsc, (task, interval_ms), node, &[]);
         let secure = secure.then(|| {
             let selected = self.secure_parameters(rsc, node, &all, entry, &[]);
             self.digest_cache.digest_of(first_instance, &selected)
@@ -178,7 +178,7 @@ impl Cluster {
         let restart =
             restart.map(|selected| self.digest_cache.digest_of(first_instance, &selected));
         let all = self.digest_cache.digest_of(first_instance, &all);
-        OpDigests { comparison: verdict, all, secure, restart }
+        OpDigests { comparison, all, secure, restart }
     }
 
     /// Returns each digest together with its parameters, after applying `overrides`. The order is:
@@ -202,8 +202,9 @@ impl Cluster {
         [Some(all), Some(secure), restart].map(|selected| selected.map(with_digest))
     }
 
-    /// The input of an operation's `op-digest`. The comparison is preset to `Restart` if a
-    /// non-recurring operation has parameters of its own, because a reload cannot apply those.
+    /// The input of an operation's `op-digest`, and the initial value of the comparison. That value
+    /// is `Restart` if a non-recurring operation has parameters of its own, because a reload cannot
+    /// apply those.
     fn all_parameters(
         &mut self,
         rsc: RscIdx,
@@ -222,10 +223,10 @@ impl Cluster {
         let config = def.op(task, interval_ms, true);
         let mut own = Attrs::new();
         if let Some(config) = config {
-            let facts = RuleContext { node: Some(&self[node].attrs), ..self.rule_context() };
-            config.params.fill(&mut own, &facts);
+            let context = RuleContext { node: Some(&self[node].attrs), ..self.rule_context() };
+            config.params.fill(&mut own, &context);
         }
-        let verdict = if interval_ms == 0 && !own.is_empty() {
+        let comparison = if interval_ms == 0 && !own.is_empty() {
             DigestComparison::Restart
         } else {
             DigestComparison::Match
@@ -239,7 +240,7 @@ impl Cluster {
             }
         }
         filter(&mut all);
-        (verdict, all)
+        (comparison, all)
     }
 
     /// The input of the secure digest. Older feature sets calculated it from the resource's

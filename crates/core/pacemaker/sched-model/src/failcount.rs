@@ -75,7 +75,7 @@ impl Cluster {
         &mut self,
         node: NodeIdx,
         rsc: RscIdx,
-        counting: FailCountOptions,
+        options: FailCountOptions,
         entry: Option<EntryId>,
     ) -> FailCount {
         let mut found = self.recorded_failures(node, rsc);
@@ -89,7 +89,7 @@ impl Cluster {
             self[rsc].failure_timeout = 0;
         }
         let timeout = self[rsc].failure_timeout;
-        if counting.effective
+        if options.effective
             && found.count > 0
             && found.last > 0
             && timeout != 0
@@ -97,9 +97,9 @@ impl Cluster {
         {
             found.count = 0;
         }
-        if counting.fillers && !self.is_bundled(rsc) {
+        if options.fillers && !self.is_bundled(rsc) {
             for filler in self[rsc].fillers.clone() {
-                let of_filler = self.fail_count(node, filler, counting, entry);
+                let of_filler = self.fail_count(node, filler, options, entry);
                 found.count = found.count.saturating_add(of_filler.count);
                 found.last = found.last.max(of_filler.last);
             }
@@ -130,9 +130,10 @@ impl Cluster {
         // Pacemaker 3 does not support fail counts without an operation.
         let legacy = !FeatureSet::parse_or_zero(feature_set).has_operation_fail_counts()
             && !self.feature_set.has_schema_4_0();
-        let colours = &self.options.health_scores;
+        let health_scores = &self.options.health_scores;
         let counts = failure_attrs(attrs, "fail-count", name, unique, legacy);
-        let count = counts.filter_map(|value| parse_score_with(value, colours)).fold(0, add_scores);
+        let count =
+            counts.filter_map(|value| parse_score_with(value, health_scores)).fold(0, add_scores);
         let times = failure_attrs(attrs, "last-failure", name, unique, legacy);
         let last = times.filter_map(integer).max().unwrap_or(0).max(0);
         FailCount { count, last }
@@ -221,7 +222,7 @@ impl Cluster {
         if self.options.health == HealthStrategy::None {
             return 1;
         }
-        let colours = &self.options.health_scores;
+        let health_scores = &self.options.health_scores;
         let mut health = 1;
         let attrs = self.health_attrs(node);
         for value in attrs {
@@ -231,10 +232,10 @@ impl Cluster {
                 health = 0;
                 continue;
             }
-            let score = parse_score_with(value, colours).unwrap_or(0);
-            if score <= colours.red {
+            let score = parse_score_with(value, health_scores).unwrap_or(0);
+            if score <= health_scores.red {
                 return -1;
-            } else if score <= colours.yellow && colours.yellow != colours.green {
+            } else if score <= health_scores.yellow && health_scores.yellow != health_scores.green {
                 health = 0;
             }
         }

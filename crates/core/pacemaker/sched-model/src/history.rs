@@ -255,11 +255,11 @@ impl Histories {
 
     fn build_index(&self) -> ByName {
         let mut by_name = ByName::new();
-        for (at, state) in self.states.iter().enumerate() {
+        for (state_index, state) in self.states.iter().enumerate() {
             for (position, rsc) in state.resources.iter().enumerate() {
                 if let (Some(node), Some(rsc)) = (&state.name, &rsc.id) {
                     let key = (Arc::clone(node), Arc::clone(rsc));
-                    by_name.entry(key).or_default().push((at, position));
+                    by_name.entry(key).or_default().push((state_index, position));
                 }
             }
         }

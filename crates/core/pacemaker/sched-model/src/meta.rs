@@ -31,7 +31,7 @@ impl Cluster {
         let agent = def
             .class()
             .map(|class| (class, def.attr("provider"), def.attr("type").unwrap_or_default()));
-        let facts = RuleContext { agent, ..self.rule_context() };
+        let context = RuleContext { agent, ..self.rule_context() };
         let mut meta = Attrs::new();
         for (name, value) in &def.attrs {
             if !value.eq_ignore_ascii_case("#default") {
@@ -41,8 +41,8 @@ impl Cluster {
         if let Some(instance) = instance {
             set_attr(&mut meta, "clone", instance);
         }
-        def.meta.fill(&mut meta, &facts);
-        for name in def.meta.names_reset_to_default(&facts) {
+        def.meta.fill(&mut meta, &context);
+        for name in def.meta.names_reset_to_default(&context) {
             self.reports.tolerated_warning(
                 "populate_hash",
                 format!(
@@ -54,11 +54,11 @@ impl Cluster {
         let mut of_parents = Attrs::new();
         let mut at = parent;
         while let Some(parent) = at {
-            self[parent].def.meta.fill(&mut of_parents, &facts);
+            self[parent].def.meta.fill(&mut of_parents, &context);
             at = self[parent].parent;
         }
         inherit(&mut meta, &of_parents);
-        self.rsc_defaults.fill(&mut meta, &facts);
+        self.rsc_defaults.fill(&mut meta, &context);
         if let Some(parent) = parent {
             inherit(&mut meta, &self[parent].meta);
         }
@@ -73,14 +73,14 @@ impl Cluster {
         if let Some((_, cached)) = cache.find(|(of, _)| *of == node) {
             return Arc::clone(cached);
         }
-        let facts = RuleContext { node: self.attrs_of(node), ..self.rule_context() };
+        let context = RuleContext { node: self.attrs_of(node), ..self.rule_context() };
         let mut params = Attrs::new();
         let mut at = Some(rsc);
         while let Some(rsc) = at {
-            self[rsc].def.params.fill(&mut params, &facts);
+            self[rsc].def.params.fill(&mut params, &context);
             at = self[rsc].parent;
         }
-        self.rsc_default_params.fill(&mut params, &facts);
+        self.rsc_default_params.fill(&mut params, &context);
         let params = Arc::new(params);
         self[first_instance].params.push((node, Arc::clone(&params)));
         params
@@ -177,7 +177,7 @@ impl Cluster {
             .class()
             .map(|class| (class, def.attr("provider"), def.attr("type").unwrap_or_default()));
         let is_uniform = self.feature_set.has_uniform_meta_attributes();
-        let facts = RuleContext {
+        let context = RuleContext {
             node: self.attrs_of(node).filter(|_| !is_uniform),
             agent,
             op: Some((task.as_str(), interval_ms)),
@@ -185,7 +185,7 @@ impl Cluster {
         };
         let mut meta = Attrs::new();
         if !is_uniform {
-            self.op_defaults.fill(&mut meta, &facts);
+            self.op_defaults.fill(&mut meta, &context);
         }
         if is_probe
             && let Some(monitor) = def.most_frequent_monitor()
@@ -196,17 +196,17 @@ impl Cluster {
         if let Some(config) = config {
             if is_uniform {
                 let mut own = Attrs::new();
-                config.meta.fill(&mut own, &facts);
+                config.meta.fill(&mut own, &context);
                 meta.append(&mut own);
             } else {
-                config.meta.overwrite(&mut meta, &facts);
+                config.meta.overwrite(&mut meta, &context);
             }
             for (name, value) in &config.attrs {
                 meta.insert(Arc::clone(name), Arc::clone(value));
             }
         }
         if is_uniform {
-            self.op_defaults.fill(&mut meta, &facts);
+            self.op_defaults.fill(&mut meta, &context);
         }
         meta.remove("id");
         if interval_ms > 0 {

@@ -17,28 +17,28 @@ pub struct ResourceIndex(Table);
 impl ResourceIndex {
     /// The resources with this name, in order of creation.
     pub fn get(&self, name: &str) -> &[RscIdx] {
-        self.0.get(name).map_or(&[], |named| named)
+        self.0.get(name).map_or(&[], |resources| resources)
     }
 
     /// Adds a name for a resource, which keeps its other names.
     pub(crate) fn add(&mut self, name: &Arc<str>, rsc: RscIdx) {
-        let named = self.0.entry(Arc::clone(name)).or_default();
-        if let Err(at) = named.binary_search(&rsc) {
-            named.insert(at, rsc);
+        let resources = self.0.entry(Arc::clone(name)).or_default();
+        if let Err(at) = resources.binary_search(&rsc) {
+            resources.insert(at, rsc);
         }
     }
 
     pub(crate) fn remove(&mut self, name: &str, rsc: RscIdx) {
-        if let Some(named) = self.0.get_mut(name) {
-            named.retain(|other| *other != rsc);
+        if let Some(resources) = self.0.get_mut(name) {
+            resources.retain(|other| *other != rsc);
         }
     }
 
     /// Removes all resources whose index is `first` or higher.
     pub(crate) fn truncate(&mut self, first: usize) {
-        self.0.retain(|_, named| {
-            named.retain(|rsc| rsc.index() < first);
-            !named.is_empty()
+        self.0.retain(|_, resources| {
+            resources.retain(|rsc| rsc.index() < first);
+            !resources.is_empty()
         });
     }
 }

@@ -17,7 +17,7 @@ mod validity;
 /// The option `node-health-strategy`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum HealthStrategy {
-    /// HealthStrategy attributes are ignored.
+    /// Node health attributes are ignored.
     #[default]
     None,
     /// Resources move away from red nodes.
@@ -59,9 +59,10 @@ pub struct ClusterOptions {
     pub fence_action: Arc<str>,
     /// Whether several nodes may be fenced at a time.
     pub concurrent_fencing: bool,
-    /// A partition without quorum fences its remote nodes even if others may host them.
+    /// Whether a partition without quorum fences its remote nodes even if another partition may
+    /// host their connections.
     pub fence_remote_without_quorum: bool,
-    /// In seconds.
+    /// `priority-fencing-delay`, in seconds.
     pub priority_fencing_delay: i64,
     /// `stop-all-resources`.
     pub stop_all: bool,
@@ -112,17 +113,17 @@ impl ClusterOptions {
 }
 
 /// Reads `crm_config`. If the context has reports, invalid values are reported and reset.
-pub fn read(document: &Arc<Document>, facts: &RuleContext<'_>) -> ClusterOptions {
+pub fn read(document: &Arc<Document>, context: &RuleContext<'_>) -> ClusterOptions {
     let mut all = Attrs::new();
     let section = document.root().descendants().find(|n| n.is("crm_config"));
     if let Some(section) = section {
         let sets = AttrSets::read(document, section, "cluster_property_set");
-        sets.fill_first(&mut all, facts, Some("cib-bootstrap-options"));
+        sets.fill_first(&mut all, context, Some("cib-bootstrap-options"));
     }
-    let feature_set = facts.feature_set;
+    let feature_set = context.feature_set;
     let (renamed, ignored) = resolve_names(feature_set, |name| all.get(name).cloned());
     all.extend(renamed.into_iter().map(|(name, value)| (name.into(), value)));
-    if let Some(reports) = facts.reports {
+    if let Some(reports) = context.reports {
         for option in ignored {
             reports.tolerated_warning("unpack_config", option.to_string());
         }

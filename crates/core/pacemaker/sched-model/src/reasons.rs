@@ -42,9 +42,10 @@ pub struct Cause {
     pub remedy: Option<String>,
     /// The colocation behind this cause, as an index into the scheduler's table.
     pub colocation: Option<usize>,
-    /// The text is the same for all nodes, and "on NODES" completes it.
+    /// Whether the text is the same for all nodes, so that an explanation appends "on" and a list
+    /// of nodes.
     pub takes_nodes: bool,
-    /// It only follows from another cause, which an explanation states instead.
+    /// Whether this cause only follows from another one, which an explanation states instead.
     pub is_derived: bool,
     /// Another resource whose state is the reason, so that its explanation continues this one.
     pub depends_on: Option<RscIdx>,
@@ -297,8 +298,8 @@ impl Cluster {
     fn record_score(&mut self, rsc: RscIdx, node: NodeIdx, amount: Option<i32>) {
         let Some(actual) = self[rsc].allowed.get(node).map(|entry| entry.score) else { return };
         let Some(ledger) = &self.reasons else { return };
-        let log = ledger.score_histories.get(&rsc);
-        let recorded = log.and_then(|log| log.scores.get(&node).copied());
+        let history = ledger.score_histories.get(&rsc);
+        let recorded = history.and_then(|history| history.scores.get(&node).copied());
         if amount.is_none() && recorded == Some(actual) {
             return;
         }
@@ -309,10 +310,10 @@ impl Cluster {
         });
         let Some(ledger) = &mut self.reasons else { return };
         let cause = Arc::clone(&ledger.cause);
-        let log = ledger.score_histories.entry(rsc).or_default();
+        let history = ledger.score_histories.entry(rsc).or_default();
         let mut score = recorded.unwrap_or(0);
         let mut step = |change: ScoreChange, cause: &Arc<Cause>| {
-            log.steps.push(ScoreStep { node, change, cause: Arc::clone(cause) });
+            history.steps.push(ScoreStep { node, change, cause: Arc::clone(cause) });
             change
         };
         if let (Some(base_cause), Some(_)) = (base_cause.as_ref(), amount) {
@@ -326,25 +327,25 @@ impl Cluster {
             let only_base = base_cause.as_ref().filter(|_| amount.is_none() && actual == base);
             step(ScoreChange::between(score, actual), only_base.unwrap_or(&cause));
         }
-        log.scores.insert(node, actual);
+        history.scores.insert(node, actual);
     }
 
     /// The length of a resource's score history, for [`Cluster::rollback_score_history`].
     pub fn score_checkpoint(&self, rsc: RscIdx) -> usize {
-        let account = self.reasons.as_ref().and_then(|ledger| ledger.score_histories.get(&rsc));
-        account.map_or(0, |account| account.steps.len())
+        let history = self.reasons.as_ref().and_then(|ledger| ledger.score_histories.get(&rsc));
+        history.map_or(0, |history| history.steps.len())
     }
 
     /// Discards the records after a checkpoint. The caller has already restored the scores.
-    pub fn rollback_score_history(&mut self, rsc: RscIdx, mark: usize) {
+    pub fn rollback_score_history(&mut self, rsc: RscIdx, checkpoint: usize) {
         let Some(ledger) = &mut self.reasons else { return };
-        let Some(account) = ledger.score_histories.get_mut(&rsc) else { return };
-        account.steps.truncate(mark);
-        for score in account.scores.values_mut() {
+        let Some(history) = ledger.score_histories.get_mut(&rsc) else { return };
+        history.steps.truncate(checkpoint);
+        for score in history.scores.values_mut() {
             *score = 0;
         }
-        for step in &account.steps {
-            let score = account.scores.entry(step.node).or_insert(0);
+        for step in &history.steps {
+            let score = history.scores.entry(step.node).or_insert(0);
             *score = step.change.applied_to(*score);
         }
         self.set_cause(|_| Cause::default());
@@ -360,8 +361,8 @@ impl Cluster {
         self.record_score_changes(rsc);
         let scores = self[rsc].allowed.iter().map(|(node, entry)| (node, entry.score)).collect();
         if let Some(ledger) = &mut self.reasons {
-            let account = ledger.score_histories.get(&rsc).cloned().unwrap_or_default();
-            ledger.snapshots.push(ScoreSnapshot { phase, rsc, steps: account.steps, scores });
+            let history = ledger.score_histories.get(&rsc).cloned().unwrap_or_default();
+            ledger.snapshots.push(ScoreSnapshot { phase, rsc, steps: history.steps, scores });
         }
     }
 
@@ -397,10 +398,11 @@ impl Cluster {
         let running: Vec<RscIdx> =
             about.map_or_else(|| self[node].running.clone(), |rsc| vec![rsc]);
         let history = running.iter().find_map(|rsc| {
-            let of = self[*rsc].history_name.as_deref().unwrap_or(&self[*rsc].id);
-            self.last_entry(&name, of)
+            let history_name = self[*rsc].history_name.as_deref().unwrap_or(&self[*rsc].id);
+            self.last_entry(&name, history_name)
         });
-        // A lost node is fenced for being lost, whatever failed on it earlier.
+        // If the node is lost, that is the reason for fencing it, so an earlier failure on it is
+        // not mentioned.
         let failed = about.filter(|_| self[node].online);
         let text = match failed.and_then(|rsc| self.last_failure_cause(rsc, node)) {
             Some(failure) => format!("{reason} ({})", failure.text),
@@ -427,9 +429,9 @@ impl Cluster {
     pub fn last_entry(&self, node: &str, rsc: &str) -> Option<Arc<str>> {
         let states = self.histories.states.iter();
         let mut of_node = states.filter(|state| {
-            let known =
+            let state_node =
                 state.id.as_deref().and_then(|id| self.find_node(id, state.name.as_deref()));
-            known.is_some_and(|known| &*self[known].name == node)
+            state_node.is_some_and(|state_node| &*self[state_node].name == node)
         });
         let histories = of_node.next()?.resources.iter();
         let mut of_rsc = histories.filter(|history| history.id.as_deref() == Some(rsc));
@@ -449,8 +451,9 @@ impl Cluster {
         failures.find(|(other, _)| self[*other].def.id == self[rsc].def.id).map(|(_, cause)| cause)
     }
 
-    /// "its start", or "the start of web" for a member of a cloned group, because the failure
-    /// of such a member also appears in the explanations of the other members.
+    /// Returns a phrase such as "its start". For a member of an anonymous cloned group it is "the
+    /// start of web", because that member's failure also appears in the explanations of the other
+    /// members.
     pub fn possessive(&self, rsc: RscIdx, noun: &str) -> String {
         let resource = &self[rsc];
         let in_group = resource.parent.is_some_and(|parent| self[parent].as_group().is_some());
@@ -487,8 +490,8 @@ impl Cluster {
         let operation = self.possessive(rsc, task.unwrap_or("operation"));
         let node = &self[node].name;
         let mut text = format!("{operation} on {node} {}", result_text(entry));
-        if let Some(why) = entry.exit_reason().filter(|why| !why.is_empty()) {
-            text.push_str(&format!(" ({why})"));
+        if let Some(reason) = entry.exit_reason().filter(|reason| !reason.is_empty()) {
+            text.push_str(&format!(" ({reason})"));
         }
         let remedy = format!("{}, then run {}.", repair_advice(entry), self.cleanup_command(rsc));
         Cause::new("history", text)

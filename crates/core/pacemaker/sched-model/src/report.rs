@@ -291,20 +291,22 @@ impl Reports {
     /// Adds the problems that the evaluation of a rule has found.
     pub fn add_rule_findings(&self, findings: &rules::Findings) {
         const MULTIPLE: &str = "Support for multiple top-level rules";
-        for complaint in &findings.issues {
-            if complaint.text.starts_with(MULTIPLE) {
+        for issue in &findings.issues {
+            if issue.text.starts_with(MULTIPLE) {
                 self.warn_once(WarnOnce::MultipleRules, "pcmk_evaluate_rules", || {
-                    complaint.text.clone()
+                    issue.text.clone()
                 });
                 continue;
             }
-            let kind = match complaint.severity {
+            let kind = match issue.severity {
                 rules::Severity::Error => ReportKind::ConfigError,
                 rules::Severity::Warning => ReportKind::ConfigWarning,
             };
-            // Pacemaker 2.1.5 accepts every rule that the schema allows, but it has no limits.
+            // Rule problems are tolerated, because Pacemaker 2.1.5 accepts every rule that the
+            // schema allows. The exception is a rule that exceeds one of our limits, which
+            // Pacemaker does not have.
             let (text, tolerated) =
-                (complaint.text.clone(), !complaint.text.ends_with(rules::LIMIT_EXCEEDED_REASON));
+                (issue.text.clone(), !issue.text.ends_with(rules::LIMIT_EXCEEDED_REASON));
             self.push(Report { kind, function: "pcmk_evaluate_rule", text, tolerated });
         }
     }
@@ -334,7 +336,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_told_once_is_told_once_in_a_life() {
+    fn one_time_warnings_are_issued_once_per_process() {
         let reports = Reports::default();
         for _ in 0..2 {
             reports.warn_once(WarnOnce::SlaveRole, "here", || "old".into());
@@ -364,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn there_is_an_end_to_complaints() {
+    fn the_number_of_reports_is_limited() {
         let reports = Reports::default();
         (0..2 * MAX_REPORTS).for_each(|_| reports.error("here", "x"));
         assert_eq!(reports.list().len(), MAX_REPORTS);

@@ -50,20 +50,21 @@ impl ValueLookup for AttrLookup<'_> {
 }
 
 /// Whether an element has no rules, or any of its rules is satisfied.
-pub fn applies(element: NodeRef<'_>, facts: &RuleContext<'_>) -> bool {
-    evaluate_with(facts, |facts, findings| rules::evaluate_all(element, facts, findings))
+pub fn applies(element: NodeRef<'_>, context: &RuleContext<'_>) -> bool {
+    evaluate_with(context, |context, findings| rules::evaluate_all(element, context, findings))
 }
 
 /// Whether a rule is satisfied.
-pub fn is_satisfied(rule: NodeRef<'_>, facts: &RuleContext<'_>) -> bool {
-    evaluate_with(facts, |facts, findings| rules::evaluate(rule, facts, findings))
+pub fn is_satisfied(rule: NodeRef<'_>, context: &RuleContext<'_>) -> bool {
+    evaluate_with(context, |context, findings| rules::evaluate(rule, context, findings))
 }
 
 fn evaluate_with(
-    facts: &RuleContext<'_>,
+    context: &RuleContext<'_>,
     evaluate: impl FnOnce(&rules::RuleInput<'_>, &mut Findings) -> bool,
 ) -> bool {
-    let [node, params, meta] = [facts.node, facts.params, facts.meta].map(|a| a.map(AttrLookup));
+    let [node, params, meta] =
+        [context.node, context.params, context.meta].map(|a| a.map(AttrLookup));
     fn as_lookup<'k>(attrs: Option<&'k AttrLookup<'k>>) -> Option<&'k dyn ValueLookup> {
         attrs.map(|attrs| attrs as &dyn ValueLookup)
     }
@@ -71,27 +72,27 @@ fn evaluate_with(
         node: as_lookup(node.as_ref()),
         parameters: as_lookup(params.as_ref()),
         meta: as_lookup(meta.as_ref()),
-        standard: facts.agent.map(|(class, ..)| class),
-        provider: facts.agent.and_then(|(_, provider, _)| provider),
-        agent: facts.agent.map(|(.., kind)| kind),
-        operation: facts.op.map(|(name, _)| name),
-        interval_ms: facts.op.map_or(0, |(_, interval_ms)| interval_ms),
-        matched: facts.matched,
-        feature_set: facts.feature_set,
+        standard: context.agent.map(|(class, ..)| class),
+        provider: context.agent.and_then(|(_, provider, _)| provider),
+        agent: context.agent.map(|(.., kind)| kind),
+        operation: context.op.map(|(name, _)| name),
+        interval_ms: context.op.map_or(0, |(_, interval_ms)| interval_ms),
+        matched: context.matched,
+        feature_set: context.feature_set,
         ..rules::RuleInput::at(Time::at(LocalClock {
-            epoch_s: facts.now,
-            utc_offset_s: facts.utc_offset_s,
+            epoch_s: context.now,
+            utc_offset_s: context.utc_offset_s,
         }))
     };
     let mut findings = Findings::default();
     let is_satisfied = evaluate(&input, &mut findings);
-    if let Some(reports) = facts.reports {
+    if let Some(reports) = context.reports {
         reports.add_rule_findings(&findings);
     }
-    if let (Some(due), Some(next)) = (facts.next_change, findings.next_change) {
+    if let (Some(next_change), Some(next)) = (context.next_change, findings.next_change) {
         let next = next.epoch_s();
-        if next > facts.now && due.get().is_none_or(|earliest| earliest > next) {
-            due.set(Some(next));
+        if next > context.now && next_change.get().is_none_or(|earliest| earliest > next) {
+            next_change.set(Some(next));
         }
     }
     is_satisfied
@@ -99,6 +100,6 @@ fn evaluate_with(
 
 /// Parses a date and time to seconds since the epoch. Without an offset it is local time.
 pub fn parse_epoch_s(text: &str, now: i64, utc_offset_s: i32) -> Option<i64> {
-    let here = LocalClock { epoch_s: now, utc_offset_s };
-    Time::parse(text, here).ok().map(Time::epoch_s)
+    let clock = LocalClock { epoch_s: now, utc_offset_s };
+    Time::parse(text, clock).ok().map(Time::epoch_s)
 }

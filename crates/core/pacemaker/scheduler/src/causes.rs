@@ -20,26 +20,28 @@ pub(crate) fn stickiness(cluster: &Cluster, rsc: RscIdx, stickiness: i32) -> Cau
 pub(crate) fn failures(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Cause {
     let threshold = cluster[rsc].migration_threshold;
     let name = &cluster[node].name;
-    let known = cluster.last_failure_cause(rsc, node);
+    let last_failure = cluster.last_failure_cause(rsc, node);
     let count = cluster.possessive(rsc, "fail count");
     let start_failures = format!("fail-count-{}#start_0", cluster[rsc].def.id);
     let is_fatal = cluster.own_attr(node, &start_failures).and_then(parse_score) == Some(INFINITY);
-    let text = match known {
-        // Without a threshold, one failed start or stop has banned it: that is the cause.
+    let text = match last_failure {
+        // Without a threshold, a single failed start or stop has banned the resource, so that
+        // failure is the cause.
         Some(failure) if threshold >= INFINITY => failure.text.clone(),
         Some(failure) if is_fatal => format!("{} (start-failure-is-fatal)", failure.text),
         None if threshold >= INFINITY => format!("{count} on {name} is INFINITY"),
         _ => format!("{count} on {name} reached migration-threshold={threshold}"),
     };
-    let cause =
-        Cause::new("failures", text).with_resource_origin(cluster, rsc).with_origins_of(known);
-    if known.is_some() {
+    let cause = Cause::new("failures", text)
+        .with_resource_origin(cluster, rsc)
+        .with_origins_of(last_failure);
+    if last_failure.is_some() {
         return cause;
     }
     let cleanup = cluster.cleanup_command(rsc);
     let cause = cause.with_remedy(format!("To clear the fail count, run {cleanup}."));
-    let of = cluster[rsc].history_name.as_deref().unwrap_or(&cluster[rsc].id);
-    match cluster.last_entry(name, of) {
+    let history_name = cluster[rsc].history_name.as_deref().unwrap_or(&cluster[rsc].id);
+    match cluster.last_entry(name, history_name) {
         Some(entry) => cause.with_history_origin(name, &entry),
         None => cause,
     }
@@ -67,7 +69,7 @@ pub(crate) fn instance_limit(cluster: &Cluster, collective: RscIdx) -> Cause {
     Cause::new("instances", text).with_resource_origin(cluster, collective)
 }
 
-/// A node has less free capacity than `needed`.
+/// The cause of a ban from a node that has less free capacity than `needed`.
 pub(crate) fn capacity(cluster: &Cluster, rsc: RscIdx, node: NodeIdx, needed: &Capacity) -> Cause {
     let amounts: Vec<String> = needed.iter().map(|(name, n)| format!("{name}={n}")).collect();
     let is_alone = *needed == cluster[rsc].utilization;
@@ -100,7 +102,7 @@ pub(crate) fn stopped(cluster: &Cluster, rsc: RscIdx) -> Cause {
     Cause { is_derived: true, ..cause }
 }
 
-/// The cause for a resource whose `target-role` is `role`, if it is.
+/// The cause that cites a resource's `target-role`, or `None` unless that is `role`.
 pub(crate) fn target_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> Option<Cause> {
     let holder = meta_owner(cluster, rsc, "target-role", |word| Role::parse(Some(word)) == role)?;
     let (id, word) = (&cluster[holder].def.id, role.text());
@@ -115,7 +117,8 @@ pub(crate) fn target_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> Option<
 }
 
 /// The outermost resource from which `rsc` inherits a matching meta-attribute, or `rsc` itself.
-/// That is the resource to change.
+/// That is the resource whose configuration the administrator must change. `None` if `rsc` has no
+/// matching value.
 fn meta_owner(
     cluster: &Cluster,
     rsc: RscIdx,
@@ -202,35 +205,35 @@ fn blocked(cluster: &Cluster, rsc: RscIdx) -> Cause {
 
 /// Why nothing can run on a node.
 pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
-    let of = &cluster[node];
-    let name = &of.name;
+    let details = &cluster[node];
+    let name = &details.name;
     let run = |command: String| Some(format!("To use {name} again, run `{command}`."));
-    let (state, remedy) = if of.unclean && cluster.can_fence(node) {
+    let (state, remedy) = if details.unclean && cluster.can_fence(node) {
         ("unclean and will be fenced", None)
-    } else if of.unclean {
+    } else if details.unclean {
         let fix = if cluster.quorate { "Configure fencing" } else { "Restore quorum" };
         let confirm = format!("power {name} off and then run `stonith_admin --confirm {name}`");
         ("unclean and cannot be fenced", Some(format!("{fix}, or {confirm}.")))
-    } else if of.pending {
-        let state = if of.expected_up {
+    } else if details.pending {
+        let state = if details.expected_up {
             "still joining the cluster"
         } else {
             "not running Pacemaker, or is still joining"
         };
         (state, Some(format!("Make sure that Pacemaker runs on {name}.")))
-    } else if of.maintenance {
+    } else if details.maintenance {
         ("in maintenance", run(format!("crm_attribute -N {name} --name maintenance --delete")))
-    } else if of.standby_onfail {
+    } else if details.standby_onfail {
         ("in standby after a failure", run(format!("crm_resource --cleanup -N {name}")))
-    } else if of.standby {
+    } else if details.standby {
         ("in standby", run(format!("crm_standby -N {name} --delete")))
-    } else if of.online {
+    } else if details.online {
         ("shutting down", None)
     } else {
         ("offline", Some(format!("To use {name}, bring it online.")))
     };
     let cause = Cause::new("node", format!("{name} is {state}")).with_node_origin(cluster, node);
-    let ledger = cluster.reasons.iter().filter(|_| of.standby_onfail);
+    let ledger = cluster.reasons.iter().filter(|_| details.standby_onfail);
     let failures = ledger.flat_map(|ledger| ledger.failures_on(node));
     let cause = failures.fold(cause, |cause, (_, failure)| cause.with_origins_of(Some(failure)));
     Cause { remedy, is_derived: true, ..cause }
@@ -326,10 +329,10 @@ pub(crate) fn location_cause(cluster: &Cluster, location: &Location) -> Cause {
 pub(crate) fn exclusive_cause(cluster: &Cluster, locations: &Locations, rsc: RscIdx) -> Cause {
     let text = "it can run only on nodes with resource-discovery=exclusive";
     let top = cluster.uber_parent(rsc);
-    let of = locations.iter().filter(|location| {
+    let exclusive = locations.iter().filter(|location| {
         location.discovery == Discovery::Exclusive && (location.rsc == rsc || location.rsc == top)
     });
-    let ids = of.filter_map(|location| cluster.document.node(location.source?).attr("id"));
+    let ids = exclusive.filter_map(|location| cluster.document.node(location.source?).attr("id"));
     ids.fold(
         Cause::new("exclusive", text).with_resource_origin(cluster, rsc),
         Cause::with_config_origin,

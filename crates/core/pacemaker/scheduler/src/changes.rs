@@ -26,7 +26,7 @@ pub struct ResourceChange {
     /// The assigned node.
     pub to: Option<NodeIdx>,
     pub reason: Option<String>,
-    /// The action is unrunnable.
+    /// Whether the action that makes the change is unrunnable.
     pub blocked: bool,
 }
 
@@ -97,7 +97,8 @@ pub(crate) fn node_changes(cluster: &Cluster) -> Vec<NodeChange> {
     changes
 }
 
-/// Lists the changes of all primitives. The searches give a node to actions that have none [LOG-1].
+/// Lists the changes of all primitives. As a side effect, looking up the actions assigns a node to
+/// those that have none [LOG-1].
 pub(crate) fn resource_changes(cluster: &mut Cluster) -> Vec<ResourceChange> {
     let mut changes = Vec::new();
     for rsc in cluster.top_level.clone() {

@@ -1,7 +1,7 @@
 //! Info-level lines that explain a calculation in the detail log [SCHED-12].
 //!
-//! The texts are those of Pacemaker 2.1.9, because administrators search for them. No text is
-//! built unless the caller set `View::with_info`.
+//! The texts are those of Pacemaker 2.1.9, because administrators search for them. No text is built
+//! unless the caller set `UnpackOptions::with_info`.
 
 use pcmk_types::Task;
 use pcmk_types::interval::readable_interval;
@@ -49,7 +49,8 @@ pub(crate) fn log_assignment(cluster: &Cluster, rsc: RscIdx, is_final: bool) {
             format!("Unmanaged resource {id} assigned to {node}: {state}")
         });
     } else if node.is_some() || !is_final {
-        // A clone tries its instances on their current nodes before it gives up on them.
+        // Nothing is logged for a trial assignment, in which a clone tries an instance on its
+        // current node.
     } else if !resource.is(RscFlags::REMOVED) {
         cluster.reports.info(LOG_FUNCTION, || format!("Resource {id} cannot run anywhere"));
     } else if !resource.running_on.is_empty() {

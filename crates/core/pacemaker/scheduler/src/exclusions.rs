@@ -23,15 +23,18 @@ pub(crate) type BlockedAssignment = (RscIdx, NodeIdx, Prerequisite);
 pub(crate) struct Exclusions {
     /// For the ID of a primitive's definition and a node, the prerequisite that is missing there.
     pub(crate) blocked: BTreeMap<(Arc<str>, NodeIdx), Prerequisite>,
-    /// The top-level resources that had kept their own prerequisites from running.
+    /// The top-level resources that may have kept their own prerequisites from running. They are
+    /// assigned last, and their preferences do not count for their primaries.
     pub(crate) deferred: BTreeSet<RscIdx>,
     /// The primitives whose interrupted migration cannot continue.
     pub(crate) unmigratable: BTreeSet<RscIdx>,
-    /// The only nodes for the primitives that the next transition would move again (SCHED-52).
+    /// The nodes to which primitives are pinned, because the next transition would change any other
+    /// placement (SCHED-52).
     pub(crate) pins: Layout,
     /// The primitives with `multiple-active=stop_unexpected` that an order restarts.
     pub(crate) restarted: BTreeSet<RscIdx>,
-    /// By key and node, the starts and promotions that the graph has left out, with the reason.
+    /// The starts and promotions that an earlier graph left out, by key and node, each with the
+    /// reason.
     pub(crate) unreachable: BTreeMap<(Arc<str>, Option<NodeIdx>), Option<String>>,
 }
 
@@ -67,7 +70,7 @@ pub(crate) fn apply_exclusions(cluster: &mut Cluster, exclusions: &Exclusions) {
     }
 }
 
-/// Bans each of these primitives from all nodes except its own.
+/// Bans each pinned primitive from all nodes except those in `pins`.
 fn apply_pins(cluster: &mut Cluster, pins: &Layout) {
     for rsc in if pins.is_empty() { Vec::new() } else { primitives(cluster) } {
         let Some(nodes) = pins.get(layout_id(cluster, rsc)) else { continue };
@@ -78,7 +81,8 @@ fn apply_pins(cluster: &mut Cluster, pins: &Layout) {
             )
             .with_resource_origin(cluster, rsc)
         });
-        // An instance's score also counts for its promotion.
+        // Leave a promotable instance's score unchanged on its pinned nodes, because that score
+        // also counts for its promotion.
         let preference =
             if cluster[cluster.uber_parent(rsc)].is(RscFlags::PROMOTABLE) { 0 } else { INFINITY };
         for node in cluster.node_order.clone() {
@@ -97,8 +101,8 @@ pub(crate) fn layout_id(cluster: &Cluster, rsc: RscIdx) -> &Arc<str> {
     if is_anonymous { &cluster[rsc].def.id } else { &cluster[rsc].id }
 }
 
-/// Blocks the actions that an earlier graph has left out. That happens before the ordering phase,
-/// so that no instance is notified of them, and no monitor waits for that notification.
+/// Makes the actions that an earlier graph left out unrunnable. This happens before the ordering
+/// phase, so that no instance is notified of them and no monitor waits for such a notification.
 pub(crate) fn block_unreachable(cluster: &mut Cluster, exclusions: &Exclusions) {
     for idx in cluster.actions.latest_first().filter(|_| !exclusions.unreachable.is_empty()) {
         let action = &mut cluster.actions[idx];

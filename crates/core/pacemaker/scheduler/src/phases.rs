@@ -87,7 +87,8 @@ pub(crate) fn unpack_only(mut cluster: Cluster) -> Plan {
     }
 }
 
-/// The caller that unpacked the cluster prints these messages itself.
+/// Drops the messages that unpacking produced, because the caller that unpacked the cluster prints
+/// them.
 fn discard_unpack_messages(cluster: &mut Cluster) {
     cluster.messages.clear();
 }

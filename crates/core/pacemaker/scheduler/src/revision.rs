@@ -22,11 +22,13 @@ use crate::phases;
 use crate::plan::Plan;
 use crate::score_log::ScoreLogOptions;
 
-/// A resource that is kept off one node may be assigned to the next, and be blocked there too.
+/// The maximum number of times that a plan is computed again. One revision may not be enough,
+/// because a resource that is kept off one node may be assigned to the next and be blocked there
+/// too.
 const MAX_REVISIONS: usize = 8;
 
 /// Whether a plan for this cluster could need a revision.
-pub(crate) fn is_possible(cluster: &Cluster) -> bool {
+pub(crate) fn may_be_needed(cluster: &Cluster) -> bool {
     let constraints = cluster.document.root().child("configuration");
     let constraints = constraints.and_then(|it| it.child("constraints"));
     cluster.verdict.is_planned
@@ -38,19 +40,19 @@ pub(crate) fn is_possible(cluster: &Cluster) -> bool {
         && !mutant::active("SCHED-39/remove")
 }
 
-/// The first plan is the one that upstream computes. It is kept unless the revised one has other
-/// actions.
+/// Computes a plan, and revises it until it yields no new exclusions. The first plan, which is the
+/// one that upstream computes, is returned unless the revised one has different actions.
 pub(crate) fn plan(cluster: &Cluster, log_options: ScoreLogOptions, pins: &Layout) -> Plan {
     let mut exclusions = Exclusions { pins: pins.clone(), ..Exclusions::default() };
     let first = phases::run(cluster.clone(), log_options, &exclusions);
-    if !is_possible(cluster) {
+    if !may_be_needed(cluster) {
         return first;
     }
     let mut revised = None;
     for _ in 0..MAX_REVISIONS {
-        let known = exclusions.clone();
+        let previous = exclusions.clone();
         revised.as_ref().unwrap_or(&first).find_exclusions(&mut exclusions);
-        if exclusions == known {
+        if exclusions == previous {
             break;
         }
         revised = Some(phases::run(cluster.clone(), log_options, &exclusions));
@@ -59,8 +61,9 @@ pub(crate) fn plan(cluster: &Cluster, log_options: ScoreLogOptions, pins: &Layou
 }
 
 impl Plan {
-    /// Lifts the bans that this plan no longer justifies. Each resource gets one such chance, in
-    /// which it is assigned last and influences no other.
+    /// Removes the bans in `exclusions.blocked` whose prerequisite has its role in this plan. The
+    /// affected top-level resources are added to `exclusions.deferred`, so each is readmitted at
+    /// most once.
     fn readmit(&self, exclusions: &mut Exclusions) {
         let mut readmitted = BTreeSet::new();
         exclusions.blocked.retain(|(id, node), (first, role)| {
@@ -115,8 +118,8 @@ impl Plan {
         }
     }
 
-    /// Whether an order has turned the rest of a migration into a stop and a start. The resource
-    /// must then stop on the target too.
+    /// Whether an ordering has replaced the rest of a partial migration with a stop and a start.
+    /// The resource must then stop on the target too.
     fn abandons_migration(&self, rsc: RscIdx) -> bool {
         let target = self[rsc].partial_target;
         let start = target.and_then(|node| self.latest_action(rsc, &Task::Start, Some(node)));
@@ -128,9 +131,10 @@ impl Plan {
     /// Whether `stop_unexpected` leaves an instance running although its prerequisite restarts.
     fn spares_restarted_instance(&self, rsc: RscIdx) -> bool {
         let start = self.latest_action(rsc, &Task::Start, self[rsc].assigned_node());
-        let mut open = Vec::from_iter(start.filter(|_| self[rsc].is(RscFlags::STOP_UNEXPECTED)));
+        let mut worklist =
+            Vec::from_iter(start.filter(|_| self[rsc].is(RscFlags::STOP_UNEXPECTED)));
         let mut seen = BTreeSet::new();
-        while let Some(idx) = open.pop() {
+        while let Some(idx) = worklist.pop() {
             let inputs = self.actions[idx].before.iter();
             for input in inputs.filter(|it| it.relation.contains(OrderingFlags::FIRST_IMPLIES_THEN))
             {
@@ -138,7 +142,7 @@ impl Plan {
                 if first.is(ActionFlags::OPTIONAL) || !seen.insert(input.action) {
                     continue;
                 } else if first.is(ActionFlags::PSEUDO) {
-                    open.push(input.action);
+                    worklist.push(input.action);
                 } else if matches!(first.task, Task::Start | Task::Promote) {
                     return true;
                 }
@@ -171,10 +175,10 @@ impl Plan {
             | OrderingFlags::MIN_RUNNABLE;
         let is_blocked = |idx: &ActionIdx| !self.actions[*idx].is(ActionFlags::RUNNABLE);
         let roots = self.actions.latest_first().filter(is_blocked);
-        let mut open: Vec<_> =
+        let mut worklist: Vec<_> =
             roots.filter_map(|idx| Some((idx, self.withheld_role(idx)?))).collect();
         let (mut seen, mut found) = (BTreeSet::new(), Vec::new());
-        while let Some((idx, first)) = open.pop() {
+        while let Some((idx, first)) = worklist.pop() {
             let action = &self.actions[idx];
             for then in action.after.iter().filter(|it| is_blocked(&it.action)) {
                 let next = &self.actions[then.action];
@@ -189,7 +193,7 @@ impl Plan {
                 {
                     continue;
                 }
-                open.push((then.action, first));
+                worklist.push((then.action, first));
                 let rsc = next.rsc.filter(|rsc| {
                     next.task == Task::Start && owner != Some(first.0) && self.ends_up_stopped(*rsc)
                 });
@@ -199,7 +203,8 @@ impl Plan {
         found
     }
 
-    /// If assignment has denied the role that an action leads to, that role and its resource.
+    /// If assignment has denied a resource the role that this start or promotion leads to, returns
+    /// the top-level resource and that role.
     fn withheld_role(&self, idx: ActionIdx) -> Option<Prerequisite> {
         let action = &self.actions[idx];
         let role = match action.task {

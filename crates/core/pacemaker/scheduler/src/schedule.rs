@@ -14,9 +14,9 @@ impl Plan {
     /// For an input that the planner has prepared, the phases may run several times (SCHED-39,
     /// SCHED-52).
     pub fn make(cluster: Cluster, log_options: ScoreLogOptions) -> Self {
-        if settling::is_possible(&cluster) {
+        if settling::may_be_needed(&cluster) {
             settling::plan(&cluster, log_options)
-        } else if revision::is_possible(&cluster) {
+        } else if revision::may_be_needed(&cluster) {
             revision::plan(&cluster, log_options, &Layout::new())
         } else {
             phases::run(cluster, log_options, &Exclusions::default())

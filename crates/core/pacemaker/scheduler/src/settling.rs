@@ -23,7 +23,7 @@ use crate::score_log::ScoreLogOptions;
 const MAX_TRANSITIONS: usize = 6;
 
 /// Whether a plan for this cluster could be undone by the next one.
-pub(crate) fn is_possible(cluster: &Cluster) -> bool {
+pub(crate) fn may_be_needed(cluster: &Cluster) -> bool {
     let constraints = cluster.document.root().child("configuration");
     let constraints = constraints.and_then(|it| it.child("constraints"));
     cluster.verdict.is_planned
@@ -33,8 +33,8 @@ pub(crate) fn is_possible(cluster: &Cluster) -> bool {
         && !mutant::active("SCHED-52/remove")
 }
 
-/// Simulates the following transitions, and plans for the placement that they end in. In a cycle,
-/// that is the placement which needs the fewest changes.
+/// Simulates the following transitions, and plans for the placement that they end in. If they form
+/// a cycle, the placement in it that needs the fewest changes is chosen.
 pub(crate) fn plan(cluster: &Cluster, log_options: ScoreLogOptions) -> Plan {
     let first = revision::plan(cluster, log_options, &Layout::new());
     let is_optional = |score: i32| score.abs() < INFINITY;
@@ -53,7 +53,8 @@ pub(crate) fn plan(cluster: &Cluster, log_options: ScoreLogOptions) -> Plan {
     };
     let mut pins = target.clone();
     pins.retain(|id, _| layouts.iter().any(|layout| !layout[id].is_empty()));
-    // A pin hides why a resource is stopped, but such a resource may take another one's capacity.
+    // First try without pinning the resources that are stopped in every layout, because a pin hides
+    // why they are stopped. If one of them then takes another resource's capacity, pin them too.
     let mut plans =
         [&pins, target].into_iter().map(|pins| revision::plan(cluster, log_options, pins));
     plans.find(|it| it.outcome() == *target).unwrap_or(first)
@@ -106,7 +107,7 @@ impl Plan {
         Vec::from_iter(started.into_iter().chain(staying).collect::<BTreeSet<_>>())
     }
 
-    /// The unpacked cluster, with the resources where this plan leaves them.
+    /// A copy of `cluster` in which the resources are where this plan's transition leaves them.
     fn executed_on(&self, cluster: &Cluster) -> Cluster {
         let mut next = cluster.clone();
         next.reasons = None;
@@ -124,7 +125,8 @@ impl Plan {
             }
             active.extend(nodes.into_iter().map(|node| (node, rsc)));
         }
-        // A clone is ranked by its first node, so the order must be that of unpacking.
+        // A clone is ranked by its first node, so add the nodes in the order in which unpacking
+        // would.
         active.sort_by_cached_key(|(node, _)| {
             let is_own = |state: &NodeState| state.id.as_ref() == Some(&self[*node].id);
             (self[*node].is_remote(), self.histories.states.iter().position(is_own))

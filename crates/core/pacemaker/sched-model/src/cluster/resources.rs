@@ -32,23 +32,23 @@ impl Cluster {
 
     /// The topmost ancestor of a resource that is not a bundle, or else the resource itself.
     pub fn uber_parent(&self, rsc: RscIdx) -> RscIdx {
-        let mut at = rsc;
-        while let Some(parent) = self[at].parent {
+        let mut ancestor = rsc;
+        while let Some(parent) = self[ancestor].parent {
             if self[parent].kind() == ResourceKind::Bundle {
                 break;
             }
-            at = parent;
+            ancestor = parent;
         }
-        at
+        ancestor
     }
 
     /// The topmost ancestor of a resource, which can be a bundle, or else the resource itself.
     pub fn outermost(&self, rsc: RscIdx) -> RscIdx {
-        let mut at = rsc;
-        while let Some(parent) = self[at].parent {
-            at = parent;
+        let mut ancestor = rsc;
+        while let Some(parent) = self[ancestor].parent {
+            ancestor = parent;
         }
-        at
+        ancestor
     }
 
     /// Whether a resource is a bundle or part of one.
@@ -58,12 +58,12 @@ impl Cluster {
 
     /// Whether `rsc` is a descendant of `outer`.
     pub fn is_inside(&self, rsc: RscIdx, outer: RscIdx) -> bool {
-        let mut at = self[rsc].parent;
-        while let Some(parent) = at {
+        let mut ancestor = self[rsc].parent;
+        while let Some(parent) = ancestor {
             if parent == outer {
                 return true;
             }
-            at = self[parent].parent;
+            ancestor = self[parent].parent;
         }
         false
     }

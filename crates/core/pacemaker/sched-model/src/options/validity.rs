@@ -10,7 +10,8 @@ use super::{choice, configured};
 use crate::attributes::{Attrs, get_attr, set_attr};
 use crate::report::{Reports, WarnOnce};
 
-/// Other daemons decide what an invalid value of these options means, so it is kept.
+/// The options whose invalid values are reported but not reset, because other daemons decide what
+/// they mean.
 const KEPT_IF_INVALID: [OptionSpec; 2] =
     [cluster::FENCE_REACTION, cluster::STONITH_WATCHDOG_TIMEOUT];
 
@@ -39,9 +40,9 @@ pub(super) fn remove_invalid(all: &mut Attrs, feature_set: FeatureSet, reports: 
         let Some(setting) = get_attr(all, name).filter(|setting| !current.allows(setting)) else {
             continue;
         };
-        let shown = if all.contains_key(current.name()) { current.name() } else { name };
+        let used_name = if all.contains_key(current.name()) { current.name() } else { name };
         let text = format!(
-            "Using default value for cluster option '{shown}' because '{setting}' is invalid"
+            "Using default value for cluster option '{used_name}' because '{setting}' is invalid"
         );
         if is_tolerated(option) {
             reports.tolerated_error(FUNCTION, text);
@@ -145,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_invalid_gives_way_to_the_default() {
+    fn invalid_values_are_reset_to_the_default() {
         let mut all = Attrs::new();
         for (name, setting) in [
             ("stonith-enabled", "maybe"),

@@ -21,33 +21,33 @@ const OWN_REPLICA_SCORE: i32 = 500;
 
 impl Cluster {
     pub(super) fn unpack_bundle(&mut self, rsc: RscIdx) -> Result<(), InvalidResource> {
-        let configured = self[rsc].def.bundle.clone().ok_or(InvalidResource)?;
-        if configured.one_per_host {
+        let config = self[rsc].def.bundle.clone().ok_or(InvalidResource)?;
+        if config.one_per_host {
             self[rsc].flags.remove(RscFlags::UNIQUE);
         }
         self[rsc].variant = VariantData::Bundle(BundleData {
-            per_host: configured.replicas_per_host,
-            config: Arc::clone(&configured),
+            per_host: config.replicas_per_host,
+            config: Arc::clone(&config),
             child: None,
             replicas: Vec::new(),
         });
-        let child = match &configured.clone {
+        let child = match &config.clone {
             Some(clone) => Some(self.unpack_resource(clone, None, Some(rsc))?),
             None => None,
         };
         let inner: Vec<Option<RscIdx>> = match child {
             Some(child) => self[child].children.iter().copied().map(Some).collect(),
-            None => vec![None; usize::try_from(configured.replicas).unwrap_or(0)],
+            None => vec![None; usize::try_from(config.replicas).unwrap_or(0)],
         };
         if let Some(child) = child {
             self.set_bundle_child(rsc, child);
         }
-        let addresses = configured.addresses(inner.len());
+        let addresses = config.addresses(inner.len());
         let prefix = Arc::clone(&self[rsc].id);
-        let entries = configured.host_entries(&prefix, &addresses);
+        let entries = config.host_entries(&prefix, &addresses);
         let all = inner.into_iter().zip(addresses).enumerate();
         for (offset, (inner, address)) in all {
-            let spec = ReplicaSpec { configured: &configured, prefix: &prefix, offset, address };
+            let spec = ReplicaSpec { config: &config, prefix: &prefix, offset, address };
             let replica = self.create_replica(rsc, &spec, inner, &entries)?;
             if let VariantData::Bundle(bundle) = &mut self[rsc].variant {
                 bundle.replicas.push(replica);
@@ -86,17 +86,17 @@ impl Cluster {
         inner: Option<RscIdx>,
         host_entries: &str,
     ) -> Result<Replica, InvalidResource> {
-        let ReplicaSpec { configured, prefix, offset, address } = spec;
+        let ReplicaSpec { config, prefix, offset, address } = spec;
         let address = address.as_deref();
-        let container = configured.container_definition(prefix, *offset, address, host_entries);
+        let container = config.container_definition(prefix, *offset, address, host_entries);
         let container = Arc::new(container.ok_or(InvalidResource)?);
         let container = self.unpack_resource(&container, None, Some(rsc))?;
         self[container].flags.insert(RscFlags::REPLICA_CONTAINER);
         self[rsc].children.push(container);
         let ip = match address {
-            Some(address) if configured.ip_range_start.is_some() => {
+            Some(address) if config.ip_range_start.is_some() => {
                 let def = Arc::new(
-                    configured.ip_definition(prefix, *offset, address).ok_or(InvalidResource)?,
+                    config.ip_definition(prefix, *offset, address).ok_or(InvalidResource)?,
                 );
                 let ip = self.unpack_resource(&def, None, Some(rsc))?;
                 self[rsc].children.push(ip);
@@ -114,7 +114,7 @@ impl Cluster {
             remote: None,
         };
         if let Some(inner) = inner {
-            if configured.has_network() {
+            if config.has_network() {
                 let (node, remote) = self.create_connection(rsc, spec, inner, container)?;
                 (replica.node, replica.remote) = (Some(node), Some(remote));
             }
@@ -139,7 +139,7 @@ impl Cluster {
         inner: RscIdx,
         container: RscIdx,
     ) -> Result<(NodeIdx, RscIdx), InvalidResource> {
-        let ReplicaSpec { configured, prefix, offset, address } = spec;
+        let ReplicaSpec { config, prefix, offset, address } = spec;
         let mut name = format!("{prefix}-{offset}");
         if self.find(&name).is_some() {
             name = format!("pcmk-internal-{}-remote-{offset}", self[inner].id);
@@ -149,7 +149,7 @@ impl Cluster {
             name: &name,
             container: Some(&container_id),
             server: Some(address.as_deref().unwrap_or("#uname")),
-            port: Some(configured.port()),
+            port: Some(config.port()),
             ..ConnectionConfig::default()
         };
         let definition = Arc::new(connection.definition().ok_or(InvalidResource)?);
@@ -212,7 +212,7 @@ impl Cluster {
 
 /// The inputs for creating one replica.
 struct ReplicaSpec<'a> {
-    configured: &'a BundleConfig,
+    config: &'a BundleConfig,
     prefix: &'a str,
     offset: usize,
     address: Option<String>,

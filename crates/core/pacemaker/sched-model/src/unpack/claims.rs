@@ -69,13 +69,13 @@ impl Cluster {
     }
 
     /// Whether a claimed resource may be presumed active. A claim can be outdated, so it must not
-    /// make a healthy resource seem multiply active. Its probe decides that, unless the node cannot
-    /// be probed.
+    /// make a healthy resource seem multiply active. That is left to the claim's probe, unless the
+    /// node cannot be probed.
     fn may_presume(&self, rsc: RscIdx, node: NodeIdx, claim: ClaimEntry) -> bool {
         let resource = &self[rsc];
         let is_vacant = resource.running_on.is_empty() || mutant::active("CLAIM-6/weaken");
         match (resource.is(RscFlags::REMOVED), resource.parent) {
-            // A refresh is the way to drop a deleted resource without stopping it.
+            // Refreshing a deleted resource is how an administrator drops it without stopping it.
             (true, None) => !claim.is_refreshed,
             _ if !self[node].online || self[node].unclean => true,
             (true, Some(_)) => resource.is(RscFlags::UNIQUE),

@@ -49,8 +49,8 @@ impl Cluster {
         if !expired && is_last_failure && self.parameters_changed(op) {
             clear_reason = Some("resource parameters have changed");
         }
-        if let Some(why) = clear_reason {
-            let action = self.clear_failcount(rsc, node, why);
+        if let Some(reason) = clear_reason {
+            let action = self.clear_failcount(rsc, node, reason);
             if self.options.fencing_enabled
                 && self[rsc].remote_reconnect_ms != 0
                 && let Some(remote_node) = self.node_named(&self[rsc].id)
@@ -67,8 +67,9 @@ impl Cluster {
         expired && !(op.interval_ms == 0 && op.task == Task::Monitor && is_conclusive)
     }
 
-    /// [SCHED-53] A failed monitor that expired before its recovery would fail again, and the
-    /// recovery would never complete. The expiry of any entry of its history would clear it.
+    /// [SCHED-53] Whether the resource's history on the node has a failed recurring operation that
+    /// has not been recovered yet. No entry of that history may expire then, because any expiry
+    /// clears the failure. The operation would fail again, and the recovery would never complete.
     fn awaits_recovery(&mut self, op: &RecordedOp) -> bool {
         let RecordedOp { rsc, node, .. } = *op;
         let resource = &self[rsc];
@@ -83,8 +84,8 @@ impl Cluster {
         failure.is_some_and(|failure| self.failure_handling(&failure).0 != OnFail::Ignore)
     }
 
-    /// With `reconnect_interval`, a connection's monitor failure does not expire before its node
-    /// has been fenced.
+    /// Whether `failure-timeout` does not apply to an entry yet. With `reconnect_interval`, a
+    /// connection's monitor failure does not expire before its node has been fenced.
     fn ignores_failure_timeout(&self, op: &RecordedOp) -> bool {
         let resource = &self[op.rsc];
         resource.remote_reconnect_ms != 0
@@ -104,8 +105,8 @@ impl Cluster {
             self.param_checks.push(ParamCheck { rsc, node, entry, last_failure: true });
             return false;
         }
-        let verdict = self.compare_digest(rsc, entry, node).comparison;
-        !matches!(verdict, DigestComparison::Unknown | DigestComparison::Match)
+        let comparison = self.compare_digest(rsc, entry, node).comparison;
+        !matches!(comparison, DigestComparison::Unknown | DigestComparison::Match)
     }
 
     /// Whether an expired entry is skipped. An expired failure of a recurring operation also causes

@@ -108,18 +108,19 @@ impl Cluster {
         entry: EntryId,
     ) -> Option<RecordedOp> {
         let recorded = &self.histories[entry];
-        let ignored = |why: &str| {
+        let report_ignored = |reason: &str| {
             let which = recorded.id().map(|id| format!(" {id}")).unwrap_or_default();
             let (rsc, node) = (&self[rsc].id, &self[node].name);
-            let text = format!("Ignoring resource history entry{which} for {rsc} on {node} {why}");
+            let text =
+                format!("Ignoring resource history entry{which} for {rsc} on {node} {reason}");
             self.reports.tolerated_error("unpack_rsc_op", text);
         };
         if !recorded.has_id {
-            ignored("without ID");
+            report_ignored("without ID");
             return None;
         }
         let Some(task) = recorded.task.clone() else {
-            ignored("without operation");
+            report_ignored("without operation");
             return None;
         };
         let is_strict = self.feature_set.ignores_invalid_input();
@@ -131,12 +132,12 @@ impl Cluster {
         let Some(status) = recorded.status.filter(|status| status.is_valid_in_history()) else {
             let number =
                 recorded.status.map(|status| status.number().to_string()).unwrap_or_default();
-            ignored(&format!("with invalid op-status '{number}'"));
+            report_ignored(&format!("with invalid op-status '{number}'"));
             return None;
         };
         let rc = recorded.rc.filter(|rc| (0..=255).contains(rc));
         if is_strict && rc.is_none() {
-            ignored("with invalid rc-code");
+            report_ignored("with invalid rc-code");
             return None;
         }
         Some(RecordedOp {
@@ -188,9 +189,9 @@ impl Cluster {
             return;
         }
         self.unpack_failure(op, strategy, role, last_failure, on_fail);
-        let why = |cluster: &Self, scope: &str, what: &str| {
+        let ban_message = |cluster: &Self, scope: &str, severity: &str| {
             format!(
-                "Preventing {} from restarting {scope} because of {what} failure ({}) | {}",
+                "Preventing {} from restarting {scope} because of {severity} failure ({}) | {}",
                 cluster[parent].id,
                 cluster.describe_result(op),
                 cluster.histories[op.entry].id().unwrap_or_default()
@@ -198,7 +199,7 @@ impl Cluster {
         };
         if op.status == ExecStatus::ErrorHard {
             let scope = format!("on {}", self[node].name);
-            let text = why(self, &scope, "hard");
+            let text = ban_message(self, &scope, "hard");
             if op.rc == ocf::NOT_INSTALLED {
                 self.reports.notice("unpack_rsc_op", text);
             } else {
@@ -206,7 +207,7 @@ impl Cluster {
             }
             self.add_score(parent, node, -INFINITY);
         } else if op.status == ExecStatus::ErrorFatal {
-            self.reports.error("unpack_rsc_op", why(self, "anywhere", "fatal"));
+            self.reports.error("unpack_rsc_op", ban_message(self, "anywhere", "fatal"));
             self.add_score_everywhere(parent, -INFINITY);
         }
     }
@@ -214,8 +215,8 @@ impl Cluster {
     /// The exit status and the exit reason, for log messages.
     pub(super) fn describe_result(&self, op: &RecordedOp) -> String {
         let text = agent_status_text(op.rc);
-        match self.histories[op.entry].exit_reason().filter(|why| !why.is_empty()) {
-            Some(why) => format!("{text}: {why}"),
+        match self.histories[op.entry].exit_reason().filter(|reason| !reason.is_empty()) {
+            Some(reason) => format!("{text}: {reason}"),
             None => text.to_owned(),
         }
     }
@@ -225,8 +226,8 @@ impl Cluster {
         let Some(epoch_s) = self.histories[op.entry].recorded_change() else {
             return "unknown time".into();
         };
-        let here = pcmk_types::time::LocalClock { epoch_s, utc_offset_s: self.utc_offset_s };
-        let text = pcmk_types::time::Time::at(here).format_ctime();
+        let clock = pcmk_types::time::LocalClock { epoch_s, utc_offset_s: self.utc_offset_s };
+        let text = pcmk_types::time::Time::at(clock).format_ctime();
         text.split_once(' ').map_or(text.clone(), |(_, date)| date.to_owned())
     }
 

@@ -24,7 +24,8 @@ struct MigrationEnds {
 }
 
 impl Cluster {
-    /// [SCHED-26] The history of an anonymous instance has no instance number.
+    /// [SCHED-26] The ID under which a resource's history is recorded. For an anonymous instance,
+    /// it has no instance number.
     fn name_in_history(&self, rsc: RscIdx) -> Arc<str> {
         let name = self[rsc].history_name.as_deref().filter(|_| !mutant::active("SCHED-26/remove"));
         name.map_or_else(|| Arc::clone(&self[rsc].id), Arc::from)
@@ -40,8 +41,9 @@ impl Cluster {
                 && resource.multiply_active == MultiplyActive::Block)
     }
 
-    /// Whether a migration's other node is online. [PLAN-9] That is decided for a remote node only
-    /// after its host's history has been read, so until then its recorded state counts.
+    /// Whether the source or target of a migration is online. [PLAN-9] For a remote node, that is
+    /// known only after its host's history has been read, so until then its recorded `in_ccm`
+    /// counts.
     fn is_reachable_end(&self, node: NodeIdx) -> bool {
         let is_undecided =
             self.verdict.is_planned && self[node].is_remote() && !self[node].unpacked;
@@ -59,9 +61,9 @@ impl Cluster {
         target: Option<NodeIdx>,
     ) -> Option<MigrationEnds> {
         let recorded = &self.histories[entry];
-        let report_ignored = |why: &str| {
+        let report_ignored = |reason: &str| {
             let id = recorded.id().unwrap_or_default();
-            let text = format!("Ignoring resource history entry {id} {why}");
+            let text = format!("Ignoring resource history entry {id} {reason}");
             self.reports.tolerated_error("get_migration_node_names", text);
         };
         let (Some(source_name), Some(target_name)) =
@@ -267,7 +269,8 @@ impl Cluster {
     }
 }
 
-/// `in_ccm` is a boolean, or the time since which the node has been a member.
+/// Whether an `in_ccm` value means membership. The value is a boolean, or the time since which the
+/// node has been a member.
 fn is_member(in_ccm: Option<&str>) -> bool {
     is_true(in_ccm) || in_ccm.and_then(|time| time.parse::<i64>().ok()).is_some_and(|time| time > 0)
 }

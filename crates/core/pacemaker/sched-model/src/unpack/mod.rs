@@ -79,7 +79,8 @@ pub fn feature_set_of(cib: &Document) -> Result<FeatureSet, FeatureSetTooNew> {
     }
 }
 
-/// From Pacemaker 3 on, the syntax that schema 4.0 refuses is converted before a CIB is read.
+/// The CIB as it is unpacked. For Pacemaker 3 and later, the syntax that schema 4.0 rejects is
+/// converted first.
 fn in_current_syntax(cib: &Document, feature_set: FeatureSet, reports: &Reports) -> Document {
     const FUNCTION: &str = "pcmk__update_configured_schema";
     let mut notes = Vec::new();
@@ -90,14 +91,16 @@ fn in_current_syntax(cib: &Document, feature_set: FeatureSet, reports: &Reports)
     for note in notes {
         reports.tolerated_warning(FUNCTION, format!("Reading the CIB as pacemaker-4.0: {note}"));
     }
-    let converted = converted.unwrap_or_else(|why| {
-        reports.config_error(FUNCTION, format!("Reading the CIB in its own schema because {why}"));
+    let converted = converted.unwrap_or_else(|error| {
+        reports
+            .config_error(FUNCTION, format!("Reading the CIB in its own schema because {error}"));
         None
     });
     converted.unwrap_or_else(|| cib.snapshot())
 }
 
-/// Looks the name up first, because a missing section would cost a walk through the whole status.
+/// The first element with this name. The name is looked up in the document's name table first,
+/// because searching for a missing section would traverse the whole status section.
 fn first_element<'a>(document: &'a Document, name: &str) -> Option<NodeRef<'a>> {
     let name = document.find_name(name)?;
     document.root().descendants().find(|element| element.name_number() == name)
@@ -125,9 +128,9 @@ impl Cluster {
     /// The CIB's feature set is too new.
     pub fn unpack_with_reasons(
         document: &Document,
-        view: UnpackOptions,
+        settings: UnpackOptions,
     ) -> Result<Self, FeatureSetTooNew> {
-        Self::unpack_inner(document, view, Some(Box::default()))
+        Self::unpack_inner(document, settings, Some(Box::default()))
     }
 
     /// Unpacks a CIB.
@@ -136,26 +139,26 @@ impl Cluster {
     /// The CIB's feature set is too new.
     pub fn unpack_with_options(
         document: &Document,
-        view: UnpackOptions,
+        settings: UnpackOptions,
     ) -> Result<Self, FeatureSetTooNew> {
-        Self::unpack_inner(document, view, None)
+        Self::unpack_inner(document, settings, None)
     }
 
     fn unpack_inner(
         document: &Document,
-        view: UnpackOptions,
+        settings: UnpackOptions,
         reasons: Option<Box<ReasonLedger>>,
     ) -> Result<Self, FeatureSetTooNew> {
-        let UnpackOptions { now, utc_offset_s, sanitized, without_status, patterns, .. } = view;
-        let feature_set = view.feature_set.map_or_else(|| feature_set_of(document), Ok)?;
-        let reports = Reports::with_warned_once(view.warned_once).with_info(view.with_info);
+        let UnpackOptions { now, utc_offset_s, sanitized, without_status, patterns, .. } = settings;
+        let feature_set = settings.feature_set.map_or_else(|| feature_set_of(document), Ok)?;
+        let reports = Reports::with_warned_once(settings.warned_once).with_info(settings.with_info);
         let document = Arc::new(in_current_syntax(document, feature_set, &reports));
         let root = document.root();
         let section = |name: &str| first_element(&document, name);
         let defaults = |section: Option<NodeRef<'_>>, name: &str| {
             section.map(|s| AttrSets::read(&document, s, name)).unwrap_or_default()
         };
-        let facts = RuleContext {
+        let context = RuleContext {
             now,
             utc_offset_s,
             reports: Some(&reports),
@@ -166,7 +169,7 @@ impl Cluster {
             now,
             utc_offset_s,
             feature_set,
-            options: options::read(&document, &facts),
+            options: options::read(&document, &context),
             reports: Reports::default(),
             quorate: is_true(root.attr("have-quorum")),
             sanitized,
@@ -258,7 +261,7 @@ impl Cluster {
                     continue;
                 };
                 let list = self.tags.entry(id.into()).or_default();
-                if !list.iter().any(|known| &**known == reference) {
+                if !list.iter().any(|existing| &**existing == reference) {
                     list.push(reference.into());
                 }
             }

@@ -26,8 +26,9 @@ impl Cluster {
                 self.reports.config_error("unpack_nodes", text);
                 continue;
             };
-            let colours = self.options.health_scores;
-            let score = xml.attr("score").map(|value| (value, parse_score_with(value, &colours)));
+            let health_scores = self.options.health_scores;
+            let score =
+                xml.attr("score").map(|value| (value, parse_score_with(value, &health_scores)));
             if let Some((value, None)) = score {
                 let name = xml.attr("uname").unwrap_or("without name");
                 let text = format!(
@@ -126,10 +127,10 @@ impl Cluster {
         utilization: &AttrSets,
         overwrite: bool,
     ) {
-        let due = self.next_rule_change.clone();
+        let next_change = self.next_rule_change.clone();
         let reports = std::mem::take(&mut self.reports);
-        let facts = crate::rules::RuleContext {
-            next_change: Some(&due),
+        let context = crate::rules::RuleContext {
+            next_change: Some(&next_change),
             now: self.now,
             utc_offset_s: self.utc_offset_s,
             reports: Some(&reports),
@@ -149,17 +150,17 @@ impl Cluster {
         if let Some(name) = &cluster_name {
             set_attr(&mut node.attrs, "#cluster-name", name);
         }
-        if overwrite && facts.feature_set.has_uniform_meta_attributes() {
+        if overwrite && context.feature_set.has_uniform_meta_attributes() {
             let mut transient = Attrs::new();
-            sets.fill(&mut transient, &facts);
+            sets.fill(&mut transient, &context);
             node.attrs.extend(transient);
         } else if overwrite {
-            sets.overwrite(&mut node.attrs, &facts);
+            sets.overwrite(&mut node.attrs, &context);
         } else {
-            sets.fill(&mut node.attrs, &facts);
+            sets.fill(&mut node.attrs, &context);
         }
         let mut capacities = Attrs::new();
-        utilization.fill(&mut capacities, &facts);
+        utilization.fill(&mut capacities, &context);
         for (name, value) in &capacities {
             if integer(value).is_none() {
                 reports.tolerated_warning("utilization_value", invalid_utilization_warning(value));
@@ -172,7 +173,7 @@ impl Cluster {
         if let Some(site) = site.filter(|_| !node.attrs.contains_key("#site-name")) {
             set_attr(&mut node.attrs, "#site-name", &site);
         }
-        self.next_rule_change = due;
+        self.next_rule_change = next_change;
         self.reports = reports;
     }
 

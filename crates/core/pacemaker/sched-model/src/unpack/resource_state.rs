@@ -106,8 +106,9 @@ impl Cluster {
         Some(found)
     }
 
-    /// [SCHED-49] An instance of a unique clone beyond `clone-max`. Upstream makes it a removed
-    /// resource of its own, which stops without the clone's orders and notifications.
+    /// [SCHED-49] If `name` is an instance of a unique clone beyond `clone-max`, adds instances to
+    /// the clone up to that number and returns it. Upstream makes it a separate orphan, which stops
+    /// without the clone's orderings and notifications.
     fn add_surplus_instance(&mut self, name: &str) -> Option<RscIdx> {
         const MAX_SURPLUS: i64 = 1024;
         let number = integer(name.rsplit_once(':')?.1)?;
@@ -168,8 +169,8 @@ impl Cluster {
         let has_instance_per_node = self[clone]
             .as_clone()
             .is_some_and(|data| usize::try_from(data.max).is_ok_and(|max| max == self.nodes.len()));
-        // An instance that does not require fencing may start elsewhere at once, so the history
-        // of a lost node must not use it up.
+        // An instance that does not require fencing may start elsewhere at once, so a lost node's
+        // history is given to a new orphan instead of occupying a configured instance.
         let found = found.filter(|rsc| {
             self[*rsc].is(RscFlags::NEEDS_FENCING)
                 || !lost
@@ -201,7 +202,7 @@ impl Cluster {
         self.set_cause(|cluster| {
             let cause = Cause::new("removed", "it is not in the configuration");
             let state = cluster.histories.states.iter().find(|state| {
-                state.resources.iter().any(|known| known.id.as_deref() == Some(name))
+                state.resources.iter().any(|recorded| recorded.id.as_deref() == Some(name))
             });
             let node = state.and_then(|state| cluster.find_node(state.id.as_deref()?, None));
             let entry = node.and_then(|node| {
@@ -300,8 +301,9 @@ impl Cluster {
         }
     }
 
-    /// [SCHED-57] Whether a deleted resource is on a node that has shut down cleanly, and known on
-    /// a node in maintenance. That makes it unmanaged only once that node's history has been read.
+    /// [SCHED-57] Whether `rsc` is an orphan, `node` is a cluster node that is not unclean, and a
+    /// node in maintenance also has history for the orphan. The orphan becomes unmanaged only once
+    /// that history has been read, and must not cause the fencing of `node` before then.
     fn was_left_for_maintenance(&self, rsc: RscIdx, node: NodeIdx) -> bool {
         let has_history = |other: &NodeIdx| {
             self[*other].maintenance

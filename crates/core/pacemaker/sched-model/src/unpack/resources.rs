@@ -190,14 +190,14 @@ impl Cluster {
     /// Sets a resource's flags and policies from its meta-attributes.
     fn read_meta(&mut self, rsc: RscIdx) {
         self.validate_meta(rsc);
-        let colours = self.options.health_scores;
+        let health_scores = self.options.health_scores;
         let in_clone = self[self.uber_parent(rsc)].kind() == ResourceKind::Clone;
         let in_maintenance = self.options.maintenance;
         let feature_set = self.feature_set;
         let resource = &mut self[rsc];
         let meta = |name: &str| crate::attributes::get_attr(&resource.meta, name);
         let score =
-            |name: &str| meta(name).and_then(|s| parse_score_with(s, &colours)).unwrap_or(0);
+            |name: &str| meta(name).and_then(|s| parse_score_with(s, &health_scores)).unwrap_or(0);
         let is_set = |name: &str| is_true(meta(name));
         let mut flags = RscFlags::UNASSIGNED;
         let mut set_flag = |flag: RscFlags, set: bool| {
@@ -227,7 +227,7 @@ impl Cluster {
         let is_device = resource.def.class().is_some_and(|c| c.eq_ignore_ascii_case("stonith"));
         set_flag(RscFlags::FENCE_DEVICE, is_device);
         let threshold = meta("migration-threshold")
-            .and_then(|value| migration_threshold(value, &colours, feature_set));
+            .and_then(|value| migration_threshold(value, &health_scores, feature_set));
         let (priority, stickiness) = (score("priority"), score("resource-stickiness"));
         let timeout = interval_ms_or_zero(meta("failure-timeout"));
         let multiply_active = multiply_active(meta("multiple-active"));
@@ -517,10 +517,10 @@ fn is_unique(meta: &Attrs, feature_set: FeatureSet) -> bool {
 /// Parses `migration-threshold`. `None` means that the default applies.
 fn migration_threshold(
     value: &str,
-    colours: &HealthScores,
+    health_scores: &HealthScores,
     feature_set: FeatureSet,
 ) -> Option<i32> {
-    match parse_score_with(value, colours) {
+    match parse_score_with(value, health_scores) {
         _ if value.eq_ignore_ascii_case("default") => None,
         Some(threshold @ 0..) => Some(threshold),
         _ if feature_set.ignores_invalid_input() => None,

@@ -165,8 +165,8 @@ impl Cluster {
         any
     }
 
-    /// [SCHED-32] A connection is known to be stopped only when the history of every cluster node
-    /// has been read.
+    /// [SCHED-32] Whether the history of every cluster node has been read. Only then is a remote
+    /// connection known to be stopped.
     fn has_read_all_hosts(&self) -> bool {
         let states = self.histories.states.iter();
         let nodes =

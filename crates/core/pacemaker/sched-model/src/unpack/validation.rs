@@ -63,8 +63,8 @@ impl Cluster {
             });
         }
         if let Some(value) = resource.meta("multiple-active") {
-            let known = ["stop_only", "block", "stop_unexpected", "stop_start"];
-            if !known.iter().any(|known| known.eq_ignore_ascii_case(value)) {
+            let valid = ["stop_only", "block", "stop_unexpected", "stop_start"];
+            if !valid.iter().any(|valid| valid.eq_ignore_ascii_case(value)) {
                 let text = format!(
                     "{value} is not a valid value for multiple-active, using default of \
                      \"stop_start\""
@@ -86,7 +86,7 @@ impl Cluster {
         }
     }
 
-    /// Names the invalid values that upstream silently reads as false or as zero, and the
+    /// Reports the invalid values that upstream silently reads as false or as zero, and the
     /// parameters that have an unusable name.
     fn report_invalid_values(&self, rsc: RscIdx) {
         let resource = &self[rsc];

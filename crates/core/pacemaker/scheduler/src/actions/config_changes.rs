@@ -72,8 +72,8 @@ impl ConfigChecker<'_> {
                     continue;
                 };
                 // Several instances may share a history name. Upstream checks the last one first.
-                let named = self.cluster.names.get(&id).to_vec();
-                for rsc in named.into_iter().rev() {
+                let instances = self.cluster.names.get(&id).to_vec();
+                for rsc in instances.into_iter().rev() {
                     if self.cluster[rsc].kind() == ResourceKind::Primitive {
                         self.compare_history(rsc, node, (idx, entry));
                     }
@@ -91,7 +91,7 @@ impl ConfigChecker<'_> {
             }
             return;
         }
-        // The probe of a claim shows which agent and parameters the resource has.
+        // Skip a claimed resource. Its probe will show which agent and parameters it has.
         if self.cluster.is_claimed_on(rsc, node) {
             return;
         }
@@ -186,8 +186,9 @@ impl ConfigChecker<'_> {
         }
     }
 
-    /// [SCHED-37] A demotion replaces the entry of the start or promotion, and is then the only
-    /// record of the instance's parameters.
+    /// [SCHED-37] Whether an entry is the demotion of an instance that has not failed. A demotion
+    /// replaces the entry of the start or promotion, and is then the only record of the instance's
+    /// parameters.
     fn is_last_demotion(&self, rsc: RscIdx, id: EntryId) -> bool {
         let entry = &self.cluster.histories[id];
         let is_missed = mutant::active("SCHED-37/remove")
@@ -263,7 +264,8 @@ impl ConfigChecker<'_> {
         true
     }
 
-    /// A sanitized input has masked secrets, so a difference in them alone is not a change.
+    /// Whether the input is sanitized and the digests differ only in private parameters. Such an
+    /// input has masked secrets, so that difference is not a change.
     fn only_private_changed(&self, id: EntryId, digest: &OpDigests) -> bool {
         let recorded = self.cluster.histories[id].secure_digest();
         self.cluster.sanitized
@@ -318,7 +320,8 @@ impl ConfigChecker<'_> {
         }
     }
 
-    /// Checks an entry's parameters. Failures under the old definition no longer count.
+    /// Checks an entry's parameters, and schedules the clearing of the resource's fail count on the
+    /// node if they have changed. Failures under the old definition no longer count.
     fn clear_failures_if_changed(&mut self, rsc: RscIdx, node: NodeIdx, entry: EntryId) {
         if self.check_parameters_of_entry(rsc, node, entry)
             && self.cluster.fail_count(node, rsc, OWN_FAILURES, None).count != 0

@@ -98,7 +98,8 @@ impl FencingScheduler<'_> {
         }
     }
 
-    /// The DC executes the transition, so it shuts down or is fenced only after the other nodes.
+    /// Orders the shutdown or fencing of the DC last, because the DC executes the transition. Both
+    /// wait for the fencing of other nodes, and its shutdown also waits for their shutdowns.
     fn order_dc_last(
         &mut self,
         dc_down: ActionIdx,
@@ -156,7 +157,8 @@ impl FencingScheduler<'_> {
         down
     }
 
-    /// A guest is fenced by stopping its container, so its fencing is only a pseudo-action.
+    /// Schedules the fencing of a guest node. A guest is fenced by stopping its container, so the
+    /// fencing is only a pseudo-action.
     fn fence_guest(&mut self, node: NodeIdx) {
         let container = self.cluster.guest_container(node);
         let stop = container.and_then(|rsc| self.cluster.latest_action(rsc, &Task::Stop, None));
@@ -216,8 +218,8 @@ impl FencingScheduler<'_> {
             || (resource.kind() == ResourceKind::Primitive && by_clone())
     }
 
-    /// Orders the actions that require fencing after it. With `requires=quorum`, a start waits only
-    /// if the resource's state on the target is unknown.
+    /// Orders a resource's actions after `fencing` if they require fencing. With `requires=quorum`,
+    /// a start waits only if the resource's state on the target is unknown.
     fn order_starts_after(&mut self, rsc: RscIdx, fencing: ActionIdx, target: NodeIdx) {
         if is_out_of_reach(self.cluster, self.cluster.uber_parent(rsc), target) {
             return;

@@ -21,11 +21,12 @@ impl ActionScheduler<'_> {
             && !self.is_fence_device(rsc)
     }
 
-    /// [SCHED-26] An agent cannot tell two anonymous instances on one node apart, so stopping the
-    /// one that is there would also stop the one that arrives.
+    /// [SCHED-26] Whether another instance of the same anonymous clone is active on the migration
+    /// target. An agent cannot tell two anonymous instances on one node apart, so stopping that
+    /// instance would also stop the migrated one.
     fn has_sibling_on_target(&self, rsc: RscIdx) -> bool {
         let (clone, target) = (self.cluster.uber_parent(rsc), self.cluster[rsc].assigned_node());
-        let is_there = |instance: &RscIdx| {
+        let is_on_target = |instance: &RscIdx| {
             self.cluster.find_in_instance(*instance, &self.cluster[rsc].def.id).is_some_and(
                 |other| {
                     other != rsc
@@ -34,12 +35,12 @@ impl ActionScheduler<'_> {
             )
         };
         self.cluster.is_anonymous_clone(clone)
-            && self.cluster[clone].children.iter().any(is_there)
+            && self.cluster[clone].children.iter().any(is_on_target)
             && !mutant::active("SCHED-26/weaken")
     }
 
-    /// [SCHED-35] A fence device inherits `allow-migrate` from the defaults, but has no such
-    /// action.
+    /// [SCHED-35] Whether the resource is a fence device, which must not migrate. It inherits
+    /// `allow-migrate` from the defaults, but has no migration actions.
     fn is_fence_device(&self, rsc: RscIdx) -> bool {
         self.cluster[rsc].is(RscFlags::FENCE_DEVICE)
             && !mutant::active("SCHED-35/remove")

@@ -299,25 +299,28 @@ impl ActionScheduler<'_> {
         }
     }
 
-    /// Creates the promotion, or makes an existing one unrunnable if the start is.
+    /// Creates the promotion if the start on that node is runnable. Otherwise any existing
+    /// promotion there becomes unrunnable.
     fn schedule_promote(&mut self, rsc: RscIdx, node: Option<NodeIdx>, optional: bool) {
-        let of = |this: &Self, task: &Task| {
+        let actions_of = |this: &Self, task: &Task| {
             node.map(|node| this.cluster.actions_on(rsc, task, node)).unwrap_or_default()
         };
-        let starts = of(self, &Task::Start);
+        let starts = actions_of(self, &Task::Start);
         if starts.iter().all(|start| self.cluster.actions[*start].is(ActionFlags::RUNNABLE)) {
             let promote = self.cluster.task_action(rsc, Task::Promote, node, optional);
             if self.is_expected_on(rsc, node) {
                 self.cluster.actions[promote].flags.insert(ActionFlags::PSEUDO);
             }
         } else {
-            for promote in of(self, &Task::Promote) {
+            for promote in actions_of(self, &Task::Promote) {
                 self.cluster.actions[promote].flags.remove(ActionFlags::RUNNABLE);
             }
         }
     }
 
-    /// [SCHED-48] After a migration, the source's history may be the only record of the target.
+    /// [SCHED-48] Whether `remove-after-stop` deletes the resource's history after its stop. A
+    /// migratable resource is exempt, because after a migration the source's history may be the
+    /// only record that it is active on the target.
     pub(super) fn removes_after_stop(&self, rsc: RscIdx) -> bool {
         self.cluster.options.remove_after_stop
             && !(self.cluster.verdict.is_planned && self.cluster[rsc].is(RscFlags::MIGRATABLE))
@@ -343,10 +346,10 @@ pub(super) fn schedule_cleanup(
     cluster.reports.daemon_notice("pcmk__schedule_cleanup", || {
         format!("Scheduling clean-up of {} on {}", cluster[rsc].id, cluster[node].name)
     });
-    let response =
+    let relation =
         if optional { OrderingFlags::FIRST_IMPLIES_THEN } else { OrderingFlags::ORDERED };
     cluster.task_action(rsc, Task::Delete, Some(node), optional);
     let end = |task| Endpoint::of_task(rsc, task);
-    orderings.add(cluster, end(Task::Stop), end(Task::Delete), response);
-    orderings.add(cluster, end(Task::Delete), end(Task::Start), response);
+    orderings.add(cluster, end(Task::Stop), end(Task::Delete), relation);
+    orderings.add(cluster, end(Task::Delete), end(Task::Start), relation);
 }

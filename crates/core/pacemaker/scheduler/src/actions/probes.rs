@@ -80,15 +80,16 @@ impl ProbeScheduler<'_> {
         {
             return;
         }
-        let mut open = self.cluster.top_level.clone();
-        while let Some(rsc) = open.pop() {
+        let mut worklist = self.cluster.top_level.clone();
+        while let Some(rsc) = worklist.pop() {
             let children = &self.cluster[rsc].children;
             if self.cluster.is_anonymous_clone(rsc) {
-                let is_here = |it: &&RscIdx| self.cluster[**it].running_on.contains(&node);
-                open.extend(children.iter().find(is_here).or(children.first()));
+                let is_active_on_node =
+                    |it: &&RscIdx| self.cluster[**it].running_on.contains(&node);
+                worklist.extend(children.iter().find(is_active_on_node).or(children.first()));
                 continue;
             }
-            open.extend(children);
+            worklist.extend(children);
             if children.is_empty()
                 && self.cluster.is_claimed_on(rsc, node)
                 && !self.cluster[rsc].is(RscFlags::REMOVED)
@@ -151,8 +152,8 @@ impl ProbeScheduler<'_> {
         let allowed = self.cluster[rsc].allowed.get(node).copied();
         let exclusive =
             self.cluster[rsc].exclusive_discovery || self.cluster[top].exclusive_discovery;
-        let here = |entry: AllowedNode| entry.discovery == Discovery::Exclusive;
-        if exclusive && !allowed.is_some_and(here) {
+        let is_exclusive = |entry: AllowedNode| entry.discovery == Discovery::Exclusive;
+        if exclusive && !allowed.is_some_and(is_exclusive) {
             return false;
         }
         let discovery = allowed.map_or(self.cluster[node].discovery, |entry| entry.discovery);
@@ -181,12 +182,13 @@ impl ProbeScheduler<'_> {
         self.add_order(Endpoint::of_action(probe), reload, OrderingFlags::ORDERED);
     }
 
-    /// Whether `rsc` holds a failed guest and `node` is a remote node that is not connected. The
-    /// guest's fencing waits for the probes of `rsc`, and connecting waits for that fencing, so
-    /// upstream's graph has a loop. The probe is left to the next transition.
+    /// Whether `rsc` is the failed container of a guest, and `node` is a remote node that is not
+    /// connected. The guest's fencing waits for the probes of `rsc`, and connecting waits for that
+    /// fencing, so upstream's graph has a loop. The probe is left to the next transition.
     fn probe_would_block_guest_fencing(&self, rsc: RscIdx, node: NodeIdx) -> bool {
-        let is_down = |own: RscIdx| {
-            self.cluster[own].running_on.is_empty() || self.cluster[own].is(RscFlags::FAILED)
+        let is_down = |connection: RscIdx| {
+            self.cluster[connection].running_on.is_empty()
+                || self.cluster[connection].is(RscFlags::FAILED)
         };
         // An unmanaged resource is not stopped, so there is no loop to avoid.
         let may_stop = self.cluster[rsc].is(RscFlags::MANAGED)

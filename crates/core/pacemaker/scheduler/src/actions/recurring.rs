@@ -68,8 +68,10 @@ impl ActionScheduler<'_> {
         }
     }
 
-    /// [SCHED-30] The history of a surplus instance is deleted in each transition, and the entry of
-    /// a monitor would cause the next one.
+    /// [SCHED-30] Whether a resource's operations for the `Stopped` role are scheduled. That
+    /// requires a unique resource that is not a surplus instance. The history of a surplus instance
+    /// is deleted in each transition, so a monitor's new entry would cause another transition every
+    /// time.
     fn is_monitored_where_inactive(&self, rsc: RscIdx) -> bool {
         let is_surplus = self.cluster[rsc].is(RscFlags::REMOVED)
             && !mutant::active("SCHED-30/remove")
@@ -138,7 +140,7 @@ impl ActionScheduler<'_> {
         node.map(|node| {
             self.cluster.actions.find_on_node(
                 actions,
-                |known| known.eq_ignore_ascii_case(key),
+                |action_key| action_key.eq_ignore_ascii_case(key),
                 node,
             )
         })
@@ -158,13 +160,15 @@ impl ActionScheduler<'_> {
         if op.role == Role::Stopped {
             return;
         }
-        let known = self.actions_with_key(rsc, &op.key, node);
+        let existing = self.actions_with_key(rsc, &op.key, node);
         // A promotion cancels the recurring operations, also when it is repeated.
         let is_cancelled = op.role == Role::Promoted && self.repeats_promotion(rsc);
         let optional = self.cluster.actions[start].is(ActionFlags::OPTIONAL)
-            && !known.is_empty()
+            && !existing.is_empty()
             && !is_cancelled
-            && !known.iter().any(|known| self.cluster.actions[*known].is(ActionFlags::RESCHEDULE));
+            && !existing
+                .iter()
+                .any(|existing| self.cluster.actions[*existing].is(ActionFlags::RESCHEDULE));
         let next_role = self.cluster[rsc].next_role;
         let matches_role = match op.role {
             Role::Unknown => next_role != Role::Promoted,
@@ -248,8 +252,8 @@ impl ActionScheduler<'_> {
                 }
             }
             self.order_monitor_after_stops(rsc, other, monitor);
-            // A controller that exits cancels its monitors, and the DC would wait for their
-            // results.
+            // Do not start a monitor on a node that shuts down. Its controller cancels monitors
+            // when it exits, and the DC would wait for their results.
             if !self.cluster[other].online
                 || self.cluster[other].unclean
                 || self.cluster[other].shutdown
@@ -283,8 +287,9 @@ impl ActionScheduler<'_> {
 }
 
 /// [SCHED-21] Keeps or starts the unpromoted role's recurring operations where a promotion is
-/// blocked, which is known only after the orders have been applied. An instance that has yet
-/// to start gets them in the next transition, because SCHED-3 fixes the graph that starts it.
+/// blocked, which is known only after the orderings have been applied. An instance that has yet to
+/// start gets them in the next transition, because SCHED-3 requires the graph that starts it to
+/// equal upstream's.
 pub(crate) fn monitor_blocked_promotions(cluster: &mut Cluster, unpromoted_ops: Vec<UnpromotedOp>) {
     for UnpromotedOp { rsc, start, op, is_active } in unpromoted_ops {
         let node = cluster[rsc].assigned_node();

@@ -89,7 +89,7 @@ impl Assigner<'_> {
         }
     }
 
-    /// The container of `bundle` on the dependent's node. If the dependent has none yet, its
+    /// The container of `bundle` on the dependent's node. If the dependent is not assigned yet, its
     /// allowed nodes are tried in order of preference.
     fn compatible_container(&self, dependent: RscIdx, bundle: RscIdx) -> Option<RscIdx> {
         let containers = instances_of(self.cluster, bundle);

@@ -52,8 +52,8 @@ impl Assigner<'_> {
         None
     }
 
-    /// Whether instances of two resources can be paired. [SCHED-25] A mandatory anti-colocation
-    /// pairs none, because it concerns every instance.
+    /// Whether a colocation is applied instance by instance. [SCHED-25] A mandatory anti-colocation
+    /// never is, because the dependent must avoid every instance of the primary.
     fn can_interleave(&self, index: ColocationIdx) -> bool {
         let colocation = &self.colocations[index];
         let dependent = &self.cluster[colocation.dependent];
@@ -66,8 +66,10 @@ impl Assigner<'_> {
                 == max_per_node(self.cluster, colocation.primary)
     }
 
-    /// [SCHED-36] An instance that is already assigned stays on its node, so a colocation of its
-    /// promoted role must forbid the promotion instead. Returns the change of its priority.
+    /// [SCHED-36] Forbids the promotion of an assigned instance whose promoted role must be
+    /// colocated with one of `primaries`, but whose node matches none of them. Banning the node
+    /// would have no effect, because the instance is already assigned. Returns the change of its
+    /// priority.
     fn forbid_promotion_without(
         &mut self,
         dependent: RscIdx,

@@ -36,8 +36,8 @@ pub(crate) struct ScoreWalk {
     pub(crate) follows_primaries: bool,
     /// A resource's scores are discarded if they would leave no usable node.
     pub(crate) needs_usable_node: bool,
-    /// A resource further along that is known to change the scores. The resources before it need
-    /// not be tested for that again.
+    /// A later resource in the walk that is known to change the scores. [`Assigner::adds_nothing`]
+    /// skips its search until the walk reaches that resource.
     pub(crate) next_contributor: Option<RscIdx>,
 }
 
@@ -131,7 +131,8 @@ impl Assigner<'_> {
         matches!(self.effect_of(dependent, primary, index, true), ColocationEffect::Location)
     }
 
-    /// With `preview`, it does not matter whether the two resources have been assigned.
+    /// Determines whether a colocation changes the dependent's node scores, its promotion priority,
+    /// or nothing. With `preview`, it does not matter whether the two resources have been assigned.
     fn effect_of(
         &self,
         dependent: RscIdx,
@@ -254,7 +255,7 @@ impl Assigner<'_> {
         rsc: RscIdx,
         matching: &NodeMatch<'_>,
     ) -> i32 {
-        let mark = self.cluster.score_checkpoint(rsc);
+        let checkpoint = self.cluster.score_checkpoint(rsc);
         let original = self.apply_group_locations(index, rsc);
         let mut best = -INFINITY;
         match matching {
@@ -278,14 +279,14 @@ impl Assigner<'_> {
         }
         if let Some(original) = original {
             self.cluster[rsc].allowed = original;
-            self.cluster.rollback_score_history(rsc, mark);
+            self.cluster.rollback_score_history(rsc, checkpoint);
         }
         best
     }
 
-    /// Only the first member of a group gets the scores of the group's locations. If a later member
-    /// is the dependent of an explicit colocation, this applies them to that member too. It then
-    /// returns the previous scores, which the caller restores.
+    /// Applies a group's locations to `rsc` if it is a later member of the group and the dependent
+    /// of an explicit colocation. Normally only the first member gets their scores. Returns the
+    /// previous scores, which the caller restores, or `None` if nothing was applied.
     fn apply_group_locations(
         &mut self,
         index: Option<ColocationIdx>,
@@ -325,7 +326,8 @@ impl Assigner<'_> {
         walk: &ScoreWalk,
     ) {
         let Colocation { attribute, primary, dependent, .. } = self.colocations[index].clone();
-        // With remote nodes, even `#uname` may match several nodes: a guest can stand for its host.
+        // With remote nodes, even `#uname` may match several nodes, because a guest can use its
+        // host's attributes.
         let by_node = self.colocations[index].is_by_node() && !self.cluster.have_remote_nodes;
         let factor = walk.factor;
         for node in nodes.nodes() {

@@ -9,7 +9,8 @@ use crate::common::resources::is_colocated_group;
 use crate::constraints::ColocationIdx;
 
 impl Assigner<'_> {
-    /// Returns the node of the first assigned member if the members are colocated.
+    /// Assigns each member in order. Returns the node of the first assigned member if the members
+    /// are colocated.
     pub(super) fn assign_group(
         &mut self,
         rsc: RscIdx,
@@ -69,8 +70,9 @@ impl Assigner<'_> {
         delta
     }
 
-    /// Applies a colocation whose primary is a group. A mandatory one needs the whole group, and so
-    /// its last member. Returns the change of the dependent's priority.
+    /// Applies a colocation whose primary is a group. A mandatory colocation needs the whole group
+    /// to run, so it is applied with the last member. Returns the change of the dependent's
+    /// priority.
     pub(super) fn colocate_with_group(
         &mut self,
         dependent: RscIdx,

@@ -17,14 +17,15 @@ use crate::common::resources::is_colocated_group;
 pub(crate) struct GroupTail {
     pub(super) group: RscIdx,
     last: RscIdx,
-    /// For a member, the sum of the scores from there up to the last member but one, by node.
-    /// `None` is a ban.
+    /// For each middle member, the sums by node of its scores and those of all later members except
+    /// the last. `None` is a ban.
     sums: BTreeMap<RscIdx, Vec<Option<i64>>>,
 }
 
 impl Assigner<'_> {
-    /// `None` unless the later members keep their scores until they are assigned. Call this after
-    /// the first member is assigned, which may assign other resources.
+    /// Precomputes the sums for a group. Returns `None` if the scores of the later members could
+    /// change before they are assigned. Call this after assigning the first member, because that
+    /// may assign other resources.
     pub(super) fn group_tail_of(&self, group: RscIdx) -> Option<GroupTail> {
         let [first, middle @ .., last] = self.cluster[group].children.as_slice() else {
             return None;
@@ -48,7 +49,8 @@ impl Assigner<'_> {
         Some(GroupTail { group, last: *last, sums })
     }
 
-    /// Adds the members from `member` on in one step, and returns where the walk continues.
+    /// Adds the precomputed sums from `member` onwards to the walk, and returns the last member, at
+    /// which the walk continues. Returns `None` if the shortcut does not apply.
     pub(super) fn skip_to_last_member(
         &self,
         member: RscIdx,
@@ -56,7 +58,8 @@ impl Assigner<'_> {
     ) -> Option<RscIdx> {
         let tail = self.group_tail.as_ref()?;
         let (sums, mut nodes) = (tail.sums.get(&member)?, walk.nodes.clone()?);
-        // A walk stops at the member that would leave no usable node.
+        // A full walk would stop at a member that leaves no usable node, so the shortcut needs one
+        // to remain.
         nodes.iter().find(|(node, entry)| entry.score >= 0 && sums[node.index()].is_some())?;
         for (node, entry) in nodes.iter_mut() {
             let sum = sums[node.index()].filter(|_| entry.score > -INFINITY);

@@ -18,11 +18,11 @@ impl Assigner<'_> {
         }
         let has_influence = |index: &ColocationIdx| self.colocations[*index].influence;
         let influential: Vec<_> = all.iter().copied().filter(has_influence).collect();
-        let (scores, mark) =
+        let (scores, checkpoint) =
             (self.cluster[rsc].allowed.clone(), self.cluster.score_checkpoint(rsc));
         let attempt = |this: &mut Self, dependents: &[ColocationIdx]| {
             this.cluster[rsc].allowed.clone_from(&scores);
-            this.cluster.rollback_score_history(rsc, mark);
+            this.cluster.rollback_score_history(rsc, checkpoint);
             this.apply_all_colocations(rsc, dependents);
             best_node(this.cluster, &this.cluster[rsc].allowed, None)
         };

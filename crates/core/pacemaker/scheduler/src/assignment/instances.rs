@@ -195,9 +195,9 @@ impl Assigner<'_> {
             if chosen == Some(current) {
                 break;
             }
-            for (rsc, table, mark) in &saved {
+            for (rsc, table, checkpoint) in &saved {
                 self.cluster[*rsc].allowed.clone_from(table);
-                self.cluster.rollback_score_history(*rsc, *mark);
+                self.cluster.rollback_score_history(*rsc, *checkpoint);
             }
             if chosen.is_none() {
                 self.cluster[instance].flags.insert(RscFlags::UNASSIGNED);
@@ -208,9 +208,9 @@ impl Assigner<'_> {
             unassign(self.cluster, instance);
             chosen = None;
         }
-        if let (Some(parent), Some((saved, mark))) = (parent, saved_parent) {
+        if let (Some(parent), Some((saved, checkpoint))) = (parent, saved_parent) {
             self.cluster[parent].allowed = saved;
-            self.cluster.rollback_score_history(parent, mark);
+            self.cluster.rollback_score_history(parent, checkpoint);
         }
         if chosen.is_none() {
             return false;

@@ -39,7 +39,7 @@ impl Assigner<'_> {
         instances
     }
 
-    /// Assigns the clones whose promotions decide where this one can be promoted.
+    /// Assigns the clones that must be promoted on a node before `clone` can be promoted there.
     pub(super) fn assign_promotion_prerequisites(&mut self, clone: RscIdx) {
         for (first, role) in
             partners(self.cluster, self.orderings, clone, &Task::Promote, false).collect::<Vec<_>>()
@@ -132,8 +132,9 @@ impl Assigner<'_> {
     }
 }
 
-/// The clones that an interleaved clone's task needs on the same node, each with its role.
-/// [SCHED-51] A one-way order can prevent a promotion, but does not concern a promoted instance.
+/// The clones that an interleaved clone's task needs on the same node, each with the role that it
+/// must have. [SCHED-51] An asymmetric ordering counts only for a new promotion: it can prevent
+/// one, but does not affect an instance that is already promoted.
 fn partners(
     cluster: &Cluster,
     orderings: &Orderings,
@@ -154,15 +155,16 @@ fn partners(
             Task::Promote | Task::Promoted => Role::Promoted,
             _ => return None,
         };
-        let binds = order.then.rsc == Some(clone)
+        let is_mandatory = order.then.rsc == Some(clone)
             && order.then.task.as_ref() == Some(task)
             && (order.relation.contains(OrderingFlags::UNRUNNABLE_FIRST_BLOCKS)
                 || order.relation.contains(OrderingFlags::ASYMMETRIC) && counts_one_way);
-        binds.then_some((first, role))
+        is_mandatory.then_some((first, role))
     })
 }
 
-/// An assigned clone that will lack the role that this one's task needs on a node, and that role.
+/// Finds an assigned clone that will lack, on `node`, the role that `task` of `clone` needs there.
+/// Returns that clone and the role.
 pub(crate) fn missing_partner(
     cluster: &Cluster,
     orderings: &Orderings,

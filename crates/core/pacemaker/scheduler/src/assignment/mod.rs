@@ -73,7 +73,8 @@ struct Assigner<'a> {
     locations: &'a Locations,
     orderings: &'a Orderings,
     tickets: &'a TicketConstraints,
-    /// The top-level resources that are assigned last, and influence no other (SCHED-39).
+    /// The top-level resources that are assigned last, and whose preferences do not count for their
+    /// primaries (SCHED-39).
     deferred: &'a BTreeSet<RscIdx>,
     walks: WalkBudget,
     /// Set while the later members of a simple group are being assigned.
@@ -81,7 +82,8 @@ struct Assigner<'a> {
 }
 
 impl Assigner<'_> {
-    /// Assigns remote connections first, because they decide which remote nodes are available.
+    /// Assigns all top-level resources. Remote connections come first, because they decide which
+    /// remote nodes are available.
     fn assign_all(&mut self) {
         if self.cluster.options.placement != PlacementStrategy::Default {
             self.sort_resources();

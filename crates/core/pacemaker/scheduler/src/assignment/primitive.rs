@@ -108,7 +108,7 @@ impl Assigner<'_> {
         if score.abs() < INFINITY && self.ban_full_nodes(rsc) {
             saved_scores = optional.then(|| self.cluster[rsc].allowed.clone());
         }
-        let mark = self.cluster.score_checkpoint(rsc);
+        let checkpoint = self.cluster.score_checkpoint(rsc);
         self.apply_colocation(rsc, primary, index);
         self.because_of_colocation(index);
         self.cluster.record_score_changes(rsc);
@@ -116,7 +116,7 @@ impl Assigner<'_> {
             && !any_usable(self.cluster, &self.cluster[rsc].allowed)
         {
             self.cluster[rsc].allowed = saved_scores;
-            self.cluster.rollback_score_history(rsc, mark);
+            self.cluster.rollback_score_history(rsc, checkpoint);
             self.cluster.reports.info("apply_this_with", || {
                 let (rsc, primary) = (&self.cluster[rsc].id, &self.cluster[primary].id);
                 format!(
@@ -184,7 +184,7 @@ impl Assigner<'_> {
         if in_unique || score(best) <= 0 || !self.cluster.is_available(best) {
             return best;
         }
-        // [NODE-1] Upstream tests the node's own score here, not the resource's score on it.
+        // [NODE-1] Upstream tests the node's own score here, not the resource's score on that node.
         let Some(running) = current
             .filter(|node| self.cluster.is_available(*node) && self.cluster[*node].score >= 0)
         else {
@@ -193,7 +193,8 @@ impl Assigner<'_> {
         if score(running) == score(best) { running } else { best }
     }
 
-    /// A guest comes online when its container starts. [SCHED-50] That does not end its standby.
+    /// Whether a node is a guest, which comes online when its container starts. [SCHED-50] A guest
+    /// in standby or maintenance does not count, because starting its container does not end that.
     fn may_become_available(&self, node: NodeIdx) -> bool {
         let is_withdrawn = self.cluster[node].standby || self.cluster[node].maintenance;
         self.cluster.is_guest(node) && !(self.cluster.verdict.is_planned && is_withdrawn)
@@ -244,7 +245,9 @@ impl Assigner<'_> {
         changed
     }
 
-    /// A remote node counts as online if its connection will run, and as shutting down otherwise.
+    /// Updates the node of a remote connection that has just been assigned. The node counts as
+    /// online if the connection will run and is expected to succeed, and as shutting down if the
+    /// connection will not run.
     fn update_remote_node(&mut self, rsc: RscIdx) {
         let Some(node) = self.cluster.node_named(&self.cluster[rsc].id) else { return };
         let will_run =
@@ -265,8 +268,9 @@ impl Assigner<'_> {
         }
     }
 
-    /// [SCHED-54] Whether a remote node is empty, and was fenced or has failed a connection. The
-    /// resources that were assigned to it would be down during every attempt to connect.
+    /// [SCHED-54] Whether a remote node runs no resources, and either was fenced or its connection
+    /// has a fail count. Resources that were assigned to such a node would be down during every
+    /// attempt to connect.
     fn may_fail_to_connect(&mut self, connection: RscIdx, node: NodeIdx) -> bool {
         let is_empty = !self.cluster[node].unseen && self.cluster[node].running.is_empty();
         if !self.cluster.verdict.is_planned || !is_empty || self.cluster.is_guest(node) {
@@ -280,7 +284,8 @@ impl Assigner<'_> {
             })
     }
 
-    /// [REM-28] Why a stopped connection, which the configuration would start, gets no node.
+    /// [REM-28] The cause if a hold keeps a stopped remote connection from starting, although the
+    /// configuration would start it.
     fn connection_hold(&self, rsc: RscIdx) -> Option<Cause> {
         let resource = &self.cluster[rsc];
         let is_wanted = resource.running_on.is_empty() && resource.next_role != Role::Stopped;

@@ -35,8 +35,8 @@ impl Assigner<'_> {
 
     fn active_inside(&self, rsc: RscIdx, name: &str, node: NodeIdx) -> Option<RscIdx> {
         let resource = &self.cluster[rsc];
-        let named = &*resource.id == name || &*resource.def.id == name;
-        if named && resource.running_on.contains(&node) {
+        let has_name = &*resource.id == name || &*resource.def.id == name;
+        if has_name && resource.running_on.contains(&node) {
             return Some(rsc);
         }
         resource.children.iter().find_map(|child| self.active_inside(*child, name, node))
@@ -184,7 +184,8 @@ impl Assigner<'_> {
         }
     }
 
-    /// In a promotable clone, the current role `Started` means `Unpromoted`.
+    /// Changes the current role of a resource and its children from `Started` to `Unpromoted`,
+    /// which is what it means in a promotable clone.
     fn mark_unpromoted(&mut self, rsc: RscIdx) {
         if self.cluster[rsc].role == Role::Started {
             self.cluster[rsc].role = Role::Unpromoted;
@@ -202,8 +203,8 @@ impl Assigner<'_> {
                 continue;
             }
             // Upstream builds a rule's node list in reverse, so the last entry wins.
-            let here = location.nodes.iter().rev().find(|(node, _)| *node == chosen);
-            if let Some((_, score)) = here.copied() {
+            let entry = location.nodes.iter().rev().find(|(node, _)| *node == chosen);
+            if let Some((_, score)) = entry.copied() {
                 self.cluster[instance].priority =
                     add_scores(self.cluster[instance].priority, score);
             }
@@ -283,8 +284,8 @@ impl Assigner<'_> {
         let clone = self.cluster.uber_parent(instance);
         self.score_log.record_promotion_score(self.cluster, instance);
         let max = self.cluster[clone].as_clone().map_or(0, |data| data.promoted_max);
-        let more = *promoted < max || !self.cluster[clone].is(RscFlags::MANAGED);
-        let chosen = match self.cluster[instance].sort_index < 0 || !more {
+        let may_promote = *promoted < max || !self.cluster[clone].is(RscFlags::MANAGED);
+        let chosen = match self.cluster[instance].sort_index < 0 || !may_promote {
             true => None,
             false => self.promotion_node(instance),
         };
@@ -459,11 +460,12 @@ impl Assigner<'_> {
 
     /// Bans the clone, and so prevents all promotions, if its promoted role lacks a ticket.
     fn require_promotion_tickets(&mut self, clone: RscIdx) {
-        let needs = self.tickets.of(clone);
-        for need in needs.iter().filter(|need| need.role == Role::Promoted) {
-            let ticket = self.cluster.tickets.get(&need.ticket);
+        let constraints = self.tickets.of(clone);
+        for constraint in constraints.iter().filter(|constraint| constraint.role == Role::Promoted)
+        {
+            let ticket = self.cluster.tickets.get(&constraint.ticket);
             if ticket.is_none_or(|ticket| !ticket.granted || ticket.standby) {
-                self.cluster.set_cause(|cluster| ticket_cause(cluster, need));
+                self.cluster.set_cause(|cluster| ticket_cause(cluster, constraint));
                 self.cluster.add_score_everywhere(clone, -INFINITY);
             }
         }

@@ -32,8 +32,9 @@ impl Assigner<'_> {
         needed.iter().all(|(name, value)| *value <= capacity_of(&self.cluster[node].capacity, name))
     }
 
-    /// [SCHED-43] Bans the nodes without room for the resource alone. An optional colocation can
-    /// then not rule out all the others. Returns whether there were such nodes.
+    /// [SCHED-43] Bans the nodes that lack the capacity for the resource alone, and returns whether
+    /// there were any. Doing this early keeps an optional colocation from ruling out all the nodes
+    /// that do have the capacity.
     pub(super) fn ban_full_nodes(&mut self, rsc: RscIdx) -> bool {
         let is_skipped = mutant::active("SCHED-43/remove") || mutant::active("SCHED-43/weaken");
         let applies = self.cluster.options.placement != PlacementStrategy::Default

@@ -14,8 +14,8 @@ use super::colocation::ScoreWalk;
 /// The budget of a plan: repeated visits, each multiplied by the number of nodes.
 const PLAN_BUDGET: usize = 8_000_000;
 
-/// Repeated visits that each walk gets for free, so that small graphs stay exact beside a
-/// large one.
+/// The number of repeated visits in each walk that do not count against the budget. They keep the
+/// scores of small colocation graphs exact even after a large graph has spent it.
 const FREE_REPEATS: usize = 256;
 
 bitflags::bitflags! {

@@ -11,7 +11,8 @@ const ORDER_ONLY: OrderingFlags = OrderingFlags::ORDERED
     .union(OrderingFlags::THEN_IMPLIES_FIRST_GRAPHED)
     .union(OrderingFlags::FIRST_IMPLIES_THEN_GRAPHED);
 
-/// [SCHED-29] A `Serialize` order keeps two actions from overlapping. It requires neither.
+/// [SCHED-29] Whether an edge comes only from a `Serialize` ordering, which keeps two actions from
+/// overlapping but requires neither.
 fn is_only_serialized(relation: OrderingFlags, first_task: &Task) -> bool {
     relation.difference(ORDER_ONLY) == OrderingFlags::SERIALIZE
         && !mutant::active("SCHED-29/remove")
@@ -41,8 +42,8 @@ pub(crate) fn belongs_in_graph(cluster: &Cluster, idx: ActionIdx) -> bool {
         || (cluster[node].online && !cluster[node].unclean)
 }
 
-/// Whether the graph has the edge at position `input` of an action's `before` list. An edge that
-/// applies only on the same node is disabled for good if it does not apply.
+/// Whether the graph has the edge at position `input` of an action's `before` list. As a side
+/// effect, an edge that is limited to one node is permanently disabled if its condition is not met.
 pub(crate) fn input_belongs_in_graph(cluster: &mut Cluster, idx: ActionIdx, input: usize) -> bool {
     let action = &cluster.actions[idx];
     let related = action.before[input];
@@ -93,8 +94,8 @@ pub(crate) fn input_belongs_in_graph(cluster: &mut Cluster, idx: ActionIdx, inpu
     if failed.is_some() && stops && of_clone {
         return false;
     }
-    let shown = ActionFlags::ALWAYS_IN_GRAPH | ActionFlags::ADDED_TO_GRAPH;
-    !optional || other.flags.intersects(shown) || belongs_in_graph(cluster, related.action)
+    let graphed = ActionFlags::ALWAYS_IN_GRAPH | ActionFlags::ADDED_TO_GRAPH;
+    !optional || other.flags.intersects(graphed) || belongs_in_graph(cluster, related.action)
 }
 
 /// Disables an edge unless `keep` is set, and returns `keep`.
@@ -105,8 +106,9 @@ fn keep_input(cluster: &mut Cluster, idx: ActionIdx, input: usize, keep: bool) -
     keep
 }
 
-/// [SCHED-24] Whether a connection's action follows a migration that has become a stop and a
-/// start. The action follows that stop too.
+/// [SCHED-24] Whether `then` is an action of a remote connection, and `first` is another resource's
+/// migration that was replaced with a stop and a start. The edge can be omitted, because `then` is
+/// also ordered after that stop.
 fn is_abandoned_migration(cluster: &Cluster, then: ActionIdx, first: ActionIdx) -> bool {
     let (then, first) = (&cluster.actions[then], &cluster.actions[first]);
     let is_kept = mutant::active("SCHED-24/remove")
@@ -129,7 +131,8 @@ pub(crate) fn has_loop(
     leads_back(cluster, begin, idx, input, &mut std::collections::BTreeSet::new())
 }
 
-/// `searched` keeps the search linear where many paths lead to one action.
+/// The recursive step of [`has_loop`]. `searched` keeps the search linear where many paths lead to
+/// one action.
 fn leads_back(
     cluster: &mut Cluster,
     begin: ActionIdx,

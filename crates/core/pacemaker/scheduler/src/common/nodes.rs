@@ -27,8 +27,8 @@ pub(crate) fn best_node(
     active: Option<NodeIdx>,
 ) -> Option<NodeIdx> {
     if cluster.options.placement == PlacementStrategy::Balanced {
-        // The comparison of capacities is not transitive, so only the same sort finds the same
-        // node.
+        // The comparison of capacities is not transitive, so a search for the minimum could find
+        // another node than the sort does.
         return preferred_nodes(cluster, table, active).first().copied();
     }
     let score = |node: NodeIdx| table.get(node).map_or(-INFINITY, |entry| entry.score);

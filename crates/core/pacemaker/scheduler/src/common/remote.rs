@@ -29,13 +29,14 @@ pub(crate) fn scheduled_action(cluster: &Cluster, rsc: RscIdx, task: &Task) -> O
     cluster.latest_action(rsc, task, None).filter(|idx| belongs_in_graph(cluster, *idx))
 }
 
-/// [PLAN-2] Whether a resource need not wait for the connection or the fencing of a remote node.
+/// [PLAN-2] Whether the planner has found that no primitive in `rsc` can be active on a remote
+/// node. Such a resource need not wait for the node's connection or fencing.
 pub(crate) fn is_out_of_reach(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> bool {
     let Some(banned) = cluster.verdict.banned.get(&*cluster[node].name) else { return false };
     let resource = &cluster[rsc];
     if resource.children.is_empty() {
-        let is_here = resource.running_on.contains(&node) || resource.is_remote_connection;
-        return banned.contains(&*resource.def.id) && !is_here;
+        let may_be_active = resource.running_on.contains(&node) || resource.is_remote_connection;
+        return banned.contains(&*resource.def.id) && !may_be_active;
     }
     resource.children.iter().all(|child| is_out_of_reach(cluster, *child, node))
 }

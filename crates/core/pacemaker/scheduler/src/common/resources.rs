@@ -8,7 +8,8 @@ use sched_model::{Cluster, LocationKind, NodeIdx, ResourceKind, Role, RscFlags, 
 use super::nodes::preferred_nodes;
 
 /// The task of a member that corresponds to a task of its group or clone. A primitive has no
-/// completion events, so the action itself takes their place.
+/// completion pseudo-actions, so for a primitive `running` maps to `start`, `stopped` to `stop`,
+/// and so on.
 pub(crate) fn member_task(task: &Task, primitive: bool) -> Task {
     match task {
         Task::Stopped if primitive => Task::Stop,
@@ -45,9 +46,9 @@ pub(crate) fn lineage(cluster: &Cluster, rsc: RscIdx) -> impl Iterator<Item = Rs
 
 /// All resources that have no children.
 pub(crate) fn primitives(cluster: &Cluster) -> Vec<RscIdx> {
-    let (mut open, mut found) = (cluster.top_level.clone(), Vec::new());
-    while let Some(rsc) = open.pop() {
-        open.extend(&cluster[rsc].children);
+    let (mut worklist, mut found) = (cluster.top_level.clone(), Vec::new());
+    while let Some(rsc) = worklist.pop() {
+        worklist.extend(&cluster[rsc].children);
         found.extend(cluster[rsc].children.is_empty().then_some(rsc));
     }
     found
@@ -123,8 +124,8 @@ pub(crate) fn compatible_instance(
         let mut instances = instances.iter().copied();
         instances.find(|instance| instance_matches(cluster, *instance, node, role, current))
     };
-    let whence = if current { LocationKind::Current } else { LocationKind::Assigned };
-    if let Some(node) = cluster.location(match_rsc, whence) {
+    let kind = if current { LocationKind::Current } else { LocationKind::Assigned };
+    if let Some(node) = cluster.location(match_rsc, kind) {
         return on(node);
     }
     let nodes = preferred_nodes(cluster, &cluster[match_rsc].allowed, None);

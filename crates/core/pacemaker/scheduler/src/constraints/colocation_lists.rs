@@ -21,8 +21,8 @@ impl<'a> ColocationLists<'a> {
         Self { cluster, colocations, simple_group: None }
     }
 
-    /// Names a group whose members need not be searched: all of them are managed, and only the
-    /// first has colocations of its own.
+    /// Marks a group whose later members need not be searched, because all members are managed and
+    /// only the first has explicit colocations.
     pub(crate) fn with_simple_group(self, simple_group: Option<RscIdx>) -> Self {
         Self { simple_group, ..self }
     }

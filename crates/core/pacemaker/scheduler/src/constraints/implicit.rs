@@ -25,7 +25,7 @@ const IMPLIES: OrderingFlags = OrderingFlags::FIRST_IMPLIES_THEN;
 
 const ORDERED: OrderingFlags = OrderingFlags::ORDERED;
 
-/// A group's settings, and the members that the iteration over it has passed.
+/// A group's settings, and the state of the iteration over its members.
 struct GroupProgress {
     ordered: bool,
     colocated: bool,
@@ -280,8 +280,8 @@ impl ImplicitConstraints<'_> {
         }
     }
 
-    /// If the previous member is inactive, the chain of stops is broken. This orders the member's
-    /// stop before that of the nearest earlier member that is active.
+    /// Orders a member's stop before that of the nearest earlier active member, if the member
+    /// directly before it is inactive and so breaks the chain of stops.
     fn order_after_gap(&mut self, member: RscIdx, progress: &GroupProgress) {
         let gap = progress.previous.is_some_and(|rsc| self.cluster[rsc].running_on.is_empty());
         if progress.ordered

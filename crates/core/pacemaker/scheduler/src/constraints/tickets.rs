@@ -14,8 +14,8 @@ pub(crate) struct TicketConstraints {
 }
 
 impl TicketConstraints {
-    pub(super) fn add(&mut self, rsc: RscIdx, need: TicketConstraint) {
-        self.by_resource.entry(rsc).or_default().push(need);
+    pub(super) fn add(&mut self, rsc: RscIdx, constraint: TicketConstraint) {
+        self.by_resource.entry(rsc).or_default().push(constraint);
     }
 
     pub(crate) fn of(&self, rsc: RscIdx) -> &[TicketConstraint] {
@@ -24,9 +24,9 @@ impl TicketConstraints {
 }
 
 /// The cause of a ban because a ticket is not granted or is in standby.
-pub(crate) fn ticket_cause(cluster: &Cluster, need: &TicketConstraint) -> Cause {
-    let id = cluster.document.node(need.source).attr("id").unwrap_or_default();
-    let ticket = &need.ticket;
+pub(crate) fn ticket_cause(cluster: &Cluster, constraint: &TicketConstraint) -> Cause {
+    let id = cluster.document.node(constraint.source).attr("id").unwrap_or_default();
+    let ticket = &constraint.ticket;
     let is_granted = cluster.tickets.get(ticket).is_some_and(|ticket| ticket.granted);
     let (state, remedy) = if is_granted {
         ("in standby", format!("To use the ticket, run `crm_ticket --activate -t {ticket}`."))
@@ -42,9 +42,9 @@ pub(crate) fn ticket_cause(cluster: &Cluster, need: &TicketConstraint) -> Cause 
 pub(crate) enum LossPolicy {
     Stop,
     Demote,
-    /// The nodes on which it is active are fenced.
+    /// The nodes on which the resource is active are fenced.
     Fence,
-    /// It stays as it is, and is no longer managed.
+    /// The resource stays as it is, and is no longer managed.
     Freeze,
 }
 

@@ -29,8 +29,8 @@ impl NodeCriteria<'_> {
         // The later members follow the first through their colocations, which would multiply the
         // score. They get 0, which only allows the node.
         let colocated = is_colocated_group(self.cluster, rsc);
-        // [SCHED-45] A member on a guest that stands for its host would pull the next member to
-        // that host, so bans apply to all members.
+        // [SCHED-45] A member on a guest that uses its host's attributes would pull the next member
+        // to that host. If the group has such a member, bans apply to all members.
         let follows_host = |member: &RscIdx| {
             self.cluster[*member].meta("container-attribute-target") == Some("host")
         };

@@ -37,21 +37,21 @@ pub struct ResourceReport {
     pub id: Arc<str>,
     pub role: Role,
     pub next_role: Role,
-    /// The nodes on which it is active.
+    /// The nodes on which the resource is active.
     pub from: Vec<Arc<str>>,
     /// The assigned node.
     pub to: Option<Arc<str>>,
-    /// It is an inactive primitive that was not assigned to a node.
+    /// Whether the resource is an inactive primitive that was not assigned to a node.
     pub stays_stopped: bool,
-    /// It was assigned to a node, but its start is unrunnable.
+    /// Whether the resource was assigned to a node, but its start is unrunnable.
     pub cannot_start: bool,
-    /// The upstream function under whose name its scores were last reported.
+    /// The upstream function under whose name the resource's scores were last reported.
     pub phase: Option<&'static str>,
-    /// Its allowed nodes, sorted by name.
+    /// The resource's allowed nodes, sorted by name.
     pub nodes: Vec<NodeReport>,
-    /// The causes that keep it off all nodes without changing its scores.
+    /// The causes that keep the resource off all nodes without changing its scores.
     pub refusals: Vec<Arc<Cause>>,
-    /// Its required actions, and a start that cannot run.
+    /// The resource's required actions, and its start if that cannot run.
     pub actions: Vec<ActionReport>,
 }
 
@@ -77,9 +77,9 @@ pub struct ActionReport {
     /// The task, resource and node, as in "start of web on n1".
     pub name: String,
     pub reason: Option<String>,
-    /// The names of its inputs in the graph.
+    /// The names of the action's inputs in the graph.
     pub waits_for: Vec<String>,
-    /// Why it cannot run. Empty if it can.
+    /// Why the action cannot run. Empty if it can.
     pub blocked: Vec<Arc<Cause>>,
 }
 
@@ -135,7 +135,7 @@ impl Plan {
 
     fn explain_resource(&self, ledger: &ReasonLedger, rsc: RscIdx) -> ResourceReport {
         let resource = &self[rsc];
-        let statement = ledger.snapshots.iter().rev().find(|statement| statement.rsc == rsc);
+        let snapshot = ledger.snapshots.iter().rev().find(|snapshot| snapshot.rsc == rsc);
         let name = |node: NodeIdx| Arc::clone(&self[node].name);
         let to = resource.assigned_node();
         let nodes = self.node_order.iter().copied();
@@ -143,7 +143,7 @@ impl Plan {
         let is_primitive = resource.children.is_empty();
         let nodes: Vec<NodeReport> = nodes.collect();
         let mut refusals = Vec::new();
-        // A refusal of an instance also applies to its members.
+        // A cause that blocks an instance also applies to its members.
         let mut idx = Some(rsc);
         while let Some(rsc) = idx {
             refusals.extend(ledger.blockers.get(&rsc).into_iter().flatten().cloned());
@@ -161,7 +161,7 @@ impl Plan {
             to: to.map(name),
             stays_stopped: is_primitive && to.is_none() && resource.running_on.is_empty(),
             cannot_start: self.unrunnable_start(rsc).is_some(),
-            phase: statement.map(|statement| statement.phase),
+            phase: snapshot.map(|snapshot| snapshot.phase),
             nodes,
             refusals,
             actions: self.explain_actions(rsc),
@@ -185,16 +185,20 @@ impl Plan {
         node: NodeIdx,
     ) -> Option<NodeReport> {
         let entry = self[rsc].allowed.get(node)?;
-        let all = ledger.score_history(rsc).map_or(&[][..], |account| &account.steps);
-        let statement = ledger.snapshots.iter().rev().find(|statement| statement.rsc == rsc);
-        let reported = statement.map_or(all, |statement| &statement.steps);
+        let all = ledger.score_history(rsc).map_or(&[][..], |history| &history.steps);
+        let snapshot = ledger.snapshots.iter().rev().find(|snapshot| snapshot.rsc == rsc);
+        let reported = snapshot.map_or(all, |snapshot| &snapshot.steps);
         let of_node = |steps: &[ScoreStep]| -> Vec<ScoreStep> {
             steps.iter().filter(|step| step.node == node).cloned().collect()
         };
         let (steps, later) =
             (of_node(reported), of_node(all.get(reported.len()..).unwrap_or_default()));
-        let score = statement.and_then(|statement| {
-            statement.scores.iter().find(|(known, _)| *known == node).map(|(_, score)| *score)
+        let score = snapshot.and_then(|snapshot| {
+            snapshot
+                .scores
+                .iter()
+                .find(|(scored_node, _)| *scored_node == node)
+                .map(|(_, score)| *score)
         });
         let chosen = self[rsc].assigned_node() == Some(node);
         let mut ruled_out = Vec::new();
@@ -311,17 +315,17 @@ impl Plan {
             return cause.with_resource_origin(self, rsc);
         }
         let name = self.action_name(idx);
-        let why = action.reason.as_deref();
+        let reason = action.reason.as_deref();
         let unusable = action.node.filter(|node| !self.is_available(*node));
-        let text = match (why, unusable) {
-            (Some(why), _) => format!("{name} cannot run: {why}"),
+        let text = match (reason, unusable) {
+            (Some(reason), _) => format!("{name} cannot run: {reason}"),
             (None, Some(node)) => {
                 format!("{name} cannot run: {} is not available", self[node].name)
             }
             (None, None) => format!("{name} cannot run"),
         };
         let mut cause = Cause::new("action", text);
-        if why == Some("no quorum") {
+        if reason == Some("no quorum") {
             let policy = causes::option(self, "no-quorum-policy");
             cause = cause.with_origins_of(Some(&policy));
         }
@@ -361,13 +365,13 @@ impl Plan {
     /// The cause of a fencing for which the ledger has none: the node was unclean from the start, a
     /// device must unfence it, or a guest's container is restarted.
     fn default_fencing_cause(&self, node: NodeIdx, idx: ActionIdx) -> Cause {
-        let why = self.actions[idx].reason.as_deref();
+        let reason = self.actions[idx].reason.as_deref();
         let is_unseen = self[node].unseen && !self[node].is_remote();
-        let text = match why {
+        let text = match reason {
             Some("node is unclean") if is_unseen => {
                 "it has not been seen since the cluster started (startup-fencing)".to_owned()
             }
-            Some(why) => why.to_owned(),
+            Some(reason) => reason.to_owned(),
             None => causes::unavailable(self, node).text,
         };
         Cause::new("fencing", text).with_node_origin(self, node)

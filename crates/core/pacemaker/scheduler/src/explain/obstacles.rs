@@ -25,7 +25,7 @@ pub(super) struct ExclusionCauses {
     pub(super) main: Vec<Cause>,
     /// Further causes, which would remain if the main ones were removed.
     pub(super) others: Vec<Cause>,
-    /// The texts that all of these causes have in the ledger.
+    /// The original texts of all these causes, as the ledger recorded them.
     pub(super) recorded: Vec<String>,
 }
 
@@ -33,7 +33,7 @@ pub(super) struct ExclusionCauses {
 struct Obstacle<'a> {
     cause: &'a Cause,
     nodes: Vec<NodeIdx>,
-    /// Its score is -INFINITY, and not just negative.
+    /// Whether the cause contributes -INFINITY, and not just a negative score.
     is_ban: bool,
 }
 
@@ -42,28 +42,28 @@ impl Plan {
     pub(super) fn exclusion_causes(&self, rsc: RscIdx, nodes: &[&NodeReport]) -> ExclusionCauses {
         let mut found = self.obstacles(nodes);
         let recorded = found.iter().map(|obstacle| obstacle.cause.text.clone()).collect();
-        let mut open: Vec<&NodeReport> = nodes.to_vec();
-        open.retain(|node| !node.ruled_out.is_empty());
+        let mut unexplained: Vec<&NodeReport> = nodes.to_vec();
+        unexplained.retain(|node| !node.ruled_out.is_empty());
         let mut main: Vec<Cause> = Vec::new();
         loop {
             // Take the cause that rules out the most available nodes; of equals, the earliest.
-            let reach = |obstacle: &Obstacle<'_>| {
-                let open = open.iter().filter(|node| self.is_available(node.index));
-                open.filter(|node| obstacle.nodes.contains(&node.index)).count()
+            let coverage = |obstacle: &Obstacle<'_>| {
+                let unexplained = unexplained.iter().filter(|node| self.is_available(node.index));
+                unexplained.filter(|node| obstacle.nodes.contains(&node.index)).count()
             };
-            let best = (0..found.len()).rev().max_by_key(|idx| reach(&found[*idx]));
-            let Some(best) = best.filter(|idx| reach(&found[*idx]) > 0) else { break };
+            let best = (0..found.len()).rev().max_by_key(|idx| coverage(&found[*idx]));
+            let Some(best) = best.filter(|idx| coverage(&found[*idx]) > 0) else { break };
             let obstacle = found.remove(best);
-            open.retain(|node| !obstacle.nodes.contains(&node.index));
+            unexplained.retain(|node| !obstacle.nodes.contains(&node.index));
             main.push(self.describe_obstacle(rsc, &obstacle));
         }
-        for node in open {
+        for node in unexplained {
             let cause = if self.is_available(node.index) {
                 Cause::clone(&node.ruled_out[0])
             } else {
                 causes::unavailable(self, node.index)
             };
-            if main.iter().all(|known| known.text != cause.text) {
+            if main.iter().all(|existing| existing.text != cause.text) {
                 main.push(cause);
             }
         }
@@ -85,17 +85,17 @@ impl Plan {
             let is_available = self.is_available(node.index);
             let steps = node.steps.iter().chain(&node.later);
             // Finite scores matter only where nothing else rules the node out.
-            let is_closed =
+            let is_excluded =
                 !is_available || steps.clone().any(|step| step.change.applied_to(0) <= -INFINITY);
             for step in steps {
                 let amount = step.change.applied_to(0);
                 let is_ban = amount <= -INFINITY;
                 let cause: &'a Cause = &step.cause;
-                let is_echo = cause.is_derived || (cause.kind == "node" && !is_available);
-                if amount >= 0 || (is_closed && !is_ban) || is_echo {
+                let is_redundant = cause.is_derived || (cause.kind == "node" && !is_available);
+                if amount >= 0 || (is_excluded && !is_ban) || is_redundant {
                     continue;
                 }
-                match found.iter().position(|known| known.cause.text == cause.text) {
+                match found.iter().position(|obstacle| obstacle.cause.text == cause.text) {
                     Some(idx) if found[idx].nodes.contains(&node.index) => {}
                     Some(idx) => found[idx].nodes.push(node.index),
                     None => found.push(Obstacle { cause, nodes: vec![node.index], is_ban }),
@@ -109,9 +109,9 @@ impl Plan {
     fn describe_obstacle(&self, rsc: RscIdx, obstacle: &Obstacle<'_>) -> Cause {
         let (cause, nodes) = (obstacle.cause, self.node_list(&obstacle.nodes));
         if let Some(index) = cause.colocation {
-            let worded =
+            let described =
                 self.describe_colocation(rsc, &self.constraints.colocations[index], &nodes);
-            return Cause { origins: cause.origins.clone(), ..worded };
+            return Cause { origins: cause.origins.clone(), ..described };
         }
         let text = &cause.text;
         let text = match cause.kind {
@@ -246,8 +246,8 @@ impl Plan {
         Some(Cause::new("order", text).depending_on(self.actions[idx].rsc).with_remedy(remedy))
     }
 
-    /// Names a fencing, or an action that changes the state of a resource other than `rsc` and
-    /// those that contain it. Probes and internal events have no name.
+    /// Describes an action in words if it is a fencing, or changes the state of a resource other
+    /// than `rsc` and its ancestors. Returns `None` for all other actions, such as probes.
     pub(super) fn foreign_action(&self, rsc: RscIdx, idx: ActionIdx) -> Option<String> {
         let action = &self.actions[idx];
         let Some(other) = action.rsc else {

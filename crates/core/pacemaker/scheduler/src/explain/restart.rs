@@ -19,7 +19,7 @@ impl Plan {
         let stated = || [start, stop].iter().find_map(|idx| self.actions[*idx].reason.as_deref());
         let found = stated().map(|reason| self.stated_cause(on, reason));
         let found =
-            found.or_else(|| self.failed_content(rsc)).or_else(|| self.unfinished_start(rsc, on));
+            found.or_else(|| self.failure_inside(rsc)).or_else(|| self.unfinished_start(rsc, on));
         let found = found.or_else(|| self.has_new_parameters(rsc, on).then(changed));
         found.or_else(|| self.restarted_host(rsc, on)).unwrap_or_default()
     }
@@ -47,15 +47,17 @@ impl Plan {
         Some((format!("will be stopped on {}", self[source].name), cause))
     }
 
-    /// A changed agent sets the same flag, but it also requires a stop.
+    /// Whether a managed resource has a pending start. A changed agent also sets `START_PENDING`,
+    /// but is told apart by its required stop.
     pub(super) fn is_starting(&self, rsc: RscIdx) -> bool {
         self[rsc].is(RscFlags::START_PENDING)
             && self[rsc].is(RscFlags::MANAGED)
             && self.required(rsc, &Task::Stop).is_none()
     }
 
-    /// A container is restarted to recover a resource or guest connection in it.
-    fn failed_content(&self, container: RscIdx) -> Option<Cause> {
+    /// The cause if a container is restarted to recover a failed resource or guest connection in
+    /// it.
+    fn failure_inside(&self, container: RscIdx) -> Option<Cause> {
         let mut inside = (0..self.resources.len()).map(RscIdx::new).filter(|rsc| {
             let is_on_guest = self[*rsc]
                 .running_on
@@ -69,7 +71,8 @@ impl Plan {
         Some(Cause { text, ..failure })
     }
 
-    /// The scheduler sets the same flag for a start without a result and for a changed agent.
+    /// The cause if the resource has `START_PENDING`, which means either a start without a result
+    /// or a changed agent.
     fn unfinished_start(&self, rsc: RscIdx, on: NodeIdx) -> Option<Cause> {
         let text = match self[rsc].pending_task {
             Some(_) => "its last start is pending, and cannot be relied on",
@@ -104,7 +107,8 @@ impl Plan {
         Cause::new("order", text).depending_on(id.and_then(|id| self.find(id)))
     }
 
-    /// Ordering can erase the reason that a change of parameters has given to the start.
+    /// Whether the parameters of a non-recurring operation on the node have changed. This reads the
+    /// digests, because the ordering phase can erase the reason that was given to the start.
     fn has_new_parameters(&self, rsc: RscIdx, on: NodeIdx) -> bool {
         self[on].digests.iter().any(|((of, _, interval_ms), digest)| {
             (*of, *interval_ms) == (rsc, 0) && digest.comparison != DigestComparison::Match

@@ -38,17 +38,17 @@ pub struct Summary {
 
 /// What happens to a resource, and why.
 struct Verdict {
-    /// Completes "web is running on n1 and".
+    /// The words that follow a phrase such as "web is running on n1 and" in the answer.
     outcome: String,
-    why: ExclusionCauses,
+    exclusions: ExclusionCauses,
     /// The resource has a node, so the scores that chose it are of interest.
     is_assigned: bool,
 }
 
 impl Verdict {
     fn new(outcome: impl Into<String>, cause: Cause) -> Self {
-        let why = ExclusionCauses { main: vec![cause], ..ExclusionCauses::default() };
-        Self { outcome: outcome.into(), why, is_assigned: false }
+        let exclusions = ExclusionCauses { main: vec![cause], ..ExclusionCauses::default() };
+        Self { outcome: outcome.into(), exclusions, is_assigned: false }
     }
 }
 
@@ -57,12 +57,12 @@ impl FenceReport {
     pub fn summary(&self) -> Summary {
         let (node, task) = (&self.node, &self.task);
         let mut texts = distinct(self.causes.iter().map(|cause| cause.text.clone())).into_iter();
-        let why = texts.next().unwrap_or_default();
+        let reason = texts.next().unwrap_or_default();
         if task == "on" {
             // The causes are those of fencing the node, which may be scheduled as well.
-            let why = self.reason.as_deref().unwrap_or("a resource requires unfencing");
-            let answer = format!("Node {node} will be unfenced: {why}.");
-            let causes = vec![Cause::new("unfencing", why)];
+            let reason = self.reason.as_deref().unwrap_or("a resource requires unfencing");
+            let answer = format!("Node {node} will be unfenced: {reason}.");
+            let causes = vec![Cause::new("unfencing", reason)];
             return Summary {
                 answer,
                 details: Vec::new(),
@@ -82,7 +82,7 @@ impl FenceReport {
             details.push(format!("It may still be running {}", join_with_and(&active)));
         }
         Summary {
-            answer: format!("Node {node} will be fenced ({task}): {}.", fencing_reason(&why)),
+            answer: format!("Node {node} will be fenced ({task}): {}.", fencing_reason(&reason)),
             details,
             causes: self.causes.iter().take(1).map(|cause| Cause::clone(cause)).collect(),
             next_step: remedy.unwrap_or_else(|| {
@@ -93,25 +93,26 @@ impl FenceReport {
 }
 
 impl Plan {
-    /// Explains a resource that contains no others.
+    /// Summarizes the report on a resource that has no children.
     pub fn summary(&self, report: &ResourceReport) -> Summary {
         let rsc = report.rsc;
         // Bundle nodes are closed to all other resources, which is not worth mentioning.
         let is_relevant = |node: NodeIdx| self.is_bundled(rsc) || !self.is_bundle_node(node);
         let nodes: Vec<&NodeReport> =
             report.nodes.iter().filter(|node| is_relevant(node.index)).collect();
-        let Verdict { outcome, why, is_assigned } = self.verdict(report, &nodes);
-        let (stated, rest) = why.main.split_at(why.main.len().min(MAX_CAUSES));
+        let Verdict { outcome, exclusions, is_assigned } = self.verdict(report, &nodes);
+        let (stated, rest) = exclusions.main.split_at(exclusions.main.len().min(MAX_CAUSES));
         let clauses: Vec<&str> = stated.iter().map(|cause| cause.text.as_str()).collect();
         let more = if rest.is_empty() { "" } else { "; more causes follow" };
         let (id, state, clauses) = (&report.id, self.present_state(rsc), clauses.join("; "));
         let answer = format!("{id} {state} and {outcome}: {clauses}{more}.");
 
-        let further = rest.iter().chain(&why.others).filter(|cause| !answer.contains(&cause.text));
+        let further =
+            rest.iter().chain(&exclusions.others).filter(|cause| !answer.contains(&cause.text));
         let mut details: Vec<String> =
             further.map(|cause| format!("In addition, {}", cause.text)).collect();
         if is_assigned {
-            details.extend(self.score_lines(rsc, &nodes, &why));
+            details.extend(self.score_lines(rsc, &nodes, &exclusions));
             let promotion = self
                 .promotion(rsc)
                 .filter(|(_, cause)| !report.cannot_start && !stated.contains(cause));
@@ -141,7 +142,7 @@ impl Plan {
         } else {
             NO_ACTION.to_owned()
         };
-        let mut causes = why.main;
+        let mut causes = exclusions.main;
         if causes.iter().any(|cause| cause.kind == PLACEMENT) {
             causes.extend(self.preferences(rsc, &nodes));
         }
@@ -236,7 +237,7 @@ impl Plan {
         if resource.kind() != ResourceKind::Primitive {
             return Verdict::new(stops, Cause::new("instances", "it has no members or instances"));
         }
-        let mut why = self.exclusion_causes(rsc, nodes);
+        let mut exclusions = self.exclusion_causes(rsc, nodes);
         // A setting that stops it everywhere is the answer, whatever else applies.
         let disabled = causes::target_role(self, rsc, Role::Stopped);
         let refusal = report.refusals.first().map(|cause| self.describe_refusal(cause));
@@ -248,19 +249,20 @@ impl Plan {
             "cannot start on any node"
         };
         if let Some(cause) = disabled.or(refusal) {
-            why.main.append(&mut why.others);
-            why.main.retain(|other| other.text != cause.text && other.kind != FOLLOWS);
-            why.others = std::mem::replace(&mut why.main, vec![cause]);
+            exclusions.main.append(&mut exclusions.others);
+            exclusions.main.retain(|other| other.text != cause.text && other.kind != FOLLOWS);
+            exclusions.others = std::mem::replace(&mut exclusions.main, vec![cause]);
         } else if !self.options.symmetric && nodes.len() < self.node_order.len() {
-            why.main.push(opt_in("any other node"));
+            exclusions.main.push(opt_in("any other node"));
         }
-        if why.main.is_empty() {
-            why.main.push(Cause::default());
+        if exclusions.main.is_empty() {
+            exclusions.main.push(Cause::default());
         }
-        Verdict { outcome: outcome.to_owned(), why, is_assigned: false }
+        Verdict { outcome: outcome.to_owned(), exclusions, is_assigned: false }
     }
 
-    /// A colocation refuses a resource only if it finds no instance to interleave it with.
+    /// Completes the text of a cause that keeps a resource off all nodes. A colocation is such a
+    /// cause only if its primary has no instance to interleave the resource with.
     fn describe_refusal(&self, cause: &Cause) -> Cause {
         let Some(index) = cause.colocation else { return cause.clone() };
         let primary = &self[self.constraints.colocations[index].primary].id;
@@ -304,11 +306,11 @@ impl Plan {
         if left.is_empty() && !self.options.symmetric {
             return Verdict::new(outcome, opt_in(&self.node_list(from)));
         }
-        let why = self.exclusion_causes(rsc, &left);
-        if why.main.is_empty() {
+        let exclusions = self.exclusion_causes(rsc, &left);
+        if exclusions.main.is_empty() {
             return Verdict::new(outcome, self.choice_cause(rsc, to, nodes));
         }
-        Verdict { outcome, why, is_assigned: true }
+        Verdict { outcome, exclusions, is_assigned: true }
     }
 
     /// The verdict for a resource that is active on the node that it is assigned to.
@@ -370,40 +372,42 @@ impl Plan {
     /// Whether an instance of a promotable clone gets the promoted role, and why.
     fn promotion(&self, rsc: RscIdx) -> Option<(&'static str, Cause)> {
         let clone = self.uber_parent(rsc);
-        let limits = self[clone].as_clone().filter(|_| self[clone].is(RscFlags::PROMOTABLE))?;
+        let clone_data = self[clone].as_clone().filter(|_| self[clone].is(RscFlags::PROMOTABLE))?;
         let instance = lineage(self, rsc).find(|idx| self[*idx].parent == Some(clone))?;
         let (resource, score) = (&self[rsc], self[instance].sort_index);
-        let (is_promoted, shown) = (resource.role == Role::Promoted, readable_score(score));
+        let (is_promoted, score_text) = (resource.role == Role::Promoted, readable_score(score));
         let cause = |text: String| Cause::new("promotion", text);
         if resource.next_role == Role::Promoted {
             if let Some(promote) = self.unrunnable(rsc, &Task::Promote) {
                 return Some(("cannot be promoted", self.blocker(rsc, promote)));
             }
-            let rank = if limits.promoted_max > 1 { "among the best" } else { "the best" };
+            let rank = if clone_data.promoted_max > 1 { "among the best" } else { "the best" };
             let outcome = if is_promoted { "will stay promoted" } else { "will be promoted" };
-            return Some((outcome, cause(format!("its promotion score ({shown}) is {rank}"))));
+            return Some((outcome, cause(format!("its promotion score ({score_text}) is {rank}"))));
         }
         let needs_quorum =
             matches!(self.options.no_quorum, NoQuorumPolicy::Freeze | NoQuorumPolicy::Demote);
         let has_promoted = self.state(clone, false) == Role::Promoted;
-        let why = if let Some(limit) = causes::target_role(self, rsc, Role::Unpromoted) {
+        let reason = if let Some(limit) = causes::target_role(self, rsc, Role::Unpromoted) {
             limit
         } else if !self.quorate && needs_quorum {
             causes::no_quorum()
         } else if score >= 0 && has_promoted {
-            cause(format!("with a promotion score of {shown}, it ranks behind another instance"))
+            cause(format!(
+                "with a promotion score of {score_text}, it ranks behind another instance"
+            ))
         } else {
             let text = match score {
                 // The scheduler uses -1 for a score that the agent has not set.
                 -1 => "its agent has set no promotion score".to_owned(),
-                ..0 => format!("its promotion score is negative ({shown})"),
+                ..0 => format!("its promotion score is negative ({score_text})"),
                 _ => "promoted-max or promoted-node-max allows no promotion".to_owned(),
             };
             let remedy = "Check the promotion scores with `crm_mon -1 -A`, and the constraints \
                           on the promoted role.";
             Cause { remedy: (!has_promoted).then(|| remedy.to_owned()), ..cause(text) }
         };
-        Some((if is_promoted { "will be demoted" } else { "will not be promoted" }, why))
+        Some((if is_promoted { "will be demoted" } else { "will not be promoted" }, reason))
     }
 
     /// The scores on the available nodes, and each cause that went into them.
@@ -411,14 +415,14 @@ impl Plan {
         &self,
         rsc: RscIdx,
         nodes: &[&NodeReport],
-        why: &ExclusionCauses,
+        exclusions: &ExclusionCauses,
     ) -> Vec<String> {
         let (mut scores, mut unavailable) = (Vec::new(), Vec::new());
         let mut parts: Vec<(&str, i32, Vec<NodeIdx>)> = Vec::new();
         for node in nodes.iter().copied() {
             if !node.chosen && !self.is_available(node.index) {
                 let text = causes::unavailable(self, node.index).text;
-                if why.main.iter().all(|cause| cause.text != text) {
+                if exclusions.main.iter().all(|cause| cause.text != text) {
                     unavailable.push(format!("Not considered: {text}"));
                 }
                 continue;
@@ -426,7 +430,7 @@ impl Plan {
             let score = readable_score(self.final_score(rsc, node.index));
             scores.push(format!("{}={score}", node.node));
             for (text, amount) in contributions(node) {
-                if amount < 0 && why.recorded.iter().any(|known| known == text) {
+                if amount < 0 && exclusions.recorded.iter().any(|recorded| recorded == text) {
                     continue;
                 }
                 match parts.iter().position(|part| part.0 == text && part.1 == amount) {

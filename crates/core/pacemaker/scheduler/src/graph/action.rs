@@ -63,8 +63,8 @@ impl GraphBuilder<'_> {
         pcmk_types::key::op_key(name, task, action.interval_ms())
     }
 
-    /// Determines how an action is executed at this point. Its node is also stored in the action,
-    /// which keeps `on_node` even if it has no node when it is written.
+    /// Returns the action's route, given its current flags. The route's node is also stored in the
+    /// action, so that its `on_node` attribute survives if it later becomes a pseudo-action.
     pub(super) fn current_route(&mut self, idx: ActionIdx) -> Route {
         let node = self.graph_node(idx);
         let action = &mut self.cluster.actions[idx];
@@ -103,19 +103,21 @@ impl GraphBuilder<'_> {
             return None;
         }
         let connection = self.cluster[node].connection?;
-        let began = self.cluster.current_node(connection);
-        let ended = self.cluster[connection].assigned_node();
-        let (Some(began), Some(ended)) = (began, ended) else { return began.or(ended) };
+        let old_host = self.cluster.current_node(connection);
+        let new_host = self.cluster[connection].assigned_node();
+        let (Some(old_host), Some(new_host)) = (old_host, new_host) else {
+            return old_host.or(new_host);
+        };
         let migrating = self.cluster[connection].container.is_none()
             && self.cluster[connection].partial_target.is_some();
         let task = match action.task {
-            Task::Notify if is_known_to_be_down(self.cluster, connection) => return Some(ended),
+            Task::Notify if is_known_to_be_down(self.cluster, connection) => return Some(new_host),
             Task::Notify => action.notify_operation(),
             _ => action.task.clone(),
         };
         let before = [Task::Cancel, Task::Stop, Task::Demote, Task::MigrateFrom, Task::MigrateTo];
         let on_old = before.iter().any(|name| task.eq_ignore_case(name));
-        if began == ended || (on_old && !migrating) { Some(began) } else { Some(ended) }
+        if old_host == new_host || (on_old && !migrating) { Some(old_host) } else { Some(new_host) }
     }
 
     /// Whether the controller must record a shutdown lock with the result of this action.

@@ -14,8 +14,9 @@ use super::GraphBuilder;
 /// Names and values.
 type Pairs = Vec<(SharedStr, SharedStr)>;
 
-/// A fencing action stops taking node attributes at this size, because an XML element has a
-/// limited number of attributes. Neither the controller nor the fencer reads them.
+/// No further node attributes are added to a fencing action once it has this many attributes,
+/// because an XML element can have only a limited number. Neither the controller nor the fencer
+/// reads the node attributes.
 const MAX_FENCING_ATTRIBUTES: usize = 512;
 
 /// Interns the strings that many actions share.
@@ -29,8 +30,8 @@ pub(crate) struct StringPool {
 
 impl StringPool {
     fn meta_name(&mut self, name: &str) -> Option<SharedStr> {
-        if let Some(known) = self.meta.get(name) {
-            return known.clone();
+        if let Some(cached) = self.meta.get(name) {
+            return cached.clone();
         }
         let new = (!name.contains(['#', ':'])).then(|| SharedStr::from(meta_name(name)));
         let new = new.filter(|new| is_parameter_name(new));
@@ -39,8 +40,8 @@ impl StringPool {
     }
 
     pub(crate) fn intern(&mut self, text: &str) -> SharedStr {
-        if let Some(known) = self.other.get(text) {
-            return Arc::clone(known);
+        if let Some(cached) = self.other.get(text) {
+            return Arc::clone(cached);
         }
         let new = SharedStr::from(text);
         self.other.insert(Arc::clone(&new));
@@ -51,21 +52,21 @@ impl StringPool {
 /// Collects the attributes of one action. The first value for a name wins.
 struct Attributes<'a> {
     strings: &'a mut StringPool,
-    named: BTreeMap<SharedStr, SharedStr>,
+    by_name: BTreeMap<SharedStr, SharedStr>,
     /// The parameters whose names begin with a digit, and so cannot be XML attributes.
     numbered: Pairs,
 }
 
 impl Attributes<'_> {
     fn add(&mut self, name: &SharedStr, value: &SharedStr) {
-        if !self.named.contains_key(name) {
-            self.named.insert(Arc::clone(name), Arc::clone(value));
+        if !self.by_name.contains_key(name) {
+            self.by_name.insert(Arc::clone(name), Arc::clone(value));
         }
     }
 
     fn add_parameter(&mut self, name: &SharedStr, value: &SharedStr) {
         if name.starts_with(|c: char| c.is_ascii_digit()) {
-            if !self.numbered.iter().any(|(known, _)| known == name) {
+            if !self.numbered.iter().any(|(existing, _)| existing == name) {
                 self.numbered.push((Arc::clone(name), Arc::clone(value)));
             }
         } else if is_parameter_name(name) {
@@ -82,7 +83,7 @@ impl Attributes<'_> {
     /// Adds a meta-attribute, or replaces it.
     fn set_meta(&mut self, name: &str, value: &str) {
         if let Some(name) = self.strings.meta_name(name) {
-            self.named.insert(name, self.strings.intern(value));
+            self.by_name.insert(name, self.strings.intern(value));
         }
     }
 }
@@ -99,8 +100,8 @@ impl GraphBuilder<'_> {
         let feature_set = strings.intern("crm_feature_set");
         let version =
             strings.feature_set.get_or_insert_with(|| self.cluster.feature_set.to_string().into());
-        let named = BTreeMap::from([(feature_set, Arc::clone(version))]);
-        let mut attributes = Attributes { strings: &mut strings, named, numbered: Vec::new() };
+        let by_name = BTreeMap::from([(feature_set, Arc::clone(version))]);
+        let mut attributes = Attributes { strings: &mut strings, by_name, numbered: Vec::new() };
         let action = &self.cluster.actions[idx];
         for (name, value) in &action.params {
             attributes.add_parameter(name, value);
@@ -124,15 +125,15 @@ impl GraphBuilder<'_> {
             && !self.cluster.feature_set.has_pacemaker_3_graph()
         {
             for (name, value) in &self.cluster[node].attrs {
-                if attributes.named.len() >= MAX_FENCING_ATTRIBUTES {
+                if attributes.by_name.len() >= MAX_FENCING_ATTRIBUTES {
                     break;
                 }
                 attributes.add_meta(name, value);
             }
         }
-        let Attributes { named, numbered, .. } = attributes;
+        let Attributes { by_name, numbered, .. } = attributes;
         self.strings = strings;
-        (named.into_iter().collect(), numbered)
+        (by_name.into_iter().collect(), numbered)
     }
 
     fn add_action_meta(&self, idx: ActionIdx, attributes: &mut Attributes<'_>) {
@@ -164,7 +165,7 @@ impl GraphBuilder<'_> {
             outer = self.cluster[idx].parent;
         }
         if let Some(ip) = self.cluster[rsc].meta("external-ip") {
-            attributes.named.insert("pcmk_external_ip".into(), ip.into());
+            attributes.by_name.insert("pcmk_external_ip".into(), ip.into());
         }
     }
 
@@ -186,7 +187,7 @@ impl GraphBuilder<'_> {
         }
     }
 
-    /// Names the physical host for an action on a guest node.
+    /// Adds the physical host and `container-attribute-target` to an action on a guest node.
     fn add_guest_meta(&self, idx: ActionIdx, rsc: RscIdx, attributes: &mut Attributes<'_>) {
         let action = &self.cluster.actions[idx];
         let Some(container) = action.node.and_then(|node| self.cluster.guest_container(node))
@@ -214,8 +215,8 @@ impl GraphBuilder<'_> {
         }
     }
 
-    /// An anonymous instance is written under the ID of its definition, with its own as the long
-    /// ID.
+    /// The resource element of an action. An anonymous clone instance is written under the ID of
+    /// its definition, and its history name or instance ID becomes the long ID.
     pub(super) fn graph_resource(&self, rsc: RscIdx) -> ActionResource {
         let resource = &self.cluster[rsc];
         let name = resource.history_name.as_ref();

@@ -8,14 +8,15 @@ use sched_model::{ActionIdx, OrderingFlags};
 
 use super::GraphBuilder;
 
-/// The inputs that neither safety nor the configuration requires, the least important first.
+/// The kinds of edges that may be removed to break a loop, the least important first. Neither
+/// safety nor the configuration requires them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Precaution {
     /// A notification on a remote node does not overlap with a change of its connection.
     SteadyConnection,
     /// A resource keeps running until the probes that might make its stop unnecessary are done.
     ProbeBeforeStop,
-    /// A resource keeps running until its next node is connected.
+    /// A resource keeps running until the remote node that it moves to is connected.
     TargetBeforeStop,
     /// A node's stops free its capacity before its starts take it.
     FreeCapacity,
@@ -28,9 +29,9 @@ impl GraphBuilder<'_> {
         let mut stuck = self.stuck_actions();
         let mut candidates = Vec::new();
         for (then, inputs) in &stuck {
-            let weighed =
+            let candidate =
                 |first: &ActionIdx| Some((self.precaution(*first, *then)?, *first, *then));
-            candidates.extend(inputs.iter().filter_map(weighed));
+            candidates.extend(inputs.iter().filter_map(candidate));
         }
         candidates.retain(|(precaution, ..)| {
             !mutant::active("SCHED-41/remove")
@@ -48,45 +49,56 @@ impl GraphBuilder<'_> {
 
     /// The actions that are in a loop or wait for one, with their inputs.
     fn stuck_actions(&self) -> Inputs {
-        let mut open_inputs = vec![0; self.cluster.actions.len()];
+        let mut unmet_inputs = vec![0; self.cluster.actions.len()];
         let mut dependents = vec![Vec::new(); self.cluster.actions.len()];
         for draft in &self.drafts {
-            open_inputs[draft.action.index()] = draft.inputs.len();
+            unmet_inputs[draft.action.index()] = draft.inputs.len();
             draft.inputs.iter().for_each(|(input, _)| dependents[input.index()].push(draft.action));
         }
-        let mut ready = Vec::from_iter((0..open_inputs.len()).filter(|idx| open_inputs[*idx] == 0));
+        let mut ready =
+            Vec::from_iter((0..unmet_inputs.len()).filter(|idx| unmet_inputs[*idx] == 0));
         while let Some(idx) = ready.pop() {
             for then in &dependents[idx] {
-                open_inputs[then.index()] -= 1;
-                ready.extend((open_inputs[then.index()] == 0).then_some(then.index()));
+                unmet_inputs[then.index()] -= 1;
+                ready.extend((unmet_inputs[then.index()] == 0).then_some(then.index()));
             }
         }
-        let stuck = self.drafts.iter().filter(|draft| open_inputs[draft.action.index()] > 0);
+        let stuck = self.drafts.iter().filter(|draft| unmet_inputs[draft.action.index()] > 0);
         stuck.map(|draft| (draft.action, draft.inputs.iter().map(|it| it.0).collect())).collect()
     }
 
     /// Classifies an edge. `None` if it must not be removed.
     fn precaution(&self, first: ActionIdx, then: ActionIdx) -> Option<Precaution> {
-        let (one, two) = (&self.cluster.actions[first], &self.cluster.actions[then]);
-        let [is_first_connection, is_then_connection] = [one, two]
+        let (first_action, then_action) =
+            (&self.cluster.actions[first], &self.cluster.actions[then]);
+        let [is_first_connection, is_then_connection] = [first_action, then_action]
             .map(|action| action.rsc.is_some_and(|rsc| self.cluster[rsc].is_remote_connection));
-        let is_stop = matches!(two.task, Task::Stop | Task::Stopped | Task::Demote | Task::Demoted);
+        let is_stop =
+            matches!(then_action.task, Task::Stop | Task::Stopped | Task::Demote | Task::Demoted);
         let only_orders = || {
-            two.before.iter().all(|it| it.action != first || it.relation == OrderingFlags::ORDERED)
+            then_action
+                .before
+                .iter()
+                .all(|it| it.action != first || it.relation == OrderingFlags::ORDERED)
         };
-        let is_probe = one.task == Task::Monitor && !one.is_recurring();
+        let is_probe = first_action.task == Task::Monitor && !first_action.is_recurring();
         // The probe of a claim decides whether its own resource needs the stop.
-        let verifies_claim = || one.rsc == two.rsc && self.claim_probes.contains(&first);
-        if is_first_connection && two.task == Task::Notify
-            || is_then_connection && one.task == Task::Notify
+        let verifies_claim =
+            || first_action.rsc == then_action.rsc && self.claim_probes.contains(&first);
+        if is_first_connection && then_action.task == Task::Notify
+            || is_then_connection && first_action.task == Task::Notify
         {
             Some(Precaution::SteadyConnection)
         } else if is_probe && is_stop && !verifies_claim() {
             Some(Precaution::ProbeBeforeStop)
-        } else if is_first_connection && one.task == Task::Start && is_stop && only_orders() {
+        } else if is_first_connection
+            && first_action.task == Task::Start
+            && is_stop
+            && only_orders()
+        {
             Some(Precaution::TargetBeforeStop)
         } else {
-            one.task.is_load_stopped().then_some(Precaution::FreeCapacity)
+            first_action.task.is_load_stopped().then_some(Precaution::FreeCapacity)
         }
     }
 
@@ -102,12 +114,13 @@ impl GraphBuilder<'_> {
 
 /// Whether `action` waits for `other`, directly or indirectly.
 fn waits_for(inputs: &Inputs, action: ActionIdx, other: ActionIdx) -> bool {
-    let (mut seen, mut open) = (BTreeSet::new(), vec![action]);
-    while let Some(idx) = open.pop() {
+    let (mut seen, mut worklist) = (BTreeSet::new(), vec![action]);
+    while let Some(idx) = worklist.pop() {
         if idx == other {
             return true;
         }
-        open.extend(inputs.get(&idx).into_iter().flatten().filter(|input| seen.insert(**input)));
+        worklist
+            .extend(inputs.get(&idx).into_iter().flatten().filter(|input| seen.insert(**input)));
     }
     false
 }

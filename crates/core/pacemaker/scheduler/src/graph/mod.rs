@@ -20,7 +20,8 @@ use crate::notifications::Notifications;
 use crate::ordering::flags::action_flags;
 use crate::ordering::members::MemberTallies;
 
-/// How an action is executed. It can change while the graph is built, so each use takes a snapshot.
+/// The kind, target node and router node of an action. They can change while the graph is built, so
+/// each use takes a snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Route {
     kind: transition::ActionKind,
@@ -113,16 +114,18 @@ impl GraphBuilder<'_> {
             "one draft for each synapse"
         );
         let drafts = std::mem::take(&mut self.drafts);
-        let mut written = vec![None; self.cluster.actions.len()];
+        let mut routes = vec![None; self.cluster.actions.len()];
         for draft in &drafts {
-            written[draft.action.index()] = Some(draft.route);
+            routes[draft.action.index()] = Some(draft.route);
         }
         for (idx, draft) in drafts.iter().enumerate() {
-            let named = |(other, route): &(ActionIdx, Route)| match written[other.index()] {
-                Some(known) if known == *route => SynapseInput::Action(other.graph_id()),
+            let to_input = |(other, route): &(ActionIdx, Route)| match routes[other.index()] {
+                Some(synapse_route) if synapse_route == *route => {
+                    SynapseInput::Action(other.graph_id())
+                }
                 _ => SynapseInput::Inline(Box::new(self.header(*other, *route))),
             };
-            let inputs = draft.inputs.iter().map(named).collect();
+            let inputs = draft.inputs.iter().map(to_input).collect();
             self.graph.synapses[idx].inputs = inputs;
         }
     }
@@ -188,8 +191,9 @@ impl GraphBuilder<'_> {
         self.cluster.actions[idx].flags.insert(ActionFlags::ADDED_TO_GRAPH);
         let route = self.current_route(idx);
         let action = self.graph_action(idx, route);
-        let of_rsc = self.cluster.actions[idx].rsc.map_or(0, |rsc| self.cluster[rsc].priority);
-        let priority = self.cluster.actions[idx].priority.max(of_rsc).max(0);
+        let rsc_priority =
+            self.cluster.actions[idx].rsc.map_or(0, |rsc| self.cluster[rsc].priority);
+        let priority = self.cluster.actions[idx].priority.max(rsc_priority).max(0);
         let mut inputs = Vec::new();
         for input in (0..self.cluster.actions[idx].before.len()).rev() {
             if input_belongs_in_graph(self.cluster, idx, input) {
@@ -230,7 +234,8 @@ fn settings(cluster: &Cluster) -> GraphSettings {
     let duration =
         |option: &OptionSpec| -> Arc<str> { cluster.options.raw_if_valid(option).into() };
     let migration_limit = option(&cluster::MIGRATION_LIMIT);
-    let limits = pcmk_types::number::integer(&migration_limit).is_some_and(|limit| limit > 0);
+    let has_migration_limit =
+        pcmk_types::number::integer(&migration_limit).is_some_and(|limit| limit > 0);
     let start_offset = if cluster.options.start_failure_fatal { "INFINITY" } else { "1" };
     GraphSettings {
         id: 1,
@@ -240,7 +245,7 @@ fn settings(cluster: &Cluster) -> GraphSettings {
         failed_stop_offset: Some("INFINITY".into()),
         failed_start_offset: Some(start_offset.into()),
         batch_limit: Some(option(&cluster::BATCH_LIMIT)),
-        migration_limit: limits.then_some(migration_limit),
+        migration_limit: has_migration_limit.then_some(migration_limit),
         recheck_by: cluster.recheck_by.into_iter().chain(cluster.next_rule_change.get()).min(),
     }
 }

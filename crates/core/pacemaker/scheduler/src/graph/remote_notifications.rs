@@ -10,8 +10,9 @@ use super::{GraphBuilder, Route};
 use crate::common::remote::{is_known_to_be_down, scheduled_action};
 
 impl GraphBuilder<'_> {
-    /// The notifications of stops and demotions use the old connection while it works. All others
-    /// wait for the new one.
+    /// Orders the notifications on a remote node relative to the actions of its connection.
+    /// Notifications of stops and demotions precede the connection's stop or migration, unless it
+    /// is known to be down. All others wait for its start.
     pub(super) fn order_remote_notifications(&mut self) {
         if !self.cluster.have_remote_nodes
             || mutant::active("SCHED-42/remove")

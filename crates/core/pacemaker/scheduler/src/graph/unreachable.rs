@@ -8,20 +8,21 @@ use sched_model::{ActionFlags, ActionIdx};
 use super::GraphBuilder;
 
 impl GraphBuilder<'_> {
-    /// An action with a missing input never runs, so the tools must not predict it.
+    /// Removes each action that waits for an input outside the graph, directly or indirectly, and
+    /// renumbers the synapses. Such an action would never run, so the tools must not predict it.
     pub(super) fn drop_unreachable_actions(&mut self) {
         let is_missing =
             |input: &ActionIdx| !self.cluster.actions[*input].is(ActionFlags::ADDED_TO_GRAPH);
         let edges = || {
             self.drafts.iter().flat_map(|it| it.inputs.iter().map(|(input, _)| (*input, it.action)))
         };
-        let mut open: Vec<_> = edges().filter(|(input, _)| is_missing(input)).collect();
-        if open.is_empty() || mutant::active("SCHED-40/remove") {
+        let mut worklist: Vec<_> = edges().filter(|(input, _)| is_missing(input)).collect();
+        if worklist.is_empty() || mutant::active("SCHED-40/remove") {
             return;
         }
         let mut dependents: BTreeMap<ActionIdx, Vec<ActionIdx>> = BTreeMap::new();
         edges().for_each(|(input, action)| dependents.entry(input).or_default().push(action));
-        while let Some((input, idx)) = open.pop() {
+        while let Some((input, idx)) = worklist.pop() {
             let reason = format!("blocked {}", self.cluster.actions[input].key);
             self.cluster.actions[idx]
                 .flags
@@ -29,7 +30,7 @@ impl GraphBuilder<'_> {
             self.cluster.actions[idx].set_reason(Some(&reason), false);
             self.dropped.push(idx);
             let next = dependents.remove(&idx).filter(|_| !mutant::active("SCHED-40/weaken"));
-            open.extend(next.into_iter().flatten().map(|then| (idx, then)));
+            worklist.extend(next.into_iter().flatten().map(|then| (idx, then)));
         }
         let all = std::mem::take(&mut self.drafts)
             .into_iter()

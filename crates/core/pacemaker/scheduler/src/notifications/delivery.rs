@@ -52,7 +52,8 @@ pub(super) fn notify_instances(
     }
 }
 
-/// Whether the events after a stop are required although no instance stops in this transition.
+/// Whether the post-stop pseudo-actions are required only to deliver notifications that an
+/// interrupted transition did not send (see [`super::owed`]).
 fn has_owed_stop(cluster: &Cluster, events: &TaskNotifications) -> bool {
     events.pre.zip(events.post).is_some_and(|((before, _), (after, _))| {
         cluster.actions[before].is(ActionFlags::OPTIONAL)
@@ -61,8 +62,8 @@ fn has_owed_stop(cluster: &Cluster, events: &TaskNotifications) -> bool {
     })
 }
 
-/// Notifies an active instance of a stop or demotion. One that stops gets no post-stop
-/// notification, and one whose stop is implied by fencing gets none at all.
+/// Notifies an active instance of a stop or demotion. An instance that stops gets no post-stop
+/// notification, and an instance whose stop is implied by fencing gets no notification at all.
 fn notify_active_instance(
     cluster: &mut Cluster,
     rsc: RscIdx,
@@ -83,8 +84,8 @@ fn notify_active_instance(
     }
 }
 
-/// Notifies an instance of a start or promotion on its assigned node. One that starts gets no
-/// pre-start notification.
+/// Notifies an instance of a start or promotion on its assigned node. An instance that starts gets
+/// no pre-start notification.
 fn notify_assigned_instance(
     cluster: &mut Cluster,
     rsc: RscIdx,

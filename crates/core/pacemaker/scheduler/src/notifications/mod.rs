@@ -138,8 +138,8 @@ impl Notifications {
         }
     }
 
-    /// [CLAIM-10] Sends the post-notifications that an earlier transition owes, unless this one
-    /// notifies the instances of the same task anyway.
+    /// [CLAIM-10] Schedules the post-notifications that an interrupted transition did not send,
+    /// unless this transition notifies the instances of the same task anyway.
     pub(crate) fn send_owed_notifications(
         &self,
         cluster: &mut Cluster,
@@ -172,7 +172,9 @@ impl Notifications {
                 for (rsc, node) in owed.receivers {
                     post_notify_instance(cluster, rsc, node, events, &env);
                 }
-                // The graph omits the clone's event if no instance can execute the task now.
+                // The graph omits the clone's completion pseudo-action if no instance executes the
+                // task now, so order the notifications directly after the claim probes and repeated
+                // starts.
                 let mut firsts = [claim_probes, &owed.repeated_starts].concat();
                 firsts.retain(|idx| {
                     cluster.actions[*idx].rsc.is_some_and(|it| cluster.is_inside(it, clone))
@@ -187,8 +189,9 @@ impl Notifications {
         }
     }
 
-    /// [SCHED-33] Requires the events around a stop or demotion that an order has caused. The graph
-    /// omits an input that is still optional, so this cannot wait for the clone's turn.
+    /// [SCHED-33] Requires the notification pseudo-actions around a stop or demotion that an
+    /// ordering has caused. This must happen before any synapse is added, because the graph omits
+    /// an input that is still optional.
     pub(crate) fn require_stop_notifications(&self, cluster: &mut Cluster) {
         for (&clone, events) in &self.by_clone {
             let is_skipped = mutant::active("SCHED-33/remove")
@@ -202,7 +205,8 @@ impl Notifications {
     }
 }
 
-/// The post-notifications of `first` are confirmed before the pre-notifications of `then` begin.
+/// Orders the confirmation of the post-notifications of `first` before the pre-notifications of
+/// `then`.
 fn order_notifications(
     cluster: &mut Cluster,
     first: Option<&TaskNotifications>,
@@ -285,8 +289,9 @@ fn create_pseudo_action(
     notification
 }
 
-/// [SCHED-56] A group that starts only in part has no `running` event, and neither has a clone
-/// of only such groups. The post-start therefore follows the members' starts.
+/// [SCHED-56] Orders the post-start notifications of a cloned group directly after the members'
+/// starts. The usual input, the clone's `running` pseudo-action, is unrunnable if all of its groups
+/// start only in part.
 fn post_after_member_starts(
     cluster: &mut Cluster,
     clone: RscIdx,

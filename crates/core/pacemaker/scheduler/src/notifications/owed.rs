@@ -1,4 +1,5 @@
-//! [CLAIM-10] Post-notifications that an interrupted transition did not send.
+//! [CLAIM-10] Finds the owed notifications: the post-notifications that an interrupted transition
+//! did not send.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +13,7 @@ use crate::common::graph_filter::belongs_in_graph;
 /// The post-notification that instances of one clone are owed for one task.
 #[derive(Debug, Default)]
 pub(super) struct OwedNotifications {
-    /// The instances that are waiting, with their nodes.
+    /// The instances that are waiting for the notification, with their nodes.
     pub(super) receivers: Vec<(RscIdx, NodeIdx)>,
     /// The instances on which the task has taken effect, with their nodes.
     pub(super) subjects: Vec<(RscIdx, Option<NodeIdx>)>,
@@ -62,10 +63,11 @@ pub(super) fn find_owed(cluster: &Cluster, clone: RscIdx, task: &Task) -> OwedNo
             owed.repeated_starts.push(start);
         }
     }
-    // If the action only lost its controller, the other instances may have been notified before it
-    // completed. All active instances are then notified again.
-    let is_late = |(rsc, _): &(RscIdx, _)| owed.receivers.iter().any(|(it, _)| it == rsc);
-    if owed.subjects.iter().any(is_late) {
+    // If an instance that executed the task is itself still waiting, the action may have outlived
+    // its controller, and the other instances may have been notified before it completed. All
+    // active instances are then notified again.
+    let is_waiting = |(rsc, _): &(RscIdx, _)| owed.receivers.iter().any(|(it, _)| it == rsc);
+    if owed.subjects.iter().any(is_waiting) {
         let active =
             instances.iter().flat_map(|rsc| cluster[*rsc].running_on.iter().map(|it| (*rsc, *it)));
         owed.receivers =
@@ -82,7 +84,7 @@ fn can_be_notified(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> bool {
         && !cluster[node].unclean
 }
 
-/// The instance that an announced task has changed on a node. None if the task never ran, or
+/// The instance on `node` on which `task` has taken effect. `None` if the task never ran there, or
 /// is still pending.
 fn subject_on(
     cluster: &Cluster,
@@ -93,7 +95,8 @@ fn subject_on(
     let mut instances = instances.iter().copied();
     let Some(active) = instances.clone().find(|rsc| cluster[*rsc].running_on.contains(&node))
     else {
-        // A stopped instance has no number of its own.
+        // A stopped anonymous instance is not tied to a node, so any inactive instance can
+        // represent it.
         let inactive = instances.clone().find(|rsc| cluster[*rsc].running_on.is_empty());
         return inactive
             .or(instances.next_back())

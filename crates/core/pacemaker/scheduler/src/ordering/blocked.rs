@@ -9,12 +9,13 @@ use super::Orderer;
 use crate::common::graph_filter::belongs_in_graph;
 use crate::constraints::ColocationLists;
 
-/// Identifies a search for dependents to block, which each member of a group or clone would repeat.
+/// Identifies a search for dependents to block. Each member of a group or clone would repeat the
+/// same search, so the last search is remembered and its repetitions are skipped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct BlockingSearch {
     primary: RscIdx,
     starts: bool,
-    /// The number of actions and of their changes before the search.
+    /// The number of actions, and the number of recorded changes to them, before the search.
     version: (usize, usize),
 }
 
@@ -39,11 +40,11 @@ impl Orderer<'_> {
         {
             return;
         }
-        let can = |child: &RscIdx| {
+        let is_unblocked = |child: &RscIdx| {
             let found = self.cluster.latest_action(*child, &task, None);
             found.is_none_or(|found| self.cluster.actions[found].is(ActionFlags::RUNNABLE))
         };
-        if self.cluster[rsc].children.iter().any(can) {
+        if self.cluster[rsc].children.iter().any(is_unblocked) {
             return;
         }
         for index in ColocationLists::new(self.cluster, self.colocations).with_this(rsc) {
@@ -62,8 +63,8 @@ impl Orderer<'_> {
     /// after its successors had been evaluated.
     pub(super) fn block_ordered_after(&mut self) {
         let blocks = OrderingFlags::UNRUNNABLE_FIRST_BLOCKS | OrderingFlags::ASYMMETRIC;
-        let mut open: Vec<ActionIdx> = self.cluster.actions.latest_first().collect();
-        while let Some(first) = open.pop() {
+        let mut worklist: Vec<ActionIdx> = self.cluster.actions.latest_first().collect();
+        while let Some(first) = worklist.pop() {
             let action = &self.cluster.actions[first];
             if action
                 .flags
@@ -81,7 +82,7 @@ impl Orderer<'_> {
                     && !is_missed
                 {
                     self.update_for_orderings(then.action);
-                    open.extend(
+                    worklist.extend(
                         Some(then.action).filter(|it| !belongs_in_graph(self.cluster, *it)),
                     );
                 }

@@ -8,8 +8,8 @@ use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, RscIdx};
 use super::inputs_through;
 use crate::common::graph_filter::belongs_in_graph;
 
-/// The actions that wait are the resource's own, and the starts and promotions that take its role
-/// for granted.
+/// Orders the probe of each claimed resource before that resource's other actions, and before the
+/// starts and promotions that assume its claimed role. An edge that would close a loop is omitted.
 pub(super) fn order_after_claim_probes(cluster: &mut Cluster, claim_probes: &[ActionIdx]) {
     let mut probes: BTreeMap<RscIdx, Vec<ActionIdx>> = BTreeMap::new();
     for probe in claim_probes.iter().copied().filter(|it| belongs_in_graph(cluster, *it)) {

@@ -4,8 +4,11 @@ use pcmk_types::Task;
 use sansio::mutant;
 use sched_model::{Cluster, OrderingFlags, RscFlags};
 
-/// An abort between the two actions would otherwise leave a failed resource that seems healthy.
-/// A removed resource stops anyway, and a connection's start waits for the clearing.
+/// Orders each clearing of a fail count after the resource's stops on that node. Otherwise an abort
+/// between the two actions would leave a failed resource that seems healthy.
+///
+/// A removed resource is exempt because it stops anyway, and a remote connection because its start
+/// waits for the clearing.
 pub(super) fn order_clearing_after_stops(cluster: &mut Cluster) {
     if !cluster.verdict.is_planned || mutant::active("SCHED-46/remove") {
         return;

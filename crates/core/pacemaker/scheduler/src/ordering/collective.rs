@@ -54,7 +54,7 @@ impl Orderer<'_> {
     ) -> ChangedEnds {
         let mut changed = self.update_own_ordered(first, then, flags, filter, relation);
         let Some(rsc) = self.cluster.actions[then].rsc else { return changed };
-        // A mere ordering changes no flag.
+        // A plain `ORDERED` relation changes no flag, so the members need not be visited.
         let is_done = relation == OrderingFlags::ORDERED
             || (self.cluster[rsc].kind() == ResourceKind::Group
                 && !self.tallies.tally(self.cluster, rsc, then, None).shares_task);
@@ -116,8 +116,8 @@ impl Orderer<'_> {
             return None;
         }
         let key = &self.cluster.actions[then].key;
-        let down = key.ends_with("_stop_0") || key.ends_with("_demote_0");
-        let dependent = if down { first_rsc } else { then_rsc };
+        let is_stop_or_demote = key.ends_with("_stop_0") || key.ends_with("_demote_0");
+        let dependent = if is_stop_or_demote { first_rsc } else { then_rsc };
         is_true(self.cluster[dependent].meta("interleave")).then_some(first_rsc)
     }
 
@@ -142,32 +142,35 @@ impl Orderer<'_> {
             let paired =
                 compatible_instance(self.cluster, then_instance, first_rsc, Role::Unknown, current);
             let Some(first_instance) = paired else {
-                let binds =
+                let mandatory =
                     OrderingFlags::UNRUNNABLE_FIRST_BLOCKS | OrderingFlags::FIRST_IMPLIES_THEN;
-                if !current && relation.intersects(binds) {
+                if !current && relation.intersects(mandatory) {
                     changed.then |= self.stop_unpaired(then_instance, first_rsc, then_rsc);
                 }
                 continue;
             };
             let in_container = !matches!(collective_task, Task::Stop | Task::Stopped);
-            let Some(one) = self.instance_action(first_instance, &first_task, node, in_container)
+            let Some(first_action) =
+                self.instance_action(first_instance, &first_task, node, in_container)
             else {
                 continue;
             };
             let in_container =
                 matches!(then_task, Task::Promote | Task::Promoted | Task::Demote | Task::Demoted);
-            let Some(two) = self.instance_action(then_instance, &then_task, node, in_container)
+            let Some(then_action) =
+                self.instance_action(then_instance, &then_task, node, in_container)
             else {
                 continue;
             };
-            if self.cluster.actions.order(one, two, relation) {
+            if self.cluster.actions.order(first_action, then_action, relation) {
                 changed.add(ChangedEnds { first: true, then: true });
             }
-            let flags = action_flags(self.cluster, self.tallies, first_instance, one, node);
+            let flags =
+                action_flags(self.cluster, self.tallies, first_instance, first_action, node);
             changed.add(self.update_ordered(
                 then_instance,
-                one,
-                two,
+                first_action,
+                then_action,
                 node,
                 flags,
                 filter,

@@ -1,4 +1,4 @@
-//! Orders around a demotion that another order has caused, or that has already happened.
+//! Handles demotions that an ordering has caused, or that have already happened.
 
 use pcmk_types::Task;
 use sansio::mutant;
@@ -10,9 +10,11 @@ use crate::constraints::Orderings;
 
 const OPTIONAL: ActionFlags = ActionFlags::OPTIONAL;
 
-/// [SCHED-16] An order that restarts a promoted instance requires its demotion but not its
-/// promotion, and only a required promotion restarts the dependents of the promoted role.
+/// [SCHED-16] Requires the promotion of each restarting promoted instance that a dependent needs.
 /// Returns whether a promotion has become required.
+///
+/// An ordering that restarts a promoted instance requires its demotion but not its promotion, and
+/// only a required promotion restarts the dependents of the promoted role.
 pub(super) fn require_promotions_after_restarts(
     cluster: &mut Cluster,
     orderings: &Orderings,
@@ -32,7 +34,8 @@ pub(super) fn require_promotions_after_restarts(
     has_changed
 }
 
-/// Requires the events of an instance's parents that surround its demotion and promotion.
+/// Requires the `demote`, `demoted`, `promote` and `promoted` pseudo-actions of all ancestors of
+/// `rsc`.
 pub(super) fn require_role_events(cluster: &mut Cluster, rsc: RscIdx) {
     let Some(parent) = cluster[rsc].parent else { return };
     for task in [Task::Demote, Task::Demoted, Task::Promote, Task::Promoted] {
@@ -70,8 +73,9 @@ pub(super) fn stays_active(cluster: &Cluster, rsc: RscIdx) -> bool {
     !cluster[rsc].running_on.is_empty() && stop.is_some_and(|idx| cluster.actions[idx].is(OPTIONAL))
 }
 
-/// [SCHED-17] Whether a stop or demotion is ordered after another that is unrunnable only
-/// because nothing is left to stop or demote.
+/// [SCHED-17] Whether `then` is a stop or demotion, and `first` is a stop or demotion whose
+/// resource is already stopped or demoted. Such a `first` does not block `then` even if it is
+/// unrunnable.
 pub(super) fn is_already_satisfied(cluster: &Cluster, first: ActionIdx, then: ActionIdx) -> bool {
     let role = match task_of_instance(cluster, first) {
         Task::Demote | Task::Demoted => Role::Promoted,
@@ -83,7 +87,7 @@ pub(super) fn is_already_satisfied(cluster: &Cluster, first: ActionIdx, then: Ac
         && !mutant::active("SCHED-17/remove")
 }
 
-/// Whether a resource and all its members currently have a lower role than this.
+/// Whether the current roles of a resource and all its members are lower than `role`.
 fn is_below(cluster: &Cluster, rsc: RscIdx, role: Role) -> bool {
     cluster[rsc].role < role
         && cluster[rsc].children.iter().all(|child| is_below(cluster, *child, role))

@@ -138,14 +138,16 @@ fn loses_role(cluster: &Cluster, rsc: RscIdx, role: Role, node: Option<NodeIdx>)
     holders.peek().is_some() && holders.all(|members| members.iter().any(goes_down))
 }
 
-/// Demotes an instance that was to stay promoted, and promotes it again if that is possible.
+/// Requires the demotion of an instance that was to stay promoted, and its promotion afterwards.
+/// Returns whether the demotion was optional before.
 fn require_demotion(cluster: &mut Cluster, rsc: RscIdx) -> bool {
     if !require(cluster, rsc, &Task::Demote) {
         return false;
     }
     require(cluster, rsc, &Task::Promote);
     require_role_events(cluster, rsc);
-    // A demotion cancels the instance's recurring operations.
+    // A demotion cancels the recurring monitors of the promoted role (exit status 8), so they must
+    // be started again.
     for idx in cluster[rsc].actions.clone() {
         if cluster.actions[idx].is_recurring() && cluster.actions[idx].expected_rc == Some("8") {
             cluster.actions.set_flag(idx, OPTIONAL, false);
@@ -163,8 +165,8 @@ fn require(cluster: &mut Cluster, rsc: RscIdx, task: &Task) -> bool {
     true
 }
 
-/// [SCHED-19] A partition without quorum can neither reach nor fence a lost node, so its stops
-/// and demotions cannot wait for the dependents there.
+/// [SCHED-19] Disables the edges that make a stop or demotion wait for dependents on lost nodes, if
+/// the partition has no quorum. Such a partition can neither reach nor fence those nodes.
 pub(super) fn skip_unreachable_dependents(cluster: &mut Cluster) {
     if cluster.quorate || mutant::active("SCHED-19/remove") {
         return;
@@ -193,8 +195,8 @@ fn is_unreachable(cluster: &Cluster, idx: ActionIdx) -> bool {
     let Some((rsc, role)) = action.rsc.zip(role_ended_by(&task_of_instance(cluster, idx))) else {
         return false;
     };
-    let is_away = |node: &NodeIdx| !cluster[*node].online || stays_disconnected(cluster, *node);
-    let is_lost = |rsc: &RscIdx| cluster[*rsc].running_on.iter().all(is_away);
+    let is_offline = |node: &NodeIdx| !cluster[*node].online || stays_disconnected(cluster, *node);
+    let is_lost = |rsc: &RscIdx| cluster[*rsc].running_on.iter().all(is_offline);
     !action.is(RUNNABLE)
         && (role == Role::Promoted || !mutant::active("SCHED-19/weaken"))
         && primitives_in_role(cluster, rsc, role).iter().all(is_lost)
@@ -206,8 +208,8 @@ fn waits_for(cluster: &Cluster, action: ActionIdx, other: ActionIdx) -> bool {
 
 /// Orders `then` after the runnable actions that `skipped` would have waited for.
 fn inherit_inputs(cluster: &mut Cluster, skipped: ActionIdx, then: ActionIdx) {
-    let (mut open, mut seen) = (vec![skipped], BTreeSet::from([skipped, then]));
-    while let Some(idx) = open.pop() {
+    let (mut worklist, mut seen) = (vec![skipped], BTreeSet::from([skipped, then]));
+    while let Some(idx) = worklist.pop() {
         for input in cluster.actions[idx].before.clone() {
             if input.relation.is_empty() || !seen.insert(input.action) {
                 continue;
@@ -219,9 +221,10 @@ fn inherit_inputs(cluster: &mut Cluster, skipped: ActionIdx, then: ActionIdx) {
             }
             let is_ordered = flags.contains(RUNNABLE)
                 && cluster.actions.order(input.action, then, OrderingFlags::ORDERED);
-            // An existing order may be disabled, and the graph drops one after a migratable stop.
+            // Look further back if no edge was added, because the existing edge may be disabled. Do
+            // the same for a migratable stop, because the graph omits an edge from it.
             if !is_ordered || flags.contains(ActionFlags::MIGRATABLE) {
-                open.push(input.action);
+                worklist.push(input.action);
             }
         }
     }

@@ -17,9 +17,9 @@ pub(super) fn apply_holds(cluster: &mut Cluster, held_actions: &mut HeldActions)
         let needed = needed_to_connect(cluster, &hold.node);
         for idx in cluster.actions.latest_first().filter(|idx| !needed.contains(idx)) {
             let action = &cluster.actions[idx];
-            let is_due = action.is(ActionFlags::RUNNABLE)
+            let would_run = action.is(ActionFlags::RUNNABLE)
                 && !action.flags.intersects(ActionFlags::OPTIONAL | ActionFlags::PSEUDO);
-            let rsc = action.rsc.filter(|rsc| is_due && cluster[*rsc].is(RscFlags::MANAGED));
+            let rsc = action.rsc.filter(|rsc| would_run && cluster[*rsc].is(RscFlags::MANAGED));
             let Some(rsc) = rsc.filter(|rsc| hold.covers(&action.task, &cluster[*rsc].id)) else {
                 continue;
             };
@@ -36,7 +36,8 @@ pub(super) fn apply_holds(cluster: &mut Cluster, held_actions: &mut HeldActions)
     }
 }
 
-/// [PLAN-1] Lists the starts that wait for a probe on a member without a controller as held.
+/// [PLAN-1] Adds a hold for each cluster member whose controller has not joined, and records under
+/// it the starts that wait for a probe on that node. These starts are already unrunnable.
 pub(super) fn name_missing_probes(cluster: &mut Cluster, held_actions: &mut HeldActions) {
     let is_blocked = |cluster: &Cluster, idx: ActionIdx| {
         !cluster.actions[idx].flags.intersects(ActionFlags::RUNNABLE | ActionFlags::OPTIONAL)
@@ -71,7 +72,8 @@ pub(super) fn name_missing_probes(cluster: &mut Cluster, held_actions: &mut Held
     }
 }
 
-/// The actions that precede the connection to a remote node. Holding one would be a deadlock.
+/// The start of the connection to remote node `node`, and all actions that precede it. Holding any
+/// of them would be a deadlock, because the hold lasts until the node's state is known.
 fn needed_to_connect(cluster: &Cluster, node: &str) -> std::collections::BTreeSet<ActionIdx> {
     let connection = cluster.node_named(node).and_then(|node| cluster[node].connection);
     let start = connection.and_then(|rsc| cluster.latest_action(rsc, &Task::Start, None));

@@ -1,8 +1,8 @@
 //! Finds the inputs of a group's action that need to be evaluated again.
 //!
-//! A group's "running" and "stopped" actions follow all members, and a change of any member leads
-//! to them. Evaluating all their inputs each time would take quadratic time. An evaluation whose
-//! facts are unchanged has no effect, so skipping it gives the same plan.
+//! A group's "running" and "stopped" actions follow all members, so a change of any member causes
+//! them to be evaluated again. Evaluating all their inputs each time would take quadratic time.
+//! Evaluating an unchanged input has no effect, so skipping it gives the same plan.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,8 +20,9 @@ const MANY_INPUTS: usize = 8;
 pub(crate) struct TrackedInputs {
     /// How many entries of [`Actions::changes`] have been considered.
     changes_seen: usize,
-    /// The number of all actions, and whether any member is required and any is unrunnable.
-    facts: (usize, bool, bool),
+    /// The total number of actions, whether any member is required, and whether any is unrunnable.
+    /// If one of these changes, all inputs must be evaluated again.
+    fingerprint: (usize, bool, bool),
     positions: BTreeMap<ActionIdx, Vec<usize>>,
     /// Inputs from groups, clones and bundles, whose flags depend on further actions.
     collective: BTreeSet<usize>,
@@ -40,6 +41,7 @@ impl TrackedInputs {
         true
     }
 
+    /// Returns the last position before `end` that needs evaluation, and marks it as up to date.
     fn take_before(&mut self, end: usize) -> Option<usize> {
         let last = |set: &BTreeSet<usize>| set.range(..end).next_back().copied();
         let next = last(&self.outdated).max(last(&self.collective))?;
@@ -52,21 +54,22 @@ impl Orderer<'_> {
     /// The position of the last input before `end` whose evaluation may have an effect.
     pub(super) fn next_input(&mut self, then: ActionIdx, end: usize) -> Option<usize> {
         let Some(tally) = self.tally_if_tracked(then) else { return end.checked_sub(1) };
-        let facts = (self.cluster.actions.len(), tally.required > 0, tally.unrunnable > 0);
+        let fingerprint = (self.cluster.actions.len(), tally.required > 0, tally.unrunnable > 0);
         if let Some(inputs) = self.tracked_inputs.get_mut(&then)
-            && inputs.facts == facts
+            && inputs.fingerprint == fingerprint
             && inputs.catch_up(&self.cluster.actions, then)
         {
             return inputs.take_before(end);
         }
-        let mut inputs = TrackedInputs { facts, ..self.all_inputs(then) };
+        let mut inputs = TrackedInputs { fingerprint, ..self.all_inputs(then) };
         let next = inputs.take_before(end);
         self.tracked_inputs.insert(then, inputs);
         next
     }
 
-    /// `None` unless the action completes a task of a large group. A group passes the inputs of its
-    /// start or stop on to its members, so these are not tracked.
+    /// The member tally of `then`, if that action completes a task of a large group, and otherwise
+    /// `None`. The inputs of a group's start or stop are not tracked, because the group passes them
+    /// on to its members.
     fn tally_if_tracked(&mut self, then: ActionIdx) -> Option<MemberTally> {
         let action = &self.cluster.actions[then];
         let group = action.rsc.filter(|rsc| {

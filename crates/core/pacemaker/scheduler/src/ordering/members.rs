@@ -10,13 +10,15 @@ use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, RscIdx};
 
 use crate::common::resources::member_task;
 
-/// The members' actions that one action of their group stands for.
+/// Counts of the members' actions that correspond to one action of their group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct MemberTally {
     pub(super) required: i32,
-    /// Only the members before the first one that makes the tally incomplete count here.
+    /// The number of unrunnable actions. An action is not counted if the tally was incomplete when
+    /// its member was reached.
     pub(super) unrunnable: i32,
-    /// Some member lacks the action, and it is neither a stop nor a demotion.
+    /// Whether the last member that lacks the action makes the group's action unrunnable. A missing
+    /// stop or demotion does not.
     pub(super) is_incomplete: bool,
     /// Some member has an action with the same task as the group's action.
     pub(super) shares_task: bool,
@@ -37,7 +39,7 @@ impl MemberTally {
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MemberTallies {
-    /// The number of all actions when the tallies were made. A new action outdates them.
+    /// The total number of actions when the tallies were made. A new action invalidates them.
     actions: usize,
     /// How many entries of [`sched_model::action::Actions::changes`] have been counted.
     changes_seen: usize,
@@ -46,7 +48,8 @@ pub(crate) struct MemberTallies {
     counted: BTreeMap<ActionIdx, Vec<(ActionIdx, CountedAction)>>,
 }
 
-/// Smaller groups are read faster than they are looked up.
+/// The minimum size of a group whose tallies are cached. Counting a smaller group is faster than a
+/// lookup.
 const LARGE_GROUP: usize = 4;
 
 impl MemberTallies {

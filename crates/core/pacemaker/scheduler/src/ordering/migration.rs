@@ -6,8 +6,8 @@ use sched_model::{ActionFlags, Cluster, RscIdx};
 
 use crate::common::graph_filter::{belongs_in_graph, has_loop};
 
-/// [SCHED-27] Replaces a migration that would wait for itself with a stop and a start. Returns
-/// whether there was one. The orders must then be evaluated again.
+/// [SCHED-27] Replaces the first migration that would wait for itself with a stop and a start.
+/// Returns whether a migration was replaced, in which case the orderings must be evaluated again.
 pub(super) fn cancel_looping_migration(cluster: &mut Cluster) -> bool {
     for idx in cluster.actions.latest_first() {
         let action = &cluster.actions[idx];
@@ -26,7 +26,8 @@ pub(super) fn cancel_looping_migration(cluster: &mut Cluster) -> bool {
     false
 }
 
-/// Returns whether the resource was to migrate. The orderings then make its start and stop real.
+/// Cancels a resource's migration, and returns whether it was to migrate. The next evaluation of
+/// the orderings turns its start and stop from pseudo-actions into real ones.
 pub(super) fn cancel_migration(cluster: &mut Cluster, rsc: RscIdx) -> bool {
     let start = cluster.latest_action(rsc, &Task::Start, cluster[rsc].assigned_node());
     let start = start.filter(|idx| cluster.actions[*idx].is(ActionFlags::MIGRATABLE));

@@ -146,16 +146,16 @@ impl Orderer<'_> {
     }
 }
 
-/// The inputs of an action, and recursively those of each input that `is_passed` selects.
+/// The inputs of an action, and recursively those of each input for which `is_followed` is true.
 fn inputs_through(
     cluster: &Cluster,
     then: ActionIdx,
-    is_passed: impl Fn(ActionIdx) -> bool,
+    is_followed: impl Fn(ActionIdx) -> bool,
 ) -> BTreeSet<ActionIdx> {
-    let (mut found, mut open) = (BTreeSet::new(), vec![then]);
-    while let Some(action) = open.pop() {
+    let (mut found, mut worklist) = (BTreeSet::new(), vec![then]);
+    while let Some(action) = worklist.pop() {
         let inputs = cluster.actions[action].before.iter().map(|edge| edge.action);
-        open.extend(inputs.filter(|input| found.insert(*input) && is_passed(*input)));
+        worklist.extend(inputs.filter(|input| found.insert(*input) && is_followed(*input)));
     }
     found
 }

@@ -1,4 +1,4 @@
-//! [SCHED-15] Orders after a start or promotion that an earlier transition left pending.
+//! [SCHED-15] Makes dependents wait for a start that an earlier transition left pending.
 //!
 //! A graph can wait only for its own actions, so it repeats the pending one. The executor runs
 //! the repetition after the original.
@@ -9,8 +9,10 @@ use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, RscIdx};
 
 use crate::common::graph_filter::belongs_in_graph;
 
-/// A repeated start is optional, or it would restart the resource. The graph therefore omits
-/// the `running` events of its group or clone, and their dependents must wait for the start.
+/// Orders the dependents of a group or clone directly after a member's repeated start.
+///
+/// The repeated start is optional, because a required one would restart the resource. The graph
+/// therefore omits the `running` pseudo-actions that the dependents would normally wait for.
 pub(super) fn order_after_pending_starts(cluster: &mut Cluster) {
     if mutant::active("SCHED-15/remove") || mutant::active("SCHED-15/weaken") {
         return;
@@ -29,7 +31,8 @@ pub(super) fn order_after_pending_starts(cluster: &mut Cluster) {
     }
 }
 
-/// The required actions that follow a start through optional `running` events of its parents.
+/// The required actions that follow a start through optional `running` pseudo-actions of the
+/// resource's ancestors.
 fn dependents_of_parents(cluster: &Cluster, rsc: RscIdx, start: ActionIdx) -> Vec<ActionIdx> {
     let (mut events, mut dependents) = (vec![start], Vec::new());
     let mut visited = 0;

@@ -17,15 +17,16 @@ pub(super) fn order_probes(cluster: &mut Cluster, orderings: &Orderings) {
     }
 }
 
-/// For each action, whether [`order_before_restart`] can find anything from there. Without this,
-/// each probe of a long chain would walk the rest of it in vain.
+/// For each action, whether [`order_before_restart`] can reach a stop or demotion from it. Without
+/// this table, each probe in a long ordering chain would search the rest of the chain in vain.
 fn actions_that_lead_to_restarts(cluster: &mut Cluster) -> Vec<bool> {
     let mut leads = vec![false; cluster.actions.len()];
     let all = cluster.actions.latest_first();
-    let mut open: Vec<_> = all.filter(|idx| !inverse_actions(cluster, *idx).is_empty()).collect();
-    while let Some(action) = open.pop() {
+    let mut worklist: Vec<_> =
+        all.filter(|idx| !inverse_actions(cluster, *idx).is_empty()).collect();
+    while let Some(action) = worklist.pop() {
         if !std::mem::replace(&mut leads[action.index()], true) {
-            open.extend(cluster.actions[action].before.iter().map(|edge| edge.action));
+            worklist.extend(cluster.actions[action].before.iter().map(|edge| edge.action));
         }
     }
     leads
@@ -59,9 +60,9 @@ fn order_probes_before_starts(cluster: &mut Cluster, rsc: RscIdx, restarts: &[bo
             if !precedes_stops || !restarts[after.action.index()] {
                 continue;
             }
-            let mut passed = Vec::new();
-            order_before_restart(cluster, probe, after.action, &mut passed);
-            for action in passed {
+            let mut visited = Vec::new();
+            order_before_restart(cluster, probe, after.action, &mut visited);
+            for action in visited {
                 cluster.actions[action].flags.remove(ActionFlags::DETECT_LOOP);
             }
         }
@@ -75,13 +76,14 @@ fn order_before_instances(
     after: ActionIdx,
     relation: OrderingFlags,
 ) {
-    let (Some(clone), Some(own)) = (cluster.actions[after].rsc, cluster.actions[probe].rsc) else {
+    let (Some(clone), Some(probed)) = (cluster.actions[after].rsc, cluster.actions[probe].rsc)
+    else {
         return;
     };
     if cluster[clone].kind() <= ResourceKind::Group
         || cluster.actions[probe].is(ActionFlags::RUNNABLE)
         || relation.contains(OrderingFlags::UNRUNNABLE_FIRST_BLOCKS)
-        || cluster.uber_parent(own) != clone
+        || cluster.uber_parent(probed) != clone
         || cluster.actions[after].task != Task::Start
     {
         return;
@@ -100,13 +102,13 @@ fn order_before_instances(
 }
 
 /// Orders a probe before the stops and demotions that `after` implies, directly or indirectly. The
-/// probe may find the resource active, and then its dependents need not restart. `passed` collects
-/// the visited actions, whose marks the caller clears.
+/// probe may find the resource active, and then its dependents need not restart. `visited` collects
+/// the actions whose `DETECT_LOOP` flag the caller must clear.
 fn order_before_restart(
     cluster: &mut Cluster,
     probe: ActionIdx,
     after: ActionIdx,
-    passed: &mut Vec<ActionIdx>,
+    visited: &mut Vec<ActionIdx>,
 ) {
     let Some(probed) = cluster.actions[probe].rsc else { return };
     if cluster[probed].kind() != ResourceKind::Primitive
@@ -116,7 +118,7 @@ fn order_before_restart(
         return;
     }
     cluster.actions[after].flags.insert(ActionFlags::DETECT_LOOP);
-    passed.push(after);
+    visited.push(after);
     let rsc = cluster.actions[after].rsc;
     if rsc != Some(probed) {
         for then in inverse_actions(cluster, after) {
@@ -134,7 +136,7 @@ fn order_before_restart(
         let next = cluster.actions[after].after[idx];
         let implies = next.relation.contains(OrderingFlags::FIRST_IMPLIES_THEN);
         if implies || is_followed_member(cluster, probed, rsc, next.action, interleaved) {
-            order_before_restart(cluster, probe, next.action, passed);
+            order_before_restart(cluster, probe, next.action, visited);
         }
     }
 }
@@ -175,8 +177,8 @@ fn order_probes_before_stops(cluster: &mut Cluster, order: &ActionOrdering) {
     if order.then.task.is_none() || !stops(&order.first) {
         return;
     }
-    let in_it = then_rsc.is_some() && cluster[first_rsc].container == then_rsc;
-    if in_it && stops(&order.then) {
+    let is_in_container = then_rsc.is_some() && cluster[first_rsc].container == then_rsc;
+    if is_in_container && stops(&order.then) {
         return;
     }
     let mut relation = OrderingFlags::ORDERED;
@@ -221,7 +223,8 @@ fn awaits_unfencing(cluster: &Cluster, probe: ActionIdx) -> bool {
         })
 }
 
-/// The unfencing of the probe's node and the shutdown of another node do not wait for a probe.
+/// Whether `then` must wait for the probe. The unfencing of the probe's node and the shutdown of
+/// another node need not.
 fn waits_for_probe(cluster: &Cluster, probe: ActionIdx, then: ActionIdx) -> bool {
     let (probe, then) = (&cluster.actions[probe], &cluster.actions[then]);
     let same = probe.node.is_some() && probe.node == then.node;

@@ -22,8 +22,8 @@ fn actions_of_endpoint(cluster: &mut Cluster, rsc: RscIdx, end: &Endpoint) -> Ve
         (None, Some(task)) => {
             let found = cluster.actions_for(rsc, task, None);
             // Both `lrm_delete` and `delete` remove a resource's history.
-            let is_short = found.is_empty() && *task == Task::LrmDelete;
-            if is_short { cluster.actions_for(rsc, &Task::Delete, None) } else { found }
+            let uses_alias = found.is_empty() && *task == Task::LrmDelete;
+            if uses_alias { cluster.actions_for(rsc, &Task::Delete, None) } else { found }
         }
         (None, None) => Vec::new(),
     }

@@ -32,7 +32,7 @@ impl Orderer<'_> {
     /// Evaluates the inputs of an action, and recursively the neighbours of each action that
     /// changes.
     pub(super) fn update_for_orderings(&mut self, then: ActionIdx) {
-        let last = self.cluster.actions[then].flags;
+        let old_flags = self.cluster.actions[then].flags;
         let has_minimum = self.cluster.actions[then].is(ActionFlags::MIN_RUNNABLE);
         if has_minimum {
             let action = &mut self.cluster.actions[then];
@@ -47,10 +47,10 @@ impl Orderer<'_> {
             end = position;
         }
         if has_minimum {
-            changed.then = last != self.cluster.actions[then].flags;
+            changed.then = old_flags != self.cluster.actions[then].flags;
         }
         if changed.then {
-            if last.contains(RUNNABLE) && !self.cluster.actions[then].is(RUNNABLE) {
+            if old_flags.contains(RUNNABLE) && !self.cluster.actions[then].is(RUNNABLE) {
                 self.block_colocation_dependents(then);
             }
             self.update_for_orderings(then);
@@ -155,6 +155,7 @@ impl Orderer<'_> {
         }
     }
 
+    /// The key of the pseudo-action that completes the action with `key`, if its task has one.
     fn completion_key(&self, key: &str, rsc: RscIdx) -> Option<String> {
         if key.contains("notify") {
             return None;
@@ -186,8 +187,8 @@ impl Orderer<'_> {
         if node.is_none() || self.cluster[rsc].kind() != ResourceKind::Clone {
             return flags;
         }
-        let here = action_flags(self.cluster, self.tallies, rsc, action, node);
-        if flags.contains(RUNNABLE) { here | RUNNABLE } else { here }
+        let on_node = action_flags(self.cluster, self.tallies, rsc, action, node);
+        if flags.contains(RUNNABLE) { on_node | RUNNABLE } else { on_node }
     }
 
     /// Applies each relation of an edge.
@@ -217,10 +218,10 @@ impl Orderer<'_> {
         {
             self.cluster.actions.set_flag(first, ActionFlags::ALWAYS_IN_GRAPH, true);
         }
-        let binds = OrderingFlags::FIRST_IMPLIES_THEN
+        let mandatory = OrderingFlags::FIRST_IMPLIES_THEN
             | OrderingFlags::THEN_IMPLIES_FIRST
             | OrderingFlags::INTERMEDIATE_STOP;
-        if relation.intersects(binds)
+        if relation.intersects(mandatory)
             && self.stop_is_blocked(first)
             && self.cluster.actions[then].is(RUNNABLE)
         {
@@ -363,8 +364,8 @@ impl Orderer<'_> {
             return;
         }
         self.cluster.actions[action].flags.remove(flag);
-        let why = &self.cluster.actions[reason];
-        if self.cluster.actions[action].rsc == why.rsc {
+        let reason_action = &self.cluster.actions[reason];
+        if self.cluster.actions[action].rsc == reason_action.rsc {
             return;
         }
         let change = match flag {
@@ -372,9 +373,9 @@ impl Orderer<'_> {
             MIGRATABLE => "unmigrateable",
             _ => "required",
         };
-        let text = match why.rsc {
-            Some(rsc) => format!("{change} {} {}", self.cluster[rsc].id, why.task),
-            None => format!("{change} {}", why.task),
+        let text = match reason_action.rsc {
+            Some(rsc) => format!("{change} {} {}", self.cluster[rsc].id, reason_action.task),
+            None => format!("{change} {}", reason_action.task),
         };
         self.cluster.actions[action].set_reason(Some(&text), false);
     }
@@ -478,8 +479,8 @@ impl Orderer<'_> {
         }
     }
 
-    /// With a one-way ordering, an unrunnable `first` blocks `then`, unless the resource already is
-    /// in the state that `then` leads to.
+    /// Applies an asymmetric ordering: an unrunnable `first` blocks `then`, unless the resource is
+    /// already in the state that `then` leads to.
     fn update_asymmetric(&mut self, first: ActionIdx, then: ActionIdx) {
         let action = &self.cluster.actions[then];
         let Some(rsc) = action.rsc.filter(|_| !self.cluster.actions[first].is(RUNNABLE)) else {
@@ -507,8 +508,8 @@ impl Orderer<'_> {
         self.clear_because(then, RUNNABLE, first);
     }
 
-    /// `first` is the stop of a restart. It is required if `then` is required, or if a managed
-    /// resource cannot start again.
+    /// Applies the ordering within a restart, where `first` is the stop. The stop becomes required
+    /// if `then` is required, or if a managed resource cannot start again.
     fn update_restart(&mut self, first: ActionIdx, then: ActionIdx, filter: ActionFlags) {
         let restarts = filter.contains(OPTIONAL) && !self.cluster.actions[then].is(OPTIONAL);
         let rsc = self.cluster.actions[then].rsc;

@@ -33,8 +33,8 @@ pub struct Plan {
     pub(crate) diagnostics: Diagnostics,
 }
 
-/// The actions and instances that the last two phases have blocked. Explanations and revisions of
-/// the plan start from these.
+/// The actions and instances that the ordering and graph phases have blocked. Explanations and
+/// revisions of the plan start from these.
 #[derive(Debug, Default)]
 pub(crate) struct Diagnostics {
     pub(crate) held_actions: HeldActions,
@@ -95,8 +95,8 @@ impl Plan {
         node_changes(self)
     }
 
-    /// The changes that are scheduled for resources. Like upstream, this gives a node to actions
-    /// that have none [LOG-1].
+    /// The changes that are scheduled for resources. As in upstream, computing them assigns a node
+    /// to some actions that have none [LOG-1], which is why the plan is borrowed mutably.
     pub fn changes(&mut self) -> Vec<ResourceChange> {
         resource_changes(self)
     }

@@ -1,4 +1,5 @@
-//! What the location constraints let the cluster do on a node, whatever the status is.
+//! Determines from the location constraints alone, regardless of the status, whether a primitive
+//! may be started or probed on a node.
 
 use std::collections::BTreeMap;
 
@@ -10,20 +11,20 @@ use sched_model::{NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 use super::Plan;
 use crate::constraints::Location;
 
-/// The most that the cluster does with a primitive on a node.
+/// Whether a primitive may be started, only probed, or neither on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reach {
-    /// It neither starts nor probes the primitive.
+    /// The primitive is neither started nor probed.
     Nothing,
-    /// It only probes the primitive.
+    /// The primitive is probed but never started.
     Probe,
-    /// It may start the primitive.
+    /// The primitive may be started.
     Start,
 }
 
 /// The restrictions that the locations of a resource and its parents impose on one node.
 #[derive(Clone, Copy, Default)]
-struct Limits {
+struct Restrictions {
     is_banned: bool,
     is_unprobed: bool,
 }
@@ -32,7 +33,8 @@ struct Limits {
 const CONSTANT_ATTRIBUTES: [&str; 5] = ["#uname", "#id", "#kind", "#site-name", "#cluster-name"];
 
 impl Plan {
-    /// The reach of each primitive, by its configured ID. The plan comes from [`Plan::check`].
+    /// The reach on `node` of each primitive outside bundles, by its configured ID. Call this on a
+    /// plan from [`Plan::check`].
     pub fn reach_on(&self, node: NodeIdx) -> BTreeMap<String, Reach> {
         let mut found = BTreeMap::new();
         for top in
@@ -47,9 +49,9 @@ impl Plan {
             let is_left_out =
                 all.iter().any(is_exclusive) && !all.iter().filter(may_apply).any(is_exclusive);
             let is_opted_out = !self.options.symmetric && !all.iter().any(|it| may_apply(&it));
-            let limits =
-                Limits { is_banned: is_left_out || is_opted_out, is_unprobed: is_left_out };
-            self.collect_reach(top, node, limits, &mut found);
+            let restrictions =
+                Restrictions { is_banned: is_left_out || is_opted_out, is_unprobed: is_left_out };
+            self.collect_reach(top, node, restrictions, &mut found);
         }
         found
     }
@@ -69,29 +71,32 @@ impl Plan {
         &self,
         rsc: RscIdx,
         node: NodeIdx,
-        mut limits: Limits,
+        mut restrictions: Restrictions,
         into: &mut BTreeMap<String, Reach>,
     ) {
         let for_all_roles = self.own_locations(rsc).filter(|it| it.role == Role::Unknown);
         for location in for_all_roles.filter(|it| self.is_permanent(it)) {
             for (_, score) in location.nodes.iter().filter(|(idx, _)| *idx == node) {
-                limits.is_banned |= *score <= -INFINITY;
-                limits.is_unprobed |= location.discovery == Discovery::Never;
+                restrictions.is_banned |= *score <= -INFINITY;
+                restrictions.is_unprobed |= location.discovery == Discovery::Never;
             }
         }
         let resource = &self[rsc];
-        resource.children.iter().for_each(|child| self.collect_reach(*child, node, limits, into));
+        resource
+            .children
+            .iter()
+            .for_each(|child| self.collect_reach(*child, node, restrictions, into));
         let needs_cluster_node =
             resource.is(RscFlags::FENCE_DEVICE) || resource.is_remote_connection;
-        let reach = match limits {
+        let reach = match restrictions {
             _ if resource.kind() != ResourceKind::Primitive => return,
             _ if needs_cluster_node && self[node].is_remote() => Reach::Nothing,
-            Limits { is_banned: false, .. } => Reach::Start,
-            Limits { is_unprobed: false, .. } => Reach::Probe,
-            Limits { .. } => Reach::Nothing,
+            Restrictions { is_banned: false, .. } => Reach::Start,
+            Restrictions { is_unprobed: false, .. } => Reach::Probe,
+            Restrictions { .. } => Reach::Nothing,
         };
-        let known = into.entry(resource.def.id.to_string()).or_insert(reach);
-        *known = reach.max(*known);
+        let widest = into.entry(resource.def.id.to_string()).or_insert(reach);
+        *widest = reach.max(*widest);
     }
 
     /// Whether a location is meant to last, and depends on neither the time nor the status.
@@ -111,7 +116,7 @@ impl Plan {
                     .filter_map(|it| element.attr(it))
                     .all(is_configured)
         };
-        // `crm_resource --move` and `--ban` create these.
+        // `crm_resource --move` and `--ban` create constraints with this prefix.
         let is_temporary = source.xml_id().is_some_and(|id| id.starts_with("cli-"));
         !is_temporary && is_constant(source) && source.descendants().all(is_constant)
     }

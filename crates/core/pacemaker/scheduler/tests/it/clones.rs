@@ -26,7 +26,7 @@ fn a_clone_runs_on_every_node() {
 }
 
 #[test]
-fn no_more_instances_than_wanted() {
+fn clone_max_limits_the_instances() {
     let starts = |max| {
         let small = without_probes(3).resource(&clone(&[("clone-max", max)]));
         small.actions().iter().filter(|action| action.starts_with("each")).count()

@@ -188,7 +188,7 @@ fn small_clusters() {
 }
 
 #[test]
-fn what_a_score_is_made_of() {
+fn a_score_is_explained_by_its_contributions() {
     let small = TestCluster::of(2)
         .primitive("db", &[("resource-stickiness", "10")], "")
         .ran(1, "db", "start", 0)
@@ -231,7 +231,7 @@ fn fencing_cites_the_history_of_the_resource_that_it_names() {
 }
 
 #[test]
-fn a_later_member_is_told_where_the_score_of_its_group_went() {
+fn a_later_members_explanation_says_that_the_first_gets_the_group_score() {
     let group = r#"<group id="g"><primitive id="a" class="ocf" provider="p" type="t"/>
         <primitive id="b" class="ocf" provider="p" type="t"/></group>"#;
     let ban = r#"<rsc_location id="l" rsc="g" node="one" score="-INFINITY"/>"#;

@@ -6,7 +6,7 @@ const EVERY_10S: &str =
     r#"<operations><op id="db-mon" name="monitor" interval="10s"/></operations>"#;
 
 #[test]
-fn what_is_nowhere_is_looked_for_and_started() {
+fn an_unprobed_resource_is_probed_and_started() {
     let small = TestCluster::of(2).primitive("db", &[], EVERY_10S);
     assert_eq!(
         small.actions(),
@@ -15,7 +15,7 @@ fn what_is_nowhere_is_looked_for_and_started() {
 }
 
 #[test]
-fn what_runs_as_configured_is_left_alone() {
+fn a_resource_that_runs_as_configured_is_left_alone() {
     let small = TestCluster::of(2)
         .primitive("db", &[], "")
         .ran(0, "db", "monitor", 7)
@@ -24,7 +24,7 @@ fn what_runs_as_configured_is_left_alone() {
 }
 
 #[test]
-fn a_ban_moves_it() {
+fn a_ban_moves_a_resource() {
     let small = TestCluster::of(2)
         .primitive("db", &[], "")
         .ran(0, "db", "monitor", 7)
@@ -47,7 +47,7 @@ fn stickiness_outweighs_a_preference() {
 }
 
 #[test]
-fn what_can_migrate_does() {
+fn a_migratable_resource_migrates() {
     let small = TestCluster::of(2)
         .primitive("vm", &[("allow-migrate", "true")], "")
         .ran(0, "vm", "monitor", 7)
@@ -82,7 +82,7 @@ fn vm(operations: &[(&str, u32, u32)]) -> String {
 /// [MIGRATE-1] The target was cleaned up, the source has started the resource again, and the nodes'
 /// clocks differ.
 #[test]
-fn a_migration_that_was_given_up_does_not_go_on() {
+fn an_abandoned_migration_does_not_continue() {
     for behind in [0, 1_000] {
         let small = TestCluster::of(2)
             .primitive("vm", &[("allow-migrate", "true")], "")
@@ -103,7 +103,7 @@ fn a_failed_start_is_not_tried_again_there() {
 }
 
 #[test]
-fn what_is_unmanaged_is_not_touched() {
+fn an_unmanaged_resource_is_not_touched() {
     let small = TestCluster::of(2)
         .primitive("db", &[("is-managed", "false")], "")
         .ran(0, "db", "monitor", 7)
@@ -113,13 +113,13 @@ fn what_is_unmanaged_is_not_touched() {
 }
 
 #[test]
-fn what_left_the_configuration_is_stopped() {
+fn a_removed_resource_is_stopped() {
     let small = TestCluster::of(1).ran(0, "old", "start", 0);
     assert_eq!(small.actions(), ["old_delete_0 one", "old_stop_0 one"]);
 }
 
 #[test]
-fn a_stopped_target_role_stops_it() {
+fn a_stopped_target_role_stops_a_resource() {
     let small = TestCluster::of(1)
         .primitive("db", &[("target-role", "Stopped")], "")
         .ran(0, "db", "start", 0);
@@ -132,7 +132,7 @@ fn a_stopped_target_role_stops_it() {
 }
 
 #[test]
-fn it_goes_where_there_is_room() {
+fn a_resource_is_assigned_to_a_node_with_capacity() {
     let needs = r#"<utilization id="u"><nvpair id="u-m" name="memory" value="10"/></utilization>"#;
     let has = |node: usize, much: u32| {
         format!(

@@ -51,7 +51,7 @@ fn a_node_in_standby_runs_nothing() {
 }
 
 #[test]
-fn what_is_noticed_stands_before_the_scores() {
+fn messages_precede_the_scores() {
     let small = TestCluster::of(1).primitive("a", &[], "").ran(0, "a", "start", 0);
     let text = small.parsed().to_text(Form::UNFORMATTED);
     // A private parameter was changed, or was masked when the input was sanitized.

@@ -38,7 +38,7 @@ fn an_order_makes_one_wait_for_the_other() {
 }
 
 #[test]
-fn an_order_of_what_cannot_start_blocks() {
+fn an_unrunnable_start_blocks_the_resource_ordered_after_it() {
     let small = without_probes(1)
         .primitive("a", &[], "")
         .primitive("b", &[("target-role", "Stopped")], "")
@@ -57,7 +57,7 @@ fn colocated_resources_are_on_one_node() {
 }
 
 #[test]
-fn what_must_be_apart_is_apart() {
+fn anti_colocated_resources_are_on_different_nodes() {
     let small = without_probes(2)
         .primitive("a", &[], "")
         .primitive("b", &[], "")
@@ -106,7 +106,7 @@ fn a_group_starts_in_turn_on_one_node() {
 }
 
 #[test]
-fn a_lost_ticket_stops_what_needs_it() {
+fn a_lost_ticket_stops_its_dependent_resources() {
     let small = |granted: &str| {
         without_probes(1)
             .primitive("db", &[], "")

@@ -63,17 +63,17 @@ impl ConstraintUnpacker<'_> {
         let (Some(rsc), Some(with)) = (xml.attr("rsc"), xml.attr("with-rsc")) else {
             return Operands::Simple;
         };
-        let known = (self.find_resource(rsc).is_some(), self.find_resource(with).is_some());
-        if known == (true, true) {
+        let is_resource = (self.find_resource(rsc).is_some(), self.find_resource(with).is_some());
+        if is_resource == (true, true) {
             return Operands::Simple;
         }
-        for (name, known) in [(rsc, known.0), (with, known.1)] {
-            if !known && self.expand_tag(name).is_none() {
+        for (name, is_resource) in [(rsc, is_resource.0), (with, is_resource.1)] {
+            if !is_resource && self.expand_tag(name).is_none() {
                 self.report_invalid_reference(TAGS_LOG_FUNCTION, xml, name);
                 return Operands::Invalid;
             }
         }
-        if known == (false, false) {
+        if is_resource == (false, false) {
             let id = xml.attr("id").unwrap_or_default();
             let text = format!(
                 "Ignoring constraint '{id}' because two templates or tags cannot be colocated"
@@ -199,8 +199,8 @@ impl ConstraintUnpacker<'_> {
                     None => {}
                 }
             } else {
-                // The list ends at the resource's own ID. A member that resolves to its clone never
-                // matches, so it avoids all members of the set.
+                // Each member avoids those listed before its own ID. A member whose name resolves
+                // to its clone has no such entry, so it avoids all members of the set.
                 let own = Arc::clone(&self.cluster[rsc].id);
                 for other in set.members.iter().take_while(|name| ***name != *own) {
                     if let Some(other) = self.find_resource(other) {
@@ -223,10 +223,10 @@ impl ConstraintUnpacker<'_> {
             return;
         }
         let is_sequential = |set: &ResourceSet| set.sequential != Some(false);
-        let known = |this: &Self, set: &ResourceSet| -> Vec<RscIdx> {
+        let resolve = |this: &Self, set: &ResourceSet| -> Vec<RscIdx> {
             set.members.iter().filter_map(|member| this.find_resource(member)).collect()
         };
-        let (mut dependents, mut primaries) = (known(self, set1), known(self, set2));
+        let (mut dependents, mut primaries) = (resolve(self, set1), resolve(self, set2));
         // A sequential set is represented by its first member as the dependent, and by its last
         // member as the primary.
         if is_sequential(set1) {

@@ -103,11 +103,11 @@ impl ConstraintUnpacker<'_> {
         };
         let captures = match captures {
             Ok(captures) => captures,
-            Err(why) => {
+            Err(error) => {
                 let id = xml.attr("id").unwrap_or_default();
                 let text = format!(
                     "Ignoring constraint '{id}' because rsc-pattern has invalid value \
-                     '{pattern}': {why}"
+                     '{pattern}': {error}"
                 );
                 return self.cluster.reports.config_error("unpack_simple_location", text);
             }
@@ -241,14 +241,14 @@ impl ConstraintUnpacker<'_> {
         self.constraints.locations[location].role = role;
         for node in self.cluster.node_order.clone() {
             let params = self.cluster.params(rsc, Some(node));
-            let facts = RuleContext {
+            let context = RuleContext {
                 node: Some(&self.cluster[node].attrs),
                 params: Some(&params),
                 meta: Some(&self.cluster[rsc].meta),
                 matched,
                 ..self.cluster.rule_context()
             };
-            if !is_satisfied(rule, &facts) {
+            if !is_satisfied(rule, &context) {
                 continue;
             }
             let score = match &score {

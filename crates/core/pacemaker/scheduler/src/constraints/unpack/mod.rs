@@ -51,7 +51,7 @@ impl ConstraintUnpacker<'_> {
                 self.cluster.reports.config_error(LOG_FUNCTION, text);
                 continue;
             };
-            let facts = self.cluster.rule_context();
+            let context = self.cluster.rule_context();
             let lifetime =
                 constraint.child("lifetime").filter(|_| !self.cluster.feature_set.has_schema_4_0());
             if lifetime.is_some() {
@@ -61,7 +61,7 @@ impl ConstraintUnpacker<'_> {
                 );
                 self.cluster.reports.tolerated_warning(LOG_FUNCTION, text);
             }
-            if lifetime.is_some_and(|lifetime| !applies(lifetime, &facts)) {
+            if lifetime.is_some_and(|lifetime| !applies(lifetime, &context)) {
                 continue;
             }
             match constraint.name() {
@@ -115,19 +115,19 @@ impl ConstraintUnpacker<'_> {
         missing: ReportKind,
     ) -> Option<RscIdx> {
         let id = xml.attr("id").unwrap_or_default();
-        let complain = |kind: ReportKind, why: String| {
-            let text = format!("Ignoring constraint '{id}' {why}");
+        let report = |kind: ReportKind, reason: String| {
+            let text = format!("Ignoring constraint '{id}' {reason}");
             match kind {
                 ReportKind::ConfigWarning => self.cluster.reports.config_warning(function, text),
                 _ => self.cluster.reports.config_error(function, text),
             }
         };
-        let Some(named) = xml.attr(name) else {
-            complain(ReportKind::ConfigError, format!("without {name}"));
+        let Some(rsc_name) = xml.attr(name) else {
+            report(ReportKind::ConfigError, format!("without {name}"));
             return None;
         };
-        let Some(rsc) = self.find_resource(named) else {
-            complain(missing, format!("because resource '{named}' does not exist"));
+        let Some(rsc) = self.find_resource(rsc_name) else {
+            report(missing, format!("because resource '{rsc_name}' does not exist"));
             return None;
         };
         let Some(number) = xml.attr(instance) else { return Some(rsc) };
@@ -137,16 +137,17 @@ impl ConstraintUnpacker<'_> {
             return Some(rsc);
         }
         if self.cluster[rsc].kind() != sched_model::ResourceKind::Clone {
-            let why = format!(
-                "because resource '{named}' is not a clone but instance '{number}' was requested"
+            let reason = format!(
+                "because resource '{rsc_name}' is not a clone but instance '{number}' was requested"
             );
-            complain(ReportKind::ConfigError, why);
+            report(ReportKind::ConfigError, reason);
             return None;
         }
         let found = self.find_instance(rsc, number);
         if found.is_none() {
-            let why = format!("because resource '{named}' does not have an instance '{number}'");
-            complain(ReportKind::ConfigWarning, why);
+            let reason =
+                format!("because resource '{rsc_name}' does not have an instance '{number}'");
+            report(ReportKind::ConfigWarning, reason);
         }
         found
     }

@@ -280,9 +280,10 @@ impl ConstraintUnpacker<'_> {
         );
     }
 
-    /// [SCHED-20] Lets a task count towards the minimum of `then`, and orders `then` after its
-    /// completion. The `start` and `promote` events of a group, clone or bundle only mark the
-    /// beginning, and those of a group are runnable even if its members are blocked.
+    /// [SCHED-20] Counts a task of `rsc` towards the minimum number of runnable inputs of `then`,
+    /// and orders `then` after the task's completion. The `start` and `promote` pseudo-actions of a
+    /// group, clone or bundle only mark the beginning, and those of a group are runnable even if
+    /// its members are blocked.
     fn order_completion(&mut self, rsc: RscIdx, task: &Task, then: ActionIdx) {
         let counts = OrderingFlags::MIN_RUNNABLE | OrderingFlags::FIRST_IMPLIES_THEN_GRAPHED;
         let done = match task {

@@ -83,7 +83,7 @@ fn mutate(
 }
 
 #[test]
-fn whatever_an_attribute_says() {
+fn any_attribute_value_is_planned_in_bounded_time() {
     let wanted = std::env::var("SCHEDULER_HOSTILE").ok().and_then(|text| text.parse().ok());
     let mut documents = vec![Document::parse(RICH.as_bytes()).expect("XML")];
     if wanted.is_some() {
@@ -101,7 +101,7 @@ fn whatever_an_attribute_says() {
 }
 
 #[test]
-fn the_whole_of_it_makes_sense() {
+fn the_unmutated_cib_is_planned() {
     let document = Document::parse(RICH.as_bytes()).expect("XML");
     let plan = plan(&document).expect("a plan");
     assert!(plan.graph().synapses.len() > 20);
@@ -132,7 +132,7 @@ fn primitives(count: usize) -> String {
 
 /// Chains, rings and stars of constraints, on a stack as large as jobs have.
 #[test]
-fn many_constraints_and_such_as_go_round() {
+fn many_and_cyclic_constraints_are_planned() {
     let test = || {
         let count = 150;
         for (what, next) in [("a chain", 1), ("a star", 0), ("jumps", 7)] {
