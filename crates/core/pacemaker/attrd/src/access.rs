@@ -61,9 +61,9 @@ pub(crate) struct Denial {
 /// The requests that wait for the CIB manager's decision.
 #[derive(Clone, Debug)]
 pub(crate) struct AccessChecks {
-    /// By the call ID of their dry run.
+    /// The waiting requests, by the call ID of their dry run.
     pending: BTreeMap<i32, (ReplyTo, Message)>,
-    /// Makes the values of the dry runs unique.
+    /// A random number that makes the values of the dry runs unique.
     seed: u64,
 }
 
@@ -146,7 +146,8 @@ pub(crate) fn targets(
             Some(existing_values(table, names, request.attr("attr_host")))
         }
         Task::PeerRemove => Some(removal_targets(resolver, request)),
-        // Only a user who may change a secret may read it here.
+        // A query needs a check only if the attribute holds a secret. A user may read that only
+        // with the permission to change it.
         Task::Query if has_secret(table, request.attr("attr_name").unwrap_or_default()) => {
             Some(existing_values(table, request.attr("attr_name"), None))
         }

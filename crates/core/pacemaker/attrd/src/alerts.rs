@@ -30,7 +30,8 @@ pub(crate) struct Alerts {
 }
 
 impl Alerts {
-    /// Connections to the executor use the numbers after `first_conn`.
+    /// Creates an instance without alerts. Its connections to the executor use the numbers after
+    /// `first_conn`.
     pub(crate) fn new(codec: Codec, first_conn: u64) -> Self {
         Self {
             configured: Vec::new(),
@@ -48,7 +49,8 @@ impl Alerts {
         self.config_calls.extend(cib.query(now, ALERTS_PATH));
     }
 
-    /// Handles the result of a CIB call if it was that query, and returns whether it was.
+    /// Handles the result of a CIB call if it was a query for the `alerts` section, and returns
+    /// whether it was.
     pub(crate) fn on_config_result(
         &mut self,
         out: &mut Outputs,
@@ -62,11 +64,11 @@ impl Alerts {
         // A timeout or a lost connection does not mean that there are no alerts.
         let Some(reply) = reply else { return true };
         let section = Incoming(reply.root()).output().filter(|section| section.is("alerts"));
-        let (facts, mut findings) = (RuleInput::at(local_time(now)), Findings::default());
+        let (rule_input, mut findings) = (RuleInput::at(local_time(now)), Findings::default());
         self.configured =
-            section.map(|section| unpack(section, &facts, &mut findings)).unwrap_or_default();
-        for complaint in findings.issues {
-            out.log(Level::Warning, complaint.text);
+            section.map(|section| unpack(section, &rule_input, &mut findings)).unwrap_or_default();
+        for issue in findings.issues {
+            out.log(Level::Warning, issue.text);
         }
         true
     }
@@ -86,25 +88,25 @@ impl Alerts {
         let (id, current) = (cluster.node_id_of(value).unwrap_or(0), value.current.as_deref());
         let event = Event::Attribute { node: &value.host, id, name, value: current };
         let microseconds = now.wall.0.rem_euclid(1_000_000_000) / 1000;
-        let moment = Timestamp {
+        let timestamp = Timestamp {
             time: local_time(now),
             microseconds: u32::try_from(microseconds).unwrap_or(0),
             zone: &agents::alerts::zone_abbreviation(local_time(now), self.zone_name),
         };
-        for invocation in alert_invocations(&self.configured, &event, &moment) {
+        for invocation in alert_invocations(&self.configured, &event, &timestamp) {
             out.log(Level::Info, invocation.log_line(&event));
             self.executor.submit(out, &invocation);
         }
     }
 
     /// Handles an input from the executor, or returns any other input.
-    pub(crate) fn take(
+    pub(crate) fn handle_input(
         &mut self,
         out: &mut Outputs,
         now: Now,
         input: Input<NoJob>,
     ) -> Option<Input<NoJob>> {
-        self.executor.take(out, now, input)
+        self.executor.handle_input(out, now, input)
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Mono> {

@@ -144,7 +144,8 @@ fn predicate(name: &str, value: &str) -> String {
     }
 }
 
-/// Errors are ignored: the values have arrived in XML, so they are valid in it.
+/// Appends an element with these attributes to `parent`. Errors are ignored, because the values
+/// arrived in XML and so are valid.
 fn add_element(doc: &mut Document, parent: NodeId, name: &str, attrs: &[(&str, &str)]) -> NodeId {
     let element = doc.add_element(parent, name).unwrap_or(parent);
     for (name, value) in attrs {

@@ -17,7 +17,8 @@ use crate::outputs::Outputs;
 pub(crate) const EACCES: i32 = -13;
 
 const CLIENT_NAME: &str = "attrd";
-/// Pacemaker 2.1.5 sends the refresh notification when the CIB has been replaced.
+/// The notifications that the daemon subscribes to. Pacemaker 2.1.5 sends the refresh notification
+/// when the CIB has been replaced.
 const NOTIFICATIONS: &[&str] = &[DIFF_NOTIFY, REFRESH_NOTIFY];
 
 pub(crate) struct CibLink {
@@ -60,7 +61,7 @@ impl CibLink {
     }
 
     /// Handles an input from the CIB manager, or returns any other input.
-    pub(crate) fn take(&mut self, now: Now, input: Input<NoJob>) -> Option<Input<NoJob>> {
+    pub(crate) fn handle_input(&mut self, now: Now, input: Input<NoJob>) -> Option<Input<NoJob>> {
         self.session.try_handle(now, input)
     }
 
@@ -87,7 +88,8 @@ impl CibLink {
         self.feature_set_calls.extend(self.session.call(now, call));
     }
 
-    /// Handles the result of a call if it was that query, and returns whether it was.
+    /// Handles the result of a CIB call if it was a query for the feature set, and returns whether
+    /// it was.
     pub(crate) fn on_feature_set_result(
         &mut self,
         out: &mut Outputs,
@@ -100,7 +102,9 @@ impl CibLink {
         }
         let root = reply.and_then(|reply| Incoming(reply.root()).output());
         match root.and_then(|root| root.attr("crm_feature_set")).map(FeatureSet::parse) {
-            Some(set) => self.feature_set = set.min(self.feature_limit).max(FeatureSet::LOWEST),
+            Some(feature_set) => {
+                self.feature_set = feature_set.min(self.feature_limit).max(FeatureSet::LOWEST)
+            }
             None => {
                 let text = format!("Could not read the feature set from the CIB | rc={rc}");
                 out.log(Level::Warning, text);

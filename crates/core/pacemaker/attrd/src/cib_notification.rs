@@ -65,7 +65,8 @@ pub(crate) fn overwriter(notification: Incoming<'_>) -> Option<String> {
     overwrites.then(|| client.to_owned())
 }
 
-/// Only patchsets of format 2 list their paths. Any other is assumed to touch the section.
+/// Whether a patchset may change the `alerts` section. Only format 2 lists its paths, so any other
+/// format is assumed to do so.
 fn touches_alerts(patch: NodeRef<'_>) -> bool {
     patch.attr("format") != Some("2")
         || patch.elements().filter(|change| change.is("change")).any(|change| {
@@ -74,7 +75,8 @@ fn touches_alerts(patch: NodeRef<'_>) -> bool {
         })
 }
 
-/// Only patchsets of format 2 list their paths. Any other is assumed to touch the sections.
+/// Whether a patchset may change the `nodes` or `status` section. Only format 2 lists its paths, so
+/// any other format is assumed to do so.
 fn touches_nodes_or_status(patch: NodeRef<'_>) -> bool {
     if patch.attr("format") != Some("2") {
         return true;

@@ -180,8 +180,8 @@ impl IpcServer {
         }
     }
 
-    /// Acknowledges a request that will not reach its sync point. Does nothing for a request that
-    /// has no call ID, because that was acknowledged on arrival.
+    /// Acknowledges a request that will not reach its sync point. Does nothing for a request
+    /// without a call ID, which was already acknowledged on arrival.
     pub(crate) fn cancel_wait(
         &mut self,
         out: &mut Outputs,

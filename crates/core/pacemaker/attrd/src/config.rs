@@ -51,7 +51,7 @@ pub struct Config {
 }
 
 impl Config {
-    /// The setup for a flight recording, with the argument of
+    /// Encodes the configuration for a flight recording, together with the flag that was passed to
     /// [`crate::AttributeManager::respawned`].
     pub fn encode(&self, respawned: bool) -> Vec<u8> {
         let Self {

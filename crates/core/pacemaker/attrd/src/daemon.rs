@@ -66,7 +66,8 @@ impl AttributeManager {
     /// Creates a daemon that connects to the CIB manager, then joins its process group, and then
     /// reports that it is ready.
     pub fn new(config: Config) -> Self {
-        // The connections to Corosync, the CIB manager and the executor have a range each.
+        // The connections to Corosync, the CIB manager and the executor each use their own range of
+        // connection numbers.
         let first_conn = config.cluster.first_conn;
         let mut daemon = Self {
             table: AttributeTable::default(),
@@ -150,8 +151,8 @@ impl AttributeManager {
             session::Event::Reply { call, rc, message } => {
                 self.on_cib_result(now, call, rc, message.as_ref());
             }
-            session::Event::Notification(notice) => {
-                self.on_cib_changed(now, Incoming(notice.root()));
+            session::Event::Notification(notification) => {
+                self.on_cib_changed(now, Incoming(notification.root()));
             }
             session::Event::Lost { why } => {
                 self.restoration.on_cib_lost();
@@ -353,7 +354,8 @@ impl AttributeManager {
         }
     }
 
-    /// Call this whenever a node's ID or name may have become known.
+    /// Makes the writer retry the attributes that were skipped for lack of a node ID. Call this
+    /// whenever a node's ID or name may have become known.
     fn retry_missing_node_ids(&mut self, now: Now) {
         if self.election.is_writer() {
             self.cib_writer(now).retry_missing_node_ids();
@@ -431,9 +433,9 @@ impl Core for AttributeManager {
     type Output = Output<NoJob>;
 
     fn handle(&mut self, now: Now, input: Self::Input) {
-        let input = self.cib.take(now, input);
-        let input = input.and_then(|input| self.cluster.take(now, input));
-        let input = input.and_then(|input| self.alerts.take(&mut self.out, now, input));
+        let input = self.cib.handle_input(now, input);
+        let input = input.and_then(|input| self.cluster.handle_input(now, input));
+        let input = input.and_then(|input| self.alerts.handle_input(&mut self.out, now, input));
         match input {
             Some(Input::Accepted { conn, .. }) if self.is_shutting_down => {
                 IpcServer::refuse(&mut self.out, conn);

@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_waits_once() {
+    fn each_attribute_has_at_most_one_timer() {
         let mut timers = DampeningTimers::default();
         timers.start("a", Mono(5));
         timers.start("b", Mono(7));

@@ -93,7 +93,7 @@ pub(crate) struct Voter<'a> {
     pub(crate) now: Now,
     /// The daemon's current feature set.
     pub(crate) feature_set: FeatureSet,
-    /// False while the daemon is shutting down.
+    /// Whether the local node may become the writer. It may not while the daemon is shutting down.
     pub(crate) is_eligible: bool,
 }
 
@@ -154,7 +154,8 @@ impl Voter<'_> {
         true
     }
 
-    /// [ATTR-21] A peer that joins during an election has missed the vote, and would not reply.
+    /// [ATTR-21] Handles a peer's attribute manager that has joined. A candidate repeats its vote,
+    /// because the peer has missed the first one and would never reply.
     pub(crate) fn add_voter(&mut self) {
         let is_skipped = mutant::active("ATTR-21/remove")
             || self.writer_election.writer.is_none() && mutant::active("ATTR-21/weaken");

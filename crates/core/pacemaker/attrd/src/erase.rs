@@ -18,7 +18,8 @@ use crate::table::AttributeTable;
 const HAS_LEFT: &str = "(@crmd='0' or @crmd='offline' or \
     (@remote_node='true' and (@in_ccm='0' or @in_ccm='false')))";
 
-/// What is needed to erase attributes. It has no state of its own.
+/// Sends the CIB requests that erase attributes. It borrows what it needs, and has no state of its
+/// own.
 pub(crate) struct Eraser<'a> {
     pub(crate) cib: &'a mut CibLink,
     pub(crate) table: &'a AttributeTable,
@@ -41,13 +42,13 @@ impl Eraser<'_> {
     /// Erases the attributes of a node that has no values in the table, if the CIB shows that it
     /// has left.
     pub(crate) fn erase_if_left(&mut self, host: &str) {
-        if !self.table.hosts().any(|known| known.eq_ignore_ascii_case(host)) {
+        if !self.table.hosts().any(|other| other.eq_ignore_ascii_case(host)) {
             self.erase_as_writer(&format!("@uname={} and {HAS_LEFT}", quoted(host)));
         }
     }
 
-    /// Catches up with the nodes that a patchset marks as gone. The DC's update can arrive later
-    /// than the membership change.
+    /// Erases the attributes of the nodes whose controller a patchset marks as offline. The DC's
+    /// update can arrive later than the membership change.
     pub(crate) fn erase_after_patch(&mut self, patch: NodeRef<'_>) {
         let results = patch.elements().filter_map(|change| change.child("change-result"));
         for state in results.filter_map(|result| result.child("node_state")) {
@@ -58,7 +59,8 @@ impl Eraser<'_> {
         }
     }
 
-    /// Catches up with all nodes that left while another node was the writer, or none was.
+    /// Erases the attributes of all nodes that left while another node was the writer, or while
+    /// there was no writer.
     pub(crate) fn erase_all_that_left(&mut self) {
         let mut predicate = HAS_LEFT.to_owned();
         for host in self.table.hosts().collect::<BTreeSet<_>>() {

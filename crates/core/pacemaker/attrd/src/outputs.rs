@@ -3,14 +3,14 @@
 use sansio::edge::{Level, Output};
 use sansio::{NoJob, Outbox};
 
-/// The most outputs of one input, which may cause one for every connected client.
-const OUTPUTS_MAX: usize = 1 << 16;
+/// The most outputs that one input can cause. It allows for an output to every connected client.
+const MAX_OUTPUTS: usize = 1 << 16;
 
 pub(crate) struct Outputs(Outbox<Output<NoJob>>);
 
 impl Outputs {
     pub(crate) fn new() -> Self {
-        Self(Outbox::with_bound(OUTPUTS_MAX))
+        Self(Outbox::with_bound(MAX_OUTPUTS))
     }
 
     pub(crate) fn push(&mut self, output: Output<NoJob>) {

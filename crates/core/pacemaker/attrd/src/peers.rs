@@ -46,7 +46,7 @@ impl ClusterLink {
     }
 
     /// Handles an input from Corosync, or returns any other input.
-    pub(crate) fn take(&mut self, now: Now, input: Input<NoJob>) -> Option<Input<NoJob>> {
+    pub(crate) fn handle_input(&mut self, now: Now, input: Input<NoJob>) -> Option<Input<NoJob>> {
         self.cpg.handle_input(now, input)
     }
 
@@ -96,8 +96,8 @@ impl ClusterLink {
 
     pub(crate) fn name_of(&self, node: Node) -> Option<String> {
         let cached = self.cache().iter().find(|(_, peer)| peer.node == Some(node));
-        let listed = || self.nodelist.iter().find(|(id, _)| *id == node)?.1.clone();
-        cached.and_then(|(_, peer)| peer.name.clone()).or_else(listed)
+        let from_nodelist = || self.nodelist.iter().find(|(id, _)| *id == node)?.1.clone();
+        cached.and_then(|(_, peer)| peer.name.clone()).or_else(from_nodelist)
     }
 
     /// The Corosync ID of a value's node. Updates that name a node often lack its ID.
@@ -106,16 +106,18 @@ impl ClusterLink {
             return Some(value.node_id);
         }
         let cached = self.peer_named(&value.host).and_then(|peer| peer.node);
-        let listed = || self.nodelist.iter().find(|(_, name)| is_named(name, &value.host));
-        cached.or_else(|| listed().map(|(id, _)| *id)).map(|id| id.0)
+        let from_nodelist = || self.nodelist.iter().find(|(_, name)| is_named(name, &value.host));
+        cached.or_else(|| from_nodelist().map(|(id, _)| *id)).map(|id| id.0)
     }
 
-    /// The ID in the CIB of a value's node. That of a Pacemaker Remote node is its name.
+    /// The ID in the CIB of a value's node: the Corosync ID of a cluster node, or the name of a
+    /// Pacemaker Remote node.
     pub(crate) fn uuid_of(&self, value: &Value) -> Option<String> {
         if value.remote {
             return Some(value.host.clone());
         }
-        // Only the controller marks its updates as remote. Those of tools name just the node.
+        // Only the controller marks its updates as remote. A tool's update has just the node's
+        // name, so look that up among the remote nodes too.
         let remote = || self.cache().remote_named(&value.host)?.name.clone();
         self.node_id_of(value).map(|id| id.to_string()).or_else(remote)
     }
@@ -157,6 +159,6 @@ impl ClusterLink {
     }
 }
 
-fn is_named(name: &Option<String>, wanted: &str) -> bool {
-    name.as_deref().is_some_and(|name| name.eq_ignore_ascii_case(wanted))
+fn is_named(name: &Option<String>, expected: &str) -> bool {
+    name.as_deref().is_some_and(|name| name.eq_ignore_ascii_case(expected))
 }

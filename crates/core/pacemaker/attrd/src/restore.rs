@@ -55,7 +55,8 @@ impl Restoration {
         false
     }
 
-    /// Handles the result of a CIB call if it was that query, and returns whether it was.
+    /// Handles the result of a CIB call if it was the query for the saved values, and returns
+    /// whether it was.
     pub(crate) fn on_result(&mut self, call_id: i32, reply: Option<&Document>) -> bool {
         if !matches!(self.state, State::Querying(pending) if pending == call_id) {
             return false;
@@ -97,8 +98,9 @@ impl Restoration {
         matches!(self.state, State::InFlight)
     }
 
-    /// Call this when an update from the local node is delivered. The protocol attribute is sent
-    /// after the restored values, so its delivery completes the restoration.
+    /// Completes the restoration when the local node's update of the protocol attribute is
+    /// delivered, which is sent after the restored values. Call this for every delivered update
+    /// from the local node.
     pub(crate) fn on_local_update(&mut self, name: &str) {
         if name == PROTOCOL_ATTRIBUTE && self.is_in_flight() {
             self.state = State::Off;
@@ -106,8 +108,8 @@ impl Restoration {
     }
 }
 
-/// The update that recreates an `nvpair`. One that no attribute manager wrote has a different ID
-/// and is left alone, because writing it would add a second `nvpair` of that name.
+/// The update that recreates an `nvpair`. Returns `None` if the pair's ID shows that no attribute
+/// manager wrote it, because writing the value would then add a second `nvpair` of that name.
 fn update_for(host: &str, uuid: &str, set: NodeRef<'_>, pair: NodeRef<'_>) -> Option<Message> {
     let set_type = SetType::parse(Some(set.name()))?;
     let set_id = set.attr("id").filter(|id| *id != default_set_id(uuid));

@@ -10,7 +10,7 @@ use sansio::edge::Conn;
 
 use crate::message::Message;
 
-/// A request that has not reached its sync point by then is acknowledged with a timeout.
+/// A request that has not reached its sync point within this time is acknowledged with a timeout.
 const SYNC_POINT_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// What is needed to respond to a client's request.

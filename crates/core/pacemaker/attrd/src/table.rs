@@ -13,7 +13,8 @@ use crate::message::{PROTOCOL_ATTRIBUTE, PROTOCOL_VERSION, parse_number};
 use crate::outputs::Outputs;
 use crate::update::{SetType, Update, UpdateKind, is_restricted};
 
-/// Bounds the memory that clients and peers can use. It is far above any real configuration.
+/// The most attribute names, which bounds the memory that clients and peers can use. It is far
+/// above any real configuration.
 const MAX_ATTRIBUTES: usize = 100_000;
 
 /// One node's value of an attribute.
@@ -27,7 +28,8 @@ pub(crate) struct Value {
     pub(crate) remote: bool,
     /// `None` if the value was deleted.
     pub(crate) current: Option<String>,
-    /// The user who set the value, if ACLs can apply to that user. It is written in this name.
+    /// The user who set the value, if ACLs can apply to that user. The value is written to the CIB
+    /// as that user.
     pub(crate) user: Option<String>,
     /// Whether the deletion is known to have reached the CIB, so that it need not be repeated.
     pub(crate) deleted_in_cib: bool,
@@ -54,7 +56,7 @@ pub(crate) struct Attribute {
     pub(crate) force_write: bool,
     /// Whether the last write skipped a value because its node's ID was unknown.
     pub(crate) lacks_node_id: bool,
-    /// By lowercase node name.
+    /// The values, by lowercase node name.
     values: BTreeMap<String, Value>,
 }
 
@@ -102,7 +104,7 @@ impl Attribute {
     }
 }
 
-/// What the caller of [`AttributeTable::set_value`] must follow up.
+/// The actions that the caller of [`AttributeTable::set_value`] must take next.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ValueChange {
     /// If the attribute must be written, the dampening to wait for first.
@@ -206,10 +208,12 @@ impl AttributeTable {
         from: &str,
         update: &Update,
     ) -> Option<bool> {
-        let (name, given) = (&update.name, update.dampening.as_deref().unwrap_or("(none)"));
+        let (name, dampening_text) =
+            (&update.name, update.dampening.as_deref().unwrap_or("(none)"));
         let Some(dampening_ms) = update.dampening_ms() else {
-            let text =
-                format!("Could not update attribute {name} for {from}: invalid delay '{given}'");
+            let text = format!(
+                "Could not update attribute {name} for {from}: invalid delay '{dampening_text}'"
+            );
             out.log(Level::Warning, text);
             return None;
         };
@@ -220,7 +224,7 @@ impl AttributeTable {
         attribute.dampening_ms = dampening_ms;
         let text = match dampening_ms {
             0 => format!("Update attribute {name} to remove delay"),
-            _ => format!("Update attribute {name} delay to {dampening_ms}ms ({given})"),
+            _ => format!("Update attribute {name} delay to {dampening_ms}ms ({dampening_text})"),
         };
         out.log(Level::Info, text);
         Some(true)
@@ -248,8 +252,8 @@ impl AttributeTable {
         let user = update.user.clone().filter(|user| is_restricted(user));
         // The CIB may have refused this value in a restricted user's name, so it is written again
         // when a privileged user sets it too.
-        let is_endorsed = value.user.is_some() && user.is_none();
-        if values_equal(value.current.as_deref(), update.value.as_deref()) && !is_endorsed {
+        let is_now_privileged = value.user.is_some() && user.is_none();
+        if values_equal(value.current.as_deref(), update.value.as_deref()) && !is_now_privileged {
             attribute.force_write |= update.force_write && attribute.dampening_ms > 0;
             return ValueChange { write_after: None, learned_node_id };
         }

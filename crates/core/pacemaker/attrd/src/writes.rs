@@ -35,14 +35,14 @@ type Round = BTreeMap<Option<String>, Batch>;
 /// The names of the attributes that are being dampened, are queued, or are being written.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct WriteQueue {
-    /// Also delays the retry of a failed write.
+    /// The dampening timers, which also delay the retry of a failed write.
     timers: DampeningTimers,
     queued: BTreeSet<String>,
     /// Attributes that were refused together with others. Each gets a round of its own.
     retry_singly: BTreeSet<String>,
     /// The first name of the last round. The next round starts after it, so that an attribute that
     /// changes constantly cannot starve the others.
-    last_first: String,
+    last_round_first_name: String,
     /// The attributes of each request of the current round, by call ID.
     in_flight: BTreeMap<i32, BTreeSet<String>>,
     /// The attribute and node name of each value that the current round deletes.
@@ -76,9 +76,9 @@ impl WriteQueue {
             return vec![name];
         }
         let mut names: Vec<String> = self.queued.iter().cloned().collect();
-        let served = names.partition_point(|name| *name <= self.last_first);
-        names.rotate_left(served);
-        self.last_first = names.first().cloned().unwrap_or_default();
+        let next_start = names.partition_point(|name| *name <= self.last_round_first_name);
+        names.rotate_left(next_start);
+        self.last_round_first_name = names.first().cloned().unwrap_or_default();
         names
     }
 }
@@ -147,7 +147,8 @@ impl CibWriter<'_> {
             self.on_failure(rc, names);
         }
         if self.queue.in_flight.is_empty() {
-            // Otherwise each deletion would be repeated whenever another node's value changes.
+            // Record the completed deletions. Otherwise each would be repeated whenever another
+            // node's value changes.
             for (name, host) in std::mem::take(&mut self.queue.deleting) {
                 self.table.mark_deleted_in_cib(&name, &host);
             }
@@ -274,10 +275,11 @@ impl CibWriter<'_> {
             }
             self.alerts.on_value_written(self.out, self.now, self.cluster, name, value);
         }
-        let listed: Vec<&str> = names.iter().take(10).map(String::as_str).collect();
-        let more = if names.len() > listed.len() { ", ..." } else { "" };
+        let logged_names: Vec<&str> = names.iter().take(10).map(String::as_str).collect();
+        let more = if names.len() > logged_names.len() { ", ..." } else { "" };
         let count = batch.values().len();
-        let text = format!("Writing {count} values of {}{more} to the CIB", listed.join(", "));
+        let text =
+            format!("Writing {count} values of {}{more} to the CIB", logged_names.join(", "));
         self.out.log(Level::Info, text);
     }
 
@@ -296,7 +298,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_always_waits_is_not_always_first() {
+    fn a_busy_attribute_does_not_starve_the_others() {
         let queued = ["busy", "shutdown"].map(String::from).into();
         let mut queue = WriteQueue { queued, ..WriteQueue::default() };
         assert_eq!([(); 3].map(|()| queue.next_names().remove(0)), ["busy", "shutdown", "busy"]);

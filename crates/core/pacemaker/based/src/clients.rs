@@ -38,7 +38,8 @@ const FLOW_CONTROL_OFF: u8 = 0;
 /// A longer client name is ignored.
 const MAX_NAME_BYTES: usize = 256;
 
-/// All clients. Each is in `registry` and in `sessions`, and a remote one is also in `remote`.
+/// All connected clients. Each has an entry in `registry` and in `sessions`, and a remote client
+/// also has one in `remote`.
 pub(crate) struct Clients {
     /// The clients' identities, and the encoding of IPC frames.
     registry: messaging::ipc::Clients,
@@ -187,8 +188,8 @@ impl Clients {
         self.registry.by_id(request.attr("cib_clientid")?).map(|client| client.conn)
     }
 
-    /// [BASED-1] A client of `cib_ro` cannot change anything, and only root and the cluster user
-    /// can make this node primary or secondary.
+    /// [BASED-1] Checks whether a client may request an operation. A client of `cib_ro` cannot
+    /// change anything, and only root and the cluster user can make this node primary or secondary.
     pub(crate) fn authorize(&self, conn: Conn, operation: Operation) -> Result<(), LegacyCode> {
         let client = self.registry.get(conn).ok_or(rc::EACCES)?;
         let is_read_only = client.service == READ_ONLY_SERVICE && !mutant::active("BASED-1/remove");
@@ -242,7 +243,8 @@ impl Clients {
         }
     }
 
-    /// Returns the IPC request ID to respond to, if the client is waiting for exactly this call.
+    /// Ends a client's wait and returns the IPC request ID to respond to, if the client is waiting
+    /// for exactly this call.
     fn finish_sync_call(&mut self, conn: Conn, request: &Request) -> Option<i32> {
         self.sessions.get_mut(&conn)?.finish_sync_call(request)
     }

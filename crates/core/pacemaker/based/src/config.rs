@@ -16,7 +16,8 @@ pub struct Config {
     pub codec: Codec,
     /// The uid of the cluster user, `hacluster`.
     pub cluster_uid: Option<u32>,
-    /// Seeds the clients' IDs, which grant no access, and the CIB's index of IDs.
+    /// The seed for the clients' IDs, which grant no access, and for the hash function of the CIB's
+    /// ID index.
     pub seed: u64,
     /// The highest feature set that this node uses.
     pub feature_limit: FeatureSet,

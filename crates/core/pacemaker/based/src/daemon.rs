@@ -213,8 +213,9 @@ impl Based {
     }
 
     fn on_client_closed(&mut self, now: Now, conn: Conn, reason: &str) {
-        // [BASED-23] A client may send an asynchronous request and exit, so that request proceeds.
-        // A client that disconnects during a synchronous one was interrupted.
+        // [BASED-23] A client may send an asynchronous request and exit, so such a request proceeds
+        // without its test write. A client that disconnects during a synchronous call was
+        // interrupted, so its request is dropped.
         if self.clients.is_asynchronous(conn) {
             self.release_parked(now, conn);
         }
@@ -296,9 +297,9 @@ impl Core for Based {
     }
 
     fn handle_timeout(&mut self, now: Now) {
-        let due = self.timers.pop_due(now.mono);
-        self.last_timer = due.map(TimerId::name);
-        match due {
+        let timer = self.timers.pop_due(now.mono);
+        self.last_timer = timer.map(TimerId::name);
+        match timer {
             Some(Timer::Digest) => {
                 let Self { sync, cib, peers, timers, out, .. } = self;
                 sync.on_digest_timer(now, cib, peers, timers, out);

@@ -28,7 +28,7 @@ pub(crate) struct LocalCib {
     users: Arc<dyn Users>,
     feature_limit: FeatureSet,
     newest_installed_schema: Version,
-    /// Keys the index of IDs. Clients must not know it.
+    /// The seed for the hash function of the CIB's ID index. Clients must not know it.
     index_seed: u64,
     /// The CIB on disk failed validation. Every request is refused until the daemon is restarted.
     is_invalid: bool,

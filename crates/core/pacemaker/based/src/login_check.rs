@@ -22,7 +22,8 @@ pub const ADDRESS_VARIABLE: &str = "SYSTOLE_CLIENT_ADDRESS";
 /// The whole output of the process if the login is valid.
 pub const ACCEPTED: &str = "accepted";
 
-/// This path still names the running version after a package upgrade has replaced the file.
+/// The daemon's own executable. This path still names the running version after a package upgrade
+/// has replaced the file.
 const PROGRAM: &str = "/proc/self/exe";
 
 /// Splits the standard input of the process into the user and the password.
@@ -30,7 +31,8 @@ pub fn decode(input: &str) -> Option<(&str, &str)> {
     input.split_once('\0')
 }
 
-/// XML cannot contain a NUL, so the input is unambiguous.
+/// Builds the standard input of the process: the user, a NUL and the password. Both arrived in XML,
+/// so neither can contain a NUL.
 pub(crate) fn encode(user: &str, password: &str) -> Vec<u8> {
     format!("{user}\0{password}").into_bytes()
 }

@@ -15,8 +15,9 @@ use crate::rc;
 use crate::reply::wrapped;
 use crate::request::Request;
 
-/// The request's input is omitted from this size on. The patchset describes the change anyway, and
-/// the controller would miss a notification that is too large for its connection.
+/// A notification omits the request's input if that has at least this many bytes. The patchset
+/// describes the change anyway, and the controller would miss a notification that is too large for
+/// its connection.
 const MAX_INPUT_BYTES: usize = messaging::ipc::BUFFER_DEFAULT / 2;
 
 /// A change for `cib_diff_notify`. A refused change is reported too if it has a patchset.

@@ -16,7 +16,7 @@ use crate::request::Request;
 pub(crate) struct Peers {
     /// `None` in stand-alone mode.
     cluster: Option<Cluster>,
-    /// Empty until the daemon has joined its process group.
+    /// The local node's name. It is empty until the daemon has joined its process group.
     local_name: String,
     /// The messages for peers, which tests without a cluster examine.
     #[cfg(test)]
@@ -40,7 +40,8 @@ impl Peers {
         }
     }
 
-    /// Starts to join the process group. A stand-alone daemon only takes its name.
+    /// Starts to join the process group. A stand-alone daemon only sets its node name to
+    /// `localhost`.
     pub(crate) fn connect(&mut self) {
         match &mut self.cluster {
             Some(cluster) => cluster.start(),
@@ -102,7 +103,7 @@ impl Peers {
         self.cluster.as_ref()?.poll_timeout()
     }
 
-    /// Returns the name of the timer that fired, if any.
+    /// Handles a timer of the cluster connection, and returns its name if one was due.
     pub(crate) fn handle_timeout(&mut self, now: Now) -> Option<&'static str> {
         let cluster = self.cluster.as_mut()?;
         cluster.handle_timeout(now);
@@ -140,8 +141,8 @@ impl Peers {
             return None;
         };
         // A part of a transaction is valid only inside its commit request.
-        let is_alone = request.has(CallOptions::TRANSACTION);
-        (!is_alone).then_some(PeerMessage { request, operation, sender })
+        let is_transaction_part = request.has(CallOptions::TRANSACTION);
+        (!is_transaction_part).then_some(PeerMessage { request, operation, sender })
     }
 
     /// [BASED-10] Sends a client's request to all nodes, or to the one that it names.
@@ -221,8 +222,8 @@ impl Peers {
     }
 
     fn sender_name(&self, message: &ReceivedMessage) -> Option<String> {
-        let listed = self.cluster.as_ref().and_then(|c| c.peers().listed_name(message.node));
-        message.name.clone().or_else(|| listed.map(str::to_string))
+        let nodelist_name = self.cluster.as_ref().and_then(|c| c.peers().listed_name(message.node));
+        message.name.clone().or_else(|| nodelist_name.map(str::to_string))
     }
 
     #[cfg(test)]

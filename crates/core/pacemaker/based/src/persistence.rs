@@ -43,10 +43,10 @@ pub(crate) struct Persistence {
     durability: Durability,
     /// Set if the store had to disable writes at startup, for example on a read-only file system.
     startup_fault: Option<Fault>,
-    /// In the order of their changes.
+    /// The replies that wait for the disk, in the order of their changes.
     held: VecDeque<HeldReply>,
-    /// The requests that wait for a test write, by its ID. The store's rate limit and its timeout
-    /// bound their number.
+    /// The parked requests: those that wait for a test write, by the ID of that write. The store's
+    /// rate limit and its timeout bound their number.
     parked: BTreeMap<FilesId, ClientRequest>,
     /// The daemon exits with this status once the store has written everything.
     exit_code: Option<ExitCode>,
@@ -71,7 +71,7 @@ pub(crate) enum StoreEvent {
 }
 
 impl Persistence {
-    /// The store requests its files immediately; see [`Persistence::poll_event`].
+    /// Creates the store, which requests its files immediately; see [`Persistence::poll_event`].
     pub(crate) fn new(config: &Config) -> Self {
         let feature_set = level::of_new_cib(config.newest_schema, config.feature_limit);
         let newest = if feature_set.has_schema_4_0() { Version::V4_0 } else { Version::V3_10 };
@@ -142,7 +142,7 @@ impl Persistence {
                 }
                 StoreOutput::MakeBase { id, job } => out.push(Output::Job { id, job }),
                 StoreOutput::Log { level, text } => out.log(level, text),
-                StoreOutput::Loaded(started) => return Some(StoreEvent::Loaded(started.cib)),
+                StoreOutput::Loaded(loaded) => return Some(StoreEvent::Loaded(loaded.cib)),
                 StoreOutput::LoadFailed(reason) => {
                     out.log(Level::Error, reason);
                     out.log(Level::Critical, "Cannot start CIB... terminating");
@@ -279,7 +279,8 @@ impl Persistence {
             && change > self.durable_change
             && !is_exempt_daemon(conn, clients);
         let skips_wait = mutant::active("BASED-16/remove")
-            // This assumes that the sync in flight also covers the changes that followed it.
+            // This mutant wrongly assumes that the sync in flight also covers the changes that
+            // followed it.
             || mutant::active("BASED-16/weaken") && !self.held.is_empty();
         if !must_wait || skips_wait {
             return Some(reply);
@@ -359,8 +360,9 @@ impl Persistence {
     }
 }
 
-/// [BASED-19] Cluster daemons never wait for the disk and are never refused because of it. A
-/// controller would take its node out of the cluster if its updates failed or got no reply.
+/// [BASED-19] Whether a client is a cluster daemon, which never waits for the disk and is never
+/// refused because of it. A controller would take its node out of the cluster if its updates failed
+/// or got no reply.
 fn is_exempt_daemon(conn: Conn, clients: &Clients) -> bool {
     clients.is_daemon(conn) && !mutant::active("BASED-19/remove")
 }

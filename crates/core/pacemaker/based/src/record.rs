@@ -7,7 +7,7 @@ use sansio::{Elided, Record, RecordError, Recorded, Secrets};
 use crate::daemon::Based;
 use crate::remote::Message;
 
-/// The driver numbers accepted connections from here.
+/// The first number that the driver gives to an accepted connection.
 const FIRST_ACCEPTED: u64 = 1 << 32;
 
 impl Recorded for Based {
@@ -19,8 +19,8 @@ impl Recorded for Based {
             && frame.channel == Channel::Event
             && let Some(text) = Message::parse(&frame.body).substitute()
         {
-            // This marks the record as redacted. Numbering each password would keep it in memory
-            // and show which attempts were equal.
+            // Numbering a fixed text marks the record as redacted. Numbering the real password
+            // would keep it in memory, and show which attempts used the same one.
             secrets.number(b"remote login");
             let frame = Frame::stream(frame.id, text);
             return edge::record(&Input::Frame { conn: *conn, frame }, BaseText::encode);
@@ -39,8 +39,9 @@ impl Recorded for Based {
         edge::restore(kind, body, |base| BaseText::decode(base).map_err(RecordError::Malformed))
     }
 
-    /// A job's CIB is too large to format on the event loop, and replies and notifications show it
-    /// anyway. A login check contains the password, and even a digest of that could be cracked.
+    /// Summarizes a job or a login check by its ID alone. A job's CIB is too large to format on the
+    /// event loop, and replies and notifications show it anyway. A login check contains the
+    /// password, and even a digest of that could be cracked.
     fn summarize(&self, output: &Self::Output) -> Option<String> {
         match output {
             Output::Job { id, .. } => Some(format!("{id:?}")),

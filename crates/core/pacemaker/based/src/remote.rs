@@ -40,7 +40,7 @@ pub(crate) struct AcceptedLogin {
     pub(crate) client_name: Option<String>,
 }
 
-/// The reason for closing a connection that has no verdict on a login.
+/// Why a connection is closed before its login has been accepted or refused.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 enum Rejection {
     #[error("it did not log in within 10 s")]
@@ -123,7 +123,7 @@ impl RemoteAccess {
         self.reject(now, conn, &pending, reason, out);
     }
 
-    /// A pending connection was closed.
+    /// Handles the disconnection of a client that has not logged in.
     pub(crate) fn on_closed(&mut self, now: Now, conn: Conn, reason: &str, out: &mut Outbox) {
         self.logins.remove(conn);
         let text = format!("A remote client disconnected before its login: {reason}");
@@ -161,7 +161,8 @@ impl RemoteAccess {
     ) -> Option<AcceptedLogin> {
         let (conn, address) = self.logins.finish_check(child)?;
         let pending = self.logins.remove(conn);
-        // The checks limit the rate of these lines, and every wrong password must be logged.
+        // These lines bypass the log limiter. Every wrong password must be logged, and the limit on
+        // concurrent checks already bounds their rate.
         match (login_check::verdict(event), pending) {
             (Ok(()), Some(PendingLogin { address, user, client_name, .. })) => {
                 let user = user.unwrap_or_default();

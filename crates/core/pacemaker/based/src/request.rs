@@ -30,7 +30,8 @@ const REMOTE_CLIENT_ATTRIBUTES: [&str; 6] = [
     "cib_notify_activate",
 ];
 
-/// A message is nested a little deeper than the CIB that it contains.
+/// The deepest nesting of elements in a message. A message is nested a little deeper than the CIB
+/// that it contains.
 const MAX_DEPTH: u32 = 256;
 
 /// A message from a client or a peer. Replies from peers have the same form as requests.
@@ -130,8 +131,8 @@ impl Request {
         Ok(())
     }
 
-    /// Gives each part of a transaction the request's user, because upstream's peers honour a
-    /// part's own.
+    /// Sets the request's user on each part of a transaction. Upstream's peers would otherwise
+    /// execute a part as whichever user the part names.
     ///
     /// # Errors
     /// Those peers could still read another user: libxml2 ignores the namespace prefix of a name,
@@ -288,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn no_client_says_what_peers_say() {
+    fn peer_attributes_are_removed_from_client_requests() {
         let mut request =
             request(r#"<a cib_update="true" cib_isreplyto="n1" cib_op="x" src="n9"/>"#);
         request.remove_peer_attributes();
@@ -296,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_privileged_speak_for_others() {
+    fn only_privileged_clients_may_act_as_another_user() {
         let user = |text: &str, client_user, privileged| {
             let mut request = request(text);
             set_user(&mut request, client_user, privileged);

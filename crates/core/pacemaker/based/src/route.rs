@@ -1,4 +1,4 @@
-//! Decides which nodes execute a request, and who gets the reply.
+//! Decides which nodes execute a request, and which client or peer gets the reply.
 //!
 //! A change is broadcast as the original request [BASED-10]. Every node executes it in delivery
 //! order, and the client's node then replies. Any other request is executed locally, unless it is
@@ -101,7 +101,8 @@ pub(crate) fn peer_message(
         // peer.
         _ if request.is_global_update() => return PeerRoute::LegacyUpdate,
         _ if is_reply && operation.modifies() => return PeerRoute::Ignore,
-        // A request is acknowledged. An acknowledgement completes this node's own shutdown.
+        // A peer's shutdown request gets an acknowledgement. An acknowledgement gets no reply, and
+        // completes this node's own shutdown.
         Operation::Shutdown => {
             return PeerRoute::Execute {
                 reply_to_peer: reply_to.is_none(),
@@ -116,8 +117,9 @@ pub(crate) fn peer_message(
     route_by_host(operation, request, local_name, is_local(requester))
 }
 
-/// A request that names a node is executed only there, and gets a reply unless it is a change. A
-/// broadcast is executed by all nodes, and gets replies only if it is a ping.
+/// Routes a request by its `cib_host`. A request that names a node is executed only there, and gets
+/// a reply unless it is a change. A broadcast is executed by all nodes, and gets replies only if it
+/// is a ping.
 fn route_by_host(
     operation: Operation,
     request: &Request,

@@ -28,7 +28,8 @@ use crate::request::Request;
 /// Digests are compared when the CIB has not changed for this long.
 const DIGEST_DELAY: Duration = Duration::from_secs(5);
 
-/// How many patchsets are refused while a full sync is pending. After that, it is presumed lost.
+/// How many patchsets are refused while a full sync is pending. After that, the full sync is
+/// presumed lost.
 const MAX_REFUSED_PATCHES: u32 = 5;
 
 /// How often in a row a full sync is sent again because a change was delivered before it.
@@ -79,7 +80,7 @@ impl Synchronizer {
         self.resync.is_some()
     }
 
-    /// A stand-alone daemon is the primary from the start.
+    /// Makes a stand-alone daemon the primary without logging a change of role.
     pub(crate) fn start_stand_alone(&mut self) {
         self.is_primary = true;
     }
@@ -99,7 +100,8 @@ impl Synchronizer {
         self.is_primary = false;
     }
 
-    /// A request that may change the CIB makes the replies to the last ping meaningless.
+    /// Invalidates the pending digest comparison. After a request that may change the CIB, the
+    /// replies to the last ping are meaningless.
     pub(crate) fn on_change_attempt(&mut self) {
         self.digests.invalidate();
     }
@@ -155,7 +157,8 @@ impl Synchronizer {
         }
     }
 
-    /// [BASED-11] Whether a patchset must be refused because a full sync is pending.
+    /// [BASED-11] Returns whether a patchset must be refused because a full sync is pending. Each
+    /// refusal is logged and counted towards [`MAX_REFUSED_PATCHES`].
     pub(crate) fn refuses_patch(&mut self, out: &mut Outbox) -> bool {
         self.resync.take_if(|resync| resync.refused_patches >= MAX_REFUSED_PATCHES);
         let Some(resync) = self.resync.as_mut().filter(|_| !self.is_primary) else { return false };
@@ -191,7 +194,7 @@ impl Synchronizer {
         let _ = peers.send(now, Destination::All, &request.to_message(), out);
     }
 
-    /// The whole CIB has been replaced, which completes a pending full sync.
+    /// Completes any pending full sync, because the whole CIB has been replaced.
     pub(crate) fn on_cib_replaced(&mut self) {
         self.resync = None;
         self.resends = 0;
@@ -249,7 +252,8 @@ pub(crate) fn sync_after_transaction(
     let is_supported = cib.feature_set().has_transactions() || mutant::active("BASED-4/remove");
     let is_local = request.is_from(peers.local_name()) || mutant::active("BASED-4/weaken");
     if is_local && !is_supported {
-        // The client must get only one reply. It would take a second for that of its next request.
+        // Omit the client's IDs so that it gets only one reply. The client would mistake a second
+        // reply for the reply to its next request.
         send_cib(now, &request.without_client(), None, cib, peers, out);
     }
 }
@@ -297,7 +301,8 @@ fn request_cib(now: Now, host: &str, feature_set: FeatureSet, peers: &mut Peers,
         let options = CallOptions::DISCARD_REPLY.bits().to_string();
         request.with("cib_op", "cib_sync").with("cib_host", host).with("cib_callopt", &*options)
     } else {
-        // The full sync would copy a `cib_host`, so only the message's address names the peer.
+        // A `cib_host` would be copied into the full sync, which this node would then ignore. So
+        // only the message's destination names the peer.
         request.with("cib_op", "cib_sync_one")
     };
     let request = request.with("cib_delegated_from", peers.local_name());

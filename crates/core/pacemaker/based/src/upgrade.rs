@@ -15,8 +15,8 @@ use crate::rc;
 use crate::reply::{Reply, Timing};
 use crate::request::Request;
 
-/// The primary's part of an upgrade without a target schema. It determines the target and asks all
-/// nodes to upgrade to it, or notifies the client's node that the upgrade is rejected.
+/// Handles an upgrade request without a target schema on the primary. Determines the target and
+/// asks all nodes to upgrade to it, or notifies the client's node that the upgrade is rejected.
 pub(crate) fn coordinate(
     now: Now,
     request: &Request,

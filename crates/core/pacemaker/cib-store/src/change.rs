@@ -23,11 +23,11 @@ pub(crate) fn record(change: &Change, number: u64) -> Record {
     let before = Version::of(change.before.root());
     let after = Version::of(change.after.root());
     let patch = change.patch.as_ref().filter(|patch| is_exact(patch, change, before, after));
-    let what = match patch {
+    let payload = match patch {
         Some(patch) => Payload::Patch(stored_patch(patch, &change.after)),
         None => Payload::Whole(text::whole_text(&change.after)),
     };
-    Record { number, before, after, payload: what }
+    Record { number, before, after, payload }
 }
 
 /// [STO-11] Whether applying the patchset to the stored CIB, which has no status section, is
@@ -99,7 +99,8 @@ fn matching_children<'a>(
 ) -> Box<dyn Iterator<Item = NodeRef<'a>> + 'a> {
     match id {
         Some(id) if cib.has_id_index() => Box::new(cib.by_id(id).filter(move |node| {
-            node.is(name) && node.parent().is_some_and(|of| of.id() == parent.id())
+            node.is(name)
+                && node.parent().is_some_and(|node_parent| node_parent.id() == parent.id())
         })),
         _ => Box::new(
             parent

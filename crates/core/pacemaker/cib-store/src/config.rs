@@ -11,8 +11,8 @@ use crate::text;
 pub struct Config {
     /// The CIB directory, for messages.
     pub directory: String,
-    /// Whether files are written. If not, none is set aside either, and every change counts as
-    /// durable. This is `pacemaker-based -s` without `-w`.
+    /// Whether files are written. If not, unusable files are not renamed either, and every change
+    /// counts as durable. It is false for `pacemaker-based -s` without `-w`.
     pub writes: bool,
     /// Whether a status section in the file is loaded, as with `pacemaker-based -s`.
     pub keep_status: bool,

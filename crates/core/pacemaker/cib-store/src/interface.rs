@@ -7,7 +7,8 @@ use crate::change::Change;
 use crate::loaded::LoadedCib;
 use crate::text::{BaseJob, BaseText};
 
-/// The lane for writing the journal. Lanes run in parallel, and each one runs its steps in order.
+/// The lane for writing the journal. A lane is one of the driver's queues of file operations. Lanes
+/// run in parallel, and each one runs its steps in order.
 pub const JOURNAL_LANE: Lane = Lane(0);
 /// The lane for all other file operations.
 pub const BASE_LANE: Lane = Lane(1);
@@ -55,8 +56,8 @@ pub enum Output {
     LoadFailed(String),
     /// All changes up to this number are durable.
     Durable(u64),
-    /// Neither the journal nor `cib.xml` could take the changes that are not durable yet. The store
-    /// keeps trying, and reports each further failure.
+    /// The changes that are not durable yet could be written to neither the journal nor `cib.xml`.
+    /// The store keeps trying, and reports each further failure.
     NotDurable(Fault),
     /// The result of [`Store::test_write`](crate::Store::test_write).
     TestWriteDone {
@@ -65,7 +66,7 @@ pub enum Output {
         /// Why the test write failed, if it did.
         fault: Option<Fault>,
     },
-    /// The durability of new changes has changed.
+    /// The store's [`Durability`] has changed to this value.
     State(Durability),
     Log {
         level: Level,
@@ -102,12 +103,13 @@ impl Fault {
     const SPECIFIC_ERRNOS: [i32; 3] = [28, 30, 122];
     const EIO: i32 = 5;
 
-    /// `error` is `None` if no system call has failed, as when the disk does not respond.
-    pub(crate) fn new(why: String, error: Option<FileError>) -> Self {
+    /// Creates a fault with the errno that clients get for `error`. `error` is `None` if no system
+    /// call has failed, as when the disk does not respond.
+    pub(crate) fn new(reason: String, error: Option<FileError>) -> Self {
         let errno = match error {
             Some(FileError::System(errno)) if Self::SPECIFIC_ERRNOS.contains(&errno) => errno,
             _ => Self::EIO,
         };
-        Self { reason: why, errno }
+        Self { reason, errno }
     }
 }

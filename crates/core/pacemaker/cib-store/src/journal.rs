@@ -106,10 +106,10 @@ fn md5(parts: &[&[u8]]) -> Checksum {
 }
 
 /// Encodes a journal's header. Also returns its checksum, which the first record is chained to.
-pub fn encode_header(head: &Header) -> (Vec<u8>, Checksum) {
+pub fn encode_header(header: &Header) -> (Vec<u8>, Checksum) {
     let mut w = Writer::new();
-    w.raw(JOURNAL_MAGIC).raw(&head.id);
-    put_version(put_base(&mut w, head.base), head.version);
+    w.raw(JOURNAL_MAGIC).raw(&header.id);
+    put_version(put_base(&mut w, header.base), header.version);
     let mut bytes = w.finish();
     let checksum = md5(&[&bytes]);
     bytes.extend(checksum);
@@ -222,14 +222,14 @@ pub fn decode(bytes: &[u8]) -> Result<Journal, Malformed> {
     }
     let id = read_16_bytes(&mut r, "a journal ID")?;
     let base = read_base(&mut r)?;
-    let head = Header { id, base, version: read_version(&mut r)? };
+    let header = Header { id, base, version: read_version(&mut r)? };
     let covered = r.offset();
     let mut last = read_16_bytes(&mut r, "a checksum")?;
     if last != md5(&[&bytes[..covered]]) {
         return Err(r.refuse("a matching checksum"));
     }
-    let mut journal = Journal { header: head, records: Vec::new(), tail: Tail::None };
-    let mut number = head.base.number;
+    let mut journal = Journal { header, records: Vec::new(), tail: Tail::None };
+    let mut number = header.base.number;
     loop {
         let rest = &bytes[r.offset()..];
         if rest.is_empty() {
@@ -276,13 +276,13 @@ fn decode_body(body: &[u8]) -> Result<Record, Malformed> {
     let before = read_version(&mut r)?;
     let after = read_version(&mut r)?;
     let text = r.text(MAX_TEXT_BYTES, "a text")?.to_string();
-    let what = match kind {
+    let payload = match kind {
         0 => Payload::Patch(text),
         1 => Payload::Whole(text),
         _ => return Err(r.refuse("a patch or a whole CIB")),
     };
     r.end()?;
-    Ok(Record { number, before, after, payload: what })
+    Ok(Record { number, before, after, payload })
 }
 
 /// Distinguishes an interrupted write from corruption. Nothing is appended before the previous
@@ -303,10 +303,10 @@ fn read_version(r: &mut Reader<'_>) -> Result<Version, Malformed> {
     Ok(Version([r.i32("admin_epoch")?, r.i32("epoch")?, r.i32("num_updates")?]))
 }
 
-fn read_16_bytes(r: &mut Reader<'_>, wanted: &'static str) -> Result<[u8; 16], Malformed> {
-    let mut taken = [0; 16];
-    taken.copy_from_slice(r.take(16, wanted)?);
-    Ok(taken)
+fn read_16_bytes(r: &mut Reader<'_>, description: &'static str) -> Result<[u8; 16], Malformed> {
+    let mut bytes = [0; 16];
+    bytes.copy_from_slice(r.take(16, description)?);
+    Ok(bytes)
 }
 
 #[cfg(test)]

@@ -5,8 +5,8 @@
 //! one they are *durable*, meaning that they survive a power loss.
 //!
 //! ```text
-//! change -> journal lane: cib.journal, one sync for all waiting changes -> Durable
-//!        -> base lane, within a second: cib.xml, .sig, cib-N.raw -> journal removed
+//! change -> cib.journal, one sync for all waiting changes -> Durable
+//!        -> within a second: cib.xml, .sig, cib-N.raw -> journal removed
 //! ```
 //!
 //! `cib.xml`, its digest and the archives have Pacemaker's format, so that Pacemaker can take the
@@ -60,7 +60,7 @@ pub struct Store {
 enum Phase {
     Loading(Loader, FilesId),
     Running(Box<DiskWriter>),
-    /// Holds the number of the last change.
+    /// The store has shut down or failed to load. The value is the number of the last change.
     Stopped(u64),
 }
 
@@ -80,7 +80,8 @@ impl Store {
         self.last_change()
     }
 
-    /// Whether the next change that can still be refused should wait for [`Store::test_write`].
+    /// Whether the owner should call [`Store::test_write`] and wait for its result before it
+    /// accepts a client's next change.
     pub fn wants_test_write(&self, now: Now) -> bool {
         matches!(&self.phase, Phase::Running(writer) if writer.wants_test_write(now))
     }
@@ -123,13 +124,18 @@ impl Store {
                 *id = FilesId(self.last_files_id);
                 self.out.push(Output::Files { id: *id, lane: BASE_LANE, steps });
             }
-            LoadStep::Refused(why) => {
+            LoadStep::Refused(reason) => {
                 self.phase = Phase::Stopped(0);
-                self.out.push(Output::LoadFailed(why));
+                self.out.push(Output::LoadFailed(reason));
             }
-            LoadStep::Done(outcome) => {
-                let writer =
-                    DiskWriter::new(now, &self.config, self.last_files_id, *outcome, &mut self.out);
+            LoadStep::Done(recovery) => {
+                let writer = DiskWriter::new(
+                    now,
+                    &self.config,
+                    self.last_files_id,
+                    *recovery,
+                    &mut self.out,
+                );
                 self.phase = Phase::Running(Box::new(writer));
             }
         }

@@ -29,7 +29,7 @@ pub enum CibSource {
 pub(crate) struct ExpectedFiles {
     /// The fingerprints that `cib.xml` may have. If there is none, the file should not exist.
     pub(crate) xml: Vec<Fingerprint>,
-    /// The same for `cib.xml.sig`.
+    /// The fingerprints that `cib.xml.sig` may have. If there is none, the file should not exist.
     pub(crate) sig: Vec<Fingerprint>,
     /// The number of the next archive.
     pub(crate) archive_number: u32,

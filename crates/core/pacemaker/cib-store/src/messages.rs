@@ -21,14 +21,14 @@ pub(crate) struct LostChanges {
     /// How many changes are missing.
     pub(crate) missing: usize,
     /// Why the replay stopped. `None` means that the journal does not belong to the loaded file.
-    pub(crate) why: Option<ReplayError>,
+    pub(crate) reason: Option<ReplayError>,
 }
 
 fn path_of(config: &Config, name: &str) -> String {
     format!("{}/{name}", config.directory)
 }
 
-fn reason(failed: FilesFailed) -> String {
+fn describe_failure(failed: FilesFailed) -> String {
     match failed.error {
         FileError::Changed => "the file was modified by another process".into(),
         FileError::System(1) => "operation not permitted (errno 1)".into(),
@@ -49,7 +49,7 @@ pub(crate) fn unreadable(config: &Config, name: Option<&String>, failed: FilesFa
     format!(
         "{name} cannot be read: {}. This node cannot load the CIB. Check the disk and the \
          ownership of the files, then start Pacemaker again",
-        reason(failed)
+        describe_failure(failed)
     )
 }
 
@@ -65,7 +65,7 @@ pub(crate) fn archive_number_unreadable(config: &Config, failed: FilesFailed) ->
     format!(
         "{} cannot be read: {}. Archives are numbered from 0 again",
         path_of(config, LAST),
-        reason(failed)
+        describe_failure(failed)
     )
 }
 
@@ -85,12 +85,12 @@ pub(crate) fn no_digest(config: &Config) -> String {
     )
 }
 
-pub(crate) fn archive_unusable(config: &Config, name: &str, why: &UnusableFile) -> String {
-    format!("Skipping archive {}: {}", path_of(config, name), describe_unusable(why, name))
+pub(crate) fn archive_unusable(config: &Config, name: &str, reason: &UnusableFile) -> String {
+    format!("Skipping archive {}: {}", path_of(config, name), describe_unusable(reason, name))
 }
 
-fn describe_unusable(why: &UnusableFile, name: &str) -> String {
-    match why {
+fn describe_unusable(reason: &UnusableFile, name: &str) -> String {
+    match reason {
         UnusableFile::Missing => "it does not exist".into(),
         UnusableFile::Empty => "it is empty".into(),
         UnusableFile::Malformed(error) => format!("it is not well-formed XML ({error})"),
@@ -112,12 +112,12 @@ fn describe_unusable(why: &UnusableFile, name: &str) -> String {
 /// aside.
 pub(crate) fn unusable(
     config: &Config,
-    why: &UnusableFile,
+    reason: &UnusableFile,
     xml: Option<&str>,
     sig: Option<&str>,
 ) -> (Level, String) {
     let mut text =
-        format!("Could not load {}: {}", path_of(config, XML), describe_unusable(why, XML));
+        format!("Could not load {}: {}", path_of(config, XML), describe_unusable(reason, XML));
     match (xml, sig) {
         (None, None) => return (Level::Warning, text),
         (Some(xml), Some(sig)) => {
@@ -126,7 +126,7 @@ pub(crate) fn unusable(
         (Some(saved_as), None) => text += &format!(". It was saved as {saved_as}"),
         (None, Some(saved_as)) => text += &format!(". Its digest was saved as {saved_as}"),
     }
-    if matches!(why, UnusableFile::WrongDigest { .. } | UnusableFile::NoDigest) {
+    if matches!(reason, UnusableFile::WrongDigest { .. } | UnusableFile::NoDigest) {
         text += ". If it was edited on purpose, load it with cibadmin --replace --xml-file";
     }
     (Level::Error, text)
@@ -139,10 +139,10 @@ pub(crate) fn repaired(config: &Config, repair: Repair) -> String {
 /// The reason for not starting, where the node would otherwise run without resources [STO-15].
 pub(crate) fn would_lose_resources(
     config: &Config,
-    why: &UnusableFile,
-    from: &CibSource,
+    reason: &UnusableFile,
+    source: &CibSource,
 ) -> String {
-    let fallback = match from {
+    let fallback = match source {
         CibSource::Archive(name) => format!("The newest usable archive, {name}, has no resources"),
         CibSource::File | CibSource::Empty => "There is no usable archive".into(),
     };
@@ -151,17 +151,17 @@ pub(crate) fn would_lose_resources(
          Correct the file, check it with crm_verify --xml-file, remove {SIG} if it exists, and \
          start again. To get the configuration from the other nodes instead, move both files away",
         path_of(config, XML),
-        describe_unusable(why, XML)
+        describe_unusable(reason, XML)
     )
 }
 
 /// Reports the fallback if the CIB does not come from `cib.xml`.
 pub(crate) fn report_fallback(
     config: &Config,
-    from: &CibSource,
+    source: &CibSource,
     messages: &mut Vec<(Level, String)>,
 ) {
-    match from {
+    match source {
         CibSource::File => {}
         CibSource::Archive(name) => messages.push((
             Level::Error,
@@ -191,9 +191,9 @@ pub(crate) fn report_missing_version(missing: &[&str], messages: &mut Vec<(Level
     }
 }
 
-pub(crate) fn journal_damaged(config: &Config, why: &Malformed, saved_as: &str) -> String {
+pub(crate) fn journal_damaged(config: &Config, reason: &Malformed, saved_as: &str) -> String {
     format!(
-        "{} is corrupt ({why}) and was saved as {saved_as}. Configuration changes from the last second \
+        "{} is corrupt ({reason}) and was saved as {saved_as}. Configuration changes from the last second \
          before the CIB manager stopped may be missing on this node",
         path_of(config, JOURNAL)
     )
@@ -201,23 +201,23 @@ pub(crate) fn journal_damaged(config: &Config, why: &Malformed, saved_as: &str) 
 
 pub(crate) fn journal_not_replayed(
     config: &Config,
-    found: &Journal,
+    journal: &Journal,
     cib: &Document,
     lost: &LostChanges,
     saved_as: &str,
 ) -> String {
-    let end = found.records.last().map_or(found.header.version, |record| record.after);
-    let why = lost.why.as_ref().map_or_else(
+    let end = journal.records.last().map_or(journal.header.version, |record| record.after);
+    let reason = lost.reason.as_ref().map_or_else(
         || {
             format!(
                 "is based on version {} of a file that has been replaced or removed",
-                found.header.version
+                journal.header.version
             )
         },
-        |why| format!("could not be replayed completely: {why}"),
+        |reason| format!("could not be replayed completely: {reason}"),
     );
     format!(
-        "{} {why}. It ends at version {end}, but this node continues with version {}, which lacks \
+        "{} {reason}. It ends at version {end}, but this node continues with version {}, which lacks \
          {} that {} here. The journal was saved as {saved_as}. Repeat these changes unless another \
          node has them",
         path_of(config, JOURNAL),
@@ -264,7 +264,7 @@ pub(crate) fn cannot_set_aside(config: &Config, failed: FilesFailed) -> String {
         "Could not set aside unusable files in {}: {}. Disk writes are disabled until the CIB \
          manager restarts, so only other nodes save changes",
         config.directory,
-        reason(failed)
+        describe_failure(failed)
     )
 }
 
@@ -288,20 +288,20 @@ pub(crate) fn modified_externally(config: &Config) -> String {
 }
 
 pub(crate) fn journal_failed(config: &Config, failed: FilesFailed) -> String {
-    format!("{} could not be written: {}", path_of(config, JOURNAL), reason(failed))
+    format!("{} could not be written: {}", path_of(config, JOURNAL), describe_failure(failed))
 }
 
 pub(crate) fn test_write_failed(config: &Config, failed: FilesFailed) -> String {
-    format!("{} is not writable: {}", config.directory, reason(failed))
+    format!("{} is not writable: {}", config.directory, describe_failure(failed))
 }
 
 pub(crate) fn base_failed(config: &Config, failed: FilesFailed) -> String {
-    format!("{} could not be written: {}", path_of(config, XML), reason(failed))
+    format!("{} could not be written: {}", path_of(config, XML), describe_failure(failed))
 }
 
-pub(crate) fn base_outdated(config: &Config, why: &str) -> String {
+pub(crate) fn base_outdated(config: &Config, reason: &str) -> String {
     format!(
-        "{why}. Changes are saved in {}, and writing {XML} will be retried. Until it succeeds, run \
+        "{reason}. Changes are saved in {}, and writing {XML} will be retried. Until it succeeds, run \
          pacemaker-based --settle before another program uses {XML}",
         path_of(config, JOURNAL)
     )
@@ -315,9 +315,9 @@ pub(crate) fn unresponsive(config: &Config, time: Duration) -> String {
     format!("the disk that holds {} has not responded for {} s", config.directory, time.as_secs())
 }
 
-pub(crate) fn not_durable(why: &str) -> String {
+pub(crate) fn not_durable(reason: &str) -> String {
     format!(
-        "Configuration changes cannot be saved on this node: {why}. Free some space or check the \
+        "Configuration changes cannot be saved on this node: {reason}. Free some space or check the \
          disk. Until it is writable again, changes from local clients are refused, and changes \
          from other nodes are applied in memory only"
     )

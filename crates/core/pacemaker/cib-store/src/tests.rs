@@ -92,7 +92,7 @@ fn make_base(store: &mut Store, now: Now, outputs: &[Output]) -> Vec<Output> {
 }
 
 #[test]
-fn all_that_waits_goes_with_one_sync() {
+fn waiting_changes_share_one_sync() {
     let (mut store, mut cib) = running();
     let first = step(&mut store, at(1), Input::Changed(Box::new(change(&mut cib, "1"))));
     let (id, lane, steps) = files(&first).remove(0);
@@ -115,7 +115,7 @@ fn all_that_waits_goes_with_one_sync() {
 }
 
 #[test]
-fn the_file_follows_and_the_journal_goes() {
+fn the_journal_is_removed_once_cib_xml_is_written() {
     let (mut store, mut cib) = running();
     let outputs = step(&mut store, at(1), Input::Changed(Box::new(change(&mut cib, "1"))));
     answer(&mut store, at(2), files(&outputs)[0].0, Ok(vec![]));
@@ -133,7 +133,7 @@ fn the_file_follows_and_the_journal_goes() {
 }
 
 #[test]
-fn a_disk_that_does_not_answer_is_said_to_be_silent_and_then_well() {
+fn an_unresponsive_disk_and_its_recovery_are_reported() {
     let (mut store, mut cib) = running();
     let outputs = step(&mut store, at(0), Input::Changed(Box::new(change(&mut cib, "1"))));
     let journal = files(&outputs)[0].0;

@@ -65,10 +65,10 @@ pub fn read(
     match signature.map(|signature| (signature, verify(&document, signature, &calculated))) {
         // The tolerant reader removes namespace declarations, but a daemon that received some has
         // stored and digested them. Try again with the strict parser.
-        Some((signature, Err(why))) => {
-            document = Document::parse(content).map_err(|_| why.clone())?;
+        Some((signature, Err(error))) => {
+            document = Document::parse(content).map_err(|_| error.clone())?;
             calculated = digest_of(&document);
-            verify(&document, signature, &calculated).map_err(|_| why)?;
+            verify(&document, signature, &calculated).map_err(|_| error)?;
         }
         None if has_misplaced_resources(document.root()) => return Err(UnusableFile::Misplaced),
         Some((_, Ok(()))) | None => {}
@@ -82,7 +82,8 @@ pub(crate) fn has_resources(cib: NodeRef<'_>) -> bool {
     resources.is_some_and(|resources| resources.elements().next().is_some())
 }
 
-/// Whether a file is readable and defines no resource, in any place.
+/// Whether a file can be parsed as a CIB and defines no resource, not even outside the `resources`
+/// section.
 pub(crate) fn is_known_without_resources(content: &[u8]) -> bool {
     let parsed = ha_xml::file::read(content, ParseOptions::default());
     parsed.is_ok_and(|parsed| {
@@ -95,8 +96,8 @@ fn defines_resources(cib: NodeRef<'_>) -> bool {
     has_resources(cib) || cib.descendants().any(|node| node.is("primitive") || node.is("bundle"))
 }
 
-/// A mistyped section name hides every resource. The schema reports that,
-/// unless validation is off.
+/// Whether a CIB that is not validated defines resources only outside the `resources` section, as
+/// after a mistyped section name. In a validated CIB, the schema reports that error instead.
 fn has_misplaced_resources(cib: NodeRef<'_>) -> bool {
     let is_validated =
         cib.attr("validate-with").is_some_and(|schema| !schema.eq_ignore_ascii_case("none"));

@@ -30,9 +30,11 @@ pub(crate) fn user_view(document: &Document, call: &Call<'_>) -> Result<Option<D
     }
 }
 
-/// [CIB-10] The view in which a restricted user's change looks for its target, if it selects by
-/// attributes. Otherwise the difference between "not found", success and "refused" would reveal
-/// their values. Element names and IDs are not secret, so other changes search the document.
+/// [CIB-10] Returns the view in which a restricted user's change searches for its target, if the
+/// request selects that target by attribute values. A search of the whole document would reveal
+/// hidden values through the difference between "not found", success and "refused". Returns `None`
+/// for any other request, which searches the whole document because element names and IDs are not
+/// secret.
 pub(crate) fn search_view(
     document: &Document,
     call: &Call<'_>,
@@ -65,13 +67,17 @@ fn reads_attributes(expression: &str) -> bool {
 
 /// [CIB-11] Authorizes a change by its effect, using the permissions from before the change. The
 /// form of the request does not matter.
-pub(crate) fn authorize(log: &Changes, after: &Document, call: &Call<'_>) -> Result<(), Refusal> {
-    let Some(acl) = acl_for(log.before(), call) else { return Ok(()) };
+pub(crate) fn authorize(
+    change_log: &Changes,
+    after: &Document,
+    call: &Call<'_>,
+) -> Result<(), Refusal> {
+    let Some(acl) = acl_for(change_log.before(), call) else { return Ok(()) };
     let is_status = call.section == Some("status") && mutant::active("CIB-11/weaken");
     if is_status || mutant::active("CIB-11/remove") {
         return Ok(());
     }
-    acl.check_changes(after, log).map_err(|why| denied(why.to_string()))
+    acl.check_changes(after, change_log).map_err(|reason| denied(reason.to_string()))
 }
 
 /// [CIB-13] Refuses a request that states the values of an element that the user may not read, even
@@ -79,9 +85,10 @@ pub(crate) fn authorize(log: &Changes, after: &Document, call: &Call<'_>) -> Res
 /// nothing and would succeed.
 ///
 /// `stated` lists the elements whose values the request stated without changing them, and is `None`
-/// for an unrestricted user. Elements that were deleted and created again are found in the log.
+/// for an unrestricted user. Elements that were deleted and created again also count as stated, and
+/// are found in `change_log`.
 pub(crate) fn refuse_guesses(
-    log: &Changes,
+    change_log: &Changes,
     after: &Document,
     stated: Option<Vec<NodeId>>,
     call: &Call<'_>,
@@ -90,12 +97,12 @@ pub(crate) fn refuse_guesses(
         return Ok(());
     };
     if !mutant::active("CIB-13/weaken") {
-        stated.extend(recreated(log, after));
+        stated.extend(recreated(change_log, after));
     }
-    let Some(acl) = acl_for(log.before(), call).filter(|_| !stated.is_empty()) else {
+    let Some(acl) = acl_for(change_log.before(), call).filter(|_| !stated.is_empty()) else {
         return Ok(());
     };
-    match acl.can_read_all(log.before(), stated) {
+    match acl.can_read_all(change_log.before(), stated) {
         true => Ok(()),
         false => Err(denied(format!(
             "ACLs do not allow user {} to read an element that the request refers to",
@@ -106,13 +113,13 @@ pub(crate) fn refuse_guesses(
 
 /// The elements with values that a change deleted and created again under the same parent,
 /// including those among their descendants.
-fn recreated(log: &Changes, after: &Document) -> Vec<NodeId> {
+fn recreated(change_log: &Changes, after: &Document) -> Vec<NodeId> {
     let key = |node: NodeRef<'_>| {
         let parent = node.parent().map(|parent| parent.id().number());
         (parent, node.name().to_string(), node.xml_id().map(str::to_string))
     };
-    let new: BTreeSet<_> = log.created(after).filter(|n| n.is_element()).map(key).collect();
-    let old = log.deleted().filter(|node| node.is_element() && new.contains(&key(*node)));
+    let new: BTreeSet<_> = change_log.created(after).filter(|n| n.is_element()).map(key).collect();
+    let old = change_log.deleted().filter(|node| node.is_element() && new.contains(&key(*node)));
     let subtrees = old.flat_map(|node| std::iter::once(node).chain(node.descendants()));
     subtrees.filter(|node| node.is_element() && has_values(*node)).map(NodeRef::id).collect()
 }
@@ -124,11 +131,11 @@ pub(crate) fn is_restricted(document: &Document, call: &Call<'_>) -> bool {
 /// The part of a rejected document that may be returned to the user, under the ACLs from before the
 /// change.
 pub(crate) fn readable_part(
-    log: &Changes,
+    change_log: &Changes,
     rejected: &Document,
     call: &Call<'_>,
 ) -> Option<Document> {
-    match acl_for(log.before(), call) {
+    match acl_for(change_log.before(), call) {
         Some(acl) => acl.readable_view(rejected),
         None => Some(rejected.snapshot()),
     }
@@ -140,6 +147,6 @@ fn acl_for(document: &Document, call: &Call<'_>) -> Option<Acl> {
     Some(Acl::for_user(document, user, call.groups))
 }
 
-fn denied(why: String) -> Refusal {
-    Refusal::new(errno::EACCES, why)
+fn denied(reason: String) -> Refusal {
+    Refusal::new(errno::EACCES, reason)
 }

@@ -118,7 +118,8 @@ impl Operation {
         self.info().modifies
     }
 
-    /// Whether clients of the read-only service (`cib_ro`) are refused.
+    /// Whether the operation needs a writable connection, so that clients of the read-only service
+    /// (`cib_ro`) are refused.
     pub fn needs_privilege(self) -> bool {
         self.info().privileged
     }
@@ -167,7 +168,8 @@ bitflags! {
         const SCORE_UPDATE = 1 << 11;
         /// The client waits for the reply.
         const SYNC_CALL = 1 << 12;
-        /// The stamps, such as `cib-last-written`, are not updated.
+        /// The attributes that record when and by whom the CIB was last changed, such as
+        /// `cib-last-written`, are not updated.
         const NO_MTIME = 1 << 13;
         /// Subscribers get no diff notification.
         const INHIBIT_NOTIFY = 1 << 16;
@@ -224,9 +226,9 @@ pub struct Call<'a> {
     /// The remaining XPath steps, if several requests share one budget. With `None`, each request
     /// has its own.
     pub budget: Option<&'a Cell<u64>>,
-    /// The node that received the request has admitted it already. It is then
-    /// executed as Pacemaker 2.1 would, so that all nodes get the same CIB. See
-    /// [`crate::Cib::admit`].
+    /// Whether the node that received the request has already checked it with
+    /// [`crate::Cib::admit`]. That check is then not repeated, and the request is executed as
+    /// Pacemaker 2.1 would execute it, so that all nodes get the same CIB.
     pub admitted: bool,
 }
 
@@ -267,14 +269,15 @@ impl Call<'_> {
         let bits = bits.and_then(|bits| u32::try_from(bits).ok()).unwrap_or(0);
         let options = CallOptions::from_bits_retain(bits);
         let digest = request.attr("digest");
-        let set = request.attr("crm_feature_set").unwrap_or(FeatureSet::DEFAULT_TEXT);
+        let digest_feature_set =
+            request.attr("crm_feature_set").unwrap_or(FeatureSet::DEFAULT_TEXT);
         Some(Call {
             operation,
             section: request.attr("cib_section"),
             input: request.child("cib_calldata").and_then(|data| data.elements().next()),
             options,
             schema_max: request.attr("cib_schema_max").and_then(Version::from_name),
-            digest: digest.map(|digest| (digest, set)),
+            digest: digest.map(|digest| (digest, digest_feature_set)),
             increments_version: !options.contains(CallOptions::INHIBIT_BROADCAST),
             ..*template
         })

@@ -29,8 +29,8 @@ pub(crate) fn increment_version(
     // In Pacemaker, an attribute that a change removes stays until the change is committed. Its old
     // value is still read, and it reappears only if it is set to a different value.
     let removed_value = |document: &Document, field: &str| -> Option<String> {
-        let log = document.changes().filter(|_| document.root().attr(field).is_none())?;
-        log.before().root().attr(field).map(str::to_owned)
+        let change_log = document.changes().filter(|_| document.root().attr(field).is_none())?;
+        change_log.before().root().attr(field).map(str::to_owned)
     };
     let next = |document: &Document, field: &str| {
         let old = || number(document.changes()?.before().root(), field);
@@ -54,8 +54,8 @@ pub(crate) fn increment_version(
 pub(crate) fn update_stamps(document: &mut Document, call: &Call<'_>) -> Result<(), EditError> {
     let root = document.root().id();
     document.set_attr(root, "cib-last-written", call.stamp)?;
-    let named = document.root().attr("validate-with").and_then(schema::Version::from_name);
-    if named.is_none_or(|version| version < schema::Version::new(1, 2)) {
+    let schema_version = document.root().attr("validate-with").and_then(schema::Version::from_name);
+    if schema_version.is_none_or(|version| version < schema::Version::new(1, 2)) {
         return Ok(());
     }
     let stamps = [
@@ -76,12 +76,13 @@ pub(crate) fn update_stamps(document: &mut Document, call: &Call<'_>) -> Result<
     Ok(())
 }
 
-/// Evaluates the increments, such as `x="x++"`, that the open change has stored literally. They
-/// count from 0, as in Pacemaker 2.1.7 and earlier.
+/// Evaluates the increments, such as `x="x++"`, that the uncommitted edits have stored literally,
+/// and returns the effect of doing so. Increments count from 0, as in Pacemaker 2.1.7 and earlier.
 pub(crate) fn expand_new_values(document: &mut Document) -> Result<NetEffect, EditError> {
-    let Some(log) = document.changes() else { return Ok(NetEffect::default()) };
-    let new = log.created(document).flat_map(|top| std::iter::once(top).chain(top.descendants()));
-    let all = new.chain(log.with_attrs_changed(document));
+    let Some(change_log) = document.changes() else { return Ok(NetEffect::default()) };
+    let new =
+        change_log.created(document).flat_map(|top| std::iter::once(top).chain(top.descendants()));
+    let all = new.chain(change_log.with_attrs_changed(document));
     let mut found: Vec<(NodeId, String, String)> = Vec::new();
     for node in all {
         for attr in node.attrs().filter(|attr| attr.value.contains('+')) {
@@ -109,28 +110,28 @@ pub(crate) struct NetEffect {
 /// Determines the net effect of a change log, in which edits may cancel each other out. The cost is
 /// proportional to the touched nodes. If the log has moves, or both deletions and creations, the
 /// whole documents are compared.
-pub(crate) fn net_effect(log: &Changes, after: &Document) -> NetEffect {
+pub(crate) fn net_effect(change_log: &Changes, after: &Document) -> NetEffect {
     let mut effect = NetEffect::default();
     let mut record = |node: NodeRef<'_>| {
         effect.any = true;
         effect.configuration |= is_configuration(node);
     };
-    for node in log.with_attrs_changed(after) {
-        if !node.attrs().eq(log.before().node(node.id()).attrs()) {
+    for node in change_log.with_attrs_changed(after) {
+        if !node.attrs().eq(change_log.before().node(node.id()).attrs()) {
             record(node);
         }
     }
-    let created: Vec<_> = log.created(after).collect();
-    let (removed, moved) = (log.deleted().count(), log.moved(after).count());
+    let created: Vec<_> = change_log.created(after).collect();
+    let (removed, moved) = (change_log.deleted().count(), change_log.moved(after).count());
     if removed == 0 && moved == 0 {
         created.into_iter().for_each(&mut record);
         return effect;
     }
     if created.is_empty() && moved == 0 {
-        log.deleted().for_each(&mut record);
+        change_log.deleted().for_each(&mut record);
         return effect;
     }
-    let Some(patch) = patchset::diff(log.before(), after, AttrOrder::Significant) else {
+    let Some(patch) = patchset::diff(change_log.before(), after, AttrOrder::Significant) else {
         return effect;
     };
     effect.any = true;
@@ -148,56 +149,59 @@ pub(crate) fn net_effect(log: &Changes, after: &Document) -> NetEffect {
 
 /// Every node that a change touched. Deleted nodes belong to the old document, and the others to
 /// the new one.
-fn touched<'a>(log: &'a Changes, after: &'a Document) -> impl Iterator<Item = NodeRef<'a>> {
-    let current = log.created(after).chain(log.with_attrs_changed(after)).chain(log.moved(after));
-    current.chain(log.deleted())
+fn touched<'a>(change_log: &'a Changes, after: &'a Document) -> impl Iterator<Item = NodeRef<'a>> {
+    let current = change_log
+        .created(after)
+        .chain(change_log.with_attrs_changed(after))
+        .chain(change_log.moved(after));
+    current.chain(change_log.deleted())
 }
 
 /// Whether a change touched only the status section and the root's attributes, and kept the schema.
-pub(crate) fn is_status_only(log: &Changes, after: &Document) -> bool {
+pub(crate) fn is_status_only(change_log: &Changes, after: &Document) -> bool {
     let root = after.root().id();
     let is_status_or_root = |node: NodeRef<'_>| {
         node.id() == root || top_section(node).is_some_and(|top| top.is("status"))
     };
     let keeps_schema =
-        after.root().attr("validate-with") == log.before().root().attr("validate-with");
-    keeps_schema && touched(log, after).all(is_status_or_root)
+        after.root().attr("validate-with") == change_log.before().root().attr("validate-with");
+    keeps_schema && touched(change_log, after).all(is_status_or_root)
 }
 
 /// [CIB-8] Whether a change affects what is stored on disk: anything except the status section,
 /// `num_updates` and the stamps.
-pub(crate) fn belongs_on_disk(log: &Changes, after: &Document) -> bool {
+pub(crate) fn belongs_on_disk(change_log: &Changes, after: &Document) -> bool {
     fn stored_attrs(document: &Document) -> impl Iterator<Item = (&str, &str)> {
         let attrs = document.root().attrs().filter(|attr| !is_volatile(attr.name));
         attrs.map(|attr| (attr.name, attr.value))
     }
     let sorted = |document| stored_attrs(document).collect::<BTreeSet<_>>();
     let root = after.root().id();
-    let mut others = touched(log, after).filter(|node| node.id() != root);
+    let mut others = touched(change_log, after).filter(|node| node.id() != root);
     others.any(|node| top_section(node).is_none_or(|top| !top.is("status")))
-        || stored_attrs(log.before()).ne(stored_attrs(after))
-            && sorted(log.before()) != sorted(after)
+        || stored_attrs(change_log.before()).ne(stored_attrs(after))
+            && sorted(change_log.before()) != sorted(after)
 }
 
 /// The sections that a change affected, for `cib_refresh_notify`.
-pub(crate) fn changed_sections(log: &Changes, after: &Document) -> ChangedSections {
+pub(crate) fn changed_sections(change_log: &Changes, after: &Document) -> ChangedSections {
     let mut sections = ChangedSections::empty();
-    for node in touched(log, after) {
+    for node in touched(change_log, after) {
         let mut path: Vec<NodeRef<'_>> = vec![node];
         path.extend(node.ancestors());
-        let name = |level: usize| path.iter().rev().nth(level).map(|node| node.name());
+        let name = |depth: usize| path.iter().rev().nth(depth).map(|node| node.name());
         sections |= match (name(1), name(2)) {
             (Some("status"), _) => ChangedSections::STATUS,
             (Some("configuration"), Some("nodes")) => ChangedSections::NODES,
             (Some("configuration"), Some("alerts")) => ChangedSections::ALERTS,
-            (Some("configuration"), None) if log.is_new(node) => {
+            (Some("configuration"), None) if change_log.is_new(node) => {
                 ChangedSections::NODES | ChangedSections::ALERTS
             }
             _ => ChangedSections::empty(),
         };
     }
     // A section that was deleted and created again may be unchanged.
-    if log.deleted().next().is_some() && log.created(after).next().is_some() {
+    if change_log.deleted().next().is_some() && change_log.created(after).next().is_some() {
         let all = [
             (ChangedSections::NODES, "nodes"),
             (ChangedSections::ALERTS, "alerts"),
@@ -209,7 +213,7 @@ pub(crate) fn changed_sections(log: &Changes, after: &Document) -> ChangedSectio
                 let found = section::find(document, Some(name));
                 found.map(|found| digest::v2(found, Escaping::Current))
             };
-            if digest(log.before()) == digest(after) {
+            if digest(change_log.before()) == digest(after) {
                 sections.remove(flag);
             }
         }

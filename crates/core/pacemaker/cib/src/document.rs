@@ -57,8 +57,10 @@ impl Cib {
     }
 
     /// An empty CIB, as `cibadmin --empty` prints it.
-    pub fn empty(level: FeatureSet, newest_schema: schema::Version, epoch: u32) -> Self {
-        Self::new(skeleton(level, newest_schema, epoch).expect("names and values that XML has"))
+    pub fn empty(feature_set: FeatureSet, newest_schema: schema::Version, epoch: u32) -> Self {
+        Self::new(
+            skeleton(feature_set, newest_schema, epoch).expect("names and values that XML has"),
+        )
     }
 
     /// Maintains an index of IDs from now on, so that a change finds an element by its ID without a
@@ -83,9 +85,9 @@ impl Cib {
     }
 
     /// The digest that nodes with this feature set use in ping replies and full syncs.
-    pub fn digest(&self, level: FeatureSet) -> String {
+    pub fn digest(&self, feature_set: FeatureSet) -> String {
         let root = self.document.root();
-        patchset::digest_for(root, Some(&level.to_string()), Escaping::of(level))
+        patchset::digest_for(root, Some(&feature_set.to_string()), Escaping::of(feature_set))
     }
 
     /// Validates the CIB against its schema, which must not be newer than `newest`. As in
@@ -178,8 +180,9 @@ impl Cib {
         }
     }
 
-    /// Executes one operation inside the document's open change, then authorizes it, increments the
-    /// version and validates the result. The caller commits or rolls back.
+    /// Executes one operation, then authorizes it, increments the version and validates the result.
+    /// The caller must have called `Document::begin`, and commits or rolls back the edits
+    /// afterwards.
     fn execute(&mut self, call: &Call<'_>) -> Result<PendingChange, Refusal> {
         let view = access::search_view(&self.document, call)?;
         let restricted = access::is_restricted(&self.document, call);
@@ -191,7 +194,7 @@ impl Cib {
         let log = self.document.changes().expect("an open change");
         access::refuse_guesses(log, &self.document, stated, call)?;
         access::authorize(log, &self.document, call)?;
-        self.check_level(call)?;
+        self.check_feature_set(call)?;
         // Check this before the version is incremented, which could hide a decrease. The refusal is
         // returned further down, with the patchset.
         let version_error = self.check_version().err();
@@ -235,18 +238,18 @@ impl Cib {
 
     /// [CIB-5] Refuses a feature set above the limit, and a version that has decreased.
     fn check_limits(&self, call: &Call<'_>) -> Result<(), Refusal> {
-        self.check_level(call)?;
+        self.check_feature_set(call)?;
         self.check_version()
     }
 
-    fn check_level(&self, call: &Call<'_>) -> Result<(), Refusal> {
+    fn check_feature_set(&self, call: &Call<'_>) -> Result<(), Refusal> {
         let root = self.document.root();
-        let level = root.attr("crm_feature_set").map(FeatureSet::parse);
-        if let (Some(level), Some(limit)) = (level, call.max_feature_set)
-            && level > limit
+        let feature_set = root.attr("crm_feature_set").map(FeatureSet::parse);
+        if let (Some(feature_set), Some(limit)) = (feature_set, call.max_feature_set)
+            && feature_set > limit
         {
             let reason =
-                format!("feature set {level} is newer than the highest supported ({limit})");
+                format!("feature set {feature_set} is newer than the highest supported ({limit})");
             return Err(Refusal::new(errno::EPROTONOSUPPORT, reason));
         }
         Ok(())
@@ -268,7 +271,7 @@ impl Cib {
         Ok(())
     }
 
-    /// The patchset of the open change. If the request supplied a whole document, Pacemaker
+    /// The patchset of the uncommitted edits. If the request supplied a whole document, Pacemaker
     /// compares the old and new documents, so a different order of attributes counts as a change.
     fn patch(&self, call: &Call<'_>, is_whole_document: bool) -> Option<Document> {
         let log = self.document.changes()?;
@@ -279,15 +282,15 @@ impl Cib {
         if call.wants_digest {
             // Use the resulting CIB's feature set, because the receiver reads it from there.
             let root = self.document.root();
-            let set = root.attr("crm_feature_set");
-            let digest = patchset::digest_for(root, set, Escaping::of(call.level));
+            let cib_feature_set = root.attr("crm_feature_set");
+            let digest = patchset::digest_for(root, cib_feature_set, Escaping::of(call.level));
             patchset::set_digest(&mut patch, &digest);
         }
         Some(patch)
     }
 
-    /// [CIB-7] Validates the open change. A change of only the status section is skipped, because
-    /// the schema does not constrain that section.
+    /// [CIB-7] Validates the uncommitted edits. A change of only the status section is skipped,
+    /// because the schema does not constrain that section.
     fn validate_change(&mut self, call: &Call<'_>) -> Result<ValidityUpdate, Refusal> {
         let is_status = call.section.is_some_and(|name| name.eq_ignore_ascii_case("status"));
         let log = self.document.changes().expect("an open change");

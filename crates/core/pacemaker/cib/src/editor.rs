@@ -8,7 +8,7 @@ use pcmk_types::FeatureSet;
 /// The document while an operation edits it.
 pub(crate) struct Editor<'d> {
     pub(crate) document: &'d mut Document,
-    pub(crate) level: FeatureSet,
+    pub(crate) feature_set: FeatureSet,
     /// Whether an edit raises the epoch, by the rules of the feature set. Some configuration
     /// changes do not.
     pub(crate) raises_epoch: bool,
@@ -18,22 +18,23 @@ pub(crate) struct Editor<'d> {
     /// The restricted user's view, if the operation must search there instead of the document
     /// [CIB-10].
     pub(crate) view: Option<Document>,
-    /// The elements for which the request stated a value that they had, or may have had, already
-    /// [CIB-13]. It is `None` for an unrestricted user.
+    /// The elements for which the request gave attribute values without changing them, so that its
+    /// success could confirm a guess of hidden values [CIB-13]. `None` for an unrestricted user.
     pub(crate) stated: Option<Vec<NodeId>>,
 }
 
 impl<'d> Editor<'d> {
     pub(crate) fn new(
         document: &'d mut Document,
-        level: FeatureSet,
+        feature_set: FeatureSet,
         view: Option<Document>,
     ) -> Self {
         let (raises_epoch, dirty, stated) = (false, false, None);
-        Self { document, level, raises_epoch, dirty, view, stated }
+        Self { document, feature_set, raises_epoch, dirty, view, stated }
     }
 
-    /// Records that the request states the values of an element. New elements are not secret.
+    /// Adds an element to `stated`, unless this request has created it and so knows its values
+    /// anyway.
     pub(crate) fn mark_stated(&mut self, node: NodeId) {
         let is_new = |document: &Document| {
             document.changes().is_some_and(|log| log.is_new(document.node(node)))
@@ -81,7 +82,7 @@ impl<'d> Editor<'d> {
     /// once the element gets an attribute.
     pub(crate) fn add_element(&mut self, parent: NodeId, name: &str) -> Result<NodeId, EditError> {
         let node = self.document.add_element(parent, name)?;
-        if self.level.counts_copies() {
+        if self.feature_set.counts_copies() {
             self.mark_changed(node);
         }
         Ok(node)
@@ -95,7 +96,7 @@ impl<'d> Editor<'d> {
     ) -> Result<NodeId, EditError> {
         let node = self.document.insert_copy(parent, None, source)?;
         self.dirty = true;
-        if self.level.counts_copies() {
+        if self.feature_set.counts_copies() {
             self.mark_changed(node);
         }
         Ok(node)
@@ -154,7 +155,8 @@ pub(crate) fn has_values(node: NodeRef<'_>) -> bool {
     node.attrs().any(|attr| attr.name != "id")
 }
 
-/// Removes the text nodes from everything that the open change created. A CIB has no text.
+/// Removes the text nodes from everything that the uncommitted edits have created. A CIB has no
+/// text.
 pub(crate) fn strip_text(document: &mut Document) -> Result<(), EditError> {
     let Some(log) = document.changes() else { return Ok(()) };
     let new = log.created(document);

@@ -10,8 +10,8 @@
 //! ```
 //!
 //! # Invariants
-//! - A refused request leaves the document unchanged, byte for byte. Every edit is made inside an
-//!   open change of the document, which is rolled back.
+//! - A refused request leaves the document unchanged, byte for byte. Every edit is made in an *open
+//!   change*, which starts with `Document::begin` and is committed only if the request succeeds.
 //! - Nodes that execute the same requests on the same document at the same feature set get the same
 //!   document, except for the stamps, which digests omit.
 //! - The cost of a request is proportional to what it changes, not to the size of the document. The

@@ -108,8 +108,8 @@ impl From<Refusal> for Outcome {
 }
 
 impl From<ha_xml::EditError> for Refusal {
-    /// The document has reached one of its size limits. Pacemaker has no such limits, and so no
-    /// code for them.
+    /// Refuses a request that would make the document exceed one of its size limits. The code is
+    /// `EMSGSIZE`, because Pacemaker has no such limits and no specific code for them.
     fn from(error: ha_xml::EditError) -> Self {
         Self::new(errno::EMSGSIZE, error.to_string())
     }

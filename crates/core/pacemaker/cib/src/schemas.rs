@@ -17,12 +17,13 @@ pub fn newest_schema(feature_set: FeatureSet) -> Version {
 
 /// The newest schema that a node uses for a CIB, given the newest one in its schema directory.
 ///
-/// Schema 4.0 depends on the CIB alone. Its file must not be installed where Pacemaker 2's
-/// libraries are, because they would then require that schema of every CIB.
+/// Whether schema 4.0 is used depends only on the CIB, not on the installed files. Its file must
+/// not be installed next to Pacemaker 2's libraries, because they would then require that schema of
+/// every CIB.
 pub fn usable_schema(installed: Version, cib: NodeRef<'_>) -> Version {
     let feature_set = FeatureSet::parse_or_zero(cib.attr("crm_feature_set"));
-    let named = cib.attr("validate-with").and_then(Version::from_name);
-    if feature_set.has_schema_4_0() || named == Some(Version::V4_0) {
+    let cib_schema = cib.attr("validate-with").and_then(Version::from_name);
+    if feature_set.has_schema_4_0() || cib_schema == Some(Version::V4_0) {
         Version::V4_0
     } else {
         installed.min(Version::V3_10)
@@ -33,17 +34,17 @@ pub fn usable_schema(installed: Version, cib: NodeRef<'_>) -> Version {
 pub fn too_new(cib: NodeRef<'_>) -> Option<String> {
     let feature_set = FeatureSet::parse_or_zero(cib.attr("crm_feature_set"));
     let schema = cib.attr("validate-with").and_then(Version::from_name);
-    let (what, limit) = match schema.filter(|schema| *schema > Version::V4_0) {
+    let (requirement, limit) = match schema.filter(|schema| *schema > Version::V4_0) {
         Some(schema) => (format!("schema {schema}"), Version::V4_0.to_string()),
         None if feature_set <= FeatureSet::HIGHEST => return None,
         None => (format!("feature set {feature_set}"), FeatureSet::HIGHEST.to_string()),
     };
     Some(format!(
-        "The CIB has {what}, which is newer than this release of Systole supports ({limit})"
+        "The CIB has {requirement}, which is newer than this release of Systole supports ({limit})"
     ))
 }
 
-/// The feature set of a new CIB. The build's layout selects it through the newest installed schema.
+/// The feature set of a new CIB: Pacemaker 3's if schema 4.0 is installed, otherwise the default.
 pub fn initial_feature_set(installed: Version) -> FeatureSet {
     if installed >= Version::V4_0 { FeatureSet::PACEMAKER_3 } else { FeatureSet::DEFAULT }
 }

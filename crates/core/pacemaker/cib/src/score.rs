@@ -10,7 +10,7 @@ use pcmk_types::score::{add_scores, increment_score, parse_score};
 /// Sources: `expand_plus_plus` in `lib/common/xml.c` of Pacemaker 2.1.5, and `pcmk__xe_set_score`
 /// of 2.1.9.
 pub(crate) fn expand(
-    level: FeatureSet,
+    feature_set: FeatureSet,
     name: &str,
     value: &str,
     old: Option<&str>,
@@ -22,7 +22,7 @@ pub(crate) fn expand(
         None if operator.starts_with('+') => 1,
         None => return None,
     };
-    let sum = if level.edits_leniently() { increment_score } else { add_scores };
+    let sum = if feature_set.edits_leniently() { increment_score } else { add_scores };
     Some(sum(parse_score(old).unwrap_or(0), add).to_string())
 }
 
@@ -39,7 +39,7 @@ mod tests {
 
     #[test]
     fn increments_are_scores() {
-        let at = |level, value, old| expand(level, "x", value, old);
+        let at = |feature_set, value, old| expand(feature_set, "x", value, old);
         let new = FeatureSet::HIGHEST;
         assert_eq!(at(new, "x++", Some("5")).as_deref(), Some("6"));
         assert_eq!(at(new, "x+=3", Some("5")).as_deref(), Some("8"));

@@ -5,13 +5,13 @@ use pcmk_types::FeatureSet;
 
 /// Builds an empty CIB, as `createEmptyCib` in Pacemaker's `lib/cib/cib_utils.c` does.
 pub(crate) fn skeleton(
-    level: FeatureSet,
+    feature_set: FeatureSet,
     newest_schema: schema::Version,
     epoch: u32,
 ) -> Result<Document, EditError> {
     let mut new = Document::new("cib")?;
     let root = new.root().id();
-    new.set_attr(root, "crm_feature_set", &level.to_string())?;
+    new.set_attr(root, "crm_feature_set", &feature_set.to_string())?;
     new.set_attr(root, "validate-with", &newest_schema.name())?;
     new.set_attr(root, "epoch", &epoch.to_string())?;
     new.set_attr(root, "num_updates", "0")?;

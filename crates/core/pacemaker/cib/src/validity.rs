@@ -13,11 +13,12 @@ use crate::outcome::Refusal;
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Validity(Option<Arc<ValidState>>);
 
-/// The document is valid for this validator, and has these IDs and references.
+/// The result of a successful validation: the validator that accepted the document, and the counts
+/// of the document's IDs and references.
 #[derive(Debug, Clone)]
 struct ValidState {
     validator: Validator,
-    names: IdCounts,
+    id_counts: IdCounts,
 }
 
 /// How a validated change affects the cache. It is applied when the change is committed.
@@ -33,15 +34,15 @@ pub(crate) enum ValidityUpdate {
 }
 
 impl Validity {
-    /// Validates the document with its open change. If it was valid for the same schema before,
-    /// only the change is checked.
+    /// Validates the document, including its uncommitted edits. If it was valid for the same schema
+    /// before them, only the edits are checked.
     pub(crate) fn check(
         &mut self,
         document: &mut Document,
         newest: Version,
     ) -> Result<ValidityUpdate, Refusal> {
-        let named = document.root().attr("validate-with");
-        let version = match named {
+        let schema_name = document.root().attr("validate-with");
+        let version = match schema_name {
             None => {
                 // Pacemaker tries each schema that it knows, and the last one accepts anything.
                 let root = document.root().id();
@@ -59,21 +60,22 @@ impl Validity {
                 supported.ok_or_else(|| unknown_schema(name, newest))?
             }
         };
-        let log =
-            document.changes().filter(|log| log.before().root().attr("validate-with") == named);
+        let log = document
+            .changes()
+            .filter(|log| log.before().root().attr("validate-with") == schema_name);
         if let (Some(state), Some(log)) = (&mut self.0, log)
             && state.validator.version() == version
         {
-            let ValidState { validator, names } = Arc::make_mut(state);
-            let change = validator.validate_changes(names, document, log);
+            let ValidState { validator, id_counts } = Arc::make_mut(state);
+            let change = validator.validate_changes(id_counts, document, log);
             return change
                 .map(ValidityUpdate::Incremental)
                 .map_err(|violations| invalid(version, violations));
         }
         let mut validator = Validator::new(version);
-        let names =
+        let id_counts =
             validator.validate(document).map_err(|violations| invalid(version, violations))?;
-        Ok(ValidityUpdate::Replace(Self(Some(Arc::new(ValidState { validator, names })))))
+        Ok(ValidityUpdate::Replace(Self(Some(Arc::new(ValidState { validator, id_counts })))))
     }
 
     /// Applies an update to the cache, and returns the update that undoes it.
@@ -83,7 +85,7 @@ impl Validity {
             ValidityUpdate::Incremental(change) => {
                 let state = self.0.as_mut().expect("an incremental update has a cached state");
                 let undo = change.clone().inverted();
-                Arc::make_mut(state).names.apply(change);
+                Arc::make_mut(state).id_counts.apply(change);
                 ValidityUpdate::Incremental(undo)
             }
             ValidityUpdate::Replace(new) => ValidityUpdate::Replace(std::mem::replace(self, new)),
@@ -93,18 +95,18 @@ impl Validity {
 
 fn unknown_schema(name: &str, newest: Version) -> Refusal {
     let truncated: String = name.chars().take(60).collect();
-    let what = match Version::from_name(name) {
+    let reason = match Version::from_name(name) {
         Some(Version::V4_0) => format!("schema {truncated:?} needs feature set 3.20.0 or higher"),
         Some(version) if version > Version::V4_0 => {
             format!("schema {truncated:?} is newer than this release of Systole supports (4.0)")
         }
         _ => format!("unknown schema {truncated:?}; the newest supported is {newest}"),
     };
-    Refusal::new(ReturnCode::SCHEMA_VALIDATION, what)
+    Refusal::new(ReturnCode::SCHEMA_VALIDATION, reason)
 }
 
 fn invalid(version: Version, violations: Vec<Violation>) -> Refusal {
     let first = violations.first().map(ToString::to_string).unwrap_or_default();
-    let what = format!("validation against schema {version} failed: {first}");
-    Refusal { violations, ..Refusal::new(ReturnCode::SCHEMA_VALIDATION, what) }
+    let reason = format!("validation against schema {version} failed: {first}");
+    Refusal { violations, ..Refusal::new(ReturnCode::SCHEMA_VALIDATION, reason) }
 }

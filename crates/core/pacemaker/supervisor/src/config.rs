@@ -38,7 +38,7 @@ pub struct Config {
 }
 
 impl Config {
-    /// The setup for a flight recording.
+    /// Encodes the configuration for a flight recording.
     pub fn encode(&self) -> Vec<u8> {
         let Self {
             daemon_dir,

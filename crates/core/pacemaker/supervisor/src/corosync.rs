@@ -30,7 +30,7 @@ impl CorosyncLink {
     }
 
     /// Handles an input from Corosync, or returns any other input.
-    pub(crate) fn take(&mut self, now: Now, input: Input<NoJob>) -> Option<Input<NoJob>> {
+    pub(crate) fn handle_input(&mut self, now: Now, input: Input<NoJob>) -> Option<Input<NoJob>> {
         self.cluster.handle_input(now, input)
     }
 
@@ -59,7 +59,8 @@ impl CorosyncLink {
         false
     }
 
-    /// Whether the running Corosync has been told to admit the cluster group.
+    /// Whether the running Corosync has been configured to accept connections from the cluster
+    /// group.
     pub(crate) fn admits_cluster_group(&self) -> bool {
         self.cluster.is_cmap_ready()
     }

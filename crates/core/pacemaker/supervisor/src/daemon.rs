@@ -36,7 +36,7 @@ pub struct Supervisor {
     phase: Phase,
     /// Whether the phase `Running` was reached. Every later start of a subdaemon is a respawn.
     has_started: bool,
-    /// In the order of [`SUBDAEMONS`]. All parts refer to a subdaemon by its index.
+    /// The subdaemons, in the order of [`SUBDAEMONS`]. All parts refer to a subdaemon by its index.
     subdaemons: Vec<Subdaemon>,
     probes: Probes,
     discovery: Discovery,
@@ -147,7 +147,8 @@ impl Supervisor {
         }
     }
 
-    /// A started or adopted subdaemon is running, which a startup or shutdown may be waiting for.
+    /// Records that a started or adopted subdaemon is running, and continues the startup or
+    /// shutdown that may be waiting for it.
     fn on_running(&mut self, now: Now, process: ProcessId, pid: u32) {
         let Some(index) = self.index_of(process) else { return };
         self.subdaemons[index].on_running(&mut self.rt, process, pid);
@@ -237,7 +238,8 @@ impl Supervisor {
         }
     }
 
-    /// The last step, once sbd has seen the shutdown or need not see it.
+    /// Exits, after any configured delay. After a fatal error without such a delay, Corosync is
+    /// asked to shut down first. This is called once sbd has seen the shutdown or need not see it.
     fn finish_shutdown(&mut self, now: Now) {
         debug_assert_eq!(self.phase, Phase::Stopped);
         if self.shutdown.begin_delay(&mut self.rt, now) {
@@ -259,11 +261,11 @@ impl Core for Supervisor {
     type Output = Output<NoJob>;
 
     fn handle(&mut self, now: Now, input: Self::Input) {
-        let Some(input) = self.queries.take(now, input) else { return };
+        let Some(input) = self.queries.handle_input(now, input) else { return };
         if self.phase == Phase::StoppingCorosync && self.corosync.is_disconnect(&input) {
             return self.shutdown.exit(&mut self.rt);
         }
-        match self.corosync.take(now, input) {
+        match self.corosync.handle_input(now, input) {
             Some(Input::Accepted { conn, service, peer }) => {
                 self.server.accept(conn, &service, peer);
             }

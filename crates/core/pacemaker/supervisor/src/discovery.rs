@@ -26,11 +26,12 @@ pub(crate) struct Discovery {
 impl Discovery {
     /// Searches the process table for the executable of a subdaemon that has not responded.
     pub(crate) fn search(&mut self, rt: &mut Runtime, index: usize, program: String) {
-        let search = rt.order(|process| ProcessCommand::Find { process, program });
+        let search = rt.send_process_command(|process| ProcessCommand::Find { process, program });
         self.searches.insert(search, index);
     }
 
-    /// Handles the result of such a search. Returns whether it has settled a subdaemon's state.
+    /// Handles the result of a search of the process table. Returns whether it has settled a
+    /// subdaemon's state.
     pub(crate) fn on_found(
         &mut self,
         rt: &mut Runtime,

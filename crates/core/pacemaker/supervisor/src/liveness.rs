@@ -18,13 +18,13 @@ const MAX_FAILURES: u32 = 5;
 struct CheckHistory {
     /// The number of consecutive failed checks.
     failures: u32,
-    /// It has refused a check for lack of memory, and has accepted none since.
+    /// Whether the subdaemon has refused a check for lack of memory, and has accepted none since.
     lacks_memory: bool,
 }
 
 #[derive(Debug)]
 pub(crate) struct LivenessChecks {
-    /// In the order of [`SUBDAEMONS`].
+    /// The history of each subdaemon, in the order of [`SUBDAEMONS`].
     histories: [CheckHistory; SUBDAEMONS.len()],
     /// The index of the subdaemon that is checked next.
     next: usize,
@@ -106,8 +106,9 @@ impl LivenessChecks {
                 rt.log(Level::Error, text);
                 self.on_failure(rt, now, index, subdaemon);
             }
-            // A subdaemon that refuses a connection is alive, and still serves those that it has. A
-            // replacement could not connect to anything, so killing it would take the node down.
+            // A subdaemon that refuses a connection is alive, and still serves its existing
+            // clients. A replacement could not connect to anything, so killing the subdaemon would
+            // take the node down.
             ProbeResult::Failed(reason) if is_refused_for_memory(reason) => {
                 self.reset(index);
                 self.record_progress(now);

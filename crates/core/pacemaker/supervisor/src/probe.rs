@@ -13,7 +13,8 @@ use crate::runtime::Runtime;
 use crate::subdaemon::SUBDAEMONS;
 
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
-/// Lies above the connection numbers of the Corosync link and of the query responder.
+/// The first connection number for probes, which lies above those of the Corosync link and of the
+/// query responder.
 const FIRST_CONN: u64 = 1 << 31;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

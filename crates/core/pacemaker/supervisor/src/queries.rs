@@ -6,10 +6,12 @@ use sansio::{Core, Mono, NoJob, Now};
 
 use crate::config::Config;
 
-/// Lies between the connection numbers of the Corosync link and those of the probes.
+/// The start of the responder's connection numbers, which lie between those of the Corosync link
+/// and those of the probes.
 const FIRST_CONN: Conn = Conn(3 << 29);
 
-/// Does nothing until it is started, or if no query program is configured.
+/// The responder for queries from other nodes. It is `None` until it is started, and if no query
+/// program is configured.
 #[derive(Debug, Default)]
 pub(crate) struct Queries(Option<Responder>);
 
@@ -21,7 +23,7 @@ impl Queries {
     }
 
     /// Handles an input for the responder, or returns any other input.
-    pub(crate) fn take(&mut self, now: Now, input: Input<NoJob>) -> Option<Input<NoJob>> {
+    pub(crate) fn handle_input(&mut self, now: Now, input: Input<NoJob>) -> Option<Input<NoJob>> {
         match &mut self.0 {
             Some(responder) if responder.owns(&input) => {
                 responder.handle(now, input);

@@ -5,8 +5,9 @@ use std::time::Duration;
 use sansio::edge::{Level, Output, ProcessCommand, ProcessId};
 use sansio::{Mono, NoJob, Now, Outbox, TimerTable};
 
-/// The most outputs of one input: a few log messages and process orders for each subdaemon.
-const OUTPUTS_MAX: usize = 256;
+/// The most outputs that one input can cause: a few log messages and process commands for each
+/// subdaemon.
+const MAX_OUTPUTS: usize = 256;
 
 pub(crate) const SIGABRT: i32 = 6;
 pub(crate) const SIGKILL: i32 = 9;
@@ -53,7 +54,7 @@ pub(crate) struct Runtime {
 
 impl Runtime {
     pub(crate) fn new() -> Self {
-        Self { out: Outbox::with_bound(OUTPUTS_MAX), timers: TimerTable::new(), last_process: 0 }
+        Self { out: Outbox::with_bound(MAX_OUTPUTS), timers: TimerTable::new(), last_process: 0 }
     }
 
     pub(crate) fn push(&mut self, output: Output<NoJob>) {
@@ -72,12 +73,15 @@ impl Runtime {
         self.push(Output::Exit { code: status as u8 });
     }
 
-    /// Sends a process order under a new handle, and returns that handle. The driver's events about
-    /// the process or the search refer to it.
-    pub(crate) fn order(&mut self, order: impl FnOnce(ProcessId) -> ProcessCommand) -> ProcessId {
+    /// Sends a process command with a new handle, and returns that handle. The driver's events
+    /// about the process or the search refer to it.
+    pub(crate) fn send_process_command(
+        &mut self,
+        command: impl FnOnce(ProcessId) -> ProcessCommand,
+    ) -> ProcessId {
         self.last_process += 1;
         let process = ProcessId(self.last_process);
-        self.push(Output::Process(order(process)));
+        self.push(Output::Process(command(process)));
         process
     }
 

@@ -1,7 +1,8 @@
 //! Tracks the sbd process, and synchronizes startup and shutdown with it [PCMKD-9].
 //!
-//! sbd pings pacemakerd. If it synchronizes, its first ping permits the subdaemons to start, and it
-//! resets the node if pacemakerd exits before a ping has shown a completed shutdown.
+//! sbd pings pacemakerd. If sbd is configured to synchronize, its first ping permits the subdaemons
+//! to start, and it resets the node if pacemakerd exits before a ping has shown a completed
+//! shutdown.
 
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ enum State {
     Absent,
     /// This search of the process table is pending.
     Searching(ProcessId),
-    /// It was found, and the driver has not confirmed the adoption yet.
+    /// sbd's process was found, and the driver has not confirmed its adoption yet.
     Adopting(ProcessId),
     Running {
         process: ProcessId,
@@ -34,7 +35,7 @@ pub(crate) struct Sbd {
     sync_setting: Option<bool>,
     /// Whether sbd has sent a ping, which shows that it synchronizes.
     has_pinged: bool,
-    /// The connection on which sbd was told that the shutdown is complete.
+    /// The connection on which sbd was notified that the shutdown is complete.
     notified_conn: Option<Conn>,
 }
 
@@ -44,7 +45,10 @@ impl Sbd {
     }
 
     pub(crate) fn search(&mut self, rt: &mut Runtime) {
-        let search = rt.order(|process| ProcessCommand::Find { process, program: PROGRAM.into() });
+        let search = rt.send_process_command(|process| ProcessCommand::Find {
+            process,
+            program: PROGRAM.into(),
+        });
         self.state = State::Searching(search);
     }
 
@@ -58,9 +62,9 @@ impl Sbd {
             return false;
         }
         self.state = match pids.first() {
-            Some(&pid) => {
-                State::Adopting(rt.order(|process| ProcessCommand::Adopt { process, pid }))
-            }
+            Some(&pid) => State::Adopting(
+                rt.send_process_command(|process| ProcessCommand::Adopt { process, pid }),
+            ),
             None => State::Absent,
         };
         true
@@ -132,7 +136,8 @@ impl Sbd {
         self.notified_conn = Some(conn);
     }
 
-    /// Returns whether the closed connection is that one, which means that sbd has read the state.
+    /// Returns whether the closed connection is the one on which sbd was notified of the completed
+    /// shutdown. sbd has then read that state.
     pub(crate) fn on_closed(&mut self, conn: Conn) -> bool {
         self.notified_conn.take_if(|notified| *notified == conn).is_some()
     }

@@ -68,7 +68,7 @@ impl Shutdown {
                     }
                     return false;
                 }
-                // It is terminated as soon as it is running.
+                // A starting subdaemon is terminated as soon as it is running.
                 ProcessState::Starting(_) => return false,
                 // This also cancels a pending respawn.
                 ProcessState::Down

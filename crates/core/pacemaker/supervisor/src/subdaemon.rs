@@ -5,7 +5,7 @@ use sansio::mutant;
 
 use crate::runtime::{Runtime, SIGTERM};
 
-/// A subdaemon that has exited more often is not respawned again [PCMKD-7].
+/// A subdaemon that has exited more than this many times is not respawned again [PCMKD-7].
 const MAX_RESPAWNS: u32 = 100;
 
 /// The fixed properties of a subdaemon.
@@ -125,12 +125,12 @@ impl Subdaemon {
 
     pub(crate) fn start(&mut self, rt: &mut Runtime, launch: Launch) {
         debug_assert!(self.process().is_none(), "{} would run twice", self.name());
-        self.track(rt.order(|process| ProcessCommand::Start { process, launch }));
+        self.track(rt.send_process_command(|process| ProcessCommand::Start { process, launch }));
     }
 
     /// Tracks a process that this supervisor has not started, in place of any other.
     pub(crate) fn adopt(&mut self, rt: &mut Runtime, pid: u32) {
-        self.track(rt.order(|process| ProcessCommand::Adopt { process, pid }));
+        self.track(rt.send_process_command(|process| ProcessCommand::Adopt { process, pid }));
     }
 
     fn track(&mut self, process: ProcessId) {

@@ -71,7 +71,7 @@ impl ExecutorLink {
     }
 
     /// Handles an input from the executor, or returns any other input.
-    pub(super) fn take(
+    pub(super) fn handle_input(
         &mut self,
         out: &mut Outputs,
         now: Now,

@@ -83,7 +83,7 @@ impl AttributeManager {
     }
 
     /// [ATTR-5] Applies the values from a peer's table, except those that conflict with the local
-    /// node's own values. The correct values of those are broadcast.
+    /// node's own values. For each conflict, the local value is broadcast instead.
     fn apply_sync(&mut self, now: Now, from: &str, message: &Message) {
         let is_local = self.cluster.is_local(from);
         let is_from_writer = self.voter(now).check_writer_claim(from, is_local, message);

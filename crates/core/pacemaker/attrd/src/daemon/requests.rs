@@ -148,7 +148,7 @@ impl AttributeManager {
     }
 
     fn broadcast_request(&mut self, now: Now, mut request: Message) {
-        // [ATTR-16] With this field, peers would take the request for this node's election vote.
+        // [ATTR-16] Peers would mistake a request with this field for this node's election vote.
         request.remove("crm_task");
         let call_id = request.call_id();
         let confirm = SyncPoint::of(&request) == Some(SyncPoint::Cluster);

@@ -15,7 +15,8 @@ impl AttributeTable {
         self.sync_message(false, |_, _| true)
     }
 
-    /// Call this before applying the writer's sync message, to find the values that it lacks.
+    /// Marks all values as unseen. Call this before applying the writer's sync message, so that the
+    /// values that the message lacks stay unseen.
     pub(crate) fn clear_seen(&mut self) {
         self.all_values_mut().for_each(|value| value.seen = false);
     }
@@ -62,9 +63,10 @@ impl AttributeTable {
         })
     }
 
-    /// Handles the delivery of the local node's own sync message. Updates that were in flight when
-    /// it was built were delivered before it, so the peers have just reverted them. Returns a sync
-    /// message with the current values of those. Upstream leaves the nodes inconsistent.
+    /// Handles the delivery of the local node's own sync message, and returns a new one with the
+    /// values that have changed since it was built, if any. Updates that were in flight at that
+    /// time were delivered first, so the old message has just reverted them on the peers. Upstream
+    /// leaves the nodes inconsistent.
     pub(crate) fn resync_stale(&mut self, own_sync: &Message) -> Option<Message> {
         let mut stale = BTreeSet::new();
         for element in own_sync.root().elements() {

@@ -32,7 +32,8 @@ impl Clients {
             self.refuse(conn, &request, code, out);
             return None;
         }
-        // [BASED-9] A part of a transaction is valid only inside its commit request.
+        // [BASED-9] Drop a part of a transaction that arrives alone. It is valid only inside the
+        // commit request.
         if request.has(CallOptions::TRANSACTION) {
             return None;
         }

@@ -20,13 +20,15 @@ use crate::request::Request;
 /// How many connections may be logged in. libcib opens two for each client.
 pub(crate) const MAX_REMOTE_SESSIONS: usize = 128;
 
-/// How long a client may leave its backlog unread. One large reply is already a backlog.
+/// How long a blocked client has to read its backlog before it is evicted. It is not evicted at
+/// once, because a single large reply can exceed the backlog limit.
 const BLOCKED_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The longest text that fits in a frame, together with the header and the NUL.
 const MAX_TEXT_BYTES: usize = remote_frame::MAX_BYTES - remote_frame::HEADER_BYTES - 1;
 
-/// A remote client has no local process. These IDs belong to no user, so it is never privileged.
+/// The credentials of a remote client, which has no local process. These IDs belong to no user, so
+/// the client is never privileged.
 const NO_CREDENTIALS: Credentials = Credentials { pid: 0, uid: u32::MAX, gid: u32::MAX };
 
 #[derive(Default)]
@@ -34,7 +36,7 @@ pub(super) struct RemoteSessions(BTreeMap<Conn, RemoteSession>);
 
 struct RemoteSession {
     last_request: Mono,
-    /// Set while the connection is blocked.
+    /// When the client is evicted. It is set only while the connection is blocked.
     evict_at: Option<Mono>,
 }
 
@@ -119,7 +121,8 @@ impl Clients {
             _ if request.has(CallOptions::TRANSACTION) => {}
             "register" => {}
             "cib_notify" => drop(self.subscribe(conn, &request)),
-            // A stream has no flow control, and must not fill the queue that local daemons need.
+            // Refuse changes during congestion. A TCP connection has no IPC flow control, so its
+            // requests could otherwise fill the cluster's send queue, which local daemons need.
             _ if self.is_congested && request.operation().is_some_and(Operation::modifies) => {
                 self.refuse(conn, &request, rc::EAGAIN, out);
             }
@@ -134,7 +137,7 @@ impl Clients {
         Ok(None)
     }
 
-    /// A blocked remote client has read its backlog, and is no longer due for eviction.
+    /// Cancels the eviction of a blocked remote client that has read its backlog.
     pub(crate) fn on_writable(&mut self, conn: Conn) {
         if let Some(session) = self.remote.0.get_mut(&conn) {
             session.evict_at = None;
@@ -157,7 +160,8 @@ impl Clients {
         is_sent
     }
 
-    /// The controller trusts changes by clients with a daemon's name, so these names are ignored.
+    /// Sets a remote client's name, unless it has one. Invalid names and the names of daemons are
+    /// ignored, because the controller trusts changes from clients with a daemon's name.
     fn name_remote_client(&mut self, conn: Conn, name: Option<&str>) {
         let is_allowed = |name: &&str| {
             is_valid_name(name) && !is_daemon_name(name) && !name.starts_with("pacemaker")

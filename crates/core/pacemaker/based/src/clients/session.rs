@@ -54,14 +54,15 @@ impl Notifications {
 
     /// Looks a kind up by its name in `cib_notify_type`.
     pub(super) fn from_wire(name: &str) -> Option<Self> {
-        let entry = Self::WIRE_NAMES.iter().find(|(known, _)| known.eq_ignore_ascii_case(name));
+        let entry =
+            Self::WIRE_NAMES.iter().find(|(wire_name, _)| wire_name.eq_ignore_ascii_case(name));
         entry.map(|(_, kind)| *kind)
     }
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Session {
-    /// The call whose reply the client is waiting for. A later one replaces it.
+    /// The synchronous call whose reply the client is waiting for. A later call replaces it.
     sync_call: Option<SyncCall>,
     is_daemon: bool,
     subscriptions: Notifications,
@@ -124,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn notices_are_switched_one_by_one() {
+    fn subscriptions_are_independent() {
         let mut session = Session::default();
         session.subscribe(Notifications::DIFF, true);
         session.subscribe(Notifications::REFRESH, true);

@@ -116,7 +116,8 @@ impl Based {
         reply.with_timing(timing)
     }
 
-    /// Acts on the results that show whether the nodes' CIBs differ. Returns the final result code.
+    /// Updates or starts a full sync if the result of a replacement or a patchset calls for that.
+    /// Returns the result code for the reply, which may differ from `code`.
     fn repair_divergence(
         &mut self,
         now: Now,

@@ -1,4 +1,5 @@
-//! Takes a request from a client or a peer to the nodes that execute it, and its reply back.
+//! Routes a request from a client or a peer to the nodes that execute it, and returns the reply to
+//! the requester.
 
 use cib::CallOptions;
 use messaging::cluster::ReceivedMessage;
@@ -48,8 +49,9 @@ impl Based {
         }
     }
 
-    /// The checks that only the client's node makes. They come before the broadcast, because every
-    /// node must execute a request once it has been broadcast.
+    /// Checks whether a client's request may proceed. Only the client's node makes these checks,
+    /// and before the broadcast, because every node must execute a request once it has been
+    /// broadcast.
     fn admit(&mut self, now: Now, call: &ClientRequest) -> Result<(), LegacyCode> {
         let Self { clients, cib, persistence, peers, out, .. } = self;
         clients.authorize(call.conn, call.operation)?;
@@ -57,7 +59,8 @@ impl Based {
         persistence.refuse_if_unwritable(now, call, peers.local_name(), cib, clients, out)
     }
 
-    /// Lets a client's request proceed that is still waiting for its test write.
+    /// Dispatches a client's parked request, if it has one, without waiting for its test write any
+    /// longer.
     pub(super) fn release_parked(&mut self, now: Now, conn: Conn) {
         if let Some(call) = self.persistence.take_parked(conn) {
             self.dispatch(now, &call);

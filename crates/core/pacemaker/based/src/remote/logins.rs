@@ -20,13 +20,14 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(20);
 /// How many checks may run at a time.
 const MAX_CHECKS: usize = 16;
 
-/// One host cannot occupy all checks with wrong passwords.
+/// How many checks may run at a time for one address, so that one host cannot occupy all of them
+/// with wrong passwords.
 const MAX_CHECKS_PER_ADDRESS: usize = 4;
 
 /// A connection that has not logged in.
 pub(super) struct PendingLogin {
     pub(super) address: String,
-    /// Set when the login has arrived.
+    /// The user's name, once the login message has arrived.
     pub(super) user: Option<String>,
     pub(super) client_name: Option<String>,
     /// The standard input of the check, which contains the password. It is taken when the check

@@ -61,7 +61,8 @@ impl Message {
     }
 }
 
-/// Names appear in the log, where a control character could forge a line.
+/// Whether a user or client name has a valid length and no control character. Names appear in the
+/// log, where a control character could forge a line.
 pub(crate) fn is_valid_name(text: &str) -> bool {
     (1..=MAX_NAME_BYTES).contains(&text.len()) && !text.contains(char::is_control)
 }

@@ -6,7 +6,7 @@ use sansio::edge::{Level, ListenerId, Security};
 /// The attributes of the `cib` element that enable remote access.
 pub const PORT_ATTRIBUTES: [&str; 2] = ["remote-tls-port", "remote-clear-port"];
 
-/// For each attribute, its protection and the warning about it.
+/// The security of each port in [`PORT_ATTRIBUTES`], and the sentence that describes it in the log.
 const PROTECTIONS: [(Security, &str); 2] = [
     // The driver chooses the authentication, and warns if it is anonymous.
     (Security::Anonymous, "This port is encrypted with TLS"),
@@ -63,10 +63,10 @@ impl Ports {
                     "Listening for remote CIB clients on {name}={port}, on all addresses. {risk}"
                 ),
             ),
-            Some(why) => (
+            Some(reason) => (
                 Level::Error,
                 format!(
-                    "Continuing without remote CIB access on {name}={port}: {why}. Correct this \
+                    "Continuing without remote CIB access on {name}={port}: {reason}. Correct this \
                      and restart Pacemaker on this node"
                 ),
             ),

@@ -50,7 +50,7 @@ fn recorded_messages() {
 }
 
 #[test]
-fn an_upgrade_is_the_primarys() {
+fn the_primary_coordinates_an_upgrade() {
     let text = r#"<a cib_op="cib_upgrade" cib_delegated_from="n1"/>"#;
     assert_eq!(route(text, "n1", "n1", false), PeerRoute::Ignore);
     assert_eq!(route(text, "n1", "n1", true), REPLY_TO_CLIENT);
@@ -78,7 +78,7 @@ fn what_is_for_one_node_is_performed_there() {
 }
 
 #[test]
-fn the_protocol_of_old_is_answered_by_asking_for_everything() {
+fn a_legacy_update_causes_a_full_sync() {
     let text = r#"<a cib_op="cib_apply_diff" cib_update="true" cib_isreplyto="n1"/>"#;
     assert_eq!(route(text, "n2", "n1", false), PeerRoute::LegacyUpdate);
     let text = r#"<a cib_op="cib_modify" cib_isreplyto="n1"/>"#;
@@ -101,7 +101,7 @@ fn peers_cannot_request_node_local_operations() {
 }
 
 #[test]
-fn what_a_node_does_with_itself_no_peer_asks_for() {
+fn peers_cannot_request_node_local_operations() {
     peers_cannot_request_node_local_operations();
 }
 
@@ -109,7 +109,7 @@ fn what_a_node_does_with_itself_no_peer_asks_for() {
 pub(crate) const RULES: &[fn()] = &[peers_cannot_request_node_local_operations];
 
 #[test]
-fn of_clients() {
+fn routes_of_client_requests() {
     let route_of = |name: &str, host: Option<&str>, stand_alone| {
         client_request(Operation::from_wire(name).expect("it is one"), host, "n1", stand_alone)
     };

@@ -13,7 +13,8 @@ use crate::rc;
 use crate::reply::Reply;
 use crate::request::{Request, call_data};
 
-/// Bounds the cache, because a peer can report any feature set.
+/// The most local digests that are cached. A limit is needed because a peer can report any feature
+/// set.
 const MAX_CACHED_DIGESTS: usize = 16;
 
 /// The primary's state of the latest comparison.
@@ -119,7 +120,8 @@ fn version_parts(root: Option<NodeRef<'_>>) -> [&str; 3] {
         .map(|name| root.and_then(|root| root.attr(name)).unwrap_or("_"))
 }
 
-/// Returns `None`, which compares below every version, if a part is not a number.
+/// Parses the parts of a version. Returns `None`, which compares below every version, if a part is
+/// not a number.
 fn parse_version(parts: [&str; 3]) -> Option<Vec<u64>> {
     parts.iter().map(|part| part.trim().parse().ok()).collect()
 }

@@ -24,7 +24,7 @@ fn sample(count: u64) -> Vec<u8> {
 }
 
 #[test]
-fn a_journal_comes_back() {
+fn a_journal_round_trips() {
     let journal = decode(&sample(3)).unwrap();
     assert_eq!(journal.records, [record(11), record(12), record(13)]);
     assert_eq!((journal.header.base.number, journal.tail), (10, Tail::None));
@@ -90,7 +90,7 @@ fn hostile_bytes_do_not_panic() {
 }
 
 #[test]
-fn a_note_comes_back_and_a_damaged_one_does_not() {
+fn a_base_entry_round_trips_and_a_damaged_one_is_rejected() {
     let bases = [Base { digest: [1; 16], number: 4 }, Base { digest: [2; 16], number: 9 }];
     let bytes = encode_base_entry([7; 16], &bases);
     assert_eq!(decode_base_entry(&bytes), Ok(([7; 16], bases.to_vec())));
@@ -102,7 +102,7 @@ fn a_note_comes_back_and_a_damaged_one_does_not() {
 }
 
 #[test]
-fn of_several_notes_the_one_of_the_journal_counts() {
+fn the_base_entry_of_the_journal_is_selected() {
     let of = |id, number| encode_base_entry([id; 16], &[Base { digest: [2; 16], number }]);
     let notes = [of(1, 3), of(7, 4)].concat();
     let number = |bytes, id| find_base_entry(bytes, &[id; 16]).map(|bases| bases[0].number);
@@ -111,7 +111,7 @@ fn of_several_notes_the_one_of_the_journal_counts() {
 }
 
 #[test]
-fn a_note_keeps_the_newest_bases() {
+fn a_base_entry_keeps_the_newest_bases() {
     let bases: Vec<Base> = (0..40).map(|number| Base { digest: [1; 16], number }).collect();
     let (_, read) = decode_base_entry(&encode_base_entry([7; 16], &bases)).unwrap();
     assert_eq!(read, bases[24..]);

@@ -111,10 +111,10 @@ impl Loader {
     }
 
     fn on_listing(&mut self, found: Vec<FileStepResult>, config: &Config) -> LoadStep {
-        let Some(FileStepResult::Listed(listed)) = found.into_iter().next() else {
+        let Some(FileStepResult::Listed(entries)) = found.into_iter().next() else {
             return LoadStep::Refused(format!("Could not list directory {}", config.directory));
         };
-        self.listing = listed.into_iter().map(|file| (file.name.clone(), file)).collect();
+        self.listing = entries.into_iter().map(|file| (file.name.clone(), file)).collect();
         let mut archives: Vec<_> =
             self.listing.values().filter(|file| names::is_archive(&file.name)).collect();
         archives.sort_by(|a, b| (a.ctime_ns, &a.name).cmp(&(b.ctime_ns, &b.name)));
@@ -124,22 +124,22 @@ impl Loader {
     }
 
     fn read_primary(&mut self, with_archive_number: bool) -> LoadStep {
-        let wanted = [
+        let files = [
             (names::XML, MAX_XML_BYTES),
             (names::SIG, MAX_SIG_BYTES),
             (names::LAST, MAX_LAST_BYTES),
             (names::JOURNAL, MAX_JOURNAL_BYTES),
             (names::JOURNAL_BASE, MAX_JOURNAL_BASE_BYTES),
         ];
-        let wanted =
-            wanted.into_iter().filter(|(name, _)| with_archive_number || *name != names::LAST);
-        LoadStep::Read(self.read_steps(wanted.map(|(name, max)| (name.to_string(), max))))
+        let files =
+            files.into_iter().filter(|(name, _)| with_archive_number || *name != names::LAST);
+        LoadStep::Read(self.read_steps(files.map(|(name, max)| (name.to_string(), max))))
     }
 
-    fn read_steps(&mut self, wanted: impl IntoIterator<Item = (String, u64)>) -> Vec<FileStep> {
-        let wanted: Vec<_> = wanted.into_iter().collect();
-        self.requested = wanted.iter().map(|(name, _)| name.clone()).collect();
-        wanted.into_iter().map(|(name, max)| FileStep::Read { name, max }).collect()
+    fn read_steps(&mut self, files: impl IntoIterator<Item = (String, u64)>) -> Vec<FileStep> {
+        let files: Vec<_> = files.into_iter().collect();
+        self.requested = files.iter().map(|(name, _)| name.clone()).collect();
+        files.into_iter().map(|(name, max)| FileStep::Read { name, max }).collect()
     }
 
     /// Stores the contents of the requested files that exist.
@@ -172,8 +172,8 @@ impl Loader {
                 self.messages.extend(repairs.map(|text| (Level::Warning, text)));
                 self.finish(Some((names::XML.into(), read)), config)
             }
-            Err(why) => {
-                self.primary_error = Some(why);
+            Err(reason) => {
+                self.primary_error = Some(reason);
                 self.next_archive(config)
             }
         }
@@ -195,9 +195,9 @@ impl Loader {
         let sig = self.content(&names::signature(&name));
         match text::read(self.content(&name), sig) {
             Ok(read) => self.finish(Some((name, read)), config),
-            Err(why) => {
+            Err(reason) => {
                 self.messages
-                    .push((Level::Warning, messages::archive_unusable(config, &name, &why)));
+                    .push((Level::Warning, messages::archive_unusable(config, &name, &reason)));
                 self.next_archive(config)
             }
         }
@@ -205,17 +205,18 @@ impl Loader {
 
     /// Recovers the CIB from the chosen file and the journal.
     fn finish(&mut self, chosen: Option<(String, VerifiedFile)>, config: &Config) -> LoadStep {
-        let outcome = recovery::recover(self, chosen, config);
+        let recovery = recovery::recover(self, chosen, config);
         match &self.primary_error {
-            Some(why) if self.would_lose_resources(&outcome.started) => LoadStep::Refused(
-                messages::would_lose_resources(config, why, &outcome.started.source),
+            Some(reason) if self.would_lose_resources(&recovery.loaded) => LoadStep::Refused(
+                messages::would_lose_resources(config, reason, &recovery.loaded.source),
             ),
-            Some(_) | None => LoadStep::Done(Box::new(outcome)),
+            Some(_) | None => LoadStep::Done(Box::new(recovery)),
         }
     }
 
-    /// [STO-15] Whether the fallback for an unusable `cib.xml` may turn a cluster
-    /// with resources into one without. A missing file was removed on purpose.
+    /// [STO-15] Whether starting with `fallback` instead of an unusable `cib.xml` could turn a
+    /// cluster with resources into one without. Returns false if `cib.xml` is missing, because it
+    /// is then presumed to have been removed on purpose.
     fn would_lose_resources(&self, fallback: &LoadedCib) -> bool {
         let Some(unusable) = self.content(names::XML) else { return false };
         fallback.source == CibSource::Empty

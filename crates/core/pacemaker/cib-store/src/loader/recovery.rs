@@ -17,7 +17,7 @@ use crate::{change, messages};
 
 /// The loaded CIB, and the state of the files that the writer starts from.
 pub(crate) struct Recovery {
-    pub(crate) started: LoadedCib,
+    pub(crate) loaded: LoadedCib,
     /// The steps that set unusable files aside, and then remove leftovers.
     pub(crate) steps: Vec<FileStep>,
     pub(crate) messages: Vec<(Level, String)>,
@@ -39,17 +39,17 @@ pub(super) fn recover(
 ) -> Recovery {
     let mut messages = std::mem::take(&mut files.messages);
     let mut aside = SetAside { config, files, steps: Vec::new() };
-    if let Some(why) = &files.primary_error {
-        aside.primary(why, &mut messages);
+    if let Some(reason) = &files.primary_error {
+        aside.primary(reason, &mut messages);
     }
-    let from = match &chosen {
+    let source = match &chosen {
         Some((name, _)) if name == names::XML => CibSource::File,
         Some((name, _)) => CibSource::Archive(name.clone()),
         None => CibSource::Empty,
     };
-    messages::report_fallback(config, &from, &mut messages);
+    messages::report_fallback(config, &source, &mut messages);
     let digest = chosen.as_ref().map(|(_, read)| read.digest);
-    let is_signed_primary = from == CibSource::File && files.has(names::SIG);
+    let is_signed_primary = source == CibSource::File && files.has(names::SIG);
     let mut cib = match chosen {
         Some((_, read)) => read.document,
         None => text::parse_empty_cib(&config.empty_cib),
@@ -60,9 +60,9 @@ pub(super) fn recover(
     let mut journal = RecoveredJournal::default();
     match open_journal(files) {
         FoundJournal::None => {}
-        FoundJournal::Damaged(why) => {
+        FoundJournal::Damaged(reason) => {
             let saved_as = aside.rename(names::JOURNAL);
-            messages.push((Level::Error, messages::journal_damaged(config, &why, &saved_as)));
+            messages.push((Level::Error, messages::journal_damaged(config, &reason, &saved_as)));
         }
         FoundJournal::Journal(found, bases) => {
             journal = recover_journal(&mut cib, &found, &bases, digest, &mut aside, &mut messages);
@@ -73,9 +73,9 @@ pub(super) fn recover(
     remove_leftovers(files, old.is_some(), &mut steps);
     let is_base =
         is_signed_primary && journal.replayed == 0 && missing.is_empty() && can_be_base(&cib);
-    let disk = expected_files(files, &from);
+    let disk = expected_files(files, &source);
     Recovery {
-        started: LoadedCib { cib, source: from, replayed },
+        loaded: LoadedCib { cib, source, replayed },
         steps,
         messages,
         disk,
@@ -105,28 +105,28 @@ struct RecoveredJournal {
 /// preserved.
 fn recover_journal(
     cib: &mut Document,
-    found: &Journal,
+    journal: &Journal,
     bases: &[Base],
     digest: Option<Checksum>,
     aside: &mut SetAside<'_>,
     messages: &mut Vec<(Level, String)>,
 ) -> RecoveredJournal {
     let config = aside.config;
-    let number = found.records.last().map_or(found.header.base.number, |record| record.number);
-    let base_number = matching_base(found, bases, digest, cib);
-    let outcome = replay(cib, found, base_number);
+    let number = journal.records.last().map_or(journal.header.base.number, |record| record.number);
+    let base_number = matching_base(journal, bases, digest, cib);
+    let outcome = replay(cib, journal, base_number);
     if let Some(lost) = &outcome.lost {
         let saved_as =
             if base_number.is_some() { aside.link() } else { aside.rename(names::JOURNAL) };
         messages.push((
             Level::Error,
-            messages::journal_not_replayed(config, found, cib, lost, &saved_as),
+            messages::journal_not_replayed(config, journal, cib, lost, &saved_as),
         ));
     }
     if outcome.replayed > 0 {
         messages.push((Level::Notice, messages::replayed(config, outcome.replayed, cib)));
     }
-    match found.tail {
+    match journal.tail {
         Tail::Corrupt(len) if outcome.lost.is_none() => {
             let saved_as = aside.link();
             messages.push((Level::Error, messages::tail_damaged(config, len, cib, &saved_as)));
@@ -135,9 +135,9 @@ fn recover_journal(
         Tail::Corrupt(_) | Tail::None => {}
     }
     let is_set_aside = outcome.lost.is_some() && base_number.is_none();
-    let digest = digest.unwrap_or(found.header.base.digest);
+    let digest = digest.unwrap_or(journal.header.base.digest);
     let base = Base { digest, number: base_number.unwrap_or(number) };
-    let old = (!is_set_aside).then_some((found.header.id, base));
+    let old = (!is_set_aside).then_some((journal.header.id, base));
     RecoveredJournal { replayed: outcome.replayed, old, number }
 }
 
@@ -153,7 +153,7 @@ fn open_journal(files: &Loader) -> FoundJournal {
     let Some(bytes) = files.content(names::JOURNAL) else { return FoundJournal::None };
     let journal = match journal::decode(bytes) {
         Ok(journal) => journal,
-        Err(why) => return FoundJournal::Damaged(why),
+        Err(reason) => return FoundJournal::Damaged(reason),
     };
     let mut bases = vec![journal.header.base];
     // Invalid base entries are ignored. They are written as safely as the journal, so this is
@@ -169,21 +169,22 @@ fn open_journal(files: &Loader) -> FoundJournal {
 /// [STO-6] If the journal applies to the loaded file, returns the number of the last change that
 /// the file contains already.
 fn matching_base(
-    found: &Journal,
+    journal: &Journal,
     bases: &[Base],
     digest: Option<Checksum>,
     cib: &Document,
 ) -> Option<u64> {
     if mutant::active("STO-6/remove")
         || (mutant::active("STO-6/weaken")
-            && found.header.version.0[..2] == Version::of(cib.root()).0[..2])
+            && journal.header.version.0[..2] == Version::of(cib.root()).0[..2])
     {
-        return Some(found.header.base.number);
+        return Some(journal.header.base.number);
     }
     let base = bases.iter().rev().find(|base| Some(base.digest) == digest)?;
-    let last = found.records.last().map_or(0, |record| record.number);
+    let last = journal.records.last().map_or(0, |record| record.number);
     let has_later_changes = base.number < last;
-    // [STO-7] Two unrelated empty CIBs have the same digest, so nothing is replayed on one.
+    // [STO-7] No change is replayed on an empty CIB, because an unrelated empty CIB has the same
+    // digest.
     let may_replay = !text::is_empty(cib.root()) || mutant::active("STO-7/remove");
     (may_replay || !has_later_changes).then_some(base.number)
 }
@@ -194,25 +195,28 @@ struct Replayed {
     lost: Option<messages::LostChanges>,
 }
 
-fn replay(cib: &mut Document, found: &Journal, base_number: Option<u64>) -> Replayed {
+fn replay(cib: &mut Document, journal: &Journal, base_number: Option<u64>) -> Replayed {
     let Some(last_in_file) = base_number else {
-        let missing = found.records.len();
-        let lost = (missing > 0).then_some(messages::LostChanges { missing, why: None });
+        let missing = journal.records.len();
+        let lost = (missing > 0).then_some(messages::LostChanges { missing, reason: None });
         return Replayed { replayed: 0, lost };
     };
     let missing_records: Vec<&Record> =
-        found.records.iter().filter(|r| r.number > last_in_file).collect();
+        journal.records.iter().filter(|r| r.number > last_in_file).collect();
     for (index, record) in missing_records.iter().enumerate() {
-        if let Err(why) = change::replay(cib, record) {
-            let lost =
-                messages::LostChanges { missing: missing_records.len() - index, why: Some(why) };
+        if let Err(reason) = change::replay(cib, record) {
+            let lost = messages::LostChanges {
+                missing: missing_records.len() - index,
+                reason: Some(reason),
+            };
             return Replayed { replayed: index, lost: Some(lost) };
         }
     }
     Replayed { replayed: missing_records.len(), lost: None }
 }
 
-/// Plans the renaming of unusable files, so that they are preserved for the administrator.
+/// Plans to set unusable files aside: they are renamed to `cib.auto.*`, which preserves them for
+/// the administrator.
 struct SetAside<'a> {
     config: &'a Config,
     files: &'a Loader,
@@ -221,13 +225,13 @@ struct SetAside<'a> {
 
 impl SetAside<'_> {
     /// Sets `cib.xml` and its digest aside.
-    fn primary(&mut self, why: &UnusableFile, messages: &mut Vec<(Level, String)>) {
+    fn primary(&mut self, reason: &UnusableFile, messages: &mut Vec<(Level, String)>) {
         let xml = self.files.has(names::XML).then(|| self.rename(names::XML));
         // Sync before the digest is renamed. If only that rename survived a power loss, the next
         // start would accept the unusable file without a digest.
         self.steps.push(FileStep::SyncDirectory);
         let sig = self.files.has(names::SIG).then(|| self.rename(names::SIG));
-        messages.push(messages::unusable(self.config, why, xml.as_deref(), sig.as_deref()));
+        messages.push(messages::unusable(self.config, reason, xml.as_deref(), sig.as_deref()));
     }
 
     /// Sets a file aside, and returns its new name.
@@ -251,7 +255,7 @@ impl SetAside<'_> {
     }
 
     fn free_name(&self) -> String {
-        let taken = |name: &str| {
+        let is_taken = |name: &str| {
             let mut steps = self.steps.iter();
             self.files.has(name)
                 || steps.any(|step| {
@@ -260,7 +264,7 @@ impl SetAside<'_> {
         };
         (0..)
             .map(|n| format!("{}{}", names::SET_ASIDE_PREFIX, self.config.random_suffix(n)))
-            .find(|name| !taken(name))
+            .find(|name| !is_taken(name))
             .unwrap_or_default()
     }
 }
@@ -278,18 +282,18 @@ fn remove_leftovers(files: &Loader, keeps_journal: bool, steps: &mut Vec<FileSte
     }
 }
 
-fn expected_files(files: &Loader, from: &CibSource) -> ExpectedFiles {
+fn expected_files(files: &Loader, source: &CibSource) -> ExpectedFiles {
     let last = files.content(names::LAST).map(String::from_utf8_lossy);
     let digits = last.as_deref().map(str::trim_start).unwrap_or_default();
     let end = digits.find(|c: char| !c.is_ascii_digit()).unwrap_or(digits.len());
     let archive_number = digits[..end].parse().unwrap_or(0);
-    let print = |name| match from {
+    let fingerprints_of = |name| match source {
         CibSource::File => files.content(name).map(Fingerprint::of).into_iter().collect(),
         _ => Vec::new(),
     };
     ExpectedFiles {
-        xml: print(names::XML),
-        sig: print(names::SIG),
+        xml: fingerprints_of(names::XML),
+        sig: fingerprints_of(names::SIG),
         archive_number,
         cannot_link: false,
     }

@@ -149,17 +149,17 @@ impl DiskWriter {
         &mut self,
         now: Now,
         id: JobId,
-        why: &str,
+        reason: &str,
         out: &mut StoreOutbox,
     ) {
         if matches!(self.base.progress, Progress::Formatting(job, _) if job == id) {
             self.base.progress = Progress::Idle;
-            self.schedule_retry(now, why, None, out);
+            self.schedule_retry(now, reason, None, out);
         }
     }
 
-    /// Whether `cib.xml` may be replaced. It may not while the journal is being replaced or
-    /// removed, because the base entries must name the journal that is on disk.
+    /// Whether `cib.xml` may be replaced. That is not allowed while the journal is being replaced
+    /// or removed, because the base entries must name the journal that is on disk.
     fn may_replace_base(&self) -> bool {
         self.journal.is_only_appending()
     }
@@ -261,12 +261,12 @@ impl DiskWriter {
         failed: FilesFailed,
         out: &mut StoreOutbox,
     ) {
-        let at = failed.step as usize;
-        let step = write.steps.get(at);
-        let renames =
+        let failed_index = failed.step as usize;
+        let step = write.steps.get(failed_index);
+        let renames_xml =
             |step: &FileStep| matches!(step, FileStep::Rename { to, .. } if to == names::XML);
         let state = &mut self.base;
-        if write.steps.iter().position(renames).is_some_and(|rename| at >= rename) {
+        if write.steps.iter().position(renames_xml).is_some_and(|rename| failed_index >= rename) {
             // The rename may have happened, and it may become visible only after a power loss.
             state.disk.xml.push(write.xml);
             state.disk.sig.push(write.sig);
@@ -285,7 +285,8 @@ impl DiskWriter {
                 state.disk.sig.clear();
                 state.is_due = true;
             }
-            // With fs.protected_hardlinks, this is a file that an editor left to root.
+            // With `fs.protected_hardlinks`, linking fails for a file that belongs to another user,
+            // such as one that root has edited. Retry without archiving it.
             Some(FileStep::Link { from, .. }) if failed.error == FileError::System(EPERM) => {
                 state.disk.cannot_link = true;
                 state.is_due = true;
@@ -294,8 +295,8 @@ impl DiskWriter {
             }
             _ => {
                 self.submit(BASE_LANE, remove_temporaries.to_vec(), out);
-                let why = messages::base_failed(&self.config, failed);
-                self.schedule_retry(now, &why, Some(failed.error), out);
+                let reason = messages::base_failed(&self.config, failed);
+                self.schedule_retry(now, &reason, Some(failed.error), out);
             }
         }
     }
@@ -305,19 +306,19 @@ impl DiskWriter {
     fn schedule_retry(
         &mut self,
         now: Now,
-        why: &str,
+        reason: &str,
         error: Option<FileError>,
         out: &mut StoreOutbox,
     ) {
         self.timers.arm(Timer::Retry, now.mono + RETRY_INTERVAL);
         self.base.is_due = true;
         if self.required_in_base.is_some() {
-            let fault = Fault::new(why.to_string(), error);
+            let fault = Fault::new(reason.to_string(), error);
             self.fault = Some(fault.clone());
             out.push(Output::NotDurable(fault));
-        } else if self.base.logged_failure.as_deref() != Some(why) {
-            self.base.logged_failure = Some(why.to_string());
-            let text = messages::base_outdated(&self.config, why);
+        } else if self.base.logged_failure.as_deref() != Some(reason) {
+            self.base.logged_failure = Some(reason.to_string());
+            let text = messages::base_outdated(&self.config, reason);
             out.push(Output::Log { level: Level::Warning, text });
         }
     }

@@ -9,11 +9,11 @@ use crate::messages;
 
 impl DiskWriter {
     /// Disables all further writes. Changes then count as durable, so that no client waits.
-    pub(super) fn disable_writes(&mut self, why: String, out: &mut StoreOutbox) {
-        out.push(Output::Log { level: Level::Error, text: why.clone() });
+    pub(super) fn disable_writes(&mut self, reason: String, out: &mut StoreOutbox) {
+        out.push(Output::Log { level: Level::Error, text: reason.clone() });
         self.journal.abandon();
         self.timers.clear();
-        self.state = Durability::Disabled(why);
+        self.state = Durability::Disabled(reason);
         out.push(Output::State(self.state.clone()));
         self.mark_durable(self.last_change, out);
     }
@@ -59,8 +59,8 @@ impl DiskWriter {
             _ => true,
         };
         let (level, text) = match &state {
-            Durability::Failing(Fault { reason: why, .. }) | Durability::Disabled(why) => {
-                (Level::Error, messages::not_durable(why))
+            Durability::Failing(Fault { reason, .. }) | Durability::Disabled(reason) => {
+                (Level::Error, messages::not_durable(reason))
             }
             Durability::Durable => (Level::Notice, messages::durable_again(&self.config)),
         };

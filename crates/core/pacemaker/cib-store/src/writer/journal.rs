@@ -21,7 +21,7 @@ const MAX_ABANDONED_JOURNALS: usize = 8;
 /// The limit on the changes that `cib.xml` lacks and that are kept in memory [STO-14].
 const MAX_RETAINED_BYTES: usize = 128 << 20;
 
-/// The state of the journal file, and the records that are on their way to it.
+/// The state of the journal file, and the records that are waiting to be written to it.
 #[derive(Clone, Debug)]
 pub(super) struct JournalState {
     file: Option<OpenJournal>,
@@ -128,8 +128,9 @@ impl JournalState {
         }
     }
 
-    /// Stops writing to the journal, and discards all records. The caller must get their changes
-    /// into `cib.xml`, and later changes wait for that.
+    /// Stops writing to the journal, and discards all records. The caller must set
+    /// `required_in_base`, so that the discarded changes and all later ones wait for a new
+    /// `cib.xml`.
     pub(super) fn abandon(&mut self) {
         self.abandoned = self.ids();
         self.file = None;
@@ -201,8 +202,8 @@ impl DiskWriter {
         self.journal.in_flight = Some(JournalWrite { id, since: now.mono, up_to, kind });
     }
 
-    /// Whether the journal may be created, replaced or removed. It may not while `cib.xml` is being
-    /// replaced, because a new journal would not name the new file as its base.
+    /// Whether the journal may be created, replaced or removed. That is not allowed while `cib.xml`
+    /// is being replaced, because a new journal would not name the new file as its base.
     fn may_replace_journal(&self) -> bool {
         !self.base.is_writing()
     }
@@ -235,13 +236,13 @@ impl DiskWriter {
     fn create(&mut self, base: Base) -> (Vec<FileStep>, u64, WriteKind) {
         self.journal.created_count += 1;
         let id = self.config.derive_random(self.journal.created_count);
-        let (mut bytes, check) =
+        let (mut bytes, header_checksum) =
             journal::encode_header(&Header { id, base, version: self.base.version });
         self.journal.submitted.retain(|(change, _)| *change > base.number);
         self.journal.waiting.retain(|(change, _)| *change > base.number);
         let count = self.journal.batch_len();
         let records = self.journal.submitted.iter().chain(self.journal.waiting.iter().take(count));
-        let last = JournalState::encode(&mut bytes, id, check, records);
+        let last = JournalState::encode(&mut bytes, id, header_checksum, records);
         let open = OpenJournal {
             id,
             base_number: base.number,
@@ -316,15 +317,15 @@ impl DiskWriter {
             self.journal.abandoned.push(open.id);
         }
         self.required_in_base = Some(self.last_change);
-        let why = messages::journal_failed(&self.config, failed);
-        self.fault = Some(Fault::new(why, Some(failed.error)));
+        let reason = messages::journal_failed(&self.config, failed);
+        self.fault = Some(Fault::new(reason, Some(failed.error)));
     }
 }
 
 /// [STO-1] The last durable change after a successful write. Changes that arrived while it was in
 /// flight are not durable.
-fn durable_after_write(up_to: u64, number: u64) -> u64 {
-    if mutant::active("STO-1/weaken") { number } else { up_to }
+fn durable_after_write(up_to: u64, last_change: u64) -> u64 {
+    if mutant::active("STO-1/weaken") { last_change } else { up_to }
 }
 
 /// Removes the journal before its base entries, which show that its changes are in `cib.xml`.

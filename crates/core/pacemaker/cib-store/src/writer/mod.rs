@@ -1,8 +1,8 @@
 //! Saves changes while the daemon runs: to the journal immediately, and to `cib.xml` soon after.
 //!
-//! The journal and `cib.xml` are written on separate lanes, each with at most one write in flight.
-//! [`DiskWriter::may_replace_journal`] and [`DiskWriter::may_replace_base`] keep the two files from
-//! being replaced at the same time.
+//! The journal and `cib.xml` are written on separate lanes (the driver's parallel queues of file
+//! operations), each with at most one write in flight. [`DiskWriter::may_replace_journal`] and
+//! [`DiskWriter::may_replace_base`] keep the two files from being replaced at the same time.
 
 mod base;
 mod durability;
@@ -81,13 +81,13 @@ impl DiskWriter {
         now: Now,
         config: &Config,
         last_files_id: u64,
-        outcome: Recovery,
+        recovery: Recovery,
         out: &mut StoreOutbox,
     ) -> Self {
-        let Recovery { started, steps, messages, disk, base, old_journal, number } = outcome;
+        let Recovery { loaded, steps, messages, disk, base, old_journal, number } = recovery;
         let mut writer = Self {
             config: config.clone(),
-            cib: started.cib.snapshot(),
+            cib: loaded.cib.snapshot(),
             last_change: number,
             durable: number,
             journal: JournalState::new(old_journal.map(|(id, _)| id)),
@@ -117,7 +117,7 @@ impl DiskWriter {
             writer.base.mark_started(now);
             writer.arm_disk_timeout(now);
         }
-        out.push(Output::Loaded(Box::new(started)));
+        out.push(Output::Loaded(Box::new(loaded)));
         out.push(Output::State(writer.state.clone()));
         writer
     }
@@ -236,8 +236,8 @@ impl DiskWriter {
             if let Err(failed) = outcome
                 && cleanup.last_rename.is_some_and(|last| failed.step as usize <= last)
             {
-                let why = messages::cannot_set_aside(&self.config, *failed);
-                self.disable_writes(why, out);
+                let reason = messages::cannot_set_aside(&self.config, *failed);
+                self.disable_writes(reason, out);
             }
         }
     }

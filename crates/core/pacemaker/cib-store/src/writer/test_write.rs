@@ -10,9 +10,10 @@ use super::{DiskWriter, StoreOutbox};
 use crate::interface::{Durability, Fault, JOURNAL_LANE, Output};
 use crate::{messages, names};
 
-/// Written in addition to the change's size, for the journal's header and the record's frame.
+/// The bytes that a test write adds to the change's size, for the journal's header and the record's
+/// frame.
 const MARGIN_BYTES: usize = 4096;
-/// A test write costs one sync, so a burst of changes gets only this many in each `WINDOW`.
+/// The most test writes in each `WINDOW`. Each costs one sync, which would slow a burst of changes.
 const MAX_PER_WINDOW: u32 = 10;
 const WINDOW: Duration = Duration::from_secs(1);
 /// A disk that completes a test write this slowly is not tested for `SLOW_PAUSE`. Otherwise a disk
@@ -23,7 +24,7 @@ const SLOW_PAUSE: Duration = Duration::from_secs(60);
 /// The test writes in flight, and the allowance for new ones.
 #[derive(Clone, Debug, Default)]
 pub(super) struct TestWrites {
-    /// When each one was started.
+    /// The start time of each test write in flight.
     pending: BTreeMap<FilesId, Mono>,
     /// The allowance is renewed at this time.
     renewal: Option<Mono>,
@@ -88,7 +89,8 @@ impl DiskWriter {
             Fault::new(messages::test_write_failed(&self.config, *failed), Some(failed.error))
         });
         if fault.is_some() {
-            // No change may pass unchecked while the disk fails.
+            // Renew the allowance at once, so that the next change is tested too while the disk is
+            // failing.
             self.test_writes.renewal = None;
         } else if since + SLOW_THRESHOLD <= now.mono {
             self.test_writes.renewal = Some(now.mono + SLOW_PAUSE);

@@ -83,35 +83,35 @@ impl<'a> ChangeChecker<'a> {
     fn to_error(&self, violation: Violation<'_>) -> AccessDenied {
         match violation {
             Violation::TooCostly => too_costly(self.acl),
-            Violation::Forbidden(act, node, rule) => {
+            Violation::Forbidden(action, node, rule) => {
                 let rule =
                     rule.map(|index| format!("{} denies it", self.acl.permissions[index].label));
-                AccessDenied { user: self.acl.user.clone(), action: act, path: node.path(), rule }
+                AccessDenied { user: self.acl.user.clone(), action, path: node.path(), rule }
             }
         }
     }
 
     fn check_log(&self, changes: &'a Changes) -> CheckResult<'a> {
         let (before, after) = (self.before.doc, self.after.doc);
-        let pairs = NetChanges::new(changes, after);
-        for old in &pairs.deleted {
+        let net_changes = NetChanges::new(changes, after);
+        for old in &net_changes.deleted {
             self.check_deletion(*old)?;
         }
-        for new in &pairs.created {
+        for new in &net_changes.created {
             let parent = new.parent().map(|ancestor| before.node(ancestor.id()));
             self.check_creation(*new, parent)?;
         }
-        for (old, new) in &pairs.replaced {
+        for (old, new) in &net_changes.replaced {
             self.check_subtree(*old, *new)?;
         }
         for new in changes.with_attrs_changed(after) {
             self.check_attributes(before.node(new.id()), new)?;
         }
         let mut parents: BTreeSet<NodeId> = BTreeSet::new();
-        let moved = changes.moved(after).chain(pairs.replaced.iter().map(|(_, new)| *new));
+        let moved = changes.moved(after).chain(net_changes.replaced.iter().map(|(_, new)| *new));
         parents.extend(moved.filter_map(NodeRef::parent).map(NodeRef::id));
         for parent in parents {
-            let children = pairs.surviving_children(before.node(parent), after.node(parent));
+            let children = net_changes.surviving_children(before.node(parent), after.node(parent));
             self.check_order(&children)?;
         }
         Ok(())
@@ -182,7 +182,8 @@ impl<'a> ChangeChecker<'a> {
     /// [ACL-5] Checks a created node and all its descendants. `old_parent` is its parent's
     /// counterpart in the old document.
     fn check_creation(&self, new: NodeRef<'a>, old_parent: Option<NodeRef<'a>>) -> CheckResult<'a> {
-        // In `acls`, an element with only an ID can grant a role, so scaffolding is not exempt.
+        // Scaffolding (an element with only an ID) normally needs no write access. In `acls` it
+        // does, because such an element can grant a role.
         let mut is_in_acls = new.is("acls") || new.ancestors().any(|ancestor| ancestor.is("acls"));
         is_in_acls &= !mutant::active("ACL-5/weaken");
         let inherited = self.inherited_access(new.parent(), old_parent)?;

@@ -28,10 +28,10 @@ pub(crate) fn match_children<'a>(
     after: impl IntoIterator<Item = NodeRef<'a>>,
 ) -> (Vec<NodeRef<'a>>, Vec<NodeRef<'a>>, MatchedPairs<'a>) {
     let mut unmatched: BTreeMap<Key<'a>, VecDeque<NodeRef<'a>>> = BTreeMap::new();
-    let mut order = Vec::new();
+    let mut created = Vec::new();
     for node in after {
         unmatched.entry(key(node)).or_default().push_back(node);
-        order.push(node);
+        created.push(node);
     }
     let (mut deleted, mut matched, mut matched_ids) = (Vec::new(), Vec::new(), BTreeSet::new());
     for node in before {
@@ -43,8 +43,8 @@ pub(crate) fn match_children<'a>(
             None => deleted.push(node),
         }
     }
-    order.retain(|node| !matched_ids.contains(&node.id()));
-    (deleted, order, matched)
+    created.retain(|node| !matched_ids.contains(&node.id()));
+    (deleted, created, matched)
 }
 
 /// The name of the first attribute that was added, changed or removed. The order of attributes is
@@ -79,14 +79,15 @@ impl<'a> NetChanges<'a> {
                 by_parent.entry(parent.id()).or_default().1.push(new);
             }
         }
-        let mut pairs = Self { deleted: Vec::new(), created: Vec::new(), replaced: Vec::new() };
+        let mut net_changes =
+            Self { deleted: Vec::new(), created: Vec::new(), replaced: Vec::new() };
         for (old, new) in by_parent.into_values() {
             let (deleted, new, matched) = match_children(old, new);
-            pairs.deleted.extend(deleted);
-            pairs.created.extend(new);
-            pairs.replaced.extend(matched);
+            net_changes.deleted.extend(deleted);
+            net_changes.created.extend(new);
+            net_changes.replaced.extend(matched);
         }
-        pairs
+        net_changes
     }
 
     /// The children that an element has both before and after the change, in their old order.

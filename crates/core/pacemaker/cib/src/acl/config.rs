@@ -64,10 +64,11 @@ fn enable_acl_value<'a>(doc: &'a Document, set: NodeRef<'a>) -> Option<&'a str> 
     // Before Pacemaker 1.0, the pairs were wrapped in an `attributes` element.
     let pairs = set.child("attributes").unwrap_or(set);
     let pairs = pairs.elements().filter(|pair| pair.is("nvpair"));
-    let mut named = pairs.map(|pair| (pair, resolve_id_ref(doc, pair))).filter(|(pair, target)| {
-        pair.attr("name").or_else(|| target.attr("name")) == Some(ENABLE_ACL.name())
-    });
-    named.find_map(|(_, target)| target.attr("value"))
+    let mut enable_acl_pairs =
+        pairs.map(|pair| (pair, resolve_id_ref(doc, pair))).filter(|(pair, target)| {
+            pair.attr("name").or_else(|| target.attr("name")) == Some(ENABLE_ACL.name())
+        });
+    enable_acl_pairs.find_map(|(_, target)| target.attr("value"))
 }
 
 /// The element that `node` refers to with `id-ref`, or `node` itself if there is none.

@@ -35,9 +35,9 @@ pub struct AccessDenied {
 
 impl fmt::Display for AccessDenied {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { user, action: act, path, rule } = self;
+        let Self { user, action, path, rule } = self;
         write!(f, "user {user:?} may not ")?;
-        match act {
+        match action {
             DeniedAction::Create => write!(f, "create {path}")?,
             DeniedAction::Delete => write!(f, "delete {path}")?,
             DeniedAction::Change { attribute } => write!(f, "change {attribute} of {path}")?,

@@ -1,7 +1,8 @@
 //! Finds the permissions that apply to an element.
 //!
-//! Most expressions are patterns, which are matched step by step on the path from the root to the
-//! element. Only the others need a search of the whole document.
+//! Most XPath expressions only descend the tree. These are called patterns, and are matched step by
+//! step on the path from the root to the element. Any other expression needs a search of the whole
+//! document.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -50,7 +51,7 @@ pub(crate) struct Evaluator<'a> {
     patterns: Vec<(usize, PermissionKind, &'a Pattern)>,
     evaluation: Evaluation<'a>,
     /// The results of the permissions that needed a search.
-    searched: BTreeMap<NodeId, DirectPermissions>,
+    search_results: BTreeMap<NodeId, DirectPermissions>,
     /// The states at the ancestors of the elements that have been evaluated.
     cache: RefCell<BTreeMap<NodeId, MatchState>>,
 }
@@ -103,7 +104,7 @@ impl<'a> Evaluator<'a> {
             doc,
             patterns: Vec::new(),
             evaluation: Evaluation::new(doc, budget(acl, doc)),
-            searched: BTreeMap::new(),
+            search_results: BTreeMap::new(),
             cache: RefCell::default(),
         };
         for (index, permission) in acl.permissions.iter().enumerate() {
@@ -116,7 +117,7 @@ impl<'a> Evaluator<'a> {
                         for found in found {
                             let node = element_of(doc, found);
                             evaluator
-                                .searched
+                                .search_results
                                 .entry(node.id())
                                 .or_default()
                                 .add(permission.kind, index);
@@ -143,7 +144,7 @@ impl<'a> Evaluator<'a> {
         parent: &MatchState,
         node: NodeRef<'a>,
     ) -> Result<(MatchState, DirectPermissions), TooCostly> {
-        let mut direct = self.searched.get(&node.id()).copied().unwrap_or_default();
+        let mut direct = self.search_results.get(&node.id()).copied().unwrap_or_default();
         let mut state = MatchState::with_capacity(parent.len());
         for ((permission, kind, pattern), reached) in self.patterns.iter().zip(parent) {
             let reached = match pattern.enter(&self.evaluation, reached, node) {

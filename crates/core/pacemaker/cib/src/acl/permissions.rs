@@ -40,8 +40,8 @@ pub(crate) enum Selector {
 pub struct Acl {
     pub(crate) user: String,
     pub(crate) permissions: Vec<Permission>,
-    /// A limit was exceeded. Ignoring a `deny` would widen the user's access, so
-    /// nothing is permitted.
+    /// Whether the permissions exceed a limit on their number or size. Nothing is permitted then,
+    /// because ignoring a `deny` would widen the user's access.
     pub(crate) exceeds_limit: bool,
     /// The total length of the expressions, which the step budget grows with.
     pub(crate) expression_bytes: usize,

@@ -24,7 +24,8 @@ impl Cib {
     /// the outer request's user apply to all of them.
     pub(super) fn commit_transaction(&mut self, call: &Call<'_>) -> Outcome {
         let mut undo = Vec::new();
-        // The expressions of a transaction share twice the budget of a single one.
+        // All XPath expressions of a transaction share twice the step budget of a single
+        // expression.
         let steps = 2 * crate::operations::budget(&self.document, call);
         let budget = Cell::new(call.budget.map_or(steps, Cell::get));
         let call = &Call { budget: Some(&budget), ..*call };
@@ -47,8 +48,8 @@ impl Cib {
         }
     }
 
-    /// Executes all requests inside the open change. `undo` collects the updates that restore the
-    /// validation state after a rollback.
+    /// Executes all requests, and leaves their edits uncommitted. `undo` collects the updates that
+    /// restore the validation state after a rollback.
     fn execute_all(
         &mut self,
         call: &Call<'_>,
@@ -78,7 +79,8 @@ impl Cib {
         self.finish_transaction(call)
     }
 
-    /// Executes one request in a change that is nested in the transaction's.
+    /// Executes one request of the transaction. Its edits are tracked in a nested change, so that
+    /// they can be authorized and rolled back separately.
     fn execute_one(
         &mut self,
         call: &Call<'_>,
@@ -86,7 +88,7 @@ impl Cib {
         undo: &mut Vec<ValidityUpdate>,
     ) -> Result<(), Refusal> {
         let inner = inner_call(call, request)?;
-        let outer = self.open_inner();
+        let outer = self.begin_inner_change();
         match self.execute(&inner) {
             Ok(change) if inner.has(CallOptions::DRY_RUN) => {
                 drop(change);
@@ -107,7 +109,7 @@ impl Cib {
         }
     }
 
-    fn open_inner(&mut self) -> OuterChange {
+    fn begin_inner_change(&mut self) -> OuterChange {
         self.document.begin_inner().expect("the transaction's change is open")
     }
 

@@ -15,9 +15,12 @@ use crate::section;
 const REPLACE_ATTR: &str = "__crm_replace__";
 
 pub(super) fn create(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applied, Refusal> {
-    let is = |name: &str| call.section.is_some_and(|section| section.eq_ignore_ascii_case(name));
+    let section_is =
+        |name: &str| call.section.is_some_and(|section| section.eq_ignore_ascii_case(name));
     let input = require_input(call)?;
-    let section = call.section.filter(|_| !is("all") && !is("cib") && !input.is("cib"));
+    let section = call
+        .section
+        .filter(|_| !section_is("all") && !section_is("cib") && !input.section_is("cib"));
     let Some(section) = section else {
         if call.has(CallOptions::XPATH) {
             // The XPath is never evaluated, so the error is that of a missing target.
@@ -27,8 +30,8 @@ pub(super) fn create(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applied
         return modify::modify(editor, &call);
     };
     let top = section::find(editor.document, Some(section)).map(NodeRef::id);
-    let is_section = input.is(section)
-        || (editor.level.edits_leniently() && input.name().eq_ignore_ascii_case(section));
+    let is_section = input.section_is(section)
+        || (editor.feature_set.edits_leniently() && input.name().eq_ignore_ascii_case(section));
     if !is_section {
         create_child(editor, call, top, input)?;
         return Ok(Applied::default());
@@ -53,14 +56,14 @@ fn create_child(
     let may_exist = new.is_element() && (new.xml_id().is_none() || id.is_some());
     // Up to Pacemaker 2.1.7, all comments count as equal, so a section can have only one.
     let has_comment = || editor.node(top).children().any(|child| child.kind() == Kind::Comment);
-    let is_comment = !new.is_element() && editor.level.edits_leniently();
+    let is_comment = !new.is_element() && editor.feature_set.edits_leniently();
     if may_exist && find::child(editor.document, top, new.name(), id).is_some()
         || is_comment && has_comment()
     {
         let reason = format!("{} already exists", describe(new));
         return Err(with_failure_reply(call, new, Refusal::new(errno::EEXIST, reason)));
     }
-    if editor.level.edits_leniently() {
+    if editor.feature_set.edits_leniently() {
         return create_by_merging(editor, Merge::for_call(call), top, new);
     }
     let copy = editor.add_copy(top, new)?;

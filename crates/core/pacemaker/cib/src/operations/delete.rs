@@ -17,7 +17,7 @@ pub(super) fn delete(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applied
     let Some(top) = section::find(editor.document, call.section).map(NodeRef::id) else {
         return Ok(Applied::default());
     };
-    let lenient = editor.level.edits_leniently();
+    let lenient = editor.feature_set.edits_leniently();
     let is_section = call.section.is_some_and(|section| {
         input.is(section) || (lenient && input.name().eq_ignore_ascii_case(section))
     });
@@ -43,12 +43,12 @@ pub(super) fn delete(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applied
 }
 
 fn delete_first(editor: &mut Editor<'_>, top: NodeId, search: NodeRef<'_>) -> Result<(), Refusal> {
-    let level = editor.level;
+    let feature_set = editor.feature_set;
     let visible = editor.view.as_ref().map(|view| fully_visible(editor.document, view));
     let is_hidden =
         |node: NodeRef<'_>| visible.as_ref().is_some_and(|all| !all.contains(&node.id()));
     let found = find::first(editor.node(top), false, |node| match is_hidden(node) {
-        false => matches_input(level, node, search),
+        false => matches_input(feature_set, node, search),
         // [CIB-10] Match a hidden element only by its name and ID, so that the result reveals no
         // attribute. The ACL check then decides on the deletion.
         true => {
@@ -70,8 +70,8 @@ fn fully_visible(document: &Document, view: &Document) -> BTreeSet<NodeId> {
 
 /// Whether an element matches the input. Values are compared without regard to case. Up to
 /// Pacemaker 2.1.7, so are names, but the ID must match exactly.
-fn matches_input(level: FeatureSet, node: NodeRef<'_>, search: NodeRef<'_>) -> bool {
-    let name_matches = if level.edits_leniently() {
+fn matches_input(feature_set: FeatureSet, node: NodeRef<'_>, search: NodeRef<'_>) -> bool {
+    let name_matches = if feature_set.edits_leniently() {
         let ids = search.xml_id().is_none_or(|id| node.xml_id() == Some(id));
         ids && node.name().eq_ignore_ascii_case(search.name())
     } else {

@@ -9,8 +9,11 @@ pub(super) fn first<'a>(
     with_top: bool,
     mut is_match: impl FnMut(NodeRef<'a>) -> bool,
 ) -> Option<NodeRef<'a>> {
-    let own = with_top.then_some(top);
-    own.into_iter().chain(top.descendants()).find(|node| node.is_element() && is_match(*node))
+    let top_if_included = with_top.then_some(top);
+    top_if_included
+        .into_iter()
+        .chain(top.descendants())
+        .find(|node| node.is_element() && is_match(*node))
 }
 
 /// The first element at or below `top` with this name and ID. If `id` is `None`, the element must
@@ -26,10 +29,11 @@ pub(super) fn first_same<'a>(
     let same = |node: NodeRef<'_>| node.name_number() == name && node.xml_id() == id;
     if let Some(id) = id.filter(|_| document.has_id_index()) {
         let mut found = document.by_id(id).filter(|node| node.name_number() == name);
-        let one = found.next()?;
+        let first_match = found.next()?;
         if found.next().is_none() {
-            let is_inside = one == top || one.ancestors().any(|ancestor| ancestor == top);
-            return Some(one).filter(|_| is_inside);
+            let is_inside =
+                first_match == top || first_match.ancestors().any(|ancestor| ancestor == top);
+            return Some(first_match).filter(|_| is_inside);
         }
     }
     first(top, true, same)
@@ -52,9 +56,9 @@ pub(super) fn child(
         && document.has_id_index()
     {
         let mut found = document.by_id(id).filter(|n| n.parent() == Some(parent) && is_match(*n));
-        let one = found.next()?;
+        let first_match = found.next()?;
         if found.next().is_none() {
-            return Some(one.id());
+            return Some(first_match.id());
         }
     }
     parent.elements().find(|child| is_match(*child)).map(NodeRef::id)

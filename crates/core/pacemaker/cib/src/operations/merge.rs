@@ -60,7 +60,7 @@ impl Merge {
         for attr in update.attrs() {
             let expanded = if self.increments {
                 let old = editor.node(target).attr(attr.name);
-                score::expand(editor.level, attr.name, attr.value, old)
+                score::expand(editor.feature_set, attr.name, attr.value, old)
             } else {
                 None
             };

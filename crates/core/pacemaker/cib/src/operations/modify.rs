@@ -44,14 +44,15 @@ fn find_or_create_section(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<No
         return Ok(found.id());
     }
     let name = call.section.unwrap_or("cib");
-    let refused = |why: &str| Refusal::new(errno::EINVAL, format!("section {name} {why}"));
+    let section_error =
+        |problem: &str| Refusal::new(errno::EINVAL, format!("section {name} {problem}"));
     if !section::has_parent(name) {
-        return Err(refused("is missing or duplicated"));
+        return Err(section_error("is missing or duplicated"));
     }
     let parent = section::parent(editor.document, name).map(NodeRef::id);
-    let parent = parent.ok_or_else(|| refused("is missing, and so is its parent"))?;
+    let parent = parent.ok_or_else(|| section_error("is missing, and so is its parent"))?;
     if editor.node(parent).child(name).is_some() {
-        return Err(refused("is duplicated"));
+        return Err(section_error("is duplicated"));
     }
     Ok(editor.add_element(parent, name)?)
 }

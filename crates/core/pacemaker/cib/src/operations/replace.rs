@@ -20,7 +20,7 @@ pub(super) fn replace(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applie
     if input.is("cib") {
         return replace_all(editor, call, input);
     }
-    let lenient = editor.level.edits_leniently();
+    let lenient = editor.feature_set.edits_leniently();
     let names_input = |section: &&str| {
         section.eq_ignore_ascii_case("all")
             || input.is(section)
@@ -31,13 +31,13 @@ pub(super) fn replace(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applie
         let code = if lenient { errno::ENXIO } else { errno::EINVAL };
         return Err(Refusal { code, ..not_found(call) });
     };
-    let same = |node: NodeRef<'_>| {
+    let is_target = |node: NodeRef<'_>| {
         let ids = input.xml_id().is_none_or(|id| node.xml_id() == Some(id));
         let names =
             node.is(input.name()) || (lenient && node.name().eq_ignore_ascii_case(input.name()));
         ids && names
     };
-    let found = find::first(editor.node(top), false, same).map(NodeRef::id);
+    let found = find::first(editor.node(top), false, is_target).map(NodeRef::id);
     let found = found.ok_or_else(|| not_found(call))?;
     if editor.node(found).is(input.name()) {
         replace_one(editor, found, input)?;
@@ -58,7 +58,7 @@ fn replace_one(editor: &mut Editor<'_>, node: NodeId, input: NodeRef<'_>) -> Res
     let has_same_id = editor.node(node).xml_id() == input.xml_id();
     let before = (editor.dirty, editor.raises_epoch);
     editor.make_equal(node, input)?;
-    if editor.level.edits_leniently() {
+    if editor.feature_set.edits_leniently() {
         if !has_same_id {
             (editor.dirty, editor.raises_epoch) = before;
         }
@@ -66,8 +66,8 @@ fn replace_one(editor: &mut Editor<'_>, node: NodeId, input: NodeRef<'_>) -> Res
     }
     editor.dirty = true;
     let keeps_epoch =
-        input.is("configuration") && editor.level.keeps_epoch_of_equal_configuration();
-    if editor.level.counts_copies() && !keeps_epoch {
+        input.is("configuration") && editor.feature_set.keeps_epoch_of_equal_configuration();
+    if editor.feature_set.counts_copies() && !keeps_epoch {
         editor.raises_epoch |= is_configuration(editor.node(node));
     }
     Ok(())
@@ -82,9 +82,9 @@ fn replace_all(
 ) -> Result<Applied, Refusal> {
     let (current, new) = (full_version(editor.document.root()), full_version(input));
     let mut problems = String::new();
-    if let Some((digest, set)) = call.digest {
-        let escaping = Escaping::of(FeatureSet::parse(set));
-        let actual = patchset::digest_for(input, Some(set), escaping);
+    if let Some((digest, digest_feature_set)) = call.digest {
+        let escaping = Escaping::of(FeatureSet::parse(digest_feature_set));
+        let actual = patchset::digest_for(input, Some(digest_feature_set), escaping);
         if !actual.eq_ignore_ascii_case(digest) {
             let truncated: String = digest.chars().take(40).collect();
             let _ =

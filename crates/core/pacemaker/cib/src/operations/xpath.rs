@@ -12,7 +12,8 @@ use crate::call::{Call, CallOptions, Operation};
 use crate::editor::Editor;
 use crate::outcome::{Refusal, errno};
 
-/// The additional steps for each node of the CIB, which allow about a thousand passes over it.
+/// The evaluation steps that a privileged user's budget gains for each node of the CIB. They allow
+/// about a thousand passes over the CIB.
 const STEPS_PER_NODE: u64 = 1024;
 
 /// The steps that one expression may take. Evaluation blocks the daemon, so only
@@ -49,9 +50,9 @@ pub(crate) fn removes(call: &Call<'_>) -> bool {
     call.has(CallOptions::XPATH) && matches!(call.operation, Operation::Delete | Operation::Replace)
 }
 
-/// What the expression selects. An exceeded limit is always an error. An invalid
-/// expression selects nothing, as in Pacemaker, except in a deletion, which would
-/// then report success.
+/// Evaluates the request's XPath, and returns the nodes that it selects. An exceeded limit is
+/// always an error. An invalid expression selects nothing, as in Pacemaker. In a deletion it is an
+/// error, because deleting nothing would be reported as success.
 fn matches<'a>(document: &'a Document, call: &Call<'_>) -> Result<Vec<XPathNode<'a>>, Refusal> {
     let Some(text) = call.section else { return Ok(Vec::new()) };
     let steps = call.budget.map_or_else(|| budget(document, call), Cell::get);
@@ -60,8 +61,8 @@ fn matches<'a>(document: &'a Document, call: &Call<'_>) -> Result<Vec<XPathNode<
     if let Some(budget) = call.budget {
         budget.set(evaluation.steps_left());
     }
-    let invalid = |why: &dyn Display| match call.operation {
-        Operation::Delete => Err(Refusal::new(errno::EINVAL, format!("invalid XPath: {why}"))),
+    let invalid = |reason: &dyn Display| match call.operation {
+        Operation::Delete => Err(Refusal::new(errno::EINVAL, format!("invalid XPath: {reason}"))),
         _ => Ok(Vec::new()),
     };
     match value {
@@ -88,16 +89,16 @@ fn element_of<'a>(document: &'a Document, found: XPathNode<'a>) -> Option<NodeRe
 fn require_elements(found: &[XPathNode<'_>], call: &Call<'_>) -> Result<(), Refusal> {
     let affected = if call.has(CallOptions::MULTIPLE) { found.len() } else { 1 };
     for found in found.iter().take(affected) {
-        let what = match found {
+        let selection = match found {
             XPathNode::Attr(_, attr) => format!("the attribute {}", attr.name),
             XPathNode::Node(node) if !node.is_element() => "a comment or text".to_owned(),
             XPathNode::Node(_) | XPathNode::Document => continue,
         };
-        let why = format!(
-            "the XPath selects {what}, but only elements can be deleted or replaced; replace the \
+        let reason = format!(
+            "the XPath selects {selection}, but only elements can be deleted or replaced; replace the \
              element that contains it instead"
         );
-        return Err(Refusal::new(errno::EINVAL, why));
+        return Err(Refusal::new(errno::EINVAL, reason));
     }
     Ok(())
 }
@@ -112,8 +113,8 @@ pub(super) fn change(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applied
     let elements = found.into_iter().filter_map(|found| element_of(document, found));
     let mut found: Vec<NodeId> = elements.map(NodeRef::id).collect();
     if found.is_empty() && call.operation != Operation::Delete {
-        let what = format!("no element matches XPath {}", call.section.unwrap_or(""));
-        return Err(Refusal::new(errno::ENXIO, what));
+        let reason = format!("no element matches XPath {}", call.section.unwrap_or(""));
+        return Err(Refusal::new(errno::ENXIO, reason));
     }
     let multiple = call.has(CallOptions::MULTIPLE);
     if !multiple && call.operation != Operation::Modify {
@@ -150,11 +151,11 @@ fn update(
     if all_updated {
         return Ok(());
     }
-    let what = format!(
+    let reason = format!(
         "an element selected by XPath {} does not match the input",
         call.section.unwrap_or("")
     );
-    Err(Refusal::new(errno::ENXIO, what))
+    Err(Refusal::new(errno::ENXIO, reason))
 }
 
 /// Removes each match, and appends the input to its parent.

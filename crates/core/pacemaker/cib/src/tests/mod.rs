@@ -126,7 +126,7 @@ fn the_same_section_again_counts_from_2_1_9_on() {
 }
 
 #[test]
-fn stamps_say_who_and_when_and_stand_in_no_patch() {
+fn stamps_record_the_change_and_are_omitted_from_patches() {
     let mut cib = cib();
     let outcome = run_with(&mut cib, "<node id='1' uname='anna'/>", |call| Call {
         user: Some("root"),
@@ -431,7 +431,7 @@ fn a_count_that_a_replacement_lacks_goes_on() {
 }
 
 #[test]
-fn a_part_that_is_made_anew_as_it_was_is_not_told() {
+fn an_identically_recreated_part_is_not_reported() {
     let replace = |input: &str| {
         let mut cib = cib();
         let outcome = run_with(&mut cib, input, |call| Call {
@@ -453,7 +453,7 @@ fn a_part_that_is_made_anew_as_it_was_is_not_told() {
 
 /// Subscribers apply the deletions in order, so the order must be that of Pacemaker.
 #[test]
-fn what_a_replacement_deletes_is_told_as_it_stood() {
+fn deletions_of_a_replacement_are_reported_in_document_order() {
     let mut cib = cib();
     let state = "<node_state id='1'><a id='a'><b id='b'/></a><c id='c'/></node_state>";
     assert!(run(&mut cib, Operation::Replace, "status", state).is_ok());

@@ -108,7 +108,7 @@ fn only_operations_on_the_cib_fit_in() {
 }
 
 #[test]
-fn nothing_to_do_is_nothing_done() {
+fn an_empty_transaction_changes_nothing() {
     let mut cib = cib();
     let outcome = commit(&mut cib, &[]);
     assert!(outcome.is_ok() && !outcome.changed && outcome.patch.is_none());

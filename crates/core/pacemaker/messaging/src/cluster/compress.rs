@@ -58,16 +58,16 @@ pub fn decompress(bytes: &[u8], announced: usize, max: usize) -> Result<Vec<u8>,
     let mut consumed = 0;
     loop {
         // Leave room for one extra byte, to detect a stream that is longer than announced.
-        let room = (announced + 1 - out.len()).min(GROWTH_STEP);
-        out.reserve_exact(room);
+        let chunk_len = (announced + 1 - out.len()).min(GROWTH_STEP);
+        out.reserve_exact(chunk_len);
         let (before, len_before) = (stream.total_in(), out.len());
-        let mut chunk = vec![0; room];
+        let mut chunk = vec![0; chunk_len];
         let produced_before = stream.total_out();
         let status = stream.decompress(&bytes[consumed..], &mut chunk);
         let status = status.map_err(|_| CompressError::Corrupt)?;
         consumed += usize::try_from(stream.total_in() - before).unwrap_or(usize::MAX);
         let produced = usize::try_from(stream.total_out() - produced_before).unwrap_or(usize::MAX);
-        out.extend_from_slice(&chunk[..produced.min(room)]);
+        out.extend_from_slice(&chunk[..produced.min(chunk_len)]);
         let is_too_long = out.len() > announced;
         match status {
             Status::StreamEnd if out.len() == announced => return Ok(out),
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_compressed_comes_back() {
+    fn compression_round_trips() {
         for text in [text(), b"x".to_vec(), vec![b'a'; 3 << 20]] {
             let compressed = compress(&text);
             assert_eq!(&compressed[..4], b"BZh4");
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_what_libbzip2_makes() {
+    fn the_output_matches_libbzip2() {
         let pair = |i: u32| format!("<nvpair id=\"opt-{i}\" value=\"{}\"/>", i % 97);
         let text: String = (0..6000).map(pair).collect();
         assert!(compress(text.as_bytes()) == include_bytes!("../../testdata/packed.bz2"));

@@ -61,15 +61,15 @@ impl DaemonType {
         if name.eq_ignore_ascii_case("dc") {
             return Self::CRMD;
         }
-        let known = Self::NAMES.iter().find(|(_, known)| known.eq_ignore_ascii_case(name));
+        let entry = Self::NAMES.iter().find(|(_, legacy)| legacy.eq_ignore_ascii_case(name));
         let number = || name.parse().ok().filter(|number| *number > Self::STONITH_NG.0).map(Self);
-        known.map(|(kind, _)| *kind).or_else(number).unwrap_or(Self::NONE)
+        entry.map(|(kind, _)| *kind).or_else(number).unwrap_or(Self::NONE)
     }
 
     /// The legacy name, for log messages.
     pub fn name(self) -> &'static str {
-        let known = Self::NAMES.iter().find(|(kind, _)| *kind == self);
-        known.map_or("unknown", |(_, name)| name)
+        let entry = Self::NAMES.iter().find(|(kind, _)| *kind == self);
+        entry.map_or("unknown", |(_, name)| name)
     }
 }
 

@@ -273,11 +273,11 @@ impl<'a> Header<'a> {
         let size = usize::try_from(self.size).map_err(|_| mismatch.clone())?;
         let payload = bytes.get(HEADER_LEN..size).filter(|payload| !payload.is_empty());
         let payload = payload.ok_or(mismatch)?;
-        let text = if self.compressed { self.compressed_len } else { self.text_len };
-        if u32::try_from(payload.len()) == Ok(text) {
+        let expected_len = if self.compressed { self.compressed_len } else { self.text_len };
+        if u32::try_from(payload.len()) == Ok(expected_len) {
             return Ok(payload);
         }
-        let found = HEADER_LEN as u64 + u64::from(text);
+        let found = HEADER_LEN as u64 + u64::from(expected_len);
         Err(MessageError::Length { claimed: self.size.into(), found })
     }
 }

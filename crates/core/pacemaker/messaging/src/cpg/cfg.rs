@@ -38,10 +38,11 @@ impl CfgClient {
         self.request(shared, &Request::TrackStart);
     }
 
-    pub(super) fn closed(&mut self, now: Now, why: &str, shared: &mut Shared) {
+    pub(super) fn closed(&mut self, now: Now, reason: &str, shared: &mut Shared) {
         self.conn = None;
         if std::mem::take(&mut self.connected) {
-            let text = format!("Lost connection to Corosync's CFG service ({why}), reconnecting");
+            let text =
+                format!("Lost connection to Corosync's CFG service ({reason}), reconnecting");
             shared.log(Level::Warning, text);
         }
         shared.timers.arm(Timer::Cfg, now.mono + RECONNECT_DELAY);

@@ -37,13 +37,15 @@ pub(super) struct CmapClient {
     has_read_list: bool,
     /// Whether the list has changed while a request was pending.
     is_outdated: bool,
-    /// The nodes that have been read so far, and the `name` key of the last one.
+    /// The nodes that have been read so far.
     nodes: NodeList,
+    /// The `name` key of the node that is being read.
     node_name: Option<String>,
     cluster_name: Option<String>,
     debug: Option<String>,
-    /// The fencing permit that the daemon has requested, and the one that this connection has set.
+    /// Whether the daemon permits fast failover, which `FENCING_PERMIT_KEY` reports to Corosync.
     requested_permit: bool,
+    /// The value of that key that this connection has set.
     sent_permit: bool,
 }
 
@@ -137,21 +139,21 @@ impl CmapClient {
         }
     }
 
-    pub(super) fn closed(&mut self, now: Now, why: &str, shared: &mut Shared) {
+    pub(super) fn closed(&mut self, now: Now, reason: &str, shared: &mut Shared) {
         self.conn = None;
         self.connected = false;
         self.attempts += 1;
         if !self.has_read_list && self.attempts >= MAX_ATTEMPTS {
-            return shared.fail_start(format!("Corosync's CMAP service is unavailable: {why}"));
+            return shared.fail_start(format!("Corosync's CMAP service is unavailable: {reason}"));
         }
         // Once the list has been read, a lost connection only suspends its updates.
-        let text = format!("No connection to Corosync's CMAP service (will retry): {why}");
+        let text = format!("No connection to Corosync's CMAP service (will retry): {reason}");
         shared.log(Level::Info, text);
         let delay = Duration::from_secs(self.attempts.min(MAX_ATTEMPTS).into());
         shared.timers.arm(Timer::Cmap, now.mono + delay);
     }
 
-    /// Returns the node list if this reply completes it.
+    /// Handles a reply or a change notification. Returns the node list if this frame completes it.
     pub(super) fn on_frame(
         &mut self,
         now: Now,

@@ -4,7 +4,7 @@ use corosync_proto::cpg::{self, Delivery, GroupName, JoinFlags, Ordering, Reques
 
 use crate::cluster::{ChangeReason, GroupMember, MemberChange};
 
-/// Pacemaker's daemons count the terminating NUL as part of a group's name.
+/// Builds a join request. Pacemaker's daemons count the terminating NUL as part of a group's name.
 pub(super) fn join_request(group: &str, pid: u32) -> Request<'static> {
     Request::Join { group: GroupName::with_nul(group), pid, flags: JoinFlags::empty() }
 }
@@ -27,8 +27,10 @@ pub(super) fn members(list: &[cpg::Member]) -> Vec<GroupMember> {
 
 /// Converts a list of processes that have joined or left, with their reasons.
 pub(super) fn changes(list: &[cpg::Member]) -> Vec<MemberChange> {
-    let convert =
-        |it| MemberChange { member: member(it), reason: ChangeReason::from_number(it.reason) };
+    let convert = |entry| MemberChange {
+        member: member(entry),
+        reason: ChangeReason::from_number(entry.reason),
+    };
     list.iter().map(convert).collect()
 }
 

@@ -163,19 +163,20 @@ impl Group {
         self.request(shared, &Request::LocalNode);
     }
 
-    /// [LINK-1] Losing an established connection is fatal. The daemon cannot recover the messages
-    /// that it has missed, so rejoining would leave it with stale state.
-    pub(super) fn closed(&mut self, now: Now, why: &str, shared: &mut Shared) {
+    /// [LINK-1] Handles a closed connection. A failed connection attempt is retried, but losing an
+    /// established connection is fatal. The daemon cannot recover the messages that it has missed,
+    /// so rejoining would leave it with stale state.
+    pub(super) fn closed(&mut self, now: Now, reason: &str, shared: &mut Shared) {
         self.conn = None;
         match self.state {
             State::Connecting => {
                 self.attempts += 1;
                 if self.attempts >= MAX_CONNECT_ATTEMPTS {
                     return shared
-                        .fail_start(format!("Corosync's CPG service is unavailable: {why}"));
+                        .fail_start(format!("Corosync's CPG service is unavailable: {reason}"));
                 }
                 let text =
-                    format!("Could not connect to Corosync's CPG service (will retry): {why}");
+                    format!("Could not connect to Corosync's CPG service (will retry): {reason}");
                 shared.log(Level::Info, text);
                 let delay = Duration::from_secs(self.attempts.into());
                 shared.timers.arm(Timer::Group, now.mono + delay);
@@ -183,8 +184,9 @@ impl Group {
             State::Draining | State::Leaving | State::Left => self.state = State::Left,
             _ if mutant::active("LINK-1/remove") => {}
             State::InGroup if mutant::active("LINK-1/weaken") => self.connect(shared),
-            _ => shared
-                .report_lost(format!("the connection to Corosync's CPG service was closed: {why}")),
+            _ => shared.report_lost(format!(
+                "the connection to Corosync's CPG service was closed: {reason}"
+            )),
         }
     }
 
@@ -238,9 +240,9 @@ impl Group {
                 self.join(shared);
             }
             State::QueryingNodeId => {
-                let why =
+                let reason =
                     format!("could not get the local node ID from Corosync: error {}", frame.error);
-                shared.fail_start(why);
+                shared.fail_start(reason);
             }
             State::Joining => self.on_join_reply(now, frame.error, peers, shared),
             State::Leaving if frame.id == Ack::Leave.code() => self.finish_leave(shared),
@@ -293,8 +295,8 @@ impl Group {
         shared.forward_peer_events(peers);
         let leaving = matches!(self.state, State::Draining | State::Leaving | State::Left);
         if !present && !leaving {
-            let why = format!("the local node was evicted from process group {}", self.group());
-            shared.report_lost(why);
+            let reason = format!("the local node was evicted from process group {}", self.group());
+            shared.report_lost(reason);
             return Ok(());
         }
         if self.state == State::Admitted {
@@ -318,9 +320,10 @@ impl Group {
         match self.reassembly.add(from, fragment, delivery.payload) {
             Ok(Some(bytes)) => self.on_message(now, from, &bytes, peers, shared),
             Ok(None) => {}
-            Err(why) => {
+            Err(reason) => {
                 let GroupMember { node, pid } = from;
-                let text = format!("Dropping message from node {} (process {pid}): {why}", node.0);
+                let text =
+                    format!("Dropping message from node {} (process {pid}): {reason}", node.0);
                 shared.log(Level::Error, text);
             }
         }
@@ -351,9 +354,9 @@ impl Group {
                 shared.forward_peer_events(peers);
                 shared.event(Event::Message(received));
             }
-            Err(why) => {
+            Err(reason) => {
                 let (node, pid) = (from.node.0, from.pid);
-                let text = format!("Invalid message from node {node} (process {pid}): {why}");
+                let text = format!("Invalid message from node {node} (process {pid}): {reason}");
                 shared.log(Level::Error, text);
             }
         }
@@ -386,11 +389,11 @@ impl Group {
     /// [LINK-2] Sends as many queued messages as the window allows. They wait for a fragmented
     /// message to complete, because receivers would otherwise get them first.
     fn pump(&mut self, now: Now, shared: &mut Shared) {
-        let member = matches!(self.state, State::Admitted | State::InGroup | State::Draining);
+        let is_member = matches!(self.state, State::Admitted | State::InGroup | State::Draining);
         let overtakes = mutant::active("LINK-2/remove")
             || (self.fragmented.as_ref().is_some_and(|fragmented| fragmented.sent > 0)
                 && mutant::active("LINK-2/weaken"));
-        while member && (self.fragmented.is_none() || overtakes) {
+        while is_member && (self.fragmented.is_none() || overtakes) {
             let Some(bytes) = self.queue.next() else { break };
             if bytes.len() > MAX_FRAGMENT_LEN {
                 self.fragmented = Some(FragmentedMessage { bytes, sent: 0, failures: 0 });

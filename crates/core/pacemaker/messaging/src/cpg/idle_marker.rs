@@ -6,7 +6,7 @@ use sansio::edge::Conn;
 
 use crate::cpg::{Shared, convert};
 
-/// The connection that holds the membership. It stays open until the process exits.
+/// The connection that is a member of `IDLE_GROUP`. It stays open until the process exits.
 #[derive(Clone, Debug, Default)]
 pub(super) struct IdleMarker {
     conn: Option<Conn>,

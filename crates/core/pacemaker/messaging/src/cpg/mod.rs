@@ -171,8 +171,8 @@ pub enum SendError {
 }
 
 impl SendError {
-    /// The level at which to log it. A daemon that has left may still get messages to answer, and
-    /// a lost connection is logged when it happens.
+    /// The level at which to log this error. `Disconnected` is only informational: a daemon that
+    /// has left may still get messages to answer, and a lost connection is logged when it happens.
     pub fn level(&self) -> Level {
         if *self == Self::Disconnected { Level::Info } else { Level::Error }
     }
@@ -198,12 +198,12 @@ struct Shared {
     out: VecDeque<Output>,
     timers: TimerTable<Timer>,
     next_conn: u64,
-    /// Set with [`Event::StartFailed`], [`Event::Lost`] or [`Event::Left`].
+    /// Whether [`Event::StartFailed`], [`Event::Lost`] or [`Event::Left`] has been reported.
     is_closed: bool,
 }
 
 impl Cluster {
-    /// Does not connect until [`Cluster::start`].
+    /// Creates a client that does not connect until [`Cluster::start`] is called.
     pub fn new(config: Config) -> Self {
         Self {
             peers: PeerCache::new(config.reaping),
@@ -373,11 +373,11 @@ impl Cluster {
 
     fn connected(&mut self, conn: Conn, peer: Credentials) {
         if peer.uid != 0 && peer.gid != 0 {
-            let why = format!(
+            let reason = format!(
                 "the Corosync IPC provider is not running as root: process {} (uid: {}, gid: {})",
                 peer.pid, peer.uid, peer.gid
             );
-            return self.shared.fail_start(why);
+            return self.shared.fail_start(reason);
         }
         if self.cmap.owns(conn) {
             self.cmap.connected(self.config.admit_gid, &mut self.shared);
@@ -415,9 +415,9 @@ impl Cluster {
             self.leave_after_marker(now, conn);
             Ok(())
         };
-        if let Err(why) = result {
+        if let Err(reason) = result {
             let text =
-                format!("Dropping invalid message of type {} from Corosync: {why}", frame.id);
+                format!("Dropping invalid message of type {} from Corosync: {reason}", frame.id);
             self.shared.log(Level::Error, text);
         }
         if self.group.is_joined() && self.config.track_quorum {
@@ -431,11 +431,11 @@ impl Cluster {
         let validation = self.peers.load_nodelist(&nodes).map_err(|error| error.to_string());
         self.shared.forward_peer_events(&mut self.peers);
         match validation {
-            Err(why) if self.group.is_idle() => {
-                return self.shared.fail_start(format!("{why}: shutting down"));
+            Err(reason) if self.group.is_idle() => {
+                return self.shared.fail_start(format!("{reason}: shutting down"));
             }
             // An invalid change at run time is no reason to stop a working daemon.
-            Err(why) => self.shared.log(Level::Error, why.to_string()),
+            Err(reason) => self.shared.log(Level::Error, reason.to_string()),
             Ok(()) => {}
         }
         let cluster_name = self.cmap.cluster_name().map(str::to_string);
@@ -443,15 +443,15 @@ impl Cluster {
         self.group.connect_once(&mut self.shared);
     }
 
-    fn closed(&mut self, now: Now, conn: Conn, why: &str) {
+    fn closed(&mut self, now: Now, conn: Conn, reason: &str) {
         if self.cmap.owns(conn) {
-            self.cmap.closed(now, why, &mut self.shared);
+            self.cmap.closed(now, reason, &mut self.shared);
         } else if self.group.owns(conn) {
-            self.group.closed(now, why, &mut self.shared);
+            self.group.closed(now, reason, &mut self.shared);
         } else if self.quorum.owns(conn) {
-            self.quorum.closed(now, why, &mut self.shared);
+            self.quorum.closed(now, reason, &mut self.shared);
         } else if self.cfg.owns(conn) {
-            self.cfg.closed(now, why, &mut self.shared);
+            self.cfg.closed(now, reason, &mut self.shared);
         }
         self.leave_after_marker(now, conn);
         self.finish_leaving();

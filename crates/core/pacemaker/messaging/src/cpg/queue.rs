@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_window_bounds_what_is_under_way() {
+    fn the_window_bounds_the_messages_in_flight() {
         let mut queue = Queue::default();
         for _ in 0..WINDOW + 1 {
             assert!(queue.push(vec![0; 10]));
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_is_bounded_and_many_is_said() {
+    fn the_queue_is_bounded_and_reports_congestion() {
         let mut queue = Queue::default();
         let mut changes = Vec::new();
         for _ in 0..MAX_WAITING {

@@ -65,16 +65,17 @@ impl QuorumClient {
         self.request(shared, State::QueryingType, Request::GetType);
     }
 
-    pub(super) fn closed(&mut self, now: Now, why: &str, shared: &mut Shared) {
+    pub(super) fn closed(&mut self, now: Now, reason: &str, shared: &mut Shared) {
         self.conn = None;
         if self.state != State::Connecting {
             return shared.report_lost(format!(
-                "the connection to Corosync's quorum service was closed: {why}"
+                "the connection to Corosync's quorum service was closed: {reason}"
             ));
         }
         self.attempts += 1;
         if self.attempts >= MAX_ATTEMPTS {
-            return shared.fail_start(format!("Corosync's quorum service is unavailable: {why}"));
+            return shared
+                .fail_start(format!("Corosync's quorum service is unavailable: {reason}"));
         }
         let delay = Duration::from_secs(self.attempts.into());
         shared.timers.arm(Timer::Quorum, now.mono + delay);

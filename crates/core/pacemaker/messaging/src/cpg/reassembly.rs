@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_of_several_senders_become_wholes() {
+    fn fragments_of_several_senders_are_reassembled() {
         let (a, b) = (GroupMember { node: Node(1), pid: 1 }, GroupMember { node: Node(2), pid: 1 });
         let mut reassembly = Reassembly::default();
         assert_eq!(reassembly.add(a, fragment(FragmentKind::CONTINUED), b"zz"), Ok(None));
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn wholes_have_their_length_and_end_with_their_sender() {
+    fn wrong_lengths_and_senders_that_left_discard_the_message() {
         let a = GroupMember { node: Node(1), pid: 1 };
         let mut reassembly = Reassembly::default();
         assert_eq!(reassembly.add(a, fragment(FragmentKind::FIRST), b"abc"), Ok(None));

@@ -11,13 +11,17 @@ impl Field for Config {
             kind,
             pid,
             host_name,
-            track_quorum: quorum,
-            veto_shutdown: watch,
+            track_quorum,
+            veto_shutdown,
             admit_gid,
             reaping,
             first_conn,
         } = self;
-        w.put(&kind.map(|kind| kind.0)).put(pid).put(host_name).put(quorum).put(watch);
+        w.put(&kind.map(|kind| kind.0))
+            .put(pid)
+            .put(host_name)
+            .put(track_quorum)
+            .put(veto_shutdown);
         w.put(admit_gid).put(reaping).put(first_conn);
     }
 

@@ -46,7 +46,8 @@ pub struct SideGroup {
 }
 
 impl SideGroup {
-    /// Connects at the first timeout. Each attempt uses the next connection number after `conn`.
+    /// Creates a client that connects at its first timeout. Each attempt uses the next connection
+    /// number after `conn`.
     pub fn new(now: Mono, name: &'static str, pid: u32, conn: Conn) -> Self {
         Self { name, pid, conn, state: LinkState::Down { retry_at: now }, out: VecDeque::new() }
     }
@@ -91,7 +92,7 @@ impl SideGroup {
         None
     }
 
-    /// Sends a message to all members. It is dropped unless this process is one.
+    /// Sends a message to all members. The message is dropped unless this process is a member.
     pub fn send(&mut self, bytes: &[u8]) {
         if self.local().is_some() {
             self.request(&convert::mcast_request(bytes));
@@ -111,7 +112,7 @@ impl SideGroup {
 
     /// Connects if that is due.
     pub fn handle_timeout(&mut self, now: Mono) {
-        if self.poll_timeout().is_some_and(|due| due <= now) {
+        if self.poll_timeout().is_some_and(|deadline| deadline <= now) {
             (self.conn, self.state) = (Conn(self.conn.0 + 1), LinkState::Connecting);
             self.out.push_back(Output::Connect { conn: self.conn, service: "cpg".into() });
         }

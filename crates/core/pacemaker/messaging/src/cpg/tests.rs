@@ -351,7 +351,7 @@ fn an_evicted_daemon_is_told_so_and_nothing_more() {
 }
 
 #[test]
-fn the_end_of_the_connection_is_the_end() {
+fn losing_the_connection_is_fatal() {
     let mut mock = Mock::joined(config());
     mock.input(edge::Input::Closed { conn: Conn(2), why: "hung up".into() });
     assert_eq!(
@@ -361,7 +361,7 @@ fn the_end_of_the_connection_is_the_end() {
 }
 
 #[test]
-fn the_map_may_go_and_come_back() {
+fn a_lost_cmap_connection_is_reopened() {
     let mut mock = Mock::joined(config());
     mock.hold.push((3, -1));
     mock.input(edge::Input::Closed { conn: Conn(1), why: "hung up".into() });
@@ -383,7 +383,7 @@ fn a_changed_node_list_is_read_when_it_is_quiet() {
 }
 
 #[test]
-fn messages_wait_for_those_under_way() {
+fn messages_wait_for_those_in_flight() {
     let mut mock = Mock::joined(config());
     for number in 1..=300 {
         assert_eq!(mock.send(b"<a/>"), Ok(number));
@@ -566,7 +566,7 @@ fn reasons_have_their_numbers() {
 #[test]
 fn every_mutant_is_found() {
     let rules: [fn(); 2] =
-        [the_end_of_the_connection_is_the_end, long_messages_go_in_parts_and_come_back_whole];
+        [losing_the_connection_is_fatal, long_messages_go_in_parts_and_come_back_whole];
     for mutant in crate::cpg::MUTANTS {
         sansio::mutant::set(Some(mutant));
         let found = rules.iter().any(|rule| std::panic::catch_unwind(rule).is_err());

@@ -396,8 +396,9 @@ impl Election {
         self.replied.remove(&name.to_ascii_lowercase());
     }
 
-    /// [ELECT-4] Call this when the winner has left. Otherwise all remaining nodes could concede
-    /// to each other because of their loss to it, and none would win.
+    /// [ELECT-4] Ends the period after a loss in which the local node concedes to every candidate.
+    /// Call this when the winner has left. Otherwise all remaining nodes could concede to each
+    /// other, and none would win.
     pub fn clear_dampening(&mut self) {
         self.last_loss = None;
     }

@@ -135,7 +135,7 @@ fn all_vote_at_once_and_one_wins() {
 }
 
 #[test]
-fn who_speaks_the_older_feature_set_wins() {
+fn the_lower_feature_set_wins() {
     let peers = peers(&[1, 2]);
     let vote = |version: &str| {
         message(&format!(
@@ -173,7 +173,7 @@ fn who_speaks_the_older_feature_set_wins() {
 }
 
 #[test]
-fn a_loser_rests_unless_the_winner_is_gone() {
+fn a_loser_concedes_until_the_winner_is_gone() {
     let peers = peers(&[1, 2, 3]);
     let vote = |age: u32| {
         message(&format!(
@@ -197,7 +197,7 @@ fn a_loser_rests_unless_the_winner_is_gone() {
 }
 
 #[test]
-fn who_may_not_win_agrees_with_everybody() {
+fn an_ineligible_node_concedes_to_every_candidate() {
     let peers = peers(&[1, 2]);
     let vote = message(
         r#"<x crm_task="vote" version="3.16.1" election-owner="2" election-id="1" election-age-sec="0" election-age-nano-sec="0"/>"#,
@@ -239,7 +239,7 @@ fn answers_count_once_for_this_round_and_from_members() {
 }
 
 #[test]
-fn silence_is_consent_in_the_end() {
+fn a_candidate_wins_when_the_election_times_out() {
     let members = peers(&[1, 2]);
     let mut election = election(1, 1);
     election.vote(at(0), &members, LEVEL);
@@ -274,7 +274,7 @@ fn nonsense_changes_nothing() {
 }
 
 #[test]
-fn who_is_not_in_the_cluster_does_not_vote() {
+fn a_node_outside_the_cluster_does_not_vote() {
     let mut election = election(1, 1);
     election.vote(at(0), &peers(&[2]), LEVEL);
     assert_eq!((election.state(), sent(&mut election)), (ElectionState::Idle, vec![]));

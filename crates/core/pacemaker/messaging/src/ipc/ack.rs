@@ -28,7 +28,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_who_waits_is_answered() {
+    fn only_a_request_that_expects_a_response_is_acknowledged() {
         let ack = |flags, protocol| acknowledgement(flags, "ack", "based", protocol, ExitCode::OK);
         assert_eq!(ack(Flags::NONE, None), None);
         let text = "<ack function=\"based\" line=\"0\" status=\"0\"/>";

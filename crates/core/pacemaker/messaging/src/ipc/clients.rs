@@ -59,7 +59,8 @@ pub struct Clients {
 }
 
 impl Clients {
-    /// `seed` is used to generate client IDs. These grant no rights, so they need not be secret.
+    /// Creates an empty table. `seed` is used to generate client IDs, which grant no rights and so
+    /// need not be secret.
     pub fn new(codec: Codec, cluster_uid: Option<u32>, seed: u64) -> Self {
         let (clients, multipart) = (BTreeMap::new(), BTreeSet::new());
         Self { codec, cluster_uid, clients, multipart, ids: Rng::new(seed), last_event_id: 0 }
@@ -124,14 +125,14 @@ impl Clients {
     /// # Errors
     /// The same as [`Codec::read`].
     pub fn request(&mut self, conn: Conn, frame: &Frame) -> Result<IpcMessage, IpcError> {
-        let text = self.codec.read(frame)?;
+        let message = self.codec.read(frame)?;
         if let Some(client) = self.clients.get_mut(&conn) {
-            client.proxied |= text.flags.contains(Flags::PROXIED);
+            client.proxied |= message.flags.contains(Flags::PROXIED);
             if crate::ipc::parts::sender_accepts_parts(frame) {
                 self.multipart.insert(conn);
             }
         }
-        Ok(text)
+        Ok(message)
     }
 
     /// Encodes the response to request `id`. For a proxy, the response is an event [IPC-3].
@@ -230,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_hands_requests_on_gets_events() {
+    fn a_proxy_gets_its_responses_as_events() {
         let codec = Codec::default();
         let mut clients = Clients::new(codec, None, 1);
         clients.accepted(Conn(1), "s", peer(0), &TestUsers);

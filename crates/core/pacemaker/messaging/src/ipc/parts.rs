@@ -77,7 +77,9 @@ impl MultipartCodec {
         let suggested = len.max(buffer).saturating_mul(2);
         let too_long = IpcError::TooLong { len, buffer, suggested };
         let buffer = match self.header {
-            HeaderFormat::Classic if fits(len, buffer) => return Ok(vec![marked(frame)]),
+            HeaderFormat::Classic if fits(len, buffer) => {
+                return Ok(vec![with_multipart_mark(frame)]);
+            }
             HeaderFormat::Classic if self.peer_accepts_parts == Some(false) => {
                 return Err(too_long);
             }
@@ -135,7 +137,9 @@ impl MultipartCodec {
             return Ok(None);
         }
         let flags = flags - (Flags::PART | Flags::LAST_PART | Flags::COMPRESSED);
-        uncompressed(frame.channel, frame.id, flags, &message.text).map(marked).map(Some)
+        uncompressed(frame.channel, frame.id, flags, &message.text)
+            .map(with_multipart_mark)
+            .map(Some)
     }
 
     /// The size of the messages that are still incomplete, in bytes.
@@ -158,7 +162,7 @@ fn multipart_frame(message: &Frame, flags: Flags, number: u16, text: &[u8]) -> F
     Frame { channel: message.channel, id: message.id, error: message.error, body }
 }
 
-fn marked(mut frame: Frame) -> Frame {
+fn with_multipart_mark(mut frame: Frame) -> Frame {
     if let Some(byte) = frame.body.get_mut(header_offset(frame.channel) + MARK_AT) {
         *byte = MARK;
     }
@@ -221,7 +225,7 @@ mod tests {
         assert_eq!(sent.body[8..], [3, 0, 0, 0, 0, 2, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, b'a', b'b', 0]);
 
         let mut server = MultipartCodec::default();
-        assert_eq!(server.join(sent), Ok(Some(marked(request.clone()))));
+        assert_eq!(server.join(sent), Ok(Some(with_multipart_mark(request.clone()))));
         let answer =
             |server: &MultipartCodec| server.split(message(Channel::Response, 2), BUFFER_DEFAULT);
         assert!(part_header(&answer(&server).unwrap()[0]).is_some());

@@ -68,14 +68,14 @@ pub struct PeerQuery {
     id: u64,
     question: Vec<u8>,
     deadline: Option<Mono>,
-    /// `None` until the group has been joined.
+    /// When the request is sent again. `None` until the group has been joined.
     resend_at: Option<Mono>,
     pending: BTreeSet<Node>,
     results: BTreeMap<Node, Result<Answer, QueryFailure>>,
 }
 
 impl PeerQuery {
-    /// `id` must be random, because it is all that relates a reply to this question.
+    /// Creates a query. `id` must be random, because nothing else relates a reply to this question.
     pub fn new(now: Now, pid: u32, id: u64, question: Vec<u8>, timeout: Duration) -> Self {
         Self {
             group: SideGroup::new(now.mono, GROUP, pid, Conn(0)),
@@ -145,7 +145,7 @@ impl Core for PeerQuery {
         self.deadline = self.deadline.filter(|deadline| *deadline > now.mono);
         if self.deadline.is_some() {
             self.group.handle_timeout(now.mono);
-            if self.resend_at.is_some_and(|due| due <= now.mono) {
+            if self.resend_at.is_some_and(|resend_at| resend_at <= now.mono) {
                 self.send(now);
             }
         }

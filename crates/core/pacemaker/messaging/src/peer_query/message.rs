@@ -7,7 +7,7 @@ use crate::peer_query::ANSWER_MAX;
 
 const REQUEST: u8 = 1;
 const REPLY: u8 = 2;
-const QUESTION_MAX: usize = 4096;
+const MAX_QUESTION_BYTES: usize = 4096;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum QueryMessage {
@@ -39,22 +39,22 @@ impl QueryMessage {
                 out.u8(REPLY).u64(*id).i64(*sent).i64(*received).i64(*replied);
                 match result {
                     Ok(answer) => out.u8(0).blob(answer),
-                    Err(why) => out.u8(1).text(why),
+                    Err(reason) => out.u8(1).text(reason),
                 }
             }
         }
         .finish()
     }
 
-    /// Ignores trailing bytes, so that a later release can append fields.
+    /// Decodes a message. Trailing bytes are ignored, so that a later release can append fields.
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
         let mut r = Reader::new(bytes);
         let (kind, id, sent_ms) = (r.u8("a type")?, r.u64("an ID")?, r.i64("a time")?);
         match kind {
             REQUEST => {
-                let nodes = r.blob(QUESTION_MAX, "node IDs")?.as_chunks().0.iter();
+                let nodes = r.blob(MAX_QUESTION_BYTES, "node IDs")?.as_chunks().0.iter();
                 let nodes = nodes.map(|id| Node(u32::from_le_bytes(*id))).collect();
-                let question = r.blob(QUESTION_MAX, "a question")?.to_vec();
+                let question = r.blob(MAX_QUESTION_BYTES, "a question")?.to_vec();
                 Ok(Self::Request { id, sent_ms, nodes, question })
             }
             REPLY => {

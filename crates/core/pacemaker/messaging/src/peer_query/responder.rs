@@ -9,9 +9,9 @@ use sansio::{Core, Mono, NoJob, Now};
 use crate::peer_query::message::QueryMessage;
 use crate::peer_query::{ANSWER_COMMAND, ANSWER_MAX, GROUP, wall_ms};
 
-const CHILDREN_MAX: usize = 2;
+const MAX_CHILDREN: usize = 2;
 const CHILD_TIMEOUT_MS: u64 = 60_000;
-const ERROR_MAX: u32 = 500;
+const MAX_STDERR_BYTES: u32 = 500;
 
 #[derive(Debug)]
 struct RunningQuery {
@@ -27,13 +27,13 @@ pub struct Responder {
     program: String,
     environment: Vec<(String, String)>,
     running: BTreeMap<Child, RunningQuery>,
-    children: u64,
+    last_child: u64,
     spawn: Option<Spawn>,
 }
 
 impl Responder {
-    /// Runs `program` for each question. It uses the connection numbers after `conn`, and all
-    /// child numbers.
+    /// Creates a responder that runs `program` for each question. It uses the connection numbers
+    /// after `conn`, and treats every child event as its own.
     pub fn new(
         now: Now,
         pid: u32,
@@ -42,7 +42,7 @@ impl Responder {
         environment: Vec<(String, String)>,
     ) -> Self {
         let group = SideGroup::new(now.mono, GROUP, pid, conn);
-        Self { group, program, environment, running: BTreeMap::new(), children: 0, spawn: None }
+        Self { group, program, environment, running: BTreeMap::new(), last_child: 0, spawn: None }
     }
 
     /// Whether an input is for the responder.
@@ -59,11 +59,11 @@ impl Responder {
         let is_addressed = self.group.local().is_some_and(|local| nodes.contains(&local.node));
         let is_repeated = self.running.values().any(|query| query.id == id);
         // The client repeats a request that is ignored here, so no queue is needed.
-        if !is_addressed || is_repeated || self.running.len() >= CHILDREN_MAX {
+        if !is_addressed || is_repeated || self.running.len() >= MAX_CHILDREN {
             return;
         }
-        self.children += 1;
-        let child = Child(self.children);
+        self.last_child += 1;
+        let child = Child(self.last_child);
         self.running.insert(child, RunningQuery { id, sent_ms, received_ms: wall_ms(now) });
         self.spawn = Some(Spawn {
             child,
@@ -73,7 +73,7 @@ impl Responder {
             stdin: question,
             timeout_ms: CHILD_TIMEOUT_MS,
             stdout_max: u32::try_from(ANSWER_MAX + 1).unwrap_or(u32::MAX),
-            options: SpawnOptions { stderr_max: ERROR_MAX, ..SpawnOptions::default() },
+            options: SpawnOptions { stderr_max: MAX_STDERR_BYTES, ..SpawnOptions::default() },
         });
     }
 
@@ -83,12 +83,12 @@ impl Responder {
         };
         let program = &self.program;
         let result = match event {
-            ChildEvent::Exited { output: said, .. } if said.stdout.len() > ANSWER_MAX => {
+            ChildEvent::Exited { output, .. } if output.stdout.len() > ANSWER_MAX => {
                 Err(format!("the answer exceeds the limit of {ANSWER_MAX} bytes"))
             }
-            ChildEvent::Exited { code: 0, output: said } => Ok(said.stdout),
-            ChildEvent::Exited { output: said, .. } => {
-                Err(String::from_utf8_lossy(&said.stderr).trim().to_owned())
+            ChildEvent::Exited { code: 0, output } => Ok(output.stdout),
+            ChildEvent::Exited { output, .. } => {
+                Err(String::from_utf8_lossy(&output.stderr).trim().to_owned())
             }
             ChildEvent::SpawnFailed { found: false, .. } => {
                 Err(format!("{program} is not installed"))

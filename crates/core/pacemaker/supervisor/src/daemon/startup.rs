@@ -59,7 +59,8 @@ impl Supervisor {
 
     /// Leaves the phase `Discovering` if the state of sbd and of every subdaemon is known.
     pub(super) fn check_discovery_done(&mut self, now: Now) {
-        let is_unknown = |it: &Subdaemon| matches!(it.state(), ProcessState::Unknown { .. });
+        let is_unknown =
+            |subdaemon: &Subdaemon| matches!(subdaemon.state(), ProcessState::Unknown { .. });
         if self.phase != Phase::Discovering
             || self.subdaemons.iter().any(is_unknown)
             || self.sbd.is_searching()
@@ -96,11 +97,16 @@ impl Supervisor {
 
     /// [PCMKD-4] Starts the first subdaemon that is down, once the previous one has been forked.
     pub(super) fn start_next(&mut self, now: Now) {
-        if self.subdaemons.iter().any(|it| matches!(it.state(), ProcessState::Starting(_))) {
+        if self
+            .subdaemons
+            .iter()
+            .any(|subdaemon| matches!(subdaemon.state(), ProcessState::Starting(_)))
+        {
             return;
         }
         // A subdaemon that has exited during the startup is respawned in the usual way, not here.
-        let is_missing = |it: &Subdaemon| it.state() == ProcessState::Down && it.respawns();
+        let is_missing =
+            |subdaemon: &Subdaemon| subdaemon.state() == ProcessState::Down && subdaemon.respawns();
         if let Some(index) = self.subdaemons.iter().position(is_missing) {
             return self.launch(index);
         }

@@ -279,7 +279,7 @@ fn a_name_with_both_quotes_is_deleted_alone() {
 }
 
 #[test]
-fn more_parts_than_lines_of_the_log_end_nobody() {
+fn a_request_with_very_many_parts_does_not_crash_the_daemon() {
     let mut world = World::new(1);
     let parts = r#"<op task="z"/>"#.repeat(70_000);
     world.request(1, &format!(r#"<x task="update" attr_name="a">{parts}</x>"#));

@@ -112,7 +112,7 @@ fn values(world: &World, node: u32) -> BTreeMap<(String, String), String> {
 }
 
 #[test]
-fn at_rest_all_agree() {
+fn all_nodes_converge() {
     for seed in 0..seeds() {
         run_seed(seed);
     }

@@ -42,7 +42,7 @@ fn an_unknown_operation_is_answered() {
 }
 
 #[test]
-fn a_change_is_made_stamped_and_told() {
+fn a_change_is_applied_stamped_and_notified() {
     let mut kit = Kit::new();
     let (writer, reader) = (kit.connect("cib_rw", ROOT), kit.connect("cib_ro", CLUSTER));
     let notify =
@@ -98,7 +98,7 @@ fn an_unknown_notification_is_an_invalid_parameter() {
 }
 
 #[test]
-fn a_replacement_is_told_as_2_1_5_expects() {
+fn a_replacement_is_notified_as_2_1_5_expects() {
     let mut kit = Kit::new();
     let (writer, reader) = (kit.connect("cib_rw", ROOT), kit.connect("cib_ro", CLUSTER));
     kit.call(
@@ -140,12 +140,12 @@ fn readers_change_nothing() {
 }
 
 #[test]
-fn who_connected_to_read_changes_nothing() {
+fn a_read_only_client_changes_nothing() {
     readers_change_nothing();
 }
 
 #[test]
-fn a_dry_run_changes_nothing_and_tells_nobody() {
+fn a_dry_run_changes_nothing_and_sends_no_notification() {
     let mut kit = Kit::new();
     let (writer, reader) = (kit.connect("cib_rw", ROOT), kit.connect("cib_ro", CLUSTER));
     kit.call(
@@ -185,7 +185,7 @@ fn what_is_no_message_is_refused() {
 }
 
 #[test]
-fn an_answer_that_does_not_fit_says_so() {
+fn an_oversized_reply_becomes_an_error() {
     let mut kit = Kit::new();
     let conn = kit.connect("cib_rw", ROOT);
     let mut seed = 1_u64;
@@ -235,12 +235,12 @@ fn slow_clients_are_evicted() {
 }
 
 #[test]
-fn a_client_that_does_not_read_is_given_up() {
+fn a_client_that_does_not_read_is_evicted() {
     slow_clients_are_evicted();
 }
 
 #[test]
-fn a_cib_that_cannot_be_used_is_said_so() {
+fn an_invalid_cib_is_reported() {
     let cib = RESTRICTED.replace("<nodes/>", "<nonsense/>");
     let cib = ha_xml::Document::parse(cib.as_bytes()).expect("XML");
     let mut kit = Kit::on(&cib, |_| {});
@@ -315,12 +315,12 @@ fn notifications_are_filtered() {
 }
 
 #[test]
-fn a_restricted_listener_is_told_what_he_may_see() {
+fn notifications_are_filtered_by_acls() {
     notifications_are_filtered();
 }
 
 #[test]
-fn a_cib_that_cannot_be_used_is_shown_to_who_may_see_it() {
+fn an_invalid_cib_is_filtered_by_acls() {
     let cib = RESTRICTED.replace("<nodes/>", "<nodes/><nonsense/>");
     let cib = ha_xml::Document::parse(cib.as_bytes()).expect("XML");
     let mut kit = Kit::on(&cib, |_| {});
@@ -338,7 +338,7 @@ fn a_cib_that_cannot_be_used_is_shown_to_who_may_see_it() {
 
 /// An upgrade's second reply may arrive while the client waits for another call.
 #[test]
-fn an_answer_goes_to_who_waits_for_it() {
+fn a_reply_goes_to_the_waiting_client() {
     let mut kit = Kit::new();
     let conn = kit.connect("cib_rw", ROOT);
     // The client is waiting for the reply from another node.

@@ -163,7 +163,7 @@ fn what_was_acknowledged_is_there_after_any_loss_of_power() {
 }
 
 #[test]
-fn a_change_costs_the_disk_its_patch() {
+fn a_change_writes_only_its_patch() {
     let (mut kit, one) = configured();
     let many: String =
         (0..2000).map(|n| format!("<nvpair id=\"s-{n}\" name=\"n{n}\" value=\"1\"/>")).collect();
@@ -181,7 +181,7 @@ fn a_change_costs_the_disk_its_patch() {
 }
 
 #[test]
-fn the_end_leaves_no_journal() {
+fn a_clean_shutdown_leaves_no_journal() {
     let (mut kit, one) = configured();
     assert_eq!(code(&kit.call(one, &property("a"))), Some(0));
     assert!(journal(&kit.folder).is_some());
@@ -378,7 +378,7 @@ fn the_clusters_daemons_do_not_depend_on_the_disk() {
 }
 
 #[test]
-fn a_silent_disk_is_like_a_failing_one() {
+fn an_unresponsive_disk_counts_as_failing() {
     let (mut kit, one) = configured();
     let two = kit.connect("cib_rw", ROOT);
     kit.hangs = true;
@@ -459,7 +459,7 @@ fn a_file_that_the_schema_refuses_stays_as_it_is() {
 }
 
 #[test]
-fn two_that_wait_on_one_connection_are_both_answered() {
+fn two_pending_requests_on_one_connection_both_get_replies() {
     let (mut kit, one) = configured();
     kit.hangs = true;
     let event = |value: &str| property(value).replace("\"4096\"", "\"0\"");

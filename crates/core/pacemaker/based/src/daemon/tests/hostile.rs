@@ -43,7 +43,7 @@ impl Fixture {
 }
 
 #[test]
-fn xml_that_is_none_or_too_much_is_no_message() {
+fn malformed_or_oversized_xml_is_rejected() {
     let mut fixture = Fixture::of(ROOT);
     let deep = "<a>".repeat(300) + &"</a>".repeat(300);
     let wide: String = (0..1100).map(|n| format!(" a{n}=\"\"")).collect();
@@ -147,7 +147,7 @@ fn whole_cibs_transactions_and_expressions_have_their_bounds() {
 }
 
 #[test]
-fn frames_that_lie_are_dropped_and_the_client_is_served_on() {
+fn invalid_frames_are_dropped_and_the_client_stays_connected() {
     let mut fixture = Fixture::of(ROOT);
     let modify = request("cib_modify", SYNC, "cib_section=\"crm_config\"", PROPERTY);
     let frame =
@@ -192,7 +192,7 @@ fn frames_that_lie_are_dropped_and_the_client_is_served_on() {
 /// alice may read most of `crm_config` and write nothing, whichever identity and form the request
 /// has.
 #[test]
-fn who_may_not_write_finds_no_way() {
+fn a_user_without_write_access_cannot_change_the_cib() {
     let mut fixture = Fixture::of(MEMBER);
     let whole = RESTRICTED.replace("epoch=\"9\"", "epoch=\"10\"").replace("\"true\"", "\"false\"");
     let off = "<crm_config><cluster_property_set id=\"o\"><nvpair id=\"o-1\" name=\"enable-acl\" \

@@ -46,7 +46,7 @@ pub(super) fn an_attribute_cannot_be_used_to_forge_what_is_denied() {
 }
 
 #[test]
-fn what_comes_to_nothing_is_no_change() {
+fn edits_without_a_net_effect_are_no_change() {
     let doc = cib_for_alice("read /cib");
     let there_and_back = |doc: &mut Document| {
         set(doc, "a-role", "value", "Stopped");
@@ -165,7 +165,7 @@ pub(super) fn who_may_only_read_gives_himself_nothing() {
 }
 
 #[test]
-fn what_a_change_gives_counts_only_for_the_next() {
+fn new_permissions_apply_only_to_later_changes() {
     // A user who may write the ACLs can add a permission, but cannot use it in the same change.
     let doc = cib_for_alice("write //acls");
     let grant = |doc: &mut Document| {
@@ -245,7 +245,7 @@ pub(super) fn what_is_not_his_keeps_its_order() {
 }
 
 #[test]
-fn another_root_is_everything_gone() {
+fn a_different_root_counts_as_deleting_everything() {
     let doc = cib_for_alice("write //resources");
     let other = Document::parse(b"<cib id='1'/>").unwrap();
     assert!(alice(&doc).check_replacement(&doc, &other).is_err());
@@ -255,7 +255,7 @@ fn another_root_is_everything_gone() {
 }
 
 #[test]
-fn judging_costs_what_was_touched() {
+fn the_cost_of_a_check_depends_on_the_touched_nodes() {
     let doc = cib_for_alice(
         &"write //nvpair[@name='target-role']\nread /cib\ndeny //*[@id='x']\n".repeat(60),
     );

@@ -41,7 +41,7 @@ fn the_option_in_all_its_forms() {
 }
 
 #[test]
-fn the_installers_set_counts_first_then_the_score_then_the_place() {
+fn the_bootstrap_set_ranks_first_then_score_then_position() {
     let two = |a: String, b: String| is_required(&with_options(&(a + &b)), "alice");
     assert!(two(set("a", "", "true"), set("b", "", "false")));
     assert!(!two(set("a", "", "true"), set("b", "score='1'", "false")));
@@ -107,7 +107,7 @@ fn the_form_before_schema_2_is_read() {
 }
 
 #[test]
-fn what_cannot_be_used_is_told() {
+fn unusable_permissions_are_reported() {
     let doc =
         cib("<acl_target id='alice'><role id='r'/></acl_target><acl_role id='r'><role id='r'/>\
          <acl_permission id='p1' kind='read' xpath='//a['/>\

@@ -94,7 +94,7 @@ fn a_patch_leads_from_view_to_view() {
 }
 
 #[test]
-fn who_sees_everything_is_told_everything() {
+fn a_user_who_may_read_everything_gets_the_whole_patch() {
     let doc = cib_for_alice("read /cib");
     let (after, _) = changed(&doc, |doc| set(doc, "a-role", "value", "Stopped"));
     let acl = alice(&doc);

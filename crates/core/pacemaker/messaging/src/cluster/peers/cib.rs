@@ -38,8 +38,8 @@ impl PeerCache {
         if let Some((key, _)) = self.remotes.get(&index) {
             return *key;
         }
-        let mistaken = self.find(0, Some(name));
-        if mistaken.is_some_and(|key| self.entries[&key].uuid.is_none()) {
+        let cluster_entry = self.find(0, Some(name));
+        if cluster_entry.is_some_and(|key| self.entries[&key].uuid.is_none()) {
             self.remove_inactive(0, Some(name));
         }
         let name = Some(name.to_string());
@@ -72,9 +72,9 @@ impl PeerCache {
     /// Like [`PeerCache::set_remotes`], but without events. The CIB may be older than the latest
     /// announcement of a node's state, so its contents must not be reported as changes.
     pub fn set_remotes_silently(&mut self, now: Now, nodes: &[RemoteNode]) {
-        let earlier = self.events.len();
+        let event_count = self.events.len();
         self.set_remotes(now, nodes);
-        self.events.truncate(earlier);
+        self.events.truncate(event_count);
     }
 
     pub fn remove_remote(&mut self, name: &str) {
@@ -106,16 +106,16 @@ impl PeerCache {
     /// Replaces the remote nodes with those of the CIB. If a node is listed twice, its first state
     /// counts, so `nodes` must list status entries first, then guests, then remote resources.
     pub fn set_remotes(&mut self, now: Now, nodes: &[RemoteNode]) {
-        let mut listed = std::collections::BTreeSet::new();
+        let mut listed_names = std::collections::BTreeSet::new();
         for node in nodes {
             self.get_or_insert_remote(&node.name);
-            if listed.insert(node.name.to_ascii_lowercase())
+            if listed_names.insert(node.name.to_ascii_lowercase())
                 && let Some(state) = node.state
             {
                 self.set_remote_state(now, &node.name, state);
             }
         }
-        let unlisted = self.remotes.keys().filter(|name| !listed.contains(*name));
+        let unlisted = self.remotes.keys().filter(|name| !listed_names.contains(*name));
         for name in unlisted.cloned().collect::<Vec<_>>() {
             self.remove_remote(&name);
         }
@@ -153,20 +153,20 @@ impl PeerCache {
         self.configured_node(node, name).cloned().map(KnownNode::Configured)
     }
 
-    /// If both an ID and a name are given, the result must match both. Where several nodes share
-    /// one of them, the first node with that ID is preferred.
+    /// Finds a node in the CIB's configuration. If both an ID and a name are given, the result must
+    /// match both. Where several nodes share one of them, the first node with that ID is preferred.
     fn configured_node(&self, node: u32, name: Option<&str>) -> Option<&ConfiguredNode> {
         let uuid = (node > 0).then(|| node.to_string());
-        let named =
+        let has_name =
             |n: &&ConfiguredNode| name.is_some_and(|name| n.name.eq_ignore_ascii_case(name));
-        let numbered = |n: &&ConfiguredNode| uuid.as_deref() == Some(n.uuid.as_str());
-        let by_name = self.configured.iter().find(named);
-        let by_uuid = self.configured.iter().find(numbered);
+        let has_id = |n: &&ConfiguredNode| uuid.as_deref() == Some(n.uuid.as_str());
+        let by_name = self.configured.iter().find(has_name);
+        let by_uuid = self.configured.iter().find(has_id);
         match (by_uuid, by_name) {
             (None, found) => found.filter(|_| uuid.is_none()),
             (found, None) => found.filter(|_| name.is_none()),
-            (Some(found), Some(_)) if named(&found) => Some(found),
-            (Some(_), Some(found)) if numbered(&found) => Some(found),
+            (Some(found), Some(_)) if has_name(&found) => Some(found),
+            (Some(_), Some(found)) if has_id(&found) => Some(found),
             (Some(_), Some(_)) => None,
         }
     }
@@ -176,10 +176,11 @@ impl PeerCache {
         if self.remotes.contains_key(&uuid.to_ascii_lowercase()) {
             return Some(uuid.to_string());
         }
-        let has_uuid =
-            |peer: &Peer| peer.uuid.as_deref().is_some_and(|own| own.eq_ignore_ascii_case(uuid));
-        let own = self.entries.values().find(|peer| has_uuid(peer));
-        if let Some(name) = own.and_then(|peer| peer.name.clone()) {
+        let has_uuid = |peer: &Peer| {
+            peer.uuid.as_deref().is_some_and(|peer_uuid| peer_uuid.eq_ignore_ascii_case(uuid))
+        };
+        let peer_uuid = self.entries.values().find(|peer| has_uuid(peer));
+        if let Some(name) = peer_uuid.and_then(|peer| peer.name.clone()) {
             return Some(name);
         }
         let node = uuid.parse().ok().filter(|node| *node > 0)?;

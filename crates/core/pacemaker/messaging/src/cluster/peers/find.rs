@@ -30,12 +30,12 @@ impl PeerCache {
     pub fn get_or_insert(&mut self, node: u32, name: Option<&str>) -> PeerKey {
         let mut found = self.find(node, name);
         let unnamed = found.is_none_or(|key| self.entries[&key].name.is_none());
-        let listed = match name {
+        let nodelist_name = match name {
             None if unnamed => self.listed_name(Node(node)).map(str::to_string),
             _ => None,
         };
-        let name = name.or(listed.as_deref());
-        if found.is_none() && listed.is_some() {
+        let name = name.or(nodelist_name.as_deref());
+        if found.is_none() && nodelist_name.is_some() {
             found = self.find(node, name);
         }
         let key = found.unwrap_or_else(|| self.add(Peer::default()));
@@ -46,9 +46,9 @@ impl PeerCache {
     /// [MSG-8] The entry of a message's sender. A node accepts messages only under the name that
     /// it uses itself, so that name replaces an earlier one.
     pub fn sender(&mut self, node: u32, name: Option<&str>) -> PeerKey {
-        let known = self.key_where(|peer| peer.number() == node && peer.name.is_some());
+        let named_entry = self.key_where(|peer| peer.number() == node && peer.name.is_some());
         let is_new = |name: &&str| self.key_where(|peer| peer.is_named(name)).is_none();
-        if let Some((key, name)) = known.zip(name.filter(is_new)) {
+        if let Some((key, name)) = named_entry.zip(name.filter(is_new)) {
             let text = format!("Node {node} was {} and is now {name}", self.entries[&key].label());
             self.log(Level::Notice, text);
             self.rename(key, name);
@@ -133,7 +133,8 @@ impl PeerCache {
         self.entries.iter().find(|(_, peer)| predicate(peer)).map(|(key, _)| *key)
     }
 
-    /// Only the name matched. An entry that has a different ID belongs to another node.
+    /// Resolves a lookup in which only the name matched. Returns the entry, unless it has a
+    /// different ID and so belongs to another node.
     fn match_by_name(&mut self, key: PeerKey, node: u32, name: &str) -> Option<PeerKey> {
         let other = self.entries[&key].number();
         if node == 0 || other == 0 {
@@ -144,28 +145,33 @@ impl PeerCache {
         None
     }
 
-    /// Only the ID matched. Logs a conflict if the entry has another name, but keeps that name.
+    /// Logs a conflict if the entry that only the ID matched has another name. The entry keeps its
+    /// name.
     fn check_name_conflict(&mut self, key: PeerKey, node: u32, name: Option<&str>) {
-        let (Some(name), Some(known)) = (name, self.entries[&key].name.clone()) else { return };
+        let (Some(name), Some(cached_name)) = (name, self.entries[&key].name.clone()) else {
+            return;
+        };
         let text = format!(
-            "Node '{name}' and '{known}' share the same cluster nodeid {node}: \
+            "Node '{name}' and '{cached_name}' share the same cluster nodeid {node}: \
              assuming '{name}' is correct"
         );
         self.log(Level::Critical, text);
     }
 
-    /// The ID and the name matched different entries. Removes the entry that the name matched if it
-    /// is a duplicate.
+    /// Resolves a lookup in which the ID and the name matched different entries. Removes the entry
+    /// that the name matched if it is a duplicate.
     fn resolve_two_matches(&mut self, by_node: PeerKey, by_name: PeerKey, name: &str) {
         let (node, other) = (self.entries[&by_node].number(), self.entries[&by_name].number());
         match self.entries[&by_node].name.clone() {
-            Some(known) if known.eq_ignore_ascii_case(name) => {
-                let text = format!("Node '{known}' has changed its ID from {other} to {node}");
+            Some(cached_name) if cached_name.eq_ignore_ascii_case(name) => {
+                let text =
+                    format!("Node '{cached_name}' has changed its ID from {other} to {node}");
                 self.log(Level::Notice, text);
                 self.remove(by_name, "it duplicates another entry for the same node");
             }
-            Some(known) => {
-                let text = format!("Node '{known}' and '{name}' share the cluster nodeid {node}");
+            Some(cached_name) => {
+                let text =
+                    format!("Node '{cached_name}' and '{name}' share the cluster nodeid {node}");
                 self.log(Level::Warning, text);
             }
             None if other > 0 => {

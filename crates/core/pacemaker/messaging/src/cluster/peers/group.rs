@@ -141,7 +141,7 @@ impl PeerCache {
 
     /// Marks a node's daemon as online. If quorum reports the node as lost, it may be about to
     /// rejoin, or these may be its last messages. Neither explains a conflict that lasts longer
-    /// than a minute.
+    /// than [`MAX_LOST_IN_GROUP`], so the node then becomes a member.
     fn on_process_present(&mut self, now: Now, key: PeerKey) {
         let Some(key) = self.set_processes(now, key, Processes::CPG, true) else { return };
         let Some(peer) = self.entries.get_mut(&key) else { return };

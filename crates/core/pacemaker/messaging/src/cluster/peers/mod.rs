@@ -64,7 +64,7 @@ bitflags::bitflags! {
 impl Processes {
     /// The name of a single flag, for log messages.
     fn name(self) -> &'static str {
-        let known = [
+        let names = [
             (Self::CPG, "corosync-cpg"),
             (Self::EXECD, "pacemaker-execd"),
             (Self::BASED, "pacemaker-based"),
@@ -73,7 +73,7 @@ impl Processes {
             (Self::SCHEDULERD, "pacemaker-schedulerd"),
             (Self::FENCED, "pacemaker-fenced"),
         ];
-        known.iter().find(|(bits, _)| *bits == self).map_or("unknown", |(_, name)| name)
+        names.iter().find(|(bits, _)| *bits == self).map_or("unknown", |(_, name)| name)
     }
 }
 
@@ -141,14 +141,14 @@ pub enum PeerEvent {
     State {
         key: PeerKey,
         peer: Peer,
-        /// What it was.
+        /// The previous state.
         last: Option<MembershipState>,
     },
     /// Daemons on the node have come online or gone offline.
     Processes {
         key: PeerKey,
         peer: Peer,
-        /// What they were.
+        /// The daemons that were online before the change.
         last: Processes,
     },
     /// The entry was removed.
@@ -231,8 +231,10 @@ impl PeerCache {
                 let name = name.clone();
                 return Err(NodelistError::DuplicateName { first: other, second: node.0, name });
             }
-            // A node keeps its name until it sends under the new one.
-            let is_named = self.iter().any(|(_, it)| it.node == Some(*node) && it.name.is_some());
+            // Keep a cached name even if the node list has another. It is replaced only when the
+            // node sends a message under the new name.
+            let is_named =
+                self.iter().any(|(_, peer)| peer.node == Some(*node) && peer.name.is_some());
             self.get_or_insert(node.0, name.as_deref().filter(|_| !is_named));
         }
         Ok(())
@@ -253,12 +255,12 @@ impl PeerCache {
         &mut self,
         now: Now,
         key: PeerKey,
-        which: Processes,
+        processes: Processes,
         running: bool,
     ) -> Option<PeerKey> {
         let peer = self.entries.get_mut(&key)?;
         let last = peer.processes;
-        peer.processes = if running { last | which } else { last - which };
+        peer.processes = if running { last | processes } else { last - processes };
         if peer.processes == last {
             return Some(key);
         }
@@ -270,7 +272,10 @@ impl PeerCache {
         let status = if running { "online" } else { "offline" };
         let (label, number) = (peer.label().to_string(), peer.number());
         let snapshot = peer.clone();
-        self.log(Level::Info, format!("Node {label}[{number}]: {} is now {status}", which.name()));
+        self.log(
+            Level::Info,
+            format!("Node {label}[{number}]: {} is now {status}", processes.name()),
+        );
         self.events.push_back(PeerEvent::Processes { key, peer: snapshot, last });
         if !self.reaping {
             return Some(key);

@@ -26,7 +26,7 @@ fn actions(machine: &Machine) -> Vec<&str> {
 }
 
 #[test]
-fn all_end_in_the_reverse_order() {
+fn subdaemons_stop_in_reverse_order() {
     let mut machine = Machine::running(config());
     machine.input(Input::Stop);
     assert_eq!(actions(&machine), STOPS);
@@ -34,7 +34,7 @@ fn all_end_in_the_reverse_order() {
 }
 
 #[test]
-fn one_after_the_other_and_asked_twice_no_faster() {
+fn subdaemons_stop_one_at_a_time_despite_a_repeated_request() {
     let mut machine = Machine::running(config());
     machine.process("pacemaker-controld").frozen = true;
     machine.process("pacemaker-controld").serves = true;
@@ -79,7 +79,7 @@ fn a_shutdown_after_a_fatal_error_or_with_fail_fast_respawns_nothing() {
 }
 
 #[test]
-fn what_does_not_end_is_forced_but_never_the_controller() {
+fn a_stop_is_escalated_except_for_the_controller() {
     let mut machine = Machine::running(config());
     // These pass the liveness checks, but ignore SIGTERM.
     machine.process("pacemaker-controld").ignores_sigterm = true;
@@ -109,7 +109,7 @@ fn the_killed_are_replaced_at_once_and_a_hundred_times() {
 }
 
 #[test]
-fn one_that_hangs_is_killed_after_five_questions() {
+fn a_hung_subdaemon_is_killed_after_five_checks() {
     let mut machine = Machine::running(config());
     let pid = machine.pid_of("pacemaker-fenced");
     machine.process("pacemaker-fenced").frozen = true;

@@ -75,7 +75,7 @@ fn a_stop_before_anything_has_started_is_quick() {
 }
 
 #[test]
-fn who_runs_already_is_adopted() {
+fn running_subdaemons_are_adopted() {
     let names: Vec<&str> = SUBDAEMONS.iter().map(|spec| spec.name).collect();
     let mut machine = Machine::new(config(), &names);
     machine.run();
@@ -119,7 +119,7 @@ fn a_program_that_only_prints_something_is_no_daemon() {
 }
 
 #[test]
-fn who_may_serve_a_name() {
+fn users_that_may_serve_an_ipc_endpoint() {
     unauthorized_processes();
 }
 

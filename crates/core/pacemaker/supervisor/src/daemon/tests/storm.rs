@@ -49,7 +49,7 @@ fn storm(seed: u64) {
 }
 
 #[test]
-fn daemons_survive_every_weather() {
+fn subdaemons_survive_random_failures() {
     for seed in 0..200 {
         storm(seed);
     }
