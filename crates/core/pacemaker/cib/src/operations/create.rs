@@ -18,9 +18,8 @@ pub(super) fn create(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applied
     let section_is =
         |name: &str| call.section.is_some_and(|section| section.eq_ignore_ascii_case(name));
     let input = require_input(call)?;
-    let section = call
-        .section
-        .filter(|_| !section_is("all") && !section_is("cib") && !input.section_is("cib"));
+    let section =
+        call.section.filter(|_| !section_is("all") && !section_is("cib") && !input.is("cib"));
     let Some(section) = section else {
         if call.has(CallOptions::XPATH) {
             // The XPath is never evaluated, so the error is that of a missing target.
@@ -30,7 +29,7 @@ pub(super) fn create(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applied
         return modify::modify(editor, &call);
     };
     let top = section::find(editor.document, Some(section)).map(NodeRef::id);
-    let is_section = input.section_is(section)
+    let is_section = input.is(section)
         || (editor.feature_set.edits_leniently() && input.name().eq_ignore_ascii_case(section));
     if !is_section {
         create_child(editor, call, top, input)?;

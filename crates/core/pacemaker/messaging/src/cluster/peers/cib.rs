@@ -179,8 +179,8 @@ impl PeerCache {
         let has_uuid = |peer: &Peer| {
             peer.uuid.as_deref().is_some_and(|peer_uuid| peer_uuid.eq_ignore_ascii_case(uuid))
         };
-        let peer_uuid = self.entries.values().find(|peer| has_uuid(peer));
-        if let Some(name) = peer_uuid.and_then(|peer| peer.name.clone()) {
+        let entry = self.entries.values().find(|peer| has_uuid(peer));
+        if let Some(name) = entry.and_then(|peer| peer.name.clone()) {
             return Some(name);
         }
         let node = uuid.parse().ok().filter(|node| *node > 0)?;
