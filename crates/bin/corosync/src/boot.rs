@@ -10,19 +10,21 @@ const EXECUTOR_FILES: [&str; 2] = ["run/pacemaker-execd.claims", "run/pacemaker-
 /// Upstream's CIB manager writes this file whenever it starts.
 const CIB_SIGNATURE: &str = "var/lib/pacemaker/cib/cib.xml.sig";
 
-/// [VQ-17] True only if nothing under `root` shows such a run, and everything could be read.
+/// [VQ-17] Whether Pacemaker has certainly not run since the boot. This is false if a file under
+/// `root` shows such a run, or cannot be examined.
 pub(crate) fn has_run_no_resource_manager(root: &Path) -> bool {
     let is_missing = |error: std::io::Error| error.kind() == ErrorKind::NotFound;
     let has_no_executor =
         EXECUTOR_FILES.iter().all(|file| root.join(file).metadata().is_err_and(is_missing));
     let is_cib_older = match root.join(CIB_SIGNATURE).metadata().and_then(|it| it.modified()) {
-        Ok(written) => boot_time(root).is_some_and(|boot| written < boot),
+        Ok(modified_at) => boot_time(root).is_some_and(|boot| modified_at < boot),
         Err(error) => is_missing(error),
     };
     has_no_executor && is_cib_older
 }
 
-/// The earlier of two estimates, because the clock may have stepped since the boot.
+/// The time of the boot: the earlier of the estimate from the uptime and the creation time of /run.
+/// They differ if the clock has stepped since the boot.
 fn boot_time(root: &Path) -> Option<SystemTime> {
     let uptime = fs::read_to_string(root.join("proc/uptime")).ok()?;
     let uptime = Duration::try_from_secs_f64(uptime.split(' ').next()?.parse().ok()?).ok()?;

@@ -9,7 +9,8 @@ use nix::errno::Errno;
 
 use crate::{host_info, resolver};
 
-/// No real configuration is longer. The limit also ends a read from a device.
+/// The size limit of a configuration file. No real configuration is longer, and the limit also ends
+/// a read from a device.
 const MAX_LEN: u64 = 1 << 20;
 
 /// Why there is no configuration to validate.
@@ -47,7 +48,8 @@ pub(crate) fn read(path: &Path) -> Result<(ConfigSource, Vec<String>), ReadError
     let (service, mut skipped_services) = read_directory(&path.with_file_name("service.d"));
     let files = Files { main, uidgid, service };
     let mut host = host_info::look_up(&AccountNames::of(&files));
-    // The caller reports a syntax error, which need not wait for the resolver.
+    // Resolve names only if the files parse. The caller reports a syntax error, and that report
+    // need not wait for the resolver.
     if let Ok(document) = corosync_conf::parse(&files, &host) {
         // In a 1.x configuration, service.d decides on quorum and encryption.
         if !document.has_nodelist && !skipped_services.is_empty() {

@@ -33,7 +33,7 @@ pub(crate) struct KeyStore(Arc<Mutex<StoredKeys>>);
 
 #[derive(Default)]
 struct StoredKeys {
-    /// The key that was loaded last.
+    /// The key that was last loaded into the keyring.
     loaded: Option<CryptoKey>,
     /// The key of the configuration that was read last. The core may still refuse that
     /// configuration.
@@ -76,7 +76,8 @@ impl KeyStore {
 pub(crate) struct KnetProtection {
     store: KeyStore,
     keyring: Keyring<KnetEnvelope>,
-    /// Peers have a log limit of their own, so that a flood from other addresses cannot hide them.
+    /// Limits the log lines about peers. It is separate from `other_reports`, so that a flood from
+    /// other addresses cannot suppress them.
     peer_reports: RejectionLogLimiter,
     other_reports: RejectionLogLimiter,
     sent: CryptStats,
@@ -99,7 +100,8 @@ impl KnetProtection {
         }
     }
 
-    /// [KNET-22] Logs one line a minute for each peer, and one for all other addresses together.
+    /// [KNET-22] Logs a rejected packet, with at most one line a minute for each peer, and one for
+    /// all other addresses together.
     fn report(&mut self, now: Mono, from: IpAddr, datagram: &[u8]) {
         let node = self.store.lock().nodes.get(&from).copied();
         let count = match node {
@@ -187,7 +189,7 @@ impl host::Protection for KnetProtection {
     }
 }
 
-/// The packets of one direction, and how long a sample of them took, in nanoseconds.
+/// The number of packets that were encrypted or decrypted, and how long a sample of them took.
 #[derive(Default)]
 struct CryptStats {
     packets: u64,

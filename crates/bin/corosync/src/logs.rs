@@ -57,7 +57,8 @@ pub(crate) fn sinks(logging: &Logging, foreground: bool) -> Vec<SinkConfig> {
     sinks
 }
 
-/// A subsystem inherits every setting that it does not have, except `debug`.
+/// A subsystem's settings, completed with those of `main`. It inherits every setting that it does
+/// not have, except `debug`.
 fn inherited(logger: &Logger, main: &Logger) -> Logger {
     Logger {
         to_stderr: logger.to_stderr.or(main.to_stderr),
@@ -127,8 +128,8 @@ pub(crate) struct LogFileError {
 }
 
 impl LogFileError {
-    /// A full, read-only or failing disk is no error in the configuration, and the sink retries
-    /// with every line.
+    /// Whether the disk is full, read-only or failing. That is not an error in the configuration,
+    /// so the daemon starts, and the sink retries with every line.
     pub(crate) fn is_disk_fault(&self) -> bool {
         let errno = self.error.raw_os_error().map(Errno::from_raw);
         matches!(errno, Some(Errno::ENOSPC | Errno::EDQUOT | Errno::EROFS | Errno::EIO))
@@ -161,8 +162,8 @@ pub(crate) fn default_logs() -> host::Config {
 
 /// The logs for reporting an invalid configuration: those of its `logging` section if that is
 /// valid, and otherwise the defaults.
-pub(crate) fn for_invalid_config(reading: &ConfigSource) -> host::Config {
-    let document = corosync_conf::parse(&reading.files, &reading.host);
+pub(crate) fn for_invalid_config(source: &ConfigSource) -> host::Config {
+    let document = corosync_conf::parse(&source.files, &source.host);
     let logging = document.and_then(|document| Logging::of(&document));
     logging.map_or_else(|_| default_logs(), |logging| process(&logging, true))
 }
@@ -170,8 +171,8 @@ pub(crate) fn for_invalid_config(reading: &ConfigSource) -> host::Config {
 /// Reconfigures the logs of the running daemon. `settings` are the core's encoded [`LogSettings`].
 pub(crate) fn set(running: &Logs, settings: &[u8], foreground: bool) -> Result<(), SetLogsError> {
     let logging = LogSettings::decode(settings)?.logging()?;
-    let form = log::Format::Corosync(timestamp(&logging));
-    Ok(running.configure(&sinks(&logging, foreground), form)?)
+    let format = log::Format::Corosync(timestamp(&logging));
+    Ok(running.configure(&sinks(&logging, foreground), format)?)
 }
 
 #[derive(Debug, thiserror::Error)]

@@ -234,7 +234,8 @@ fn recording() -> Option<recorder::Config> {
     Some(recorder::Config::in_directory(directory.into()))
 }
 
-/// The flight recording replaces the blackbox, and only the environment switches it [CONF-15].
+/// A warning if `logging.blackbox` is set and disagrees with the state of the flight recorder. The
+/// recorder replaces the blackbox, and only the environment switches it [CONF-15].
 fn blackbox_warning(config: &Config) -> Option<String> {
     config.keys.value("logging.blackbox")?;
     (config.logging.blackbox != recording().is_some()).then(|| {

@@ -14,7 +14,7 @@ const SERVICES: [&str; 5] = ["cmap", "cfg", "cpg", "quorum", "votequorum"];
 /// How long the requests of a busy client may wait, so that they are handled in batches. This is
 /// about one rotation of the token.
 const BATCH_DELAY: Duration = Duration::from_micros(200);
-/// [CPG-12]
+/// [CPG-12] When a CPG client that sends faster than it reads is slowed down.
 const CPG_BRAKE: qb_ipc::BrakeLimits =
     qb_ipc::BrakeLimits { requests: 2048, timeout: Duration::from_millis(100) };
 

@@ -73,7 +73,7 @@ pub(crate) fn cluster_uid() -> Option<u32> {
 
 /// The protection of udp and udpu.
 pub(crate) struct UdpProtection {
-    shield: DatagramProtector,
+    protector: DatagramProtector,
     overhead: u32,
     has_logged_seal_failure: bool,
 }
@@ -99,15 +99,16 @@ pub(crate) fn begin(
         .map_err(|source| ProtectionError::Write { path, source })?;
     let envelope = envelope(config, key).ok_or(ProtectionError::NoHash)?;
     let overhead = u32::try_from(envelope.overhead_max()).unwrap_or(u32::MAX);
-    let shield = DatagramProtector::new(envelope, incarnation.into_stamper(), config.local.address);
-    Ok(UdpProtection { shield, overhead, has_logged_seal_failure: false })
+    let protector =
+        DatagramProtector::new(envelope, incarnation.into_stamper(), config.local.address);
+    Ok(UdpProtection { protector, overhead, has_logged_seal_failure: false })
 }
 
 fn envelope(config: &Config, key: &Authkey) -> Option<Envelope> {
     algorithms(config).map(|(hash, cipher)| Envelope::new(key, hash, cipher))
 }
 
-/// `None` for clear text.
+/// The configured hash and cipher, or `None` if the configuration asks for clear text.
 pub(crate) fn algorithms(config: &Config) -> Option<(suite::Hash, suite::Cipher)> {
     let hash = match config.totem.protection.hash {
         Hash::None => return None,
@@ -135,7 +136,7 @@ impl UdpProtection {
 
 impl host::Protection for UdpProtection {
     fn seal(&mut self, clear: &[u8]) -> Option<Vec<u8>> {
-        let sealed = self.shield.seal(clear);
+        let sealed = self.protector.seal(clear);
         if sealed.is_none() && !std::mem::replace(&mut self.has_logged_seal_failure, true) {
             let text = "Cannot protect outgoing packets, so none are sent: the system provides no \
                         random numbers, or the packet counter is exhausted. Restart corosync";
@@ -145,20 +146,20 @@ impl host::Protection for UdpProtection {
     }
 
     fn open(&mut self, now: Mono, from: SocketAddr, datagram: &[u8]) -> Option<Vec<u8>> {
-        let refusal = match self.shield.open(now, from.ip(), datagram) {
+        let refusal = match self.protector.open(now, from.ip(), datagram) {
             Ok(clear) => return Some(clear),
             Err(refusal) => refusal,
         };
         if let Some(count) = refusal.count_to_log {
-            let (from, why) = (from.ip(), refusal.reason);
-            let text = format!("Dropped {count} datagram(s) from {from}: {why}");
+            let (from, reason) = (from.ip(), refusal.reason);
+            let text = format!("Dropped {count} datagram(s) from {from}: {reason}");
             host::log::emit("TOTEM", Level::Warning, &text);
         }
         None
     }
 
     fn counters(&self) -> Vec<(String, u64)> {
-        let refused = self.shield.rejection_counts();
-        refused.map(|(why, count)| (format!("crypto.{}", why.name()), count)).collect()
+        let refused = self.protector.rejection_counts();
+        refused.map(|(reason, count)| (format!("crypto.{}", reason.name()), count)).collect()
     }
 }

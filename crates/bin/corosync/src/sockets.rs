@@ -15,7 +15,8 @@ use socket2::{Domain, Protocol, Socket, Type};
 
 /// The kernel's buffers, which hold the datagrams that arrive while the daemon is busy.
 const BUFFER_BYTES: usize = 8 * 65_536;
-/// Room for a whole window of the largest messages, as with libknet.
+/// The size of a knet socket's buffers, which hold a whole window of the largest messages, as with
+/// libknet.
 const KNET_BUFFER_BYTES: usize = 8 << 20;
 /// `IPTOS_LOWDELAY`, which libknet sets too.
 const LOW_DELAY: u32 = 0x10;
@@ -66,8 +67,9 @@ fn check_interface(address: IpAddr) -> Result<(), NetworkError> {
     }
 }
 
-/// An IPv6 address cannot be bound until duplicate address detection has completed, which takes
-/// a second or two after boot. Other errors are left to the real bind, which reports them.
+/// Fails if an IPv6 address is still tentative. It cannot be bound until duplicate address
+/// detection has completed, which takes a second or two after boot. Other errors are left to the
+/// real bind, which reports them.
 fn check_not_tentative(address: IpAddr) -> Result<(), NetworkError> {
     if address.is_ipv4() {
         return Ok(());

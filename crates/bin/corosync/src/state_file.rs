@@ -10,7 +10,7 @@ pub(crate) struct StateFileError {
     source: io::Error,
 }
 
-/// `None` if the file does not exist, as at a node's first start.
+/// Reads a state file. Returns `None` if it does not exist, as at a node's first start.
 pub(crate) fn read(path: &Path) -> Result<Option<Vec<u8>>, StateFileError> {
     match std::fs::read(path) {
         Ok(bytes) => Ok(Some(bytes)),

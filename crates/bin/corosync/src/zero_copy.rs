@@ -25,7 +25,7 @@ const ALLOC: i32 = RequestId::ZeroCopyAlloc.code();
 const FREE: i32 = RequestId::ZeroCopyFree.code();
 const EXECUTE: i32 = RequestId::ZeroCopyMcast.code();
 
-/// libcpg appends the six letters or digits of `mkstemp`.
+/// The start of a buffer's path. libcpg appends the six letters or digits of `mkstemp`.
 const PATH_PREFIX: &str = "/dev/shm/corosync_zerocopy-";
 
 /// The largest message that libcpg itself sends in one piece.
@@ -43,7 +43,8 @@ pub(crate) struct ZeroCopy {
 struct Client {
     peer: Credentials,
     buffers: BTreeMap<u64, Buffer>,
-    /// Only the first refusal is logged, because a client may retry in a tight loop.
+    /// Whether a request of this client has been refused. Only the first refusal is logged, because
+    /// a client may retry in a tight loop.
     was_refused: bool,
 }
 
@@ -142,13 +143,15 @@ impl ZeroCopy {
     }
 }
 
-/// Each buffer takes a file descriptor, and most of those must remain for connections.
+/// The limit for the buffers of all clients together. Each buffer takes a file descriptor, and most
+/// descriptors must remain for connections.
 fn total_limit() -> usize {
     let open_files = getrlimit(Resource::RLIMIT_NOFILE).map_or(0, |(soft, _)| soft);
     usize::try_from(open_files / 4).unwrap_or(usize::MAX).min(MAX_BUFFERS)
 }
 
-/// Accepts only the names that libcpg makes, so a request cannot reach any other file.
+/// The path in an allocation request. Only the names that libcpg creates are accepted, so a request
+/// cannot reach any other file.
 fn buffer_path(request: &[u8]) -> Option<&str> {
     let path = zero_copy::alloc_path(request)?;
     let path = std::str::from_utf8(path).ok()?;

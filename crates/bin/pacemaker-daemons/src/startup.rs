@@ -10,7 +10,8 @@ use pcmk_client::ipc::{self, ClusterUser};
 use pcmk_types::FeatureSet;
 use sansio::edge::Level;
 
-/// The exit status of a startup that would fail again, so that the daemon is not respawned.
+/// The exit status that tells pacemakerd not to respawn the daemon, because the startup would fail
+/// again.
 pub const EXIT_FATAL: u8 = 100;
 
 /// Logs why the daemon cannot start, and returns the fatal exit status.
@@ -50,12 +51,12 @@ pub fn prepare_clustered(
     Ok(user)
 }
 
-/// Logs the warnings that were collected before the log was open, and then that `what` is starting.
-pub fn log_start(warnings: &[String], what: &str) {
+/// Logs the warnings that were collected before the log was open, and then that `component` is starting.
+pub fn log_start(warnings: &[String], component: &str) {
     for warning in warnings {
         host::log::emit("main", Level::Warning, warning);
     }
-    host::log::emit("main", Level::Notice, &format!("Starting Pacemaker {what}"));
+    host::log::emit("main", Level::Notice, &format!("Starting Pacemaker {component}"));
 }
 
 pub fn host_name() -> String {

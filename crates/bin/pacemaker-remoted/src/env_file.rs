@@ -26,8 +26,8 @@ fn assignment(line: &str) -> Option<(&str, &str)> {
     (is_name && (rest.is_empty() || rest.starts_with('#'))).then_some((name, value))
 }
 
-/// The first match that does not follow a backslash. As in Pacemaker, the backslash stays part of
-/// the value.
+/// The byte offset of the first matching character that does not follow a backslash. As in
+/// Pacemaker, the backslash stays part of the value.
 fn find_unescaped(text: &str, is_match: impl Fn(char) -> bool) -> Option<usize> {
     let found = text.char_indices().find(|(at, c)| is_match(*c) && !text[..*at].ends_with('\\'));
     found.map(|(at, _)| at)

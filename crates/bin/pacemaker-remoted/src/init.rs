@@ -1,8 +1,9 @@
 //! The duties of a container's first process: load the environment file, reap orphans and pass
 //! signals on.
 //!
-//! The daemon runs as a child, so that reaping cannot take the exit status of an agent from it.
-//! It is started by executing this program again, which is also how it gets its environment.
+//! The daemon runs as a child, so that reaping orphans cannot consume the exit status of one of its
+//! agents. The init process starts the daemon by executing this program again, with the variables
+//! of the environment file added.
 
 use std::convert::Infallible;
 use std::io;
@@ -18,7 +19,7 @@ use pcmk_daemon::Environment;
 use crate::{DAEMON, env_file};
 
 const ENV_FILE: &str = "/etc/pacemaker/pcmk-init.env";
-/// A container has /var/log, but not always /var/log/pacemaker.
+/// The daemon's default log file. A container has /var/log, but not always /var/log/pacemaker.
 const LOG_FILE: &str = "/var/log/pcmk-init.log";
 
 /// The signals that the daemon handles.
@@ -40,7 +41,7 @@ pub(crate) fn run_if_required(environment: &Environment) -> Option<ExitCode> {
     let result = match mode {
         Some("full") => supervise(environment),
         Some("vars") => replace_process().map(|never| match never {}),
-        // A child inherits the signal mask of the init process.
+        // Unblock all signals, because the daemon inherits the signal mask of the init process.
         _ => match SigSet::empty().thread_set_mask() {
             Ok(()) => return None,
             Err(errno) => Err(errno.into()),
@@ -56,7 +57,8 @@ fn replace_process() -> io::Result<Infallible> {
     Err(daemon_command()?.exec())
 }
 
-/// This program with the same arguments, and with the variables of the environment file.
+/// Builds a command that runs this program with the same arguments, and with the variables of the
+/// environment file.
 fn daemon_command() -> io::Result<Command> {
     let mut arguments = std::env::args_os();
     let name = arguments.next();
@@ -73,7 +75,9 @@ fn daemon_command() -> io::Result<Command> {
     // The bundle's own settings take precedence, and so does the first of two assignments.
     for line in env_file::parse(&decode(&file)) {
         match line {
-            Ok((name, value)) if std::env::var_os(name).is_none() && !sets(&command, name) => {
+            Ok((name, value))
+                if std::env::var_os(name).is_none() && !sets_variable(&command, name) =>
+            {
                 command.env(name, value);
             }
             Ok(_) => {}
@@ -88,6 +92,7 @@ fn daemon_command() -> io::Result<Command> {
     Ok(command)
 }
 
+/// Decodes the environment file as UTF-16 if it has that byte order mark, and otherwise as UTF-8.
 /// Editors on Windows may save UTF-16.
 fn decode(bytes: &[u8]) -> String {
     let pairs = bytes.chunks_exact(2).map(|pair| [pair[0], pair[1]]);
@@ -102,7 +107,7 @@ fn decode(bytes: &[u8]) -> String {
     }
 }
 
-fn sets(command: &Command, variable: &str) -> bool {
+fn sets_variable(command: &Command, variable: &str) -> bool {
     command.get_envs().any(|(name, _)| name == variable)
 }
 
@@ -110,7 +115,9 @@ fn sets(command: &Command, variable: &str) -> bool {
 fn supervise(environment: &Environment) -> io::Result<ExitCode> {
     let mut command = daemon_command()?;
     let names = ["PCMK_logfile", "HA_logfile"];
-    if environment.option("logfile").is_none() && !names.iter().any(|name| sets(&command, name)) {
+    if environment.option("logfile").is_none()
+        && !names.iter().any(|name| sets_variable(&command, name))
+    {
         command.envs(names.map(|name| (name, LOG_FILE)));
     }
     // PID 1 discards a signal that has no handler, unless the signal is blocked.
@@ -119,7 +126,7 @@ fn supervise(environment: &Environment) -> io::Result<ExitCode> {
     // PID 1 adopts orphans anyway, so a container that forbids this call loses nothing.
     let _ = prctl::set_child_subreaper(true);
     let daemon = Pid::from_raw(command.spawn()?.id().cast_signed());
-    // sbd and the init script look for the daemon by its name.
+    // Rename this process, so that sbd and the init script do not mistake it for the daemon.
     let _ = prctl::set_name(c"pcmk-init");
     loop {
         match signals.wait()? {

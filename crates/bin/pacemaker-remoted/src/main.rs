@@ -22,7 +22,8 @@ use settings::SchemaDirectory;
 
 const DAEMON: &str = "pacemaker-remoted";
 
-/// The exit status of a startup that would fail again, so that the daemon is not restarted.
+/// The exit status that tells the service manager not to restart the daemon, because the startup
+/// would fail again.
 const EXIT_FATAL: u8 = 100;
 
 const PROGRAM: Program = Program {
@@ -45,7 +46,8 @@ fn main() -> ExitCode {
 }
 
 fn serve(args: &Arguments, environment: Environment) -> ExitCode {
-    // This comes before the daemon's umask is set, because all tools need to read the directory.
+    // Create the schema directory before the daemon's umask is set, because all tools need to read
+    // it.
     let schemas = SchemaDirectory::prepare(&environment);
     let mut setup = pcmk_daemon::prepare_process(Role::Remoted, &environment, &args.logs);
     let user = match pcmk_daemon::executor::prepare(&mut setup) {

@@ -24,7 +24,8 @@ pub(crate) fn add(process: &mut host::Config) -> Result<(), ClusterUserError> {
     Ok(())
 }
 
-/// Whether a client is one of sbd's processes. They change their arguments, but not their name.
+/// Whether a client is one of sbd's processes. The process name is compared, because sbd rewrites
+/// its command line.
 fn is_sbd(peer: &Peer) -> bool {
     let name = || std::fs::read(format!("/proc/{}/comm", peer.credentials.pid));
     peer.credentials.uid == 0 && name().is_ok_and(|name| name == b"sbd\n")

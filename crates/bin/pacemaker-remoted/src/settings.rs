@@ -8,7 +8,7 @@ use pcmk_daemon::{Arguments, Environment};
 const INSTALLED_SCHEMAS: &str = "/usr/share/pacemaker";
 const FETCHED_SCHEMAS: &str = "/var/lib/pacemaker/schemas";
 
-/// A setting, unless it is empty.
+/// The value of a setting, or `None` if it is unset or empty.
 pub(crate) fn value<'a>(environment: &'a Environment, name: &str) -> Option<&'a str> {
     environment.option(name).filter(|value| !value.is_empty())
 }

@@ -36,7 +36,7 @@ pub enum KeyError {
         path.display()
     )]
     Unreadable { path: PathBuf, error: io::Error },
-    /// Reading any other kind of file could block forever.
+    /// The path is not a regular file. Reading any other kind of file could block forever.
     #[error("the key {} is not a regular file", path.display())]
     NotRegularFile { path: PathBuf },
     /// The key has only `len` bytes, which is less than [`MIN_LEN`].
@@ -63,7 +63,7 @@ impl Authkey {
         Self::validated(Path::new("totem.key"), bytes)
     }
 
-    /// Bytes beyond [`MAX_LEN`] are ignored.
+    /// Makes a key from the first [`MAX_LEN`] bytes, and fails if there are fewer than [`MIN_LEN`].
     fn validated(source: &Path, bytes: &[u8]) -> Result<Self, KeyError> {
         let bytes = &bytes[..bytes.len().min(MAX_LEN)];
         if bytes.len() < MIN_LEN {
@@ -95,7 +95,7 @@ impl Authkey {
 
     /// A warning if the key is one repeated byte. `source` names its origin.
     pub fn weakness_warning(&self, source: &Path) -> Option<String> {
-        // A key from corosync.conf ends with a NUL.
+        // Skip the last byte, because a key from corosync.conf ends with a NUL.
         self.bytes.iter().rev().skip(1).all(|byte| *byte == self.bytes[0]).then(|| {
             let source = source.display();
             format!("the key {source} is one byte repeated; create a key with corosync-keygen")
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_long_file_the_first_part_counts() {
+    fn a_long_key_file_is_truncated() {
         let long = load(&key_file(&material(MAX_LEN + 100), 0o400)).unwrap().key;
         let cut = Authkey::from_bytes(&material(MAX_LEN)).unwrap();
         let other = Authkey::from_bytes(&material(MAX_LEN - 1)).unwrap();

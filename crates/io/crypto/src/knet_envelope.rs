@@ -20,8 +20,8 @@ pub struct KnetEnvelope {
 }
 
 impl KnetEnvelope {
-    /// libknet derives no keys. The cipher uses the first bytes of the authkey, and the MAC all of
-    /// it.
+    /// Uses the authkey directly, because libknet derives no keys. The cipher takes the first bytes
+    /// of the authkey, and the MAC all of it.
     pub fn new(key: &Authkey, hash: Hash, cipher: Cipher) -> Self {
         let keyed_cipher =
             KeyedCipher::new(cipher, key.bytes()).expect("an authkey has at least 128 bytes");
@@ -29,7 +29,8 @@ impl KnetEnvelope {
         Self { hash, cipher, mac, keyed_cipher, ivs }
     }
 
-    /// Returns `None` if the operating system has no random numbers.
+    /// Encrypts a packet and appends its MAC. Returns `None` if the operating system provides no
+    /// random numbers.
     pub fn seal(&self, clear: &[u8]) -> Option<Vec<u8>> {
         let mut sealed = Vec::with_capacity(clear.len() + 2 * BLOCK + self.hash.mac_len());
         if self.cipher == Cipher::None {

@@ -16,8 +16,8 @@ pub struct DatagramProtector {
 }
 
 impl DatagramProtector {
-    /// `stamper` identifies the node and its incarnation, and exists only once the incarnation's
-    /// start is on disk. `address` is the node's own source address.
+    /// Creates the protector of a node whose own source address is `address`. `stamper` identifies
+    /// the node and its incarnation, and exists only once the incarnation's start is on disk.
     pub fn new(envelope: Envelope, stamper: Stamper, address: IpAddr) -> Self {
         let filter = DatagramFilter::new(stamper.sender(), address);
         Self { envelope, stamper, filter }
@@ -36,7 +36,7 @@ impl DatagramProtector {
     pub fn open(&mut self, now: Mono, from: IpAddr, datagram: &[u8]) -> Result<Vec<u8>, Rejection> {
         let (stamp, clear) = match self.envelope.open(datagram) {
             Ok((stamp, clear)) => (Ok(stamp), clear),
-            Err(why) => (Err(why), Vec::new()),
+            Err(reason) => (Err(reason), Vec::new()),
         };
         self.filter.check(now, from, stamp).map(|()| clear)
     }
@@ -60,8 +60,8 @@ mod tests {
         let bytes: Vec<u8> = (0..=255).map(|n: u8| n.wrapping_mul(31) ^ seed).collect();
         let key = Authkey::from_bytes(&bytes).unwrap();
         let envelope = Envelope::new(&key, Hash::Sha256, Cipher::Aes256);
-        let life = Incarnation::begin(Node(node), None, 7).unwrap();
-        DatagramProtector::new(envelope, life.into_stamper(), address(node))
+        let incarnation = Incarnation::begin(Node(node), None, 7).unwrap();
+        DatagramProtector::new(envelope, incarnation.into_stamper(), address(node))
     }
 
     fn address(node: u32) -> IpAddr {
@@ -90,7 +90,7 @@ mod tests {
     fn what_a_node_sent_cannot_be_sent_back_to_it() {
         let mut a = protector(1, 0);
         let sealed = a.seal(b"join").unwrap();
-        let why = a.open(Mono(1), address(2), &sealed).unwrap_err().reason;
-        assert_eq!(why, RejectReason::Own);
+        let reason = a.open(Mono(1), address(2), &sealed).unwrap_err().reason;
+        assert_eq!(reason, RejectReason::Own);
     }
 }

@@ -120,7 +120,7 @@ enum MacKey {
 }
 
 impl Mac {
-    /// `key` may have any length.
+    /// Computes the key schedule. `key` may have any length.
     pub fn new(hash: Hash, key: &[u8]) -> Self {
         let algorithm = match hash {
             Hash::Md5 => {
@@ -226,8 +226,8 @@ impl KeyedCipher {
         }
     }
 
-    /// Returns `None` if the padding is invalid. After the MAC has verified, only a key holder can
-    /// cause that.
+    /// Decrypts `sealed` and removes the padding. Returns `None` if the padding is invalid. After
+    /// the MAC has verified, only a key holder can cause that.
     pub fn decrypt(&self, iv: [u8; BLOCK], sealed: &[u8]) -> Option<Vec<u8>> {
         macro_rules! with {
             ($keys:ident) => {

@@ -33,7 +33,7 @@ impl Clock {
         let wall_s = wall.0.div_euclid(NANOS);
         let period = if self.checks_rarely { wall_s } else { wall.0.div_euclid(1_000_000) };
         match self.zone {
-            Some((known, offset)) if known == period => offset,
+            Some((checked_period, offset)) if checked_period == period => offset,
             _ => {
                 sys::reload_time_zone();
                 let offset = sys::utc_offset_s(wall_s);
@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_zone_shifts_the_clock_face_only() {
+    fn local_time_applies_the_utc_offset() {
         let wall = Wall(1_795_251_600_123_000_000);
         let utc = LocalTime::at(wall, 0);
         assert_eq!((utc.month, utc.day, utc.hour, utc.millisecond), ("Nov", 21, 9, 123));

@@ -76,7 +76,7 @@ pub struct Config {
     pub bind_link: Option<BindLink>,
     /// The local IPC services to offer.
     pub services: Vec<Service>,
-    /// Sees the requests to those services before the core does.
+    /// Inspects each request to `services` before the core receives it, and may answer it instead.
     pub request_filter: Option<Box<dyn RequestFilter>>,
     /// The options for `Output::Connect`.
     pub connect: qb_ipc::ConnectOptions,

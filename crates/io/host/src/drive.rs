@@ -264,12 +264,13 @@ impl<D: Daemon> EventLoop<D> {
     }
 
     fn run_due(&mut self, now: Now) {
-        while let Some(due) = self.core.poll_timeout().filter(|due| *due <= now.mono) {
+        while let Some(deadline) = self.core.poll_timeout().filter(|deadline| *deadline <= now.mono)
+        {
             if self.state.exit.is_some() {
                 return;
             }
             if let Some(recorder) = &mut self.recorder {
-                recorder.deadline(now, &self.core, due);
+                recorder.deadline(now, &self.core, deadline);
             }
             self.core.handle_timeout(now);
             self.drain(now);
@@ -374,18 +375,20 @@ impl<D: Daemon> EventLoop<D> {
         self.state.trim.count(now.mono, frame.body.len());
         if self.sources.streams.owns(conn) {
             self.sources.streams.send(conn, frame);
-        } else if let Some(why) = self.framer.send(&mut self.sources.ipc, conn, frame) {
-            let _ = self.inbox.send(Input::Closed { conn, why });
+        } else if let Some(reason) = self.framer.send(&mut self.sources.ipc, conn, frame) {
+            let _ = self.inbox.send(Input::Closed { conn, why: reason });
         }
     }
 
-    /// Streams and IPC each ignore a connection that they do not own.
-    fn close(&mut self, conn: Conn, why: &str) {
+    /// Closes a stream or an IPC connection. Each of the two ignores a connection that it does not
+    /// own.
+    fn close(&mut self, conn: Conn, reason: &str) {
         self.sources.streams.close(conn);
-        self.framer.close(&mut self.sources.ipc, conn, why);
+        self.framer.close(&mut self.sources.ipc, conn, reason);
     }
 
-    /// The recorder writes continuously, so it only needs to be woken.
+    /// Flushes the flight recording. The recorder writes continuously, so it only needs to be
+    /// woken.
     fn dump_recording(&mut self) {
         match &mut self.recorder {
             Some(recorder) => recorder.wake(),
@@ -397,9 +400,9 @@ impl<D: Daemon> EventLoop<D> {
 
     fn set_logs(&self, settings: &[u8]) {
         if let Some(set_logs) = &self.set_logs
-            && let Err(why) = set_logs(&self.logs, settings)
+            && let Err(reason) = set_logs(&self.logs, settings)
         {
-            tracing::error!("Keeping the previous logging settings: {why}");
+            tracing::error!("Keeping the previous logging settings: {reason}");
         }
     }
 

@@ -1,8 +1,10 @@
 //! Executes `Output::Files`: lists of file steps in a daemon's state directory.
 //!
-//! Each lane has its own thread, which starts with the lane's first request, and a queue that is
-//! bounded in bytes. The directory is opened once and stays locked. Two processes that both owned
-//! the files would undo each other's work, so the second one gets `EWOULDBLOCK`.
+//! A *lane* is a queue whose requests are executed in order, independently of the other lanes. Each
+//! lane is bounded in bytes and has its own thread, which starts with the lane's first request.
+//!
+//! The directory is opened once and stays locked. Two processes that both owned the files would
+//! undo each other's work, so the second one gets `EWOULDBLOCK`.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -92,14 +94,14 @@ impl StateDirectory {
     /// # Errors
     /// Which step failed, and why.
     pub fn execute(&self, steps: &[FileStep]) -> FilesOutcome {
-        let mut found = Vec::new();
+        let mut results = Vec::new();
         for (step, number) in steps.iter().zip(0..) {
             match self.step(step) {
-                Ok(result) => found.extend(result),
+                Ok(result) => results.extend(result),
                 Err(error) => return Err(FilesFailed { step: number, error }),
             }
         }
-        Ok(found)
+        Ok(results)
     }
 
     fn step(&self, step: &FileStep) -> Result<Option<FileStepResult>, FileError> {
@@ -183,6 +185,7 @@ impl StateDirectory {
         Ok(FileStepResult::Listed(listed))
     }
 
+    /// Whether a file is regular, and its mode lets the daemon's user or group read and write it.
     fn is_usable(&self, metadata: &std::fs::Metadata) -> bool {
         let own_uid = Uid::effective();
         if self.owner.is_none() && own_uid.is_root() {
@@ -302,7 +305,8 @@ struct LaneThread {
 }
 
 impl<R: Send + 'static> Lanes<R> {
-    /// The requests of a lane fail with `ENOTDIR` if its directory is `None`.
+    /// Creates the lanes without starting their threads. The requests of a lane fail with `ENOTDIR`
+    /// if its directory is `None`.
     pub(crate) fn new(
         state_dir: Option<&Path>,
         runtime_dir: Option<&Path>,

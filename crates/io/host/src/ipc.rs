@@ -30,7 +30,8 @@ pub struct Service {
 }
 
 /// Handles the part of a request that needs I/O, so that the core stays pure. The core and the
-/// flight recorder see only what is forwarded. The methods run on the loop and must not block.
+/// flight recorder see only the requests that are forwarded. The methods run on the loop and must
+/// not block.
 pub trait RequestFilter {
     /// A client has connected to `service`.
     fn accepted(&mut self, conn: Conn, service: &str, peer: Credentials);
@@ -102,10 +103,10 @@ impl Ipc {
         options: ConnectOptions,
         filter: Option<Box<dyn RequestFilter>>,
     ) -> io::Result<Self> {
-        let numbers = ConnIdAllocator::default();
+        let conn_ids = ConnIdAllocator::default();
         let open = |service: Service| {
             let name = service.config.service.clone();
-            let config = ServerConfig { conn_ids: numbers.clone(), ..service.config };
+            let config = ServerConfig { conn_ids: conn_ids.clone(), ..service.config };
             let with_service_name =
                 |error: io::Error| io::Error::new(error.kind(), format!("service {name}: {error}"));
             Server::listen(config, service.rule).map_err(with_service_name)

@@ -84,7 +84,8 @@ impl<J: Job> Jobs<J> {
         }
     }
 
-    /// Starts the next job of its kind, after the loop has taken the result of job `id`.
+    /// Marks job `id` as finished and starts the next job of the same kind. The loop calls this
+    /// when it takes the job's result from the inbox.
     pub(crate) fn finished(&mut self, id: JobId) {
         let names: Vec<_> = self.queues.keys().copied().collect();
         for name in names {

@@ -313,7 +313,7 @@ pub(crate) fn detach(command: &mut Command, baseline: &'static Baseline, account
     }
 }
 
-/// Runs in the child.
+/// Switches to the account's user, primary group and supplementary groups. Runs in the child.
 fn become_account(account: &Account) -> io::Result<()> {
     // SAFETY: plain system calls with a pointer to a live list of that length.
     let done = unsafe {
@@ -333,7 +333,7 @@ pub(crate) struct ChildSetup {
     pub(crate) slot: Option<SlotLocation>,
 }
 
-/// Runs in the child.
+/// Switches to the user and its primary group, without supplementary groups. Runs in the child.
 fn become_user(user: User) -> io::Result<()> {
     // SAFETY: plain system calls.
     let done = unsafe {
@@ -384,8 +384,11 @@ unsafe fn own_start_time() -> u64 {
     })
 }
 
-/// Runs in the child; see [`isolate`]. Errors are ignored, because a setting that cannot be
-/// restored, such as a higher limit for an ordinary user, is no reason not to run the program.
+/// Restores the settings of `baseline`, resets signal handling, and sets close-on-exec on all but
+/// the standard descriptors. Runs in the child.
+///
+/// Errors are ignored, because a setting that cannot be restored, such as a higher limit for an
+/// ordinary user, is no reason not to run the program.
 fn restore_baseline(baseline: &Baseline) -> io::Result<()> {
     let param = libc::sched_param { sched_priority: baseline.priority };
     // SAFETY: plain system calls with pointers to live data.

@@ -45,7 +45,7 @@ pub(crate) struct ChildRegistry {
     file: File,
     /// The numbers of the free slots, and how many slots have been handed out in total.
     free: Mutex<(Vec<u64>, u64)>,
-    /// Whether the last slot could not be written. This limits the warning to the first failure.
+    /// Whether the last write of a slot failed. Only the first of consecutive failures is logged.
     is_failing: AtomicBool,
 }
 
@@ -68,7 +68,7 @@ struct RegisteredGroup {
 impl ChildRegistry {
     /// Opens the registry. If that fails, agents run without it.
     pub(crate) fn open_or_warn(path: &Path) -> Option<&'static Self> {
-        let failed = |why: &io::Error| warn_unregistered(&format!("{}: {why}", path.display()));
+        let failed = |error: &io::Error| warn_unregistered(&format!("{}: {error}", path.display()));
         Self::open(path).inspect_err(failed).ok()
     }
 
@@ -80,9 +80,10 @@ impl ChildRegistry {
         let mut options = OpenOptions::new();
         options.read(true).write(true).create(true).truncate(false);
         let file = options.mode(0o600).custom_flags(libc::O_NOFOLLOW).open(path);
-        // A registry on a file system that has become read-only still names running agents.
-        let is_plain = path.symlink_metadata().is_ok_and(|found| found.is_file());
-        for entry in entries(&if is_plain { std::fs::read(path)? } else { Vec::new() }) {
+        // Read the file even if it cannot be opened for writing. A registry on a file system that
+        // has become read-only still lists running agents.
+        let is_regular = path.symlink_metadata().is_ok_and(|found| found.is_file());
+        for entry in entries(&if is_regular { std::fs::read(path)? } else { Vec::new() }) {
             if mutant::active("EXE-5/remove") {
                 break;
             }
@@ -119,16 +120,16 @@ impl ChildRegistry {
         text[HEADER_LEN..HEADER_LEN + len].copy_from_slice(&name.as_bytes()[..len]);
         let written = self.file.write_all_at(&text, slot.offset());
         let was_failing = self.is_failing.swap(written.is_err(), Ordering::Relaxed);
-        if let (Err(why), false) = (&written, was_failing) {
-            warn_unregistered(&why.to_string());
+        if let (Err(error), false) = (&written, was_failing) {
+            warn_unregistered(&error.to_string());
         }
         written.ok().map(|()| slot)
     }
 }
 
-fn warn_unregistered(why: &str) {
+fn warn_unregistered(reason: &str) {
     tracing::warn!(
-        "Cannot write the child registry ({why}). Agents still run, but if this daemon is \
+        "Cannot write the child registry ({reason}). Agents still run, but if this daemon is \
          killed, the agents that it was running are not stopped. Check the space in /run"
     );
 }
@@ -197,10 +198,11 @@ impl RegisteredGroup {
         let mut victims = BTreeMap::new();
         let mut killed = 0;
         loop {
-            let known = victims.len();
+            let count_before = victims.len();
             let all = processes();
             self.collect_victims(&all, &mut victims);
-            let signal = if victims.len() > known { Signal::SIGSTOP } else { Signal::SIGKILL };
+            let signal =
+                if victims.len() > count_before { Signal::SIGSTOP } else { Signal::SIGKILL };
             victims.retain(|pid, started| {
                 all.get(pid).is_some_and(|stat| stat.is_alive_since(*started))
             });
@@ -264,10 +266,10 @@ fn signal_process(pid: i32, started: u64, signal: Signal) {
         return; // It is gone.
     };
     if ProcStat::of(pid).is_some_and(|stat| stat.started == started)
-        && let Err(why) = sys::pidfd_signal(process.as_fd(), signal as i32)
-        && why.raw_os_error() != Some(libc::ESRCH)
+        && let Err(error) = sys::pidfd_signal(process.as_fd(), signal as i32)
+        && error.raw_os_error() != Some(libc::ESRCH)
     {
-        tracing::error!("Cannot signal process {pid}: {why}");
+        tracing::error!("Cannot signal process {pid}: {error}");
     }
 }
 
@@ -317,7 +319,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_child_writes_is_read() {
+    fn a_slot_header_round_trips() {
         let mut slot = [0; SLOT_LEN];
         slot[..HEADER_LEN].copy_from_slice(&slot_header(4711, 12, 99));
         slot[HEADER_LEN..HEADER_LEN + 2].copy_from_slice(b"db");
@@ -329,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_taken_for_everybody() {
+    fn special_process_groups_are_ignored() {
         for group in [0, 1, u32::MAX] {
             let mut slot = [0; SLOT_LEN];
             slot[..HEADER_LEN].copy_from_slice(&slot_header(group, 1, 1));
@@ -374,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_killed_daemon_has_left_ends_with_its_children() {
+    fn leftover_agents_are_killed_with_their_children() {
         assert_leftovers_are_killed();
     }
 
@@ -390,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_that_was_given_away_is_left_alone() {
+    fn a_reused_pid_is_not_killed() {
         let me = i32::try_from(std::process::id()).expect("a pid");
         let stat = ProcStat::of(me).expect("this process");
         let entry = |started| RegisteredGroup {

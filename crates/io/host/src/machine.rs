@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_watchdog_hears_of_life_and_of_a_good_end() {
+    fn the_watchdog_is_tickled_and_disarmed_only_while_open() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("dog");
         std::fs::write(&path, "").unwrap();

@@ -1,4 +1,4 @@
-//! Writes the observation file, in which each line is a fact for the test checkers.
+//! Writes the observation file, which has one line for each event that the test checkers evaluate.
 
 use std::io;
 use std::path::Path;
@@ -17,7 +17,8 @@ pub(crate) struct Observer {
     sink: Sink,
 }
 
-/// How many observations may be queued. No checker would see one that is dropped.
+/// How many observations may be queued. The limit is high, because the checkers would miss a
+/// dropped observation.
 const MAX_QUEUED: usize = 65_536;
 
 impl Observer {

@@ -105,11 +105,7 @@ impl Persister {
     }
 }
 
-/// Durably replaces the file `name` in `directory` on the calling thread. This is for state that
-/// must be on disk before the event loop runs.
-///
-/// # Errors
-/// The file then keeps its previous content.
+/// A step failed. The file keeps its previous content, unless only the final sync failed.
 pub fn replace(directory: &Path, name: &str, mode: u32, bytes: &[u8]) -> io::Result<()> {
     let mode = Mode::from_bits_truncate(mode);
     let mut directory = PersistDirectory { path: Some(directory.into()), opened: None, mode };
@@ -168,8 +164,8 @@ fn overwrite(directory: &OwnedFd, name: &str, bytes: &[u8]) -> Option<()> {
     }
     let flags = OFlag::O_WRONLY | OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK | OFlag::O_CLOEXEC;
     let file = File::from(openat(directory, name, flags, Mode::empty()).ok()?);
-    let found = file.metadata().ok()?;
-    if !found.is_file() || found.nlink() != 1 || found.len() != bytes.len() as u64 {
+    let metadata = file.metadata().ok()?;
+    if !metadata.is_file() || metadata.nlink() != 1 || metadata.len() != bytes.len() as u64 {
         return None;
     }
     file.write_all_at(bytes, 0).and_then(|()| file.sync_data()).ok()

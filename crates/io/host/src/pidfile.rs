@@ -69,8 +69,9 @@ fn open_regular(path: &Path) -> Result<File, PidFileError> {
         }
         _ => PidFileError::System { path: path.into(), error },
     })?;
-    let plain = file.metadata().is_ok_and(|found| found.is_file() && found.nlink() <= 1);
-    if plain { Ok(file) } else { Err(PidFileError::NotRegular { path: path.into() }) }
+    let is_regular =
+        file.metadata().is_ok_and(|metadata| metadata.is_file() && metadata.nlink() <= 1);
+    if is_regular { Ok(file) } else { Err(PidFileError::NotRegular { path: path.into() }) }
 }
 
 fn already_running(path: &Path, mut file: File) -> PidFileError {
@@ -83,8 +84,8 @@ fn already_running(path: &Path, mut file: File) -> PidFileError {
 }
 
 fn is_file_at(path: &Path, file: &File) -> bool {
-    let (named, open) = (std::fs::symlink_metadata(path), file.metadata());
-    matches!((named, open), (Ok(a), Ok(b)) if a.dev() == b.dev() && a.ino() == b.ino())
+    let (at_path, open) = (std::fs::symlink_metadata(path), file.metadata());
+    matches!((at_path, open), (Ok(a), Ok(b)) if a.dev() == b.dev() && a.ino() == b.ino())
 }
 
 #[cfg(test)]

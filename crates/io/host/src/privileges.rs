@@ -30,9 +30,10 @@ pub struct Privileges {
 /// The capabilities that a daemon keeps.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Capabilities {
-    /// All that it was started with.
+    /// All capabilities that the daemon was started with.
     All,
-    /// Only these, as far as it was started with them. The limit also applies across exec.
+    /// Only these capabilities, and only if the daemon was started with them. The limit also
+    /// applies across exec.
     Keep(Vec<Capability>),
 }
 

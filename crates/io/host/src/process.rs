@@ -87,7 +87,7 @@ impl<R: Send + 'static> Processes<R> {
         let (sender, started) = oneshot::channel();
         let baseline = self.baseline;
         let fork = move || {
-            // If this daemon is exiting, its next run finds the process.
+            // The send fails only if this daemon is exiting. Its next run then finds the process.
             let _ = sender.send(fork(&launch, baseline));
         };
         let thread = std::thread::Builder::new().name("start".into()).spawn(fork);
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn daemons_run_apart_and_their_end_is_told() {
+    async fn daemons_get_their_own_session_and_their_exit_is_reported() {
         let mut harness = Harness::new();
         harness.start(1, "/bin/false", &[]);
         assert!(matches!(

@@ -56,9 +56,10 @@ struct ProcessInfo {
     name: String,
     parent: u32,
     uid: u32,
-    /// How many PID namespaces it is in. Unlike the namespace links, any user can read this.
+    /// How many nested PID namespaces the process is in. Unlike the namespace links, any user can
+    /// read this.
     depth: usize,
-    /// Its PID and network namespaces, where they can be read.
+    /// The process's PID and network namespaces. Each is `None` if its link cannot be read.
     namespaces: [Option<std::path::PathBuf>; 2],
 }
 

@@ -19,7 +19,7 @@ pub trait Protection {
     /// The counts of rejected datagrams, under the names that the core expects.
     fn counters(&self) -> Vec<(String, u64)>;
 
-    /// Takes a step of a key change. The core requests this only if its transport supports it.
+    /// Executes one step of a key change. The core requests this only if its transport supports it.
     fn change_key(&mut self, _: KeyStep) {}
 }
 
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn the_core_hears_of_changed_counters_and_not_too_often() {
+    fn changed_counters_are_reported_with_a_rate_limit() {
         let mut layer = ProtectionLayer::new(Some(Box::<FakeProtection>::default()));
         let at = |ms: u64| Mono(ms * 1_000_000);
         assert_eq!(layer.changed_counters(at(1)), Some(vec![("refused".into(), 0)]));
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn when_nothing_may_be_sealed_nothing_leaves() {
+    fn a_datagram_that_cannot_be_sealed_is_not_sent() {
         let mut layer =
             ProtectionLayer::new(Some(Box::new(FakeProtection { sealed: u8::MAX, refused: 0 })));
         assert_eq!(layer.seal(to(1), vec![1]), None);

@@ -152,6 +152,8 @@ struct DaemonProcess {
 }
 
 impl DaemonProcess {
+    /// Prepares the process and starts its logs.
+    ///
     /// The steps that need root come first: the pid file and the real-time settings. No thread may
     /// start before privileges are dropped, because capabilities belong to each thread.
     fn set_up(config: &Config) -> Result<Self, StartError> {
@@ -277,8 +279,8 @@ fn raise_descriptor_limit() {
     }
 }
 
-/// A missing state directory is a configuration error. It is better to report it once at startup
-/// than at every write.
+/// Fails unless the state directory exists. A missing one is a configuration error, which is better
+/// reported once at startup than at every write.
 fn check_state_dir(path: &Path) -> Result<(), StartError> {
     match std::fs::metadata(path) {
         Ok(metadata) if metadata.is_dir() => Ok(()),

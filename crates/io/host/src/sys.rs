@@ -53,7 +53,7 @@ pub(crate) fn pidfd_open(pid: u32) -> io::Result<OwnedFd> {
 pub(crate) fn pidfd_signal(process: BorrowedFd<'_>, signal: i32) -> io::Result<()> {
     let (fd, signal) = (libc::c_long::from(process.as_raw_fd()), libc::c_long::from(signal));
     let none = std::ptr::null::<libc::siginfo_t>();
-    // SAFETY: without information about the signal there is nothing to point to.
+    // SAFETY: the only pointer is the optional signal information, which is null.
     let done = unsafe { libc::syscall(libc::SYS_pidfd_send_signal, fd, signal, none, 0_i64) };
     if done < 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
 }
@@ -74,7 +74,8 @@ pub(crate) fn pidfd_status(process: BorrowedFd<'_>) -> Option<i32> {
     const STATUS: u64 = 1 << 3;
     nix::ioctl_readwrite!(get_info, 0xff, 11, PidfdInfo);
     let mut info = PidfdInfo { mask: STATUS, ..PidfdInfo::default() };
-    // SAFETY: the number holds the size of the structure, which is valid for the call.
+    // SAFETY: the ioctl's request code holds the size of the structure, which is valid for the
+    // call.
     unsafe { get_info(process.as_raw_fd(), &raw mut info) }.ok()?;
     (info.mask & STATUS != 0).then_some(info.status)
 }
@@ -84,7 +85,7 @@ pub(crate) fn set_watchdog_timeout(device: BorrowedFd<'_>, seconds: u32) -> io::
     // `linux/watchdog.h`: WDIOC_SETTIMEOUT.
     nix::ioctl_readwrite!(set_timeout, b'W', 6, libc::c_int);
     let mut actual = libc::c_int::try_from(seconds).unwrap_or(libc::c_int::MAX);
-    // SAFETY: the number is valid for the call, which reads and writes only it.
+    // SAFETY: `actual` is valid for the call, which reads and writes only that integer.
     unsafe { set_timeout(device.as_raw_fd(), &raw mut actual) }?;
     Ok(u32::try_from(actual).unwrap_or(0))
 }
@@ -324,7 +325,7 @@ fn set_option(socket: BorrowedFd<'_>, (level, name): (i32, i32), value: i32) -> 
     check(done).map(drop)
 }
 
-/// Whether no interface has this number. nix's `if_indextoname` does not report that.
+/// Whether no interface has this index. nix's `if_indextoname` does not report that case.
 pub(crate) fn is_interface_gone(index: u32) -> bool {
     let mut name = [0; libc::IF_NAMESIZE];
     // SAFETY: the buffer has the size that the function requires.

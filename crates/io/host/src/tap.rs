@@ -70,7 +70,7 @@ impl TapDevice {
         self.device.poll_read_ready(cx).is_ready()
     }
 
-    pub(crate) fn receive(&mut self, mut take: impl FnMut(Vec<u8>)) {
+    pub(crate) fn receive(&mut self, mut deliver: impl FnMut(Vec<u8>)) {
         for _ in 0..FRAMES_PER_TURN {
             // Any error clears the readiness, or a deleted interface would keep the loop spinning.
             let read = |device: &OwnedFd| {
@@ -78,17 +78,17 @@ impl TapDevice {
                     .or(Err(io::ErrorKind::WouldBlock.into()))
             };
             let Ok(len) = self.device.try_io(Interest::READABLE, read) else { return };
-            take(self.buffer[..len].to_vec());
+            deliver(self.buffer[..len].to_vec());
         }
     }
 
-    /// A frame that the kernel refuses is lost, as on any network.
+    /// Writes a frame to the interface. A frame that the kernel refuses is lost, as on any network.
     pub(crate) fn send(&self, frame: &[u8]) {
         let _ = nix::unistd::write(self.device.get_ref(), frame);
     }
 }
 
-/// Keeps the other flags, which the `pre-up` script may have set.
+/// Sets one flag of an interface. It keeps the other flags, which the `pre-up` script may have set.
 fn add_flag(name: &str, flag: libc::c_int) -> io::Result<()> {
     let (socket, mut request) =
         (Socket::new(Domain::IPV4, Type::DGRAM, None)?, IoctlRequest::new(name, &[]));

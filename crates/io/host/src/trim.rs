@@ -16,23 +16,23 @@ const DELAY: Duration = Duration::from_secs(3);
 #[derive(Debug, Default)]
 pub(crate) struct HeapTrim {
     bytes: usize,
-    due: Option<Mono>,
+    deadline: Option<Mono>,
 }
 
 impl HeapTrim {
     pub(crate) fn count(&mut self, now: Mono, bytes: usize) {
         self.bytes = self.bytes.saturating_add(bytes);
         if self.bytes >= THRESHOLD_BYTES {
-            self.due.get_or_insert(now + DELAY);
+            self.deadline.get_or_insert(now + DELAY);
         }
     }
 
     pub(crate) fn deadline(&self) -> Option<Mono> {
-        self.due
+        self.deadline
     }
 
     pub(crate) fn run_if_due(&mut self, now: Mono) {
-        if self.due.is_some_and(|due| due <= now) {
+        if self.deadline.is_some_and(|deadline| deadline <= now) {
             *self = Self::default();
             crate::sys::trim_heap();
         }

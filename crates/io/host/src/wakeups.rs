@@ -23,7 +23,8 @@ pub(crate) enum SignalRequest {
     DumpRecording,
 }
 
-/// An armed timer that is further away than this is left as it is when the deadline moves later.
+/// A timer that would fire within this time is moved when the deadline moves later; see
+/// [`Timer::set`].
 const REARM_MARGIN: Duration = Duration::from_millis(50);
 
 /// Wakes the loop at a deadline on `CLOCK_BOOTTIME`, with nanosecond resolution.
@@ -92,8 +93,10 @@ pub(crate) struct Signals {
 }
 
 impl Signals {
+    /// Installs the signal handlers.
+    ///
     /// SIGUSR1, SIGTRAP and SIGUSR2 enable, write and disable upstream's blackbox. Administrators
-    /// send them routinely, so they must not kill the daemon.
+    /// send them routinely, so they flush the recording instead of killing the daemon.
     pub(crate) fn new() -> std::io::Result<Self> {
         let handled = [
             (SignalKind::terminate(), SignalRequest::Stop),

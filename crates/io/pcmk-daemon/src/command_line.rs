@@ -52,13 +52,11 @@ pub struct PrintCommand {
 /// A daemon's command-line interface.
 #[derive(Clone, Copy, Debug)]
 pub struct Program {
-    /// The program's name.
     pub name: &'static str,
     /// What the daemon does, for `--help`.
     pub purpose: &'static str,
     /// The daemon's options, apart from [`COMMON_OPTIONS`] and `--quiet`.
     pub options: &'static [Opt],
-    /// The daemon's commands.
     pub commands: &'static [PrintCommand],
     /// Whether a second operand is an error, as in the controller and the scheduler. These check
     /// operands after all options. The other daemons reject an unknown operand at once.

@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_cannot_be_had_is_a_warning() {
+    fn an_unopenable_log_file_causes_a_warning() {
         let (sinks, warnings) = sinks_for(&[("PCMK_logfile", "/nowhere/at/all.log")], 0);
         assert_eq!(sinks.len(), 1);
         assert!(warnings[0].starts_with("Logging to '/nowhere/at/all.log' is disabled: "));

@@ -61,8 +61,8 @@ pub fn seed(now: Now) -> u64 {
     u64::try_from(now.wall.0).unwrap_or(0) ^ u64::from(std::process::id()) << 40
 }
 
-/// The settings of Pacemaker Remote and remote CIB connections: `PCMK_authkey_location`,
-/// `PCMK_tls_priorities`, `PCMK_dh_min_bits` and `PCMK_dh_max_bits`.
+/// The TLS settings of Pacemaker Remote and remote CIB connections, from `PCMK_authkey_location`,
+/// `PCMK_tls_priorities` and the other variables that [`tls::Settings`] reads.
 fn stream_settings(environment: &Environment) -> host::StreamSettings {
     let tls = tls::Settings::from_options(|name| environment.option(name).map(str::to_owned));
     host::StreamSettings { tls, user_timeout: None }

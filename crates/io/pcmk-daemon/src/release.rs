@@ -11,7 +11,7 @@ pub fn version() -> String {
     format!("Pacemaker {release} (Systole {})\n", env!("CARGO_PKG_VERSION"))
 }
 
-/// The feature set of a new CIB. A package selects that of Pacemaker 3 by installing schema 4.0.
+/// The feature set of a new CIB: Pacemaker 3's if schema 4.0 is installed, otherwise the default.
 pub fn initial_feature_set() -> FeatureSet {
     let has_schema = std::path::Path::new("/usr/share/pacemaker/pacemaker-4.0.rng").exists();
     if has_schema { FeatureSet::PACEMAKER_3 } else { FeatureSet::DEFAULT }

@@ -81,13 +81,13 @@ pub(crate) fn next_chunk_at(words: u32, at: u32, len: u32) -> u32 {
 }
 
 /// Whether a payload of `len` bytes fits between the cursors. Equal cursors mean either empty or
-/// full, and `queued` is set if the ring buffer is full.
-pub(crate) fn fits(words: u32, write: u32, read: u32, queued: bool, len: u64) -> bool {
+/// full, so the caller sets `is_full` to distinguish the two.
+pub(crate) fn fits(words: u32, write: u32, read: u32, is_full: bool, len: u64) -> bool {
     let (words, write, read) = (u64::from(words), u64::from(write), u64::from(read));
     let free = match write.cmp(&read) {
         std::cmp::Ordering::Greater => read + words - write - 1,
         std::cmp::Ordering::Less => read - write - 1,
-        std::cmp::Ordering::Equal if queued => 0,
+        std::cmp::Ordering::Equal if is_full => 0,
         std::cmp::Ordering::Equal => words,
     };
     free * WORD >= len + MARGIN
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn lies_are_refused() {
+    fn invalid_chunk_headers_are_rejected() {
         assert_eq!(validate(1024, 1024, COMMITTED, 0, 9), Err(ChunkError::Outside));
         assert_eq!(validate(2, 0, COMMITTED, 0, 9), Err(ChunkError::Outside));
         assert_eq!(validate(1024, 0, CONSUMED, 0, 9), Err(ChunkError::NotCommitted(CONSUMED)));

@@ -37,10 +37,10 @@ pub(crate) struct Directory {
 
 impl Directory {
     /// Creates a directory in `root` that only the server can access. As in libqb, its name has
-    /// both process IDs and `number`, the descriptor of the stream socket.
-    pub(crate) fn create(root: &Path, client_pid: u32, number: i32) -> io::Result<Self> {
+    /// both process IDs and `socket_fd`, the descriptor of the stream socket.
+    pub(crate) fn create(root: &Path, client_pid: u32, socket_fd: i32) -> io::Result<Self> {
         let server = std::process::id();
-        let path = mkdtemp(&root.join(format!("qb-{server}-{client_pid}-{number}-XXXXXX")))?;
+        let path = mkdtemp(&root.join(format!("qb-{server}-{client_pid}-{socket_fd}-XXXXXX")))?;
         let fd = File::from(open(&path, directory_flags(), Mode::empty())?);
         let meta = fd.metadata()?;
         Ok(Self { path, device: meta.dev(), inode: meta.ino(), fd: Some(fd) })
@@ -125,7 +125,7 @@ fn server_pid(name: &std::ffi::OsStr) -> Option<u32> {
     let mut parts = name.to_str()?.strip_prefix("qb-")?.split('-');
     let server = parts.next()?.parse().ok()?;
     let _client: u32 = parts.next()?.parse().ok()?;
-    let _number: u32 = parts.next()?.parse().ok()?;
+    let _socket_fd: u32 = parts.next()?.parse().ok()?;
     let unique = parts.next()?.len() == 6;
     (unique && parts.next().is_none()).then_some(server)
 }

@@ -205,7 +205,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "of 4096")]
-    fn an_offset_outside_is_our_mistake() {
+    fn an_out_of_bounds_offset_panics() {
         let a = file(4096);
         let (region, _) = MappedRegion::map(&[(a.as_fd(), 4096)]).unwrap();
         region.u32(4096);

@@ -177,7 +177,7 @@ pub(crate) fn encode_connection_request(request: ConnectionRequest) -> Vec<u8> {
     w.finish()
 }
 
-/// Names are truncated to fit their fields.
+/// Encodes a connection response. Names are truncated to fit their fields.
 pub(crate) fn encode_connection_response(response: &ConnectionResponse) -> Vec<u8> {
     let mut w = Writer::new();
     w.i32(ID_AUTHENTICATE).i32(0).i32(RESPONSE_SIZE_FIELD).i32(0);

@@ -51,8 +51,8 @@ pub(crate) struct Ring {
 }
 
 impl Ring {
-    /// `header` and `data` are the offsets of the two files in `region`. `data_size` is in bytes,
-    /// and must be a multiple of four.
+    /// Creates a view of a ring buffer whose two files are at the offsets `header` and `data` in
+    /// `region`. `data_size` is in bytes, and must be a multiple of four.
     pub(crate) fn new(
         region: Arc<MappedRegion>,
         header: usize,
@@ -163,8 +163,8 @@ impl RingWriter {
         if read >= ring.words {
             return Err(RingError::ReadCursorOutside { cursor: read, words: ring.words });
         }
-        let queued = read == self.cursor && ring.semaphore().value() > 0;
-        if !chunk::fits(ring.words, self.cursor, read, queued, len as u64) {
+        let is_full = read == self.cursor && ring.semaphore().value() > 0;
+        if !chunk::fits(ring.words, self.cursor, read, is_full, len as u64) {
             ring.check_not_truncated()?;
             return Ok(false);
         }
@@ -206,12 +206,12 @@ impl RingReader {
     }
 
     /// Removes the next chunk, which may have at most `max` bytes, and returns its length. Its
-    /// first bytes are copied to `head`, and the rest is appended to `body`. A chunk that is
-    /// shorter than `head` fills only a part of it. Returns `None` if the ring buffer is empty.
+    /// first bytes are copied to `message_header`, and the rest is appended to `body`. A chunk that is
+    /// shorter than `message_header` fills only a part of it. Returns `None` if the ring buffer is empty.
     pub(crate) fn try_read(
         &mut self,
         max: u32,
-        head: &mut [u8],
+        message_header: &mut [u8],
         body: &mut Vec<u8>,
     ) -> Result<Option<usize>, RingError> {
         let ring = &self.ring;
@@ -225,9 +225,9 @@ impl RingReader {
         let chunk = chunk::validate(ring.words, self.cursor, state, len, max)?;
         let len = chunk.len as usize;
         let mut at = chunk.payload as usize * 4;
-        let head_len = head.len().min(len);
-        at = self.copy_head(at, &mut head[..head_len]);
-        self.copy_body(at, len - head_len, body);
+        let header_len = message_header.len().min(len);
+        at = self.copy_header(at, &mut message_header[..header_len]);
+        self.copy_body(at, len - header_len, body);
         let ring = &self.ring;
         ring.data_word(self.cursor).store(0, Ordering::Relaxed);
         ring.state(self.cursor).store(CONSUMED, Ordering::Release);
@@ -238,9 +238,9 @@ impl RingReader {
     }
 
     /// Copies a message header word by word, and returns the offset after it.
-    fn copy_head(&self, at: usize, head: &mut [u8]) -> usize {
+    fn copy_header(&self, at: usize, message_header: &mut [u8]) -> usize {
         let mut at = at;
-        for piece in head.chunks_mut(4) {
+        for piece in message_header.chunks_mut(4) {
             let index = u32::try_from(at / 4).expect("an offset within the ring");
             let word = self.ring.data_word(index).load(Ordering::Relaxed).to_ne_bytes();
             piece.copy_from_slice(&word[..piece.len()]);

@@ -33,19 +33,19 @@ pub(crate) fn next_len(socket: impl AsFd) -> io::Result<usize> {
     Ok(nix::sys::socket::recv(socket.as_fd().as_raw_fd(), &mut [], flags)?)
 }
 
-/// Receives without blocking. The message fills `head` first, and up to `room` further bytes are
-/// appended to `body`, which is not zeroed beforehand.
+/// Receives without blocking. The message fills `header` first, and up to `max_body_len` further
+/// bytes are appended to `body`, which is not zeroed beforehand.
 pub(crate) fn receive_parts(
     socket: impl AsFd,
-    head: &mut [u8],
+    header: &mut [u8],
     body: &mut Vec<u8>,
-    room: usize,
+    max_body_len: usize,
 ) -> io::Result<Received> {
-    body.reserve(room);
-    let spare = &mut body.spare_capacity_mut()[..room];
+    body.reserve(max_body_len);
+    let spare = &mut body.spare_capacity_mut()[..max_body_len];
     let mut parts = [
-        libc::iovec { iov_base: head.as_mut_ptr().cast(), iov_len: head.len() },
-        libc::iovec { iov_base: spare.as_mut_ptr().cast(), iov_len: room },
+        libc::iovec { iov_base: header.as_mut_ptr().cast(), iov_len: header.len() },
+        libc::iovec { iov_base: spare.as_mut_ptr().cast(), iov_len: max_body_len },
     ];
     let mut control = [0_u64; 8];
     // SAFETY: zeroes are a valid message header; the fields are set below.
@@ -58,8 +58,8 @@ pub(crate) fn receive_parts(
     // SAFETY: all buffers have the lengths that the header states, and outlive the call.
     let len = unsafe { libc::recvmsg(socket.as_fd().as_raw_fd(), &raw mut message, flags) };
     let len = usize::try_from(len).map_err(|_| io::Error::last_os_error())?;
-    // SAFETY: the kernel has written the bytes beyond `head` to the spare capacity.
-    unsafe { body.set_len(body.len() + len.saturating_sub(head.len())) };
+    // SAFETY: the kernel has written the bytes beyond `header` to the spare capacity.
+    unsafe { body.set_len(body.len() + len.saturating_sub(header.len())) };
     let truncated = message.msg_flags & libc::MSG_TRUNC != 0;
     Ok(Received { len, sender: sender_of(&message), truncated })
 }
@@ -109,8 +109,8 @@ pub(crate) fn peer_credentials(socket: impl AsFd) -> io::Result<Credentials> {
 pub(crate) fn peer_groups(socket: impl AsFd) -> io::Result<Vec<u32>> {
     let mut groups = vec![0_u32; 32];
     loop {
-        let room = groups.len() * size_of::<u32>();
-        let mut len = libc::socklen_t::try_from(room).map_err(io::Error::other)?;
+        let buffer_len = groups.len() * size_of::<u32>();
+        let mut len = libc::socklen_t::try_from(buffer_len).map_err(io::Error::other)?;
         // SAFETY: the buffer has `len` bytes, and the kernel writes no more.
         let result = unsafe {
             libc::getsockopt(

@@ -172,8 +172,8 @@ pub struct Outputs {
     /// See [`crate::Digest`].
     #[prost(fixed64, tag = "2")]
     pub digest: u64,
-    /// In the order of the core's queries. They are a field and not an entry of their own,
-    /// because older readers skip unknown fields but stop at unknown entries.
+    /// The answers, in the order of the core's queries. They are a field and not an entry of their
+    /// own, because older readers skip unknown fields but stop at unknown entries.
     #[prost(message, repeated, tag = "3")]
     pub answers: Vec<Answer>,
 }
@@ -369,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn noise_is_refused_without_panic_or_hunger() {
+    fn random_damage_causes_no_panic_or_large_allocation() {
         let mut rng = sansio::Rng::new(1);
         for round in 0..20_000 {
             let mut bytes = if round % 2 == 0 { segment() } else { MAGIC.to_vec() };

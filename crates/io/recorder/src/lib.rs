@@ -37,9 +37,11 @@ use writer::{SegmentDirectory, Storage, Tag, WriterStatus};
 
 /// The environment variable that sets [`Config::max_input_bytes`].
 pub const INPUT_LIMIT_VARIABLE: &str = "SYSTOLE_RECORDING_MAX_INPUT";
-/// Longer inputs are mostly whole CIBs, which would soon fill the segments.
+/// The default of [`Config::max_input_bytes`]. Longer inputs are mostly whole CIBs, which would
+/// soon fill the segments.
 const INPUT_LIMIT_DEFAULT: usize = 16 << 10;
-/// An input must leave room for others in the ring and in a segment.
+/// The highest value of [`Config::max_input_bytes`]. An input must leave space for others in the
+/// ring and in a segment.
 const INPUT_LIMIT_MAX: usize = 1 << 20;
 /// Beyond this many secrets, the next segment restarts their numbering, to bound the memory.
 const MAX_SECRETS: usize = 1 << 16;
@@ -312,7 +314,7 @@ impl Recorder {
             ..self.header.clone()
         };
         let needed = snapshot.as_ref().map_or(0, Vec::len) + header.setup.len() + 4096;
-        if !self.ring.has_room(needed) {
+        if !self.ring.fits(needed) {
             return false;
         }
         self.needs_snapshot = snapshot.is_none() && (lost.is_some() || self.needs_snapshot);
@@ -372,7 +374,8 @@ impl Recorder {
 }
 
 impl Drop for Recorder {
-    /// This also runs when the core panics. Its last input is then the most valuable one.
+    /// Ends the recording, unless [`Recorder::finish`] has. This runs when the core panics, so the
+    /// input that caused the panic reaches the disk.
     fn drop(&mut self) {
         // A replay needs the answers that the core received before it panicked.
         self.outputs(Mono(0), Digest::default());

@@ -52,7 +52,7 @@ fn words_for(bytes: usize) -> usize {
 impl Producer {
     /// Appends an item. Returns false if it does not fit.
     pub(crate) fn push(&mut self, item: &[u8]) -> bool {
-        if !self.has_room(item.len()) {
+        if !self.fits(item.len()) {
             return false;
         }
         let ring = &*self.0;
@@ -69,7 +69,7 @@ impl Producer {
     }
 
     /// Whether an item of `bytes` fits now.
-    pub(crate) fn has_room(&self, bytes: usize) -> bool {
+    pub(crate) fn fits(&self, bytes: usize) -> bool {
         words_for(bytes) <= self.free_words()
     }
 
@@ -137,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn full_is_said_and_nothing_is_mixed_up() {
+    fn a_full_ring_refuses_items_and_keeps_the_others_intact() {
         let (mut producer, mut consumer) = ring(128);
         let mut item = Vec::new();
         for round in 0..100_u8 {

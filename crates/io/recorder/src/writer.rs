@@ -85,8 +85,8 @@ pub(crate) fn run(mut ring: Consumer, mut storage: Box<dyn Storage>, status: &Ar
             }
             unsynced.get_or_insert_with(Instant::now);
         }
-        let due = unsynced.is_some_and(|since| ending || since.elapsed() >= SYNC_EVERY);
-        if due {
+        let is_sync_due = unsynced.is_some_and(|since| ending || since.elapsed() >= SYNC_EVERY);
+        if is_sync_due {
             unsynced = None;
             // A failed sync is ignored, because readers still get the data from the page cache.
             let _ = storage.sync();
@@ -102,8 +102,8 @@ pub(crate) fn run(mut ring: Consumer, mut storage: Box<dyn Storage>, status: &Ar
     }
 }
 
-/// Returns whether the entry was written. After an error, all entries are discarded until the next
-/// segment starts.
+/// Writes an entry, and returns whether it was written. After an error, all entries are discarded
+/// until the next segment starts.
 fn write_entry(
     tag: Tag,
     entry: &[u8],
@@ -201,7 +201,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn foreign_things_in_the_folder_stop_no_recording() {
+    fn foreign_files_in_the_directory_are_left_alone() {
         let scratch = tempfile::tempdir().unwrap();
         let path = scratch.path();
         let files = [

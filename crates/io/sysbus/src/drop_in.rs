@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn drop_ins_come_once_and_go() {
+    fn drop_ins_are_written_only_when_changed_and_can_be_removed() {
         let temporary = tempfile::tempdir().expect("a temporary directory");
         let root = temporary.path().join("system");
         let file = root.join("x.service.d").join(DROP_IN);

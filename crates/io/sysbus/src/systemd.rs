@@ -173,10 +173,12 @@ async fn has_leftover_processes(
     }
     let mode = property(bus, path, SERVICE, "KillMode").await?.wait().await?;
     let result = property(bus, path, SERVICE, "Result").await?.wait().await?;
-    let kills = property(bus, path, SERVICE, "SendSIGKILL").await?.wait().await?;
+    let sends_sigkill = property(bus, path, SERVICE, "SendSIGKILL").await?.wait().await?;
     let has_timed_out = result.first().and_then(Value::text) == Some("timeout");
     Ok(match mode.first().and_then(Value::text) {
-        Some("process") => has_timed_out && kills.first().and_then(Value::number) == Some(0),
+        Some("process") => {
+            has_timed_out && sends_sigkill.first().and_then(Value::number) == Some(0)
+        }
         Some("none") => has_timed_out,
         _ => true,
     })
@@ -310,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn no_name_leads_out_of_the_folder() {
+    fn unit_names_cannot_escape_the_directory() {
         assert!(is_unit_name("getty@tty1.service") && is_unit_name("srv-\\x2d.mount"));
         let long = "x".repeat(256);
         for bad in ["../x.service", "a/b.service", ".service", "@.service", "a b", "a\n", &long] {

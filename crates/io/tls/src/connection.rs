@@ -18,7 +18,8 @@ pub const READ_BYTES: usize = 16 << 10;
 /// How much is encrypted at a time, so that a large message does not hold up an event loop.
 const WRITE_BYTES: usize = 64 << 10;
 
-/// A handshake needs a small fraction of this, even with a chain of certificates.
+/// How many bytes the peer may send during the handshake. A handshake needs a small fraction of
+/// this, even with a chain of certificates.
 const MAX_HANDSHAKE_BYTES: usize = 64 << 10;
 
 /// A certificate that expires within this time causes a warning.
@@ -151,8 +152,9 @@ impl Connection {
         &self.warnings
     }
 
-    /// False on an accepted stream without a pre-shared key, until this end sends its first
-    /// message. Until then the peer has not logged in and may send only small messages.
+    /// Whether the peer may send messages of full size. This is false on an accepted stream without
+    /// a pre-shared key, until this end sends its first message. Until then the peer has not logged
+    /// in.
     pub fn is_trusted(&self) -> bool {
         self.is_trusted
     }
@@ -278,7 +280,8 @@ impl Connection {
         }
     }
 
-    /// Moves the start of the queue, and whatever TLS itself has to send, to the empty output.
+    /// Fills the empty output: encrypts the start of the queue, and adds any handshake or alert
+    /// records that TLS has to send.
     fn encrypt(&mut self) -> Result<(), Error> {
         let mut total = 0;
         while self.is_established && total < WRITE_BYTES {

@@ -24,7 +24,8 @@ pub(crate) enum Method<'a> {
 }
 
 impl<'a> Method<'a> {
-    /// Certificates replace the other methods wherever they are configured [RTP-10, RTP-11].
+    /// Chooses the method for one end of a stream. Certificates replace the other methods wherever
+    /// they are configured [RTP-10, RTP-11].
     pub(crate) fn choose(role: Role, security: Security, settings: &'a Settings) -> Self {
         if let Some(files) = &settings.certificates {
             return Self::Certificates(files);
@@ -32,15 +33,17 @@ impl<'a> Method<'a> {
         let file = match role {
             _ if security == Security::Psk => return Self::ClusterKey,
             Role::Client => settings.user_key.as_ref().map(|(_, file)| file),
-            // A file that may exist but cannot be examined must not open the port to everyone.
+            // Fall back to anonymous TLS only if the file is certainly absent. A file that cannot
+            // be examined must not open the port to everyone.
             Role::Server => Some(&settings.user_keys_file).filter(|file| {
-                !file.symlink_metadata().is_err_and(|why| why.kind() == io::ErrorKind::NotFound)
+                !file.symlink_metadata().is_err_and(|error| error.kind() == io::ErrorKind::NotFound)
             }),
         };
         file.map_or(Self::Anonymous, |file| Self::UserKey(file))
     }
 
-    /// What is appended to the administrator's priority string.
+    /// The key exchanges that this method needs, as a suffix for the administrator's priority
+    /// string.
     pub(crate) fn key_exchanges(self) -> &'static str {
         match self {
             Self::Certificates(_) => "",

@@ -9,7 +9,7 @@ use sansio::edge::DialError;
 /// Why a stream could not be established or has ended.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The text is the dynamic linker's.
+    /// GnuTLS cannot be loaded. The text is the dynamic linker's error message.
     #[error("cannot load GnuTLS ({0}); install the package libgnutls30")]
     Library(String),
     /// GnuTLS rejects the local settings. `priorities` is the complete priority string.

@@ -223,7 +223,8 @@ pub(crate) struct Session {
 unsafe impl Send for Session {}
 
 impl Session {
-    /// This may block: it loads the library, and may generate Diffie-Hellman parameters.
+    /// Creates a session with the credentials of `method`. This may block, because it loads the
+    /// library and may generate Diffie-Hellman parameters.
     pub(crate) fn new(role: Role, method: Method<'_>, settings: &Settings) -> Result<Self, Error> {
         let mut session = Self {
             library: library()?,
@@ -265,7 +266,8 @@ impl Session {
         let result = self.retry_while_progressing(|| check(unsafe { (library.handshake)(handle) }));
         match result {
             Ok(None) => Ok(false),
-            // No priority string may let a peer in by another kind of authentication.
+            // Reject a peer that used another kind of authentication than this session, even if the
+            // priority string allows that kind.
             // SAFETY: the session is initialized.
             Ok(Some(())) if unsafe { (library.auth_get_type)(handle) } != self.credentials_type => {
                 Err(Code(E_INSUFFICIENT_CREDENTIALS))
@@ -288,7 +290,7 @@ impl Session {
         })
     }
 
-    /// Encrypts the start of `bytes` as one record, and returns how many bytes that took.
+    /// Encrypts the start of `bytes` as one record, and returns how many of the bytes it consumed.
     pub(crate) fn write(&mut self, bytes: &[u8]) -> Result<usize, Code> {
         // SAFETY: the session is initialized, and at most `bytes.len()` bytes are read.
         check_size(unsafe { (self.library.record_send)(self.handle, bytes.as_ptr(), bytes.len()) })

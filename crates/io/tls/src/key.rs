@@ -9,10 +9,11 @@ use zeroize::Zeroizing;
 
 use crate::error::{Error, list_problems};
 
-/// A shorter key causes a warning. It is still used, because upstream accepts it.
+/// A key with fewer bytes than this causes a warning. It is still used, because upstream accepts
+/// it.
 const MIN_SAFE_BYTES: usize = 32;
 
-/// A larger file is not a key, and is not read into memory for every connection.
+/// The size limit of a key file. The file is read into memory for every connection.
 const MAX_BYTES: usize = 1 << 20;
 
 /// A key and where it came from. It has no `Debug`, so that it cannot reach a log.

@@ -18,7 +18,7 @@ pub(crate) fn compiled(name: &str, libraries: &[&str]) -> PathBuf {
 }
 
 #[test]
-fn nonsense_a_deaf_client_and_a_kill_harm_nobody() {
+fn misbehaving_clients_do_not_affect_others() {
     let program = compiled("hostile", &["-lcpg", "-lqb"]);
     let session = format!("HOSTILE={}\n{SESSION}", program.display());
     let text = printed(&in_namespaces(SYSTOLE, &session));

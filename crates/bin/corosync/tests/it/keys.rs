@@ -85,7 +85,7 @@ fn a_key_that_upstream_accepts_causes_only_a_warning() {
 }
 
 #[test]
-fn a_reload_that_touches_the_protection_is_refused_and_the_node_goes_on() {
+fn a_reload_that_changes_crypto_settings_is_refused() {
     let text = session_output(
         r#"protect 'crypto_hash: sha1'
         random 256 >$key; chmod 644 $key
@@ -119,7 +119,7 @@ fn a_reload_that_touches_the_protection_is_refused_and_the_node_goes_on() {
 }
 
 #[test]
-fn a_node_with_a_key_shows_what_it_refuses_and_keeps_its_lives_apart() {
+fn a_node_with_a_key_counts_rejections_and_distinguishes_its_incarnations() {
     let text = session_output(
         r#"protect 'secauth: on'
         random 256 >$key; chmod 444 $key

@@ -35,7 +35,7 @@ true
 "#;
 
 #[test]
-fn keys_set_by_tools_count_at_once() {
+fn keys_set_by_tools_take_effect_immediately() {
     let systole = printed(&in_namespaces(SYSTOLE, SESSION));
     assert_eq!(systole, printed(&in_namespaces(UPSTREAM, SESSION)));
     assert!(systole.contains("runtime.config.totem.token (u32) = 5000"), "{systole}");

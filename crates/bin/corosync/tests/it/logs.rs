@@ -51,7 +51,7 @@ fn logging_follows_the_map_and_the_file() {
 }
 
 #[test]
-fn the_end_is_in_the_log() {
+fn the_exit_is_logged() {
     let session = r#"
         kill $(cat /run/corosync.pid)
         wait_until grep -q "Corosync Cluster Engine exiting normally" /run/log

@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn owner_and_group_are_looked_at() {
+    fn owner_and_group_permissions_are_checked() {
         let temporary = tempfile::tempdir().unwrap();
         let directory = temporary.path().to_owned();
         let set = |mode| {

@@ -22,10 +22,12 @@ const GROUP: &str = "haclient";
 /// even for refusals that PAM does not delay.
 const REFUSAL_DELAY: Duration = Duration::from_secs(2);
 
-/// A little less than the daemon allows, so that this process can kill its own children.
+/// The timeout of a check. It is a little less than the daemon allows, so that this process can
+/// kill its own children.
 const TIMEOUT_MS: u16 = 19_000;
 
-/// More than the largest message that a client can send before its login.
+/// The size limit of the credentials. It exceeds the largest message that a client can send before
+/// its login.
 const MAX_INPUT_BYTES: u64 = 64 << 10;
 
 enum Refusal {

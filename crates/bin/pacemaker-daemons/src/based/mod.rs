@@ -50,18 +50,18 @@ fn serve(args: ServeOptions) -> ExitCode {
     process.state_dir = Some(args.root.clone());
     process.recorder = pcmk_daemon::recorder_config();
     if pcmk_client::ipc::Client::connect(based::SERVICES[0]).is_ok() {
-        let why = format!("{DAEMON} is already active, aborting startup");
-        host::log_before_start(&process, "main", &[(Level::Error, &why)]);
+        let text = format!("{DAEMON} is already active, aborting startup");
+        host::log_before_start(&process, "main", &[(Level::Error, &text)]);
         return ExitCode::SUCCESS;
     }
     if args.root != std::path::Path::new(arguments::CIB_ROOT) {
         let text = format!("Using custom config location: {}", args.root.display());
         host::log_before_start(&process, "main", &[(Level::Notice, &text)]);
     }
-    if let Err(why) = directory::check(&args.root) {
+    if let Err(error) = directory::check(&args.root) {
         let root = args.root.display();
         eprintln!("ERROR: Bad permissions on {root} (see logs for details)");
-        let text = format!("Terminating due to bad permissions on {root}: {why}");
+        let text = format!("Terminating due to bad permissions on {root}: {error}");
         return fail(&process, exit::FATAL, &text);
     }
     if let Some(privileges) = &mut process.privileges {
@@ -77,7 +77,7 @@ fn serve(args: ServeOptions) -> ExitCode {
                 config.limits.queue_bytes_total = 2 * DAEMON_BACKLOG_BYTES;
                 process.services.push(Service { config, rule, waits_for_ready: true });
             }
-            Err(why) => return fail(&process, exit::FATAL, &why.to_string()),
+            Err(error) => return fail(&process, exit::FATAL, &error.to_string()),
         }
     }
     process.exit_codes = host::StartupExitCodes {
@@ -101,7 +101,7 @@ const BACKLOG_BYTES: usize = 32 << 20;
 const DAEMON_BACKLOG_BYTES: usize = 256 << 20;
 
 /// Logs an error that prevents startup.
-fn fail(process: &host::Config, code: u8, why: &str) -> ExitCode {
-    host::log_before_start(process, "main", &[(Level::Error, why)]);
+fn fail(process: &host::Config, code: u8, error: &str) -> ExitCode {
+    host::log_before_start(process, "main", &[(Level::Error, error)]);
     ExitCode::from(code)
 }

@@ -26,8 +26,10 @@ pub(crate) fn newest(directory: &Path) -> Result<Version, SchemaDirectoryError> 
         .map_err(|error| SchemaDirectoryError::Unreadable { path: directory.into(), error })?;
     let names = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
     let versions = names.filter_map(|name| Version::from_name(name.strip_suffix(".rng")?));
-    let known = versions.filter(|version| VERSIONS.contains(version));
-    known.max().ok_or_else(|| SchemaDirectoryError::NoSupportedSchema { path: directory.into() })
+    let supported = versions.filter(|version| VERSIONS.contains(version));
+    supported
+        .max()
+        .ok_or_else(|| SchemaDirectoryError::NoSupportedSchema { path: directory.into() })
 }
 
 #[cfg(test)]

@@ -22,7 +22,8 @@ use crate::based::DAEMON;
 /// How long to wait for an exiting daemon to release the files.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Settles the files in a directory. It also succeeds if there is nothing to do.
+/// Applies the journal in a directory to `cib.xml`, and returns the exit status. It also succeeds
+/// if there is no journal.
 pub(crate) fn settle(directory: &Path) -> ExitCode {
     let (code, lines) = try_settle(directory);
     let environment = Environment::from_process();
@@ -38,7 +39,7 @@ pub(crate) fn settle(directory: &Path) -> ExitCode {
 
 /// Returns the exit status and the lines to log.
 fn try_settle(directory: &Path) -> (Exit, Vec<(Level, String)>) {
-    let failed = |code, why: String| (code, vec![(Level::Error, why)]);
+    let failed = |code, reason: String| (code, vec![(Level::Error, reason)]);
     if !directory.exists() {
         return (Exit::OK, Vec::new());
     }
@@ -63,7 +64,8 @@ fn try_settle(directory: &Path) -> (Exit, Vec<(Level, String)>) {
     }
 }
 
-/// The files belong to the cluster user, and settling needs no more privileges than that user has.
+/// Switches from root to the cluster user, if necessary. The files belong to that user, and
+/// applying the journal needs no further privileges.
 fn become_cluster_user() -> Result<(), SwitchUserError> {
     let user = ClusterUser::find().map_err(SwitchUserError::NoClusterUser)?;
     match Uid::effective() {

@@ -29,7 +29,7 @@ use crate::sys;
 /// The limits for a daemon's children.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// How many may run at once. Further ones are queued.
+    /// How many children may run at once. Further ones are queued.
     pub running: usize,
     /// The time between SIGTERM and SIGKILL for a child that has timed out.
     pub grace: Duration,
@@ -43,7 +43,7 @@ impl Default for Limits {
 
 /// A daemon's running and queued children.
 pub(crate) struct Children<R> {
-    /// Each child's kill switch, which is `None` once it has been used.
+    /// The channel that tells each child's task to kill it. It is `None` once it has been used.
     running: BTreeMap<Child, Option<oneshot::Sender<()>>>,
     /// The children that wait for a running one to exit, in order. Their timeouts have not started.
     waiting: VecDeque<Spawn>,
@@ -76,7 +76,7 @@ impl<R: Send + 'static> Children<R> {
     /// Starts a child, or queues it. Exactly one event for it will arrive in the inbox.
     pub(crate) fn spawn(&mut self, spawn: Spawn) {
         let child = spawn.child;
-        let refused = if self.running.contains_key(&child) {
+        let refusal = if self.running.contains_key(&child) {
             tracing::error!(
                 "Not starting child {}: a child with this ID is already running",
                 child.0
@@ -87,17 +87,17 @@ impl<R: Send + 'static> Children<R> {
         } else {
             None
         };
-        if let Some(errno) = refused {
+        if let Some(errno) = refusal {
             return self.report(child, ChildEvent::SpawnFailed { errno, found: true });
         }
-        if self.has_room() {
+        if self.has_capacity() {
             self.admit(spawn);
         } else {
             self.waiting.push_back(spawn);
         }
     }
 
-    fn has_room(&self) -> bool {
+    fn has_capacity(&self) -> bool {
         self.running.len() < self.limits.running
     }
 
@@ -106,7 +106,7 @@ impl<R: Send + 'static> Children<R> {
     }
 
     fn admit(&mut self, mut spawn: Spawn) {
-        debug_assert!(self.has_room(), "no more children run than the limit allows");
+        debug_assert!(self.has_capacity(), "no more children run than the limit allows");
         let (kill, killed) = oneshot::channel();
         self.running.insert(spawn.child, Some(kill));
         self.peak = self.peak.max(self.running.len());
@@ -128,10 +128,11 @@ impl<R: Send + 'static> Children<R> {
         }
     }
 
-    /// Starts the next queued child, after the loop has taken the event of `child`.
+    /// Frees the capacity that `child` used, and starts the next queued child. The loop calls this
+    /// when it takes the child's event from the inbox.
     pub(crate) fn finished(&mut self, child: Child) {
         self.running.remove(&child);
-        if self.has_room()
+        if self.has_capacity()
             && let Some(next) = self.waiting.pop_front()
         {
             self.admit(next);

@@ -51,7 +51,8 @@ impl Capture {
         }
     }
 
-    /// This is not async, so that the buffer is not part of the future of every running child.
+    /// Reads once without blocking. This is not async, so that the buffer is not part of the future
+    /// of every running child.
     fn read(&mut self) {
         let mut buffer = [0; 4096];
         let Some(pipe) = &self.pipe else { return };
@@ -78,7 +79,7 @@ impl Capture {
     }
 
     fn keep(&mut self, bytes: &[u8]) {
-        let room = self.max - self.captured.len();
-        self.captured.extend_from_slice(&bytes[..bytes.len().min(room)]);
+        let remaining = self.max - self.captured.len();
+        self.captured.extend_from_slice(&bytes[..bytes.len().min(remaining)]);
     }
 }

@@ -160,8 +160,8 @@ impl RunningChild {
         self.finish(kill_state)
     }
 
-    /// Polls the pidfd directly. If the daemon was paused, it can see the timeout first although
-    /// the child exited in time.
+    /// Whether the child has exited. This polls the pidfd directly, because a daemon that was
+    /// paused can see the timeout first although the child exited in time.
     fn has_exited(&self) -> bool {
         let mut pidfd = [PollFd::new(self.pidfd.as_fd(), PollFlags::POLLIN)];
         poll(&mut pidfd, PollTimeout::ZERO).is_ok_and(|ready| ready > 0)
@@ -188,7 +188,8 @@ impl RunningChild {
         self.stdout.drain();
         self.stderr.drain();
         self.stderr.captured = self.masker.mask_known(&self.stderr.captured);
-        // The output of a success may be metadata or a list of targets, which must stay whole.
+        // Mask stdout only after a failure. After a success it may be metadata or a list of
+        // targets, which must not be altered.
         if !status.as_ref().is_ok_and(ExitStatus::success) {
             self.stdout.captured = self.masker.mask_known(&self.stdout.captured);
         }

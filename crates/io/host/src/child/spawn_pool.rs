@@ -15,7 +15,8 @@ type Idle = Vec<(ThreadId, mpsc::Sender<Work>)>;
 
 /// How long an idle thread waits for work before it exits.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(2);
-/// A start needs little stack, and the child has its own.
+/// The stack of a pool thread. Starting a child needs little, because the child runs on a separate
+/// stack.
 const STACK_BYTES: usize = 128 << 10;
 
 /// An unbounded pool of threads.
@@ -63,9 +64,9 @@ impl SpawnPool {
     /// Removes this thread from the idle list. Returns false if it was no longer in it.
     fn retire(&self) -> bool {
         let mut idle = self.idle();
-        let known = idle.len();
+        let len_before = idle.len();
         idle.retain(|(id, _)| *id != thread::current().id());
-        idle.len() < known
+        idle.len() < len_before
     }
 }
 
@@ -74,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_thread_that_is_done_takes_the_next_and_one_that_hangs_holds_nobody_back() {
+    fn idle_threads_are_reused_and_a_hung_one_blocks_no_work() {
         let pool = SpawnPool::default();
         let (id_sender, ids) = mpsc::channel();
         let run_once = || {

@@ -34,7 +34,8 @@ pub(super) struct StartRequest {
 /// How many children are started at once. Each start takes a thread, and more threads than
 /// processors gain nothing.
 const MAX_CONCURRENT_STARTS: usize = 8;
-/// How long a start may hold its permit. It may be stuck on hung storage.
+/// How long a start counts against [`MAX_CONCURRENT_STARTS`]. One that takes longer may be stuck on
+/// hung storage, and must not block the others.
 const PERMIT_HOLD_TIME: Duration = Duration::from_millis(100);
 
 /// What all starts share.
@@ -148,13 +149,13 @@ type PendingStart = oneshot::Receiver<Result<StartedChild, StartError>>;
 fn fork_on_thread(spawn: Spawn, env: PackedEnv, context: StartContext) -> io::Result<PendingStart> {
     let (sender, receiver) = oneshot::channel();
     let pool = context.pool.clone();
-    let forked = move || {
-        if let Err(Ok(late)) = sender.send(fork(spawn, &env, &context)) {
+    let work = move || {
+        if let Err(Ok(orphan)) = sender.send(fork(spawn, &env, &context)) {
             // The receiver is gone, so the daemon is exiting.
-            kill_and_reap(late);
+            kill_and_reap(orphan);
         }
     };
-    pool.run(forked)?;
+    pool.run(work)?;
     Ok(receiver)
 }
 
@@ -184,8 +185,8 @@ fn fork(spawn: Spawn, env: &PackedEnv, context: &StartContext) -> Result<Started
 /// Gives up on a start that is still pending. The child is killed as soon as it exists.
 fn abandon(starting: PendingStart) {
     tokio::spawn(async move {
-        if let Ok(Ok(late)) = starting.await {
-            kill_and_reap(late);
+        if let Ok(Ok(orphan)) = starting.await {
+            kill_and_reap(orphan);
         }
     });
 }

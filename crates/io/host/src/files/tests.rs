@@ -64,7 +64,7 @@ fn it_ends_at_the_first_step_that_fails() {
 }
 
 #[test]
-fn a_torn_end_is_written_over() {
+fn a_partial_append_is_overwritten() {
     let dir = tempfile::tempdir().unwrap();
     let directory = StateDirectory::locked(dir.path());
     directory.execute(&[create("f", b"whole|to")]).unwrap();
@@ -108,7 +108,7 @@ fn no_link_is_written_through_or_read_by_root_and_no_fifo_is_waited_for() {
 }
 
 #[test]
-fn a_second_user_finds_it_busy_and_a_reader_does_not_mind() {
+fn the_lock_blocks_a_second_writer_but_no_reader() {
     let dir = tempfile::tempdir().unwrap();
     let first = StateDirectory::locked(dir.path());
     first.execute(&[create("f", b"x")]).unwrap();

@@ -105,7 +105,9 @@ impl LogLine {
         &self.text
     }
 
-    /// `Nov 21 09:00:00.123 host daemon              [pid] (target) <tab>level: text`
+    /// The line for a log file, in Corosync's format if that is selected, and otherwise:
+    ///
+    /// `Nov 21 09:00:00.123 host daemon [pid] (target) <tab>level: text`
     pub(crate) fn detail(&self, origin: &Origin) -> String {
         if let Format::Corosync(timestamp) = origin.format.get() {
             return self.corosync(origin, timestamp);
@@ -176,8 +178,8 @@ impl LogLine {
 /// The subsystem of a line in Corosync's format. Corosync's subsystems have upper-case names, and
 /// any other target, such as a module of the driver, counts as `MAIN`.
 pub(crate) fn part_of(target: &str) -> &str {
-    let is_named = target.chars().all(|c| c.is_ascii_uppercase());
-    if is_named { target } else { "MAIN" }
+    let is_subsystem = target.chars().all(|c| c.is_ascii_uppercase());
+    if is_subsystem { target } else { "MAIN" }
 }
 
 /// Escapes control characters and truncates the text, so that quoted input cannot forge a line.
@@ -272,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_quoted_cannot_forge_a_line() {
+    fn quoted_input_cannot_forge_a_line() {
         let forged = line("x\nNov 21 09:00:00 error: all is lost\u{1b}[2J").detail(&origin());
         assert_eq!(forged.matches('\n').count(), 1);
         assert!(!forged.contains('\u{1b}'));

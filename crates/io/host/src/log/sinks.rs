@@ -37,7 +37,7 @@ pub(crate) struct Sink {
 /// The thread parks instead of blocking on the channel. A blocked receiver would be woken for each
 /// line, and would then delay the event loop by contending for the channel's lock.
 struct Queue {
-    /// None only while it is being dropped.
+    /// `None` only while the queue is being dropped.
     lines: Option<Sender<Arc<LogLine>>>,
     /// How many lines may wait. The channel itself is unbounded, so that it is small when idle.
     capacity: usize,
@@ -47,7 +47,8 @@ struct Queue {
 }
 
 impl Queue {
-    /// Queues a line behind `waiting` others. Returns false if there is no room.
+    /// Queues a line, given that `waiting` lines are already queued. Returns false if the queue is
+    /// full or the thread has exited.
     fn push(&self, line: Arc<LogLine>, waiting: usize) -> bool {
         let is_deferred =
             DEFERS_WAKEUPS.get() && line.level > Level::Warning && waiting < MAX_DEFERRED_LINES;
@@ -100,7 +101,7 @@ struct SinkState {
     reopen: AtomicBool,
     /// Lines queued or being written.
     pending: AtomicUsize,
-    /// The length of their texts.
+    /// The total length of the pending lines' texts.
     pending_bytes: AtomicUsize,
 }
 
@@ -159,9 +160,10 @@ impl Sink {
 
     /// Whether the sink accepts a line of this level and subsystem.
     pub(crate) fn accepts(&self, level: Level, part: &str) -> bool {
-        let all = || self.level.load(Ordering::Relaxed);
-        let own = if self.parts.is_empty() { None } else { self.parts.get(part_of(part)).copied() };
-        rank(Some(level)) <= own.unwrap_or_else(all)
+        let default_rank = || self.level.load(Ordering::Relaxed);
+        let subsystem_rank =
+            if self.parts.is_empty() { None } else { self.parts.get(part_of(part)).copied() };
+        rank(Some(level)) <= subsystem_rank.unwrap_or_else(default_rank)
     }
 
     /// The highest rank that the sink accepts for any subsystem.

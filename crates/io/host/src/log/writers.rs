@@ -86,8 +86,8 @@ impl LineWriter for ObservationFile {
         Ok(())
     }
 
-    /// A partial line is truncated away, because no reader could parse it. That is safe, because no
-    /// other process writes to this file.
+    /// Appends a line. After a failed write, the partial line is truncated away, because no reader
+    /// could parse it. That is safe, because no other process writes to this file.
     fn write(&mut self, line: &LogLine) -> io::Result<()> {
         let file = self.file.as_mut().ok_or(io::ErrorKind::NotConnected)?;
         let valid_len = file.metadata()?.len();

@@ -33,7 +33,8 @@ use crate::tap::TapDevice;
 const MAX_DATAGRAM_BYTES: usize = 65_535;
 /// How many datagrams or batches one system call receives.
 const RECEIVE_BUFFERS: usize = 4;
-/// How often the bind of a link is retried while the core sends on it.
+/// The minimum interval between attempts to bind an unbound link. A send on the link triggers the
+/// attempt.
 const BIND_RETRY: Duration = Duration::from_secs(1);
 const INTERFACE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -155,9 +156,9 @@ impl Links {
         let is_retry = self.unbound.remove(&link).is_some();
         match bound.and_then(|udp| Socket::new(udp, true).map_err(BoxError::from)) {
             Ok(socket) => drop(self.sockets.insert(link, socket)),
-            Err(why) => {
+            Err(error) => {
                 if !is_retry {
-                    tracing::error!("{why}. Link {} is down until it can be bound", link.0);
+                    tracing::error!("{error}. Link {} is down until it can be bound", link.0);
                 }
                 self.unbound.insert(link, (address, crate::clock::mono()));
             }
@@ -241,7 +242,7 @@ impl Links {
         refused
     }
 
-    /// Returns the memory that a burst of messages has left in the allocator. Corosync locks its
+    /// Returns free memory to the kernel once a burst of messages has ended. Corosync locks its
     /// memory, so the kernel could not even swap it out.
     pub(crate) fn release_memory_if_quiet(&mut self, now: Mono) {
         if self.bursts.has_ended(now) {
@@ -249,11 +250,12 @@ impl Links {
         }
     }
 
-    /// Queues a clear datagram for [`Links::flush`].
+    /// Seals a clear-text datagram and queues it for [`Links::flush`]. The tap device's link writes
+    /// it at once instead. On an unbound link, the datagram is dropped and the bind is retried.
     pub(crate) fn send(&mut self, link: Link, to: SocketAddr, bytes: Vec<u8>) {
         if let Some(socket) = self.sockets.get_mut(&link) {
             self.bursts.count(bytes.len());
-            let sealed = socket.has_room().then(|| self.protection.seal(to, bytes)).flatten();
+            let sealed = socket.has_capacity().then(|| self.protection.seal(to, bytes)).flatten();
             self.lost += sealed.map_or(1, |sealed| socket.queue(link, to, sealed));
             return;
         }
@@ -281,8 +283,9 @@ impl Links {
             return;
         }
         self.next_interface_check = now + INTERFACE_CHECK_INTERVAL;
-        let is_replaced =
-            |it: &&Network| crate::sys::is_interface_gone(index) && (it.check_up)().is_ok();
+        let is_replaced = |network: &&Network| {
+            crate::sys::is_interface_gone(index) && (network.check_up)().is_ok()
+        };
         if self.network.as_ref().filter(is_replaced).is_some() {
             tracing::info!("Binding again, because the network interface has been replaced");
             self.sockets.clear();
@@ -350,7 +353,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn rows_arrive_as_the_datagrams_that_were_sent() {
+    async fn batches_arrive_as_separate_datagrams() {
         let bind = || std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
         let (from, to) = (bind(), bind());
         let address = to.local_addr().unwrap();

@@ -25,7 +25,8 @@ impl Overflow {
         Self { local, sockets: BTreeMap::new() }
     }
 
-    /// Sends one batch, with the buffer size and priority of the link's socket.
+    /// Sends one batch through the socket for `to`. A new socket gets the buffer size and priority
+    /// of the link's socket.
     pub(super) fn send(
         &mut self,
         link: &OwnedFd,

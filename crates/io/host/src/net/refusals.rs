@@ -16,7 +16,8 @@ use crate::sys;
 /// Caps the reads of one turn, so that a flood of ICMP messages cannot starve the loop.
 const BATCH: usize = 64;
 
-/// An epoll set that is readable while the socket has an error. The runtime cannot poll for that.
+/// An epoll set that is readable while the socket has a queued error. The set is needed because the
+/// runtime cannot poll the socket itself for errors.
 pub(super) struct RefusalWatch(AsyncFd<OwnedFd>);
 
 impl RefusalWatch {
@@ -24,11 +25,11 @@ impl RefusalWatch {
         let errors = Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC)?;
         errors.add(udp, EpollEvent::new(EpollFlags::EPOLLERR, 0))?;
         let watch = Self(sys::watch(errors.0)?);
-        queue_errors(udp, true).map(|()| watch)
+        set_error_queueing(udp, true).map(|()| watch)
     }
 
     pub(super) fn stop(self, udp: &OwnedFd) -> io::Result<()> {
-        queue_errors(udp, false)
+        set_error_queueing(udp, false)
     }
 
     pub(super) fn is_ready(&self, cx: &mut Context<'_>) -> bool {
@@ -47,8 +48,9 @@ impl RefusalWatch {
     }
 }
 
-fn queue_errors(udp: &OwnedFd, is_on: bool) -> io::Result<()> {
-    // Only a socket of the other family lacks the first option.
+/// Sets whether the kernel keeps ICMP errors in the socket's error queue.
+fn set_error_queueing(udp: &OwnedFd, is_on: bool) -> io::Result<()> {
+    // An IPv4 socket rejects the IPv6 option.
     setsockopt(udp, sockopt::Ipv6RecvErr, &is_on)
         .or_else(|_| setsockopt(udp, sockopt::Ipv4RecvErr, &is_on))
         .map_err(io::Error::from)

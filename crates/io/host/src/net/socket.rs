@@ -22,7 +22,8 @@ const BATCHES_PER_CALL: usize = 16;
 const MAX_BATCH_DATAGRAMS: usize = 64;
 /// How many bytes a batch may have. This is below the size limit of an IP packet.
 const MAX_BATCH_BYTES: usize = 60_000;
-/// Every IP network carries datagrams of this length, so all MTU probes are longer.
+/// Only a datagram longer than this can be an MTU probe, because every IP network carries this
+/// length.
 const PROBE_MIN: usize = 548;
 /// How many datagrams may be queued while the kernel's buffer is full. Further ones are dropped, as
 /// the network might drop them.
@@ -52,9 +53,11 @@ pub(super) struct Socket {
     /// Whether the core probes the MTU, in which case `EMSGSIZE` is expected.
     probes_mtu: bool,
     link_local: Option<SocketAddrV6>,
-    /// `None` for knet, which sends only pings to a node that does not answer.
+    /// The sockets to use while this one is full. `None` for knet, which cannot fill its socket
+    /// because it sends only pings to a node that does not answer.
     overflow: Option<Overflow>,
-    /// While this is set, each ICMP error also fails the next send or receive, whatever its peer.
+    /// Set while the core watches for "port unreachable". The kernel then also reports each ICMP
+    /// error as a failure of the next send or receive, whichever peer that is for.
     refusals: Option<RefusalWatch>,
 }
 
@@ -83,12 +86,12 @@ impl Socket {
 
     /// Whether the socket is readable, has an ICMP error, or is writable after it was full.
     pub(super) fn is_ready(&self, cx: &mut Context<'_>) -> bool {
-        let has_room = self
+        let is_writable = self
             .full
             .as_ref()
             .is_some_and(|watch_writable| watch_writable.poll_write_ready(cx).is_ready());
         let has_error = self.refusals.as_ref().is_some_and(|watch| watch.is_ready(cx));
-        self.udp.poll_read_ready(cx).is_ready() || has_room || has_error
+        self.udp.poll_read_ready(cx).is_ready() || is_writable || has_error
     }
 
     pub(super) fn watch_refusals(&mut self, link: Link, is_on: bool) {
@@ -113,10 +116,10 @@ impl Socket {
         &mut self,
         link: Link,
         buffers: &mut ReceiveBuffers,
-        mut take: impl FnMut(SocketAddr, &[u8]),
+        mut deliver: impl FnMut(SocketAddr, &[u8]),
     ) {
         let got = self.udp.try_io(Interest::READABLE, |udp| {
-            match buffers.receive(udp.as_fd(), &mut take)? {
+            match buffers.receive(udp.as_fd(), &mut deliver)? {
                 true => Ok(()),
                 // The socket is drained, so let the runtime wait for the next datagram.
                 false => Err(ErrorKind::WouldBlock.into()),
@@ -132,10 +135,12 @@ impl Socket {
     /// The address of a link-local socket whose interface has been deleted. The socket stays bound
     /// to the old index, so it cannot use a recreated interface.
     pub(super) fn orphaned_address(&self) -> Option<SocketAddr> {
-        self.link_local.filter(|it| sys::is_interface_gone(it.scope_id())).map(SocketAddr::from)
+        self.link_local
+            .filter(|address| sys::is_interface_gone(address.scope_id()))
+            .map(SocketAddr::from)
     }
 
-    pub(super) fn has_room(&self) -> bool {
+    pub(super) fn has_capacity(&self) -> bool {
         self.waiting < MAX_WAITING
     }
 
@@ -234,11 +239,12 @@ impl Socket {
         socket.and_then(|socket| sys::watch_for(socket, Interest::WRITABLE)).ok()
     }
 
-    fn report(&mut self, link: Link, what: &str, error: &io::Error) {
+    /// Logs a failed operation, at most once per [`REPORT_INTERVAL`] for each error number.
+    fn report(&mut self, link: Link, operation: &str, error: &io::Error) {
         let (number, now) = (error.raw_os_error(), crate::clock::mono());
         if self.reported.get(&number).is_none_or(|at| now - *at >= REPORT_INTERVAL) {
             self.reported.insert(number, now);
-            tracing::warn!("Link {} cannot {what}: {error}", link.0);
+            tracing::warn!("Link {} cannot {operation}: {error}", link.0);
         }
     }
 }
@@ -299,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn a_row_has_one_length_and_a_shorter_end() {
+    fn a_batch_has_equal_lengths_except_the_last() {
         let batch_len = |lens: &[usize]| batch_len(queue(lens).make_contiguous());
         assert_eq!(batch_len(&[9, 9, 9, 4, 4]), 4);
         assert_eq!(batch_len(&[9, 9, 10]), 2);

@@ -1,7 +1,7 @@
 //! The names of the parameters that this machine's OCF agents mark as private.
 //!
-//! A value must be masked when it first appears, before any daemon has run its agent. Agents have
-//! their metadata as text, so the names are read from the files.
+//! A value must be masked when it first appears, before any daemon has run its agent. Most agents
+//! are scripts that contain their metadata, so the names are found by scanning the agents' files.
 
 use std::collections::BTreeSet;
 use std::io::Read;
@@ -44,7 +44,7 @@ fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 fn read(agent: PathBuf) -> Vec<String> {
     let mut bytes = Vec::new();
     if let Some(file) = agent.is_file().then(|| std::fs::File::open(agent).ok()).flatten() {
-        // What has been read before an error still counts.
+        // After a read error, scan the part that was read.
         let _ = file.take(AGENT_BYTES_MAX).read_to_end(&mut bytes);
     }
     names_in(&String::from_utf8_lossy(&bytes))

@@ -43,7 +43,8 @@ pub(super) async fn run(setup: Setup, target: Target, limit: Duration, reporter:
     reporter.report(event).await;
 }
 
-/// `step` is kept up to date for the error message.
+/// Reads the key, resolves the name, connects and completes the handshake. `step` is set to the
+/// current step, so that the caller can name it in an error message.
 async fn establish(
     setup: &Setup,
     target: &Target,

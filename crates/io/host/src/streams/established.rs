@@ -13,8 +13,9 @@ use tokio::sync::mpsc::error::TryRecvError;
 use super::events::{Reporter, StreamEvent};
 use super::setup::{Established, flush, read_once, write_once};
 
-/// The unsent bytes at which the core gets `Blocked`, and then `Writable`.
+/// The core gets `Blocked` when this many bytes are unsent.
 const BLOCKED_BYTES: usize = 8 << 20;
+/// A blocked stream reports `Writable` when fewer than this many bytes are unsent.
 const WRITABLE_BYTES: usize = 1 << 20;
 
 /// The unsent bytes beyond which the stream is closed. This leaves room for two of the largest
@@ -54,12 +55,13 @@ struct Pump {
     frames: UnboundedReceiver<Frame>,
     reporter: Reporter<Conn>,
     is_blocked: bool,
-    /// Reported only at the end of the input, so that the peer's last messages are not lost.
+    /// The error that ended writing. It is reported only when reading ends too, so that the peer's
+    /// last messages are not lost.
     write_error: Option<Error>,
 }
 
 impl Pump {
-    /// Returns when the core has closed the stream, or with the error that ended it.
+    /// Moves messages until the core closes the stream, or an error ends it.
     async fn run(mut self) -> Result<(), Error> {
         loop {
             for _ in 0..STEPS_PER_TURN {
@@ -76,7 +78,8 @@ impl Pump {
         }
     }
 
-    /// Returns false when the core has closed the stream.
+    /// Queues the core's frames and writes once. Then it delivers one received message, or waits
+    /// for the socket or the core. Returns false if the core has closed the stream.
     async fn step(&mut self) -> Result<bool, Error> {
         loop {
             match self.frames.try_recv() {
@@ -90,7 +93,7 @@ impl Pump {
         }
         self.report_pressure().await;
         if let Some(Message { id, text }) = self.connection.next_message()? {
-            // Upstream's IDs count up for ever, and a frame's ID is not negative.
+            // Upstream's IDs grow without bound, so wrap them into a frame's non-negative `i32`.
             let id = i32::try_from(id % (1 << 31)).unwrap_or(0);
             self.reporter.report(StreamEvent::Frame(Frame::stream(id, text))).await;
             return Ok(true);
@@ -132,7 +135,8 @@ impl Pump {
         if !self.connection.is_trusted() {
             return Ok(());
         }
-        // [RTP-9] A dialed stream sends what the kernel takes at once, and is then reset.
+        // [RTP-9] A dialed stream has a linger time of zero. It sends only what the kernel accepts
+        // at once, and is then reset.
         if socket2::SockRef::from(&self.socket).linger()?.is_some() {
             write_available(&self.socket, &mut self.connection)?;
             self.connection.close();

@@ -23,7 +23,8 @@ const BACKLOG: i32 = 1024;
 /// notice when they are available again.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 
-/// Runs a listener until its task is aborted. `stopped` are listeners that may hold its port.
+/// Runs a listener until its task is aborted. It first waits for the `stopped` listeners to end,
+/// because one of them may still hold the port.
 pub(super) async fn run(
     setup: Setup,
     target: Target,
@@ -45,8 +46,8 @@ pub(super) async fn run(
     }
 }
 
-/// The index of the oldest entry of the address with the most entries. A flood thus displaces
-/// its own connections before those of other hosts.
+/// Chooses the connection to drop, and returns its index: the oldest of the address with the most
+/// connections. A flood thus displaces its own connections before those of other hosts.
 pub(super) fn choose_victim<T>(oldest_first: &[(T, IpAddr)]) -> Option<usize> {
     let mut counts = BTreeMap::<IpAddr, usize>::new();
     oldest_first.iter().for_each(|(_, address)| *counts.entry(*address).or_default() += 1);
@@ -61,7 +62,7 @@ async fn open(setup: &Setup, target: &Target) -> Result<TcpListener, Error> {
     match setup.prepare(Role::Server, target.security, &context).await {
         Ok(_) => {}
         Err(error @ Error::NoKey(_)) => {
-            setup.problems.log(Level::Warning, &format!("{context}: {error}"));
+            setup.problem_log.log(Level::Warning, &format!("{context}: {error}"));
         }
         Err(error) => return Err(error),
     }
@@ -122,7 +123,7 @@ async fn accept_forever(
             Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
             Err(error) => {
                 let text = format!("Cannot accept a connection on {target}: {error}");
-                setup.noise.log(Level::Error, &text);
+                setup.disconnect_log.log(Level::Error, &text);
                 if !evict(setup, &mut pending) {
                     tokio::time::sleep(ACCEPT_RETRY).await;
                 }
@@ -139,10 +140,12 @@ fn evict(setup: &Setup, pending: &mut Vec<(AbortHandle, IpAddr)>) -> bool {
     let (task, peer) = pending.remove(index);
     task.abort();
     let text = format!("Dropped the connection from {peer}: too many handshakes are pending");
-    setup.noise.log(Level::Warning, &text);
+    setup.disconnect_log.log(Level::Warning, &text);
     true
 }
 
+/// Runs the handshake of an accepted connection, and reports the stream to the loop or logs the
+/// failure.
 async fn admit(
     setup: Setup,
     socket: TcpStream,
@@ -165,11 +168,11 @@ async fn admit(
         Ok(stream) => reporter.report(ListenerEvent::Accepted(stream)).await,
         Err(error @ (Error::Closed | Error::TimedOut | Error::Io(_))) => {
             let text = format!("The connection from {peer} ended during its handshake: {error}");
-            setup.noise.log(Level::Notice, &text);
+            setup.disconnect_log.log(Level::Notice, &text);
         }
         Err(error) => {
             let text = format!("Rejected the connection from {peer}: {error}");
-            setup.problems.log(Level::Error, &text);
+            setup.problem_log.log(Level::Error, &text);
         }
     }
 }

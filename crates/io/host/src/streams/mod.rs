@@ -1,8 +1,9 @@
 //! TCP streams: the driver's side of `Dial` and `Listen` (docs/spec/remote-transport.md).
 //!
 //! Listeners, dials and all handshakes run on a setup thread that starts at first use, so that
-//! unauthenticated peers take no time from the loop. An established stream moves to a task
-//! beside the loop. All of them report through one bounded queue, which serves them in turn.
+//! unauthenticated peers take no time from the event loop. An established stream moves to a task on
+//! the event loop's thread. All these tasks report through one bounded queue, which admits waiting
+//! senders in order.
 
 mod dial;
 mod established;
@@ -30,7 +31,7 @@ const FIRST_ACCEPTED: u64 = 1 << 48;
 /// How many events may wait for the loop before their senders stop reading.
 const QUEUED_EVENTS: usize = 64;
 
-/// How many accepted streams without a key may wait for the core's first frame.
+/// The limit for the number of streams in [`Streams::untrusted`].
 const MAX_UNTRUSTED: usize = 128;
 
 enum Stream {
@@ -44,7 +45,8 @@ pub(crate) struct Streams<R> {
     settings: StreamSettings,
     setup: Option<Setup>,
     streams: BTreeMap<Conn, (Serial, Stream)>,
-    /// Accepted streams without a key that the core has not answered, oldest first.
+    /// The accepted streams whose peers have not logged in, oldest first. A peer without a
+    /// pre-shared key counts as logged in once the core sends it a frame.
     untrusted: Vec<(Conn, std::net::IpAddr)>,
     listeners: BTreeMap<ListenerId, (Serial, JoinHandle<()>)>,
     /// Stopped listeners whose sockets may still be open.
@@ -148,7 +150,7 @@ impl<R> Streams<R> {
         });
     }
 
-    /// Whether [`Streams::take`] may have something. If not, the task is woken when it has.
+    /// Ready if [`Streams::take`] may have an input. Otherwise the task is woken when it has one.
     pub(crate) fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         if self.held.is_some() || !self.inputs.is_empty() {
             return Poll::Ready(());
@@ -215,7 +217,7 @@ impl<R> Streams<R> {
                 let (conn, address) = (Conn(self.next_accepted), stream.peer);
                 self.next_accepted += 1;
                 if !stream.connection.is_trusted() {
-                    self.make_room_for_untrusted();
+                    self.evict_untrusted_if_full();
                     self.untrusted.push((conn, address));
                     debug_assert!(self.untrusted.len() <= MAX_UNTRUSTED);
                 }
@@ -225,7 +227,7 @@ impl<R> Streams<R> {
         })
     }
 
-    fn make_room_for_untrusted(&mut self) {
+    fn evict_untrusted_if_full(&mut self) {
         if self.untrusted.len() >= MAX_UNTRUSTED
             && let Some(index) = listen::choose_victim(&self.untrusted)
         {

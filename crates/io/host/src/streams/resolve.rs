@@ -1,6 +1,6 @@
-//! Name resolution. The system's resolver blocks and cannot be cancelled, so each name gets its
-//! own thread. A retry shares the lookup that is still running, or that has just outlasted the
-//! previous attempt.
+//! Name resolution. The system's resolver blocks and cannot be cancelled, so each name gets its own
+//! thread. A retried dial joins the lookup that is still running, or uses a result that arrived
+//! just after the previous attempt timed out.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,7 +13,7 @@ use tokio::sync::watch;
 /// How long a result that came too late is kept for the next attempt.
 const LATE_RESULT_LIFETIME: Duration = Duration::from_secs(5);
 
-/// None while the lookup runs.
+/// The result of a lookup, or `None` while it runs.
 type Outcome = Option<io::Result<Vec<SocketAddr>>>;
 
 type Lookup = dyn Fn(&str) -> io::Result<Vec<SocketAddr>> + Send + Sync;
@@ -73,7 +73,10 @@ impl Resolver {
         Ok(receiver)
     }
 
-    /// A dead name server makes a lookup take a multiple of 5 s, which can be just over the limit
+    /// Publishes the result of a lookup. A success that no attempt is waiting for is kept for the
+    /// next attempt.
+    ///
+    /// A dead name server makes a lookup take a multiple of 5 s, which can be just over the timeout
     /// of an attempt. If the result were dropped, every retry would time out in the same way.
     fn finish(&self, name: &str, result: io::Result<Vec<SocketAddr>>) {
         let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);

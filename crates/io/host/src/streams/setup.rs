@@ -29,7 +29,7 @@ pub struct StreamSettings {
 
 /// Where to connect or listen.
 pub(crate) struct Target {
-    /// None, for a listener, means all addresses.
+    /// The host to dial or the address to listen on. A listener with `None` uses all addresses.
     pub(crate) host: Option<String>,
     pub(crate) port: u16,
     pub(crate) security: Security,
@@ -44,7 +44,7 @@ impl std::fmt::Display for Target {
     }
 }
 
-/// A stream whose handshake is complete, on its way to the loop's thread.
+/// A stream whose handshake is complete. The setup thread passes it to the event loop's thread.
 pub(super) struct Established {
     pub(super) socket: std::net::TcpStream,
     pub(super) connection: Connection,
@@ -59,15 +59,17 @@ pub(super) struct Setup {
     /// Lets one thread at a time read the key, so that a hanging file system costs one thread.
     key_reader: Arc<Semaphore>,
     pub(super) resolver: Resolver,
-    /// For problems with keys and handshakes.
-    pub(super) problems: LimitedLog,
-    /// For peers that time out or disappear. A port scan must not hide a wrong key.
-    pub(super) noise: LimitedLog,
+    /// Logs problems with keys and handshakes.
+    pub(super) problem_log: LimitedLog,
+    /// Logs peers that time out or disconnect. It has its own rate limit, so that a port scan
+    /// cannot suppress the message about a wrong key.
+    pub(super) disconnect_log: LimitedLog,
 }
 
 impl Setup {
     pub(super) fn start(settings: StreamSettings) -> io::Result<Self> {
-        // The thread comes first, because dropping a runtime on the loop would panic.
+        // Start the thread before building the runtime. If the thread could not be started
+        // afterwards, the runtime would be dropped on the event loop, which panics.
         let (sender, receiver) = std::sync::mpsc::channel::<Runtime>();
         crate::threads::small("streams").spawn(move || {
             if let Ok(runtime) = receiver.recv() {
@@ -82,8 +84,8 @@ impl Setup {
             settings: Arc::new(settings),
             key_reader: Arc::new(Semaphore::new(1)),
             resolver: Resolver::default(),
-            problems: LimitedLog::default(),
-            noise: LimitedLog::default(),
+            problem_log: LimitedLog::default(),
+            disconnect_log: LimitedLog::default(),
         })
     }
 
@@ -111,7 +113,7 @@ impl Setup {
         })?;
         let connection = prepared.await.map_err(io::Error::other)??;
         for warning in connection.warnings() {
-            self.problems.log(Level::Warning, &format!("{context}: {warning}"));
+            self.problem_log.log(Level::Warning, &format!("{context}: {warning}"));
         }
         Ok(connection)
     }
@@ -143,7 +145,7 @@ impl Setup {
     }
 }
 
-/// Passes what the socket has, up to one buffer, to the connection.
+/// Reads at most one buffer from the socket without waiting, and feeds it to the connection.
 pub(super) fn read_once(socket: &TcpStream, connection: &mut Connection) -> Result<(), Error> {
     let mut buffer = [0; READ_BYTES];
     match socket.try_read(&mut buffer) {

@@ -47,7 +47,7 @@ fn libc(errno: nix::errno::Errno) -> i32 {
 }
 
 #[test]
-fn a_timeout_takes_the_whole_group_also_who_ignores_sigterm() {
+fn a_timeout_kills_the_whole_group_even_if_it_ignores_sigterm() {
     let daemon = Daemon::start(&[]);
     let scratch = Scratch::new();
     let pids = scratch.at("pids");
@@ -229,7 +229,7 @@ fn spawn_rounds_of_fifty(rounds: u32) {
 
 /// An agent's process settings must not depend on those that the daemon has applied to itself.
 #[test]
-fn a_child_is_what_the_daemon_was_before_it_made_itself_special() {
+fn a_child_gets_the_daemons_original_process_settings() {
     let observed = |arguments: &[&str]| {
         let daemon = Daemon::start(arguments);
         let script = "ulimit -Sa; ulimit -Ha; umask; cat /proc/self/oom_score_adj; \
@@ -284,7 +284,7 @@ fn descriptors_of_a_careless_parent_do_not_reach_agents() {
 }
 
 #[test]
-fn a_child_can_be_somebody_else_and_be_given_a_secret() {
+fn a_child_can_run_as_another_user_and_receive_a_secret() {
     let daemon = Daemon::start(&[]);
     let scratch = Scratch::new();
     let file = scratch.at("password");
@@ -311,7 +311,7 @@ fn a_child_can_be_somebody_else_and_be_given_a_secret() {
 }
 
 #[test]
-fn where_a_failure_is_to_be_looked_at_the_group_stays() {
+fn kill_leader_only_spares_the_process_group() {
     let daemon = Daemon::start(&[]);
     let scratch = Scratch::new();
     let pids = scratch.at("pids");

@@ -33,7 +33,7 @@ fn a_cancelled_job_ends_early() {
 }
 
 #[test]
-fn one_of_a_kind_runs_and_a_newer_one_makes_it_hurry() {
+fn a_newer_job_cancels_the_running_one_of_its_kind() {
     let daemon = Daemon::start(&[]);
     daemon.send("count 1 600000");
     daemon.send("count 2 5");

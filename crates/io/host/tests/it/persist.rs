@@ -39,7 +39,7 @@ fn a_full_disk_fails_and_keeps_what_was_there() {
 }
 
 #[test]
-fn no_folder_no_promise() {
+fn persisting_without_a_state_directory_fails() {
     let daemon = Daemon::start(&[]);
     assert_eq!(daemon.request("persist 1 sequence 5"), "unpersisted 1 20");
     let scratch = Scratch::new();

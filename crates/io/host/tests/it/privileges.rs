@@ -18,7 +18,7 @@ fn id(kind: &str, name: &str) -> String {
 }
 
 #[test]
-fn each_daemon_runs_with_its_row() {
+fn each_daemon_runs_with_the_privileges_of_its_role() {
     assert!(nix::unistd::geteuid().is_root(), "run as root: the daemons change their user");
     let (hacluster, haclient) = (id("passwd", "hacluster"), id("group", "haclient"));
     let all = std::fs::read_to_string("/proc/self/status").expect("our own status");
@@ -56,7 +56,7 @@ fn each_daemon_runs_with_its_row() {
 }
 
 #[test]
-fn the_rows_are_those_of_the_design() {
+fn role_privileges_match_the_design() {
     for role in Role::ALL {
         let row = role.privileges();
         if HACLUSTER.contains(&role) {

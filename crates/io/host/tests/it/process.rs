@@ -83,7 +83,7 @@ fn the_service_manager_is_told() {
 }
 
 #[test]
-fn the_signals_of_the_references_recorder_end_nobody() {
+fn blackbox_signals_do_not_kill_the_daemon() {
     let daemon = Daemon::start(&[]);
     // Wait until the event loop runs, and so handles signals.
     assert_eq!(daemon.request("hello"), "hello");

@@ -58,7 +58,7 @@ fn a_run_replays_to_the_same_outputs() {
 }
 
 #[test]
-fn another_core_is_found_out() {
+fn replaying_a_different_core_reports_a_difference() {
     let scratch = Scratch::new();
     let daemon = Daemon::start(&[&format!("record={}", scratch.at("rec"))]);
     exercise(&daemon);
@@ -104,7 +104,7 @@ fn segments_are_bounded_and_each_with_a_snapshot_is_a_start() {
 }
 
 #[test]
-fn without_snapshots_a_middle_says_what_it_lacks() {
+fn a_later_segment_without_a_snapshot_reports_a_gap() {
     let scratch = Scratch::new();
     let directory = scratch.path().join("rec");
     let never = format!("padding={}", u32::MAX);
@@ -143,7 +143,7 @@ fn a_killed_daemon_leaves_a_good_recording_and_the_next_life_goes_on_behind_it()
 }
 
 #[test]
-fn secrets_become_numbers_and_bulk_its_length() {
+fn secrets_are_redacted_and_large_inputs_elided() {
     let scratch = Scratch::new();
     let directory = scratch.path().join("rec");
     let daemon = Daemon::start(&[&format!("record={}", scratch.at("rec"))]);
@@ -166,7 +166,7 @@ fn secrets_become_numbers_and_bulk_its_length() {
 }
 
 #[test]
-fn what_was_left_out_is_said() {
+fn omitted_inputs_are_reported() {
     let scratch = Scratch::new();
     let daemon = Daemon::start(&[&format!("record={}", scratch.at("rec"))]);
     let bulk = "z".repeat(20_000);

@@ -67,10 +67,8 @@ impl Client {
         )
     }
 
-    /// Connects for queries of a whole CIB, with a larger buffer if there is room for one.
-    ///
-    /// # Errors
-    /// As [`Client::connect`].
+    /// Connects for queries of a whole CIB, with a larger IPC buffer if there is enough shared
+    /// memory.
     pub fn connect_for_whole_cib(name: &str) -> Result<Self, Error> {
         match crate::ipc::Client::connect_with_buffer(Channel::Query.service(), 1 << 20) {
             Ok(ipc) => Self::register(ipc, name),

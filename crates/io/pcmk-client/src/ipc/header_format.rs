@@ -29,7 +29,8 @@ fn installed_library() -> Option<String> {
     Some(target.file_name()?.to_string_lossy().into_owned())
 }
 
-/// The number after the soname is 0 in Pacemaker 3.0.0, and grows with each release.
+/// The header that a libcrmcommon with this file name expects. The number after the soname is 0 in
+/// Pacemaker 3.0.0, the last release with the classic header.
 fn format_of_library(file: &str) -> HeaderFormat {
     if file.starts_with(&format!("{SONAME}.0.")) {
         HeaderFormat::Classic

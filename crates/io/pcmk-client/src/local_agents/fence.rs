@@ -165,7 +165,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_the_cluster_adds() {
+    fn metadata_gets_start_and_stop_and_optional_parameters() {
         let text = "<resource-agent name='fence_x' shortdesc='a &lt; b'>\n<longdesc>long\ntext</longdesc>
             <parameters>\n\t<parameter name='plug' required='1'><content type='string'  /></parameter>
             <parameter name='ip' required='1'/><parameter name='port'/></parameters>

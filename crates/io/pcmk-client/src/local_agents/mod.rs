@@ -40,7 +40,7 @@ pub trait UnitSource {
     fn list(&self) -> Vec<String>;
 
     fn exists(&self, name: &str) -> bool {
-        self.list().iter().any(|known| known == name)
+        self.list().iter().any(|installed| installed == name)
     }
 
     /// Resource agent metadata that describes a unit.
@@ -96,7 +96,9 @@ impl<U: UnitSource> InstalledAgents<'_, U> {
         let mut all = entry_names(&ocf_path(&[]), |meta| !meta.is_file());
         all.retain(|provider| {
             having.is_none_or(|agent| {
-                self.ocf_agents(provider).iter().any(|known| known.eq_ignore_ascii_case(agent))
+                self.ocf_agents(provider)
+                    .iter()
+                    .any(|installed| installed.eq_ignore_ascii_case(agent))
             })
         });
         all
@@ -130,7 +132,7 @@ impl<U: UnitSource> InstalledAgents<'_, U> {
             ("lsb", None) => init_script(agent).exists(),
             ("systemd", None) => self.units.exists(agent),
             ("service", None) => init_script(agent).exists() || self.units.exists(agent),
-            ("stonith", None) => fence_agents().iter().any(|known| known == agent),
+            ("stonith", None) => fence_agents().iter().any(|installed| installed == agent),
             _ => false,
         }
     }
@@ -237,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn units_come_from_whoever_can_ask() {
+    fn units_come_from_the_unit_source() {
         let with = InstalledAgents { units: &TwoUnits };
         assert!(with.standards().contains(&"systemd"));
         assert_eq!(with.agents("systemd", None), ["cron", "ssh"]);
@@ -252,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_nowhere_has_no_metadata() {
+    fn a_missing_agent_has_no_metadata() {
         let installed = InstalledAgents { units: &NoUnits };
         for (standard, provider) in
             [("ocf", Some("nobody")), ("ocf", None), ("lsb", None), ("stonith", None), ("x", None)]

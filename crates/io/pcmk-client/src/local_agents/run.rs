@@ -160,8 +160,8 @@ impl OutputPipe {
             match self.pipe.read(&mut buffer) {
                 Ok(0) => self.is_closed = true,
                 Ok(count) => {
-                    let room = MAX_OUTPUT_BYTES.saturating_sub(self.bytes.len());
-                    self.bytes.extend_from_slice(&buffer[..count.min(room)]);
+                    let remaining = MAX_OUTPUT_BYTES.saturating_sub(self.bytes.len());
+                    self.bytes.extend_from_slice(&buffer[..count.min(remaining)]);
                 }
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return,

@@ -1,5 +1,6 @@
-//! What the processes of pacemaker-execd and pacemaker-remoted share: the executor's socket,
-//! systemd, the records of running agents and of claims, and the environment that agents inherit.
+//! The process setup that pacemaker-execd and pacemaker-remoted share: the executor's IPC service,
+//! the connection to systemd, the files in /run that outlast a restart of the daemon, and the
+//! environment that agents inherit.
 
 mod agent_environment;
 

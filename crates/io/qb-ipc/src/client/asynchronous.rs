@@ -362,8 +362,8 @@ impl RequestQueue {
     /// Removes the first request. Returns whether the queue has just stopped being blocked.
     fn pop(&mut self) -> bool {
         self.bytes -= self.messages.pop_front().map_or(0, |(_, body)| body.len());
-        let has_room =
+        let has_drained =
             self.bytes <= self.max_bytes / 4 && self.messages.len() <= self.max_messages / 4;
-        has_room && std::mem::take(&mut self.blocked)
+        has_drained && std::mem::take(&mut self.blocked)
     }
 }

@@ -29,11 +29,11 @@ pub(super) fn connect(service: &str, options: &ConnectOptions) -> Result<ClientC
     let mut handshake = ClientHandshake::start(service, options)?;
     let deadline = Instant::now() + options.timeout;
     while !handshake.advance()? {
-        let left = deadline.saturating_duration_since(Instant::now());
-        if left.is_zero() {
+        let remaining = deadline.saturating_duration_since(Instant::now());
+        if remaining.is_zero() {
             return Err(Error::TimedOut);
         }
-        wait_for(&[(&handshake.stream, PollFor::Read)], Some(left))?;
+        wait_for(&[(&handshake.stream, PollFor::Read)], Some(remaining))?;
     }
     handshake.finish(options)
 }

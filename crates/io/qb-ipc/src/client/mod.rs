@@ -83,8 +83,8 @@ struct ServerFiles {
 
 impl ClientConnection {
     fn check_sendable(&self, len: usize) -> Result<(), Error> {
-        if let Some(why) = &self.close_reason {
-            return Err(Error::Disconnected(why.clone()));
+        if let Some(reason) = &self.close_reason {
+            return Err(Error::Disconnected(reason.clone()));
         }
         let (len, max) = (len + REQUEST_HEADER_SIZE, self.max_msg_size as usize);
         if len > max { Err(Error::TooLong { len, max }) } else { Ok(()) }
@@ -156,9 +156,9 @@ impl ClientConnection {
     }
 
     fn on_hangup(&mut self) -> Error {
-        let why =
+        let reason =
             self.close_reason.get_or_insert_with(|| "the server closed the connection".into());
-        Error::Disconnected(why.clone())
+        Error::Disconnected(reason.clone())
     }
 
     /// Reads one notification from the stream socket. Returns false if none has arrived.
@@ -186,7 +186,7 @@ impl Drop for ClientConnection {
 }
 
 impl ServerFiles {
-    /// The server normally removes the files. If it has died, the client has to.
+    /// Removes the connection's directory if the server has died. A live server removes it itself.
     fn remove_if_dead(&self) {
         if self.server_pid > 0 && !syscall::process_exists(self.server_pid) {
             directory::remove_dead_server_directory(&self.root, &self.name, self.server_pid);
@@ -194,7 +194,7 @@ impl ServerFiles {
     }
 }
 
-/// `name` is the path of one of the connection's files.
+/// Records where the connection's files are. `name` is the path of one of them.
 fn server_files(root: &Path, name: &str, server_pid: u32) -> ServerFiles {
     ServerFiles { root: root.into(), name: name.into(), server_pid }
 }

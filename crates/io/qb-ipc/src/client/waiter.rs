@@ -20,7 +20,7 @@ use crate::semaphore::{wait_private, wake_private};
 const IDLE: u32 = 0;
 const WATCHING: u32 = 1;
 const STOPPING: u32 = 2;
-/// Truncating the files does not wake a waiter, so the thread checks for that at this interval.
+/// How often the watching thread checks whether the files were truncated, which does not wake it.
 const WATCH_TIMEOUT: Duration = Duration::from_millis(500);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3600);
 

@@ -10,7 +10,7 @@ fn sizes_are_those_of_the_c_structures() {
 }
 
 #[test]
-fn the_handshake_comes_back() {
+fn handshake_messages_round_trip() {
     let request = ConnectionRequest { max_msg_size: u32::MAX };
     assert_eq!(decode_connection_request(&encode_connection_request(request)), Ok(request));
     let response = ConnectionResponse {

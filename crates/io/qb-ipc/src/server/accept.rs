@@ -18,8 +18,9 @@ use crate::transport::Transport;
 const MAX_ACCEPTS_PER_TURN: usize = 64;
 /// How long the server stops accepting after an error, such as running out of descriptors.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
-/// A connection takes one descriptor and nine memory mappings. This keeps all services of a
-/// process below the kernel's default of 65,530 mappings, beyond which allocations fail.
+/// The upper bound of [`descriptors_for_users`]. A connection takes one descriptor and nine memory
+/// mappings, so this keeps all services of a process below the kernel's default of 65,530 mappings,
+/// beyond which allocations fail.
 const MAX_DESCRIPTORS: RawFd = 6000;
 
 /// The limit that a new connection would exceed. Its text follows "the limit is" in the log.
@@ -124,7 +125,8 @@ impl Server {
         }
     }
 
-    /// A client that connects too early, or on a remote node, is expected and gets no warning.
+    /// Logs that the access rule refused a client. A client that connects too early, or on a remote
+    /// node, is expected and gets only a debug line.
     fn log_refusal(&self, peer: &Peer, refusal: Refusal) {
         let service = &self.config.service;
         if refusal == Refusal::NOT_READY {

@@ -14,11 +14,11 @@ const READS_PER_REQUEST: usize = 32;
 #[derive(Debug, Default)]
 pub(super) struct Brake {
     /// How many messages the client must read to make up for the requests it has sent.
-    owed_reads: usize,
+    required_reads: usize,
     /// While the brake is applied: when the client last read a message.
     last_read: Option<Instant>,
-    /// The client stopped reading while the brake was applied. It probably retries its request in
-    /// the thread that reads, and would wait forever.
+    /// Whether the brake was released because the client stopped reading. Such a client probably
+    /// retries its request in the thread that reads, and would otherwise wait forever.
     is_abandoned: bool,
 }
 
@@ -29,16 +29,17 @@ impl Brake {
 
     /// Counts a request that was received while messages were queued for the client.
     pub(super) fn on_request(&mut self) {
-        self.owed_reads += READS_PER_REQUEST;
+        self.required_reads += READS_PER_REQUEST;
     }
 
-    /// Updates the brake after an attempt to empty the queue, in which `read` messages left it.
+    /// Updates the brake after an attempt to empty the queue. `read` is the number of messages that
+    /// left the queue.
     pub(super) fn on_flush(&mut self, read: usize, limits: BrakeLimits, now: Instant) {
-        self.owed_reads = self.owed_reads.saturating_sub(read);
+        self.required_reads = self.required_reads.saturating_sub(read);
         if read == 0 && self.last_read.is_some_and(|at| now - at > limits.timeout) {
             self.is_abandoned = true;
         }
-        if self.is_abandoned || self.owed_reads <= limits.requests * READS_PER_REQUEST {
+        if self.is_abandoned || self.required_reads <= limits.requests * READS_PER_REQUEST {
             self.last_read = None;
         } else if read > 0 {
             self.last_read = Some(now);

@@ -78,11 +78,13 @@ impl Handshake {
     /// The client's identity. It counts as user or group 0 only if both the process that connected
     /// the socket and the one that sent the request do.
     pub(super) fn peer(&self, sender: Credentials) -> Peer {
-        let root_by_both = |sent: u32, made: u32| if sent == 0 { made } else { sent };
+        let effective_id = |sender_id: u32, connector_id: u32| {
+            if sender_id == 0 { connector_id } else { sender_id }
+        };
         let credentials = Credentials {
             pid: sender.pid,
-            uid: root_by_both(sender.uid, self.connector.uid),
-            gid: root_by_both(sender.gid, self.connector.gid),
+            uid: effective_id(sender.uid, self.connector.uid),
+            gid: effective_id(sender.gid, self.connector.gid),
         };
         // Omitting the groups can only reduce a client's access.
         let groups = syscall::peer_groups(&self.stream).unwrap_or_default();
@@ -106,11 +108,11 @@ impl Handshake {
         cookie: u64,
     ) -> Result<(UnixStream, ServerChannels, Directory, u32), (Self, io::Error)> {
         let max_msg_size = received.request.max_msg_size.max(config.min_buffer_size);
-        let number: RawFd = self.stream.as_raw_fd();
-        let made = (|| {
+        let socket_fd: RawFd = self.stream.as_raw_fd();
+        let created = (|| {
             syscall::set_pass_credentials(&self.stream, false)?;
             let root = &config.shm_root;
-            let mut directory = Directory::create(root, peer.credentials.pid, number)?;
+            let mut directory = Directory::create(root, peer.credentials.pid, socket_fd)?;
             let setup = ChannelSetup {
                 service: &config.service,
                 max_msg_size,
@@ -118,12 +120,12 @@ impl Handshake {
                 access,
                 directory: &directory,
             };
-            let made = ServerChannels::create(config.transport, &setup)?;
+            let created = ServerChannels::create(config.transport, &setup)?;
             directory.hand_over(peer, access, config.transport == Transport::Shm)?;
-            Ok((made, directory))
+            Ok((created, directory))
         })();
-        let ((channels, mut response), directory) = match made {
-            Ok(made) => made,
+        let ((channels, mut response), directory) = match created {
+            Ok(created) => created,
             Err(e) => return Err((self, e)),
         };
         response.cookie = cookie;

@@ -214,12 +214,12 @@ impl Server {
         for conn in self.stalled.clone() {
             progress |= self.retry(conn);
             let closing = self.connections.get(&conn).and_then(|c| c.closing.clone());
-            if let Some((why, until)) = closing
+            if let Some((reason, until)) = closing
                 && until <= now
             {
                 self.disconnect(
                     conn,
-                    format!("{why} (the client did not read its remaining messages)"),
+                    format!("{reason} (the client did not read its remaining messages)"),
                 );
             }
         }
@@ -264,15 +264,15 @@ impl Server {
         let Some(connection) = self.connections.get_mut(&conn) else { return };
         let has_outstanding = connection.has_outstanding_notifications();
         let idle = !has_outstanding && !connection.has_queue();
-        let ended = if idle { connection.closing.take() } else { None };
+        let pending_close = if idle { connection.closing.take() } else { None };
         if had_outstanding != has_outstanding {
             self.update_interest(conn);
         }
         if idle {
             self.stalled.remove(&conn);
         }
-        if let Some((why, _)) = ended {
-            self.disconnect(conn, why);
+        if let Some((reason, _)) = pending_close {
+            self.disconnect(conn, reason);
         }
     }
 }
@@ -282,7 +282,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tokens_come_back() {
+    fn tokens_round_trip() {
         let conn = Conn((1 << 40) + 5);
         for token in [
             EpollToken::Listener,

@@ -25,8 +25,9 @@ pub(super) struct RequestRate {
 }
 
 impl RequestRate {
-    /// A client that gets an event after each request may be waiting for it, and polling would
-    /// delay its next request. Only requests with no event between them make a burst.
+    /// Restarts the count, because only requests with no event between them make a burst. A client
+    /// that gets an event after each request may be waiting for it, and polling would delay its
+    /// next request.
     pub(super) fn on_event(&mut self) {
         self.burst_requests = 0;
     }

@@ -89,9 +89,9 @@ impl SendQueue {
         };
         self.bytes -= popped.map_or(0, |message| message.len());
         debug_assert_eq!(self.bytes == 0, self.is_empty());
-        let has_room = self.bytes <= limits.queue_blocked_bytes / 2
+        let has_drained = self.bytes <= limits.queue_blocked_bytes / 2
             && self.len() <= limits.queue_blocked_messages / 2;
-        if has_room && self.blocked {
+        if has_drained && self.blocked {
             self.blocked = false;
             return PressureChange::Writable;
         }

@@ -57,13 +57,15 @@ impl ShmServer {
     }
 
     pub(super) fn try_receive(&mut self, max: u32) -> Result<Option<(i32, Vec<u8>)>, ChannelError> {
-        let mut head = [0; REQUEST_HEADER_SIZE];
+        let mut header_bytes = [0; REQUEST_HEADER_SIZE];
         let mut body = Vec::new();
-        let Some(len) = self.request.try_read(max, &mut head, &mut body)? else { return Ok(None) };
+        let Some(len) = self.request.try_read(max, &mut header_bytes, &mut body)? else {
+            return Ok(None);
+        };
         if len < REQUEST_HEADER_SIZE {
             return Err(ChannelError::RequestTooShort { len });
         }
-        let header = message::decode_request_header(&head).map_err(ChannelError::Header)?;
+        let header = message::decode_request_header(&header_bytes).map_err(ChannelError::Header)?;
         trim_to_declared_size(header.size, REQUEST_HEADER_SIZE, len, &mut body)?;
         Ok(Some((header.id, body)))
     }
@@ -156,12 +158,12 @@ impl ShmClient {
         body: &mut Vec<u8>,
     ) -> Result<Option<ResponseHeader>, Error> {
         let ring = if channel == Channel::Event { &mut self.event } else { &mut self.response };
-        let mut head = [0; RESPONSE_HEADER_SIZE];
-        let Some(len) = ring.try_read(max, &mut head, body)? else { return Ok(None) };
+        let mut header_bytes = [0; RESPONSE_HEADER_SIZE];
+        let Some(len) = ring.try_read(max, &mut header_bytes, body)? else { return Ok(None) };
         if len < RESPONSE_HEADER_SIZE {
             return Err(Error::Malformed(format!("a response of {len} bytes is too short")));
         }
-        let header = message::decode_response_header(&head)?;
+        let header = message::decode_response_header(&header_bytes)?;
         trim_to_declared_size(header.size, RESPONSE_HEADER_SIZE, len, body)?;
         Ok(Some(header))
     }

@@ -141,17 +141,17 @@ impl SocketServer {
     }
 
     pub(super) fn try_receive(&mut self, max: u32) -> Result<Option<(i32, Vec<u8>)>, ChannelError> {
-        let mut head = [0; REQUEST_HEADER_SIZE];
+        let mut header_bytes = [0; REQUEST_HEADER_SIZE];
         let mut body = Vec::new();
         let sender = self.sender_uid;
-        let Some(len) = receive(&self.request, sender, max, &mut head, &mut body)? else {
+        let Some(len) = receive(&self.request, sender, max, &mut header_bytes, &mut body)? else {
             return Ok(None);
         };
         self.control.add_sent(Channel::Request, -1);
         if len < REQUEST_HEADER_SIZE {
             return Err(ChannelError::RequestTooShort { len });
         }
-        let header = message::decode_request_header(&head).map_err(ChannelError::Header)?;
+        let header = message::decode_request_header(&header_bytes).map_err(ChannelError::Header)?;
         trim_to_declared_size(header.size, REQUEST_HEADER_SIZE, len, &mut body)?;
         Ok(Some((header.id, body)))
     }
@@ -232,46 +232,46 @@ impl SocketClient {
         body: &mut Vec<u8>,
     ) -> Result<Option<ResponseHeader>, Error> {
         let socket = if channel == Channel::Event { &self.event } else { &self.request };
-        let mut head = [0; RESPONSE_HEADER_SIZE];
-        let Some(len) = receive(socket, self.server_uid, max, &mut head, body)? else {
+        let mut header_bytes = [0; RESPONSE_HEADER_SIZE];
+        let Some(len) = receive(socket, self.server_uid, max, &mut header_bytes, body)? else {
             return Ok(None);
         };
         self.control.add_sent(channel, -1);
         if len < RESPONSE_HEADER_SIZE {
             return Err(Error::Malformed(format!("a response of {len} bytes is too short")));
         }
-        let header = message::decode_response_header(&head)?;
+        let header = message::decode_response_header(&header_bytes)?;
         trim_to_declared_size(header.size, RESPONSE_HEADER_SIZE, len, body)?;
         Ok(Some(header))
     }
 }
 
-/// Receives the next datagram from the user `sender` into `head` and `body`, and returns its
+/// Receives the next datagram from the user `sender` into `header_bytes` and `body`, and returns its
 /// length, which must not exceed `max`. Datagrams from other users are dropped.
 fn receive(
     socket: &UnixDatagram,
     sender: u32,
     max: u32,
-    head: &mut [u8],
+    header_bytes: &mut [u8],
     body: &mut Vec<u8>,
 ) -> Result<Option<usize>, ChannelError> {
     for _ in 0..MAX_DROPS_PER_CALL {
         body.clear();
-        let got = syscall::next_len(socket).and_then(|len| {
-            let room = len.min(max as usize).saturating_sub(head.len());
-            syscall::receive_parts(socket, head, body, room)
+        let received = syscall::next_len(socket).and_then(|len| {
+            let max_body_len = len.min(max as usize).saturating_sub(header_bytes.len());
+            syscall::receive_parts(socket, header_bytes, body, max_body_len)
         });
-        match got {
-            Ok(got) if got.sender.is_none_or(|c| c.uid != sender) => {
+        match received {
+            Ok(received) if received.sender.is_none_or(|c| c.uid != sender) => {
                 tracing::warn!(
-                    sender = ?got.sender,
+                    sender = ?received.sender,
                     "Dropping an IPC datagram from an unauthorized user"
                 );
             }
-            Ok(got) if got.truncated => {
+            Ok(received) if received.truncated => {
                 return Err(ChannelError::TooLong { max });
             }
-            Ok(got) => return Ok(Some(got.len)),
+            Ok(received) => return Ok(Some(received.len)),
             Err(e) if matches!(e.raw_os_error(), Some(libc::EAGAIN | libc::EINTR)) => break,
             Err(e) => return Err(ChannelError::Socket(e)),
         }

@@ -116,7 +116,7 @@ fn events_reach_the_c_client_when_it_reads_late() {
 }
 
 #[test]
-fn doorbells_that_did_not_fit_follow() {
+fn notifications_that_did_not_fit_are_sent_later() {
     let name = unique("bells");
     let mut config = config(&name, Transport::Shm);
     // The ring buffer has room for all events, but the stream for only about 90 % of their
@@ -135,7 +135,7 @@ fn doorbells_that_did_not_fit_follow() {
 /// A polled client is served in repeated bursts with pauses between them, and its disconnect is
 /// detected.
 #[test]
-fn a_client_that_sends_many_requests_is_looked_at() {
+fn a_client_that_sends_many_requests_is_polled() {
     let name = unique("many");
     let mut config = config(&name, Transport::Shm);
     config.poll_interval = Duration::from_micros(200);

@@ -95,7 +95,7 @@ fn answers_that_make_no_sense() {
 }
 
 #[test]
-fn names_that_lead_astray() {
+fn forbidden_file_names_are_rejected() {
     let dir = TempShmDir::new();
     let valid = create_valid_rings(&dir);
     let in_folder = |name: &str| format!("{}/{name}", dir.0.display());

@@ -383,7 +383,7 @@ fn files_truncated_at_any_moment() {
 }
 
 #[test]
-fn an_end_that_is_found_by_announcing_is_told() {
+fn a_disconnect_detected_while_notifying_is_reported() {
     let (name, dir) = (unique("found"), TempShmDir::new());
     let config = config_in(&name, Transport::Shm, &dir);
     crate::support::block_on(async {
@@ -536,7 +536,7 @@ fn a_thousand_clients_come_and_go() {
 }
 
 #[test]
-fn a_flood_of_doorbells_starves_nobody() {
+fn a_flood_of_notifications_starves_no_client() {
     let name = unique("flood");
     let service = Service::start(config(&name, Transport::Shm), allow_all());
     let healthy = HealthyClient::start(&name, options(16384));

@@ -20,7 +20,7 @@ impl Wake for Woken {
 }
 
 #[test]
-fn after_a_response_has_sent_the_owed_doorbells() {
+fn the_server_sleeps_after_a_response_sent_the_outstanding_notifications() {
     const EVENTS: usize = 5000;
     let name = unique("idle");
     block_on(async {

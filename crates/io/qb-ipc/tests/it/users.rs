@@ -120,7 +120,7 @@ fn everybody_who_may_is_served_over_both_transports() {
 }
 
 #[test]
-fn strangers_are_refused_before_any_file_is_theirs() {
+fn unauthorized_users_are_refused_before_any_file_is_created() {
     for (transport, _) in TRANSPORTS {
         for (server, rule) in
             [(ROOT, pacemaker as fn() -> AccessRule), (hacluster(), pacemaker), (ROOT, corosync)]
@@ -188,7 +188,7 @@ fn systole_client(user: User, name: &str) -> String {
 }
 
 #[test]
-fn our_client_is_served_as_anybody_who_may() {
+fn our_client_is_served_as_each_authorized_user() {
     let auth = format!("-1:{}:660", haclient());
     for (transport, kind) in TRANSPORTS {
         for server in [ROOT, hacluster()] {

@@ -89,7 +89,7 @@ pub fn replay<D: Daemon>(
     for path in paths {
         match read(path) {
             Ok(segment) => player.play(&segment, &build, &mut on_step),
-            Err(why) => player.report_gap(&format!("{}: {why}", path.display()), &mut on_step),
+            Err(error) => player.report_gap(&format!("{}: {error}", path.display()), &mut on_step),
         }
     }
     tape::stop();
@@ -101,7 +101,7 @@ struct Player<D: Daemon> {
     pending: PendingOutputs,
     /// The segment that may continue with the current core, if the last one ended cleanly.
     expected_segment: Option<SegmentId>,
-    /// From the header of the current segment.
+    /// [`Header::digests_omit_log_text`] of the current segment.
     digests_omit_log_text: bool,
     /// The first record in which this core received a placeholder.
     first_redacted: Option<u64>,
@@ -191,9 +191,9 @@ impl<D: Daemon> Player<D> {
                 self.core = Some(core);
                 self.drain_outputs(0, on_step);
             }
-            Err(why) => {
+            Err(error) => {
                 self.report_gap(
-                    &format!("{name}: cannot create the core from the recorded setup: {why}"),
+                    &format!("{name}: cannot create the core from the recorded setup: {error}"),
                     on_step,
                 );
             }
@@ -235,9 +235,9 @@ impl<D: Daemon> Player<D> {
         let Some(core) = &self.core else {
             match D::resume(state) {
                 Ok(core) => self.core = Some(core),
-                Err(why) => {
+                Err(error) => {
                     self.report_gap(
-                        &format!("{name}: its snapshot cannot be read: {why}"),
+                        &format!("{name}: its snapshot cannot be read: {error}"),
                         on_step,
                     );
                 }
@@ -262,9 +262,9 @@ impl<D: Daemon> Player<D> {
         };
         let restored = match D::restore(&input.kind, &input.body, elided) {
             Ok(restored) => restored,
-            Err(why) => {
+            Err(error) => {
                 let (number, kind, hint) = (input.number, &input.kind, size_hint(elided));
-                let text = format!("record {number} ({kind}) cannot be replayed: {why}{hint}");
+                let text = format!("record {number} ({kind}) cannot be replayed: {error}{hint}");
                 return self.abandon_core(&text, on_step);
             }
         };
@@ -325,8 +325,8 @@ impl<D: Daemon> Player<D> {
             on_step(Step::Output(&output));
         }
         self.report.outputs += digest.count;
-        // A mismatch counts only when the recording continues. A daemon that was killed did not
-        // write the answers of its last input.
+        // Keep a mismatch until the next entry, and report it only if the recording continues. A
+        // daemon that was killed did not write the answers of its last input.
         self.pending = PendingOutputs::Outputs { number, digest, mismatch: tape::stop() };
     }
 

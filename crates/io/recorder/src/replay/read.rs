@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use crate::format::{Damage, DamageCause, Entries, Header, Kind, MAGIC};
 use crate::writer::{segment_name, segment_numbers};
 
-/// No recorder writes a larger segment.
+/// The size limit for reading a segment. No recorder writes a larger one.
 const MAX_SEGMENT_BYTES: u64 = 1 << 30;
 
 /// The readable part of a segment file.

@@ -14,7 +14,8 @@ pub use sys::silence_output;
 pub enum LoginError {
     #[error("the credentials contain a NUL character")]
     Nul,
-    /// The text is the dynamic linker's. In the next three variants it is `pam_strerror`'s.
+    /// PAM cannot be loaded. The text is the dynamic linker's, and in the next three variants
+    /// `pam_strerror`'s.
     #[error("cannot load PAM ({0}); install the package libpam0g")]
     Library(String),
     #[error("cannot start PAM ({0})")]

@@ -11,9 +11,10 @@ const MAX_OPERATORS: usize = 4096;
 const MAX_DEPTH: usize = 256;
 /// The limit on the items that expanding the repetitions adds.
 const MAX_COPIES: usize = 4096;
-/// For a back-reference, the matcher tries every way to split the text. A pattern may therefore
-/// have only one, and its repetitions and the length of the text are limited further.
+/// The limit on repetitions in a pattern with a back-reference, for which the matcher tries every
+/// way to split the text. A pattern may have only one back-reference.
 const MAX_REPETITIONS_WITH_REFERENCE: usize = 4;
+/// The limit on the length of a text that is matched against a pattern with a back-reference.
 pub(crate) const MAX_TEXT_WITH_REFERENCE: usize = 128;
 
 /// Checks a pattern against the limits. Syntax errors are left to the C library. Returns whether

@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_are_told_and_hostile_ones_refused() {
+    fn invalid_and_costly_patterns_are_rejected() {
         for pattern in ["[", "(a", "a\0"] {
             let result = Regex::new(pattern, false).map(drop);
             assert!(result.is_err_and(|error| !error.to_string().is_empty()), "{pattern}");

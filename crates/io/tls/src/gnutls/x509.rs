@@ -82,9 +82,11 @@ impl Session {
         check(result).map_err(failed)
     }
 
-    fn check_count(&self, file: &Path, count: c_int, what: &str) -> Result<(), Error> {
+    /// Checks the number of items that GnuTLS loaded from a file. Zero is an error, and a negative
+    /// number is an error code.
+    fn check_count(&self, file: &Path, count: c_int, item_kind: &str) -> Result<(), Error> {
         if count == 0 {
-            let reason = format!("it contains no {what} in PEM format");
+            let reason = format!("it contains no {item_kind} in PEM format");
             return Err(Error::Certificate { file: file.into(), reason });
         }
         self.check_file(file, count)

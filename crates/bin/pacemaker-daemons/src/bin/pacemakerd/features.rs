@@ -29,7 +29,8 @@ pub(crate) fn show_features(output: &OutputOptions) -> ExitCode {
     }
 }
 
-/// With the format `none`, an output file is created but stays empty, as upstream's does.
+/// Writes the text to the output file or to stdout. With the format `none`, an output file is
+/// created but stays empty, as upstream's does.
 fn emit(output: &OutputOptions, text: &str) -> ExitCode {
     let text = if output.format == Format::None { "" } else { text };
     let Some(file) = &output.file else {

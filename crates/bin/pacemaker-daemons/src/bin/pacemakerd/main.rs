@@ -108,7 +108,7 @@ fn prepare(process: &mut host::Config) -> Result<(), StartupError> {
     process.is_supervisor = true;
     process.exit_codes.cannot_start = EXIT_FATAL;
     // The core checks the credentials of each endpoint that it probes, and sends nothing to it.
-    process.connect = qb_ipc::ConnectOptions::new(process_buffer());
+    process.connect = qb_ipc::ConnectOptions::new(ipc_buffer_bytes());
     process.connect.trusted_server = qb_ipc::TrustedServer::Anyone;
     process.recorder = recording_dir()
         .map(|directory| recorder::Config::in_directory(Path::new(&directory).join(DAEMON)));
@@ -120,7 +120,7 @@ fn recording_dir() -> Option<String> {
     std::env::var(RECORDING_VARIABLE).ok().filter(|directory| !directory.is_empty())
 }
 
-fn process_buffer() -> u32 {
+fn ipc_buffer_bytes() -> u32 {
     u32::try_from(pcmk_client::ipc::codec().buffer).unwrap_or(u32::MAX)
 }
 

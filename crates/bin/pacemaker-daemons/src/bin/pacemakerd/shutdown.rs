@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_is_told_from_consent() {
+    fn the_reply_status_is_parsed() {
         let reply =
             |body: &str| reply_status(format!("<r><crm_xml>{body}</crm_xml></r>").as_bytes());
         assert_eq!(reply("<shutdown op-status=\"0\"/>"), ExitCode::OK);

@@ -47,7 +47,7 @@ const COMMANDS: &[&str] = &[
 ];
 
 #[test]
-fn debians_tools_hear_the_same_of_both() {
+fn debians_tools_get_the_same_replies_from_both_daemons() {
     let (upstream, ours) = (TestNode::new(REFERENCE), TestNode::new(OURS));
     let mut different = String::new();
     for (number, line) in COMMANDS.iter().enumerate() {

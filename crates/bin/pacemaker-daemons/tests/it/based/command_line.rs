@@ -43,7 +43,7 @@ fn metadata_names_the_options_that_it_reads() {
 }
 
 #[test]
-fn mistakes_end_it_as_they_end_the_reference() {
+fn errors_give_the_same_exit_status_as_upstream() {
     let folder = std::env::temp_dir().join(format!("based-words-{}", std::process::id()));
     std::fs::create_dir_all(&folder).expect("made");
     let folder_name = folder.to_str().expect("plain");

@@ -123,7 +123,7 @@ fn run(script: &str) -> (String, String) {
 }
 
 #[test]
-fn a_full_disk_is_told_and_comes_back() {
+fn a_full_disk_is_reported_and_writes_resume() {
     let (out, err) = run(FULL);
     assert_eq!(out, FULL_SAYS, "{err}");
 }

@@ -149,7 +149,7 @@ fn addresses() {
 
 #[test]
 #[ignore = "long: runs Debian's programs hundreds of times"]
-fn every_agent_describes_and_judges() {
+fn every_agent_runs_metadata_and_validation() {
     compare("all");
 }
 

@@ -33,7 +33,7 @@ fn the_format_none_prints_nothing() {
 
 /// As with Debian's, the request fails if no pacemakerd is running.
 #[test]
-fn a_shutdown_of_nobody_is_a_lost_connection() {
+fn shutdown_without_a_daemon_is_a_connection_error() {
     let output = pacemakerd(&["--shutdown"]);
     assert_eq!(output.status.code(), Some(102));
     let stderr = text(&output.stderr);

@@ -82,7 +82,7 @@ fn the_service_for_queries_answers_them() {
 }
 
 #[test]
-fn changes_are_told_to_who_asked() {
+fn subscribers_are_notified_of_changes() {
     with_upstream_daemon(|_| {
         let mut listener = Client::connect(Channel::Command, "listener").expect("it serves");
         listener.set_subscription("cib_diff_notify", true).expect("acknowledged");
@@ -105,7 +105,7 @@ fn changes_are_told_to_who_asked() {
 }
 
 #[test]
-fn a_daemon_that_is_gone_is_said_to_be() {
+fn an_exited_daemon_is_reported() {
     let (stopped, gone) = with_upstream_daemon(|based| {
         let mut client = Client::connect(Channel::Command, "test").expect("it serves");
         based.signal(nix::sys::signal::Signal::SIGSTOP).expect("there");

@@ -112,7 +112,7 @@ fn a_daemon_that_runs_is_left_alone() {
 }
 
 #[test]
-fn where_nothing_is_nothing_is_made() {
+fn no_files_are_created_without_a_cib() {
     let path = std::env::temp_dir().join("cib-files-missing");
     assert_eq!(settle(&path, None, NO_WAIT).expect("no error"), SettleOutcome::NoJournal);
     assert!(!path.exists());

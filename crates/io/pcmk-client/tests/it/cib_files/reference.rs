@@ -168,7 +168,7 @@ fn after_a_kill_it_gets_everything_by_settling() {
 }
 
 #[test]
-fn without_settling_what_is_missing_is_said_with_both_versions() {
+fn without_settling_lost_changes_are_logged_with_both_versions() {
     let directory = CibDirectory::new();
     let mut store = store_with_changes(&directory);
     store.write_cib_xml();
@@ -190,7 +190,7 @@ type Damage = fn(&Path);
 
 /// Systole and upstream load the same CIB from damaged files.
 #[test]
-fn both_run_on_the_same_of_files_that_are_not_in_order() {
+fn both_daemons_choose_the_same_cib_from_damaged_files() {
     let cases: [(&str, Damage); 6] = [
         ("no digest", |dir| fs::remove_file(dir.join(names::SIG)).expect("it")),
         ("an empty digest", |dir| fs::write(dir.join(names::SIG), "").expect("it")),
