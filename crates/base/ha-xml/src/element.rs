@@ -19,7 +19,7 @@ pub struct Element {
 }
 
 impl Element {
-    /// `name` must be a valid XML name.
+    /// Creates an empty element. `name` must be a valid XML name.
     pub fn new(name: impl Into<Cow<'static, str>>) -> Self {
         Self {
             name: name.into(),
@@ -159,7 +159,7 @@ impl Element {
         format!("{indent}<{name}{attributes}>\n{children}{indent}</{name}>\n")
     }
 
-    /// An element without content, on one line and escaped as daemons send it. An attribute
+    /// Serializes an element without content on one line, escaped as daemons send it. An attribute
     /// whose value XML cannot hold is omitted, so that the receiver can parse the rest.
     pub fn to_message(&self) -> String {
         let mut message = self.open_tag(0);

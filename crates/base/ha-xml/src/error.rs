@@ -5,9 +5,9 @@
 #[error("line {line}, column {column}: {reason}")]
 pub struct ParseError {
     pub line: u32,
-    /// In characters, not bytes.
+    /// The column, counted in characters and not in bytes.
     pub column: u32,
-    /// A clause without a full stop.
+    /// What is wrong, as a clause without a full stop.
     pub reason: String,
 }
 

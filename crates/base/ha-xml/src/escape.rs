@@ -7,11 +7,11 @@ use std::fmt::Write;
 /// The variants exist because clients compare Systole's output with upstream's byte for byte.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Escape {
-    /// No other characters.
+    /// Escapes only `&`, `<` and `>`.
     Markup,
-    /// Also `"`.
+    /// Also escapes `"`.
     DoubleQuoted,
-    /// Also `"` and `'`.
+    /// Also escapes `"` and `'`.
     AnyQuoted,
     /// Character data as libxml2 writes it: also the carriage return.
     Text,

@@ -28,7 +28,7 @@ impl Name {
 
 pub(crate) const MAX_NAMES: usize = 60_000;
 
-/// libxml2 has the same limit.
+/// The maximum length of a name. libxml2 has the same limit.
 pub(crate) const MAX_NAME_BYTES: usize = 50_000;
 
 /// The limit on the total length of a document's names.
@@ -125,8 +125,8 @@ impl NameTable {
 
     #[inline]
     pub(crate) fn is(&self, name: Name, text: &str) -> bool {
-        let known = self.text(name);
-        known.len() == text.len() && starts_with(known.as_bytes(), text.as_bytes())
+        let interned = self.text(name);
+        interned.len() == text.len() && starts_with(interned.as_bytes(), text.as_bytes())
     }
 
     /// The name as it precedes an attribute value: ` name="`.
@@ -182,13 +182,13 @@ pub(crate) fn starts_with(bytes: &[u8], prefix: &[u8]) -> bool {
     fn same_ends<const N: usize>(one: &[u8], two: &[u8]) -> bool {
         one.first_chunk::<N>() == two.first_chunk() && one.last_chunk::<N>() == two.last_chunk()
     }
-    bytes.get(..prefix.len()).is_some_and(|head| match prefix.len() {
-        1 => head[0] == prefix[0],
-        2..=3 => same_ends::<2>(head, prefix),
-        4..=7 => same_ends::<4>(head, prefix),
-        8..=15 => same_ends::<8>(head, prefix),
-        16..=32 => same_ends::<16>(head, prefix),
-        _ => head == prefix,
+    bytes.get(..prefix.len()).is_some_and(|start| match prefix.len() {
+        1 => start[0] == prefix[0],
+        2..=3 => same_ends::<2>(start, prefix),
+        4..=7 => same_ends::<4>(start, prefix),
+        8..=15 => same_ends::<8>(start, prefix),
+        16..=32 => same_ends::<16>(start, prefix),
+        _ => start == prefix,
     })
 }
 

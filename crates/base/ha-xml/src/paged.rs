@@ -83,7 +83,7 @@ impl<T: Copy + Default, const N: usize> Paged<T, N> {
         &mut self.page_mut(start / N)[at..at + len]
     }
 
-    /// Grows with default elements.
+    /// Grows the array to `len` elements by appending default ones. It never shrinks the array.
     pub(crate) fn resize(&mut self, len: usize) {
         if len <= self.len {
             return;

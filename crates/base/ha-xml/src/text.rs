@@ -40,8 +40,8 @@ impl TextRef {
         Self { page, ..Self::in_source(number(at), number(len), plain) }
     }
 
-    /// A slice that is marked as not plain without being scanned. Only attribute values use that
-    /// mark.
+    /// A slice that is marked as not plain without being scanned. That suits node content, because
+    /// the plain bit matters only for attribute values.
     pub(crate) fn unchecked(page: u16, at: usize, len: usize) -> Self {
         Self::new(page, at, len, false)
     }

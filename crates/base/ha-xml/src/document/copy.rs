@@ -24,8 +24,8 @@ impl NameMap {
             return Ok(name);
         }
         let index = usize::from(name.0);
-        if let Some(Some(known)) = self.0.get(index) {
-            return Ok(*known);
+        if let Some(Some(cached)) = self.0.get(index) {
+            return Ok(*cached);
         }
         let mapped = into.intern(from.document().name_text(name))?;
         if self.0.len() <= index {

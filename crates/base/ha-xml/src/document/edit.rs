@@ -222,8 +222,8 @@ impl Document {
     }
 
     pub(super) fn intern(&mut self, name: &str) -> Result<Name, EditError> {
-        if let Some(known) = self.names.find(name) {
-            return Ok(known);
+        if let Some(interned) = self.names.find(name) {
+            return Ok(interned);
         }
         Arc::make_mut(&mut self.names).intern(name).map_err(|error| intern_error(error, name))
     }
@@ -308,6 +308,7 @@ impl Document {
         Ok(end - u32::try_from(capacity).expect("a run fits a page"))
     }
 
+    /// Puts a node's attribute run on the free list for its capacity.
     pub(super) fn free_run(&mut self, node: NodeId) {
         let NodeRecord { attrs, attrs_cap, .. } = *self.record(node);
         if attrs_cap == 0 {
@@ -348,6 +349,7 @@ impl Document {
         }
     }
 
+    /// Puts a removed node's record on the free list.
     pub(super) fn release(&mut self, node: NodeId) {
         debug_assert!(self.log.is_none(), "a record is not reused while a change is open");
         self.record_mut(node).next = self.free_nodes;
@@ -396,7 +398,8 @@ pub(super) fn intern_error(error: InternError, name: &str) -> EditError {
     }
 }
 
-/// Returns whether the text can be written without escaping.
+/// Checks that a text is within the size limit and has only characters that XML allows. Returns
+/// whether it can be written without escaping.
 fn check_text(text: &str) -> Result<bool, EditError> {
     if text.len() >= MAX_TEXT_BYTES {
         return Err(EditError::TooLarge);

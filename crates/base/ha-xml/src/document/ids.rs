@@ -61,9 +61,9 @@ impl Document {
             std::iter::successors(head, |node| self.record(*node).id_next)
                 .map(|node| self.node(node))
         });
-        let walk =
+        let full_scan =
             chain.is_none().then(|| std::iter::once(self.root()).chain(self.root().descendants()));
-        let all = chain.into_iter().flatten().chain(walk.into_iter().flatten());
+        let all = chain.into_iter().flatten().chain(full_scan.into_iter().flatten());
         all.filter(move |node| node.xml_id() == Some(id))
     }
 

@@ -19,7 +19,7 @@ use crate::text::{TextRef, TextStore};
 pub use changes::{Changes, OuterChange, Savepoint};
 pub use node::{Attr, Attrs, Children, Descendants, Kind, NodeRef};
 
-/// An element's attributes must fit into one page.
+/// The limit of attributes of one element, which must all fit into one page.
 pub(crate) const MAX_ATTRIBUTES: usize = ATTRIBUTES_PAGE;
 
 pub(crate) const ATTRIBUTES_PAGE: usize = 1024;

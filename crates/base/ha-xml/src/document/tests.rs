@@ -192,7 +192,7 @@ fn records_are_used_again_only_after_the_commit() {
 }
 
 #[test]
-fn texts_that_are_gone_do_not_pile_up() {
+fn unused_texts_are_compacted() {
     let mut doc = doc("<a><b id='1' x='y'/></a>");
     let b = doc.root().child("b").unwrap().id();
     for i in 0..3000 {

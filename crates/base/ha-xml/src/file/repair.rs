@@ -94,7 +94,7 @@ impl<'a> Scanner<'a> {
         Ok(())
     }
 
-    /// A processing instruction or the XML declaration. Neither is kept.
+    /// Skips a processing instruction or the XML declaration, replacing it with spaces.
     fn instruction(&mut self) -> Result<(), ParseError> {
         let is_declaration = self.rest().starts_with("<?xml ");
         let len = match is_declaration {
@@ -244,8 +244,8 @@ impl<'a> Scanner<'a> {
 
     fn end_tag(&mut self) -> Result<(), ParseError> {
         let name = leading_name(&self.rest()[2..]);
-        // `<a><b></a>` can only mean an empty b. Once b has children, they might be
-        // its siblings.
+        // Close an unclosed element only if it has no child elements. `<a><b></a>` can only mean an
+        // empty b, but any children of b might be meant as its siblings.
         if let [.., parent, inner] = &self.open[..]
             && inner.name != name
             && parent.name == name
@@ -303,7 +303,9 @@ impl<'a> Scanner<'a> {
         Ok(())
     }
 
-    /// Adds the root's end tag if no element can have been lost with it.
+    /// Handles elements that are still open at the end of the input. Adds the root's end tag if
+    /// only that tag is missing and no element can have been lost with it, and otherwise returns an
+    /// error.
     fn close_root(&mut self, ending: Ending) -> Result<(), ParseError> {
         let Some(innermost) = self.open.last() else { return Ok(()) };
         // The status section is the last part of a CIB.

@@ -90,7 +90,7 @@ impl CommonSet {
         self.0[usize::from(name.0 / 64)] >> (name.0 % 64) & 1 != 0
     }
 
-    /// Returns whether the name is new.
+    /// Adds a name to the set, and returns whether it was new.
     #[inline]
     pub(crate) fn insert(&mut self, name: Name) -> bool {
         let is_new = !self.contains(name);
@@ -107,8 +107,8 @@ impl CommonSet {
 pub(super) fn find(name: &str) -> Option<Name> {
     let mut slot = first_slot(name.as_bytes());
     while SLOTS[slot] != 0 {
-        let known = TEXTS[usize::from(SLOTS[slot])];
-        if known.len() == name.len() && starts_with(known.as_bytes(), name.as_bytes()) {
+        let candidate = TEXTS[usize::from(SLOTS[slot])];
+        if candidate.len() == name.len() && starts_with(candidate.as_bytes(), name.as_bytes()) {
             return Some(Name(SLOTS[slot].into()));
         }
         slot = (slot + 1) % SLOTS.len();
@@ -126,7 +126,8 @@ pub(super) fn quoted(name: Name) -> &'static str {
     QUOTED[usize::from(name.0)]
 }
 
-/// The table never changes, so the length and three bytes make a good enough hash.
+/// The slot at which the search for a name begins. The table never changes, so the length and three
+/// bytes make a good enough hash.
 #[inline]
 const fn first_slot(name: &[u8]) -> usize {
     let ([first, .., last] | [first @ last]) = name else { return 0 };

@@ -13,7 +13,8 @@ pub(super) struct SeenAttributes {
     /// The serial number of the current element.
     element: u32,
     common: CommonSet,
-    /// For each uncommon name, the last element that had it, so that it never needs clearing.
+    /// For each uncommon name, the serial number of the last element that had it. This table
+    /// therefore needs no clearing between elements.
     by_name: Vec<u32>,
 }
 

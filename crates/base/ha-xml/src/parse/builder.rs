@@ -157,8 +157,8 @@ impl<'s> Builder<'s> {
                 match error {
                     InternError::Invalid if name.is_empty() => "a name is missing".to_owned(),
                     InternError::Invalid => {
-                        let shown: String = name.chars().take(40).collect();
-                        format!("{shown:?} is not a valid XML name")
+                        let truncated: String = name.chars().take(40).collect();
+                        format!("{truncated:?} is not a valid XML name")
                     }
                     InternError::TooMany => "too many different names".to_owned(),
                 },
@@ -279,8 +279,9 @@ impl<'s> Builder<'s> {
         Ok(())
     }
 
-    /// libxml2's `XML_PARSE_NOBLANKS` rule: white space is kept in an element that has other text,
-    /// and if it is the element's only content.
+    /// Whether pending text that is only white space is kept. This is libxml2's
+    /// `XML_PARSE_NOBLANKS` rule: white space is kept in an element that has other text, and if it
+    /// is the element's only content.
     fn keeps_blank(&self, before_end_tag: bool) -> bool {
         let Some((open, has_text)) = self.open.last() else { return false };
         let record = &self.nodes[open.index()];
@@ -378,7 +379,8 @@ impl<'s> Builder<'s> {
     }
 }
 
-/// Nearly all elements have an `id`, so the element predicts the attribute after it.
+/// The slot in `next_names` that predicts the attribute after `previous`. Nearly all elements have
+/// an `id`, so the attribute after `id` is predicted from the element's name instead.
 #[inline]
 fn prediction_slot(element: Name, previous: Name) -> usize {
     let slot = match previous {

@@ -23,8 +23,8 @@ pub(super) fn decode(source: &[u8]) -> Result<Cow<'_, str>, ParseError> {
             Ok(source.iter().map(|&b| char::from(b)).collect::<String>().into())
         }
         Some(other) => {
-            let shown: String = other.chars().take(40).collect();
-            Err(error_at(source, 0, format!("encoding {shown:?} is not supported; use UTF-8")))
+            let truncated: String = other.chars().take(40).collect();
+            Err(error_at(source, 0, format!("encoding {truncated:?} is not supported; use UTF-8")))
         }
     }
 }

@@ -13,6 +13,7 @@ use crate::document::{AttrRecord, Document};
 use crate::names::{Name, starts_with};
 use crate::text::TextRef;
 
+/// Parses the source, or returns `None` if the general parser must handle it.
 pub(super) fn read(source: &Arc<String>, options: ParseOptions) -> Option<Document> {
     let mut tokenizer = Tokenizer { source, at: 0, builder: Builder::new(source, options) };
     loop {

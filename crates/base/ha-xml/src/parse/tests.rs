@@ -29,7 +29,7 @@ fn comments_and_sections_stay_and_what_is_beside_the_root_goes() {
 }
 
 #[test]
-fn sections_that_touch_are_one() {
+fn adjacent_cdata_sections_are_merged() {
     let touching =
         "<a><![CDATA[x]]><![CDATA[]]><![CDATA[<\r\n]]><b/><![CDATA[y]]> <![CDATA[z]]></a>";
     assert_eq!(round_trip(touching), "<a><![CDATA[x<\n]]><b/><![CDATA[y]]><![CDATA[z]]></a>");
@@ -49,7 +49,7 @@ fn character_data_is_dropped_or_kept_by_libxml2s_rule_for_blanks() {
 }
 
 #[test]
-fn what_is_wrong_is_told_with_its_place() {
+fn errors_report_their_position() {
     let cases = [
         ("<a>\n  <b x='1' x='2'/></a>", "line 2, column 12: attribute x is repeated"),
         ("<a x=1/>", "line 1, column 5: attribute x has no value in quotes"),

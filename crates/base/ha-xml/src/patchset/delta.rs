@@ -14,7 +14,7 @@ pub(super) struct AttrChange<'a> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Deletion {
     pub(super) path: String,
-    /// Set only for comments, which have no ID.
+    /// The position among its siblings. It is set only for comments, which have no ID.
     pub(super) position: Option<usize>,
 }
 

@@ -17,7 +17,7 @@ pub struct Describer<'a> {
 }
 
 impl Describer<'_> {
-    /// Shows everything.
+    /// A describer without a line limit that masks nothing.
     pub const COMPLETE: Self = Self { max_lines: usize::MAX, is_secret: &|_, _| false };
 
     /// The two lines with the old and the new version. There are none if the patchset has no

@@ -79,7 +79,7 @@ fn an_element_whose_id_changed_is_created_anew() {
 }
 
 #[test]
-fn what_was_undone_or_touched_in_vain_gives_no_patchset() {
+fn reverted_edits_give_no_patchset() {
     let mut cib = doc("<cib a='1'><b/></cib>");
     let root = cib.root().id();
     cib.begin();
@@ -177,7 +177,7 @@ fn a_patchset_that_does_not_fit_changes_nothing() {
 }
 
 #[test]
-fn a_wrong_digest_is_told_and_undone() {
+fn a_wrong_digest_is_reported_and_rolled_back() {
     let mut cib = doc("<cib><a/></cib>");
     cib.begin();
     let mut wrong = patch("<change operation='delete' path='/cib/a'/>");

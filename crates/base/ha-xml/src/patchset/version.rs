@@ -94,7 +94,7 @@ pub(super) enum Format {
     V2,
 }
 
-/// A patchset without a `format` attribute has format 1.
+/// Reads a patchset's format. A patchset without a `format` attribute has format 1.
 pub(super) fn format(patch: NodeRef<'_>) -> Result<Format, PatchError> {
     match patch.attr("format").map(str::trim) {
         None | Some("1") => Ok(Format::V1),

@@ -38,8 +38,9 @@ pub(super) enum RawValue {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Context {
     pub(super) item: Item,
-    /// Counts from 1. It is 0 at the top of an expression that is evaluated on a whole document.
-    /// There is no context node then, so relative paths select nothing, as in libxml2.
+    /// The context position, counted from 1. It is 0 at the top of an expression that is evaluated
+    /// on a whole document. There is no context node then, so relative paths select nothing, as in
+    /// libxml2.
     pub(super) position: usize,
     pub(super) size: usize,
 }
@@ -53,7 +54,7 @@ pub struct Evaluation<'a> {
 }
 
 impl<'a> Evaluation<'a> {
-    /// `steps` is the budget.
+    /// Creates an evaluation of `doc` with a budget of `steps`.
     pub fn new(doc: &'a Document, steps: u64) -> Self {
         Self { doc, budget: Cell::new(steps), order: OnceCell::new() }
     }
@@ -81,7 +82,7 @@ impl<'a> Evaluation<'a> {
     fn value_in(&self, xpath: &XPath, context: Context) -> Result<Value<'a>, XPathError> {
         Ok(match self.eval(&xpath.expr, context)? {
             RawValue::Nodes(set) => {
-                Value::Nodes(set.items.iter().map(|i| self.found(*i)).collect())
+                Value::Nodes(set.items.iter().map(|i| self.to_xpath_node(*i)).collect())
             }
             RawValue::Bool(b) => Value::Bool(b),
             RawValue::Number(n) => Value::Number(n),
@@ -89,7 +90,7 @@ impl<'a> Evaluation<'a> {
         })
     }
 
-    fn found(&self, item: Item) -> XPathNode<'a> {
+    fn to_xpath_node(&self, item: Item) -> XPathNode<'a> {
         match item {
             Item::Document => XPathNode::Document,
             Item::Node(node) => XPathNode::Node(self.doc.node(node)),
@@ -100,6 +101,7 @@ impl<'a> Evaluation<'a> {
         }
     }
 
+    /// Deducts steps from the budget, or fails with [`XPathError::TooCostly`] if too few are left.
     pub(super) fn spend(&self, steps: usize) -> Result<(), XPathError> {
         let budget = self.budget.get().checked_sub(steps as u64).ok_or(XPathError::TooCostly)?;
         self.budget.set(budget);
@@ -191,7 +193,8 @@ impl<'a> Evaluation<'a> {
             Op::Union => {
                 let mut set = into_node_set(left)?;
                 set.items.extend(self.nodes(right, context)?.items);
-                // Operands that overlap must not use more memory than the document justifies.
+                // Remove duplicates early, so that overlapping operands cannot make the set much
+                // larger than the document.
                 if set.items.len() > 16 * self.doc.count() {
                     self.sort(&mut set)?;
                 }
@@ -291,7 +294,7 @@ impl<'a> Evaluation<'a> {
         value: &str,
         equal: bool,
     ) -> Result<bool, XPathError> {
-        Ok(self.own_value(item, name)?.is_some_and(|is| (is == value) == equal))
+        Ok(self.own_value(item, name)?.is_some_and(|actual| (actual == value) == equal))
     }
 
     /// The value of an attribute of the context node.

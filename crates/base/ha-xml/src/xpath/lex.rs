@@ -20,7 +20,8 @@ pub(super) enum Token {
 /// The tokens, each with the column at which it starts, counted in characters from 1.
 pub(super) type Tokens = Vec<(usize, Token)>;
 
-/// Eight times what fits into a command-line argument.
+/// The maximum length of an expression, which is eight times what fits into a command-line
+/// argument.
 const MAX_EXPRESSION_BYTES: usize = 1 << 20;
 
 const SYMBOLS: [&str; 21] = [

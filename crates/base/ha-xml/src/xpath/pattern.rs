@@ -9,7 +9,8 @@ use super::eval::{Context, Evaluation, Item};
 use super::{XPath, XPathError};
 use crate::document::NodeRef;
 
-/// A state has one bit for each step of a path, and one for its end.
+/// The limit of steps in one path. A `u32` state needs one bit for each step, and one for the
+/// path's end.
 const MAX_PATH_STEPS: usize = 31;
 
 /// An expression that can be matched against a single node.

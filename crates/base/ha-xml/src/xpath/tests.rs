@@ -111,7 +111,7 @@ fn functions_and_operators_are_those_of_the_core() {
 }
 
 #[test]
-fn what_is_not_known_is_refused_with_its_place() {
+fn unsupported_syntax_is_rejected_with_its_column() {
     let doc = Document::parse(b"<a/>").unwrap();
     let cases = [
         ("", "character 1: the name of an element or attribute is missing"),
@@ -212,7 +212,7 @@ fn a_pattern_selects_what_the_expression_does() {
 }
 
 #[test]
-fn what_counts_or_walks_elsewhere_is_no_pattern() {
+fn positional_and_non_descending_paths_are_not_patterns() {
     for text in [
         "/",
         "//op[1]",

@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_said_last_counts() {
+    fn newer_metadata_replaces_older() {
         let mut cache = MetadataCache::default();
         for version in ["1", "2"] {
             let metadata = Metadata { agent_version: version.into(), ..Metadata::default() };
@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_bounded() {
+    fn the_cache_is_bounded() {
         let mut cache = MetadataCache::default();
         for number in 0..MAX_ENTRIES + 5 {
             cache.insert(agent(&format!("a{number:06}")), Metadata::default());

@@ -5,7 +5,7 @@
 
 use std::fmt::Write as _;
 
-/// As in Pacemaker, longer lines are truncated.
+/// The maximum length of a script's line. As in Pacemaker, longer lines are truncated.
 const MAX_LINE_BYTES: usize = 1023;
 
 /// The fields of the comment block. Each value includes its line break.
@@ -93,6 +93,8 @@ impl<'a> InitInfo<'a> {
         info
     }
 
+    /// Stores the value of a one-line field that is not set yet. Returns whether `line` was such a
+    /// field.
     fn parse_field(&mut self, line: &'a str) -> bool {
         for (name, value) in FIELD_NAMES.iter().zip(&mut self.fields) {
             let text = line.strip_prefix("# ").and_then(|line| line.strip_prefix(name));

@@ -12,7 +12,7 @@ use crate::tolerant::{MetadataError, Recovered, recover};
 const OCF_VERSION: &str = "1.1";
 /// The parameters that are private if an agent marks none as private.
 const DEFAULT_PRIVATE: [&str; 3] = ["password", "passwd", "user"];
-/// Further parameters and actions are ignored.
+/// The limit of parameters, and of actions, that are read. Further ones are ignored.
 const MAX_ITEMS: usize = 10_000;
 
 /// The standard of the agent whose metadata is parsed.
@@ -35,9 +35,9 @@ pub struct Metadata {
     pub agent_version: String,
     pub shortdesc: String,
     pub longdesc: String,
-    /// In document order.
+    /// The agent's parameters, in document order.
     pub parameters: Vec<Parameter>,
-    /// In document order. `monitor` may appear several times.
+    /// The agent's actions, in document order. `monitor` may appear several times.
     pub actions: Vec<Action>,
     /// Whether the agent declares OCF 1.1 or later.
     pub(crate) is_1_1: bool,
@@ -78,13 +78,14 @@ pub enum Uniqueness {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Action {
     pub name: String,
-    /// As written in the metadata, such as `20s`.
+    /// The recommended timeout as written in the metadata, such as `20s`.
     pub timeout: Option<String>,
     pub interval: Option<String>,
     pub start_delay: Option<String>,
     /// The value of `OCF_CHECK_LEVEL`.
     pub depth: Option<String>,
-    /// `Master` and `Slave` are translated to `Promoted` and `Unpromoted`.
+    /// The role that the action applies to. `Master` and `Slave` are translated to `Promoted` and
+    /// `Unpromoted`.
     pub role: Option<String>,
 }
 
@@ -108,7 +109,7 @@ impl Metadata {
             return Err(MetadataError::WrongRoot { name: root.name().to_owned() });
         }
         let mut parsed = ParsedMetadata::default();
-        parsed.warnings.extend(repair.map(|what| format!("Metadata was repaired: {what}")));
+        parsed.warnings.extend(repair.map(|repair| format!("Metadata was repaired: {repair}")));
         parsed.parse_header(standard, root);
         parsed.parse_parameters(root);
         parsed.parse_actions(root);
@@ -276,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_that_an_agent_says() {
+    fn all_fields_are_parsed() {
         let read = read(
             "<?xml version='1.0'?>\n<!DOCTYPE resource-agent SYSTEM \"ra-api-1.dtd\">\n
              <resource-agent name='Web' version='0.9'><version> 1.1 </version>
@@ -366,7 +367,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_but_a_name_is_a_description() {
+    fn metadata_with_only_a_name_is_accepted() {
         let read = read("\n <resource-agent name='x'/>");
         assert_eq!(read.metadata.parameters, []);
         assert!(!read.metadata.supports_reload_agent() && !read.metadata.supports_legacy_reload());

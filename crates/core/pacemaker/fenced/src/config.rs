@@ -26,13 +26,13 @@ pub struct Config {
 }
 
 impl Config {
-    /// The setup for a flight recording.
+    /// Encodes the configuration as the setup of a flight recording.
     pub fn encode(&self) -> Vec<u8> {
         let Self { cluster, with_cib, codec, cluster_uid, settings, reset, flush } = self;
         let Settings {
-            node_name: own,
+            node_name,
             pid,
-            stand_alone: alone,
+            stand_alone,
             environment,
             seed,
             pattern_matcher: _,
@@ -40,7 +40,7 @@ impl Config {
         } = settings;
         setup::encode(|w| {
             w.put(cluster).put(with_cib).put(&codec.buffer).put(cluster_uid);
-            w.put(own).put(pid).put(alone).put_environment(environment).put(seed);
+            w.put(node_name).put(pid).put(stand_alone).put_environment(environment).put(seed);
             w.put(sbd_timeout_ms).put(reset).put(flush);
         })
     }

@@ -25,7 +25,8 @@ use clients::{ClientRequest, Sessions};
 use config_loader::ConfigLoader;
 use watchdog_file::WatchdogFile;
 
-/// The most outputs of one input, which may complete all pending work and notify every client.
+/// The limit on the outputs of one input, which may complete all pending work and notify every
+/// client.
 const MAX_OUTPUTS: usize = 1 << 21;
 
 /// Exit statuses, which are Pacemaker's `CRM_EX_FATAL` and `CRM_EX_PANIC`.
@@ -131,7 +132,7 @@ impl Fencer {
                 }
             } else if let Some(output) = self.engine.as_mut().and_then(Engine::poll_output) {
                 self.on_engine_output(now, output);
-            } else if self.config_loader.take_due() {
+            } else if self.config_loader.take_pending_reload() {
                 let cib = self.cib.as_ref().and_then(CibCopy::document);
                 if let Some((engine, cib)) = self.engine.as_mut().zip(cib) {
                     let sbd_timeout_ms = self.config.settings.sbd_timeout_ms;
@@ -141,8 +142,8 @@ impl Fencer {
                 break;
             }
         }
-        if let Some(known) = self.engine.as_ref().and_then(Engine::known_watchdogs) {
-            self.watchdog_file.sync(known, &mut self.out);
+        if let Some(watchdogs) = self.engine.as_ref().and_then(Engine::known_watchdogs) {
+            self.watchdog_file.sync(watchdogs, &mut self.out);
         }
     }
 
@@ -184,8 +185,8 @@ impl Fencer {
         match cluster.send(now, destination, DaemonType::STONITH_NG, text.as_bytes()) {
             Ok(_) => {}
             Err(SendError::Disconnected) if self.is_shutting_down => {}
-            Err(why) => {
-                self.log(Level::Error, format!("Could not send message to the cluster: {why}"));
+            Err(error) => {
+                self.log(Level::Error, format!("Could not send message to the cluster: {error}"));
             }
         }
     }
@@ -254,9 +255,10 @@ impl Fencer {
         let mut names: BTreeSet<String> =
             active.filter_map(|(_, peer)| peer.name.clone()).collect();
         names.insert(engine.node_name().to_owned());
-        let known = cluster.peers().iter();
-        let known = known.filter_map(|(_, peer)| Some((peer.node?.0, peer.name.clone()?)));
-        engine.set_peer_names(known.collect());
+        let known_nodes = cluster.peers().iter();
+        let known_nodes =
+            known_nodes.filter_map(|(_, peer)| Some((peer.node?.0, peer.name.clone()?)));
+        engine.set_peer_names(known_nodes.collect());
         engine.set_peers(now, names);
     }
 
@@ -279,8 +281,8 @@ impl Fencer {
         }
         let message = match Message::parse(&received.text) {
             Ok(message) => message,
-            Err(why) => {
-                return self.log(Level::Error, format!("Dropping message from {from}: {why}"));
+            Err(error) => {
+                return self.log(Level::Error, format!("Dropping message from {from}: {error}"));
             }
         };
         if message.attr("st_op") == Some("rm_node_cache") {

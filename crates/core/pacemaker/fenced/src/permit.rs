@@ -14,13 +14,14 @@ pub(crate) fn unfenced_recovery(cib: NodeRef<'_>) -> Option<String> {
     let configuration = cib.child("configuration").filter(|_| !mutant::active("FAST-4/remove"))?;
     configuration.descendants().filter(|node| node.is_element()).find_map(|element| {
         if element.is("nvpair") {
-            // Old schemas spell names with underscores. A reference has its value elsewhere.
+            // Old schemas spell names with underscores. The value of an `id-ref` pair is not looked
+            // up, and counts as unknown.
             let name = element.attr("name")?.replace('_', "-");
             let value = element.attr("value").filter(|_| element.attr("id-ref").is_none());
-            let shown = value.unwrap_or("(unknown)");
-            return skips_fencing(&name, value).then(|| format!("{name}={shown}"));
+            let value_text = value.unwrap_or("(unknown)");
+            return skips_fencing(&name, value).then(|| format!("{name}={value_text}"));
         }
-        // Before schema 3.0, this is also an attribute of an operation.
+        // Before schema 3.0, `requires` is also an attribute of an operation.
         if let Some(value) = element.attr("requires") {
             return skips_fencing("requires", Some(value)).then(|| format!("requires={value}"));
         }
@@ -30,6 +31,8 @@ pub(crate) fn unfenced_recovery(cib: NodeRef<'_>) -> Option<String> {
     })
 }
 
+/// Whether an option, meta-attribute or parameter allows recovery without confirmed fencing.
+/// `value` is `None` if it is unknown.
 fn skips_fencing(name: &str, value: Option<&str>) -> bool {
     match name {
         "stonith-enabled" | "fencing-enabled" | "startup-fencing" => !is_true(value),

@@ -60,14 +60,14 @@ impl Job for ReadConfigJob {
 
     fn run(&self, _: &Cancel<'_>) -> Self::Outcome {
         let Self { now, utc_offset_s, patterns, .. } = *self;
-        let view = UnpackOptions {
+        let options = UnpackOptions {
             now,
             utc_offset_s,
             patterns,
             without_status: true,
             ..UnpackOptions::default()
         };
-        let cluster = Cluster::unpack_with_options(&self.cib_with_local_node(), view)?;
+        let cluster = Cluster::unpack_with_options(&self.cib_with_local_node(), options)?;
         let mut cluster = Plan::with_location_scores(cluster).into_cluster();
         let mut config = FencingConfig {
             levels: levels(self.cib.root()),
@@ -84,8 +84,8 @@ impl Job for ReadConfigJob {
 }
 
 impl ReadConfigJob {
-    /// The CIB with an entry for this node. Only a DC adds that entry, and a new node must be able
-    /// to fence before there is one.
+    /// Returns a copy of the CIB that has a `<node>` entry for this node. Only a DC adds that
+    /// entry, and a new node must be able to fence before a DC is elected.
     fn cib_with_local_node(&self) -> Document {
         let mut cib = self.cib.snapshot();
         let is_local = |node: NodeRef<'_>| {
@@ -108,7 +108,8 @@ impl ReadConfigJob {
         let sbd_ms = u32::try_from(self.sbd_timeout_ms.unwrap_or(0)).unwrap_or(u32::MAX);
         let value = cluster.options.raw(&STONITH_WATCHDOG_TIMEOUT);
         let wait_ms = pcmk_types::interval::stonith_watchdog_ms(value, sbd_ms);
-        // Pacemaker accepts equal timeouts, but only a longer wait proves the reset (FENCE-5).
+        // Double a wait that equals sbd's timeout. Pacemaker accepts equal timeouts, but only a
+        // longer wait proves the reset (FENCE-5).
         u64::from(wait_ms) * if wait_ms == sbd_ms { 2 } else { 1 }
     }
 
@@ -129,8 +130,10 @@ impl ReadConfigJob {
         }
         let id = cluster[rsc].history_name.clone().unwrap_or_else(|| cluster[rsc].id.clone());
         match self.reason_to_ignore(cluster, rsc, config.watchdog_ms) {
-            Some(why) => {
-                config.ignored_devices.push(format!("Ignoring fencing device {id} because {why}"));
+            Some(reason) => {
+                config
+                    .ignored_devices
+                    .push(format!("Ignoring fencing device {id} because {reason}"));
             }
             None => {
                 let node = cluster.node_named(&self.node_name);
@@ -142,7 +145,7 @@ impl ReadConfigJob {
                     id: id.to_string(),
                     agent: cluster[rsc].def.attr("type").unwrap_or_default().to_owned(),
                     namespace: None,
-                    // The scheduler omits the same names from the device's start.
+                    // The scheduler omits the same invalid names from the device's start action.
                     params: params
                         .iter()
                         .map(to_strings)
@@ -150,7 +153,7 @@ impl ReadConfigJob {
                         .collect(),
                     provides_unfencing: cluster[rsc]
                         .meta("provides")
-                        .is_some_and(|what| what.eq_ignore_ascii_case("unfencing")),
+                        .is_some_and(|value| value.eq_ignore_ascii_case("unfencing")),
                 });
             }
         }
@@ -162,8 +165,8 @@ impl ReadConfigJob {
             return Some("it is disabled".into());
         }
         if &*cluster[rsc].id == WATCHDOG {
-            // Locations do not apply. Without the host list, a node would assume that all nodes
-            // have a watchdog.
+            // Location constraints do not apply to the watchdog device. Every node needs its host
+            // list, and would otherwise assume that all nodes have a watchdog.
             return (watchdog_ms == 0).then(|| "watchdog fencing is disabled".into());
         }
         let score = |rsc: RscIdx| {

@@ -62,8 +62,8 @@ impl Recorded for Fencer {
     fn summarize(&self, output: &Self::Output) -> Option<String> {
         match output {
             Output::Job { id, job } => {
-                let ReadConfigJob { node_name: own, now, utc_offset_s, sbd_timeout_ms, .. } = job;
-                Some(format!("{:?}", (id, own, now, utc_offset_s, sbd_timeout_ms)))
+                let ReadConfigJob { node_name, now, utc_offset_s, sbd_timeout_ms, .. } = job;
+                Some(format!("{:?}", (id, node_name, now, utc_offset_s, sbd_timeout_ms)))
             }
             Output::Spawn(spawn) => {
                 let env = setup::without_inherited_values(&spawn.env, &spawn.env);
@@ -80,7 +80,7 @@ impl Recorded for Fencer {
 
 /// The placeholder for a parameter's value, or `None` if the value is recorded unchanged.
 fn placeholder(name: &str, value: &str, secrets: &mut Secrets) -> Option<String> {
-    // The fencer's decisions depend on the marker of a stashed secret.
+    // The marker of a CIB secret (`lrm://`) is kept, because the fencer's decisions depend on it.
     let is_kept = is_public(name) || value == agents::standard::SECRET;
     (!is_kept).then(|| format!("secret-{}", secrets.number(value.as_bytes())))
 }
@@ -103,8 +103,9 @@ fn lists_parameters(frame: &Frame) -> bool {
     frame.body.windows(START.len()).any(|bytes| bytes == START)
 }
 
-/// Whether a frame that is not XML comes from Corosync. Some of its replies and notifications pass
-/// for a Pacemaker header, but have a zero where Pacemaker's daemons put the version.
+/// Whether a frame that is not XML comes from Corosync. Some of Corosync's replies and
+/// notifications seem to have a Pacemaker header, but have a zero where Pacemaker's daemons put the
+/// version.
 fn is_from_corosync(frame: &Frame) -> bool {
     const VERSION_AT: usize = 12;
     frame.channel != edge::Channel::Request && frame.body.get(VERSION_AT) == Some(&0)
@@ -170,8 +171,8 @@ fn encode_outcome(outcome: &Outcome) -> Vec<u8> {
     let mut w = Writer::new();
     match outcome {
         Ok(config) => write_config(w.u8(1), config),
-        Err(why) => {
-            w.u8(0).text(&why.to_string());
+        Err(error) => {
+            w.u8(0).text(&error.to_string());
         }
     }
     w.finish()
@@ -271,9 +272,9 @@ fn read_optional(r: &mut Reader<'_>) -> Result<Option<String>, Malformed> {
 
 fn read_config(r: &mut Reader<'_>) -> Result<FencingConfig, Malformed> {
     let devices = read_list(r, |r| {
-        let (id, agent, unfences) = (text(r)?, text(r)?, r.u8("a flag")? != 0);
+        let (id, agent, provides_unfencing) = (text(r)?, text(r)?, r.u8("a flag")? != 0);
         let (namespace, params) = (read_optional(r)?, read_list(r, read_pair)?);
-        Ok(DeviceDefinition { id, agent, namespace, params, provides_unfencing: unfences })
+        Ok(DeviceDefinition { id, agent, namespace, params, provides_unfencing })
     })?;
     let levels = read_list(r, |r| {
         let target = match &read_list::<_, Vec<String>>(r, text)?[..] {
@@ -360,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_is_left_out() {
+    fn an_unparsable_message_is_omitted() {
         let text = format!("<attributes passwd='{SECRET}'");
         let frame =
             Codec::default().event(1, messaging::ipc::Flags::NONE, text.as_bytes()).expect("short");
@@ -389,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn a_configuration_comes_back() {
+    fn a_configuration_survives_a_round_trip() {
         let text = |text: &str| text.to_owned();
         let device = |passwd: &str| DeviceDefinition {
             id: text("f"),

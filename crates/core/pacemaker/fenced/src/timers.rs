@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_deadline_for_each_the_earliest_first() {
+    fn rearming_replaces_a_deadline_and_the_earliest_expires_first() {
         let mut timers = Timers::default();
         timers.arm('a', Mono(5));
         timers.arm('b', Mono(3));

@@ -51,8 +51,9 @@ pub(crate) fn expression(
         ));
         return ReturnCode::UNPACK_ERROR;
     };
-    // As an undefined attribute it would pass "ne", and a ban that Pacemaker 2.1.5 never
-    // applied would stop the resource on every node.
+    // The expression fails outright. If `#role` were treated as an undefined attribute it would
+    // pass "ne", and a ban that Pacemaker 2.1.5 never applied would stop the resource on every
+    // node.
     if attribute == "#role" && !input.feature_set.ignores_invalid_input() {
         findings.warn(format!(
             "Treating expression {id} as not passing because #role is not supported (set the \
@@ -109,19 +110,19 @@ fn id_for_messages<'d>(element: NodeRef<'d>, findings: &mut Findings) -> &'d str
 
 fn comparison(element: NodeRef<'_>, id: &str, findings: &mut Findings) -> Option<Comparison> {
     let operation = element.attr("operation");
-    let named = |text: &str| {
+    let parse = |text: &str| {
         let found = COMPARISONS.iter().find(|(name, _)| text.eq_ignore_ascii_case(name));
         found.map(|(_, comparison)| *comparison)
     };
-    let known = operation.and_then(named);
-    if known.is_none() {
+    let comparison = operation.and_then(parse);
+    if comparison.is_none() {
         let reason = match operation {
             None => "it has no operation".to_string(),
             Some(text) => format!("'{text}' is not a valid operation"),
         };
         findings.error(format!("Treating expression {id} as not passing because {reason}"));
     }
-    known
+    comparison
 }
 
 /// The value to compare with: a literal, a resource parameter or a meta-attribute, as
@@ -196,8 +197,8 @@ fn type_of(
             | Comparison::NotEqual => ValueType::Text,
         };
     };
-    let known = TYPES.iter().find(|(known, _)| name.eq_ignore_ascii_case(known));
-    known.map_or_else(
+    let entry = TYPES.iter().find(|(entry, _)| name.eq_ignore_ascii_case(entry));
+    entry.map_or_else(
         || {
             findings.warn(format!(
                 "Non-empty node attribute values will be treated as equal for expression {id} \
@@ -205,11 +206,12 @@ fn type_of(
             ));
             ValueType::Unknown
         },
-        |(_, known)| *known,
+        |(_, entry)| *entry,
     )
 }
 
-/// A missing value equals only another missing value, and fails every ordering comparison.
+/// Compares an attribute's value with the reference value, and returns `OK` if the comparison
+/// holds. A missing value equals only another missing value, and fails every ordering comparison.
 fn apply_comparison(
     comparison: Comparison,
     actual: Option<&str>,

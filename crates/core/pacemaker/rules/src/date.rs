@@ -46,7 +46,7 @@ struct DateExpression<'d, 'f> {
     id: &'d str,
     input: &'f RuleInput<'f>,
     findings: &'f mut Findings,
-    /// A part is invalid, and the feature set does not allow skipping it.
+    /// Whether a part is invalid and the feature set does not allow skipping it.
     is_rejected: bool,
 }
 
@@ -210,6 +210,7 @@ impl DateExpression<'_, '_> {
         time
     }
 
+    /// Reports an invalid part, and marks the expression as rejected if the feature set is strict.
     fn reject(&mut self, defect: &str, workaround: String) {
         self.is_rejected |= self.findings.rejects(self.input, self.element, defect, workaround);
     }

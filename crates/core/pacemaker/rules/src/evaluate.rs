@@ -113,7 +113,8 @@ impl Evaluator<'_> {
         (!self.findings.rejects(self.input, rule, &defect, workaround)).then_some(false)
     }
 
-    /// Older feature sets only warn about a missing ID, when they evaluate the element.
+    /// Returns true, and reports an error, if the element has no ID and the feature set requires
+    /// one. Older feature sets only warn about a missing ID, when they evaluate the element.
     fn rejects_missing_id(&mut self, element: NodeRef<'_>) -> bool {
         let is_rejected = self.input.feature_set.ignores_invalid_input()
             && element.xml_id().is_none_or(str::is_empty);

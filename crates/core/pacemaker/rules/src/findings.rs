@@ -22,7 +22,7 @@ pub struct ConfigIssue {
     pub text: String,
 }
 
-/// Accumulates over any number of evaluations.
+/// The configuration problems and the next change time, accumulated over any number of evaluations.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Findings {
     /// The earliest known time at which the result of an evaluated rule changes [RULE-6].
@@ -74,5 +74,5 @@ impl Findings {
     }
 }
 
-/// Further problems are dropped.
+/// The limit of recorded problems. Further problems are dropped.
 const MAX_ISSUES: usize = 1000;

@@ -96,28 +96,28 @@ impl AlertInvocation {
 pub fn alert_invocations(
     alerts: &[Alert],
     event: &Event<'_>,
-    moment: &Timestamp<'_>,
+    timestamp: &Timestamp<'_>,
 ) -> Vec<AlertInvocation> {
     if event.is_expected_probe() {
         return Vec::new();
     }
     let variables = event.variables();
     let selected = alerts.iter().filter(|alert| event.is_selected_by(alert));
-    selected.map(|alert| build_invocation(alert, &variables, moment)).collect()
+    selected.map(|alert| build_invocation(alert, &variables, timestamp)).collect()
 }
 
 fn build_invocation(
     alert: &Alert,
     event_variables: &[(&'static str, String)],
-    moment: &Timestamp<'_>,
+    timestamp: &Timestamp<'_>,
 ) -> AlertInvocation {
     let mut all = event_variables.to_vec();
     all.push(("recipient", alert.recipient.clone().unwrap_or_default()));
-    if let Some(text) = format_timestamp(&alert.timestamp_format, moment) {
+    if let Some(text) = format_timestamp(&alert.timestamp_format, timestamp) {
         all.push(("timestamp", text));
     }
-    all.push(("timestamp_epoch", moment.time.epoch_s().to_string()));
-    all.push(("timestamp_usec", format!("{:06}", moment.microseconds)));
+    all.push(("timestamp_epoch", timestamp.time.epoch_s().to_string()));
+    all.push(("timestamp_usec", format!("{:06}", timestamp.microseconds)));
     // Each variable is also set with `CRM_notify_`, the prefix before Pacemaker 1.1.15.
     let mut variables: Vec<(String, String)> = all
         .into_iter()
@@ -143,12 +143,12 @@ impl Event<'_> {
 
     /// Whether an alert's filter selects this event.
     pub fn is_selected_by(&self, alert: &Alert) -> bool {
-        let selection = &alert.filter;
+        let filter = &alert.filter;
         match self {
-            Self::Node { .. } => selection.nodes,
-            Self::Fencing { .. } => selection.fencing,
-            Self::Resource(_) => selection.resources,
-            Self::Attribute { name, .. } => match &selection.attributes {
+            Self::Node { .. } => filter.nodes,
+            Self::Fencing { .. } => filter.fencing,
+            Self::Resource(_) => filter.resources,
+            Self::Attribute { name, .. } => match &filter.attributes {
                 AttributeFilter::None => false,
                 AttributeFilter::All => true,
                 AttributeFilter::Named(names) => names.iter().any(|listed| listed == name),
@@ -229,7 +229,7 @@ mod tests {
         let doc = Document::parse(text.as_bytes()).expect("XML");
         let time = Time::from_epoch(MOMENT_S);
         let list = unpack(doc.root(), &RuleInput::at(time), &mut Findings::default());
-        let moment = Timestamp { time, microseconds: 42, zone: "UTC" };
+        let timestamp = Timestamp { time, microseconds: 42, zone: "UTC" };
         let line = |order: AlertInvocation| {
             let shown = order.variables.iter().filter(|(name, _)| !name.starts_with("CRM_notify_"));
             let shown: Vec<String> = shown
@@ -239,7 +239,7 @@ mod tests {
                 .collect();
             format!("{} {} {}: {}", order.id, order.path, order.timeout_ms, shown.join(" "))
         };
-        alert_invocations(&list, event, &moment).into_iter().map(line).collect()
+        alert_invocations(&list, event, &timestamp).into_iter().map(line).collect()
     }
 
     const START: ResourceResult<'_> = ResourceResult {
@@ -256,7 +256,7 @@ mod tests {
     };
 
     #[test]
-    fn what_agents_are_told() {
+    fn each_event_kind_sets_its_variables() {
         let plain = "<alert id='a' path='/a'/>";
         let suffix = "version=2.1.9 recipient= timestamp=22:13:20.000042 \
                       timestamp_epoch=1700000000 timestamp_usec=000042";
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn of_probes_as_expected_nobody_is_told() {
+    fn expected_probe_results_cause_no_alert() {
         let probe = |exit, expected, interval_ms| {
             let result =
                 ResourceResult { action: &Task::Monitor, exit, expected, interval_ms, ..START };
@@ -320,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn variables_of_the_configuration_stand_last() {
+    fn configured_variables_come_last() {
         let own = "<alert id='a' path='/a'><instance_attributes id='i'>
             <nvpair id='1' name='CRM_alert_desc' value='mine'/></instance_attributes>
             <recipient id='r' value='me@here'/></alert>";
@@ -334,8 +334,8 @@ mod tests {
         let doc = Document::parse(b"<alerts><alert id='a' path='/a'/></alerts>").expect("XML");
         let time = Time::from_epoch(MOMENT_S);
         let list = unpack(doc.root(), &RuleInput::at(time), &mut Findings::default());
-        let moment = Timestamp { time, microseconds: 0, zone: "UTC" };
-        let orders = alert_invocations(&list, &Event::Resource(START), &moment);
+        let timestamp = Timestamp { time, microseconds: 0, zone: "UTC" };
+        let orders = alert_invocations(&list, &Event::Resource(START), &timestamp);
         let has = |name: &str| orders[0].variables.iter().any(|(known, _)| known == name);
         assert!(has("CRM_alert_rsc") && has("CRM_notify_rsc"));
         assert_eq!(orders[0].variables.len(), 2 * 15);

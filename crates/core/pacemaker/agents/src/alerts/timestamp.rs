@@ -5,7 +5,7 @@ use pcmk_types::time::{MONTH_NAMES, Time, WEEKDAY_NAMES};
 /// The time of an event.
 #[derive(Clone, Copy, Debug)]
 pub struct Timestamp<'a> {
-    /// In local time.
+    /// The date and time of day, in the local time zone.
     pub time: Time,
     /// The fraction of the second, below 1,000,000.
     pub microseconds: u32,
@@ -30,7 +30,7 @@ pub fn zone_abbreviation(time: Time, name: Option<ZoneName>) -> String {
     })
 }
 
-/// As in Pacemaker, a longer timestamp is omitted.
+/// The maximum length of a formatted timestamp. As in Pacemaker, a longer one is omitted.
 const MAX_BYTES: usize = 127;
 
 /// Formats a timestamp as `strftime` does in the C locale. In addition, `%N` with a width gives
@@ -46,12 +46,12 @@ const MAX_BYTES: usize = 127;
 /// let text = format_timestamp("%Y-%m-%d,%H:%M:%S.%02N", &moment);
 /// assert_eq!(text.unwrap(), "1970-01-01,00:00:00.12");
 /// ```
-pub fn format_timestamp(format: &str, moment: &Timestamp<'_>) -> Option<String> {
+pub fn format_timestamp(format: &str, timestamp: &Timestamp<'_>) -> Option<String> {
     let mut text = String::new();
     let mut rest = format;
     while let Some((plain, spec)) = rest.split_once('%') {
         text.push_str(plain);
-        rest = append_conversion(spec, moment, &mut text);
+        rest = append_conversion(spec, timestamp, &mut text);
         if text.len() > MAX_BYTES {
             return None;
         }
@@ -62,12 +62,12 @@ pub fn format_timestamp(format: &str, moment: &Timestamp<'_>) -> Option<String> 
 
 /// Appends the conversion at the start of `spec`, which follows a `%`, and returns the rest of the
 /// format.
-fn append_conversion<'f>(spec: &'f str, moment: &Timestamp<'_>, text: &mut String) -> &'f str {
+fn append_conversion<'f>(spec: &'f str, timestamp: &Timestamp<'_>, text: &mut String) -> &'f str {
     let digits = spec.bytes().take_while(u8::is_ascii_digit).count();
     let (width, from_letter) = spec.split_at(digits);
     if let Some(rest) = from_letter.strip_prefix('N') {
         let digit_count = width.parse().unwrap_or(if width.is_empty() { 0 } else { 6 }).min(6);
-        text.push_str(&format!("{:06}", moment.microseconds % 1_000_000)[..digit_count]);
+        text.push_str(&format!("{:06}", timestamp.microseconds % 1_000_000)[..digit_count]);
         return rest;
     }
     let from_width = spec.trim_start_matches(['_', '-', '0', '^', '#']);
@@ -90,15 +90,15 @@ fn append_conversion<'f>(spec: &'f str, moment: &Timestamp<'_>, text: &mut Strin
         _ => true,
     });
     let unknown = || Field::Text(format!("%{}", &spec[..spec.len() - rest.len()]));
-    let written =
-        padding.write(letter.and_then(|letter| field(letter, moment)).unwrap_or_else(unknown));
+    let padded =
+        padding.write(letter.and_then(|letter| field(letter, timestamp)).unwrap_or_else(unknown));
     let swaps_case = flags.contains('#');
     text.push_str(&match letter {
-        Some('P') => written,
-        Some('p' | 'Z') if swaps_case => written.to_ascii_lowercase(),
-        Some('a' | 'A' | 'b' | 'B' | 'h') if swaps_case => written.to_ascii_uppercase(),
-        _ if flags.contains('^') => written.to_ascii_uppercase(),
-        _ => written,
+        Some('P') => padded,
+        Some('p' | 'Z') if swaps_case => padded.to_ascii_lowercase(),
+        Some('a' | 'A' | 'b' | 'B' | 'h') if swaps_case => padded.to_ascii_uppercase(),
+        _ if flags.contains('^') => padded.to_ascii_uppercase(),
+        _ => padded,
     });
     rest
 }
@@ -151,8 +151,8 @@ fn name(all: &'static [&'static str], at: usize, letters: usize) -> Field {
     Field::Text(name.chars().take(letters).collect())
 }
 
-fn field(letter: char, moment: &Timestamp<'_>) -> Option<Field> {
-    let time = moment.time;
+fn field(letter: char, timestamp: &Timestamp<'_>) -> Option<Field> {
+    let time = timestamp.time;
     let (year, month, day) = time.gregorian();
     let (hour, minute, second) = time.time_of_day();
     let (_, day_of_year) = time.ordinal();
@@ -162,7 +162,7 @@ fn field(letter: char, moment: &Timestamp<'_>) -> Option<Field> {
     let weekday_at = usize::try_from(weekday).unwrap_or(0);
     let clock_hour = if hour % 12 == 0 { 12 } else { hour % 12 };
     let composite =
-        |parts: &str| Some(Field::Text(format_timestamp(parts, moment).unwrap_or_default()));
+        |parts: &str| Some(Field::Text(format_timestamp(parts, timestamp).unwrap_or_default()));
     Some(match letter {
         '%' => Field::Text("%".into()),
         'n' => Field::Text("\n".into()),
@@ -195,7 +195,7 @@ fn field(letter: char, moment: &Timestamp<'_>) -> Option<Field> {
         'y' => zero_padded(year.rem_euclid(100), 2),
         'Y' => zero_padded(year, 1),
         'z' => Field::Offset(time.offset_s()),
-        'Z' => Field::Text(moment.zone.to_owned()),
+        'Z' => Field::Text(timestamp.zone.to_owned()),
         'c' => return composite("%a %b %e %H:%M:%S %Y"),
         'D' | 'x' => return composite("%m/%d/%y"),
         'F' => return composite("%Y-%m-%d"),
@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_long_is_not_written() {
+    fn an_overlong_timestamp_is_omitted() {
         assert_eq!(format_timestamp(&"x".repeat(127), &moment()).map(|text| text.len()), Some(127));
         assert_eq!(format_timestamp(&"x".repeat(128), &moment()), None);
         assert_eq!(format_timestamp("%999999999d", &moment()), None);

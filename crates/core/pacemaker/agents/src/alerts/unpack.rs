@@ -22,7 +22,7 @@ pub struct Alert {
     /// The recipient's `value`, which only the agent interprets.
     pub recipient: Option<String>,
     pub filter: EventFilter,
-    /// Always greater than 0.
+    /// The agent's timeout, which is always greater than 0.
     pub timeout_ms: u32,
     /// See [`crate::alerts::format_timestamp`].
     pub timestamp_format: String,
@@ -100,8 +100,8 @@ impl Alert {
         if let Some(value) = meta.get("timestamp-format") {
             self.timestamp_format = (*value).to_owned();
         }
-        if let Some(selection) = element.child("select").and_then(parse_filter) {
-            self.filter = selection;
+        if let Some(filter) = element.child("select").and_then(parse_filter) {
+            self.filter = filter;
         }
         true
     }
@@ -167,9 +167,9 @@ pub fn unpack(
 }
 
 fn warn(findings: &mut Findings, text: String) {
-    let complaint = ConfigIssue { severity: Severity::Warning, text };
-    if !findings.issues.contains(&complaint) {
-        findings.issues.push(complaint);
+    let issue = ConfigIssue { severity: Severity::Warning, text };
+    if !findings.issues.contains(&issue) {
+        findings.issues.push(issue);
     }
 }
 
@@ -188,9 +188,9 @@ fn parse_filter(select: NodeRef<'_>) -> Option<EventFilter> {
             "select_fencing" => filter.fencing = true,
             "select_resources" => filter.resources = true,
             "select_attributes" => {
-                let named = kind.elements().filter(|child| child.is("attribute"));
+                let attributes = kind.elements().filter(|child| child.is("attribute"));
                 let names: Vec<String> =
-                    named.filter_map(|child| child.attr("name")).map(str::to_owned).collect();
+                    attributes.filter_map(|child| child.attr("name")).map(str::to_owned).collect();
                 filter.attributes = if names.is_empty() {
                     AttributeFilter::All
                 } else {
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_enabled_or_lacks_something_is_left_out() {
+    fn disabled_and_incomplete_alerts_are_skipped() {
         let (list, findings) = read(
             "<alerts><alert id='a' path='/a'><meta_attributes id='m'>
                <nvpair id='n' name='enabled' value='false'/></meta_attributes>

@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn agents_are_told_what_is_theirs() {
+    fn fencer_parameters_are_not_passed_to_the_agent() {
         let all = DeviceSupport::REBOOT | DeviceSupport::PLUG | DeviceSupport::PORT;
         assert_eq!(input(&[("ip", "x")], all, "reboot"), "action=reboot nodename=n1 port=n1 ip=x");
         assert_eq!(input(&[], DeviceSupport::PLUG, "reboot"), "action=off nodename=n1 plug=n1");
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn an_agent_that_has_not_described_itself_reads_both_words() {
+    fn an_agent_without_metadata_gets_port_and_plug() {
         let def = DeviceDefinition {
             id: "f".into(),
             agent: "fence_x".into(),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-/// Further targets in a list are ignored.
+/// The limit of targets that are read from one list. Further targets are ignored.
 const MAX_TARGETS: usize = 100_000;
 
 /// The entries of a list that is separated by semicolons or white space.

@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn agents_describe_themselves() {
+    fn capabilities_are_read_from_metadata() {
         let text = "<resource-agent><parameters><parameter name='plug'/><parameter name='nodeid'/>\
             </parameters><actions><action name='on' automatic='1' on_target='1'/><action name='off'/>\
             <action name='reboot'/><action name='list'/><action name='status'/></actions></resource-agent>";

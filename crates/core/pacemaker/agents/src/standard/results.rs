@@ -6,7 +6,7 @@ use sansio::edge::{ChildEvent, ChildOutput};
 
 use super::{Outcome, REASON_PREFIX, Standard};
 
-/// Longer exit reasons are truncated.
+/// The maximum length of an exit reason. Longer ones are truncated.
 const MAX_REASON_BYTES: usize = 128;
 
 /// The properties of an action that affect the interpretation of its result.
@@ -180,9 +180,9 @@ fn signal_name(signal: i32) -> String {
 /// The process ID and the output of an agent, if it was started.
 pub fn output_of(event: &ChildEvent) -> Option<&ChildOutput> {
     match event {
-        ChildEvent::Exited { output: said, .. }
-        | ChildEvent::Signalled { output: said, .. }
-        | ChildEvent::TimedOut { output: said } => Some(said),
+        ChildEvent::Exited { output, .. }
+        | ChildEvent::Signalled { output, .. }
+        | ChildEvent::TimedOut { output } => Some(output),
         ChildEvent::SpawnFailed { .. } | ChildEvent::NoSecret { .. } => None,
     }
 }
@@ -267,7 +267,7 @@ mod tests {
 
     #[cfg(debug_assertions)]
     #[test]
-    fn lies_about_ends_are_found() {
+    fn mutants_are_detected() {
         for mutant in ["EXE-4/remove", "EXE-4/weaken"] {
             sansio::mutant::set(Some(mutant));
             let found = std::panic::catch_unwind(assert_only_exit_0_succeeds).is_err();

@@ -67,7 +67,7 @@ pub fn recover(output: &[u8]) -> Result<Recovered, MetadataError> {
             Some(Token::End(name)) => tree.end(name),
             Some(Token::Text(text)) => tree.text.push_str(&text),
             None => {
-                tree.repaired("it ends inside an element");
+                tree.note_repair("it ends inside an element");
                 tree.close_to(0);
             }
         }
@@ -140,18 +140,19 @@ impl<'a> Tree<'a> {
         if DESCRIPTIONS.contains(&current) && !name.to_ascii_lowercase().contains("desc") {
             return self.text.push_str(&format!("</{name}>"));
         }
-        self.repaired("an end tag matches no start tag");
+        self.note_repair("an end tag matches no start tag");
         if self.open.len() > 1 && !CONTAINERS.contains(&current) {
             self.close_to(self.open.len() - 1);
         }
     }
 
-    /// Makes a list the innermost open element, wherever its item was found.
+    /// Makes the list `name` (`parameters` or `actions`) the innermost open element, so that an
+    /// item is added to its list even if it appears elsewhere.
     fn enter_list(&mut self, name: &'a str) {
         if self.open.get(1).is_some_and(|(_, open)| *open == name) {
             self.close_unclosed_to(2);
         } else {
-            self.repaired("a parameter or action is outside its list");
+            self.note_repair("a parameter or action is outside its list");
             self.close_to(1);
             self.open_list(name);
         }
@@ -173,9 +174,9 @@ impl<'a> Tree<'a> {
         for (name, value) in &tag.attributes {
             // libxml2 keeps the first of two attributes with the same name.
             if self.document.node(id).attr(name).is_some() {
-                self.repaired("an attribute is repeated");
+                self.note_repair("an attribute is repeated");
             } else if self.document.set_attr(id, name, value).is_err() {
-                self.repaired("an attribute is invalid");
+                self.note_repair("an attribute is invalid");
             }
         }
     }
@@ -183,7 +184,7 @@ impl<'a> Tree<'a> {
     /// Closes elements whose end tags are missing, until `depth` elements are open.
     fn close_unclosed_to(&mut self, depth: usize) {
         if self.open.len() > depth {
-            self.repaired("an element is not closed");
+            self.note_repair("an element is not closed");
             self.close_to(depth);
         }
     }
@@ -201,7 +202,7 @@ impl<'a> Tree<'a> {
         }
     }
 
-    fn repaired(&mut self, what: &'static str) {
-        self.repair.get_or_insert(what);
+    fn note_repair(&mut self, defect: &'static str) {
+        self.repair.get_or_insert(defect);
     }
 }

@@ -90,7 +90,7 @@ impl<'a> Scanner<'a> {
         if is_tag {
             return Some(Token::Start(self.tag()));
         }
-        self.repaired("text contains a '<'");
+        self.note_repair("text contains a '<'");
         Some(Token::Text("<".to_owned()))
     }
 
@@ -115,7 +115,7 @@ impl<'a> Scanner<'a> {
                 return tag;
             }
             let Some(next) = self.rest.chars().next().filter(|c| *c != '<') else {
-                self.repaired("a tag is not terminated");
+                self.note_repair("a tag is not terminated");
                 return tag;
             };
             tag.is_empty = next == '/';
@@ -127,7 +127,7 @@ impl<'a> Scanner<'a> {
                 let value = self.value().replace(['\t', '\n'], " ");
                 tag.attributes.push((name, self.unescape(&value)));
             } else {
-                self.repaired("an attribute has no value");
+                self.note_repair("an attribute has no value");
             }
         }
     }
@@ -135,7 +135,7 @@ impl<'a> Scanner<'a> {
     /// Reads an attribute value, which may lack one or both of its quotes.
     fn value(&mut self) -> &'a str {
         let Some(quote) = self.rest.chars().next().filter(|c| matches!(c, '"' | '\'')) else {
-            self.repaired("an attribute value is not quoted");
+            self.note_repair("an attribute value is not quoted");
             let start = self.rest;
             let word = self.take_while(|c| !c.is_whitespace() && c != '>' && c != '<');
             let word = word.trim_end_matches('/');
@@ -152,7 +152,7 @@ impl<'a> Scanner<'a> {
             return &inner[..end];
         }
         // The next element has begun, so the value ended with its own tag.
-        self.repaired("an attribute value is not terminated");
+        self.note_repair("an attribute value is not terminated");
         let value = inner[..end].split('>').next().unwrap_or_default().trim_end_matches(['/', ' ']);
         self.rest = &inner[value.len()..];
         value
@@ -171,7 +171,7 @@ impl<'a> Scanner<'a> {
                     plain.push_str(rest);
                 }
                 None => {
-                    self.repaired("an '&' does not start a known entity");
+                    self.note_repair("an '&' does not start a known entity");
                     plain.push('&');
                     plain.push_str(part);
                 }
@@ -193,8 +193,8 @@ impl<'a> Scanner<'a> {
         taken
     }
 
-    fn repaired(&mut self, what: &'static str) {
-        self.repair.get_or_insert(what);
+    fn note_repair(&mut self, defect: &'static str) {
+        self.repair.get_or_insert(defect);
     }
 }
 

@@ -56,9 +56,9 @@ impl Sessions {
     pub(super) fn on_blocked(&self, conn: Conn, out: &mut Outputs) {
         if self.by_conn.contains_key(&conn) {
             let label = self.label(conn);
-            let why = "it is not reading its messages".to_owned();
-            log(out, Level::Warning, format!("Evicting client {label}: {why}"));
-            out.push(Output::Close { conn, why });
+            let reason = "it is not reading its messages".to_owned();
+            log(out, Level::Warning, format!("Evicting client {label}: {reason}"));
+            out.push(Output::Close { conn, why: reason });
         }
     }
 
@@ -72,18 +72,18 @@ impl Sessions {
     ) -> Option<ClientRequest> {
         let text = match self.clients.request(conn, frame) {
             Ok(text) => text,
-            Err(why) => {
+            Err(error) => {
                 let text =
-                    format!("Could not read message from client {}: {why}", self.label(conn));
+                    format!("Could not read message from client {}: {error}", self.label(conn));
                 log(out, Level::Warning, text);
                 return None;
             }
         };
         match Message::parse(&text.text) {
             Ok(message) => self.on_request(conn, &text, message, out),
-            Err(why) => {
+            Err(error) => {
                 let label = self.label(conn);
-                log(out, Level::Warning, format!("Invalid XML from client {label}: {why}"));
+                log(out, Level::Warning, format!("Invalid XML from client {label}: {error}"));
                 self.acknowledge(conn, &text, "nack", ExitCode::PROTOCOL, out);
                 None
             }
@@ -116,7 +116,7 @@ impl Sessions {
     fn on_request(
         &mut self,
         conn: Conn,
-        text: &IpcMessage,
+        request: &IpcMessage,
         message: Message,
         out: &mut Outputs,
     ) -> Option<ClientRequest> {
@@ -134,17 +134,17 @@ impl Sessions {
             Some("register") => {
                 let mut reply = Message::new("reply");
                 reply.set("st_op", "register").set("st_clientid", &client.id);
-                self.respond(conn, text.id, &reply.to_xml(), out);
+                self.respond(conn, request.id, &reply.to_xml(), out);
                 None
             }
             Some("st_notify") => {
                 session.update_subscriptions(&message);
-                self.acknowledge(conn, text, "ack", ExitCode::OK, out);
+                self.acknowledge(conn, request, "ack", ExitCode::OK, out);
                 None
             }
             _ => {
                 if message.number("st_callopt") & options::SYNC != 0 {
-                    session.pending_request = Some(text.id);
+                    session.pending_request = Some(request.id);
                 }
                 Some(ClientRequest::Engine(client, message))
             }
@@ -155,21 +155,21 @@ impl Sessions {
     fn acknowledge(
         &mut self,
         conn: Conn,
-        text: &IpcMessage,
+        request: &IpcMessage,
         tag: &str,
         status: ExitCode,
         out: &mut Outputs,
     ) {
-        if let Some(ack) = acknowledgement(text.flags, tag, "fencer", None, status) {
-            self.respond(conn, text.id, &ack, out);
+        if let Some(ack) = acknowledgement(request.flags, tag, "fencer", None, status) {
+            self.respond(conn, request.id, &ack, out);
         }
     }
 
     fn respond(&mut self, conn: Conn, id: i32, text: &str, out: &mut Outputs) {
         match self.clients.response(conn, id, Flags::NONE, text.as_bytes()) {
             Ok(frame) => out.push(Output::Frame { conn, frame }),
-            Err(why) => {
-                let text = format!("Could not send reply to client {}: {why}", self.label(conn));
+            Err(error) => {
+                let text = format!("Could not send reply to client {}: {error}", self.label(conn));
                 log(out, Level::Error, text);
             }
         }
@@ -182,7 +182,7 @@ impl Sessions {
                     out.push(Output::Frame { conn: *conn, frame: frame.clone() });
                 }
             }
-            Err(why) => log(out, Level::Error, format!("Could not notify clients: {why}")),
+            Err(error) => log(out, Level::Error, format!("Could not notify clients: {error}")),
         }
     }
 

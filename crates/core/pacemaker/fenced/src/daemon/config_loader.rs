@@ -8,7 +8,8 @@ use super::{Outputs, log};
 use crate::engine::{Engine, FencingConfig};
 use crate::read_config::{ReadConfigError, ReadConfigJob};
 
-/// At most one job runs at a time. Changes during a job cause one further job.
+/// Schedules the jobs that read the configuration. At most one job runs at a time, and changes
+/// during a job cause one further job.
 #[derive(Default)]
 pub(super) struct ConfigLoader {
     patterns: Option<&'static dyn sched_model::RegexMatcher>,
@@ -28,9 +29,9 @@ impl ConfigLoader {
         self.is_outdated = true;
     }
 
-    /// Whether a job is needed and can start now. The caller must then call
-    /// [`ConfigLoader::start`] if it has a CIB.
-    pub(super) fn take_due(&mut self) -> bool {
+    /// Returns whether the configuration has changed and no job is running, and if so clears
+    /// `is_outdated`. The caller must then call [`ConfigLoader::start`] if it has a CIB.
+    pub(super) fn take_pending_reload(&mut self) -> bool {
         !self.job.is_busy() && std::mem::take(&mut self.is_outdated)
     }
 
@@ -75,9 +76,9 @@ impl ConfigLoader {
                     log(out, Level::Info, line);
                 }
             }
-            Err(why) => {
+            Err(error) => {
                 let text = format!(
-                    "Keeping the current fence devices because the CIB could not be read: {why}"
+                    "Keeping the current fence devices because the CIB could not be read: {error}"
                 );
                 log(out, Level::Error, text);
             }

@@ -118,7 +118,7 @@ fn members_of_the_group_change_no_devices() {
 }
 
 #[test]
-fn who_wants_to_know_is_told() {
+fn subscribed_clients_are_notified() {
     let mut harness = Harness::new();
     let subscription = "<stonith_command t='stonith-ng' st_op='st_notify' \
                 st_notify_activate='st_device_register'/>";
@@ -135,7 +135,7 @@ fn who_wants_to_know_is_told() {
 }
 
 #[test]
-fn what_is_no_xml_is_refused() {
+fn invalid_xml_is_rejected() {
     let mut harness = Harness::new();
     for text in ["", "<", "<a><b></a>", "garbage", "<a/><b/>"] {
         let received = harness.send(ROOT, text);
@@ -148,7 +148,7 @@ fn what_is_no_xml_is_refused() {
 }
 
 #[test]
-fn who_does_not_read_is_left() {
+fn a_blocked_client_is_evicted() {
     let mut harness = Harness::new();
     harness.fencer.handle(NOW, Input::Blocked(MEMBER));
     let outputs: Vec<_> = std::iter::from_fn(|| harness.fencer.poll_output()).collect();

@@ -21,18 +21,22 @@ pub(super) struct WatchdogFile {
 }
 
 impl WatchdogFile {
-    /// Reads the file on the first call, and afterwards rewrites it if it differs from `known`.
-    pub(super) fn sync(&mut self, known: &BTreeMap<String, bool>, out: &mut Outputs) {
+    /// Reads the file on the first call, and afterwards rewrites it if it differs from `watchdogs`.
+    pub(super) fn sync(&mut self, watchdogs: &BTreeMap<String, bool>, out: &mut Outputs) {
         if self.is_busy {
             return;
         }
         let steps = match &mut self.stored {
             None => vec![FileStep::Read { name: FILE.into(), max: MAX_FILE_BYTES }],
-            Some(stored) if stored == known => return,
+            Some(stored) if stored == watchdogs => return,
             Some(stored) => {
-                stored.clone_from(known);
+                stored.clone_from(watchdogs);
                 vec![
-                    FileStep::Create { name: TEMPORARY.into(), mode: 0o644, bytes: encode(known) },
+                    FileStep::Create {
+                        name: TEMPORARY.into(),
+                        mode: 0o644,
+                        bytes: encode(watchdogs),
+                    },
                     FileStep::Rename { from: TEMPORARY.into(), to: FILE.into() },
                     FileStep::SyncDirectory,
                 ]
@@ -69,14 +73,15 @@ impl WatchdogFile {
     }
 }
 
-fn encode(known: &BTreeMap<String, bool>) -> Vec<u8> {
+fn encode(watchdogs: &BTreeMap<String, bool>) -> Vec<u8> {
     let line = |(node, is_armed): (&String, &bool)| {
         format!("{node} {}\n", if *is_armed { "yes" } else { "no" }).into_bytes()
     };
-    known.iter().flat_map(line).collect()
+    watchdogs.iter().flat_map(line).collect()
 }
 
-/// Any value other than `yes` counts as no watchdog, so a truncated line is harmless.
+/// Parses the file's `NODE yes|no` lines. Any value other than `yes` counts as no watchdog, so a
+/// truncated line is harmless.
 fn decode(bytes: &[u8]) -> BTreeMap<String, bool> {
     let text = String::from_utf8_lossy(bytes);
     let pairs = text.lines().filter_map(|line| line.split_once(' '));
@@ -86,6 +91,6 @@ fn decode(bytes: &[u8]) -> BTreeMap<String, bool> {
 #[cfg(test)]
 #[test]
 fn the_file_has_a_line_for_each_node() {
-    let known = decode(b"N1 yes\ndamaged\nn2 no\nn3 ye");
-    assert_eq!(encode(&known), b"n1 yes\nn2 no\nn3 no\n");
+    let watchdogs = decode(b"N1 yes\ndamaged\nn2 no\nn3 ye");
+    assert_eq!(encode(&watchdogs), b"n1 yes\nn2 no\nn3 no\n");
 }

@@ -21,7 +21,8 @@ const FIRST_CONFIG_TIMEOUT: Duration = Duration::from_secs(5);
 /// The limit of fencing requests that wait for the first configuration.
 const MAX_DEFERRED_REQUESTS: usize = 100;
 
-/// How current the engine's configuration is. By default nothing is awaited, as without a CIB.
+/// Tracks whether the configuration is being read, and the requests that wait for it. In the
+/// default state nothing waits, which suits a fencer without a CIB.
 #[derive(Debug, Default)]
 pub(super) struct ConfigState {
     is_reading: bool,
@@ -103,8 +104,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Replaces the topology if the CIB's levels have changed. Until then, the levels that
-    /// clients registered stay in effect.
+    /// Replaces the topology if the CIB's levels have changed. Otherwise the levels that clients
+    /// have registered stay in effect.
     fn apply_cib_levels(&mut self, levels: &[TopologyLevel]) {
         if self.config.cib_levels == levels {
             return;

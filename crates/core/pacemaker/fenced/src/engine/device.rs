@@ -77,7 +77,7 @@ impl Device {
         Self { host_list, host_map, def, ..Self::default() }
     }
 
-    /// Takes over the registrations and the queued commands of the device's previous definition.
+    /// Copies the registrations and the queued commands from the device's previous definition.
     pub(crate) fn inherit(&mut self, previous: Self) {
         (self.from_cib, self.from_client) = (previous.from_cib, previous.from_client);
         self.queue = previous.queue;
@@ -269,12 +269,12 @@ fn delay_for_target<'a>(value: &'a str, target: Option<&str>) -> &'a str {
     if !value.contains(':') {
         return value;
     }
-    let named = |wanted: &str| {
+    let delay_of = |node: &str| {
         let mut pairs = split_entries(value).filter_map(|entry| entry.split_once(':'));
-        pairs.find(|(name, _)| name.eq_ignore_ascii_case(wanted)).map(|(_, delay)| delay)
+        pairs.find(|(name, _)| name.eq_ignore_ascii_case(node)).map(|(_, delay)| delay)
     };
     let specific =
-        target.and_then(|target| named(target).or_else(|| named(target.split_once('.')?.0)));
+        target.and_then(|target| delay_of(target).or_else(|| delay_of(target.split_once('.')?.0)));
     specific
         .or_else(|| split_entries(value).next().filter(|entry| !entry.contains(':')))
         .unwrap_or_default()
@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn which_check_is_made() {
+    fn the_host_check_follows_parameters_and_capabilities() {
         let check = |params: &[(&str, &str)], support| {
             device(params)
                 .host_check(&AgentCapabilities { support, ..AgentCapabilities::default() })
@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn ports_are_no_nodes() {
+    fn a_mapped_port_is_not_a_target() {
         let device = device(&[("pcmk_host_map", "N1:n2;c\\:d=5 ;bad;=x")]);
         assert_eq!((device.port_for("n1"), device.port_for("c:d")), (Some("n2"), Some("5")));
         assert!(

@@ -45,7 +45,8 @@ impl FencingConfig {
             let needs_agent = match device.host_check(&AgentCapabilities::default()) {
                 HostCheck::StaticList if device.lists_target(target) => false,
                 HostCheck::StaticList | HostCheck::Invalid(_) => return None,
-                // The default depends on the agent's metadata.
+                // Unless `none` is configured, the real check depends on the agent's metadata,
+                // which is not available here.
                 HostCheck::None => device.param("pcmk_host_check").is_none(),
                 HostCheck::DynamicList | HostCheck::Status => true,
             };

@@ -72,14 +72,15 @@ impl Engine {
         self.out.push(EngineOutput::Send { to: None, text: message.to_xml() });
     }
 
-    /// Whether another pending operation of this peer may be recorded. An operation that is not
-    /// recorded is still added when its success is broadcast.
-    pub(super) fn has_history_room(&mut self, peer: Option<&str>) -> bool {
+    /// Whether another pending operation of this peer may be recorded. Logs a message if not. An
+    /// operation that is not recorded is still added when its success is broadcast.
+    pub(super) fn may_record_operation_of(&mut self, peer: Option<&str>) -> bool {
         let is_pending = |operation: &&Operation| {
             !operation.state.is_complete() && operation.requester.peer.as_deref() == peer
         };
-        let has_room = self.operations.values().filter(is_pending).count() < MAX_PENDING_PER_PEER;
-        if !has_room {
+        let is_below_limit =
+            self.operations.values().filter(is_pending).count() < MAX_PENDING_PER_PEER;
+        if !is_below_limit {
             let peer = peer.unwrap_or_default();
             let text = format!(
                 "Not recording a fencing operation from {peer}: it has reached the limit of \
@@ -87,7 +88,7 @@ impl Engine {
             );
             self.log(Level::Info, text);
         }
-        has_room
+        is_below_limit
     }
 
     /// The number of pending operations that this node coordinates.
@@ -131,7 +132,8 @@ impl Engine {
         self.notify_history();
     }
 
-    /// The history of one target, or of all targets. Only peers need the operation IDs.
+    /// Builds the history of one target, or of all targets. `with_id` includes the operation IDs,
+    /// which only peers need.
     fn history_for(&self, target: Option<&str>, with_id: bool) -> Message {
         let matches_target =
             |operation: &&Operation| target.is_none_or(|target| operation.has_target(target));
@@ -163,18 +165,19 @@ impl Engine {
         };
         let mut changed = false;
         for (id, mut operation) in peer_entries {
-            let known = self.operations.get(&id);
+            let local_entry = self.operations.get(&id);
             let is_pending = !operation.state.is_complete();
             // A peer marks an operation as failed when it loses the originator, which may still be
             // executing it. The originator therefore keeps its own record.
-            let is_outdated =
-                |known: &Operation| !known.state.is_complete() && !known.is_pending_here();
-            if known.is_none_or(|known| is_outdated(known) && !is_pending) {
+            let is_outdated = |local_entry: &Operation| {
+                !local_entry.state.is_complete() && !local_entry.is_pending_here()
+            };
+            if local_entry.is_none_or(|local_entry| is_outdated(local_entry) && !is_pending) {
                 if is_pending && !self.nodes.is_peer(&operation.originator) {
                     // Its originator has left, so it would stay pending forever.
                     continue;
                 }
-                if is_pending && !self.has_history_room(from) {
+                if is_pending && !self.may_record_operation_of(from) {
                     break;
                 }
                 changed = true;

@@ -93,8 +93,11 @@ impl CapabilityCache {
     }
 }
 
-/// [FENCE-12] A node that has just booted must be unfenced even if it is too busy to get the
-/// metadata in time. Only the target may try that, because agents such as fence_scsi act locally.
+/// [FENCE-12] The capabilities that are assumed for an agent whose metadata is unavailable: `on` if
+/// the device provides unfencing, and otherwise none.
+///
+/// A node that has just booted must be unfenced even if it is too busy to get the metadata in time.
+/// Only the target may run that `on`, because agents such as fence_scsi act locally.
 fn assumed_capabilities(device: &DeviceDefinition) -> AgentCapabilities {
     match device.provides_unfencing {
         true => AgentCapabilities {
@@ -117,8 +120,9 @@ impl Engine {
         }
     }
 
-    /// Repeats failed metadata queries now. An agent that was installed or repaired since its last
-    /// query would otherwise turn a reboot into an off. Agents that hang keep to their timer.
+    /// Repeats the failed metadata queries now, except those that timed out, which wait for their
+    /// retry timer. Otherwise the fencer would turn a reboot into an off for an agent that was
+    /// installed or repaired since its last query.
     pub(super) fn retry_failed_metadata(&mut self) {
         let used = self.devices.values().map(|device| &device.def.agent);
         let has_failed = |agent: &&String| {
@@ -164,14 +168,15 @@ impl Engine {
         let retry_delay = *retry_delay;
         let state = match parse_query_result(event) {
             Ok((capabilities, repair)) => {
-                if let Some(what) = repair {
-                    let text = format!("Metadata of fencing agent {agent} was repaired: {what}");
+                if let Some(repair) = repair {
+                    let text = format!("Metadata of fencing agent {agent} was repaired: {repair}");
                     self.log(Level::Warning, text);
                 }
                 MetadataState::Loaded(Arc::new(capabilities))
             }
-            Err(why) => {
-                let text = format!("Could not retrieve metadata for fencing agent {agent}: {why}");
+            Err(error) => {
+                let text =
+                    format!("Could not retrieve metadata for fencing agent {agent}: {error}");
                 self.log(Level::Error, text);
                 self.log_agent_output(agent, event, false);
                 if self.devices.values().any(|device| device.def.agent == agent) {
@@ -184,8 +189,8 @@ impl Engine {
             }
         };
         self.metadata.states.insert(agent.to_owned(), state);
-        let its_devices = self.devices.iter().filter(|(_, device)| device.def.agent == agent);
-        for id in its_devices.map(|(id, _)| id.clone()).collect::<Vec<_>>() {
+        let agent_devices = self.devices.iter().filter(|(_, device)| device.def.agent == agent);
+        for id in agent_devices.map(|(id, _)| id.clone()).collect::<Vec<_>>() {
             self.log_device_requirements(&id);
             self.resume_searches(now, &id);
             self.start_ready_commands(now, &id);
@@ -214,7 +219,7 @@ fn parse_query_result(
     event: &ChildEvent,
 ) -> Result<(AgentCapabilities, Option<&'static str>), QueryError> {
     match event {
-        ChildEvent::Exited { code: 0, output: said } => Ok(AgentCapabilities::parse(&said.stdout)?),
+        ChildEvent::Exited { code: 0, output } => Ok(AgentCapabilities::parse(&output.stdout)?),
         ChildEvent::Exited { code, .. } => Err(QueryError::ExitStatus(*code)),
         ChildEvent::Signalled { signal, .. } => Err(QueryError::Signal(*signal)),
         ChildEvent::TimedOut { .. } => Err(QueryError::Timeout),

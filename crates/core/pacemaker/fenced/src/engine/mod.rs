@@ -64,7 +64,7 @@ pub use nodes::CibNodes;
 pub use replies::NotificationKind;
 pub use topology::{LevelTarget, PatternMatcher, TopologyLevel};
 
-/// The most outputs of one input, which may complete every pending command and operation.
+/// The limit on the outputs of one input, which may complete every pending command and operation.
 const MAX_OUTPUTS: usize = 1 << 20;
 
 /// The settings that stay fixed for an engine's lifetime.
@@ -282,9 +282,9 @@ impl Engine {
 
     /// Handles the earliest expired timer, if there is one.
     pub fn handle_timeout(&mut self, now: Now) {
-        let due = self.timers.pop_due(now.mono);
-        self.last_timer = due.as_ref().map(Timer::name);
-        match due {
+        let expired = self.timers.pop_due(now.mono);
+        self.last_timer = expired.as_ref().map(Timer::name);
+        match expired {
             Some(Timer::Delay(id)) => self.on_delay_expired(now, id),
             Some(Timer::Retry(id)) => self.retry_command(now, id),
             Some(Timer::MetadataRetry(agent)) => self.query_metadata(&agent),
@@ -354,7 +354,7 @@ fn targeting(target: Option<&str>) -> String {
     target.map(|target| format!(" targeting {target}")).unwrap_or_default()
 }
 
-/// `1 device`, `2 devices`.
+/// Formats a count with its noun, as in `1 device` or `2 devices`.
 fn pluralize(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

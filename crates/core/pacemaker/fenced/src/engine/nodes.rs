@@ -36,7 +36,8 @@ impl NodeDirectory {
         }
     }
 
-    /// Returns `None` if the peers are unchanged.
+    /// Replaces the peers, and returns which have joined and left. Returns `None` if they are
+    /// unchanged.
     pub(super) fn set_peers(&mut self, peers: BTreeSet<String>) -> Option<PeerChange> {
         if self.peers == peers {
             return None;

@@ -97,8 +97,8 @@ impl Engine {
         if def.id != WATCHDOG {
             return Err(RegisterError::WrongWatchdogId { id: def.id });
         }
-        let listed = def.params.get("pcmk_host_list").map_or("", String::as_str);
-        self.watchdog.set_host_list(parse_host_list(listed));
+        let host_list = def.params.get("pcmk_host_list").map_or("", String::as_str);
+        self.watchdog.set_host_list(parse_host_list(host_list));
         if !self.watchdog.covers(&self.settings.node_name) {
             return Ok(None);
         }
@@ -159,8 +159,8 @@ fn remap_action_parameter(def: &mut DeviceDefinition) -> Vec<String> {
     for action in replaced {
         let name = format!("pcmk_{action}_action");
         warnings.push(match def.params.entry(name) {
-            Entry::Occupied(known) => {
-                format!("Ignoring action='{value}', see {} instead", known.key())
+            Entry::Occupied(existing) => {
+                format!("Ignoring action='{value}', see {} instead", existing.key())
             }
             Entry::Vacant(vacant) => {
                 let text = format!("Mapping action='{value}' to {}='{value}'", vacant.key());

@@ -163,8 +163,8 @@ impl Engine {
 
     /// Reports the result of a command to its requester.
     ///
-    /// If the requester is the fencer of the target, it may have lost power and cannot broadcast
-    /// the final result. This node then broadcasts the result in its place (FENCE-9).
+    /// If the requester is the target's own fencer, the target may have lost power and cannot
+    /// broadcast the final result. This node then broadcasts the result instead (FENCE-9).
     pub(super) fn reply_to_command(
         &mut self,
         requester: &Requester,

@@ -138,7 +138,7 @@ impl Engine {
         };
         let Some(action) = search.action.as_deref() else { return Eligibility::Incapable };
         let Some(target) = search.target.as_deref() else { return Eligibility::Capable };
-        let (is_capable, why) = if action == "on" && !capabilities.supports(DeviceSupport::ON) {
+        let (is_capable, reason) = if action == "on" && !capabilities.supports(DeviceSupport::ON) {
             (false, "Agent does not support 'on'".to_owned())
         } else if !self.may_execute_any_phase(device_id, action, target, search.allows_self_fencing)
         {
@@ -168,7 +168,7 @@ impl Engine {
         let alias = alias.map(|alias| format!(" (as '{alias}')")).unwrap_or_default();
         let not = if is_capable { "" } else { " not" };
         let text =
-            format!("{device_id} is{not} eligible to fence ({action}) {target}{alias}: {why}");
+            format!("{device_id} is{not} eligible to fence ({action}) {target}{alias}: {reason}");
         self.log(Level::Info, text);
         if is_capable { Eligibility::Capable } else { Eligibility::Incapable }
     }
@@ -237,7 +237,7 @@ impl Engine {
         let target = self.searches.get(&id).and_then(|search| search.target.clone());
         let (target, mut is_capable, mut log) = (target.unwrap_or_default(), false, None);
         if let Some(device) = self.devices.get_mut(device_id) {
-            let why = match result.status {
+            let reason = match result.status {
                 Some(ExecStatus::Done) => {
                     format!("list returned error code {}", result.exit)
                 }
@@ -251,11 +251,12 @@ impl Engine {
                 let targets = parse_targets(result.output.as_deref().unwrap_or_default());
                 device.cache_targets(targets, epoch_s(now));
             } else if device.has_cached_targets() {
-                let text = format!("Reusing most recent target list for {device_id} because {why}");
+                let text =
+                    format!("Reusing most recent target list for {device_id} because {reason}");
                 log = Some((Level::Info, text));
             } else {
                 device.fall_back_to_status();
-                let text = format!("Assuming {device_id} cannot fence {target} because {why}");
+                let text = format!("Assuming {device_id} cannot fence {target} because {reason}");
                 log = Some((Level::Warning, text));
             }
             is_capable = device.is_cached_target(&target);
@@ -278,13 +279,13 @@ impl Engine {
         let is_capable = done && STATUS_ON_OR_OFF.contains(&result.exit);
         let is_valid_status = is_capable || (done && result.exit == STATUS_UNKNOWN_TARGET);
         if !is_valid_status {
-            let why = match done {
+            let reason = match done {
                 true => format!("status returned unknown code {}", result.exit),
                 false => format!("status could not be executed: {}", result.status_text()),
             };
             let target = self.searches.get(&id).and_then(|search| search.target.clone());
             let target = target.unwrap_or_default();
-            let text = format!("Assuming {device} cannot fence {target} because {why}");
+            let text = format!("Assuming {device} cannot fence {target} because {reason}");
             self.log(Level::Warning, text);
         }
         self.on_host_check_result(now, id, device, is_capable);

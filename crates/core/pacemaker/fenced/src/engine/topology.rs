@@ -109,7 +109,8 @@ impl Topology {
             return Err(LevelError::InvalidIndex { index: level.index, id: id.clone() });
         }
         if level.devices.is_empty() {
-            // As in Pacemaker, such a level does not exist. It would make every operation fail.
+            // As in Pacemaker, a level without devices is ignored. It would make every operation
+            // fail.
             return Ok(());
         }
         let new = || TargetLevels { target: target.clone(), levels: BTreeMap::new() };
@@ -213,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_level_is_refused() {
+    fn invalid_levels_are_rejected() {
         let mut topology = Topology::default();
         let add = |topology: &mut Topology, text| {
             topology.add(&level(text)).expect_err("refused").to_string()
@@ -229,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn levels_go_one_by_one_or_all() {
+    fn levels_are_removed_singly_or_all_at_once() {
         let mut topology = Topology::default();
         for index in 1..=3 {
             topology

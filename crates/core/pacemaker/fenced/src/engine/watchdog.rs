@@ -30,7 +30,7 @@ pub(super) struct Watchdog {
     /// The members that Corosync reports as idle (VQ-17).
     idle: BTreeSet<u32>,
     /// The nodes that were not idle when they last left the ring, and have not been idle since.
-    left_busy: BTreeSet<u32>,
+    left_while_active: BTreeSet<u32>,
 }
 
 impl Watchdog {
@@ -67,7 +67,7 @@ impl Watchdog {
         i64::try_from(self.timeout_ms / 1000).unwrap_or(i64::MAX)
     }
 
-    /// Restarts the time for which a node has been absent.
+    /// Records that a node was lost now, so that its absence is measured from this time.
     pub(super) fn record_loss(&mut self, now: Now, node: &str) {
         self.lost_at.insert(node.to_ascii_lowercase(), now.mono);
     }
@@ -88,7 +88,7 @@ impl Watchdog {
             self.ring.keys().filter(|id| !members.contains_key(id)).copied().collect();
         let names: Vec<String> =
             left.iter().flat_map(|id| self.member_names(*id, nodes)).cloned().collect();
-        self.left_busy.extend(left.difference(&self.idle));
+        self.left_while_active.extend(left.difference(&self.idle));
         if !mutant::active("FENCE-28/remove") && !mutant::active("FENCE-28/weaken") {
             for name in names {
                 self.record_loss(now, &name);
@@ -98,10 +98,11 @@ impl Watchdog {
     }
 
     /// [FENCE-33] Sets the idle members, and returns the names of those that have rebooted. An idle
-    /// node has run no resource manager since its boot or a clean shutdown. One that was not idle
-    /// when it left therefore no longer runs the resources that it had then.
+    /// node has run no resource manager since its boot or a clean shutdown. A node that was not
+    /// idle when it left and is idle now therefore no longer runs the resources that it had then.
     pub(super) fn set_idle(&mut self, idle: BTreeSet<u32>, nodes: &NodeDirectory) -> Vec<String> {
-        let rebooted: Vec<u32> = self.left_busy.extract_if(.., |id| idle.contains(id)).collect();
+        let rebooted: Vec<u32> =
+            self.left_while_active.extract_if(.., |id| idle.contains(id)).collect();
         self.idle = idle;
         rebooted.iter().flat_map(|id| self.member_names(*id, nodes)).cloned().collect()
     }
@@ -133,7 +134,8 @@ impl Watchdog {
         self.isolated_since(node).max(now.mono) + Duration::from_millis(self.timeout_ms)
     }
 
-    /// When an absent node will have been isolated for the whole timeout, or `None` if it has been.
+    /// The time at which an absent node will have been isolated for the whole timeout, or `None` if
+    /// that time has passed.
     pub(super) fn extended_deadline(&self, now: Now, node: &str) -> Option<Mono> {
         let deadline = self.isolated_since(node) + Duration::from_millis(self.timeout_ms);
         Some(deadline).filter(|deadline| *deadline > now.mono)

@@ -18,7 +18,8 @@ const KNOWN_ATTR: &str = "st_known_watchdogs";
 /// The attribute of a poke that names a remote node whose host must disconnect from it.
 const DISCONNECT_ATTR: &str = "st_disconnect";
 
-/// The keys of both maps are lowercase node names.
+/// What controllers have reported about watchdogs and remote connections. The keys of both maps are
+/// lowercase node names.
 #[derive(Clone, Debug, Default)]
 pub(super) struct WatchdogEvidence {
     has_watchdog: BTreeMap<String, bool>,
@@ -126,14 +127,15 @@ impl Engine {
         let Some(report) = WatchdogReport::read(poke.node(poke.root())) else { return };
         let presumed = report.presumed.clone();
         self.evidence.replace_report(now, from, Some(report), &mut self.watchdog);
-        let room = MAX_NODES.saturating_sub(self.evidence.has_watchdog.len());
-        let known = poke.attr(KNOWN_ATTR).unwrap_or_default().split_whitespace();
-        let known = known.chain(presumed.iter().map(String::as_str)).take(room);
-        self.restore_watchdogs(known.map(|node| (node.to_ascii_lowercase(), true)).collect());
+        let free_slots = MAX_NODES.saturating_sub(self.evidence.has_watchdog.len());
+        let armed_nodes = poke.attr(KNOWN_ATTR).unwrap_or_default().split_whitespace();
+        let armed_nodes = armed_nodes.chain(presumed.iter().map(String::as_str)).take(free_slots);
+        self.restore_watchdogs(armed_nodes.map(|node| (node.to_ascii_lowercase(), true)).collect());
     }
 }
 
-/// Pacemaker's fencer ignores a poke whatever its attributes are, so it can carry extensions.
+/// Builds an empty `poke` message. Pacemaker's fencer ignores a poke whatever its attributes are,
+/// so a poke can carry extensions.
 fn poke() -> Message {
     let mut message = Message::new("stonith_command");
     message.set("t", SERVICE).set("st_op", "poke");

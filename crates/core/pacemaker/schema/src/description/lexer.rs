@@ -65,6 +65,7 @@ fn tokenize_line(
     }
 }
 
+/// Returns the text between the first character and `end`, and the length including both.
 fn enclosed(rest: &str, end: char, line: usize) -> Result<(String, usize), DescriptionError> {
     match rest[1..].split_once(end) {
         Some((inner, _)) => Ok((inner.to_string(), inner.len() + 2)),

@@ -6,8 +6,8 @@ use super::pattern::{Arena, AttributeId, Pattern as Compiled, PatternId};
 use super::{Attribute, Element, ElementId, Grammar};
 use crate::description::{Definitions, Pattern, ValueSet};
 
-/// An element may declare an attribute several times with different values. A step has one bit for
-/// each declaration.
+/// The limit of declarations of one attribute in an element, which may differ in their values.
+/// `Step::Attribute` has one bit for each declaration.
 const MAX_DECLARATIONS: usize = 32;
 
 pub(super) fn build(definitions: &Definitions) -> Grammar {

@@ -47,6 +47,8 @@ impl Grammar {
         texts.join(", or ")
     }
 
+    /// Expects all of the names in `all`. If it is empty, expects any one of the names that
+    /// `occurring` collects.
     fn or_any_of(
         &self,
         all: BTreeSet<String>,
@@ -60,7 +62,8 @@ impl Grammar {
         Expected { names, all: false }
     }
 
-    /// The attribute names, or else the element names, that every match of the pattern contains.
+    /// The names that every match of the pattern contains: attribute names if `attributes` is true,
+    /// and otherwise element names.
     fn required_names(&self, id: PatternId, attributes: bool) -> BTreeSet<String> {
         match self.arena.at(id) {
             Pattern::Nothing | Pattern::Empty => BTreeSet::new(),

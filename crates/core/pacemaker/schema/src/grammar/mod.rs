@@ -75,7 +75,8 @@ pub(crate) struct Grammar {
 }
 
 impl Grammar {
-    /// Each version is compiled once in a process, because that costs more than most validations.
+    /// Returns the grammar of a version. Each known version is compiled only once in a process,
+    /// because compiling costs more than most validations.
     pub(crate) fn new(version: Version) -> Self {
         static COMPILED: [OnceLock<Grammar>; VERSIONS.len()] = [const { OnceLock::new() }; _];
         let compile = || build::build(&definitions(version));

@@ -7,7 +7,8 @@ use crate::{Version, Violation};
 /// Why a document could not be upgraded. The document is unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum UpgradeError {
-    /// The violations are those of the oldest version that was tried.
+    /// The document is valid in no version. The violations are those of the oldest version that was
+    /// tried.
     #[error("the configuration is not valid in any schema version: {}", first_message(.0))]
     Invalid(Vec<Violation>),
     #[error("the configuration cannot be upgraded: {0}")]

@@ -35,10 +35,12 @@ pub struct UpgradeReport {
 /// # Errors
 /// If no upgrade is possible. The document is then unchanged.
 pub fn upgrade(document: &mut Document, limit: Version) -> Result<UpgradeReport, UpgradeError> {
-    let named = document.root().attr("validate-with");
-    let from = named.and_then(Version::from_name).filter(|version| VERSIONS.contains(version));
+    let schema_name = document.root().attr("validate-with");
+    let from =
+        schema_name.and_then(Version::from_name).filter(|version| VERSIONS.contains(version));
     let mut report = UpgradeReport { from, to: from, notes: Vec::new() };
-    if from.is_some_and(|from| from >= limit) || named.is_some_and(crate::disables_validation) {
+    if from.is_some_and(|from| from >= limit) || schema_name.is_some_and(crate::disables_validation)
+    {
         return Ok(report);
     }
     let mut upgraded = document.snapshot();

@@ -93,7 +93,7 @@ pub struct Validator {
 }
 
 impl Validator {
-    /// `version` should be one of [`crate::VERSIONS`].
+    /// Creates a validator for `version`, which should be one of [`crate::VERSIONS`].
     pub fn new(version: Version) -> Self {
         Self { version, grammar: Grammar::new(version) }
     }

@@ -109,7 +109,7 @@ fn an_id_is_given_once_and_a_reference_leads_somewhere() {
 }
 
 #[test]
-fn what_others_refer_to_cannot_be_taken_away() {
+fn a_referenced_element_cannot_be_removed() {
     let mut document = with_resources(
         "<template id=\"t\" class=\"lsb\" type=\"t\"/><primitive id=\"a\" template=\"t\"/>",
     );
@@ -130,14 +130,14 @@ fn what_others_refer_to_cannot_be_taken_away() {
 }
 
 #[test]
-fn the_status_section_is_nobodys_business() {
+fn the_status_section_is_not_validated() {
     let text = "<cib admin_epoch='0' epoch='0' num_updates='0'><configuration><crm_config/><nodes/><resources/>\
         <constraints/></configuration><status><x id='1' y='z'>text<x id='1' template='q'/></x></status></cib>";
     assert!(Validator::new(VERSION).validate(&Document::parse(text.as_bytes()).unwrap()).is_ok());
 }
 
 #[test]
-fn complaints_have_an_end() {
+fn violations_are_limited() {
     let many: String = (0..200).map(|n| format!("<clone id=\"c{n}\"/>")).collect();
     assert_eq!(messages(&many).len(), MAX_VIOLATIONS);
     let other = Document::parse(b"<html/>").unwrap();

@@ -30,7 +30,7 @@ use super::{Engine, EngineOutput, Timer, duration_s, targeting};
 
 /// The timeout of a command whose request specifies none.
 const DEFAULT_TIMEOUT_S: i64 = 60;
-/// How often an agent is run at most, if the device does not set `pcmk_ACTION_retries`.
+/// The maximum number of attempts, if the device does not set `pcmk_ACTION_retries`.
 const DEFAULT_MAX_ATTEMPTS: i64 = 2;
 /// The limit of queued and running commands. It allows for ten devices in each of 2,000 searches.
 const MAX_COMMANDS: usize = 20_000;
@@ -58,8 +58,9 @@ struct Run {
     started: Mono,
     /// The number of times that the agent has exited.
     attempts: i64,
-    /// Commands with a higher ID were requested after the agent had started.
-    newest_covered: CommandId,
+    /// The latest ID that had been assigned when the run began. Commands with a higher ID were
+    /// requested after the agent had started.
+    last_id_at_start: CommandId,
 }
 
 /// An action, such as `reboot` or `monitor`, that is waiting for a local device or running on it.
@@ -78,7 +79,7 @@ pub(super) struct Command {
     pub(super) delay_s: i64,
     /// Whether its delay timer is running.
     is_delayed: bool,
-    /// `None` while it is queued.
+    /// The execution on the current device, or `None` while the command is queued.
     run: Option<Run>,
     /// The process ID of the agent that ran last, which links the result to its logged output.
     pid: Option<u32>,
@@ -219,7 +220,7 @@ impl Engine {
                 command.run = Some(Run {
                     started: now.mono,
                     attempts: 0,
-                    newest_covered: CommandId(self.last_id),
+                    last_id_at_start: CommandId(self.last_id),
                 });
             }
             self.start_attempt(now, id);
@@ -243,14 +244,14 @@ impl Engine {
         let action = command.action.clone();
         if effective_action(&capabilities, &action) != action {
             let agent = &device.def.agent;
-            let (level, why) = if capabilities.has_metadata {
+            let (level, reason) = if capabilities.has_metadata {
                 (Level::Notice, format!("agent '{agent}' does not support reboot"))
             } else {
                 (Level::Warning, format!("the metadata of agent '{agent}' could not be retrieved"))
             };
             let target = targeting(command.target.as_deref());
             let text = format!(
-                "Remapping 'reboot' action{target} using {device_id} to 'off' because {why}"
+                "Remapping 'reboot' action{target} using {device_id} to 'off' because {reason}"
             );
             self.log(level, text);
         }
@@ -321,7 +322,7 @@ impl Engine {
         let Some(run) = &mut command.run else { return };
         run.attempts += 1;
         let run = *run;
-        command.pid = output_of(event).map(|said| said.pid);
+        command.pid = output_of(event).map(|output| output.pid);
         let device = command.device.as_deref().and_then(|device| self.devices.get(device));
         let capabilities = device.and_then(|device| self.metadata.capabilities(&device.def));
         let (mut timeout_s, mut max_attempts, mut program) =

@@ -208,6 +208,6 @@ impl Run {
         let is_mutated = mutant::active("FENCE-29/remove")
             || (mutant::active("FENCE-29/weaken") && command.action != "on");
         let may_need_more = command.action == "on" && !command.other_devices.is_empty();
-        ((id <= self.newest_covered || is_pending) && !may_need_more) || is_mutated
+        ((id <= self.last_id_at_start || is_pending) && !may_need_more) || is_mutated
     }
 }

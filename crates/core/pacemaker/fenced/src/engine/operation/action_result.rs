@@ -24,8 +24,8 @@ impl Engine {
         }
     }
 
-    /// Passes a final result on, and accepts an action's result only if this node is waiting for
-    /// that peer and device.
+    /// Handles a peer's fencing reply. A final result goes to `on_final_result`. An action's result
+    /// is accepted only if this node is waiting for that peer and device.
     fn on_fencing_reply(&mut self, now: Now, from: &str, message: &Message) {
         let id = message.find_with_attr("st_remote_op").and_then(|node| node.attr("st_remote_op"));
         let node = message.find_with_attr("rc-code").or_else(|| message.find_with_attr("st_rc"));

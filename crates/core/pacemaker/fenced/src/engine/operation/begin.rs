@@ -71,20 +71,21 @@ impl Engine {
     /// - the other's originator is the target, has left, or is overdue, because its result may
     ///   never arrive.
     pub(super) fn merge_if_duplicate(&mut self, now: Now, id: &Arc<str>) -> bool {
-        let Some(new) = self.operations.get(id) else { return false };
+        let Some(operation) = self.operations.get(id) else { return false };
         let is_original = |other: &&Operation| {
-            let same_target = new.target.as_deref().is_some_and(|target| other.has_target(target));
+            let same_target =
+                operation.target.as_deref().is_some_and(|target| other.has_target(target));
             let total_s = match other.total_timeout_s {
                 0 => MERGE_TIMEOUT_FACTOR * with_margin(other.timeout_s),
                 total_s => total_s,
             };
             let in_time = epoch_s(now) <= other.created_s.saturating_add(total_s);
-            other.id != new.id
+            other.id != operation.id
                 && other.state.is_active()
                 && same_target
                 && !other.has_target_returned
-                && other.action == new.action
-                && other.requester.client_name != new.requester.client_name
+                && other.action == operation.action
+                && other.requester.client_name != operation.requester.client_name
                 && !other.target_name().eq_ignore_ascii_case(&other.originator)
                 && self.nodes.is_peer(&other.originator)
                 && in_time
@@ -106,15 +107,15 @@ impl Engine {
             original.short_id().to_owned(),
         );
         let originator = original.originator.clone();
-        let Some(new) = self.operations.get_mut(id) else { return false };
-        (new.state, new.total_timeout_s) = (State::Duplicate, total_s);
+        let Some(operation) = self.operations.get_mut(id) else { return false };
+        (operation.state, operation.total_timeout_s) = (State::Duplicate, total_s);
         let text = format!(
             "Merging fencing action '{}'{} originating from client {} with identical request from \
              {original_client}@{originator} | original={} duplicate={original_id} total_timeout={total_s}s",
-            new.action,
-            targeting(new.target.as_deref()),
-            new.requester.label(),
-            new.short_id(),
+            operation.action,
+            targeting(operation.target.as_deref()),
+            operation.requester.label(),
+            operation.short_id(),
         );
         self.log(Level::Notice, text);
         self.report_timeout(id, total_s);
@@ -165,7 +166,8 @@ impl Engine {
         self.timers.arm(Timer::Total(Arc::clone(id)), now.mono + timeout);
     }
 
-    /// Executes a merged operation separately, because the other one will have no usable result.
+    /// Restarts a merged operation with its own query, because the operation that it was merged
+    /// with will have no usable result.
     pub(super) fn execute_separately(&mut self, now: Now, id: &Arc<str>) {
         let Some(operation) = self.operations.get_mut(id) else { return };
         debug_assert!(!operation.state.is_complete(), "a completed operation never restarts");

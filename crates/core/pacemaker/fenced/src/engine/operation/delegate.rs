@@ -58,12 +58,12 @@ impl Engine {
                 return None;
             }
             // A node that has just been switched off cannot switch itself on.
-            let itself = || {
+            let find_target = || {
                 (operation.progress.phase != Phase::On)
                     .then(|| operation.find_delegate(Candidates::Target))
             };
             if let Some(index) =
-                operation.find_delegate(Candidates::Others).or_else(|| itself().flatten())
+                operation.find_delegate(Candidates::Others).or_else(|| find_target().flatten())
             {
                 return Some(index);
             }
@@ -101,8 +101,8 @@ impl Engine {
         self.send_fence_request(now, id, chosen);
     }
 
-    /// Sends the request for the next action to the capable peer with the index `chosen`.
-    fn send_fence_request(&mut self, now: Now, id: &Arc<str>, chosen: usize) {
+    /// Sends the request for the next action to the capable peer at `delegate_index`.
+    fn send_fence_request(&mut self, now: Now, id: &Arc<str>, delegate_index: usize) {
         let Some(operation) = self.operations.get_mut(id) else { return };
         let device = operation.progress.current_device().map(str::to_owned);
         debug_assert!(
@@ -110,7 +110,7 @@ impl Engine {
             "[FENCE-3] without a named device, the delegate would stop after any one of them"
         );
         let phase = operation.progress.phase.index();
-        let Some(peer) = operation.progress.capable_peers.get_mut(chosen) else { return };
+        let Some(peer) = operation.progress.capable_peers.get_mut(delegate_index) else { return };
         if let Some(offer) = device.as_ref().and_then(|device| peer.offers.get_mut(device)) {
             offer.executed[phase] = true;
         }
@@ -118,7 +118,7 @@ impl Engine {
         operation.progress.requested_device.clone_from(&device);
         operation.state = State::Executing;
         let Some(operation) = self.operations.get(id) else { return };
-        let Some(peer) = operation.progress.capable_peers.get(chosen) else { return };
+        let Some(peer) = operation.progress.capable_peers.get(delegate_index) else { return };
         debug_assert!(
             operation.progress.phase != Phase::On || !operation.has_target(&peer.name),
             "a target that is off cannot switch itself on"
@@ -162,13 +162,13 @@ impl Engine {
     }
 
     /// Starts the timer for the whole operation, unless it is running.
-    fn start_total_timer(&mut self, now: Now, id: &Arc<str>, chosen: Option<usize>) {
+    fn start_total_timer(&mut self, now: Now, id: &Arc<str>, delegate_index: Option<usize>) {
         let timer = Timer::Total(Arc::clone(id));
         if self.timers.is_armed(&timer) {
             return;
         }
         let peers = self.operations.get(id).map(|operation| &operation.progress.capable_peers);
-        let peer = peers.zip(chosen).and_then(|(peers, index)| peers.get(index)).cloned();
+        let peer = peers.zip(delegate_index).and_then(|(peers, index)| peers.get(index)).cloned();
         let total_s = with_margin(self.calculate_total_timeout_s(id, peer.as_ref()));
         let Some(operation) = self.operations.get_mut(id) else { return };
         operation.total_timeout_s = total_s;
@@ -195,15 +195,17 @@ impl Engine {
             self.devices.get(device).and_then(|device| device.param("pcmk_reboot_action"));
         let offers =
             operation.progress.capable_peers.iter().filter_map(|peer| peer.offers.get(device));
-        let why = if reboot_action == Some("off") {
+        let reason = if reboot_action == Some("off") {
             "the device is configured to stay off (pcmk_reboot_action='off')"
         } else if offers.into_iter().any(|offer| offer.support.contains(DeviceSupport::ON)) {
             return false;
         } else {
             "the agent doesn't support 'on'"
         };
-        let text =
-            format!("Not turning {} back on using {device} because {why}", operation.target_name());
+        let text = format!(
+            "Not turning {} back on using {device} because {reason}",
+            operation.target_name()
+        );
         self.log(Level::Info, text);
         true
     }

@@ -141,15 +141,15 @@ impl Engine {
         // It then knows the operation only by the ID of its own record.
         let relayed = message.attr("st_remote_op_relay").and_then(|id| self.operations.get(id));
         let relayed = relayed.filter(|operation| operation.relayed_to.is_some());
-        let known = self.operations.get(id).or(relayed);
-        if !self.is_local(from) && !may_report_final_result(from, known, &result, message) {
+        let recorded = self.operations.get(id).or(relayed);
+        if !self.is_local(from) && !may_report_final_result(from, recorded, &result, message) {
             let text = format!(
                 "Ignoring final result of operation {id} from {from}: that node neither owns the \
                  operation nor has fenced its owner"
             );
             return self.log(Level::Warning, text);
         }
-        let id = match known {
+        let id = match recorded {
             Some(operation) => Some(Arc::clone(&operation.id)),
             // An unknown operation is recorded only if it succeeded.
             None if !result.is_ok() => None,
@@ -364,7 +364,7 @@ impl Operation {
 /// is running.
 fn may_report_final_result(
     from: &str,
-    known: Option<&Operation>,
+    recorded: Option<&Operation>,
     result: &ActionResult,
     message: &Message,
 ) -> bool {
@@ -373,7 +373,7 @@ fn may_report_final_result(
     if mutant::active("FENCE-9/remove") {
         return true;
     }
-    let (origin, target, action) = match known {
+    let (origin, target, action) = match recorded {
         Some(operation) if is_sender(operation.relayed_to.as_deref()) => return true,
         Some(operation) => {
             (Some(&*operation.originator), operation.target.as_deref(), Some(&*operation.action))

@@ -58,7 +58,7 @@ pub(super) enum State {
 }
 
 impl State {
-    /// An unknown number counts as a failure.
+    /// Converts an `st_state` number. An unknown number counts as a failure.
     fn from_number(number: i32) -> Self {
         match number {
             0 => Self::Querying,
@@ -138,7 +138,7 @@ struct Progress {
     expected_replies: BTreeSet<String>,
     /// The peers that have replied to the query, with or without devices.
     replied: BTreeSet<String>,
-    /// Sorted by their number of devices, in descending order.
+    /// The peers that have offered devices, sorted by their number of devices in descending order.
     capable_peers: Vec<CapablePeer>,
     /// The index of the current topology level, or 0 if there is none.
     level: i32,
@@ -154,7 +154,7 @@ struct Progress {
     /// The delegate whose result is awaited. A target that fences itself with its watchdog sends
     /// none.
     awaited_delegate: Option<String>,
-    /// An unfencing of the target has ended while the devices were being switched off.
+    /// Whether an unfencing of the target has ended while the devices were being switched off.
     was_unfenced: bool,
     /// The delegate that received the latest request.
     last_delegate: Option<String>,
@@ -180,7 +180,8 @@ pub(super) struct Operation {
     created: Mono,
     /// The operation's duration, as measured by its originator.
     age_ms: Option<u64>,
-    /// The target's fencer has joined since it began, so its success may concern an earlier boot.
+    /// Whether the target's fencer has joined since the operation began. The operation's success
+    /// may then concern an earlier boot of the target.
     has_target_returned: bool,
     /// When it completed, in seconds and nanoseconds since the epoch.
     pub(super) completed_at: (i64, i64),
@@ -276,8 +277,8 @@ impl Operation {
         self.relayed_to = Some(peer.to_owned());
     }
 
-    /// Takes over from this node's record of the relayed request for which a peer began this
-    /// operation.
+    /// Inherits the relay peer and the merged operations from `relayed`, which is this node's own
+    /// record of the request for which a peer began this operation.
     pub(super) fn replace_relayed(&mut self, relayed: Self) {
         self.relayed_to = relayed.relayed_to;
         self.duplicates.extend(relayed.duplicates);

@@ -1,5 +1,7 @@
-//! [FENCE-35] An unfencing can switch one power feed on again before a fencing has switched the
-//! next one off. All devices then report success, but the target has never lost power.
+//! [FENCE-35] Repeats a topology level if an unfencing of the same target overlaps it.
+//!
+//! An unfencing can switch one power feed on again before a fencing has switched the next one off.
+//! All devices then report success, but the target has never lost power.
 
 use std::sync::Arc;
 
@@ -9,9 +11,10 @@ use sansio::{Now, mutant};
 use super::Operation;
 use crate::engine::{Engine, duration_s};
 
-/// A pending operation of a peer whose fencer has crashed may never end. This many of its timeouts
-/// cover all its devices.
-const MAX_TIMEOUTS: i64 = 10;
+/// A pending unfencing is ignored once it is older than this many times its per-device timeout,
+/// which is enough for all its devices. It may never complete if its originator's fencer has
+/// crashed.
+const STALE_TIMEOUT_FACTOR: i64 = 10;
 /// The delay of a repetition, so that fast agents do not run in a tight loop.
 const REPEAT_DELAY_S: i64 = 1;
 
@@ -54,7 +57,8 @@ impl Engine {
                 && other.has_same_target(operation)
                 && self.nodes.is_peer(&other.originator)
                 && now.mono
-                    < other.created + duration_s(other.timeout_s.saturating_mul(MAX_TIMEOUTS))
+                    < other.created
+                        + duration_s(other.timeout_s.saturating_mul(STALE_TIMEOUT_FACTOR))
         };
         let is_repeated = operation.switches_several_off()
             && operation.progress.device_index + 1 == operation.progress.devices.len()

@@ -17,7 +17,7 @@ use crate::engine::{Engine, Timer, pluralize};
 
 /// Peers before Pacemaker 2.1.5 send no support flags. Their devices are assumed to support `on`.
 const LEGACY_SUPPORT: DeviceSupport = DeviceSupport::ON;
-/// Further devices in a query reply are ignored.
+/// The limit of devices that are read from one query reply. Further devices are ignored.
 const MAX_DEVICES: usize = 10_000;
 
 impl CapablePeer {
@@ -62,9 +62,10 @@ impl CapablePeer {
         &self,
         operation: &Operation,
         device: &str,
-        needs: DeviceSupport,
+        required_support: DeviceSupport,
     ) -> bool {
-        let offer = self.offers.get(device).filter(|offer| offer.support.contains(needs));
+        let offer =
+            self.offers.get(device).filter(|offer| offer.support.contains(required_support));
         offer.is_some_and(|offer| offer.is_available(operation.progress.phase))
     }
 
@@ -130,7 +131,8 @@ impl Engine {
         }
         let id = Arc::clone(&operation.id);
         if !operation.progress.replied.insert(from.to_owned()) {
-            // A second reply would offer devices again that have already been executed.
+            // Accepting a second reply would mark devices that were already executed as available
+            // again.
             return self
                 .log(Level::Debug, format!("Ignoring duplicate query reply from {from} for {id}"));
         }
@@ -207,9 +209,9 @@ impl Engine {
         let target = operation.target_name();
         let levels = self.levels_for(target);
         let Some(levels) = levels else { return false };
-        let fences = is_fencing(operation.current_action());
+        let is_fencing_action = is_fencing(operation.current_action());
         let offers = |peer: &CapablePeer, device: &str| {
-            !(fences && peer.name.eq_ignore_ascii_case(target))
+            !(is_fencing_action && peer.name.eq_ignore_ascii_case(target))
                 && peer.can_execute(operation, device, DeviceSupport::empty())
         };
         let capable_peers = &operation.progress.capable_peers;

@@ -230,10 +230,10 @@ impl Engine {
     fn record_queried_operation(&mut self, now: Now, requester: &Requester, message: &Message) {
         let (relay, target) = (message.attr("st_remote_op_relay"), message.attr("st_target"));
         let relay = relay.filter(|_| target.is_some_and(|target| self.is_local(target)));
-        let has_room = self.has_history_room(requester.peer.as_deref());
-        let relay = relay.filter(|relay| self.may_replace_relayed(relay, has_room));
+        let may_record = self.may_record_operation_of(requester.peer.as_deref());
+        let relay = relay.filter(|relay| self.may_replace_relayed(relay, may_record));
         let relayed = relay.and_then(|relay| self.operations.remove(relay));
-        if let Some(node) = message.find_with_attr("st_target").filter(|_| has_room) {
+        if let Some(node) = message.find_with_attr("st_target").filter(|_| may_record) {
             let id = self.record_operation(now, requester.clone(), node, true);
             let operation = id.and_then(|id| self.operations.get_mut(&id));
             if let Some((operation, relayed)) = operation.zip(relayed) {
@@ -245,19 +245,19 @@ impl Engine {
     /// [FENCE-30] Whether a peer's operation may replace this node's record of the request that it
     /// relayed to that peer.
     ///
-    /// The client gets its result only through one of the two records. The local one must therefore
-    /// stay if it has already failed and its result is still to be delivered, or if the history has
-    /// no room for the peer's operation.
-    fn may_replace_relayed(&self, id: &str, has_room: bool) -> bool {
+    /// The client gets its result only through one of the two records. The local record must
+    /// therefore stay if it has already failed and its result is still to be delivered, or if the
+    /// history's limit prevents recording the peer's operation.
+    fn may_replace_relayed(&self, id: &str, may_record: bool) -> bool {
         let is_pending =
             self.operations.get(id).is_some_and(|operation| !operation.state.is_complete());
-        (is_pending && (has_room || mutant::active("FENCE-30/weaken")))
+        (is_pending && (may_record || mutant::active("FENCE-30/weaken")))
             || mutant::active("FENCE-30/remove")
     }
 }
 
-fn too_many(what: &str) -> ActionResult {
-    let reason = format!("Too many {what} are pending on this node");
+fn too_many(noun: &str) -> ActionResult {
+    let reason = format!("Too many {noun} are pending on this node");
     ActionResult::failed(ExecStatus::Error, reason)
 }
 

@@ -28,22 +28,23 @@ pub(super) fn convert(cib: &mut Tree, ping_nodes: &[String], notes: &mut Vec<Str
     });
 }
 
-/// Makes a location constraint of each rule, and records the new IDs under the old one.
+/// Splits a location constraint with several rules into one constraint for each rule, and records
+/// the new IDs under the old ID. Any other constraint is returned unchanged.
 fn split(constraint: Tree, replacements: &mut BTreeMap<String, Vec<String>>) -> Vec<Tree> {
-    if !constraint.is("rsc_location") || constraint.named("rule").count() < 2 {
+    if !constraint.is("rsc_location") || constraint.children_named("rule").count() < 2 {
         return vec![constraint];
     }
     let mut parts = Vec::new();
-    for (index, rule) in constraint.named("rule").enumerate() {
+    for (index, rule) in constraint.children_named("rule").enumerate() {
         let id = format!("{PREFIX}{}-{}", constraint.id(), index + 1);
         // The first part keeps the shared children, and the others get copies that become
         // references.
         let share = |child: &Tree| if index == 0 { child.clone() } else { child.duplicate() };
         let mut part = constraint.duplicate();
         part.set_attr("id", &id);
-        part.children = constraint.named("resource_set").map(share).collect();
+        part.children = constraint.children_named("resource_set").map(share).collect();
         part.children.push(rule.clone());
-        part.children.extend(constraint.named("lifetime").map(share));
+        part.children.extend(constraint.children_named("lifetime").map(share));
         replacements.entry(constraint.id().to_owned()).or_default().push(id);
         parts.push(part);
     }
@@ -71,16 +72,17 @@ fn ban_everything(node: &str) -> Tree {
     Tree::new("rsc_location", &attrs, Vec::new())
 }
 
-/// Replaces a location's lifetime with a rule that requires both it and the location's own rule.
+/// Replaces a location's lifetime and its own rule with one rule that requires both to pass.
 fn merge_lifetime(location: &mut Tree) {
-    let Some(lifetime) = location.named("lifetime").next() else { return };
+    let Some(lifetime) = location.children_named("lifetime").next() else { return };
     let id = format!("{PREFIX}{}", location.id());
     let combine = |operator: &str, rules: Vec<Tree>| {
         let id = format!("{id}-lifetime-{operator}-rule");
         Tree::new("rule", &[("id", &id), ("boolean-op", operator)], rules)
     };
-    let own = location.named("rule").next().cloned().unwrap_or_else(|| node_rule(location, &id));
-    let mut alternatives: Vec<Tree> = lifetime.named("rule").cloned().collect();
+    let own =
+        location.children_named("rule").next().cloned().unwrap_or_else(|| node_rule(location, &id));
+    let mut alternatives: Vec<Tree> = lifetime.children_named("rule").cloned().collect();
     if alternatives.len() > 1 {
         alternatives = vec![combine("or", alternatives)];
     }
@@ -104,20 +106,21 @@ fn node_rule(location: &Tree, id: &str) -> Tree {
 
 fn loses_lifetime(constraint: &Tree) -> bool {
     matches!(constraint.name(), "rsc_colocation" | "rsc_order")
-        && constraint.named("lifetime").next().is_some()
+        && constraint.children_named("lifetime").next().is_some()
 }
 
-/// A location that matches no resource. It keeps the rules of dropped lifetimes to which other
-/// elements refer.
+/// Builds a location constraint that matches no resource, to hold those rules of dropped lifetimes
+/// to which other elements refer. Returns `None` if there are no such rules.
 fn holder_of_referenced_rules(cib: &Tree) -> Option<Tree> {
-    let dropped = cib.all().filter(|it| loses_lifetime(it)).flat_map(|it| it.named("lifetime"));
+    let dropped =
+        cib.all().filter(|it| loses_lifetime(it)).flat_map(|it| it.children_named("lifetime"));
     let dropped: Vec<&Tree> = dropped.collect();
     let is_referenced = |rule: &&Tree| {
         let is_same = |other: &Tree| other.is("rule") && other.id() == rule.id();
         let lifetimes = dropped.iter().filter(|lifetime| lifetime.all().any(is_same)).count();
         rule.is_original && cib.all().filter(|other| is_same(other)).count() != lifetimes
     };
-    let rules = dropped.iter().flat_map(|lifetime| lifetime.named("rule"));
+    let rules = dropped.iter().flat_map(|lifetime| lifetime.children_named("rule"));
     let rules: Vec<Tree> = rules.filter(is_referenced).cloned().collect();
     if rules.is_empty() {
         return None;

@@ -75,7 +75,8 @@ pub(super) fn restore(cib: &mut Tree) {
     let (existing, mut defined) = (ids(false), ids(true));
     cib.visit(&mut |element| {
         let reference = element.attr("reference").filter(|_| element.is("acl_permission"));
-        // Removing the permission instead could break another one that refers to it.
+        // Make a permission whose target was removed match nothing. Removing the permission instead
+        // could break another permission that refers to it.
         if reference.is_some_and(|id| !existing.contains(id)) {
             element.rename_attr("reference", "xpath");
             element.set_attr("xpath", NOTHING);

@@ -36,6 +36,7 @@ fn has_unsupported_class(resource: &Tree) -> bool {
     ["nagios", "upstart"].iter().any(|name| class.eq_ignore_ascii_case(name))
 }
 
+/// Whether a resource or template must be removed because schema 4.0 does not support it.
 /// `templates` are the IDs of the templates that remain.
 fn is_unsupported(element: &Tree, templates: &BTreeSet<String>) -> bool {
     match element.name() {
@@ -46,7 +47,7 @@ fn is_unsupported(element: &Tree, templates: &BTreeSet<String>) -> bool {
         "group" | "clone" => {
             element.all().filter(|it| it.is("primitive")).all(|it| is_unsupported(it, templates))
         }
-        "bundle" => element.named("rkt").next().is_some(),
+        "bundle" => element.children_named("rkt").next().is_some(),
         _ => false,
     }
 }
@@ -61,8 +62,8 @@ fn needs_any(element: &Tree, removed: &BTreeSet<String>) -> bool {
         "rsc_order" => (&["first", "then"], "resource_set"),
         _ => return false,
     };
-    let mut named = attributes.iter().filter_map(|name| element.attr(name));
-    let has_parts = element.named(parts).next().is_some();
-    named.any(|id| removed.contains(id))
-        || (has_parts && element.named(parts).all(|part| needs_any(part, removed)))
+    let mut resource_ids = attributes.iter().filter_map(|name| element.attr(name));
+    let has_parts = element.children_named(parts).next().is_some();
+    resource_ids.any(|id| removed.contains(id))
+        || (has_parts && element.children_named(parts).all(|part| needs_any(part, removed)))
 }

@@ -55,7 +55,7 @@ impl Tree {
         self.attr("id").unwrap_or_default()
     }
 
-    /// An existing attribute keeps its position.
+    /// Sets an attribute. An existing attribute keeps its position.
     pub(super) fn set_attr(&mut self, name: &str, value: &str) {
         match self.attrs.iter_mut().find(|(known, _)| known == name) {
             Some((_, old)) => value.clone_into(old),
@@ -63,21 +63,21 @@ impl Tree {
         }
     }
 
-    /// The attribute keeps its position.
+    /// Renames an attribute, if it exists, without changing its position.
     pub(super) fn rename_attr(&mut self, from: &str, to: &str) {
         if let Some((name, _)) = self.attrs.iter_mut().find(|(name, _)| name == from) {
             to.clone_into(name);
         }
     }
 
-    /// Returns whether the attribute existed.
+    /// Removes an attribute, and returns whether it existed.
     pub(super) fn remove_attr(&mut self, name: &str) -> bool {
         let count = self.attrs.len();
         self.attrs.retain(|(known, _)| known != name);
         self.attrs.len() < count
     }
 
-    pub(super) fn named<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Tree> {
+    pub(super) fn children_named<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Tree> {
         self.children.iter().filter(move |child| child.is(name))
     }
 

@@ -118,7 +118,8 @@ pub(super) const META: &[Migration] = &[
 pub(super) const OPERATION_META: [&str; 7] =
     ["interval-origin", "start-delay", "enabled", "on-fail", "record-pending", "role", "timeout"];
 
-/// The migration for a pair. One for its specific value takes precedence.
+/// Finds the migration for a pair. A migration that lists the pair's value takes precedence over
+/// one that lists no values.
 pub(super) fn find_migration(
     table: &'static [Migration],
     name: &str,
