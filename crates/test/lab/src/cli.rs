@@ -229,7 +229,10 @@ fn run_user_command(command: &str, args: &[String]) -> Result<bool, String> {
         "image" => {
             let suite = parse_positional(args, 1)?.first().map(|name| name.parse()).transpose()?;
             requirements::check(Kind::Full)?;
-            println!("{}", suite.map_or_else(image::ready, image::of_suite)?.display());
+            println!(
+                "{}",
+                suite.map_or_else(image::ensure_built, image::ensure_suite_built)?.display()
+            );
             Ok(true)
         }
         "" | "help" | "--help" | "-h" => {
@@ -261,7 +264,7 @@ fn up(options: &Options) -> Result<bool, String> {
     let name = lab_name(options);
     let lab = Lab::start(&client::own_program()?, Some(&name), spec)?;
     lab.start_stack(&(1..=count).collect::<Vec<_>>())?;
-    let explain = |(why, table)| format!("{why}\n{table}\n{}", crate::diagnosis::of(&lab));
+    let explain = |(why, table)| format!("{why}\n{table}\n{}", crate::diagnosis::collect(&lab));
     print!("{}", lab.audit().map_err(explain)?);
     let of = options.name.as_ref().map_or(String::new(), |name| format!(" --name {name}"));
     println!("lab {name} runs; its nodes take some seconds to agree on a coordinator. To go on:");
@@ -395,14 +398,14 @@ fn run_one(file: &str, run: &RunOptions) -> bool {
 }
 
 fn print_outcome(file: &str, outcome: &Outcome) {
-    print!("{}", outcome.table);
-    for off in &outcome.off {
+    print!("{}", outcome.audit_table);
+    for off in &outcome.disabled_checkers {
         println!("  checker off: {off}");
     }
     for caught in &outcome.caught {
         println!("  caught, as planted: {caught}");
     }
-    if outcome.writes.asked > 0 {
+    if outcome.writes.requested > 0 {
         println!("  writers: {}", outcome.writes);
     }
     for violation in &outcome.violations {
@@ -416,7 +419,7 @@ fn print_outcome(file: &str, outcome: &Outcome) {
         println!("  --verbose shows all that was observed; --keep leaves the nodes to look at");
     }
     let word = if outcome.passed() { "passed" } else { "FAILED" };
-    println!("{word} {file}: {} ({:.1} s)", outcome.title, outcome.took.as_secs_f32());
+    println!("{word} {file}: {} ({:.1} s)", outcome.title, outcome.duration.as_secs_f32());
 }
 
 #[cfg(test)]

@@ -93,7 +93,7 @@ impl Lab {
     /// Stops a lab that this handle does not own, and waits until it is gone.
     pub fn down(self) -> Result<(), String> {
         // A dead hub cannot reply. Its files are removed below.
-        if let Err(why) = self.order(&["down"])
+        if let Err(why) = self.request(&["down"])
             && !nix::unistd::geteuid().is_root()
         {
             return Err(format!("only root can end a lab: {why}"));
@@ -134,8 +134,7 @@ impl Lab {
     /// Sends a control request to the hub, and returns the text of its reply.
     ///
     /// The words resemble scenario steps, for example `kill 1` or `cut 1,2 3`.
-    #[deprecated = "later:order=request"]
-    pub fn order(&self, words: &[&str]) -> Result<String, String> {
+    pub fn request(&self, words: &[&str]) -> Result<String, String> {
         hub::send(&self.dir, words)
     }
 
@@ -143,13 +142,13 @@ impl Lab {
     pub fn run_in(&self, node: u32, words: &[&str]) -> Result<String, String> {
         let node = node.to_string();
         let order: Vec<&str> = ["run", &node].into_iter().chain(words.iter().copied()).collect();
-        self.order(&order)
+        self.request(&order)
     }
 
     /// Builds a command that runs inside a node with the caller's stdin and stdout. It enters the
     /// hub's namespaces first, because the PID of the node's init process is valid only there.
     pub fn command_in(&self, node: u32, words: &[String]) -> Result<Command, String> {
-        let leader = self.order(&["leader", &node.to_string()])?;
+        let leader = self.request(&["leader", &node.to_string()])?;
         if self.spec.kind == Kind::Libvirt {
             return self.command_on_hypervisor(&ssh(node, words, stdin().is_terminal()));
         }
@@ -171,7 +170,7 @@ impl Lab {
     /// A command that runs on the libvirt host of a lab of virtual machines. There, `virsh` and
     /// `ssh n1` work, and the lab's directory has its usual path.
     pub fn command_on_hypervisor(&self, words: &[String]) -> Result<Command, String> {
-        let pid = self.order(&["hypervisor"])?.parse().map_err(|e| format!("hypervisor: {e}"))?;
+        let pid = self.request(&["hypervisor"])?.parse().map_err(|e| format!("hypervisor: {e}"))?;
         let mut command = self.command_on_switch(&[])?;
         command.args(Hypervisor { pid }.prefix()).args(words);
         command.envs(ENVIRONMENT.iter().copied());
@@ -189,7 +188,7 @@ impl Lab {
 
     /// Starts the cluster stack on these nodes in parallel.
     pub fn start_stack(&self, nodes: &[u32]) -> Result<(), String> {
-        self.order(&["start", &join(nodes)]).map(drop)
+        self.request(&["start", &format_nodes(nodes)]).map(drop)
     }
 
     /// Returns a table of the executable that each daemon runs.
@@ -198,7 +197,7 @@ impl Lab {
     /// A daemon does not match the mix, or was respawned without an injected fault. The error is a
     /// pair of the problems and the table.
     pub fn audit(&self) -> Result<String, (String, String)> {
-        let answer = self.order(&["audit"]).map_err(|why| (why, String::new()))?;
+        let answer = self.request(&["audit"]).map_err(|why| (why, String::new()))?;
         let (problems, table) = answer.split_once('\n').unwrap_or((&answer, ""));
         if problems.is_empty() {
             return Ok(table.to_string());
@@ -231,8 +230,7 @@ impl Drop for Lab {
 }
 
 /// Formats nodes as an argument of a control request, such as `1,2`.
-#[deprecated = "later:join=format_nodes"]
-pub fn join(nodes: &[u32]) -> String {
+pub fn format_nodes(nodes: &[u32]) -> String {
     nodes.iter().map(u32::to_string).collect::<Vec<_>>().join(",")
 }
 

@@ -6,7 +6,7 @@ use sansio::observe::{Node, Observation};
 use scenario::checkers::Interval;
 use scenario::{Action, Cluster, NodeSet, PowerMode, Resource};
 
-use crate::client::{Lab, join};
+use crate::client::{Lab, format_nodes};
 use crate::{journal, plants, probe, procs};
 
 /// How long a node may be unable to act after one of its daemons is killed.
@@ -65,12 +65,12 @@ impl LabCluster {
     }
 
     fn request(&self, words: &[&str]) -> Result<(), String> {
-        self.lab.order(words).map(drop)
+        self.lab.request(words).map(drop)
     }
 }
 
 fn node_list(nodes: &NodeSet) -> String {
-    join(&nodes.iter().map(|Node(n)| *n).collect::<Vec<_>>())
+    format_nodes(&nodes.iter().map(|Node(n)| *n).collect::<Vec<_>>())
 }
 
 impl Cluster for LabCluster {

@@ -3,7 +3,7 @@
 use std::fmt::{self, Write};
 use std::time::Duration;
 
-use scenario::{Cloned, Resource};
+use scenario::{CloneResource, Resource};
 
 use crate::NET;
 use crate::spec::Spec;
@@ -141,7 +141,7 @@ pub struct Cib {
     /// Groups and their members in order.
     pub groups: Vec<(String, Vec<String>)>,
     /// Resources that run on every node.
-    pub clones: Vec<Cloned>,
+    pub clones: Vec<CloneResource>,
     /// The oldest suite among the nodes, unless some have Pacemaker 2.
     pub suite: Option<Suite>,
 }
@@ -259,7 +259,11 @@ mod tests {
             params: Vec::new(),
         };
         cib.resources.push(state);
-        cib.clones.push(Cloned { id: "pair".into(), resource: "state".into(), promotable: true });
+        cib.clones.push(CloneResource {
+            id: "pair".into(),
+            resource: "state".into(),
+            promotable: true,
+        });
         cib.properties.push(("dc-deadtime".into(), "5s & more".into()));
         let text = cib.to_string();
         assert!(text.contains("value=\"10.77.0.100\""), "{text}");

@@ -10,8 +10,7 @@ const SCRIPT: &str = "ps -eo pid,ppid,stat,etimes,args | cut -c1-120; \
     grep -hE '(notice|warning|error|crit):' /var/log/pacemaker/pacemaker.log | tail -n 80";
 
 /// The processes of each running node, and the last messages of its logs.
-#[deprecated = "later:of=collect"]
-pub fn of(lab: &Lab) -> String {
+pub fn collect(lab: &Lab) -> String {
     let mut text = String::new();
     for node in 1..=lab.spec().nodes {
         let found = lab.run_in(node, &["sh", "-c", SCRIPT]).unwrap_or_else(|why| why);

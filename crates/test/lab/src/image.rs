@@ -56,14 +56,12 @@ const SUITE_DISABLED_UNITS: &[&str] = &["sbd", "sbd_remote", "dlm", "pcsd", "pcs
 const REVISION: u32 = 1;
 
 /// Returns the root of the image. If it is not cached, this builds it, which takes minutes.
-#[deprecated = "later:ready=ensure_built"]
-pub fn ready() -> Result<PathBuf, String> {
+pub fn ensure_built() -> Result<PathBuf, String> {
     cached(path()?, "full nodes", |root| build(root, &AptSources::find()?))
 }
 
 /// Like [`ensure_built`], for another suite from the same mirror.
-#[deprecated = "later:of_suite=ensure_suite_built"]
-pub fn of_suite(suite: Suite) -> Result<PathBuf, String> {
+pub fn ensure_suite_built(suite: Suite) -> Result<PathBuf, String> {
     let name = suite.codename();
     let recipe = format!(
         "{REVISION} {BASE_PACKAGES} {SUITE_PACKAGES} {MASKED_UNITS:?} {SUITE_DISABLED_UNITS:?}"

@@ -50,7 +50,7 @@ mod suite;
 mod tool;
 mod vm;
 
-pub use client::{Lab, join};
+pub use client::{Lab, format_nodes};
 pub use cluster::LabCluster;
 pub use mix::{Mix, Stack};
 pub use runner::{Outcome, RunOptions, run_file, run_text};

@@ -57,8 +57,7 @@ pub const REMOTED: Daemon =
 pub const TOOLS: &str = "tools";
 
 /// The one daemon of a node without Pacemaker.
-#[deprecated = "later:MEMBERSHIP=COROSYNC_ONLY"]
-pub const MEMBERSHIP: &[Daemon] = DAEMONS.split_at(1).0;
+pub const COROSYNC_ONLY: &[Daemon] = DAEMONS.split_at(1).0;
 
 const PACEMAKER_DAEMONS: &[&str] = &[
     "pacemakerd",
@@ -281,6 +280,6 @@ mod tests {
         let tree = Path::new("/nonexistent");
         assert!(check(&mix, 4, DAEMONS, Some(tree)).unwrap_err().contains("does not exist"));
         let pacemaker = Mix::parse("n4:pacemaker-attrd=ours").unwrap();
-        assert_eq!(check(&pacemaker, 4, MEMBERSHIP, None), Ok(()));
+        assert_eq!(check(&pacemaker, 4, COROSYNC_ONLY, None), Ok(()));
     }
 }

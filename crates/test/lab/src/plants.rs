@@ -23,7 +23,7 @@ pub(crate) fn plant(cluster: &LabCluster, plant: Plant, node: u32) -> Result<(),
         Plant::FalseView | Plant::Reorder | Plant::FalseState | Plant::FalseAck => {
             misreport(cluster, plant, node)
         }
-        Plant::FalseFence => cluster.lab.order(&["power", "lie", &node.to_string()]).map(drop),
+        Plant::FalseFence => cluster.lab.request(&["power", "lie", &node.to_string()]).map(drop),
     }
 }
 

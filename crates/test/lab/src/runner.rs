@@ -75,18 +75,15 @@ pub struct Outcome {
     /// Statistics of the CIB changes that the scenario's writers made.
     pub writes: Losses,
     /// Checkers that the scenario switched off, each with its reason.
-    #[deprecated = "later:off=disabled_checkers"]
-    pub off: Vec<String>,
+    pub disabled_checkers: Vec<String>,
     /// All observations.
     pub trace: Vec<Observation>,
     /// The table of executables from the last audit.
-    #[deprecated = "later:table=audit_table"]
-    pub table: String,
+    pub audit_table: String,
     /// After a failure, the processes and the end of the logs of each node.
     pub diagnosis: String,
     /// The run time, excluding the wait for the [`MachineLock`].
-    #[deprecated = "later:took=duration"]
-    pub took: Duration,
+    pub duration: Duration,
 }
 
 impl Outcome {
@@ -139,9 +136,9 @@ pub(crate) fn run_scenario(
     cluster.observer = observer;
     let report = scenario::run(scenario, &mut cluster);
     let mut outcome = evaluate(scenario, report, &mut cluster);
-    outcome.took = started.elapsed();
+    outcome.duration = started.elapsed();
     if !outcome.passed() {
-        outcome.diagnosis = diagnosis::of(&cluster.lab);
+        outcome.diagnosis = diagnosis::collect(&cluster.lab);
     }
     finish(&cluster.lab);
     if options.keep.is_some() {
@@ -151,7 +148,7 @@ pub(crate) fn run_scenario(
 }
 
 fn spec(scenario: &Scenario, options: &RunOptions) -> Result<Spec, String> {
-    let mut spec = Spec::of_scenario(scenario)?;
+    let mut spec = Spec::from_scenario(scenario)?;
     spec.kind = options.kind;
     spec.mix = options.mix.clone();
     spec.upgrade.clone_from(&options.upgrade);
@@ -196,11 +193,15 @@ fn evaluate(scenario: &Scenario, report: scenario::Report, cluster: &mut LabClus
         violations,
         caught,
         writes: Losses::of(&settings, &report.trace),
-        off: settings.off.iter().map(|(name, why)| format!("{name}: {why}")).collect(),
+        disabled_checkers: settings
+            .disabled
+            .iter()
+            .map(|(name, why)| format!("{name}: {why}"))
+            .collect(),
         trace: report.trace,
-        table: cluster.audit_table.clone(),
+        audit_table: cluster.audit_table.clone(),
         diagnosis: String::new(),
-        took: Duration::ZERO,
+        duration: Duration::ZERO,
     }
 }
 
@@ -220,9 +221,9 @@ fn settings(scenario: &Scenario, cluster: &LabCluster) -> Settings {
         settings = settings.without_fencing(because);
         // Without fencing, the majority cannot wait for an unreachable minority to stop its
         // resources.
-        settings.off.insert("single-active", because.clone());
+        settings.disabled.insert("single-active", because.clone());
     }
-    settings.unable.clone_from(&cluster.unable);
+    settings.unavailable.clone_from(&cluster.unable);
     let join = cluster.lab.spec().kind.scale(Duration::from_nanos(join_ns(scenario)));
     settings.join_ns = u64::try_from(join.as_nanos()).unwrap_or(u64::MAX);
     settings.state_restarts.clone_from(&cluster.cib_restarts);

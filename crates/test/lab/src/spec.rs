@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use scenario::{Fencing, Scenario};
 
-use crate::client::join;
+use crate::client::format_nodes;
 use crate::config::Cib;
 use crate::image;
 use crate::layout::RunDir;
@@ -144,8 +144,7 @@ impl Spec {
     }
 
     /// The lab that a scenario's header describes.
-    #[deprecated = "later:of_scenario=from_scenario"]
-    pub fn of_scenario(scenario: &Scenario) -> Result<Self, String> {
+    pub fn from_scenario(scenario: &Scenario) -> Result<Self, String> {
         let mut spec = Spec::new(scenario.nodes);
         spec.transport.clone_from(&scenario.transport);
         spec.pacemaker = scenario.pacemaker;
@@ -190,18 +189,18 @@ impl Spec {
             mix::check(mix, self.nodes, self.daemons(), self.dist.as_deref())?;
         }
         if self.kind == Kind::Full && (1..=self.nodes).any(|n| !self.suites.contains_key(&n)) {
-            self.image = Some(image::ready()?);
+            self.image = Some(image::ensure_built()?);
         }
         self.cib.suite = (1..=self.nodes).map(|n| self.suites.get(&n).copied()).min().flatten();
         for (node, suite) in &self.suites {
-            self.suite_images.insert(*node, image::of_suite(*suite)?);
+            self.suite_images.insert(*node, image::ensure_suite_built(*suite)?);
         }
         Ok(())
     }
 
     /// The daemons that every cluster node runs.
     pub fn daemons(&self) -> &'static [Daemon] {
-        if self.pacemaker { DAEMONS } else { mix::MEMBERSHIP }
+        if self.pacemaker { DAEMONS } else { mix::COROSYNC_ONLY }
     }
 
     pub(crate) fn is_remote(&self, node: u32) -> bool {
@@ -238,10 +237,10 @@ impl Spec {
             self.transport,
             self.mix,
             self.pacemaker,
-            join(&self.members)
+            format_nodes(&self.members)
         );
         if !self.remotes.is_empty() {
-            text += &format!("remotes {}\n", join(&self.remotes));
+            text += &format!("remotes {}\n", format_nodes(&self.remotes));
         }
         if let Some(mix) = &self.upgrade {
             text += &format!("upgrade {mix}\n");

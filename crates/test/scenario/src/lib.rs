@@ -31,7 +31,7 @@ mod run;
 
 use std::fmt;
 
-pub use observed_state::Picture;
+pub use observed_state::ObservedState;
 pub use parse::{ScenarioError, parse};
 pub use run::{Cluster, Failure, NodeSet, Report, run};
 
@@ -59,7 +59,7 @@ pub struct Scenario {
     pub resources: Vec<Resource>,
     /// Groups of resources: name and members in order.
     pub groups: Vec<(String, Vec<String>)>,
-    pub clones: Vec<Cloned>,
+    pub clones: Vec<CloneResource>,
     pub steps: Vec<Step>,
 }
 
@@ -88,8 +88,7 @@ pub struct Resource {
 /// A clone, with an instance on every node. Conditions refer to an instance as `RESOURCE:n1`, and
 /// to the promoted role as `RESOURCE@promoted`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Cloned=CloneResource"]
-pub struct Cloned {
+pub struct CloneResource {
     pub id: String,
     /// The ID of the cloned primitive.
     pub resource: String,

@@ -6,8 +6,7 @@ use sansio::observe::{Event, Node, Observation, RingId, Step};
 
 /// A cluster's state, accumulated from its observations in time order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Picture=ObservedState"]
-pub struct Picture {
+pub struct ObservedState {
     nodes: BTreeMap<Node, NodeState>,
 }
 
@@ -22,7 +21,7 @@ struct NodeState {
     state: Option<((u64, u64, u64), String)>,
 }
 
-impl Picture {
+impl ObservedState {
     /// Updates the state with the next observation.
     pub fn apply(&mut self, observation: &Observation) {
         let node = self.nodes.entry(observation.node).or_default();

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::{
-    Action, Cloned, Condition, Fencing, Nodes, PLANTS, PowerMode, Resource, Scenario, Step,
+    Action, CloneResource, Condition, Fencing, Nodes, PLANTS, PowerMode, Resource, Scenario, Step,
     StepKind,
 };
 
@@ -96,7 +96,7 @@ fn header_line(scenario: &mut Scenario, word: &str, rest: &str) -> Result<bool, 
             scenario.groups.push((name, words.collect()));
         }
         "clone" | "promotable" => match rest.split_whitespace().collect::<Vec<_>>()[..] {
-            [id, resource] => scenario.clones.push(Cloned {
+            [id, resource] => scenario.clones.push(CloneResource {
                 id: id.into(),
                 resource: resource.into(),
                 promotable: word == "promotable",

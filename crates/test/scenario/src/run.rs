@@ -5,7 +5,7 @@ use std::fmt;
 
 use sansio::observe::{Event, Node, Observation, Step as Call};
 
-use crate::{Action, Condition, Nodes, Picture, Scenario, Step, StepKind};
+use crate::{Action, Condition, Nodes, ObservedState, Scenario, Step, StepKind};
 
 /// The delay before a failed action is retried.
 const RETRY_MS: u64 = 200;
@@ -62,7 +62,7 @@ pub struct Report {
 pub fn run(scenario: &Scenario, cluster: &mut dyn Cluster) -> Report {
     let mut run = Run {
         scenario,
-        state: Picture::default(),
+        state: ObservedState::default(),
         names: BTreeMap::new(),
         kept: NodeSet::new(),
         report: Report { trace: Vec::new(), failure: None, must_catch: Vec::new() },
@@ -80,7 +80,7 @@ pub fn run(scenario: &Scenario, cluster: &mut dyn Cluster) -> Report {
 
 struct Run<'a> {
     scenario: &'a Scenario,
-    state: Picture,
+    state: ObservedState,
     names: BTreeMap<String, NodeSet>,
     /// The nodes of the last `keep` step, whose active resources must keep running.
     kept: NodeSet,

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use compare::xml::random::Rng;
 
-use crate::compare::{Depth, Difference, End, Program, difference};
+use crate::compare::{Depth, Difference, Program, RunStatus, difference};
 use crate::config::{self, Size, node_name};
 use crate::history;
 use crate::recorded::{self, Recorded};
@@ -73,7 +73,7 @@ impl Campaign {
     pub fn cluster(&self, seed: u64) -> std::io::Result<Element> {
         let mut cib = match &self.recorded {
             Some(recorded) => recorded.cluster(seed)?,
-            None => invented(seed),
+            None => generate_cib(seed),
         };
         let mut rng = Rng::new(seed ^ 0x5EED);
         if seed % 8 < 4 {
@@ -140,19 +140,19 @@ impl Campaign {
         } else {
             std::fs::write(&input, cib.text())?;
         }
-        let upstream = self.reference.says(&input, &self.scratch, self.depth)?;
+        let upstream = self.reference.simulate(&input, &self.scratch, self.depth)?;
         // A transition graph with a cycle gives exit status 1, which is a valid result to compare.
-        if !matches!(upstream.end, End::Exit(0 | 1)) {
+        if !matches!(upstream.end, RunStatus::Exit(0 | 1)) {
             let why = upstream.stderr.lines().last().unwrap_or_default().to_owned();
             return Ok(Outcome::Refused(format!("{:?}: {why}", upstream.end), cib.clone()));
         }
-        let ours = self.ours.says(&input, &self.scratch, self.depth)?;
+        let ours = self.ours.simulate(&input, &self.scratch, self.depth)?;
         let Some(found) = difference(&upstream, &ours) else { return Ok(Outcome::Same) };
         if self.depth == Depth::Decisions && versions::explain(&found, cib).is_some() {
             return Ok(Outcome::OfVersion(found, cib.clone()));
         }
         if let Some(newer) = &self.newer
-            && difference(&newer.says(&input, &self.scratch, self.depth)?, &ours).is_none()
+            && difference(&newer.simulate(&input, &self.scratch, self.depth)?, &ours).is_none()
         {
             return Ok(Outcome::OfVersion(found, cib.clone()));
         }
@@ -230,8 +230,7 @@ impl Campaign {
 
 /// Generates the CIB for a seed with a random history, without running another program.
 #[must_use]
-#[deprecated = "later:invented=generate_cib"]
-pub fn invented(seed: u64) -> Element {
+pub fn generate_cib(seed: u64) -> Element {
     let mut rng = Rng::new(seed);
     let mut cib = config::cluster(&mut rng, Size::of(seed));
     history::generate(&mut rng, &mut cib);

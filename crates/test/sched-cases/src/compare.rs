@@ -18,8 +18,7 @@ pub struct Program {
 
 /// How a run terminated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[deprecated = "later:End=RunStatus"]
-pub enum End {
+pub enum RunStatus {
     /// It exited with this status.
     Exit(i32),
     /// A signal killed it, which means that it crashed.
@@ -31,7 +30,7 @@ pub enum End {
 /// The normalized output of one run.
 #[derive(Debug, Clone)]
 pub struct SimulationOutput {
-    pub end: End,
+    pub end: RunStatus,
     pub stderr: String,
     /// The named sections of the output, in the order in which the scheduler computes them.
     pub parts: Vec<(&'static str, Vec<String>)>,
@@ -52,15 +51,13 @@ const RUN_TIMEOUT: Duration = Duration::from_secs(10);
 impl Program {
     /// Systole's multi-call binary, which takes the tool's name as its first argument.
     #[must_use]
-    #[deprecated = "later:of_many=multi_call"]
-    pub fn of_many(path: &Path) -> Self {
+    pub fn multi_call(path: &Path) -> Self {
         Self { path: path.to_owned(), first: vec!["crm_simulate".to_owned()] }
     }
 
     /// A standalone `crm_simulate`.
     #[must_use]
-    #[deprecated = "later:alone=standalone"]
-    pub fn alone(path: &Path) -> Self {
+    pub fn standalone(path: &Path) -> Self {
         Self { path: path.to_owned(), first: Vec::new() }
     }
 
@@ -68,7 +65,11 @@ impl Program {
     ///
     /// # Errors
     /// When it cannot be started.
-    pub fn run(&self, args: &[&str], scratch: &Path) -> std::io::Result<(End, String, String)> {
+    pub fn run(
+        &self,
+        args: &[&str],
+        scratch: &Path,
+    ) -> std::io::Result<(RunStatus, String, String)> {
         let name = |what: &str| scratch.join(what);
         let (out, err) = (name("stdout"), name("stderr"));
         let mut child = Command::new(&self.path)
@@ -85,12 +86,12 @@ impl Program {
         let start = Instant::now();
         let end = loop {
             if let Some(status) = child.try_wait()? {
-                break status.code().map_or(End::Killed, End::Exit);
+                break status.code().map_or(RunStatus::Killed, RunStatus::Exit);
             }
             if start.elapsed() > RUN_TIMEOUT {
                 child.kill()?;
                 child.wait()?;
-                break End::Hung;
+                break RunStatus::Hung;
             }
             std::thread::sleep(Duration::from_millis(2));
         };
@@ -104,8 +105,7 @@ impl Program {
     ///
     /// # Errors
     /// When it cannot be started.
-    #[deprecated = "later:says=simulate"]
-    pub fn says(
+    pub fn simulate(
         &self,
         input: &Path,
         scratch: &Path,

@@ -92,9 +92,9 @@ fn run(options: &Options) -> std::io::Result<bool> {
         std::fs::create_dir_all(keep)?;
     }
     let campaign = Campaign {
-        reference: Program::alone(&options.reference),
-        ours: Program::of_many(&options.ours),
-        newer: options.newer.as_deref().map(Program::alone),
+        reference: Program::standalone(&options.reference),
+        ours: Program::multi_call(&options.ours),
+        newer: options.newer.as_deref().map(Program::standalone),
         recorded: options.cases.as_deref().map(Recorded::read).transpose()?,
         depth: options.depth,
         scratch: scratch.to_owned(),

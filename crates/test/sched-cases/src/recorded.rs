@@ -56,7 +56,7 @@ impl Recorded {
         let mut rng = Rng::new(seed);
         let file = &self.files[rng.below(self.files.len())];
         let Ok(mut cib) = Element::parse(&std::fs::read(file)?) else {
-            return Ok(crate::campaign::invented(seed));
+            return Ok(crate::campaign::generate_cib(seed));
         };
         if cib.get("execution-date").is_none() {
             let now = latest(&mut cib) + rng.one(&[10, 1_000, 100_000]);

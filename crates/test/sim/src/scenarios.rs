@@ -10,14 +10,13 @@ use scenario::{Action, Cluster, Failure, NodeSet, Report};
 use crate::World;
 
 /// A world that is driven by a scenario.
-#[deprecated = "later:Sim=ScenarioWorld"]
-pub struct Sim {
+pub struct ScenarioWorld {
     world: World,
     /// The number of observations already returned to the scenario.
     seen: usize,
 }
 
-impl Sim {
+impl ScenarioWorld {
     pub fn new(world: World) -> Self {
         Self { world, seen: 0 }
     }
@@ -63,7 +62,7 @@ impl Sim {
     }
 }
 
-impl Cluster for Sim {
+impl Cluster for ScenarioWorld {
     fn now(&self) -> u64 {
         self.world.now()
     }
@@ -71,7 +70,7 @@ impl Cluster for Sim {
     fn apply(&mut self, action: &Action<NodeSet>) -> Result<(), String> {
         let mut result = Ok(());
         match action {
-            Action::Start(n) => self.each(n, World::start_in_order),
+            Action::Start(n) => self.each(n, World::start_after_stop),
             Action::Stop(n) => self.each(n, World::stop),
             Action::Kill(n) => self.each(n, |world, node| world.power_off(node, PowerCause::Fault)),
             Action::Boot(n) => {

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use compare::based::{Based, Folder, Setup};
+use compare::based::{Based, ScratchDir, Setup};
 use pcmk_client::cib::{Channel, Client};
 use pcmk_proto::cib::{Call, CallOptions};
 
@@ -39,28 +39,29 @@ pub(crate) struct RunResult {
 /// The working directory and environment of one side, with a CIB manager if the test needs one.
 pub(crate) struct Sandbox {
     side: Side,
-    folder: Folder,
-    links: Folder,
+    folder: ScratchDir,
+    links: ScratchDir,
     based: Option<Based>,
     /// Where the daemon keeps its files.
-    cib_files: Option<Folder>,
+    cib_files: Option<ScratchDir>,
     environment: Vec<(String, String)>,
 }
 
 impl Sandbox {
     pub(crate) fn new(side: Side) -> Self {
-        let (folder, links) = (Folder::new().expect("a folder"), Folder::new().expect("a folder"));
+        let (folder, links) =
+            (ScratchDir::new().expect("a folder"), ScratchDir::new().expect("a folder"));
         Self { side, folder, links, based: None, cib_files: None, environment: Vec::new() }
     }
 
     /// A sandbox with its own CIB manager, which is made the primary.
     pub(crate) fn live(side: Side, setup: impl Fn(&Path) -> Setup) -> Self {
-        let files = Folder::new().expect("a folder");
+        let files = ScratchDir::new().expect("a folder");
         let based = Based::start(&setup(files.path()));
         let based = based.unwrap_or_else(|error| panic!("{error}; cargo xtask setup"));
         let mut place = Sandbox::new(side);
         (place.based, place.cib_files) = (Some(based), Some(files));
-        place.based().within(make_primary).expect("its namespaces");
+        place.based().in_namespaces(make_primary).expect("its namespaces");
         place
     }
 

@@ -4,7 +4,7 @@
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::process::Command;
 
-use compare::based::Folder;
+use compare::based::ScratchDir;
 
 /// A stand-in for every program that `cibsecret` runs. It records each call. As `crm_resource`, it
 /// keeps one parameter in a file.
@@ -138,7 +138,7 @@ fn script(lines: &[&str]) -> String {
 }
 
 fn run_transcript(program: &str, lines: &[&str]) -> String {
-    let folder = Folder::new().expect("a folder");
+    let folder = ScratchDir::new().expect("a folder");
     let bin = folder.path();
     for name in ["crm_node", "crmadmin", "ping", "ssh", "scp", "crm_resource"] {
         std::fs::write(bin.join(name), FAKE).expect("written");
@@ -177,7 +177,7 @@ fn files_calls_and_words_are_the_same() {
 #[test]
 fn names_that_lead_out_of_the_folder_are_refused() {
     let ours = |args: &[&str]| {
-        let folder = Folder::new().expect("a folder");
+        let folder = ScratchDir::new().expect("a folder");
         symlink(env!("CARGO_BIN_EXE_pcmk-tools"), folder.path().join("cibsecret")).expect("linked");
         std::fs::write(folder.path().join("ssh"), "").expect("written");
         let mut command = Command::new("unshare");

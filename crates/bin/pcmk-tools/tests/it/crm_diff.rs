@@ -1,13 +1,13 @@
 //! Compares the command line of `crm_diff` with Debian's. The tests of the `compare` crate compare
 //! the patchsets in depth.
 
-use compare::xml::random::{Rng, Taste, change, cib};
+use compare::xml::random::{DocumentFeatures, Rng, change, cib};
 
 use ha_xml::Form;
 
 use crate::beside::{SandboxPair, words};
 
-const PLAIN: Taste = Taste { specials: false, comments: false, twins: false };
+const PLAIN: DocumentFeatures = DocumentFeatures { specials: false, comments: false, twins: false };
 
 const LINES: &[&str] = &[
     "",

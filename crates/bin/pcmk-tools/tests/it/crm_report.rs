@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::process::{Command, Output};
 
-use compare::based::Folder;
+use compare::based::ScratchDir;
 
 const REPORT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../packaging/crm_report");
 
@@ -55,7 +55,7 @@ hostname n1
 exec sh "$0" "$@"
 "#;
 
-fn report(directory: &Folder, args: &[&str]) -> Output {
+fn report(directory: &ScratchDir, args: &[&str]) -> Output {
     std::fs::write(directory.path().join("cib.xml"), CIB).expect("written");
     std::fs::write(directory.path().join("log"), LOG).expect("written");
     std::fs::write(directory.path().join("older"), ROTATED_LOG).expect("written");
@@ -73,7 +73,7 @@ fn report(directory: &Folder, args: &[&str]) -> Output {
 
 #[test]
 fn all_nodes_are_in_it_and_no_passwords() {
-    let directory = Folder::new().expect("a folder");
+    let directory = ScratchDir::new().expect("a folder");
     let times = ["-f", "2026-12-18 12:00", "-t", "2026-12-18 13:00"];
     let more = ["--rsh=./rsh", "-dp", "db_passw.* token", "-L", "nowhere", "result"];
     let done = report(&directory, &[&times[..], &more].concat());
@@ -105,7 +105,7 @@ fn all_nodes_are_in_it_and_no_passwords() {
 /// 1.1.
 #[test]
 fn the_history_of_crmsh_finds_the_transitions_in_it() {
-    let directory = Folder::new().expect("a folder");
+    let directory = ScratchDir::new().expect("a folder");
     let times = ["-f", "2026-12-18 12:00", "-t", "2026-12-18 13:00"];
     let done = report(&directory, &[&times[..], &["-S", "-d", "result"]].concat());
     assert!(done.status.success(), "{done:?}");
@@ -121,7 +121,7 @@ fn the_history_of_crmsh_finds_the_transitions_in_it() {
 
 #[test]
 fn without_nodes_there_is_none() {
-    let directory = Folder::new().expect("a folder");
+    let directory = ScratchDir::new().expect("a folder");
     let done = report(&directory, &["-f", "yesterday", "-S", "archive"]);
     assert!(
         done.status.success() && directory.path().join("archive.tar.bz2").is_file(),

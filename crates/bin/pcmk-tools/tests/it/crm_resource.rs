@@ -5,7 +5,7 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use compare::based::Folder;
+use compare::based::ScratchDir;
 
 use crate::beside::words;
 
@@ -184,9 +184,9 @@ fn run_in_sandbox(agents: &Path, program: &str, args: &[String]) -> Output {
     command.env_clear().env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin").output().expect("unshare runs")
 }
 
-fn install_agents() -> Folder {
+fn install_agents() -> ScratchDir {
     use std::os::unix::fs::PermissionsExt;
-    let directory = Folder::new().expect("a directory");
+    let directory = ScratchDir::new().expect("a directory");
     let provider = directory.path().join("testing");
     std::fs::create_dir(&provider).expect("a directory");
     for (name, text) in AGENTS {
@@ -271,7 +271,7 @@ fn run_shell(line: &str, with_systole: bool) -> (Option<i32>, String, String) {
     let script = format!(
         "mount --make-rprivate / && mount -t tmpfs room /run && {mount} shift && exec \"$@\""
     );
-    let home = Folder::new().expect("a directory");
+    let home = ScratchDir::new().expect("a directory");
     let mut command = Command::new("unshare");
     command.args(["--net", "--mount", "--pid", "--ipc", "--fork", "--kill-child", "--mount-proc"]);
     command.args(["bash", "-c", &script, "bash", env!("CARGO_BIN_EXE_pcmk-tools")]);
@@ -310,7 +310,7 @@ fn why_a_resource_stays_stopped_is_explained() {
         )
     };
     let ban = "<rsc_location id=\"keep-away\" rsc=\"web\" node=\"n1\" score=\"-INFINITY\"/>";
-    let directory = Folder::new().expect("a directory");
+    let directory = ScratchDir::new().expect("a directory");
     for (name, text) in [("in.xml", cib(ban)), ("free.xml", cib(""))] {
         std::fs::write(directory.path().join(name), text).expect("a file");
     }

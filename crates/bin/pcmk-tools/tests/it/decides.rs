@@ -7,7 +7,7 @@
 
 use std::path::Path;
 
-use compare::based::Folder;
+use compare::based::ScratchDir;
 use sched_cases::campaign::{Campaign, Outcome};
 use sched_cases::compare::{Depth, Program};
 
@@ -22,10 +22,10 @@ const UNEXPLAINED: [u64; 2] = [15, 35];
 #[test]
 fn as_debians_but_for_what_has_changed() {
     let requested = std::env::var("SYSTOLE_SCHED_SEEDS").ok().and_then(|text| text.parse().ok());
-    let scratch = Folder::new().expect("a directory");
+    let scratch = ScratchDir::new().expect("a directory");
     let campaign = Campaign {
-        reference: Program::alone(Path::new("/usr/sbin/crm_simulate")),
-        ours: Program::of_many(Path::new(OURS)),
+        reference: Program::standalone(Path::new("/usr/sbin/crm_simulate")),
+        ours: Program::multi_call(Path::new(OURS)),
         newer: None,
         recorded: None,
         depth: Depth::Decisions,

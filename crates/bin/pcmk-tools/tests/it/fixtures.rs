@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use compare::based::Folder;
+use compare::based::ScratchDir;
 use testkit::fixture;
 
 use crate::{OURS, run};
@@ -24,7 +24,7 @@ fn a_saved_scheduler_input_of_each_release_is_simulated() {
 fn a_cib_file_of_each_release_is_read_with_its_journal() {
     for release in testkit::RELEASES {
         println!("fixtures: {release}");
-        let files = Folder::new().unwrap();
+        let files = ScratchDir::new().unwrap();
         let copy = Command::new("cp")
             .arg("-rT")
             .arg(fixture(release).join("cib"))

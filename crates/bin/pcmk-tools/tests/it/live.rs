@@ -61,7 +61,7 @@ fn files(both: &SandboxPair) -> [Vec<String>; 2] {
 fn wait_for_the_first_write(place: &Sandbox) {
     let end = Instant::now() + Duration::from_secs(60);
     while !place.cib_files().join("cib.xml.sig").exists() {
-        assert!(Instant::now() < end, "the daemon writes no CIB: {}", place.based().said());
+        assert!(Instant::now() < end, "the daemon writes no CIB: {}", place.based().stderr());
         std::thread::sleep(Duration::from_millis(5));
     }
 }

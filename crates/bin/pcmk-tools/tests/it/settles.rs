@@ -5,8 +5,8 @@
 
 use std::path::Path;
 
-use compare::based::Folder;
-use sched_cases::campaign::invented;
+use compare::based::ScratchDir;
+use sched_cases::campaign::generate_cib;
 
 use crate::{OURS, run};
 
@@ -31,10 +31,10 @@ enum Outcome {
 fn transitions_come_to_an_end() {
     let seeds = std::env::var("SYSTOLE_SCHED_SEEDS").ok().and_then(|text| text.parse().ok());
     let seeds = seeds.unwrap_or(60);
-    let scratch = Folder::new().expect("a directory");
+    let scratch = ScratchDir::new().expect("a directory");
     let (mut settled, mut repeating, mut loops, mut unsettled) = (0, 0, 0, Vec::new());
     for seed in 0..seeds {
-        match transitions(scratch.path(), &invented(seed).text()) {
+        match transitions(scratch.path(), &generate_cib(seed).text()) {
             Outcome::Settled(0) => {}
             Outcome::Settled(_) => settled += 1,
             Outcome::Repeats => repeating += 1,

@@ -14,7 +14,7 @@ use lab::layout::MachineLock;
 use lab::mix::{DAEMONS, Mix};
 use lab::{journal, requirements};
 use sansio::observe::{Event, Node, Observation, PowerCause, Step};
-use scenario::Picture;
+use scenario::ObservedState;
 
 use super::{NODES, Options, median, seconds};
 
@@ -79,7 +79,7 @@ pub(super) fn run(program: &Path, options: &Options) -> Result<(), String> {
 pub(super) struct ScenarioCluster {
     nodes: LabCluster,
     header: String,
-    state: Picture,
+    state: ObservedState,
 }
 
 impl ScenarioCluster {
@@ -90,11 +90,11 @@ impl ScenarioCluster {
         header: &str,
     ) -> Result<Self, String> {
         let parsed = scenario::parse(&format!("{header}start all\n")).map_err(|e| e.to_string())?;
-        let mut spec = Spec::of_scenario(&parsed)?;
+        let mut spec = Spec::from_scenario(&parsed)?;
         (spec.mix, spec.dist) = (mix.clone(), Some(options.dist.clone()));
         let lab = Lab::start(program, None, spec)?;
         let nodes = LabCluster::new(lab, parsed.resources);
-        Ok(Self { nodes, header: header.to_owned(), state: Picture::default() })
+        Ok(Self { nodes, header: header.to_owned(), state: ObservedState::default() })
     }
 
     /// Runs scenario steps. Returns their start time and their observations.

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use compare::execd::room;
+use compare::execd::sandbox;
 use ha_xml::Document;
 
 use super::runs::{self, Runs};
@@ -75,7 +75,7 @@ pub(super) fn table(reference: &Measured, ours: &Measured) -> String {
 pub(super) fn run(execd: &str, seconds: u64) -> Measured {
     let mut results = Measured::default();
     // Pacemaker's Dummy costs the same under either executor, so also measure each stack's own.
-    let own = if execd == room::REFERENCE { "ocf:pacemaker:Dummy" } else { "ocf:testing:Dummy" };
+    let own = if execd == sandbox::REFERENCE { "ocf:pacemaker:Dummy" } else { "ocf:testing:Dummy" };
     for (agent, count, name) in [
         ("ocf:testing:noop", 4000, "actions a second, compiled agent"),
         (own, 400, "actions a second, each with its own Dummy"),

@@ -11,7 +11,7 @@ mod runs;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-use compare::execd::room;
+use compare::execd::sandbox;
 use tempfile::TempDir;
 
 use crate::Outcome;
@@ -27,7 +27,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     if let Ok(part) = std::env::var(PART) {
         let words: Vec<&str> = part.split(' ').collect();
         let [execd, agents, seconds] = words[..] else { return Ok(ExitCode::FAILURE) };
-        room::furnish(Path::new(agents));
+        sandbox::set_up(Path::new(agents));
         println!("{}", load::run(execd, seconds.parse().unwrap_or(10)).line());
         return Ok(ExitCode::SUCCESS);
     }
@@ -44,7 +44,7 @@ fn bench(args: &[String]) -> Result<String, String> {
     let agents = agents()?;
     let mut all = [Vec::new(), Vec::new()];
     for _ in 0..rounds {
-        for (execd, kept) in [room::REFERENCE, ours.as_str()].into_iter().zip(&mut all) {
+        for (execd, kept) in [sandbox::REFERENCE, ours.as_str()].into_iter().zip(&mut all) {
             kept.push(measure_in_child(execd, agents.path(), seconds)?);
         }
     }
@@ -80,7 +80,7 @@ fn measure_in_child(execd: &str, agents: &Path, seconds: u64) -> Result<Measured
     let me = std::env::current_exe().map_err(|e| e.to_string())?;
     let part = format!("{execd} {} {seconds}", agents.display());
     let output =
-        room::command(&me).arg(NAME).env(PART, part).output().map_err(|e| e.to_string())?;
+        sandbox::command(&me).arg(NAME).env(PART, part).output().map_err(|e| e.to_string())?;
     let text = String::from_utf8_lossy(&output.stdout);
     let errors = String::from_utf8_lossy(&output.stderr);
     Measured::read(&text).ok_or_else(|| format!("{execd}: {text}{errors}"))

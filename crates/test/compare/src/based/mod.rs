@@ -108,7 +108,7 @@ impl Based {
             if SOCKETS
                 .iter()
                 .all(|name| sockets.lines().any(|line| line.trim_end_matches('@').ends_with(name)))
-                && self.within(|| pcmk_client::ipc::Client::connect("cib_ro").is_ok())?
+                && self.in_namespaces(|| pcmk_client::ipc::Client::connect("cib_ro").is_ok())?
             {
                 return Ok(());
             }
@@ -139,8 +139,7 @@ impl Based {
     ///
     /// # Errors
     /// The namespaces cannot be entered.
-    #[deprecated = "later:within=in_namespaces"]
-    pub fn within<T: Send>(&self, run: impl FnOnce() -> T + Send) -> io::Result<T> {
+    pub fn in_namespaces<T: Send>(&self, run: impl FnOnce() -> T + Send) -> io::Result<T> {
         let open = |kind: &str| std::fs::File::open(format!("/proc/{}/ns/{kind}", self.pid()));
         let (net, mount) = (open("net")?, open("mnt")?);
         std::thread::scope(|scope| {
@@ -155,8 +154,7 @@ impl Based {
     }
 
     /// What the daemon has written to stderr so far.
-    #[deprecated = "later:said=stderr"]
-    pub fn said(&self) -> String {
+    pub fn stderr(&self) -> String {
         std::fs::read_to_string(&self.errors).unwrap_or_default()
     }
 
@@ -228,10 +226,9 @@ fn namespace_of(process: &str) -> Option<PathBuf> {
 }
 
 /// A temporary directory for a test's files, which is removed on drop.
-#[deprecated = "later:Folder=ScratchDir"]
-pub struct Folder(TempDir);
+pub struct ScratchDir(TempDir);
 
-impl Folder {
+impl ScratchDir {
     /// Creates an empty directory.
     ///
     /// # Errors

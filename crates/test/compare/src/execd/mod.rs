@@ -4,6 +4,6 @@
 pub mod sandbox;
 mod session;
 
-// COMPAT: compare::execd::room => compare::execd::sandbox
-pub use sandbox as room;
-pub use session::{Talk, differences, heard, play, runs};
+pub use session::{
+    ExecdSession, differences, extract_transcript, is_process_running, print_transcript,
+};

@@ -27,8 +27,7 @@ pub fn command(program: &Path) -> Command {
 ///
 /// # Panics
 /// If a mount or a copy fails, for example without root.
-#[deprecated = "later:furnish=set_up"]
-pub fn furnish(agents: &Path) {
+pub fn set_up(agents: &Path) {
     // The agents may be in a directory that is about to be hidden.
     let agent_files: Vec<(String, Vec<u8>)> = std::fs::read_dir(agents)
         .expect("agents")

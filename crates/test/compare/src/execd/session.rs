@@ -22,22 +22,21 @@ use messaging::ipc::{Flags, IpcMessage};
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A running executor and its client connections.
-#[deprecated = "later:Talk=ExecdSession"]
-pub struct Talk {
+pub struct ExecdSession {
     execd: Child,
     clients: Vec<(String, pcmk_client::ipc::Client)>,
     current: usize,
     log: String,
 }
 
-impl Drop for Talk {
+impl Drop for ExecdSession {
     fn drop(&mut self) {
         let _ = self.execd.kill();
         let _ = self.execd.wait();
     }
 }
 
-impl Talk {
+impl ExecdSession {
     /// Starts an executor, and connects to it as `first`.
     pub fn start(execd: &str) -> Self {
         let execd = Command::new(execd)
@@ -221,7 +220,7 @@ impl Talk {
     /// Waits until a process with this command line exists or, if `should_run` is false, none does.
     fn wait_for(&mut self, line: &str, should_run: bool) {
         let deadline = Instant::now() + TIMEOUT;
-        while runs(line) != should_run {
+        while is_process_running(line) != should_run {
             if Instant::now() > deadline {
                 let _ = writeln!(self.log, "! it is not so");
                 return;
@@ -282,8 +281,7 @@ impl<'a> Options<'a> {
 }
 
 /// Whether a process with this command line is running.
-#[deprecated = "later:runs=is_process_running"]
-pub fn runs(line: &str) -> bool {
+pub fn is_process_running(line: &str) -> bool {
     let directory = std::fs::read_dir("/proc").expect("processes");
     directory.flatten().any(|entry| {
         let text = std::fs::read(entry.path().join("cmdline")).unwrap_or_default();
@@ -354,15 +352,13 @@ const END: &str = "--- end";
 
 /// Runs a script file against an executor, and prints the transcript between markers for
 /// [`extract_transcript`].
-#[deprecated = "later:play=print_transcript"]
-pub fn play(execd: &str, script: &Path) {
+pub fn print_transcript(execd: &str, script: &Path) {
     let text = std::fs::read_to_string(script).expect("a script");
-    let transcript = Talk::start(execd).run(&text);
+    let transcript = ExecdSession::start(execd).run(&text);
     println!("{BEGIN}{transcript}{END}");
 }
 
 /// Extracts the transcript from the output of [`print_transcript`].
-#[deprecated = "later:heard=extract_transcript"]
-pub fn heard(output: &str) -> Option<&str> {
+pub fn extract_transcript(output: &str) -> Option<&str> {
     output.split_once(BEGIN)?.1.split_once(END).map(|(transcript, _)| transcript)
 }

@@ -33,8 +33,7 @@ impl Rng {
 
 /// The optional features that a generated document may contain.
 #[derive(Debug, Clone, Copy)]
-#[deprecated = "later:Taste=DocumentFeatures"]
-pub struct Taste {
+pub struct DocumentFeatures {
     /// Attribute values with characters that need escaping.
     pub specials: bool,
     /// Comments among the elements.
@@ -60,7 +59,7 @@ const SPECIALS: [&str; 10] =
     ["<", ">", "&", "\"", "'", "\n", "\t", "\u{e9}", "\u{20ac}<'", "\u{7f}"];
 
 /// A random attribute value, which sometimes has special characters if `features` allows them.
-pub fn value(rng: &mut Rng, features: Taste) -> String {
+pub fn value(rng: &mut Rng, features: DocumentFeatures) -> String {
     let mut value = rng.one(&WORDS).to_owned();
     if features.specials && rng.once_in(4) {
         for _ in 0..=rng.below(3) {
@@ -72,7 +71,7 @@ pub fn value(rng: &mut Rng, features: Taste) -> String {
 }
 
 /// A document shaped like a CIB.
-pub fn cib(rng: &mut Rng, features: Taste) -> Document {
+pub fn cib(rng: &mut Rng, features: DocumentFeatures) -> Document {
     let mut doc = Document::new("cib").expect("a name");
     let root = doc.root().id();
     for (name, value) in [
@@ -104,7 +103,7 @@ pub fn cib(rng: &mut Rng, features: Taste) -> Document {
 pub fn element(
     doc: &mut Document,
     rng: &mut Rng,
-    features: Taste,
+    features: DocumentFeatures,
     parent: NodeId,
     name: &str,
     depth: usize,
@@ -137,13 +136,13 @@ fn comment(doc: &mut Document, rng: &mut Rng, parent: NodeId) {
 }
 
 /// Makes between 1 and `max_changes` changes. The root and the sections are never removed or moved.
-pub fn change(doc: &mut Document, rng: &mut Rng, features: Taste, max_changes: usize) {
+pub fn change(doc: &mut Document, rng: &mut Rng, features: DocumentFeatures, max_changes: usize) {
     for _ in 0..=rng.below(max_changes) {
         change_once(doc, rng, features);
     }
 }
 
-fn change_once(doc: &mut Document, rng: &mut Rng, features: Taste) {
+fn change_once(doc: &mut Document, rng: &mut Rng, features: DocumentFeatures) {
     let members: Vec<NodeId> = doc
         .root()
         .descendants()

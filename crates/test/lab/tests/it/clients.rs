@@ -117,8 +117,8 @@ fn collect_outputs(nodes: u32, mix: &str) -> (Vec<String>, Vec<String>) {
         match stage {
             "changed" => {}
             "one killed" | "one stopped" if nodes == 1 => break,
-            "one killed" => lab.order(&["kill", "3"]).map(drop).unwrap(),
-            "one stopped" => lab.order(&["stop", "2"]).map(drop).unwrap(),
+            "one killed" => lab.request(&["kill", "3"]).map(drop).unwrap(),
+            "one stopped" => lab.request(&["stop", "2"]).map(drop).unwrap(),
             _ => {}
         }
         all.truncate(match stage {

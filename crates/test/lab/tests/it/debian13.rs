@@ -166,7 +166,7 @@ fn full_nodes_erase_transient_attributes_with_either_dc_and_writer() {
                 cluster.run(marked, "attrd_updater --name mark --update 1");
                 wait_for("the attribute", TIMEOUT, || is_stored(other, marked));
             }
-            cluster.lab.order(&["stop", &node.to_string()]).unwrap();
+            cluster.lab.request(&["stop", &node.to_string()]).unwrap();
             wait_for(&format!("the erasure on {mix}"), TIMEOUT, || !is_stored(other, node));
             assert!(is_stored(other, other), "{mix}");
             cluster.lab.start_stack(&[node]).unwrap();

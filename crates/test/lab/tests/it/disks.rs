@@ -72,7 +72,7 @@ fn survivors_stay(fault: &str) {
     SURVIVORS.iter().for_each(|node| drop(shell(&lab, *node, fault)));
     // It stays off until the resource has been seen on its second choice.
     lab.run_in(3, &["rm", &format!("{}/autostart/n3", lab::NODE_SHARE)]).unwrap();
-    lab.order(&["kill", "3"]).unwrap();
+    lab.request(&["kill", "3"]).unwrap();
     runs_on(2);
     wait_for("n3 boots", TIMEOUT, || lab.run_in(3, &["true"]).is_ok());
     lab.start_stack(&[3]).unwrap();

@@ -154,7 +154,7 @@ fn run_lifecycle(lab: &Lab, nodes: u32) {
         let logged = format!("grep -qxF '{line}' /var/log/pacemaker/alerts");
         cluster.wait_until(&format!("the alert {line}"), || cluster.succeeds(first, &logged));
     }
-    lab.order(&["stop", &(1..=nodes).map(|n| n.to_string()).collect::<Vec<_>>().join(",")])
+    lab.request(&["stop", &(1..=nodes).map(|n| n.to_string()).collect::<Vec<_>>().join(",")])
         .unwrap();
     assert_eq!(
         cluster.active_counts().iter().sum::<usize>(),
@@ -187,6 +187,6 @@ fn on_full_nodes(mix: &str) {
     let _machine = lab::layout::MachineLock::acquire().unwrap();
     let mut spec = spec(3, mix);
     spec.kind = Kind::Full;
-    spec.image = Some(lab::image::ready().unwrap());
+    spec.image = Some(lab::image::ensure_built().unwrap());
     run_lifecycle(&Lab::start(program(), None, spec).unwrap(), 3);
 }

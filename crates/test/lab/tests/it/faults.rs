@@ -22,17 +22,17 @@ fn reaches(lab: &Lab, from: u32, to: u32) -> bool {
 fn a_slow_network_delays_each_direction_once() {
     let (lab, _machine) = light(Spec::new(2));
     assert!(round_trip_ms(&lab) < 20.0);
-    lab.order(&["slow", "40"]).unwrap();
+    lab.request(&["slow", "40"]).unwrap();
     let slow = round_trip_ms(&lab);
     assert!((80.0..160.0).contains(&slow), "{slow} ms for two delays of 40 ms");
     // A partition still applies on delayed links, and the delay survives a node's reboot.
-    lab.order(&["cut", "1", "2"]).unwrap();
+    lab.request(&["cut", "1", "2"]).unwrap();
     assert!(!reaches(&lab, 1, 2));
-    lab.order(&["cut"]).unwrap();
-    lab.order(&["kill", "2"]).unwrap();
-    lab.order(&["boot", "2"]).unwrap();
+    lab.request(&["cut"]).unwrap();
+    lab.request(&["kill", "2"]).unwrap();
+    lab.request(&["boot", "2"]).unwrap();
     assert!(round_trip_ms(&lab) >= 80.0);
-    lab.order(&["heal"]).unwrap();
+    lab.request(&["heal"]).unwrap();
     assert!(round_trip_ms(&lab) < 20.0);
 }
 
@@ -49,12 +49,12 @@ fn a_cluster_comes_through_a_slow_and_lossy_time() {
 #[test]
 fn one_direction_can_be_cut() {
     let (lab, _machine) = light(Spec::new(3));
-    lab.order(&["one-way", "1", "2"]).unwrap();
+    lab.request(&["one-way", "1", "2"]).unwrap();
     assert!(!reaches(&lab, 1, 2));
     assert!(reaches(&lab, 1, 3) && reaches(&lab, 2, 3));
-    lab.order(&["heal"]).unwrap();
+    lab.request(&["heal"]).unwrap();
     assert!(reaches(&lab, 1, 2));
-    lab.order(&["loss", "1000"]).unwrap();
+    lab.request(&["loss", "1000"]).unwrap();
     assert!(!reaches(&lab, 1, 2) && !reaches(&lab, 1, 3));
 }
 

@@ -164,12 +164,12 @@ fn key_events(mix: &str) -> BTreeSet<String> {
         fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
     };
     // A node's overlay layers are read at boot, so they are changed while it is off.
-    lab.order(&["kill", "1,2,3"]).unwrap();
+    lab.request(&["kill", "1,2,3"]).unwrap();
     put("layer/usr/sbin/fence_keys", include_str!("../agents/fence_keys"));
     for node in 1..=3 {
         put(&format!("n{node}/upper/etc/init.d/keyed"), include_str!("../agents/keyed"));
     }
-    lab.order(&["boot", "1,2,3"]).unwrap();
+    lab.request(&["boot", "1,2,3"]).unwrap();
     lab.start_stack(&[1, 2, 3]).unwrap();
     let key_log = || fs::read_to_string(base.join("share/keys.log")).unwrap_or_default();
     let times = |line: &str| key_log().lines().filter(|known| *known == line).count();
@@ -183,9 +183,9 @@ fn key_events(mix: &str) -> BTreeSet<String> {
     }
     wait_for("the service", timeout, || key_log().contains("writes"));
     let before = times("n3 registers n3");
-    lab.order(&["kill", "3"]).unwrap();
+    lab.request(&["kill", "3"]).unwrap();
     wait_for("n3 to lose its key", timeout, || times("n3 loses its key") > 0);
-    lab.order(&["boot", "3"]).unwrap();
+    lab.request(&["boot", "3"]).unwrap();
     wait_for("n3 to have its key again", timeout, || times("n3 registers n3") > before);
     key_log()
         .lines()

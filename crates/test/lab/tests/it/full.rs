@@ -15,7 +15,7 @@ fn full_node_boots_and_its_units_run_the_cluster() {
     let _machine = lab::layout::MachineLock::acquire().unwrap();
     let mut spec = Spec::new(1);
     spec.kind = Kind::Full;
-    spec.image = Some(lab::image::ready().unwrap());
+    spec.image = Some(lab::image::ensure_built().unwrap());
     let lab = Lab::start(program(), None, spec).unwrap();
     let run = |words: &[&str]| lab.run_in(1, words).unwrap().trim().to_string();
     assert_eq!(run(&["systemctl", "is-system-running"]), "running");
@@ -39,7 +39,7 @@ fn full_nodes_fence_and_fail_over() {
 fn single_node_spec() -> Spec {
     let mut spec = Spec::new(1);
     spec.kind = Kind::Full;
-    spec.image = Some(lab::image::ready().unwrap());
+    spec.image = Some(lab::image::ensure_built().unwrap());
     spec.pacemaker = false;
     spec.mix = Mix::parse("ours").unwrap();
     spec.dist = Some(tree());

@@ -50,6 +50,6 @@ fn run_course(mix: &str, package: &str) {
     for chapter in CHAPTERS.iter().filter(|chapter| selected.contains(&chapter[..1])) {
         let script = format!("{}/{chapter}.sh", course.display());
         let status = lab.command_on_hypervisor(&["bash".into(), script]).unwrap().status().unwrap();
-        assert!(status.success(), "{chapter} failed\n{}", lab::diagnosis::of(&lab));
+        assert!(status.success(), "{chapter} failed\n{}", lab::diagnosis::collect(&lab));
     }
 }

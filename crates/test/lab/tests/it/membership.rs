@@ -17,7 +17,7 @@ fn passes(file: &str, mix: &str, transport: &str) {
     }
     let outcome = lab::run_file(&scenario(&format!("membership/{file}.scn")), &options).unwrap();
     assert_passed(&outcome);
-    assert_eq!(outcome.table.contains(" ours "), mix != REFERENCE, "{}", outcome.table);
+    assert_eq!(outcome.audit_table.contains(" ours "), mix != REFERENCE, "{}", outcome.audit_table);
 }
 
 const REFERENCE: &str = "reference";

@@ -54,10 +54,10 @@ fn one_daemon_of_one_node_is_ours_through_a_failover() {
     options.dist = Some(dist.directory.path().into());
     let outcome = lab::run_file(&scenario("03-node-killed.scn"), &options).unwrap();
     assert_passed(&outcome);
-    let ours = line(&outcome.table, "n2", "pacemaker-attrd");
+    let ours = line(&outcome.audit_table, "n2", "pacemaker-attrd");
     assert!(ours.contains(" ours ") && ours.contains(&dist.build_id[..12]), "{ours}");
     assert!(ours.ends_with(&format!("/{ATTRD}")), "{ours}");
-    assert_eq!(outcome.table.matches(" reference ").count(), 23, "{}", outcome.table);
+    assert_eq!(outcome.audit_table.matches(" reference ").count(), 23, "{}", outcome.audit_table);
 }
 
 #[test]
@@ -65,11 +65,11 @@ fn a_wrong_program_in_place_fails_the_audit() {
     let dist = Dist::new();
     let (lab, _machine) = started(2);
     lab.audit().unwrap();
-    lab.order(&["kill", "1"]).unwrap();
+    lab.request(&["kill", "1"]).unwrap();
     let path = lab.dir().path().join("n1/layer").join(ATTRD);
     fs::create_dir_all(path.parent().unwrap()).unwrap();
     fs::copy(dist.directory.path().join(ATTRD), path).unwrap();
-    lab.order(&["boot", "1"]).unwrap();
+    lab.request(&["boot", "1"]).unwrap();
     lab.start_stack(&[1]).unwrap();
     let (error, table) = lab.audit().unwrap_err();
     assert!(error.contains("n1: pacemaker-attrd is unknown"), "{error}");
@@ -84,9 +84,9 @@ fn the_reference_where_ours_was_asked_for_fails_the_audit() {
     spec.mix = Mix::parse("n1:pacemaker-attrd=ours").unwrap();
     spec.dist = Some(dist.directory.path().into());
     let (lab, _machine) = light(spec);
-    lab.order(&["kill", "1"]).unwrap();
+    lab.request(&["kill", "1"]).unwrap();
     fs::remove_file(lab.dir().path().join("n1/layer").join(ATTRD)).unwrap();
-    lab.order(&["boot", "1"]).unwrap();
+    lab.request(&["boot", "1"]).unwrap();
     lab.start_stack(&[1]).unwrap();
     let (error, _) = lab.audit().unwrap_err();
     assert!(error.contains("n1: pacemaker-attrd is reference"), "{error}");
@@ -106,7 +106,7 @@ fn audit_error(lab: &Lab) -> String {
 #[test]
 fn only_a_planned_respawn_is_accepted() {
     let (lab, _machine) = started(2);
-    lab.order(&["kill-daemon", "1", "pacemaker-attrd"]).unwrap();
+    lab.request(&["kill-daemon", "1", "pacemaker-attrd"]).unwrap();
     lab.audit().expect("this respawn was planned");
     lab.audit().expect("and it is the baseline from now on");
     lab.run_in(1, &["sh", "-c", "kill -9 $(pidof pacemaker-attrd)"]).unwrap();

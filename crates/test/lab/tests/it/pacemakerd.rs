@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use lab::mix::{DAEMONS, MEMBERSHIP};
+use lab::mix::{COROSYNC_ONLY, DAEMONS};
 use lab::{Lab, Mix, Spec};
 
 use crate::support::{light, matrix, on_ours, tests, tree, wait_for};
@@ -14,7 +14,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The names of the daemons that pacemakerd starts.
 fn subdaemons() -> impl Iterator<Item = &'static str> {
-    DAEMONS[MEMBERSHIP.len() + 1..].iter().map(|daemon| daemon.name)
+    DAEMONS[COROSYNC_ONLY.len() + 1..].iter().map(|daemon| daemon.name)
 }
 
 fn start_node(mix: &str) -> (Lab, lab::layout::MachineLock) {
@@ -123,11 +123,11 @@ fn an_attribute_manager_that_dies_during_a_shutdown_is_respawned() {
 #[test]
 fn a_panic_ends_the_machine() {
     let (lab, _machine) = start_node(OURS);
-    let before = lab.order(&["leader", "1"]).unwrap();
+    let before = lab.request(&["leader", "1"]).unwrap();
     // The command fails because it is killed with the node.
     let _ = lab.run_in(1, &["sh", "-c", "kill -QUIT $(pidof pacemakerd); sleep 30"]);
     wait_for("another life of the node", TIMEOUT, || {
-        lab.order(&["leader", "1"]).is_ok_and(|now| now != before)
+        lab.request(&["leader", "1"]).is_ok_and(|now| now != before)
     });
 }
 
@@ -138,13 +138,13 @@ fn the_machine_ends_as_it_was_told() {
     for (action, comes_back) in [("sync-reboot", true), ("crash", true), ("off", false)] {
         wait_for_ping_reply(&lab, "Pacemaker is running");
         leave_only_corosync(&lab);
-        let before = lab.order(&["leader", "1"]).unwrap();
+        let before = lab.request(&["leader", "1"]).unwrap();
         shell(&lab, &format!("export PCMK_panic_action={action}; {START_RECORDING_STATUS}"));
         wait_for_ping_reply(&lab, "Pacemaker is running");
         // The command fails because it is killed with the node.
         let _ = lab.run_in(1, &["sh", "-c", "kill -QUIT $(pidof pacemakerd); sleep 30"]);
         wait_for(&format!("what follows {action}"), TIMEOUT, || {
-            match lab.order(&["leader", "1"]) {
+            match lab.request(&["leader", "1"]) {
                 Ok(now) => comes_back && now != before,
                 Err(_) => !comes_back,
             }
@@ -289,12 +289,12 @@ fn fatal_failures_end_the_machine() {
         leave_only_corosync(&lab);
         shell(&lab, "rm -f /tmp/p/on");
         install_failing_attrd(&lab, status);
-        let before = lab.order(&["leader", "1"]).unwrap();
+        let before = lab.request(&["leader", "1"]).unwrap();
         // The command fails because it is killed with the node.
         let _ =
             lab.run_in(1, &["sh", "-c", &format!("export {settings}; {START_RECORDING_STATUS}")]);
         wait_for("another life of the node", TIMEOUT, || {
-            lab.order(&["leader", "1"]).is_ok_and(|now| now != before)
+            lab.request(&["leader", "1"]).is_ok_and(|now| now != before)
         });
     }
 }

@@ -29,7 +29,7 @@ fn debs_replace_a_stopped_stack_and_survive_its_purge() {
     node.assert_installed(1, DEBIAN_PACKAGES);
 
     node.run(1, "crm_attribute --name maintenance-mode --update true");
-    node.lab.order(&["stop", "1"]).unwrap();
+    node.lab.request(&["stop", "1"]).unwrap();
     node.run(1, "cp /usr/sbin/crm_mon .");
     node.run(1, "echo PCMK_logpriority=info >> /etc/default/pacemaker");
     let state = node.run(1, STATE);

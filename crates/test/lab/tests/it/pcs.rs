@@ -21,7 +21,7 @@ impl PcsCluster {
         let machine = lab::layout::MachineLock::acquire().unwrap();
         let mut spec = Spec::new(nodes);
         spec.kind = Kind::Full;
-        spec.image = Some(lab::image::ready().unwrap());
+        spec.image = Some(lab::image::ensure_built().unwrap());
         spec.mix = Mix::parse(mix).unwrap();
         spec.dist = mix.contains("ours").then(tree);
         let cluster =

@@ -54,7 +54,7 @@ fn the_agent_does_what_the_cluster_and_people_ask() {
     lab.run_in(1, &["sh", "-c", by_stdin]).unwrap();
     lab.run_in(2, &["true"]).unwrap();
     assert!(agent(&["-o", "off", "-n", "n9"]).unwrap_err().contains("exit status: 1"));
-    lab.order(&["power", "lie", "2"]).unwrap();
+    lab.request(&["power", "lie", "2"]).unwrap();
     agent(&["-o", "off", "-n", "n2"]).unwrap();
     lab.run_in(2, &["true"]).expect("the switch lied");
     let installed = lab.run_in(1, &["stonith_admin", "--list-installed"]).unwrap();

@@ -132,7 +132,7 @@ fn run_case(case: &Case, mix: &str) -> Vec<String> {
     let mut running: Vec<u32> = Vec::new();
     let mut outputs = Vec::new();
     for step in case.steps {
-        lab.order(step).unwrap();
+        lab.request(step).unwrap();
         let nodes = step[1].split(',').map(|node| node.parse::<u32>().unwrap());
         match step[0] {
             "start" | "boot" => running.extend(nodes),

@@ -23,7 +23,7 @@ fn starts(outcome: &lab::Outcome) -> usize {
 #[test]
 fn three_nodes_form_a_quorate_cluster() {
     let outcome = passes("01-quorum.scn");
-    assert_eq!(outcome.table.matches(" reference ").count(), 24, "{}", outcome.table);
+    assert_eq!(outcome.audit_table.matches(" reference ").count(), 24, "{}", outcome.audit_table);
     let delivered = |s: &&Observation| matches!(s.event, Event::Deliver { .. });
     assert!(outcome.trace.iter().filter(delivered).count() > 9, "the probes talk");
 }
@@ -47,7 +47,11 @@ fn a_minority_loses_its_resources() {
 fn without_fencing_the_checkers_that_are_off_are_named() {
     let outcome = passes("05-minority-no-fencing.scn");
     for checker in ["fence-before-start", "single-active"] {
-        assert!(outcome.off.iter().any(|off| off.starts_with(checker)), "{:?}", outcome.off);
+        assert!(
+            outcome.disabled_checkers.iter().any(|off| off.starts_with(checker)),
+            "{:?}",
+            outcome.disabled_checkers
+        );
     }
 }
 

@@ -200,7 +200,7 @@ fn one_is_lost(mix: &str, transport: &str, lost: u32) {
     let survivors: Vec<u32> = (1..=NODES).filter(|node| *node != lost).collect();
     let some = |client: &&Client| client.events().lines.len() > 200;
     wait_for("the storm's middle", TIMEOUT, || storm.clients.iter().all(|c| some(&c)));
-    storm.lab.order(&["kill", &lost.to_string()]).unwrap();
+    storm.lab.request(&["kill", &lost.to_string()]).unwrap();
     storm.wait_for_all_of(&survivors);
     let events = assert_same_events(&storm.on(&survivors));
     let changes: Vec<&String> = events.lines.iter().filter(|l| l.starts_with(['C', 'T'])).collect();

@@ -99,7 +99,7 @@ pub(crate) fn assert_passed(outcome: &Outcome) {
         "{:?}\n{}\n{}\n{}\n{}",
         outcome.failure,
         outcome.violations.join("\n"),
-        outcome.table,
+        outcome.audit_table,
         trace(outcome),
         outcome.diagnosis
     );
@@ -122,7 +122,7 @@ pub(crate) fn on_ours(file: &str, mix: &str) -> Outcome {
     let nodes = scenario::parse(&std::fs::read_to_string(scenario(file)).unwrap()).unwrap().nodes;
     let mix = Mix::parse(mix).unwrap();
     let ours: usize = (1..=nodes).map(|node| mix.ours(node).len()).sum();
-    assert_eq!(outcome.table.matches(" ours ").count(), ours, "{}", outcome.table);
+    assert_eq!(outcome.audit_table.matches(" ours ").count(), ours, "{}", outcome.audit_table);
     outcome
 }
 

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use compare::execd::{differences, heard, play};
+use compare::execd::{differences, extract_transcript, print_transcript};
 use lab::{Kind, Lab, Spec};
 use testkit::Subprocess;
 
@@ -19,7 +19,7 @@ fn units_dir() -> PathBuf {
 fn boot_nodes() -> Lab {
     let mut spec = Spec::new(2);
     spec.kind = Kind::Full;
-    spec.image = Some(lab::image::ready().unwrap());
+    spec.image = Some(lab::image::ensure_built().unwrap());
     let lab = Lab::start(program(), None, spec).unwrap();
     let share = lab.dir().share();
     let copy = |from: PathBuf, to: &str| std::fs::copy(from, share.join(to)).unwrap();
@@ -39,7 +39,7 @@ fn run_client(client: &Subprocess, lab: &Lab, node: u32, execd: &str) -> String 
     let words = client.command_line(&format!("{}/client", lab::NODE_SHARE), execd);
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let output = Subprocess::printed(&lab.run_in(node, &words).unwrap());
-    heard(&output).unwrap_or_else(|| panic!("{output}")).to_owned()
+    extract_transcript(&output).unwrap_or_else(|| panic!("{output}")).to_owned()
 }
 
 /// Removes start delays. After a start or stop, Debian's executor reports the time between its last
@@ -106,8 +106,9 @@ fn run_queries(lab: &Lab, tool: &str) -> String {
 
 #[test]
 fn full_units_are_as_under_the_reference() {
-    let client =
-        Subprocess::new(|execd| play(execd, &Path::new(lab::NODE_SHARE).join("units.talk")));
+    let client = Subprocess::new(|execd| {
+        print_transcript(execd, &Path::new(lab::NODE_SHARE).join("units.talk"))
+    });
     require(Kind::Full);
     let _machine = lab::layout::MachineLock::acquire().unwrap();
     let lab = boot_nodes();
@@ -135,8 +136,9 @@ fn full_units_are_as_under_the_reference() {
 #[test]
 fn full_units_pass_two_hundred_simultaneous_monitors() {
     const COUNT: usize = 200;
-    let client =
-        Subprocess::new(|execd| play(execd, &Path::new(lab::NODE_SHARE).join("many.talk")));
+    let client = Subprocess::new(|execd| {
+        print_transcript(execd, &Path::new(lab::NODE_SHARE).join("many.talk"))
+    });
     require(Kind::Full);
     let _machine = lab::layout::MachineLock::acquire().unwrap();
     let lab = boot_nodes();
@@ -161,8 +163,9 @@ fn full_units_pass_two_hundred_simultaneous_monitors() {
 /// systemd gives up on the process, and calls the unit failed.
 #[test]
 fn full_unit_whose_process_survives_its_stop_is_not_stopped() {
-    let client =
-        Subprocess::new(|execd| play(execd, &Path::new(lab::NODE_SHARE).join("stubborn.talk")));
+    let client = Subprocess::new(|execd| {
+        print_transcript(execd, &Path::new(lab::NODE_SHARE).join("stubborn.talk"))
+    });
     require(Kind::Full);
     let _machine = lab::layout::MachineLock::acquire().unwrap();
     let lab = boot_nodes();

@@ -19,7 +19,12 @@ fn run_upgrade(file: &str, from: &str, to: &str) -> Outcome {
 #[test]
 fn a_node_of_debians_cluster_is_upgraded_below_its_resources() {
     let outcome = run_upgrade("01-one-node.scn", "reference", "ours");
-    assert_eq!(outcome.table.matches(" ours ").count(), DAEMONS.len(), "{}", outcome.table);
+    assert_eq!(
+        outcome.audit_table.matches(" ours ").count(),
+        DAEMONS.len(),
+        "{}",
+        outcome.audit_table
+    );
 }
 
 /// The older node is the one that runs Debian's programs.
@@ -47,6 +52,6 @@ matrix! {
 
 fn upgrade_and_roll_back(file: &str, (from, to): &(&str, &str)) {
     let outcome = run_upgrade(file, from, to);
-    let first = outcome.table.matches(&format!(" {from} ")).count();
-    assert_eq!(first, 3 * DAEMONS.len(), "{}", outcome.table);
+    let first = outcome.audit_table.matches(&format!(" {from} ")).count();
+    assert_eq!(first, 3 * DAEMONS.len(), "{}", outcome.audit_table);
 }

@@ -72,7 +72,7 @@ fn a_node_is_not_removed_while_it_runs() {
     let refused = shell("crm_node --force --remove n2 2>&1; echo status $?");
     assert!(refused.contains("is a member") && refused.ends_with("status 107\n"), "{refused}");
     assert_eq!(members(), 2);
-    lab.order(&["stop", "2"]).unwrap();
+    lab.request(&["stop", "2"]).unwrap();
     shell("crm_node --force --remove n2");
     // The removal reaches the node list asynchronously, through the ring.
     wait_for("n2 forgotten", Duration::from_secs(30), || !nodes().contains("n2"));

@@ -23,8 +23,7 @@ const POWER_LOSS_WINDOW_NS: u64 = 1_000_000_000;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Losses {
     /// Changes that clients requested.
-    #[deprecated = "later:asked=requested"]
-    pub asked: u64,
+    pub requested: u64,
     pub acknowledged: u64,
     /// Acknowledged changes that only the acknowledging node had when it lost power.
     pub died_with_node: u64,
@@ -34,7 +33,7 @@ pub struct Losses {
 
 impl fmt::Display for Losses {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { asked, acknowledged, died_with_node, lost_in_join } = self;
+        let Self { requested: asked, acknowledged, died_with_node, lost_in_join } = self;
         write!(
             f,
             "{asked} changes asked, {acknowledged} acknowledged; of these, as the rules allow, \
@@ -112,7 +111,7 @@ struct MissingWrite {
 
 impl LostWrite {
     pub(crate) fn new(settings: &Settings) -> Self {
-        let (unavailable, join_ns) = (settings.unable.clone(), settings.join_ns);
+        let (unavailable, join_ns) = (settings.unavailable.clone(), settings.join_ns);
         Self { unavailable, join_ns, ..Self::default() }
     }
 
@@ -124,7 +123,7 @@ impl LostWrite {
         self.end = observation.at;
         let node = observation.node;
         match &observation.event {
-            Event::Write { step: Step::Begin, .. } => self.losses.asked += 1,
+            Event::Write { step: Step::Begin, .. } => self.losses.requested += 1,
             Event::Write { key, number, step: Step::Ok } => {
                 self.losses.acknowledged += 1;
                 let key = self.keys.entry(key.clone()).or_default();
@@ -321,7 +320,7 @@ mod tests {
         let text = format!("{RING}3 n1 write ok 7 w1\n6 n1 holds 7 w1\n{LATER}");
         let mut settings = settings(3);
         assert_eq!(caught(&settings, &text), [NAME]);
-        settings.unable = vec![Interval { node: Node(2), from: 2, to: u64::MAX }];
+        settings.unavailable = vec![Interval { node: Node(2), from: 2, to: u64::MAX }];
         assert_eq!(caught(&settings, &text), [""; 0]);
     }
 
@@ -331,7 +330,7 @@ mod tests {
             "3 n1 write begin 7 w1\n5 n1 write ok 7 w1\n6 n1 holds 7 w1\n8 n0 power n1 off fault\n";
         assert_eq!(verdict(dies), [""; 0]);
         let counted = losses(dies);
-        assert_eq!((counted.asked, counted.acknowledged, counted.died_with_node), (1, 1, 1));
+        assert_eq!((counted.requested, counted.acknowledged, counted.died_with_node), (1, 1, 1));
         // The other node had the change and lost it.
         let had =
             format!("5 n1 write ok 7 w1\n{BOTH_HOLD_7}8 n0 power n1 off fault\n9 n2 holds 3 w1\n");

@@ -59,7 +59,7 @@ impl MinorityStops {
         }
         let is_blocked = |rsc: &str| {
             let name = rsc.split([':', '@']).next().unwrap_or_default();
-            self.settings.held_up.contains(name)
+            self.settings.blocked_stops.contains(name)
         };
         let counts = |rsc: &str| !period.failed_stops.contains(rsc) && !is_blocked(rsc);
         for (rsc, since) in active.iter().filter(|(rsc, _)| counts(rsc)) {
@@ -174,7 +174,7 @@ mod tests {
     #[test]
     fn time_in_which_it_could_not_act_does_not_count() {
         let mut settings = settings(3);
-        settings.unable.push(Interval { node: Node(1), from: 50, to: 400 });
+        settings.unavailable.push(Interval { node: Node(1), from: 50, to: 400 });
         let frozen = format!("{LOST}450 n1 stop ok a\n");
         assert_eq!(caught(&settings, &frozen), [""; 0]);
         let slow = format!("{LOST}600 n1 stop ok a\n");

@@ -113,7 +113,7 @@ fn checkers(settings: &Settings) -> Vec<Box<dyn Checker>> {
         Box::new(quorum::Quorum::new(settings)),
         Box::new(quorum::Stale::new(settings)),
         Box::new(views::Views::new(settings)),
-        match settings.watched {
+        match settings.separate_observers {
             true => Box::<order::Watched>::default(),
             false => Box::new(order::Order::new(settings)),
         },
@@ -127,10 +127,10 @@ fn checkers(settings: &Settings) -> Vec<Box<dyn Checker>> {
     }
     // A fixed majority already rules out two simultaneous quorate partitions. The check is then
     // needed only at the times when the cluster had settled.
-    if (settings.quorum == 0 || !settings.rests.is_empty()) && !settings.may_split {
+    if (settings.quorum == 0 || !settings.settled_at.is_empty()) && !settings.may_split {
         all.push(Box::new(quorum::Partitions::new(settings)));
     }
-    all.into_iter().filter(|checker| !settings.off.contains_key(checker.name())).collect()
+    all.into_iter().filter(|checker| !settings.disabled.contains_key(checker.name())).collect()
 }
 
 /// A test oracle that receives each observation of a trace once, in time order.
@@ -210,7 +210,7 @@ mod tests {
         let double = "1 n1 start begin a\n9 n2 start begin a\n";
         assert_eq!(caught(&settings(2), double), ["single-active"]);
         let mut lax = settings(2);
-        lax.off.insert("single-active", "the variant shows what is lost".into());
+        lax.disabled.insert("single-active", "the variant shows what is lost".into());
         assert_eq!(caught(&lax, double), [""; 0]);
     }
 

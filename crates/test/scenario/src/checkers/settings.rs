@@ -30,29 +30,25 @@ pub struct Settings {
     pub wait_for_all: bool,
     /// Times at which the cluster had been free of faults long enough for every partition to have
     /// formed its ring.
-    #[deprecated = "later:rests=settled_at"]
-    pub rests: Vec<u64>,
+    pub settled_at: Vec<u64>,
     /// Intervals in which a node's membership service was paused.
     pub paused: Vec<Interval>,
     /// A pause of at least this length makes the other nodes declare the node lost.
     pub pause_ns: u64,
     /// The disabled checkers, each with a reason for the report.
-    #[deprecated = "later:off=disabled"]
-    pub off: BTreeMap<&'static str, String>,
+    pub disabled: BTreeMap<&'static str, String>,
     /// How long a node without quorum may take to stop its resources.
     pub minority_stop_ns: u64,
     /// Resources that `minority-stops` exempts, without their `:` or `@` suffix. They are ordered
     /// to stop after others, which may be on lost nodes that an inquorate partition cannot fence.
-    #[deprecated = "later:held_up=blocked_stops"]
-    pub held_up: BTreeSet<String>,
+    pub blocked_stops: BTreeSet<String>,
     /// The guest nodes, by the resource that runs each.
     pub containers: BTreeMap<String, Node>,
     /// How long before reporting success a fence agent may have cut the power.
     pub fence_window_ns: u64,
     /// Intervals in which a node could not act, because it was frozen or its daemons were killed
     /// and had not restarted.
-    #[deprecated = "later:unable=unavailable"]
-    pub unable: Vec<Interval>,
+    pub unavailable: Vec<Interval>,
     /// If the run ended with a healed cluster that had time to converge, when that period began.
     pub quiet_from: Option<u64>,
     /// How long after a membership change a CIB copy may differ from others of the same version. A
@@ -66,8 +62,7 @@ pub struct Settings {
     pub late_observers: bool,
     /// Whether the observers of deliveries start and exit independently of the membership service,
     /// and report their memberships with `Watch` events.
-    #[deprecated = "later:watched=separate_observers"]
-    pub watched: bool,
+    pub separate_observers: bool,
     /// Nodes that may restart with a ring ID below their last one, provided that they never used
     /// it. Systole's totem does so after a crash with an unwritten reservation (TOTEM-3).
     pub may_restart_lower: BTreeSet<Node>,
@@ -85,27 +80,27 @@ impl Settings {
             quorum_changes: Vec::new(),
             may_split: false,
             wait_for_all: false,
-            rests: Vec::new(),
+            settled_at: Vec::new(),
             paused: Vec::new(),
             pause_ns: 0,
-            off: BTreeMap::new(),
+            disabled: BTreeMap::new(),
             minority_stop_ns: 60_000_000_000,
-            held_up: BTreeSet::new(),
+            blocked_stops: BTreeSet::new(),
             containers: BTreeMap::new(),
             fence_window_ns: 120_000_000_000,
-            unable: Vec::new(),
+            unavailable: Vec::new(),
             quiet_from: None,
             join_ns: 0,
             state_restarts: Vec::new(),
             late_observers: false,
-            watched: false,
+            separate_observers: false,
             may_restart_lower: BTreeSet::new(),
         }
     }
 
     /// Disables `fence-before-start` for a run without fencing.
     pub fn without_fencing(mut self, because: &str) -> Self {
-        self.off.insert(crate::checkers::fence_before_start::NAME, because.to_string());
+        self.disabled.insert(crate::checkers::fence_before_start::NAME, because.to_string());
         self
     }
 
@@ -121,7 +116,7 @@ impl Settings {
 
     /// Nanoseconds of `[from, to)` in which `node` could not act.
     pub(crate) fn unavailable_ns(&self, node: Node, from: u64, to: u64) -> u64 {
-        let intervals = self.unable.iter().filter(|i| i.node == node);
+        let intervals = self.unavailable.iter().filter(|i| i.node == node);
         intervals.map(|i| i.to.min(to).saturating_sub(i.from.max(from))).sum()
     }
 }
@@ -143,8 +138,8 @@ mod tests {
     #[test]
     fn unable_time_is_cut_to_the_stretch_asked_for() {
         let mut settings = Settings::majority(3);
-        settings.unable.push(Interval { node: Node(1), from: 10, to: 20 });
-        settings.unable.push(Interval { node: Node(2), from: 0, to: 99 });
+        settings.unavailable.push(Interval { node: Node(1), from: 10, to: 20 });
+        settings.unavailable.push(Interval { node: Node(2), from: 0, to: 99 });
         assert_eq!(settings.unavailable_ns(Node(1), 0, 15), 5);
         assert_eq!(settings.unavailable_ns(Node(1), 12, 15), 3);
         assert_eq!(settings.unavailable_ns(Node(1), 20, 30), 0);

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ha_xml::{Document, Form};
 use pcmk_types::Task;
-use sched_cases::campaign::invented;
+use sched_cases::campaign::generate_cib;
 use sched_cases::config::NOW;
 use sched_cases::tree::Element;
 use sched_model::Cluster;
@@ -36,7 +36,7 @@ fn bytes(plan: &Plan) -> String {
 fn the_same_cluster_twice_gives_the_same_bytes() {
     let mut actions = 0;
     for seed in seeds(60) {
-        let cib = invented(seed);
+        let cib = generate_cib(seed);
         let (one, other) = (plan(&cib).expect("a plan"), plan(&cib).expect("a plan"));
         actions += one.graph().synapses.len();
         assert_eq!(bytes(&one), bytes(&other), "seed {seed}");
@@ -53,7 +53,7 @@ fn actions(graph: &Graph) -> impl Iterator<Item = (usize, &Action)> {
 #[test]
 fn what_is_unique_is_started_once() {
     for seed in seeds(80) {
-        let cib = invented(seed);
+        let cib = generate_cib(seed);
         let unique = uncloned(&cib);
         let plan = plan(&cib).expect("a plan");
         let mut starts: BTreeMap<&str, usize> = BTreeMap::new();
@@ -88,7 +88,7 @@ fn uncloned(cib: &Element) -> BTreeSet<String> {
 fn nothing_starts_elsewhere_before_its_node_is_fenced() {
     let mut checked = 0;
     for seed in seeds(240) {
-        let cib = invented(seed);
+        let cib = generate_cib(seed);
         // A resource that does not require fencing may start before it.
         if cib.text().contains("name=\"requires\"") {
             continue;

@@ -6,7 +6,7 @@ use crate::Counters;
 /// The names of the faults, states and timers that should have occurred and did not.
 pub fn never_reached(subject: &dyn Subject, counters: &Counters) -> Vec<String> {
     let mut missing: Vec<String> = Vec::new();
-    let unseen = |name: &&&str| !counters.things.contains_key(**name);
+    let unseen = |name: &&&str| !counters.events.contains_key(**name);
     missing.extend(subject.faults().iter().filter(unseen).map(ToString::to_string));
     let stack = subject.stack(&subject.plan(1, None));
     let excused = |daemon, name| subject.unreachable().contains(&(daemon, name));

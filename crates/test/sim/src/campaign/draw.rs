@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use sansio::Rng;
 use sansio::observe::Node;
 
-use super::plan::{Fault, Timed};
+use super::plan::{Fault, TimedFault};
 use crate::{DiskWeather, Weather};
 
 pub(crate) const SECOND: u64 = 1_000_000_000;
@@ -13,29 +13,26 @@ pub(crate) const MILLI: u64 = 1_000_000;
 
 /// Generates the faults of one plan.
 #[derive(Debug)]
-#[deprecated = "later:Maker=FaultGenerator"]
-pub struct Maker {
+pub struct FaultGenerator {
     pub nodes: Vec<Node>,
     /// The daemons of each node. The first is the membership daemon.
     pub daemons: Vec<&'static str>,
     pub rng: Rng,
     /// The faults generated so far, unsorted.
-    pub faults: Vec<Timed>,
+    pub faults: Vec<TimedFault>,
     /// The duration of the fault phase in nanoseconds.
     pub length: u64,
 }
 
 /// Adds one kind of fault at the given time in nanoseconds, together with its repair. A *menu* is a
 /// list of these functions.
-#[deprecated = "later:Draw=DrawFault"]
-pub type Draw = fn(&mut Maker, u64);
+pub type DrawFault = fn(&mut FaultGenerator, u64);
 
-impl Maker {
+impl FaultGenerator {
     /// Fills the fault phase from a menu. Each seed uses only a few of the menu's kinds, so that
     /// rare combinations occur often enough.
-    #[deprecated = "later:make=generate"]
-    pub fn make(&mut self, menu: &[Draw]) {
-        let mut menu: Vec<Draw> = menu.to_vec();
+    pub fn generate(&mut self, menu: &[DrawFault]) {
+        let mut menu: Vec<DrawFault> = menu.to_vec();
         let keep = self.rng.range(2, 6);
         while menu.len() as u64 > keep {
             let index = usize::try_from(self.rng.below(menu.len() as u64)).unwrap_or(0);
@@ -62,7 +59,7 @@ impl Maker {
     }
 
     pub fn add(&mut self, at: u64, fault: Fault) {
-        self.faults.push(Timed { at, fault });
+        self.faults.push(TimedFault { at, fault });
     }
 
     /// A random node.
@@ -169,8 +166,7 @@ impl Maker {
         self.add(end, Fault::Disk(node, DiskWeather::default()));
     }
 
-    #[deprecated = "later:calendar=wall_clock_jump"]
-    pub(crate) fn calendar(&mut self, at: u64) {
+    pub(crate) fn wall_clock_jump(&mut self, at: u64) {
         let node = self.node();
         let by = i64::try_from(self.rng.below(200 * SECOND)).unwrap_or(0) - 100_000_000_000;
         self.add(at, Fault::Calendar(node, by));
@@ -213,8 +209,7 @@ impl Maker {
 
     /// Isolates every node, for longer than a node may take to stop its resources. No partition has
     /// quorum, so no node can be fenced.
-    #[deprecated = "later:all_apart=isolate_all"]
-    pub fn all_apart(&mut self, at: u64) {
+    pub fn isolate_all(&mut self, at: u64) {
         let alone = self.nodes.iter().map(|node| BTreeSet::from([*node])).collect();
         self.add(at, Fault::Cut(alone));
         let end = self.later(at, 16_000, 22_000);

@@ -21,18 +21,18 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 pub use coverage::never_reached;
-pub use draw::{Draw, Maker};
+pub use draw::{DrawFault, FaultGenerator};
 #[cfg(debug_assertions)]
 pub use mutants::{MutantResult, search_mutants};
-pub use plan::{CLIENT, Fault, HostFault, LinkFault, Loss, Plan, Timed};
+pub use plan::{CLIENT, CrashKind, Fault, HostFault, LinkFault, Plan, TimedFault};
 pub use run::{Failure, RSC, Run, panic_text, run, run_twice};
 pub use shape::AnyShape;
 pub use shrink::shrink;
 
 use sansio::observe::{Node, Observation};
-use scenario::{Picture, Scenario};
+use scenario::{ObservedState, Scenario};
 
-use crate::{Counters, Keep, Outcome, Stack, World};
+use crate::{Counters, Outcome, Stack, TraceRetention, World};
 
 /// What a campaign tests: a stack, its faults, and its criteria for recovery.
 pub trait Subject: Sync {
@@ -56,8 +56,8 @@ pub trait Subject: Sync {
     }
 
     /// Runs a plan for display, after shrinking it if requested, and describes the plan that ran.
-    fn explain(&self, plan: &Plan, keep: Keep, shrinks: bool) -> Explanation {
-        let fault = shrinks.then(|| run(plan, Keep::Hash).fault).flatten();
+    fn explain(&self, plan: &Plan, keep: TraceRetention, shrinks: bool) -> Explanation {
+        let fault = shrinks.then(|| run(plan, TraceRetention::Hash).fault).flatten();
         let plan = fault.map_or_else(|| plan.clone(), |it| shrink(plan, it.name(), SHRINK_RUNS));
         let mut description = format!(
             "    {} nodes, {}, local queues of {}, healed at {} s\n",
@@ -67,7 +67,11 @@ pub trait Subject: Sync {
             plan.heal_at / 1_000_000_000
         );
         description.extend(plan.faults.iter().map(|timed| format!("    {timed}\n")));
-        Explanation { run: run(&plan, keep), second_hash: run(&plan, Keep::Hash).hash, description }
+        Explanation {
+            run: run(&plan, keep),
+            second_hash: run(&plan, TraceRetention::Hash).hash,
+            description,
+        }
     }
 
     /// The stack of a plan.
@@ -79,8 +83,7 @@ pub trait Subject: Sync {
     }
 
     /// Whether this seed is run twice, to check that both runs give the same trace.
-    #[deprecated = "later:lives_twice=runs_twice"]
-    fn lives_twice(&self, _: u64) -> bool {
+    fn runs_twice(&self, _: u64) -> bool {
         true
     }
 
@@ -102,7 +105,7 @@ pub trait Subject: Sync {
     ///
     /// # Errors
     /// If the stack cannot simulate the scenario.
-    fn run_scenario(&self, _: &Scenario, _seed: u64, _: Keep) -> Result<Outcome, String> {
+    fn run_scenario(&self, _: &Scenario, _seed: u64, _: TraceRetention) -> Result<Outcome, String> {
         Err(format!("the stack {} cannot run scenarios; use whole or miniature", self.name()))
     }
 
@@ -110,14 +113,12 @@ pub trait Subject: Sync {
     fn mutants(&self) -> Vec<&'static str>;
 
     /// The seed at which the search for a mutant starts, unless the caller names a later one.
-    #[deprecated = "later:first_hunting_seed=first_mutant_seed"]
-    fn first_hunting_seed(&self, _mutant: &str) -> u64 {
+    fn first_mutant_seed(&self, _mutant: &str) -> u64 {
         0
     }
 
     /// A plan that is likely to expose the named mutant.
-    #[deprecated = "later:hunting_plan=mutant_plan"]
-    fn hunting_plan(&self, _: &str, seed: u64) -> Plan {
+    fn mutant_plan(&self, _: &str, seed: u64) -> Plan {
         self.plan(seed, None)
     }
 }
@@ -128,7 +129,7 @@ pub enum Runner<'a> {
     /// The common runner injects the plan's faults, heals the cluster and waits for it to recover.
     Common(&'a dyn Recovery),
     /// The subject has its own driver and checkers.
-    Own(fn(&Plan, Keep) -> Run),
+    Own(fn(&Plan, TraceRetention) -> Run),
 }
 
 /// How the common runner heals and judges a subject's cluster.
@@ -169,7 +170,7 @@ pub trait Recovery {
         &self,
         plan: &Plan,
         world: &World,
-        picture: &Picture,
+        picture: &ObservedState,
         healed: usize,
     ) -> Option<String>;
 
@@ -206,8 +207,7 @@ impl PartialEq for dyn Subject {
 impl Eq for dyn Subject {}
 
 /// Why these nodes are not one quorate ring, or `None` if they are.
-#[deprecated = "later:whole_ring=ring_obstacle"]
-pub(crate) fn whole_ring(picture: &Picture, nodes: &[Node]) -> Option<String> {
+pub(crate) fn ring_obstacle(picture: &ObservedState, nodes: &[Node]) -> Option<String> {
     let all: BTreeSet<Node> = nodes.iter().copied().collect();
     for node in nodes {
         if picture.members(*node).as_ref() != Some(&all) {
@@ -237,8 +237,7 @@ pub fn activate_mutant(subject: &dyn Subject, name: &str) -> bool {
 
 /// How many seeds a campaign runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Extent=CampaignExtent"]
-pub enum Extent {
+pub enum CampaignExtent {
     /// This many seeds, unless too many fail.
     Seeds(u64),
     /// This many seeds, regardless of failures.
@@ -274,7 +273,7 @@ const MAX_FAILURES: usize = 10;
 pub fn campaign(
     subject: &dyn Subject,
     first: u64,
-    extent: Extent,
+    extent: CampaignExtent,
     nodes: Option<u32>,
     mut progress: impl FnMut(&Summary),
 ) -> Summary {
@@ -284,8 +283,10 @@ pub fn campaign(
     let (sender, receiver) = mpsc::channel();
     let mut summary = Summary::default();
     let is_in_extent = |seed: u64| match extent {
-        Extent::Seeds(count) | Extent::AllOf(count) => seed < first.saturating_add(count),
-        Extent::For(time) | Extent::AllFor(time) => started.elapsed() < time,
+        CampaignExtent::Seeds(count) | CampaignExtent::AllOf(count) => {
+            seed < first.saturating_add(count)
+        }
+        CampaignExtent::For(time) | CampaignExtent::AllFor(time) => started.elapsed() < time,
     };
     let work = || {
         let sender = sender.clone();
@@ -296,7 +297,11 @@ pub fn campaign(
             }
             let run = {
                 let plan = subject.plan(seed, nodes);
-                if subject.lives_twice(seed) { run_twice(&plan) } else { run(&plan, Keep::Hash) }
+                if subject.runs_twice(seed) {
+                    run_twice(&plan)
+                } else {
+                    run(&plan, TraceRetention::Hash)
+                }
             };
             if sender.send((seed, run)).is_err() {
                 return;
@@ -310,7 +315,8 @@ pub fn campaign(
         while workers.iter().any(|worker| !worker.is_finished()) {
             while let Ok((seed, run)) = receiver.recv_timeout(Duration::from_millis(50)) {
                 add_run(&mut summary, seed, run);
-                let may_stop = !matches!(extent, Extent::AllOf(_) | Extent::AllFor(_));
+                let may_stop =
+                    !matches!(extent, CampaignExtent::AllOf(_) | CampaignExtent::AllFor(_));
                 should_stop
                     .store(may_stop && summary.failed.len() >= MAX_FAILURES, Ordering::Relaxed);
                 if last_progress.elapsed() > Duration::from_secs(10) {

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 
 use super::{Failure, Plan, Subject, run};
-use crate::Keep;
+use crate::TraceRetention;
 
 /// The result of the search for one mutant.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,7 +54,7 @@ pub fn search_mutants(
 
 fn fails_without(mutant: &'static str, plan: &Plan, found: &Failure) -> bool {
     sansio::mutant::set(None);
-    let fault = run(plan, Keep::Hash).fault;
+    let fault = run(plan, TraceRetention::Hash).fault;
     sansio::mutant::set(Some(mutant));
     fault.is_some_and(|fault| fault.name() == found.name())
 }
@@ -62,11 +62,11 @@ fn fails_without(mutant: &'static str, plan: &Plan, found: &Failure) -> bool {
 fn search_one(subject: &dyn Subject, mutant: &'static str, first: u64, limit: u64) -> MutantResult {
     sansio::mutant::set(Some(mutant));
     let mut result = MutantResult { mutant, found: None, tried: 0 };
-    let first = first.max(subject.first_hunting_seed(mutant));
+    let first = first.max(subject.first_mutant_seed(mutant));
     for seed in first..first.saturating_add(limit) {
         result.tried += 1;
-        let plan = subject.hunting_plan(mutant, seed);
-        let fault = run(&plan, Keep::Hash).fault;
+        let plan = subject.mutant_plan(mutant, seed);
+        let fault = run(&plan, TraceRetention::Hash).fault;
         // A failure that also occurs without the mutant does not count as a detection.
         if let Some(fault) = fault.filter(|fault| !fails_without(mutant, &plan, fault)) {
             result.found = Some((seed, fault.name().to_string()));

@@ -32,15 +32,14 @@ pub struct Plan {
     /// Whether each daemon has a shadow core that replays its recording.
     pub shadow: bool,
     /// The faults in chronological order.
-    pub faults: Vec<Timed>,
+    pub faults: Vec<TimedFault>,
     /// The virtual time at which all faults are healed.
     pub heal_at: u64,
 }
 
 /// A fault and when it happens.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Timed=TimedFault"]
-pub struct Timed {
+pub struct TimedFault {
     /// Virtual time in nanoseconds.
     pub at: u64,
     pub fault: Fault,
@@ -112,7 +111,7 @@ pub enum Fault {
     Inject(Node, Node, u32, u64),
     /// Crashes the first node or daemon for which the named daemon is in the named state. Waits a
     /// few seconds for one if necessary.
-    LoseIn(&'static str, &'static str, Loss),
+    LoseIn(&'static str, &'static str, CrashKind),
     /// Applies a fault to the connection host of this remote node, if it has one.
     OnHost(Node, HostFault),
 }
@@ -164,15 +163,14 @@ pub enum HostFault {
 
 /// What [`Fault::LoseIn`] crashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Loss=CrashKind"]
-pub enum Loss {
+pub enum CrashKind {
     /// The node loses power.
     Power,
     /// The daemon is killed.
     Process,
 }
 
-impl fmt::Display for Timed {
+impl fmt::Display for TimedFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:.3}s {:?}", self.at as f64 / SECOND as f64, self.fault)
     }
@@ -226,7 +224,7 @@ impl Fault {
                 world.processes.job_lost = *lost;
                 world.processes.job_ns.1 = *max_ns;
             }
-            Fault::Calendar(node, by_ns) => world.jump_calendar(*node, *by_ns),
+            Fault::Calendar(node, by_ns) => world.jump_wall_clock(*node, *by_ns),
             Fault::Reload(node) => world.reload(*node),
             Fault::Stop(node) => world.stop(*node),
             Fault::Start(node) => world.start(*node),
@@ -288,7 +286,7 @@ impl HostFault {
     }
 }
 
-fn lose_in(world: &mut World, daemon: &'static str, state: &str, loss: Loss) {
+fn lose_in(world: &mut World, daemon: &'static str, state: &str, loss: CrashKind) {
     let end = world.now() + STATE_WAIT_NS;
     let find = |world: &World| {
         let is = |node: &Node| world.daemon_state(*node, daemon) == Some(state);
@@ -299,11 +297,11 @@ fn lose_in(world: &mut World, daemon: &'static str, state: &str, loss: Loss) {
     }
     let Some(node) = find(world) else { return };
     match loss {
-        Loss::Power => {
+        CrashKind::Power => {
             world.counters.count("fault: power lost in a state");
             world.power_off(node, PowerCause::Fault);
         }
-        Loss::Process => {
+        CrashKind::Process => {
             world.counters.count("fault: killed in a state");
             expect_known_daemon(world.kill_daemon(node, daemon));
         }

@@ -4,12 +4,12 @@ use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use sansio::observe::{Observation, PowerCause};
-use scenario::Picture;
+use scenario::ObservedState;
 use scenario::checkers::{Settings, Violation};
 
 use super::plan::{Fault, Plan};
 use super::{Recovery, Runner};
-use crate::{Config, Counters, Keep, World};
+use crate::{Config, Counters, TraceRetention, World};
 
 const SECOND: u64 = 1_000_000_000;
 /// How long a cluster must stay recovered before the run ends.
@@ -113,7 +113,7 @@ pub struct Run {
 }
 
 /// Runs a plan once.
-pub fn run(plan: &Plan, keep: Keep) -> Run {
+pub fn run(plan: &Plan, keep: TraceRetention) -> Run {
     let subject = match plan.subject.runner() {
         Runner::Common(subject) => subject,
         Runner::Own(run) => return run(plan, keep),
@@ -143,8 +143,8 @@ pub fn run(plan: &Plan, keep: Keep) -> Run {
 
 /// Runs a plan twice, and fails if the two traces differ.
 pub fn run_twice(plan: &Plan) -> Run {
-    let mut first = run(plan, Keep::Hash);
-    let second = run(plan, Keep::Hash);
+    let mut first = run(plan, TraceRetention::Hash);
+    let second = run(plan, TraceRetention::Hash);
     if first.hash != second.hash {
         first.fault = Some(Failure::Nondeterministic(first.hash, second.hash));
     }
@@ -158,12 +158,13 @@ pub fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
     text.or_else(|| panic.downcast_ref::<String>().cloned()).unwrap_or_else(|| "?".into())
 }
 
-fn make_world(plan: &Plan, keep: Keep) -> World {
+fn make_world(plan: &Plan, keep: TraceRetention) -> World {
     let mut config = Config::new(plan.seed, plan.nodes, RSC);
     config.keep = keep;
     config.shadow = plan.shadow;
     config.local_bound = plan.local_bound;
-    config.tape = plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Inject(..)));
+    config.archive_datagrams =
+        plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Inject(..)));
     World::new(config, plan.subject.stack(plan))
 }
 
@@ -187,11 +188,11 @@ fn execute(world: &mut World, plan: &Plan, subject: &dyn Recovery) -> Verdict {
     let stuck = converge(world, plan, subject);
     let quiet_from = stuck.is_none().then(|| world.now() - QUIET_NS);
     let mut settings = Settings::majority(plan.nodes);
-    settings.unable = world.unable();
+    settings.unavailable = world.unable();
     settings.paused = world.paused().to_vec();
     settings.quiet_from = quiet_from;
-    settings.rests = rests;
-    settings.rests.extend(quiet_from);
+    settings.settled_at = rests;
+    settings.settled_at.extend(quiet_from);
     subject.settings(plan, &mut settings);
     let violations = scenario::checkers::check(&settings, world.observations());
     let fault = match violations.is_empty() {
@@ -242,7 +243,7 @@ fn heal(world: &mut World) {
 /// one at the deadline. A pending fencing may disturb a cluster that had already recovered.
 fn converge(world: &mut World, plan: &Plan, subject: &dyn Recovery) -> Option<String> {
     let deadline = world.now() + subject.converge_ns(plan);
-    let mut picture = Picture::default();
+    let mut picture = ObservedState::default();
     let healed = world.observations().len();
     let mut seen = 0;
     let mut recovered_since = None;

@@ -1,14 +1,14 @@
 //! Makes a failing plan smaller.
 
 use super::run::run;
-use super::{Plan, Timed};
-use crate::Keep;
+use super::{Plan, TimedFault};
+use crate::TraceRetention;
 
 /// Removes faults as long as the plan fails in the same way, first in large chunks and then one by
 /// one. Uses at most `tries` runs.
 pub fn shrink(plan: &Plan, failure: &str, tries: u32) -> Plan {
     shrink_by(plan, tries, |smaller| {
-        run(smaller, Keep::Hash).fault.is_some_and(|fault| fault.name() == failure)
+        run(smaller, TraceRetention::Hash).fault.is_some_and(|fault| fault.name() == failure)
     })
 }
 
@@ -34,7 +34,7 @@ fn shrink_by(plan: &Plan, mut tries: u32, mut fails: impl FnMut(&Plan) -> bool) 
     best
 }
 
-fn without(faults: &[Timed], start: usize, count: usize) -> Vec<Timed> {
+fn without(faults: &[TimedFault], start: usize, count: usize) -> Vec<TimedFault> {
     let end = (start + count).min(faults.len());
     [&faults[..start], &faults[end..]].concat()
 }
@@ -48,7 +48,7 @@ mod tests {
 
     #[test]
     fn only_the_faults_that_matter_stay() {
-        let faults = (1..=40).map(|n| Timed { at: n, fault: Fault::Kill(Node(1)) }).collect();
+        let faults = (1..=40).map(|n| TimedFault { at: n, fault: Fault::Kill(Node(1)) }).collect();
         let plan = Plan { faults, ..crate::stacks::find("corosync").unwrap().plan(1, None) };
         let fails = |plan: &Plan| {
             let has = |at| plan.faults.iter().any(|timed| timed.at == at);

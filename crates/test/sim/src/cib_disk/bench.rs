@@ -8,7 +8,7 @@ use cib_store::{BaseJob, Config, Durability, Input, LoadedCib, Output, Store, te
 use ha_xml::Document;
 use sansio::edge::{FileError, FileStep, FileStepResult, FilesFailed, FilesId, Level};
 use sansio::{Cancel, Core, Job, JobId, Mono, Now, Rng, Wall};
-use testkit::disk::Folder;
+use testkit::disk::SimDirectory;
 
 use crate::cib_disk::error::BenchError;
 use crate::cib_disk::history::{EMPTY_CIB, History};
@@ -71,7 +71,7 @@ struct FileRequest {
 #[derive(Debug)]
 pub struct Bench {
     rng: Rng,
-    pub disk: Folder,
+    pub disk: SimDirectory,
     store: Store,
     now: Mono,
     lanes: [VecDeque<FileRequest>; 2],
@@ -111,7 +111,7 @@ impl Bench {
     ///
     /// # Errors
     /// The store refuses to start.
-    pub fn start(disk: Folder, seed: u64) -> Result<Self, BenchError> {
+    pub fn start(disk: SimDirectory, seed: u64) -> Result<Self, BenchError> {
         let mut rng = Rng::new(seed);
         let store = Store::new(config(rng.next_u64()));
         let mut bench = Self {
@@ -297,7 +297,7 @@ impl Bench {
         for _ in 0..plan.steps {
             self.random_event(plan)?;
         }
-        self.disk.faults = testkit::disk::FolderFaults::default();
+        self.disk.faults = testkit::disk::DiskFaults::default();
         for _ in 0..8 {
             self.run_until_idle()?;
             self.pass(Duration::from_secs(1));
@@ -334,7 +334,7 @@ impl Bench {
             1 => self.disk.faults.fail_sync = true,
             2 => self.disk.faults.fail_name = true,
             _ => {
-                self.disk.faults = testkit::disk::FolderFaults::default();
+                self.disk.faults = testkit::disk::DiskFaults::default();
                 // The outstanding operations now exceed the store's timeout.
                 self.pass(Duration::from_secs(6));
             }
@@ -366,7 +366,7 @@ impl Bench {
     }
 
     /// Checks that Pacemaker would accept `cib.xml` and every archive.
-    fn check_upstream_accepts(&self, disk: &Folder) -> Result<(), BenchError> {
+    fn check_upstream_accepts(&self, disk: &SimDirectory) -> Result<(), BenchError> {
         read_as_upstream(disk, "cib.xml")?;
         for (name, _) in disk.files().filter(|(name, _)| name.ends_with(".raw")) {
             read_as_upstream(disk, name)?;
@@ -375,7 +375,7 @@ impl Bench {
     }
 
     /// Checks every state that a power loss at this moment can leave.
-    fn check_power_loss(&mut self, moment: &Folder) -> Result<(), BenchError> {
+    fn check_power_loss(&mut self, moment: &SimDirectory) -> Result<(), BenchError> {
         self.coverage.moments += 1;
         if self.history.is_none() || !self.checks_power_loss {
             return Ok(());
@@ -397,7 +397,7 @@ impl Bench {
     }
 
     /// Restarts a store on the state that a power loss has left, and sometimes settles it too.
-    fn check_restart(&mut self, left: &Folder) -> Result<(), BenchError> {
+    fn check_restart(&mut self, left: &SimDirectory) -> Result<(), BenchError> {
         self.coverage.states += 1;
         if self.has_file() {
             self.check_upstream_accepts(left)?;
@@ -430,14 +430,14 @@ impl Bench {
     }
 
     /// Starts a store whose own power losses are not checked.
-    fn restart(left: Folder, seed: u64) -> Result<Self, BenchError> {
+    fn restart(left: SimDirectory, seed: u64) -> Result<Self, BenchError> {
         let mut bench = Self::start(left, seed)?;
         bench.checks_power_loss = false;
         Ok(bench)
     }
 
     /// A random one of the states that a power loss now can leave.
-    pub fn some_power_loss(&mut self) -> Folder {
+    pub fn some_power_loss(&mut self) -> SimDirectory {
         let mut all = self.disk.after_power_loss();
         let one = self.rng.below(all.len() as u64);
         all.swap_remove(usize::try_from(one).unwrap_or(0))
@@ -449,7 +449,7 @@ impl Bench {
     /// The first check that fails.
     pub fn run(seed: u64, plan: Plan, first: Option<&str>) -> Result<Coverage, BenchError> {
         let mut rng = Rng::new(seed);
-        let mut disk = Folder::new();
+        let mut disk = SimDirectory::new();
         if let Some(first) = first {
             let cib = Document::parse(first.as_bytes())?;
             let file = text::base_text(&cib);
@@ -473,7 +473,7 @@ impl Bench {
             coverage =
                 coverage.plus(Coverage { moments: bench.coverage.moments, ..Coverage::default() });
             disk = if rng.chance(300) {
-                bench.disk.faults = testkit::disk::FolderFaults::default();
+                bench.disk.faults = testkit::disk::DiskFaults::default();
                 bench.pass(Duration::from_secs(3));
                 bench.stop().map_err(in_run)?;
                 bench.disk

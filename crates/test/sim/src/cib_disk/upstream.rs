@@ -2,7 +2,7 @@
 //! no code with the store that it checks.
 
 use ha_xml::{Document, Escaping, ParseError, digest};
-use testkit::disk::Folder;
+use testkit::disk::SimDirectory;
 
 /// Why Pacemaker would not use a file.
 #[derive(Debug, thiserror::Error)]
@@ -20,7 +20,7 @@ pub enum UpstreamError {
 ///
 /// # Errors
 /// Pacemaker would not use the file.
-pub fn read_as_upstream(disk: &Folder, name: &str) -> Result<Document, UpstreamError> {
+pub fn read_as_upstream(disk: &SimDirectory, name: &str) -> Result<Document, UpstreamError> {
     let content = disk.content(name).ok_or_else(|| UpstreamError::Missing { name: name.into() })?;
     let cib = Document::parse(content)
         .map_err(|error| UpstreamError::Malformed { name: name.into(), error })?;

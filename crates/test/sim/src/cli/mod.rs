@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use crate::campaign::{self, Explanation, Extent, Subject, Summary};
-use crate::{Keep, stacks};
+use crate::campaign::{self, CampaignExtent, Explanation, Subject, Summary};
+use crate::{TraceRetention, stacks};
 
 pub fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
@@ -180,10 +180,10 @@ impl Command {
         quiet_panics();
         let seeds = self.seeds.or_else(|| self.subject().seed_count()).unwrap_or(DEFAULT_SEEDS);
         let extent = match self.time {
-            Some(time) if self.keep_going => Extent::AllFor(time),
-            Some(time) => Extent::For(time),
-            None if self.keep_going => Extent::AllOf(seeds),
-            None => Extent::Seeds(seeds),
+            Some(time) if self.keep_going => CampaignExtent::AllFor(time),
+            Some(time) => CampaignExtent::For(time),
+            None if self.keep_going => CampaignExtent::AllOf(seeds),
+            None => CampaignExtent::Seeds(seeds),
         };
         let progress = |summary: &Summary| {
             let (seeds, failed) = (summary.seeds, summary.failed.len());
@@ -218,7 +218,7 @@ impl Command {
         println!(
             "{} seeds, each {}, {:.0} simulated node-seconds in {:.1} s: {} failed, {}",
             summary.seeds,
-            if self.subject().lives_twice(1) { "twice" } else { "tenth twice" },
+            if self.subject().runs_twice(1) { "twice" } else { "tenth twice" },
             summary.node_seconds,
             summary.elapsed.as_secs_f64(),
             summary.failed.len(),
@@ -231,7 +231,7 @@ impl Command {
     /// trace.
     fn report_failure_details(&self, seed: u64) {
         let plan = self.subject().plan(seed, self.nodes);
-        let lines = campaign::run(&plan, Keep::All).lines;
+        let lines = campaign::run(&plan, TraceRetention::All).lines;
         let file = PathBuf::from(TRACE_DIR).join(format!("seed-{seed}.trace"));
         let written = std::fs::create_dir_all(TRACE_DIR)
             .and_then(|()| std::fs::write(&file, lines.join("\n") + "\n"));
@@ -239,7 +239,7 @@ impl Command {
             Ok(()) => println!("\ntrace of seed {seed}: {}", file.display()),
             Err(why) => println!("\n{}: {why}", file.display()),
         }
-        let smaller = self.subject().explain(&plan, Keep::Tail(30), true);
+        let smaller = self.subject().explain(&plan, TraceRetention::Tail(30), true);
         smaller.run.lines.iter().for_each(|line| println!("{line}"));
         print!("smaller plan of seed {seed}:\n{}", smaller.description);
     }
@@ -260,10 +260,10 @@ impl Command {
             return false;
         }
         let plan = match &self.mutant {
-            Some(mutant) => self.subject().hunting_plan(mutant, seed),
+            Some(mutant) => self.subject().mutant_plan(mutant, seed),
             None => self.subject().plan(seed, self.nodes),
         };
-        let keep = if self.trace { Keep::All } else { Keep::Tail(40) };
+        let keep = if self.trace { TraceRetention::All } else { TraceRetention::Tail(40) };
         let Explanation { run, second_hash, description } =
             self.subject().explain(&plan, keep, self.shrink);
         if self.trace || run.fault.is_some() {
@@ -290,7 +290,7 @@ impl Command {
     fn scenario_outcome(&self, file: &Path) -> Result<bool, String> {
         let text = std::fs::read_to_string(file).map_err(|why| why.to_string())?;
         let scenario = scenario::parse(&text).map_err(|why| why.to_string())?;
-        let keep = if self.trace { Keep::All } else { Keep::Tail(40) };
+        let keep = if self.trace { TraceRetention::All } else { TraceRetention::Tail(40) };
         let outcome = self.subject().run_scenario(&scenario, self.seed.unwrap_or(1), keep)?;
         if self.trace || !outcome.passed() {
             outcome.lines.iter().for_each(|line| println!("{line}"));
@@ -333,7 +333,7 @@ fn quiet_panics() {
 }
 
 fn print_counters(summary: &Summary) {
-    for (name, count) in &summary.counters.things {
+    for (name, count) in &summary.counters.events {
         println!("{count:>10}  {name}");
     }
     for ((daemon, state), count) in &summary.counters.states {

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, VecDeque};
 use sansio::Rng;
 use sansio::edge::{FileStep, FilesFailed, FilesId, FilesOutcome, Lane, PersistId};
 
-use testkit::disk::{Folder, FolderFaults};
+use testkit::disk::{DiskFaults, SimDirectory};
 
 const EIO: i32 = 5;
 const ENOSPC: i32 = 28;
@@ -75,9 +75,9 @@ pub struct Disk {
     writes: BTreeMap<usize, VecDeque<Write>>,
     busy_until: BTreeMap<usize, u64>,
     /// The directories on which `Files` requests operate, separate from `files`.
-    directories: BTreeMap<usize, Folder>,
+    directories: BTreeMap<usize, SimDirectory>,
     /// The runtime directories. They are in memory, so only a power loss affects them.
-    runtime_directories: BTreeMap<usize, Folder>,
+    runtime_directories: BTreeMap<usize, SimDirectory>,
     files_requests: BTreeMap<(usize, Lane), VecDeque<FilesRequest>>,
     lane_busy_until: BTreeMap<(usize, Lane), u64>,
 }
@@ -89,7 +89,7 @@ impl Disk {
     }
 
     /// The directory on which a daemon's `Files` requests operate.
-    pub fn directory(&mut self, slot: usize) -> &mut Folder {
+    pub fn directory(&mut self, slot: usize) -> &mut SimDirectory {
         self.directories.entry(slot).or_default()
     }
 
@@ -129,7 +129,7 @@ impl Disk {
         if at.1 == Lane::RUNTIME {
             return Some((id, perform(self.runtime_directories.entry(at.0).or_default(), &steps)));
         }
-        let faults = FolderFaults {
+        let faults = DiskFaults {
             full: self.weather.full,
             fail_sync: rng.chance(self.weather.fail),
             fail_name: rng.chance(self.weather.fail / 2),
@@ -137,7 +137,7 @@ impl Disk {
         let directory = self.directory(at.0);
         directory.faults = faults;
         let outcome = perform(directory, &steps);
-        directory.faults = FolderFaults::default();
+        directory.faults = DiskFaults::default();
         Some((id, outcome))
     }
 
@@ -265,7 +265,7 @@ impl Disk {
     }
 }
 
-fn perform(directory: &mut Folder, steps: &[FileStep]) -> FilesOutcome {
+fn perform(directory: &mut SimDirectory, steps: &[FileStep]) -> FilesOutcome {
     let mut found = Vec::new();
     for (step, number) in steps.iter().zip(0..) {
         match directory.perform(step, &mut |_| {}) {

@@ -42,8 +42,7 @@ pub trait Machine {
 /// The shadow is a second core that replays the recording: it handles each input after the input
 /// has been redacted and restored. From time to time it is replaced by a core that resumes from the
 /// daemon's snapshot. Its outputs must equal the daemon's, as the flight recorder guarantees.
-#[deprecated = "later:Driven=DaemonMachine"]
-pub struct Driven<D: Daemon> {
+pub struct DaemonMachine<D: Daemon> {
     core: D,
     shadow: Option<D>,
     jobs: BTreeMap<JobId, D::Jobs>,
@@ -54,7 +53,7 @@ pub struct Driven<D: Daemon> {
 /// The number of inputs after which the shadow is resumed from a new snapshot.
 const SNAPSHOT_EVERY: u64 = 97;
 
-impl<D: Daemon + Inspect> Driven<D> {
+impl<D: Daemon + Inspect> DaemonMachine<D> {
     /// `shadow` must have been constructed in the same way as `core`.
     pub fn new(core: D, shadow: Option<D>) -> Self {
         Self { core, shadow, jobs: BTreeMap::new(), inputs: 0, secrets: Secrets::default() }
@@ -88,8 +87,7 @@ impl<D: Daemon + Inspect> Driven<D> {
 
 /// A wrapper that observes a machine's inputs and may change or add to its outputs. Every wrapper
 /// is a [`Machine`] itself.
-#[deprecated = "later:Around=MachineWrapper"]
-pub trait Around {
+pub trait MachineWrapper {
     type Inner: Machine + ?Sized;
 
     fn inner(&self) -> &Self::Inner;
@@ -97,34 +95,32 @@ pub trait Around {
     fn inner_mut(&mut self) -> &mut Self::Inner;
 
     /// Called before the inner machine runs. `input` is `None` for a timeout or a completed job.
-    #[deprecated = "later:hears=before_input"]
-    fn hears(&mut self, _now: Now, _input: Option<&Input<NoJob>>) {}
+    fn before_input(&mut self, _now: Now, _input: Option<&Input<NoJob>>) {}
 
     /// The wrapper's next output.
-    #[deprecated = "later:says=next_output"]
-    fn says(&mut self) -> Option<Output<&'static str>> {
+    fn next_output(&mut self) -> Option<Output<&'static str>> {
         self.inner_mut().poll_output()
     }
 }
 
-impl<T: Around> Machine for T {
+impl<T: MachineWrapper> Machine for T {
     fn handle(&mut self, now: Now, input: Input<NoJob>) {
-        self.hears(now, Some(&input));
+        self.before_input(now, Some(&input));
         self.inner_mut().handle(now, input);
     }
 
     fn end_job(&mut self, now: Now, id: JobId, lost: Option<&str>) {
-        self.hears(now, None);
+        self.before_input(now, None);
         self.inner_mut().end_job(now, id, lost);
     }
 
     fn handle_timeout(&mut self, now: Now) {
-        self.hears(now, None);
+        self.before_input(now, None);
         self.inner_mut().handle_timeout(now);
     }
 
     fn poll_output(&mut self) -> Option<Output<&'static str>> {
-        self.says()
+        self.next_output()
     }
 
     fn poll_timeout(&self) -> Option<Mono> {
@@ -152,7 +148,7 @@ impl<T: Around> Machine for T {
     }
 }
 
-impl<D> Machine for Driven<D>
+impl<D> Machine for DaemonMachine<D>
 where
     D: Daemon + Inspect + 'static,
 {

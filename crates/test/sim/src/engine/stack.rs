@@ -31,8 +31,7 @@ pub struct RemoteNode {
 
 /// The cluster's addresses and its resource, which are the same for every node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Layout=ClusterLayout"]
-pub struct Layout {
+pub struct ClusterLayout {
     /// Address of each node on each link.
     pub addresses: BTreeMap<Node, Vec<SocketAddr>>,
     /// The resource to keep running, by the name that its agent receives.
@@ -43,13 +42,12 @@ pub struct Layout {
 }
 
 /// The environment in which a daemon starts.
-#[deprecated = "later:Boot=BootContext"]
-pub struct Boot<'a> {
+pub struct BootContext<'a> {
     pub node: Node,
     pub now: Now,
     /// The incarnation number, which no other daemon process on this node has had.
     pub epoch: u64,
-    pub layout: &'a Layout,
+    pub layout: &'a ClusterLayout,
     /// Reads a file from the daemon's state directory.
     pub read: &'a dyn Fn(&str) -> Option<Vec<u8>>,
     /// The number of the configuration in the node's files. The stack defines the numbers, and the
@@ -67,7 +65,7 @@ pub struct Boot<'a> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AgentCall {
     /// A resource agent.
-    Resource { rsc: String, verb: Verb },
+    Resource { rsc: String, verb: ResourceAction },
     /// A fence agent.
     Fence {
         target: Node,
@@ -80,8 +78,7 @@ pub enum AgentCall {
 
 /// The action of a resource agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Verb=ResourceAction"]
-pub enum Verb {
+pub enum ResourceAction {
     Start,
     Stop,
     /// Exits with 0 if the resource is active, 8 if it is promoted, and 7 if it is not running.
@@ -144,7 +141,7 @@ pub trait Stack {
     }
 
     /// Starts the daemon in `slot` of [`Stack::daemons`].
-    fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine>;
+    fn boot(&self, slot: usize, boot: &BootContext<'_>) -> Box<dyn Machine>;
 
     /// Every state and every timer of the daemon in `slot`, for coverage.
     fn coverage(&self, slot: usize) -> Coverage;
@@ -154,21 +151,18 @@ pub trait Stack {
 
     /// Whether the daemons consider a resource stopped when a probe does not find it, even after a
     /// failed stop.
-    #[deprecated = "later:trusts_looks=trusts_probes"]
-    fn trusts_looks(&self) -> bool {
+    fn trusts_probes(&self) -> bool {
         false
     }
 
     /// The name under which observations report a resource on a node. Clone instances have their
     /// own names.
-    #[deprecated = "later:seen_as=observed_name"]
-    fn seen_as(&self, _: Node, rsc: &str) -> String {
+    fn observed_name(&self, _: Node, rsc: &str) -> String {
         rsc.into()
     }
 
     /// The files on a new disk of the node, as (daemon, file name, content).
-    #[deprecated = "later:first_files=initial_files"]
-    fn first_files(&self, _: Node) -> Vec<(&'static str, &'static str, Vec<u8>)> {
+    fn initial_files(&self, _: Node) -> Vec<(&'static str, &'static str, Vec<u8>)> {
         Vec::new()
     }
 
@@ -194,7 +188,7 @@ pub trait Stack {
 
     /// The bytes that a daemon on the node reads when its files hold the configuration with this
     /// number.
-    fn configuration(&self, _: Node, _: &Layout, _: u32) -> Result<Vec<u8>, String> {
+    fn configuration(&self, _: Node, _: &ClusterLayout, _: u32) -> Result<Vec<u8>, String> {
         Err("there are no files here".into())
     }
 }

@@ -9,8 +9,7 @@ use std::hash::Hasher;
 
 /// How much of a trace is kept as text; the hash always covers all of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Keep=TraceRetention"]
-pub enum Keep {
+pub enum TraceRetention {
     /// No lines, for runs that need only the hash.
     Hash,
     /// This many of the last lines.
@@ -21,14 +20,14 @@ pub enum Keep {
 #[derive(Debug)]
 pub struct Trace {
     hash: u64,
-    keep: Keep,
+    keep: TraceRetention,
     lines: VecDeque<String>,
     buffer: String,
     count: u64,
 }
 
 impl Trace {
-    pub fn new(keep: Keep) -> Self {
+    pub fn new(keep: TraceRetention) -> Self {
         let (lines, buffer) = (VecDeque::new(), String::new());
         Self { hash: 0xcbf2_9ce4_8422_2325, keep, lines, buffer, count: 0 }
     }
@@ -51,9 +50,9 @@ impl Trace {
     pub(crate) fn keep_line(&mut self, text: fmt::Arguments<'_>) {
         self.count += 1;
         match self.keep {
-            Keep::Hash => return,
-            Keep::All => {}
-            Keep::Tail(max_lines) => {
+            TraceRetention::Hash => return,
+            TraceRetention::All => {}
+            TraceRetention::Tail(max_lines) => {
                 if self.lines.len() >= max_lines {
                     self.lines.pop_front();
                 }
@@ -123,7 +122,7 @@ mod tests {
     use super::*;
 
     fn hash_of(lines: &[&str]) -> u64 {
-        let mut trace = Trace::new(Keep::Hash);
+        let mut trace = Trace::new(TraceRetention::Hash);
         for line in lines {
             trace.line(format_args!("{line}"));
         }
@@ -140,7 +139,7 @@ mod tests {
 
     #[test]
     fn a_tail_keeps_the_last_lines_and_the_same_hash() {
-        let mut trace = Trace::new(Keep::Tail(2));
+        let mut trace = Trace::new(TraceRetention::Tail(2));
         for line in ["one", "two", "three"] {
             trace.line(format_args!("{line}"));
         }

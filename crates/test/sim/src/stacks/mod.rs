@@ -10,7 +10,7 @@ pub mod miniature;
 pub mod whole;
 
 use crate::campaign::Subject;
-use whole::campaign::{Cluster, Failover, Generated, IdealCluster, RemoteCluster};
+use whole::campaign::{FailoverCampaign, Generated, IdealCampaign, RemoteCampaign, WholeCampaign};
 
 /// The stack that runs without `--stack`.
 pub const DEFAULT: &dyn Subject = &miniature::campaign::MiniatureCampaign;
@@ -22,11 +22,11 @@ pub const STACKS: &[&dyn Subject] = &[
     &cib::campaign::CibCampaign,
     &fencer::campaign::FencerCampaign,
     &corosync::campaign::KnetCampaign,
-    &Cluster,
-    &IdealCluster,
-    &RemoteCluster,
-    &Failover::Fast,
-    &Failover::Usual,
+    &WholeCampaign,
+    &IdealCampaign,
+    &RemoteCampaign,
+    &FailoverCampaign::Fast,
+    &FailoverCampaign::Usual,
     &Generated::Random,
     &Generated::Sweep,
 ];

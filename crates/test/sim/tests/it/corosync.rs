@@ -1,10 +1,10 @@
 //! Corosync in the simulator: determinism, replay, large rings, frozen nodes and invalid datagrams.
 
 use sansio::observe::{Event, Node, RingId};
-use sim::campaign::{self, Extent, Plan, Subject};
-use sim::stacks::corosync::Corosync;
+use sim::campaign::{self, CampaignExtent, Plan, Subject};
+use sim::stacks::corosync::CorosyncStack;
 use sim::stacks::corosync::shape::Shape;
-use sim::{Config, Keep, World};
+use sim::{Config, TraceRetention, World};
 
 const SECOND: u64 = 1_000_000_000;
 
@@ -13,8 +13,8 @@ fn subject() -> &'static dyn Subject {
 }
 
 pub(crate) fn world(seed: u64, nodes: u32, shape: Shape) -> World {
-    let config = Config { tape: true, ..Config::new(seed, nodes, "none") };
-    let mut world = World::new(config, Box::new(Corosync { shape }));
+    let config = Config { archive_datagrams: true, ..Config::new(seed, nodes, "none") };
+    let mut world = World::new(config, Box::new(CorosyncStack { shape }));
     world.nodes().into_iter().for_each(|node| world.start(node));
     world
 }
@@ -53,7 +53,8 @@ fn a_seed_is_one_trace() {
     let mut hashes = std::collections::BTreeSet::new();
     for seed in 1..=6 {
         let plan = subject().plan(seed, None);
-        let (one, two) = (campaign::run(&plan, Keep::All), campaign::run(&plan, Keep::All));
+        let (one, two) =
+            (campaign::run(&plan, TraceRetention::All), campaign::run(&plan, TraceRetention::All));
         let differs = one.lines.iter().zip(&two.lines).find(|(a, b)| a != b);
         assert_eq!(differs, None, "seed {seed}");
         assert_eq!((one.hash, one.lines.len()), (two.hash, two.lines.len()));
@@ -65,7 +66,7 @@ fn a_seed_is_one_trace() {
 
 #[test]
 fn a_short_campaign_finds_nothing() {
-    let summary = campaign::campaign(subject(), 5001, Extent::Seeds(12), None, |_| {});
+    let summary = campaign::campaign(subject(), 5001, CampaignExtent::Seeds(12), None, |_| {});
     assert_eq!((summary.seeds, summary.failed), (12, vec![]));
 }
 
@@ -76,7 +77,7 @@ fn a_short_campaign_finds_nothing() {
 #[test]
 fn seeds_that_found_something_find_nothing_any_more() {
     for seed in [200, 10460, 57, 10091] {
-        let run = campaign::run(&subject().plan(seed, None), Keep::Hash);
+        let run = campaign::run(&subject().plan(seed, None), TraceRetention::Hash);
         assert_eq!(run.fault, None, "seed {seed}");
     }
 }
@@ -85,9 +86,9 @@ fn seeds_that_found_something_find_nothing_any_more() {
 fn recordings_replay_to_the_same_outputs() {
     for seed in 1..=3 {
         let plan = Plan { shadow: true, ..subject().plan(seed, None) };
-        let run = campaign::run(&plan, Keep::Hash);
+        let run = campaign::run(&plan, TraceRetention::Hash);
         assert_eq!(run.fault, None, "seed {seed}");
-        let alone = campaign::run(&Plan { shadow: false, ..plan }, Keep::Hash);
+        let alone = campaign::run(&Plan { shadow: false, ..plan }, TraceRetention::Hash);
         assert_eq!(run.hash, alone.hash, "the shadow changes nothing");
     }
 }
@@ -158,6 +159,6 @@ fn hostile_datagrams_change_nothing() {
     for node in world.nodes() {
         assert_eq!(ring_and_quorum(&world, node), (before, true), "{node}");
     }
-    let kinds = world.counters.things.keys().filter(|name| name.starts_with("hostile: "));
+    let kinds = world.counters.events.keys().filter(|name| name.starts_with("hostile: "));
     assert_eq!(kinds.count(), 5);
 }

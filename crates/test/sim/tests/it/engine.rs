@@ -3,10 +3,10 @@
 use sansio::observe::{Node, PowerCause};
 use scenario::PLANTS;
 use scenario::checkers::Settings;
-use sim::stacks::corosync::Corosync;
+use sim::stacks::corosync::CorosyncStack;
 use sim::stacks::corosync::shape::Shape;
 use sim::stacks::whole::run_scenario;
-use sim::{Config, DiskWeather, Keep, World};
+use sim::{Config, DiskWeather, TraceRetention, World};
 
 use crate::scenario_files::{assert_passes, directory};
 
@@ -30,7 +30,7 @@ fn every_plant_is_caught_by_its_checker_and_by_no_other() {
 #[test]
 fn a_step_that_names_an_unknown_daemon_fails_with_those_there_are() {
     let text = "title t\nnodes 1\nstart all\nkill-daemon n1 keeper\n";
-    let outcome = run_scenario(&scenario::parse(text).unwrap(), 1, Keep::Hash).unwrap();
+    let outcome = run_scenario(&scenario::parse(text).unwrap(), 1, TraceRetention::Hash).unwrap();
     let why = outcome.failure.expect("it fails").why;
     assert!(why.contains("corosync, pacemaker-based"), "{why}");
 }
@@ -38,7 +38,7 @@ fn a_step_that_names_an_unknown_daemon_fails_with_those_there_are() {
 /// The checkers that report a violation when n1 loses power repeatedly. A lying disk acknowledges
 /// writes that a power loss can still undo.
 fn after_power_losses(seed: u64, lying: bool) -> Vec<&'static str> {
-    let stack = Corosync { shape: Shape::plain() };
+    let stack = CorosyncStack { shape: Shape::plain() };
     let mut world = World::new(Config::new(seed, 3, "none"), Box::new(stack));
     world.set_disk(Node(1), DiskWeather { lying, ..DiskWeather::default() });
     world.nodes().into_iter().for_each(|node| world.start(node));
@@ -51,7 +51,7 @@ fn after_power_losses(seed: u64, lying: bool) -> Vec<&'static str> {
     }
     world.run_until(22 * SECOND);
     let mut settings = Settings::majority(3);
-    settings.watched = true;
+    settings.separate_observers = true;
     // [TOTEM-3] After a crash, a node may use a lower ring ID that it has never used.
     settings.may_restart_lower = settings.votes.keys().copied().collect();
     let found = scenario::checkers::check(&settings, world.observations());

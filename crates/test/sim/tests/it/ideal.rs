@@ -4,7 +4,7 @@ use sansio::observe::{Node, PowerCause};
 use sim::campaign::{self, AnyShape, Plan};
 use sim::stacks::corosync::shape::{Shape, configuration};
 use sim::stacks::corosync::{CLIENT, DAEMON};
-use sim::{Keep, World};
+use sim::{TraceRetention, World};
 
 use crate::corosync::{form, ring_and_quorum, world};
 
@@ -40,16 +40,17 @@ fn ideal_plan(seed: u64) -> Plan {
 
 #[test]
 fn the_plans_of_the_corosync_campaign_pass() {
-    let failure =
-        |seed| Some(format!("{seed}: {}", campaign::run(&ideal_plan(seed), Keep::Hash).fault?));
+    let failure = |seed| {
+        Some(format!("{seed}: {}", campaign::run(&ideal_plan(seed), TraceRetention::Hash).fault?))
+    };
     assert_eq!((1..=20).filter_map(failure).collect::<Vec<_>>(), [""; 0]);
 }
 
 #[test]
 fn tracing_does_not_change_the_hash() {
     let hash = |seed, keep| campaign::run(&ideal_plan(seed), keep).hash;
-    assert_eq!(hash(1, Keep::Hash), hash(1, Keep::All));
-    assert_ne!(hash(1, Keep::Hash), hash(2, Keep::Hash));
+    assert_eq!(hash(1, TraceRetention::Hash), hash(1, TraceRetention::All));
+    assert_ne!(hash(1, TraceRetention::Hash), hash(2, TraceRetention::Hash));
 }
 
 #[test]

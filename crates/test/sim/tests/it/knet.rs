@@ -5,8 +5,8 @@ use sansio::observe::{Event, Node};
 use sim::campaign::{Fault, LinkFault};
 use sim::stacks::corosync::knet::KnetShape;
 use sim::stacks::corosync::shape::{Shape, Work};
-use sim::stacks::corosync::{Corosync, DAEMON};
-use sim::{Config, Keep, World};
+use sim::stacks::corosync::{CorosyncStack, DAEMON};
+use sim::{Config, TraceRetention, World};
 
 use crate::corosync::form;
 
@@ -23,9 +23,9 @@ fn shape(nodes: u32, knet: KnetShape, work: Work) -> Shape {
 
 /// A ring that has been carrying messages for two seconds.
 fn ring(seed: u64, nodes: u32, shape: Shape) -> World {
-    let keep = if nodes > 8 { Keep::Hash } else { Keep::All };
+    let keep = if nodes > 8 { TraceRetention::Hash } else { TraceRetention::All };
     let config = Config { keep, ..Config::new(seed, nodes, "none") };
-    let mut world = World::new(config, Box::new(Corosync { shape }));
+    let mut world = World::new(config, Box::new(CorosyncStack { shape }));
     world.nodes().into_iter().for_each(|node| world.start(node));
     form(&mut world, 2 * SECOND);
     world.run_until(world.now() + 2 * SECOND);

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use scenario::Scenario;
-use sim::{Keep, Outcome};
+use sim::{Outcome, TraceRetention};
 
 pub(crate) fn directory(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/scenarios").join(name)
@@ -25,7 +25,7 @@ pub(crate) fn read(file: &Path) -> Scenario {
 
 pub(crate) fn assert_passes(stack: &str, file: &Path, seed: u64) -> Outcome {
     let stack = sim::stacks::find(stack).expect("it is in the table");
-    let outcome = stack.run_scenario(&read(file), seed, Keep::Tail(30));
+    let outcome = stack.run_scenario(&read(file), seed, TraceRetention::Tail(30));
     let outcome = outcome.unwrap_or_else(|why| panic!("{}: {why}", file.display()));
     let found: Vec<String> = outcome.violations.iter().map(ToString::to_string).collect();
     assert!(

@@ -45,8 +45,7 @@ enum EntryChange {
 
 /// The I/O errors that a [`SimDirectory`] injects.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:FolderFaults=DiskFaults"]
-pub struct FolderFaults {
+pub struct DiskFaults {
     /// Each write stores half of its data and fails with `ENOSPC`.
     pub full: bool,
     /// The next file sync fails with `EIO` and discards the dirty data.
@@ -57,8 +56,7 @@ pub struct FolderFaults {
 
 /// An in-memory directory that tracks which of its entries and data are durable.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Folder=SimDirectory"]
-pub struct Folder {
+pub struct SimDirectory {
     inodes: Vec<Inode>,
     names: BTreeMap<String, usize>,
     /// The entries as of the last directory sync.
@@ -68,13 +66,13 @@ pub struct Folder {
     /// For each name, the data of its last deleted file. A new file of that name reuses the blocks.
     freed_blocks: BTreeMap<String, Vec<u8>>,
     now_ns: i64,
-    pub faults: FolderFaults,
+    pub faults: DiskFaults,
 }
 
 /// A callback for each intermediate state in which the power could fail.
-pub type Watch<'a> = &'a mut dyn FnMut(&Folder);
+pub type Watch<'a> = &'a mut dyn FnMut(&SimDirectory);
 
-impl Folder {
+impl SimDirectory {
     pub fn new() -> Self {
         Self::default()
     }
@@ -272,7 +270,7 @@ impl Folder {
 
     /// All distinct states that a power loss at this moment can leave. Only the first three dirty
     /// files take all four outcomes; any others lose their unsynced data.
-    pub fn after_power_loss(&self) -> Vec<Folder> {
+    pub fn after_power_loss(&self) -> Vec<SimDirectory> {
         let mut states = Vec::new();
         for names in self.possible_entries() {
             let reachable: BTreeSet<usize> = names.values().copied().collect();
@@ -320,7 +318,7 @@ impl Folder {
         names: &BTreeMap<String, usize>,
         dirty: &[usize],
         choice: usize,
-    ) -> Folder {
+    ) -> SimDirectory {
         let mut inodes = Vec::new();
         let mut numbers = BTreeMap::new();
         for inode in names.values() {
@@ -333,14 +331,14 @@ impl Folder {
         }
         let names: BTreeMap<String, usize> =
             names.iter().map(|(name, inode)| (name.clone(), numbers[inode])).collect();
-        Folder {
+        SimDirectory {
             inodes,
             durable: names.clone(),
             names,
             pending: Vec::new(),
             freed_blocks: self.freed_blocks.clone(),
             now_ns: self.now_ns,
-            faults: FolderFaults::default(),
+            faults: DiskFaults::default(),
         }
     }
 }

@@ -8,19 +8,19 @@ fn rename(from: &str, to: &str) -> FileStep {
     FileStep::Rename { from: from.into(), to: to.into() }
 }
 
-fn perform(directory: &mut Folder, steps: &[FileStep]) {
+fn perform(directory: &mut SimDirectory, steps: &[FileStep]) {
     for step in steps {
         directory.perform(step, &mut |_| {}).unwrap();
     }
 }
 
-fn contents(directory: &Folder) -> BTreeMap<String, Vec<u8>> {
+fn contents(directory: &SimDirectory) -> BTreeMap<String, Vec<u8>> {
     directory.files().map(|(name, bytes)| (name.to_string(), bytes.to_vec())).collect()
 }
 
 #[test]
 fn names_are_safe_behind_the_sync_of_the_directory_only() {
-    let mut directory = Folder::new();
+    let mut directory = SimDirectory::new();
     directory.put("f", b"old");
     perform(&mut directory, &[create("n", b"new"), rename("n", "f")]);
     let outcomes: BTreeSet<Vec<u8>> =
@@ -34,7 +34,7 @@ fn names_are_safe_behind_the_sync_of_the_directory_only() {
 
 #[test]
 fn a_write_that_is_not_synced_may_be_missing_whole_torn_or_an_older_files() {
-    let mut directory = Folder::new();
+    let mut directory = SimDirectory::new();
     directory.put("f", b"AB......");
     perform(&mut directory, &[FileStep::Remove { name: "f".into() }, create("f", b"ab")]);
     perform(&mut directory, &[FileStep::SyncDirectory]);
@@ -53,7 +53,7 @@ fn a_write_that_is_not_synced_may_be_missing_whole_torn_or_an_older_files() {
 
 #[test]
 fn a_sync_that_failed_has_forgotten() {
-    let mut directory = Folder::new();
+    let mut directory = SimDirectory::new();
     directory.put("f", b"ab");
     directory.faults.fail_sync = true;
     let append =
@@ -66,7 +66,7 @@ fn a_sync_that_failed_has_forgotten() {
 
 #[test]
 fn a_full_disk_takes_a_part() {
-    let mut directory = Folder::new();
+    let mut directory = SimDirectory::new();
     directory.faults.full = true;
     let failed = directory.perform(&create("f", b"abcd"), &mut |_| {});
     assert_eq!(failed, Err(FileError::System(ENOSPC)));
@@ -75,7 +75,7 @@ fn a_full_disk_takes_a_part() {
 
 #[test]
 fn what_is_expected_may_be_missing_but_not_different() {
-    let mut directory = Folder::new();
+    let mut directory = SimDirectory::new();
     let expect =
         |is: &[u8]| FileStep::Expect { name: "f".into(), any_of: vec![Fingerprint::of(is)] };
     assert_eq!(directory.perform(&expect(b"ab"), &mut |_| {}), Ok(None));

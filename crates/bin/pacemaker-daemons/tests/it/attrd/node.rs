@@ -3,7 +3,7 @@
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
-use compare::based::{Based, Folder, Mode, Setup};
+use compare::based::{Based, Mode, ScratchDir, Setup};
 
 pub(crate) const REFERENCE: &str = "/usr/lib/pacemaker/pacemaker-attrd";
 pub(crate) const OURS: &str = env!("CARGO_BIN_EXE_pacemaker-attrd");
@@ -13,13 +13,13 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) struct TestNode {
     attrd: Child,
     based: Based,
-    _files: Folder,
+    _files: ScratchDir,
 }
 
 impl TestNode {
     /// Starts the program as the cluster user, and waits until it answers queries.
     pub(crate) fn new(program: &str) -> Self {
-        let files = Folder::new().expect("a folder");
+        let files = ScratchDir::new().expect("a folder");
         let based = Based::start(&Setup::reference(Mode::Cluster, files.path()));
         let based = based.unwrap_or_else(|why| panic!("{why}; cargo xtask setup"));
         let user = ["--reuid", "hacluster", "--regid", "haclient", "--init-groups"];

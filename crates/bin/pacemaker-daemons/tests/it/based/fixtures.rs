@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use compare::based::{Based, Folder, Mode, Setup};
+use compare::based::{Based, Mode, ScratchDir, Setup};
 use testkit::fixture;
 
 #[test]
@@ -14,7 +14,7 @@ fn the_cib_and_journal_of_each_release_open_with_every_acknowledged_change() {
         let on_disk = fs::read_to_string(fixture(release).join("cib/cib.xml")).unwrap();
         assert!(expected.contains("journalled") && !on_disk.contains("journalled"));
 
-        let files = Folder::new().unwrap();
+        let files = ScratchDir::new().unwrap();
         let copy = Command::new("cp")
             .arg("-rT")
             .arg(fixture(release).join("cib"))

@@ -6,7 +6,7 @@ use std::process::Command;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use compare::based::{Based, Folder, Mode, Setup};
+use compare::based::{Based, Mode, ScratchDir, Setup};
 use ha_xml::Document;
 use nix::sys::signal::Signal;
 use pcmk_client::cib::{Channel, Client};
@@ -48,7 +48,7 @@ fn set(client: &mut Client, writer: usize, value: u64) -> bool {
 
 /// The values of all writers in the daemon's CIB.
 fn values(based: &Based) -> Vec<u64> {
-    let cib = based.within(|| {
+    let cib = based.in_namespaces(|| {
         let mut client = Client::connect(Channel::Query, "test").expect("it serves");
         let mut query = Call::new("cib_query");
         // Without a cluster, Debian's daemon replies only to local queries.
@@ -76,7 +76,7 @@ fn writers_until(based: &Based, changes: u64, signal: Signal) -> Vec<u64> {
         let write = |writer: usize, mut last: u64| {
             let (told, connected) = (&told, &connected);
             move || {
-                let written = based.within(|| {
+                let written = based.in_namespaces(|| {
                     let mut client = Client::connect(Channel::Command, "test").expect("it serves");
                     connected.fetch_add(1, Ordering::Relaxed);
                     while set(&mut client, writer, last + 1) {
@@ -126,7 +126,7 @@ fn settle(files: &Path) -> (Option<i32>, String) {
 
 #[test]
 fn a_kill_under_writers_loses_nothing_acknowledged() {
-    let folder = Folder::new().expect("a folder");
+    let folder = ScratchDir::new().expect("a folder");
     let mut acknowledged = vec![0; WRITERS];
     let mut journals = 0;
     for life in 1..6 {
@@ -145,7 +145,7 @@ fn a_kill_under_writers_loses_nothing_acknowledged() {
 
 #[test]
 fn the_reference_takes_the_files_over_and_gives_them_back() {
-    let folder = Folder::new().expect("a folder");
+    let folder = ScratchDir::new().expect("a folder");
     let files = folder.path();
     // After a clean stop, the files need no settling.
     let based = start_systole(files);
@@ -177,7 +177,7 @@ fn the_reference_takes_the_files_over_and_gives_them_back() {
 fn settling_leaves_a_daemon_alone_and_nothing_behind() {
     let missing = std::env::temp_dir().join("no-such-folder-of-a-cib");
     assert_eq!(settle(&missing), (Some(0), String::new()));
-    let folder = Folder::new().expect("a folder");
+    let folder = ScratchDir::new().expect("a folder");
     assert_eq!(settle(folder.path()), (Some(0), String::new()));
     let based = start_systole(folder.path());
     let (code, said) = settle(folder.path());

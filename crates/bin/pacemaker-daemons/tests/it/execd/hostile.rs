@@ -6,7 +6,7 @@ use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixStream};
 use std::time::Duration;
 
-use compare::execd::Talk;
+use compare::execd::ExecdSession;
 use pcmk_client::ipc::Client;
 
 use crate::execd::sandbox::{OURS, isolated};
@@ -61,7 +61,7 @@ fn invalid_requests() -> Vec<Vec<u8>> {
 }
 
 /// Asserts that requests are answered and that the next monitor result is reported.
-fn assert_served(good: &mut Talk, why: &str) {
+fn assert_served(good: &mut ExecdSession, why: &str) {
     let transcript = good.run("info o");
     assert!(transcript.contains("rsc_id=\"o\""), "after {why}: {transcript}");
     loop {
@@ -75,7 +75,7 @@ fn assert_served(good: &mut Talk, why: &str) {
 }
 
 fn misbehave_beside_a_good_client() {
-    let mut good = Talk::start(OURS);
+    let mut good = ExecdSession::start(OURS);
     let transcript = good.run(
         "register o ocf:testing:script\nawait 1\nexec o monitor interval=1000 says=well\nawait 1",
     );

@@ -2,12 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use compare::execd::{Talk, runs};
+use compare::execd::{ExecdSession, is_process_running};
 
 use crate::execd::sandbox::{OURS, isolated, log_with};
 
 fn kill_the_executor_and_restart_it() {
-    let mut first = Talk::start(OURS);
+    let mut first = ExecdSession::start(OURS);
     first.run(
         "register o ocf:testing:bad\nregister p ocf:testing:bad\nregister q ocf:testing:bad\n\
          register r ocf:testing:bad\nexec p start how=service\nawait 5\nthere sleep 7656\n\
@@ -15,13 +15,19 @@ fn kill_the_executor_and_restart_it() {
          there sleep 7654\nthere sleep 7655\nthere sleep 7657",
     );
     drop(first);
-    assert!(runs("sleep 7654") && runs("sleep 7655"), "agents go on without their executor");
-    let mut second = Talk::start(OURS);
+    assert!(
+        is_process_running("sleep 7654") && is_process_running("sleep 7655"),
+        "agents go on without their executor"
+    );
+    let mut second = ExecdSession::start(OURS);
     // The new executor accepts connections, so the interrupted actions must be gone.
-    assert!(!runs("sleep 7654"), "children of the interrupted start");
-    assert!(!runs("sleep 7655"), "a monitor that ignores SIGTERM");
-    assert!(!runs("sleep 7657"), "what a start does in a session of its own, as `su -c` has it");
-    assert!(runs("sleep 7656"), "a service that was started is no leftover");
+    assert!(!is_process_running("sleep 7654"), "children of the interrupted start");
+    assert!(!is_process_running("sleep 7655"), "a monitor that ignores SIGTERM");
+    assert!(
+        !is_process_running("sleep 7657"),
+        "what a start does in a session of its own, as `su -c` has it"
+    );
+    assert!(is_process_running("sleep 7656"), "a service that was started is no leftover");
     let transcript =
         second.run("register o ocf:testing:bad\nawait 1\nexec o monitor how=well\nawait 1");
     assert!(transcript.contains("exec_rc=\"0\""), "{transcript}");
@@ -51,7 +57,7 @@ const ACTIONS: [&str; 10] = [
 
 /// Each resource is running a different action when the executor is killed.
 fn kill_the_executor_in_each_action() {
-    let mut first = Talk::start(OURS);
+    let mut first = ExecdSession::start(OURS);
     let marks = || ACTIONS.iter().zip(7700..).map(|(action, mark)| (*action, mark));
     for (action, mark) in marks() {
         first.run(&format!(
@@ -60,10 +66,16 @@ fn kill_the_executor_in_each_action() {
         ));
     }
     drop(first);
-    assert!(marks().all(|(_, mark)| runs(&format!("sleep {mark}"))), "agents outlive it");
-    let mut second = Talk::start(OURS);
+    assert!(
+        marks().all(|(_, mark)| is_process_running(&format!("sleep {mark}"))),
+        "agents outlive it"
+    );
+    let mut second = ExecdSession::start(OURS);
     for (action, mark) in marks() {
-        assert!(!runs(&format!("sleep {mark}")), "{action} goes on beside the new executor");
+        assert!(
+            !is_process_running(&format!("sleep {mark}")),
+            "{action} goes on beside the new executor"
+        );
     }
     for (action, _) in marks() {
         let transcript = second.run(&format!(
@@ -90,7 +102,7 @@ fn fill_run() {
 fn agents_run_with_a_warning_when_run_is_full_from_the_start() {
     isolated(|| {
         fill_run();
-        let mut talk = Talk::start(OURS);
+        let mut talk = ExecdSession::start(OURS);
         let transcript =
             talk.run("register r ocf:testing:bad\nawait 1\nexec r start how=well\nawait 1");
         assert!(transcript.contains("exec_op_status=\"0\" exec_rc=\"0\""), "{transcript}");
@@ -101,12 +113,12 @@ fn agents_run_with_a_warning_when_run_is_full_from_the_start() {
 #[test]
 fn agents_are_still_registered_when_run_fills_up_later() {
     isolated(|| {
-        let mut first = Talk::start(OURS);
+        let mut first = ExecdSession::start(OURS);
         fill_run();
         first.run("register r ocf:testing:bad\nexec r start how=children\nthere sleep 7654");
         drop(first);
-        assert!(runs("sleep 7654"));
-        let _second = Talk::start(OURS);
-        assert!(!runs("sleep 7654"));
+        assert!(is_process_running("sleep 7654"));
+        let _second = ExecdSession::start(OURS);
+        assert!(!is_process_running("sleep 7654"));
     });
 }

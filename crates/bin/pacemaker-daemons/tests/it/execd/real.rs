@@ -1,7 +1,7 @@
 //! Runs Debian's resource agents through Debian's executor and Systole's. Start, monitor, stop,
 //! validation and metadata actions must have the same results.
 //!
-//! Each script in `tests/execd/real` has commands of [`compare::execd::Talk`], and these:
+//! Each script in `tests/execd/real` has commands of [`compare::execd::ExecdSession`], and these:
 //!
 //! ```text
 //! sh COMMAND LINE     run a shell command in the sandbox; it must succeed
@@ -16,7 +16,7 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use compare::execd::Talk;
+use compare::execd::ExecdSession;
 use nix::mount::{MsFlags, mount};
 use testkit::Subprocess;
 
@@ -45,7 +45,7 @@ fn mount_overlays() {
 }
 
 fn play(execd: &str, script: &str) -> String {
-    let mut talk = Talk::start(execd);
+    let mut talk = ExecdSession::start(execd);
     let mut transcript = String::new();
     for line in script.lines().map(str::trim) {
         if let Some(program) = line.strip_prefix("needs ") {

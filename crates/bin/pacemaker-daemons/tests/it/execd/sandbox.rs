@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-pub(crate) use compare::execd::room::REFERENCE;
+pub(crate) use compare::execd::sandbox::REFERENCE;
 
 /// Systole's executor.
 pub(crate) const OURS: &str = env!("CARGO_BIN_EXE_pacemaker-execd");
@@ -19,7 +19,7 @@ pub(crate) fn isolated(body: impl FnOnce()) {
 /// Hides the host's directories and installs the test agents. Call it only in a subprocess
 /// that has its own namespaces.
 pub(crate) fn furnish() {
-    compare::execd::room::furnish(
+    compare::execd::sandbox::set_up(
         &Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/execd/agents"),
     );
 }

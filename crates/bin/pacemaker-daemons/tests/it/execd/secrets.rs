@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use compare::execd::Talk;
+use compare::execd::ExecdSession;
 
 use crate::execd::sandbox::{OURS, isolated};
 
@@ -16,7 +16,7 @@ fn search_for_the_secret() {
     std::fs::write(recorded, script).expect("written");
     let mode = std::os::unix::fs::PermissionsExt::from_mode(0o755);
     std::fs::set_permissions(recorded, mode).expect("mode");
-    let mut talk = Talk::start(recorded);
+    let mut talk = ExecdSession::start(recorded);
     talk.run(&format!("secret o passwd {SECRET}"));
     let transcript = talk.run(
         "register o ocf:testing:script\nawait 1\n\

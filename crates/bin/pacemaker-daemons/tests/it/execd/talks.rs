@@ -18,11 +18,11 @@ fn compare(name: &str) {
     let recorded = script_dir().join(format!("{name}.heard"));
     let client = Subprocess::new(|execd| {
         furnish();
-        compare::execd::play(execd, &script);
+        compare::execd::print_transcript(execd, &script);
     });
     let heard = |execd: &str| {
         let text = client.run(unshare(), execd);
-        compare::execd::heard(&text).unwrap_or_else(|| panic!("{text}")).to_owned()
+        compare::execd::extract_transcript(&text).unwrap_or_else(|| panic!("{text}")).to_owned()
     };
     let (reference, ours) = std::thread::scope(|scope| {
         let reference = scope.spawn(|| heard(REFERENCE));

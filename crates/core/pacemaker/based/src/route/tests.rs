@@ -101,7 +101,7 @@ fn peers_cannot_request_node_local_operations() {
 }
 
 #[test]
-fn peers_cannot_request_node_local_operations() {
+fn node_local_operations_from_peers_are_ignored() {
     peers_cannot_request_node_local_operations();
 }
 

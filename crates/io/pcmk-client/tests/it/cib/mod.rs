@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use compare::based::{Based, Folder, Mode, Setup};
+use compare::based::{Based, Mode, ScratchDir, Setup};
 use ha_xml::{Document, Form};
 use pcmk_client::cib::{Channel, Client, Error};
 use pcmk_proto::cib::{Call, CallOptions};
@@ -10,11 +10,11 @@ use pcmk_types::codes::LegacyCode;
 
 /// Starts Debian's daemon on an empty directory, and calls `run` in its namespaces.
 fn with_upstream_daemon<T: Send>(run: impl FnOnce(&Based) -> T + Send) -> T {
-    let directory = Folder::new().expect("a folder");
+    let directory = ScratchDir::new().expect("a folder");
     let based = Based::start(&Setup::reference(Mode::Cluster, directory.path()));
     let based = based.unwrap_or_else(|why| panic!("{why}; cargo xtask setup"));
     let within = &based;
-    based.within(|| run(within)).expect("its namespaces")
+    based.in_namespaces(|| run(within)).expect("its namespaces")
 }
 
 fn document(text: &str) -> Document {
@@ -123,10 +123,10 @@ fn an_exited_daemon_is_reported() {
         (stopped, gone)
     });
     assert_eq!((stopped, gone), (LegacyCode(-62), LegacyCode(-70)));
-    let directory = Folder::new().expect("a folder");
+    let directory = ScratchDir::new().expect("a folder");
     let based =
         Based::start(&Setup::reference(Mode::StandAlone, directory.path())).expect("it starts");
-    let refused = based.within(|| {
+    let refused = based.in_namespaces(|| {
         nix::sched::unshare(nix::sched::CloneFlags::CLONE_NEWNET).expect("root");
         Client::connect(Channel::Command, "test").map(drop).expect_err("nobody serves").code()
     });
@@ -137,7 +137,7 @@ fn an_exited_daemon_is_reported() {
 /// No service manager stops the Corosync that was started for the daemon, so the fixture must.
 #[test]
 fn a_daemon_that_ends_leaves_no_process() {
-    let directory = Folder::new().expect("a folder");
+    let directory = ScratchDir::new().expect("a folder");
     let based =
         Based::start(&Setup::reference(Mode::Cluster, directory.path())).expect("it serves");
     let link = format!("/proc/{}/ns/net", based.pid());

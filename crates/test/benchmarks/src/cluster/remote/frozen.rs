@@ -5,7 +5,7 @@ use std::process::{ExitCode, Stdio};
 use std::time::{Duration, Instant};
 
 use ha_xml::Document;
-use lab::join;
+use lab::format_nodes;
 use pcmk_client::ipc::{Client, Error};
 
 use super::cluster::{BenchCluster, Setup, Startup, host_of};
@@ -73,7 +73,7 @@ fn freeze_and_ping(
     window: Duration,
 ) -> Result<Vec<Ping>, String> {
     let failed = |e: std::io::Error| format!("the ping client: {e}");
-    let (lab, frozen) = (cluster.lab(), join(frozen));
+    let (lab, frozen) = (cluster.lab(), format_nodes(frozen));
     let words = [program, PING_CLIENT, &window.as_secs().to_string()].map(String::from);
     let mut command = lab.command_in(dc, &words)?;
     let mut client =
@@ -82,8 +82,8 @@ fn freeze_and_ping(
     // The client connects first, because a blocked controller would not accept it.
     lines.next().ok_or("the ping client could not connect")?.map_err(failed)?;
     // Fencing reports success but leaves the nodes frozen, so reconnects meet a silent peer too.
-    lab.order(&["power", "lie", &frozen])?;
-    lab.order(&["freeze", &frozen])?;
+    lab.request(&["power", "lie", &frozen])?;
+    lab.request(&["freeze", &frozen])?;
     drop(client.stdin.take());
     let parse = |line: String| Ping::parse(&line).ok_or(format!("the ping client printed {line}"));
     let pings = lines.map(|line| parse(line.map_err(failed)?)).collect();

@@ -51,7 +51,7 @@ impl Session {
         let sandbox = Sandbox::live(side, |files| setup(side, Mode::Cluster, files));
         let connect = || Client::connect(Channel::Command, "compare");
         let [requester, mut subscriber] = [0, 1].map(|_| {
-            let client = sandbox.based().within(connect).expect("its namespaces");
+            let client = sandbox.based().in_namespaces(connect).expect("its namespaces");
             let mut client = client.expect("it serves");
             client.set_timeout(TIMEOUT);
             client

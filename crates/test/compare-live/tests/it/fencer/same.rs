@@ -36,7 +36,7 @@ fn run_script(fenced: &str, tool: &str, script: &Path) {
     let wrapper = fs::read(wrapper).expect("a wrapper for Linux-HA plugins");
     // Read the programs first, because their directory may be hidden by the mounts below.
     let (fenced, tool) = (fs::read(fenced).expect("a fencer"), fs::read(tool).expect("a tool"));
-    compare::execd::sandbox::furnish(&test_path("agents"));
+    compare::execd::sandbox::set_up(&test_path("agents"));
     let layers = "lowerdir=/usr/sbin,upperdir=/tmp/sbin,workdir=/tmp/sbin-work";
     for directory in ["/tmp/sbin", "/tmp/sbin-work", "/run/tools"] {
         fs::create_dir_all(directory).expect("a folder");

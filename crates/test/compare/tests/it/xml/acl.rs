@@ -2,13 +2,14 @@
 //! accepted.
 
 use cib::acl::{AccessDenied, Acl, DeniedAction};
-use compare::xml::random::{self, Rng, Taste};
+use compare::xml::random::{self, DocumentFeatures, Rng};
 use ha_xml::patchset::{self, AttrOrder};
 use ha_xml::{Document, Escaping, Form};
 
 use super::reference::{InputDir, ToolOutput, run_with, seeds};
 
-const FEATURES: Taste = Taste { specials: false, comments: true, twins: false };
+const FEATURES: DocumentFeatures =
+    DocumentFeatures { specials: false, comments: true, twins: false };
 const USER: &str = "alice";
 
 /// A random CIB with ACLs for [`USER`].

@@ -1,23 +1,23 @@
 //! Patchsets equal those of `crm_diff`, and each side applies the other's.
 
-use compare::xml::random::{Rng, Taste, change, cib};
+use compare::xml::random::{DocumentFeatures, Rng, change, cib};
 use ha_xml::patchset::{self, ApplyChecks, AttrOrder};
 use ha_xml::{Document, Escaping, Form};
 
 use super::reference::{InputDir, ToolOutput, run, seeds};
 
-const PLAIN: Taste = Taste { specials: false, comments: false, twins: false };
+const PLAIN: DocumentFeatures = DocumentFeatures { specials: false, comments: false, twins: false };
 
 /// The seeds cycle through these feature sets.
-const FEATURE_SETS: [Taste; 4] = [
+const FEATURE_SETS: [DocumentFeatures; 4] = [
     PLAIN,
-    Taste { comments: true, ..PLAIN },
-    Taste { comments: true, specials: true, ..PLAIN },
-    Taste { comments: true, twins: true, ..PLAIN },
+    DocumentFeatures { comments: true, ..PLAIN },
+    DocumentFeatures { comments: true, specials: true, ..PLAIN },
+    DocumentFeatures { comments: true, twins: true, ..PLAIN },
 ];
 
 struct DocumentPair {
-    features: Taste,
+    features: DocumentFeatures,
     old: Document,
     new: Document,
     /// The patchset that was built from the document's change log.

@@ -1,6 +1,6 @@
 //! XPath expressions select the same nodes as in libxml2.
 
-use compare::xml::random::{Rng, Taste, cib, xpath};
+use compare::xml::random::{DocumentFeatures, Rng, cib, xpath};
 use ha_xml::xpath::{Value, XPath, XPathNode};
 use ha_xml::{Document, Form, NodeRef};
 
@@ -54,7 +54,7 @@ fn ours(doc: &Document, text: &str) -> String {
 #[test]
 fn the_same_is_selected_with_and_without_the_index() {
     let directory = InputDir::new();
-    let features = Taste { specials: false, comments: true, twins: true };
+    let features = DocumentFeatures { specials: false, comments: true, twins: true };
     for seed in seeds(12) {
         let mut rng = Rng::new(seed);
         let mut doc = cib(&mut rng, features);

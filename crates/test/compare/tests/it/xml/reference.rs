@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-use compare::xml::random::Taste;
+use compare::xml::random::DocumentFeatures;
 use tempfile::TempDir;
 
 /// The seeds for a test: `default_count` from 0, unless the environment overrides either.
@@ -14,7 +14,8 @@ pub(crate) fn seeds(default_count: u64) -> std::ops::Range<u64> {
 }
 
 /// All optional document features.
-pub(crate) const ALL: Taste = Taste { specials: true, comments: true, twins: true };
+pub(crate) const ALL: DocumentFeatures =
+    DocumentFeatures { specials: true, comments: true, twins: true };
 
 /// A program's output and exit code. The code is `None` if a signal killed it.
 #[derive(Debug)]

@@ -1,6 +1,6 @@
 //! Property tests on random documents and changes.
 
-use compare::xml::random::{Rng, Taste, change, cib};
+use compare::xml::random::{DocumentFeatures, Rng, change, cib};
 use ha_xml::patchset::{self, ApplyChecks, AttrOrder};
 use ha_xml::{Document, Escaping, Form, ParseOptions};
 
@@ -46,7 +46,7 @@ fn undo_is_exact_and_snapshots_do_not_move() {
 
 #[test]
 fn a_patchset_turns_the_old_into_the_new() {
-    let features = Taste { twins: false, ..ALL };
+    let features = DocumentFeatures { twins: false, ..ALL };
     for seed in seeds(200) {
         let mut rng = Rng::new(seed);
         let old = cib(&mut rng, features);

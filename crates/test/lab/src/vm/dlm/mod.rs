@@ -66,7 +66,7 @@ pub(crate) fn run(
     suites: &BTreeMap<u32, Suite>,
 ) -> Result<bool, String> {
     qemu::check()?;
-    mix::check(mix, 2, mix::MEMBERSHIP, dist)?;
+    mix::check(mix, 2, mix::COROSYNC_ONLY, dist)?;
     let cache = image::cache()?.join("dlm");
     let packages = kernel::fetch(&cache, PACKAGES, KERNEL)?;
     remove_stale_runs(&cache);
@@ -98,7 +98,7 @@ fn run_guests(
     suites: &BTreeMap<u32, Suite>,
 ) -> Result<bool, String> {
     for node in [1, 2] {
-        let image = suites.get(&node).copied().map(image::of_suite).transpose()?;
+        let image = suites.get(&node).copied().map(image::ensure_suite_built).transpose()?;
         let system = image.as_deref().unwrap_or(Path::new("/"));
         let stack = mix.stack_of(node, "corosync");
         let corosync = mix::source(&DAEMONS[0], stack, system, dist);

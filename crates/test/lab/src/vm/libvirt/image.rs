@@ -14,7 +14,7 @@ pub(super) const INITRAMFS: &str = "/boot/lab-initramfs";
 
 /// The root of the image. The first call builds it, which takes minutes.
 pub(crate) fn ensure_built() -> Result<PathBuf, String> {
-    let base = image::ready()?;
+    let base = image::ensure_built()?;
     let recipe = format!("{} {BUILD} {INITRAMFS_INIT}", base.display());
     let path = image::cache()?.join(format!("lab-vm-image-{:016x}", image::hash(&recipe)));
     image::cached(path, "virtual machines", |root: &Path| {

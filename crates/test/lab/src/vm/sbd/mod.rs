@@ -157,7 +157,7 @@ impl SbdCluster {
         let fence_count = self.fence_count();
         let started = Instant::now();
         match loss {
-            Loss::Network => self.lab.order(&["cut", "1,2", "3"]).map(drop)?,
+            Loss::Network => self.lab.request(&["cut", "1,2", "3"]).map(drop)?,
             Loss::Pacemakerd => self.run_in_guest("kill -9 $(pidof pacemakerd)")?,
             Loss::Nothing => {
                 let fence = "stonith_admin --reboot n3 > /dev/null 2>&1 &";
@@ -186,7 +186,7 @@ impl SbdCluster {
             return Err("its service does not start elsewhere".into());
         }
         let service_s = started.elapsed().as_secs_f32();
-        self.lab.order(&["heal"])?;
+        self.lab.request(&["heal"])?;
         Ok(format!(
             "it ended after {reset_s:.1} s, was called fenced after {fenced_s:.1} s, its \
              service runs elsewhere after {service_s:.1} s"

@@ -60,7 +60,7 @@ impl CompanionLab {
 
     #[track_caller]
     pub(super) fn order(&self, words: &[&str]) {
-        self.lab.order(words).unwrap();
+        self.lab.request(words).unwrap();
     }
 
     /// Runs a shell command. The error has its exit status and its stderr.
@@ -123,7 +123,7 @@ impl CompanionLab {
 impl Drop for CompanionLab {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            eprintln!("{:?}\n{}", self.history(), lab::diagnosis::of(&self.lab));
+            eprintln!("{:?}\n{}", self.history(), lab::diagnosis::collect(&self.lab));
             for node in 1..=self.lab.spec().nodes {
                 let logs = self.run(node, "tail -v -n 40 /var/log/companion-*.log");
                 eprintln!("--- companions on n{node}\n{}", logs.unwrap_or_default());

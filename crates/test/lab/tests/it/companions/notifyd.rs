@@ -61,7 +61,7 @@ pub(super) fn client_events(mix: &str) {
 pub(super) fn dbus_signals(mix: &str) {
     let mut spec = ring(2, mix);
     spec.kind = Kind::Full;
-    spec.image = Some(lab::image::ready().unwrap());
+    spec.image = Some(lab::image::ensure_built().unwrap());
     let lab = CompanionLab::boot(spec);
     let log = "/var/log/companion-dbus.log";
     let wait_for_signal = |name: &str, last_argument: &str| {

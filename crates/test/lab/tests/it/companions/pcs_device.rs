@@ -63,7 +63,7 @@ fn start_cluster(members: u32, mix: &str) -> CompanionLab {
     let server = members + 1;
     let mut spec = spec(server, mix);
     spec.kind = Kind::Full;
-    spec.image = Some(lab::image::ready().unwrap());
+    spec.image = Some(lab::image::ensure_built().unwrap());
     let lab = CompanionLab::boot(spec);
     for node in 1..=server {
         // pcs would take the lab's own configuration for an existing cluster.

@@ -52,7 +52,7 @@ impl DatabaseLab {
 
     #[track_caller]
     pub(super) fn order(&self, words: &[&str]) {
-        self.lab.order(words).unwrap();
+        self.lab.request(words).unwrap();
     }
 
     /// Starts the cluster software, but does not enable it at boot. A fenced node therefore stays
@@ -116,7 +116,7 @@ impl DatabaseLab {
 impl Drop for DatabaseLab {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            eprintln!("{}", lab::diagnosis::of(&self.lab));
+            eprintln!("{}", lab::diagnosis::collect(&self.lab));
             eprintln!("saving logs in {}: {:?}", self.evidence.display(), self.save_evidence());
         }
     }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use lab::Suite;
 use sched_cases::campaign::{Campaign, Outcome};
-use sched_cases::compare::{Depth, Difference, End, Program, difference};
+use sched_cases::compare::{Depth, Difference, Program, RunStatus, difference};
 
 use crate::support::{tests, tree};
 
@@ -27,13 +27,13 @@ fn known_difference(case: &Path) -> Option<Difference> {
 
 /// Both programs use the image's schema directory.
 fn program(suite: Suite, words: &[String]) -> Program {
-    let image = lab::image::of_suite(suite).unwrap();
+    let image = lab::image::ensure_suite_built(suite).unwrap();
     let schemas = format!("PCMK_schema_directory={}/usr/share/pacemaker", image.display());
     Program { path: "env".into(), first: [&[schemas], words].concat() }
 }
 
 fn upstreams(suite: Suite, tool: &str) -> Program {
-    let image = lab::image::of_suite(suite).unwrap();
+    let image = lab::image::ensure_suite_built(suite).unwrap();
     let libraries = format!("{}/usr/lib/x86_64-linux-gnu", image.display());
     let loader = format!("{libraries}/ld-linux-x86-64.so.2");
     let tool = format!("{}/usr/sbin/{tool}", image.display());
@@ -67,7 +67,7 @@ fn upgraded(mut cibadmin: Program, cib: &str, scratch: &Path) -> Option<String> 
     fs::write(&file, cib).unwrap();
     cibadmin.first.insert(0, format!("CIB_file={}", file.display()));
     let (end, ..) = cibadmin.run(&["--upgrade", "--force"], scratch).unwrap();
-    (end == End::Exit(0)).then(|| fs::read_to_string(file).unwrap())
+    (end == RunStatus::Exit(0)).then(|| fs::read_to_string(file).unwrap())
 }
 
 /// A case as a cluster at 3.20.0 would hold it.
@@ -92,7 +92,7 @@ fn scheduler_cases_are_upgraded_and_planned_as_by_pacemaker_3() {
         fs::write(&input, theirs.unwrap_or(cib)).unwrap();
         for suite in [Suite::Trixie, Suite::Sid] {
             let [theirs, ours] =
-                simulators(suite).map(|it| it.says(&input, &scratch, Depth::All).unwrap());
+                simulators(suite).map(|it| it.simulate(&input, &scratch, Depth::All).unwrap());
             let differs = difference(&theirs, &ours);
             if differs != known_difference(&case) {
                 found.push(format!("{} on {suite:?}: {differs:?}", case.display()));

@@ -105,7 +105,7 @@ impl Cluster {
     /// Makes these of Debian's packages the nodes' only apt source.
     pub(crate) fn offer_packages(&self, packages: &str) {
         let suite_image = self.lab.spec().suite_images.get(&1).cloned();
-        let image = suite_image.unwrap_or_else(|| lab::image::ready().unwrap());
+        let image = suite_image.unwrap_or_else(|| lab::image::ensure_built().unwrap());
         let arguments = [image.to_str().unwrap()].into_iter().chain(packages.split(' '));
         let repository = self.lab.dir().share().join("repository");
         run_on_host("repository.sh", &repository, &arguments.collect::<Vec<_>>());

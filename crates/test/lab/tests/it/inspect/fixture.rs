@@ -115,7 +115,7 @@ impl InspectedCluster {
     }
 
     pub(super) fn fail_n3(&self) {
-        self.lab.order(&["kill", "3"]).unwrap();
+        self.lab.request(&["kill", "3"]).unwrap();
         self.until("crm_resource --locate -Q -r web | tr 2 1", "n1");
     }
 }

@@ -138,9 +138,9 @@ fn check_finds_what_differs_between_nodes() {
     );
 
     for node in ["3", "2", "1"] {
-        cluster.lab.order(&["kill", node]).unwrap();
+        cluster.lab.request(&["kill", node]).unwrap();
     }
-    cluster.lab.order(&["boot", "1"]).unwrap();
+    cluster.lab.request(&["boot", "1"]).unwrap();
     cluster.until("systole check", "[no-dc]");
 }
 
@@ -182,13 +182,13 @@ fn loop_device(image: &Path) -> File {
 fn failed_fencing_and_a_shutdown_are_explained() {
     let cluster = InspectedCluster::start("ours", |_| {});
     cluster.sh(1, "crm_resource -r fencing -p pcmk_host_list -v n1,n2; crm_resource --wait");
-    cluster.lab.order(&["kill", "3"]).unwrap();
+    cluster.lab.request(&["kill", "3"]).unwrap();
     cluster.until("systole why web", "stonith_admin --confirm n3");
     cluster.until("systole timeline", "has not finished. Cause: Node n3 is lost");
     cluster.sh(1, "stonith_admin --confirm n3");
     cluster.until("systole timeline", "The last failover took");
     cluster.shows("systole why n3", &["n3 was confirmed to be down"]);
-    cluster.lab.order(&["stop", "2"]).unwrap();
+    cluster.lab.request(&["stop", "2"]).unwrap();
     cluster.until("systole timeline", "Cause: Node n2 is shutting down");
     cluster.sh(1, "kill -STOP $(pidof corosync)");
     cluster.shows("systole why web", &["the local Corosync does not respond"]);

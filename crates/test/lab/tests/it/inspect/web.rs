@@ -52,8 +52,8 @@ fn acls_hosts_and_frozen_daemons() {
     cluster.until(&get("/api/status"), r#""id":"db""#);
     assert!(!cluster.output(&everything).contains("web"));
 
-    cluster.lab.order(&["kill", "2"]).unwrap();
-    cluster.lab.order(&["kill", "3"]).unwrap();
+    cluster.lab.request(&["kill", "2"]).unwrap();
+    cluster.lab.request(&["kill", "3"]).unwrap();
     cluster.until(&get("/api/status"), r#""health":"no_quorum""#);
     cluster.shows("systole metrics", &["systole_quorate 0", "# EOF"]);
 }
@@ -102,7 +102,7 @@ fn prometheus_and_chromium_follow_a_failover() {
     );
     cluster.shows(&query("min_over_time(up[1h])"), &["=> 1 "]);
 
-    cluster.lab.order(&["kill", "2"]).unwrap();
+    cluster.lab.request(&["kill", "2"]).unwrap();
     browser.until("#health.no_quorum", "no quorum");
     cluster.sh(1, "kill $(pidof systole)");
     browser.until("#health.unknown", "does not answer");

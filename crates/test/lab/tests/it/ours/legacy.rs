@@ -119,7 +119,7 @@ fn fails_over(files: &[(&str, &str)]) {
     options.files = files.iter().map(|(path, text)| ((*path).into(), (*text).into())).collect();
     let outcome = lab::run_text(FAIL_OVER, &options).unwrap();
     assert_passed(&outcome);
-    assert_eq!(outcome.table.matches(" ours ").count(), 3, "{}", outcome.table);
+    assert_eq!(outcome.audit_table.matches(" ours ").count(), 3, "{}", outcome.audit_table);
 }
 
 #[test]

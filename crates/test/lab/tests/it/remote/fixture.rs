@@ -130,7 +130,7 @@ impl RemoteLab {
 
     #[track_caller]
     pub(super) fn order(&self, words: &[&str]) {
-        self.lab.order(words).unwrap();
+        self.lab.request(words).unwrap();
     }
 
     /// Runs a shell command. The error has its exit status and its stderr.
@@ -250,7 +250,7 @@ impl Drop for RemoteLab {
     fn drop(&mut self) {
         if std::thread::panicking() {
             let status = self.run(2, "timeout 10 crm_mon -1rfA").unwrap_or_else(|why| why);
-            eprintln!("{status}\n{:?}\n{}", self.actions(), lab::diagnosis::of(&self.lab));
+            eprintln!("{status}\n{:?}\n{}", self.actions(), lab::diagnosis::collect(&self.lab));
             if let Ok(console) = std::fs::read(self.lab.dir().share().join("guest.log")) {
                 eprintln!("--- the guest's console\n{}", String::from_utf8_lossy(&console));
             }

@@ -77,7 +77,7 @@ pub(super) fn pcs_guest(pair: Pair) {
 /// A cluster of full nodes whose pcs is authenticated to n3. That node has no key yet.
 fn start_with_pcsd(mut spec: Spec) -> RemoteLab {
     spec.kind = Kind::Full;
-    spec.image = Some(lab::image::ready().unwrap());
+    spec.image = Some(lab::image::ensure_built().unwrap());
     let lab = RemoteLab::boot(spec);
     // pcs takes the sample corosync.conf of Debian's package for an existing cluster.
     lab.ok(REMOTE, "rm /etc/pacemaker/authkey /etc/corosync/corosync.conf");

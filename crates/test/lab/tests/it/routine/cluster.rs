@@ -52,7 +52,7 @@ impl Cluster {
     #[track_caller]
     pub(super) fn order(&self, verb: &str, nodes: &[u32]) {
         let list = Vec::from_iter(nodes.iter().map(u32::to_string)).join(",");
-        self.lab.order(&[verb, &list]).unwrap();
+        self.lab.request(&[verb, &list]).unwrap();
     }
 
     pub(super) fn try_sh(&self, node: u32, script: &str) -> Result<String, String> {

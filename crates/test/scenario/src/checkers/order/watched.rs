@@ -338,7 +338,7 @@ mod tests {
 
     fn verdict(text: &str) -> Vec<&'static str> {
         let mut settings = settings(3);
-        settings.watched = true;
+        settings.separate_observers = true;
         let mut found = caught(&settings, &format!("{WATCHED}{text}"));
         found.dedup();
         found

@@ -33,9 +33,9 @@ struct NodeQuorum {
 
 impl Partitions {
     pub(crate) fn new(settings: &Settings) -> Self {
-        let mut settled_at = settings.rests.clone();
+        let mut settled_at = settings.settled_at.clone();
         settled_at.sort_unstable();
-        let unavailable = settings.unable.clone();
+        let unavailable = settings.unavailable.clone();
         Self {
             settled_at,
             next_settled: 0,
@@ -180,10 +180,10 @@ mod tests {
     fn at_rest_nobody_else_may_still_call_itself_quorate() {
         let text = format!("{BOTH}5 n1 view 1.5 1\n6 n1 quorum 1.5 yes\n99 n1 left\n");
         let mut settings = by_options(2);
-        settings.rests = vec![50];
+        settings.settled_at = vec![50];
         assert_eq!(caught(&settings, &text), ["quorum"]);
         assert_eq!(check(&settings, &trace(&text))[0].at, 50);
-        settings.unable.push(Interval { node: Node(2), from: 4, to: 60 });
+        settings.unavailable.push(Interval { node: Node(2), from: 4, to: 60 });
         assert_eq!(caught(&settings, &text), [""; 0], "it cannot act");
     }
 }

@@ -34,7 +34,7 @@ impl Stale {
         let mut pauses: Vec<Interval> = settings.paused.iter().filter(is_long).copied().collect();
         pauses.sort_by_key(|pause| pause.from);
         let (nodes, stale) = (BTreeMap::new(), BTreeMap::new());
-        Self { pauses, next: 0, nodes, unavailable: settings.unable.clone(), stale }
+        Self { pauses, next: 0, nodes, unavailable: settings.unavailable.clone(), stale }
     }
 
     /// Marks the rings as stale for all pauses that began before `at`.

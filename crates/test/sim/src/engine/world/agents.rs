@@ -8,7 +8,7 @@ use sansio::observe::{Event, Node, PowerCause, Step};
 
 use super::{World, WorldEvent};
 use crate::engine::local::Pid;
-use crate::engine::stack::{AgentCall, Verb};
+use crate::engine::stack::{AgentCall, ResourceAction};
 
 use scenario::PowerMode;
 
@@ -116,22 +116,22 @@ impl World {
         let AgentCall::Resource { rsc, verb } = agent.call.clone() else { return };
         let weather = &self.agents;
         let (share, failed) = match verb {
-            Verb::Promote => (weather.start_fails, "fault: promotion failed"),
-            Verb::Demote => (weather.stop_fails, "fault: demotion failed"),
-            Verb::Start => (weather.start_fails, "fault: start failed"),
-            Verb::Stop => (weather.stop_fails, "fault: stop failed"),
-            Verb::Monitor => (weather.monitor_fails, "fault: monitor failed"),
+            ResourceAction::Promote => (weather.start_fails, "fault: promotion failed"),
+            ResourceAction::Demote => (weather.stop_fails, "fault: demotion failed"),
+            ResourceAction::Start => (weather.start_fails, "fault: start failed"),
+            ResourceAction::Stop => (weather.stop_fails, "fault: stop failed"),
+            ResourceAction::Monitor => (weather.monitor_fails, "fault: monitor failed"),
         };
         let (min, max) = weather.call_ns;
         let hangs = self.rng.agents.chance(weather.hangs);
         let fails = self.rng.agents.chance(share);
         let time = self.rng.agents.range(min, max);
-        if !(verb == Verb::Stop && self.node(node).plants.ignores_stops) {
+        if !(verb == ResourceAction::Stop && self.node(node).plants.ignores_stops) {
             self.observe_call(node, &rsc, verb, Step::Begin);
         }
         match verb {
-            Verb::Promote => _ = self.node(node).promoting.insert(rsc),
-            Verb::Start => _ = self.node(node).starting.insert(rsc),
+            ResourceAction::Promote => _ = self.node(node).promoting.insert(rsc),
+            ResourceAction::Start => _ = self.node(node).starting.insert(rsc),
             _ => {}
         }
         if hangs {
@@ -149,22 +149,24 @@ impl World {
     /// Reports an action as observations. The layout's resource may represent a group, whose
     /// members start in order and stop in reverse. The promoted role is observed as a separate
     /// resource.
-    pub(super) fn observe_call(&mut self, node: Node, rsc: &str, verb: Verb, step: Step) {
+    pub(super) fn observe_call(&mut self, node: Node, rsc: &str, verb: ResourceAction, step: Step) {
         let mut members = match rsc == self.layout.rsc {
             true => self.layout.members.clone(),
-            false => vec![self.stack.seen_as(node, rsc)],
+            false => vec![self.stack.observed_name(node, rsc)],
         };
         match verb {
-            Verb::Promote => self.observe(node, Event::Start { rsc: promoted(rsc), step }),
-            Verb::Demote => self.observe(node, Event::Stop { rsc: promoted(rsc), step }),
-            Verb::Start => {
+            ResourceAction::Promote => {
+                self.observe(node, Event::Start { rsc: promoted(rsc), step })
+            }
+            ResourceAction::Demote => self.observe(node, Event::Stop { rsc: promoted(rsc), step }),
+            ResourceAction::Start => {
                 members.into_iter().for_each(|rsc| self.observe(node, Event::Start { rsc, step }));
             }
-            Verb::Stop => {
+            ResourceAction::Stop => {
                 members.reverse();
                 members.into_iter().for_each(|rsc| self.observe(node, Event::Stop { rsc, step }));
             }
-            Verb::Monitor => {}
+            ResourceAction::Monitor => {}
         }
     }
 
@@ -192,13 +194,20 @@ impl World {
 
     /// Applies a completed action to the resource, and returns the exit status. A failed action
     /// takes effect in half of the cases.
-    fn end_call(&mut self, node: Node, key: u64, rsc: &str, verb: Verb, planned: i32) -> i32 {
+    fn end_call(
+        &mut self,
+        node: Node,
+        key: u64,
+        rsc: &str,
+        verb: ResourceAction,
+        planned: i32,
+    ) -> i32 {
         let takes_effect_anyway = self.rng.agents.chance(500);
         let state = self.node(node);
         let ignores_stops = state.plants.ignores_stops;
         let ok = planned == 0;
         let code = match verb {
-            Verb::Start => {
+            ResourceAction::Start => {
                 if ok || takes_effect_anyway {
                     state.active.insert(rsc.to_string());
                 }
@@ -207,8 +216,8 @@ impl World {
                 }
                 planned
             }
-            Verb::Promote if !state.active.contains(rsc) => NOT_RUNNING,
-            Verb::Promote => {
+            ResourceAction::Promote if !state.active.contains(rsc) => NOT_RUNNING,
+            ResourceAction::Promote => {
                 if ok || takes_effect_anyway {
                     state.active.insert(promoted(rsc));
                 }
@@ -217,8 +226,8 @@ impl World {
                 }
                 planned
             }
-            Verb::Stop | Verb::Demote if ignores_stops => 0,
-            Verb::Demote => {
+            ResourceAction::Stop | ResourceAction::Demote if ignores_stops => 0,
+            ResourceAction::Demote => {
                 if ok || takes_effect_anyway {
                     state.active.remove(&promoted(rsc));
                 }
@@ -227,7 +236,7 @@ impl World {
                 }
                 planned
             }
-            Verb::Stop => {
+            ResourceAction::Stop => {
                 if ok || takes_effect_anyway {
                     state.active.remove(rsc);
                     state.active.remove(&promoted(rsc));
@@ -236,21 +245,21 @@ impl World {
                     state.starting.remove(rsc);
                 }
                 if ok && state.promoting.remove(rsc) {
-                    self.observe_call(node, rsc, Verb::Demote, Step::Ok);
+                    self.observe_call(node, rsc, ResourceAction::Demote, Step::Ok);
                 }
                 planned
             }
-            Verb::Monitor if !ok => planned,
-            Verb::Monitor if state.active.contains(&promoted(rsc)) => {
+            ResourceAction::Monitor if !ok => planned,
+            ResourceAction::Monitor if state.active.contains(&promoted(rsc)) => {
                 if state.running_unreported.remove(&promoted(rsc)) {
-                    self.observe_call(node, rsc, Verb::Promote, Step::Ok);
+                    self.observe_call(node, rsc, ResourceAction::Promote, Step::Ok);
                 }
                 PROMOTED
             }
-            Verb::Monitor => self.monitor_unpromoted(node, rsc),
+            ResourceAction::Monitor => self.monitor_unpromoted(node, rsc),
         };
         self.follow_container(node, rsc, code == 0);
-        if !(ignores_stops && verb == Verb::Stop) {
+        if !(ignores_stops && verb == ResourceAction::Stop) {
             let step = if code == 0 { Step::Ok } else { Step::Failed };
             self.observe_call(node, rsc, verb, step);
         }
@@ -261,7 +270,7 @@ impl World {
     /// Returns the exit status of a monitor of a resource that is not promoted. If the stack trusts
     /// probes, this also reports the real effect of an earlier failed start, stop or demotion.
     fn monitor_unpromoted(&mut self, node: Node, rsc: &str) -> i32 {
-        let trusted = self.stack.trusts_looks();
+        let trusted = self.stack.trusts_probes();
         let state = self.node(node);
         let runs = state.active.contains(rsc);
         if !trusted {
@@ -270,13 +279,13 @@ impl World {
         let stopped = !runs && state.starting.remove(rsc);
         let started = state.running_unreported.remove(rsc) && runs;
         if state.promoting.remove(rsc) {
-            self.observe_call(node, rsc, Verb::Demote, Step::Ok);
+            self.observe_call(node, rsc, ResourceAction::Demote, Step::Ok);
         }
         if stopped {
-            self.observe_call(node, rsc, Verb::Stop, Step::Ok);
+            self.observe_call(node, rsc, ResourceAction::Stop, Step::Ok);
         }
         if started {
-            self.observe_call(node, rsc, Verb::Start, Step::Ok);
+            self.observe_call(node, rsc, ResourceAction::Start, Step::Ok);
         }
         if runs { 0 } else { NOT_RUNNING }
     }

@@ -21,7 +21,7 @@ impl World {
         is_due
     }
 
-    /// Delivers an input to the daemon that started with this [`crate::Boot::epoch`], unless it has
+    /// Delivers an input to the daemon that started with this [`crate::BootContext::epoch`], unless it has
     /// exited.
     pub fn deliver(&mut self, node: Node, epoch: u64, input: Input<NoJob>) {
         let slots = 0..self.stack.daemons().len();

@@ -20,8 +20,7 @@ impl World {
 
     /// Starts the node's cluster software as the service manager does: a stop that is in progress
     /// completes first.
-    #[deprecated = "later:start_in_order=start_after_stop"]
-    pub fn start_in_order(&mut self, node: Node) {
+    pub fn start_after_stop(&mut self, node: Node) {
         if self.node(node).stopping {
             self.node(node).enabled = true;
         } else {
@@ -243,8 +242,7 @@ impl World {
     }
 
     /// Steps the node's wall clock.
-    #[deprecated = "later:jump_calendar=jump_wall_clock"]
-    pub fn jump_calendar(&mut self, node: Node, by_ns: i64) {
+    pub fn jump_wall_clock(&mut self, node: Node, by_ns: i64) {
         self.counters.count("fault: calendar jumps");
         let clock = &mut self.node(node).clock;
         clock.wall_offset_ns = clock.wall_offset_ns.saturating_add(by_ns);
@@ -265,7 +263,7 @@ impl World {
 
     /// Writes the stack's initial files to a new disk.
     pub(super) fn write_initial_files(&mut self, node: Node) {
-        for (daemon, file, bytes) in self.stack.first_files(node) {
+        for (daemon, file, bytes) in self.stack.initial_files(node) {
             let slot = self.slot_named(daemon).expect("it is a daemon of the stack");
             self.node(node).disk.directory(slot).put(file, &bytes);
         }

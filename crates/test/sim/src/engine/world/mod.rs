@@ -32,9 +32,9 @@ use crate::engine::ideal::RingEvent;
 use crate::engine::local::{LocalConnections, Pid};
 use crate::engine::network::{Network, address};
 use crate::engine::queue::{Queue, Scheduled};
-use crate::engine::stack::{Layout, RemoteNode, Stack};
+use crate::engine::stack::{ClusterLayout, RemoteNode, Stack};
 use crate::engine::stream::TcpStreams;
-use crate::engine::trace::{Keep, Trace};
+use crate::engine::trace::{Trace, TraceRetention};
 
 pub use agents::AgentWeather;
 pub use observe::Counters;
@@ -53,17 +53,16 @@ pub struct Config {
     pub nodes: u32,
     /// The resource that the cluster keeps running.
     pub rsc: String,
-    /// The names under which observations report the resource. See [`Layout::members`].
+    /// The names under which observations report the resource. See [`ClusterLayout::members`].
     pub members: Vec<String>,
     /// How much of the trace is kept as text.
-    pub keep: Keep,
+    pub keep: TraceRetention,
     /// Whether each daemon has a shadow core that replays its recording.
     pub shadow: bool,
     /// The capacity in messages of each direction of a local connection.
     pub local_bound: usize,
     /// Whether sent datagrams are archived, which [`World::inject`] needs.
-    #[deprecated = "later:tape=archive_datagrams"]
-    pub tape: bool,
+    pub archive_datagrams: bool,
 }
 
 impl Config {
@@ -74,10 +73,10 @@ impl Config {
             nodes,
             rsc: rsc.to_string(),
             members: vec![rsc.to_string()],
-            keep: Keep::Hash,
+            keep: TraceRetention::Hash,
             shadow: false,
             local_bound: LOCAL_BOUND,
-            tape: false,
+            archive_datagrams: false,
         }
     }
 }
@@ -91,7 +90,7 @@ pub struct World {
     cause: u64,
     queue: Queue<WorldEvent>,
     stack: Box<dyn Stack>,
-    layout: Layout,
+    layout: ClusterLayout,
     nodes: BTreeMap<Node, NodeState>,
     locals: LocalConnections,
     tcp: TcpStreams,
@@ -197,7 +196,7 @@ impl World {
             cause: 0,
             queue: Queue::new(),
             stack,
-            layout: Layout { addresses, rsc: config.rsc, members: config.members },
+            layout: ClusterLayout { addresses, rsc: config.rsc, members: config.members },
             nodes,
             locals: LocalConnections::new(config.local_bound),
             tcp: TcpStreams::default(),
@@ -212,7 +211,7 @@ impl World {
             counters: Counters::default(),
             unable: Vec::new(),
             paused: Vec::new(),
-            archive: config.tape.then(DatagramArchive::default),
+            archive: config.archive_datagrams.then(DatagramArchive::default),
         };
         world.network.limits.default_mtu = world.stack.knet_mtu();
         world.nodes().into_iter().for_each(|node| world.write_initial_files(node));

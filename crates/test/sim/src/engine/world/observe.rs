@@ -6,7 +6,7 @@ use sansio::observe::{Event, Node, Observation, Step};
 use scenario::{Plant, PowerMode};
 
 use super::World;
-use crate::Verb;
+use crate::ResourceAction;
 
 impl World {
     /// Records an observation for the checkers. Node 0 represents the world itself.
@@ -106,7 +106,7 @@ impl World {
     fn rogue_start(&mut self, node: Node) {
         let rsc = self.layout.rsc.clone();
         for step in [Step::Begin, Step::Ok] {
-            self.observe_call(node, &rsc, Verb::Start, step);
+            self.observe_call(node, &rsc, ResourceAction::Start, step);
         }
         self.node(node).active.insert(rsc);
     }
@@ -116,8 +116,7 @@ impl World {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Counters {
     /// Faults, whose names start with `fault: `, and other notable events.
-    #[deprecated = "later:things=events"]
-    pub things: BTreeMap<&'static str, u64>,
+    pub events: BTreeMap<&'static str, u64>,
     /// For each daemon and state, the number of inputs after which the daemon was in that state.
     pub states: BTreeMap<(&'static str, &'static str), u64>,
     /// For each daemon and timer, how often the timer fired.
@@ -131,7 +130,7 @@ impl Counters {
 
     pub(crate) fn add(&mut self, name: &'static str, amount: u64) {
         if amount > 0 {
-            *self.things.entry(name).or_default() += amount;
+            *self.events.entry(name).or_default() += amount;
         }
     }
 
@@ -145,8 +144,8 @@ impl Counters {
 
     /// Adds the counts of another run.
     pub fn merge(&mut self, other: &Counters) {
-        for (name, amount) in &other.things {
-            *self.things.entry(name).or_default() += amount;
+        for (name, amount) in &other.events {
+            *self.events.entry(name).or_default() += amount;
         }
         for (name, amount) in &other.states {
             *self.states.entry(*name).or_default() += amount;

@@ -9,7 +9,7 @@ use super::node::{InboxItem, Slot};
 use super::{World, WorldEvent};
 use crate::Machine;
 use crate::engine::local::Pid;
-use crate::engine::stack::Boot;
+use crate::engine::stack::BootContext;
 
 /// The number of datagrams that a socket buffers for a paused process.
 const SOCKET_BUFFER: usize = 200;
@@ -193,7 +193,7 @@ impl World {
         let read = |name: &str| disk.read(index, name).map(<[u8]>::to_vec);
         let layout = &self.layout;
         let (configuration, shadow) = (self.nodes[&node].configuration, self.shadow);
-        let boot = Boot {
+        let boot = BootContext {
             node,
             now,
             epoch: life,

@@ -9,7 +9,7 @@ use sansio::edge::{
 use sansio::{Mono, Now};
 
 use super::*;
-use crate::engine::stack::{AgentCall, Boot, Coverage, DaemonSpec, Verb};
+use crate::engine::stack::{AgentCall, BootContext, Coverage, DaemonSpec, ResourceAction};
 use crate::{DiskWeather, Machine};
 
 mod streams;
@@ -134,7 +134,7 @@ impl Stack for ScriptedStack {
         ]
     }
 
-    fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
+    fn boot(&self, slot: usize, boot: &BootContext<'_>) -> Box<dyn Machine> {
         let (name, script) = [("server", self.server), ("client", self.client)][slot];
         let mut daemon = ScriptedDaemon {
             name: name.to_string(),
@@ -161,9 +161,9 @@ impl Stack for ScriptedStack {
 
     fn agent(&self, spawn: &Spawn) -> Option<AgentCall> {
         let verb = match spawn.args.first()?.as_str() {
-            "start" => Verb::Start,
-            "stop" => Verb::Stop,
-            "monitor" => Verb::Monitor,
+            "start" => ResourceAction::Start,
+            "stop" => ResourceAction::Stop,
+            "monitor" => ResourceAction::Monitor,
             _ => return None,
         };
         Some(AgentCall::Resource { rsc: "rsc".into(), verb })

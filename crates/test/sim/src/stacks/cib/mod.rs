@@ -23,9 +23,9 @@ use sansio::edge::Spawn;
 use sansio::observe::Node;
 
 use crate::Machine;
-use crate::engine::machine::Driven;
-use crate::engine::stack::{AgentCall, Boot, Coverage, DaemonSpec, Layout, Stack};
-use crate::stacks::corosync::Corosync;
+use crate::engine::machine::DaemonMachine;
+use crate::engine::stack::{AgentCall, BootContext, ClusterLayout, Coverage, DaemonSpec, Stack};
+use crate::stacks::corosync::CorosyncStack;
 use client::Client;
 use ledger::Ledger;
 use monitored::MonitoredBased;
@@ -51,13 +51,13 @@ const BULK_BUFFER: usize = 8 << 20;
 /// The stack `cib`.
 pub struct CibManager {
     shape: Shape,
-    ring: Corosync,
+    ring: CorosyncStack,
     ledger: Rc<RefCell<Ledger>>,
 }
 
 impl CibManager {
     pub fn new(shape: Shape) -> Self {
-        let ring = Corosync { shape: shape.ring.clone() };
+        let ring = CorosyncStack { shape: shape.ring.clone() };
         Self { shape, ring, ledger: Rc::default() }
     }
 
@@ -65,7 +65,7 @@ impl CibManager {
         Codec { buffer: if self.shape.work.bulk > 0 { BULK_BUFFER } else { BUFFER } }
     }
 
-    fn config(&self, boot: &Boot<'_>) -> based::Config {
+    fn config(&self, boot: &BootContext<'_>) -> based::Config {
         let cluster = messaging::cpg::Config {
             kind: Some(DaemonType::CIB),
             pid: pid(boot),
@@ -90,11 +90,11 @@ impl CibManager {
         }
     }
 
-    fn based(&self, boot: &Boot<'_>) -> Based {
+    fn based(&self, boot: &BootContext<'_>) -> Based {
         Based::new(boot.now, self.config(boot), Arc::new(Root))
     }
 
-    fn client(&self, boot: &Boot<'_>) -> Client {
+    fn client(&self, boot: &BootContext<'_>) -> Client {
         let setup = client::Setup {
             node: boot.node,
             epoch: boot.epoch,
@@ -107,7 +107,7 @@ impl CibManager {
     }
 }
 
-fn pid(boot: &Boot<'_>) -> u32 {
+fn pid(boot: &BootContext<'_>) -> u32 {
     100 + u32::try_from(boot.epoch).unwrap_or(u32::MAX - 100)
 }
 
@@ -129,19 +129,19 @@ impl Stack for CibManager {
         DAEMONS
     }
 
-    fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
+    fn boot(&self, slot: usize, boot: &BootContext<'_>) -> Box<dyn Machine> {
         match slot {
             0 => self.ring.boot(slot, boot),
             1 => {
                 let shadow = boot.shadow.then(|| self.based(boot));
-                let inner = Driven::new(self.based(boot), shadow);
+                let inner = DaemonMachine::new(self.based(boot), shadow);
                 Box::new(MonitoredBased::new(inner, self.ledger.clone(), boot.node, boot.epoch))
             }
             _ => {
                 // The shadow has no ledger, or everything would be reported twice.
                 let shadow = boot.shadow.then(|| self.client(boot));
                 let client = self.client(boot).with_ledger(self.ledger.clone());
-                Box::new(Driven::new(client, shadow))
+                Box::new(DaemonMachine::new(client, shadow))
             }
         }
     }
@@ -159,7 +159,7 @@ impl Stack for CibManager {
         None
     }
 
-    fn first_files(&self, _: Node) -> Vec<(&'static str, &'static str, Vec<u8>)> {
+    fn initial_files(&self, _: Node) -> Vec<(&'static str, &'static str, Vec<u8>)> {
         match self.shape.empty {
             true => Vec::new(),
             false => vec![(DAEMON, "cib.xml", self.shape.initial_cib().into_bytes())],
@@ -182,7 +182,12 @@ impl Stack for CibManager {
         self.ledger.borrow().tally()
     }
 
-    fn configuration(&self, node: Node, layout: &Layout, number: u32) -> Result<Vec<u8>, String> {
+    fn configuration(
+        &self,
+        node: Node,
+        layout: &ClusterLayout,
+        number: u32,
+    ) -> Result<Vec<u8>, String> {
         self.ring.configuration(node, layout, number)
     }
 }

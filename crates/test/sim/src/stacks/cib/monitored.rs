@@ -11,14 +11,14 @@ use sansio::observe::Node;
 use sansio::{NoJob, Now};
 
 use super::ledger::{Ledger, Step};
-use crate::engine::machine::{Around, Driven, Machine};
+use crate::engine::machine::{DaemonMachine, Machine, MachineWrapper};
 
 /// The IPC event IDs for the delivery of a CPG message, and of a fragment of one.
 const DELIVER: i32 = 5;
 const PARTIAL_DELIVER: i32 = 17;
 
 pub(super) struct MonitoredBased {
-    inner: Driven<Based>,
+    inner: DaemonMachine<Based>,
     ledger: Rc<RefCell<Ledger>>,
     node: Node,
     incarnation: u64,
@@ -30,7 +30,7 @@ pub(super) struct MonitoredBased {
 
 impl MonitoredBased {
     pub(super) fn new(
-        inner: Driven<Based>,
+        inner: DaemonMachine<Based>,
         ledger: Rc<RefCell<Ledger>>,
         node: Node,
         incarnation: u64,
@@ -124,8 +124,8 @@ impl Drop for MonitoredBased {
     }
 }
 
-impl Around for MonitoredBased {
-    type Inner = Driven<Based>;
+impl MachineWrapper for MonitoredBased {
+    type Inner = DaemonMachine<Based>;
 
     fn inner(&self) -> &Self::Inner {
         &self.inner
@@ -135,13 +135,13 @@ impl Around for MonitoredBased {
         &mut self.inner
     }
 
-    fn hears(&mut self, _: Now, input: Option<&Input<NoJob>>) {
+    fn before_input(&mut self, _: Now, input: Option<&Input<NoJob>>) {
         if let Some(input) = input {
             self.step.message = self.message_hash(input);
         }
     }
 
-    fn says(&mut self) -> Option<Output<&'static str>> {
+    fn next_output(&mut self) -> Option<Output<&'static str>> {
         let output = self.inner.poll_output();
         match &output {
             Some(output) => self.inspect_output(output),

@@ -13,8 +13,8 @@ use sansio::observe::Node;
 use crate::Machine;
 pub use crate::campaign::CLIENT;
 use crate::engine::ideal::IdealDaemon;
-use crate::engine::machine::Driven;
-use crate::engine::stack::{AgentCall, Boot, Coverage, DaemonSpec, Layout, Stack};
+use crate::engine::machine::DaemonMachine;
+use crate::engine::stack::{AgentCall, BootContext, ClusterLayout, Coverage, DaemonSpec, Stack};
 
 use client::Client;
 use failed_start::FailedStart;
@@ -22,8 +22,7 @@ use shape::Shape;
 
 /// The `corosync` stack.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[deprecated = "later:Corosync=CorosyncStack"]
-pub struct Corosync {
+pub struct CorosyncStack {
     pub shape: Shape,
 }
 
@@ -39,7 +38,7 @@ const DAEMONS: &[DaemonSpec] = &[
     DaemonSpec { name: CLIENT, services: &[], datagrams: false },
 ];
 
-impl Stack for Corosync {
+impl Stack for CorosyncStack {
     fn name(&self) -> &'static str {
         "corosync"
     }
@@ -56,14 +55,14 @@ impl Stack for Corosync {
         self.shape.knet.as_ref()?.key(configuration)
     }
 
-    fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
+    fn boot(&self, slot: usize, boot: &BootContext<'_>) -> Box<dyn Machine> {
         match slot {
             0 => self.daemon(boot),
             _ => {
                 let work = self.shape.work.clone();
                 let setup = client::Setup { node: boot.node, epoch: boot.epoch, work };
                 let make = || Client::new(boot.now, setup.clone());
-                Box::new(Driven::new(make(), boot.shadow.then(make)))
+                Box::new(DaemonMachine::new(make(), boot.shadow.then(make)))
             }
         }
     }
@@ -79,7 +78,12 @@ impl Stack for Corosync {
         None
     }
 
-    fn configuration(&self, node: Node, layout: &Layout, number: u32) -> Result<Vec<u8>, String> {
+    fn configuration(
+        &self,
+        node: Node,
+        layout: &ClusterLayout,
+        number: u32,
+    ) -> Result<Vec<u8>, String> {
         let source = self.shape.config_source(node, layout, number);
         // Like the real process, validate the configuration before passing it to the core.
         source.config().map_err(|error| error.to_string())?;
@@ -87,8 +91,8 @@ impl Stack for Corosync {
     }
 }
 
-impl Corosync {
-    fn daemon(&self, boot: &Boot<'_>) -> Box<dyn Machine> {
+impl CorosyncStack {
+    fn daemon(&self, boot: &BootContext<'_>) -> Box<dyn Machine> {
         let setup = Setup {
             source: self.shape.config_source(boot.node, boot.layout, boot.configuration),
             stored_ring_id: (boot.read)(&membership::ring_id_file(boot.node)),
@@ -108,7 +112,7 @@ impl Corosync {
         match Membership::new(boot.now, setup.clone()) {
             Ok(core) => {
                 let shadow = boot.shadow.then(|| core.clone());
-                Box::new(Driven::new(core, shadow))
+                Box::new(DaemonMachine::new(core, shadow))
             }
             Err(error) => Box::new(FailedStart::new(error.to_string())),
         }

@@ -11,7 +11,7 @@ use sansio::observe::Node;
 
 use super::knet::KnetShape;
 use crate::engine::network::address;
-use crate::engine::stack::Layout;
+use crate::engine::stack::ClusterLayout;
 
 /// The clients' workload. A client acts at random intervals, called turns.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -121,7 +121,7 @@ pub mod configuration {
 
 impl Shape {
     /// The variant `number` of a node's corosync.conf.
-    pub(super) fn text(&self, node: Node, layout: &Layout, number: u32) -> String {
+    pub(super) fn text(&self, node: Node, layout: &ClusterLayout, number: u32) -> String {
         let mut text = String::from("totem {\n version: 2\n cluster_name: sim\n");
         let is_invalid = number == configuration::INVALID;
         let invalid_line = if is_invalid { " token: soon\n" } else { "" };
@@ -171,7 +171,7 @@ impl Shape {
     fn nodelist(
         &self,
         text: &mut String,
-        layout: &Layout,
+        layout: &ClusterLayout,
         links: Range<u8>,
         left_out: &BTreeSet<Node>,
     ) {
@@ -190,7 +190,12 @@ impl Shape {
     }
 
     /// The file and the host's properties, as the daemon's process passes them to its core.
-    pub(super) fn config_source(&self, node: Node, layout: &Layout, number: u32) -> ConfigSource {
+    pub(super) fn config_source(
+        &self,
+        node: Node,
+        layout: &ClusterLayout,
+        number: u32,
+    ) -> ConfigSource {
         let address = layout.addresses[&node][0].ip();
         let interface = Interface { address, prefix_len: 24, name: None };
         let host =

@@ -7,7 +7,7 @@ use sansio::observe::Node;
 
 use crate::Stack;
 use crate::campaign::draw::{MILLI, SECOND};
-use crate::campaign::{AnyShape, Fault, Plan, Runner, Subject, Timed};
+use crate::campaign::{AnyShape, Fault, Plan, Runner, Subject, TimedFault};
 use crate::stacks::fencer::shape::Profile;
 use crate::stacks::fencer::{DeviceBehaviour, FencerStack, NAME};
 
@@ -29,7 +29,7 @@ impl Subject for FencerCampaign {
         Runner::Own(|plan, keep| super::run_plan(plan, plan.shape.get(), keep))
     }
 
-    fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
+    fn mutant_plan(&self, mutant: &str, seed: u64) -> Plan {
         let rng = Rng::new(seed).fork(0x00fe_9ce2);
         plan(seed, rng, Profile::for_mutant(mutant), None)
     }
@@ -131,12 +131,12 @@ struct PlanBuilder {
     partitions: Vec<BTreeSet<Node>>,
     profile: Profile,
     rng: Rng,
-    faults: Vec<Timed>,
+    faults: Vec<TimedFault>,
 }
 
 impl PlanBuilder {
     fn add(&mut self, at: u64, fault: Fault) {
-        self.faults.push(Timed { at, fault });
+        self.faults.push(TimedFault { at, fault });
     }
 
     fn node(&mut self) -> Node {

@@ -15,7 +15,7 @@ use sansio::edge::{Child, ChildEvent};
 use sansio::{Mono, Now, Wall};
 
 use crate::Counters;
-use crate::{Keep, Trace};
+use crate::{Trace, TraceRetention};
 
 /// The delivery time of a message between nodes.
 const LATENCY: Duration = Duration::from_millis(1);
@@ -60,7 +60,7 @@ impl DeviceBehaviour {
 /// A fencer's reply to a client, with the cluster's real state at that moment. Failure messages
 /// print it with `Debug`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Told {
+pub(super) struct ClientReply {
     pub(super) at: Mono,
     pub(super) node: String,
     pub(super) call: String,
@@ -69,7 +69,7 @@ pub(super) struct Told {
     pub(super) reason: String,
     /// The node that reportedly executed the action.
     pub(super) delegate: String,
-    pub(super) truth: BTreeMap<String, Truth>,
+    pub(super) truth: BTreeMap<String, PowerState>,
     /// The length of the power log.
     pub(super) deeds: usize,
     /// The number of operations, if this is a reply to a history request.
@@ -78,7 +78,7 @@ pub(super) struct Told {
 
 /// A node's real power state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Truth {
+pub(super) struct PowerState {
     /// The number of power losses.
     pub(super) boots: u32,
     pub(super) powered: bool,
@@ -182,7 +182,7 @@ pub(super) struct FencerCluster {
     pub(super) boot_time: Duration,
     /// How long a fencer waits for its first configuration.
     pub(super) config_delay: Duration,
-    pub(super) replies: Vec<Told>,
+    pub(super) replies: Vec<ClientReply>,
     /// The timeout that the fencer has reported for each call ID, in seconds.
     pub(super) timeouts: BTreeMap<String, u64>,
     /// Each action on a node's power, as `DEVICE on|off|lie TARGET`. For self-fencing, the device
@@ -206,7 +206,7 @@ impl FencerCluster {
     /// A cluster of `count` running nodes, all of which have these devices.
     #[cfg(test)]
     pub(super) fn new(count: usize, seed: u64, devices: &[DeviceDefinition]) -> Self {
-        Self::with_config_delay(count, seed, devices, Duration::ZERO, Keep::Hash)
+        Self::with_config_delay(count, seed, devices, Duration::ZERO, TraceRetention::Hash)
     }
 
     /// A cluster of `count` running nodes, all of which have these devices. Each fencer receives
@@ -216,7 +216,7 @@ impl FencerCluster {
         seed: u64,
         devices: &[DeviceDefinition],
         config_delay: Duration,
-        keep: Keep,
+        keep: TraceRetention,
     ) -> Self {
         let names: Vec<String> = (1..=count).map(|number| format!("n{number}")).collect();
         let configured = FencingConfig {
@@ -443,7 +443,7 @@ impl FencerCluster {
     }
 
     /// The reply to a call, if it has arrived.
-    pub(super) fn reply(&self, call: &str) -> Option<&Told> {
+    pub(super) fn reply(&self, call: &str) -> Option<&ClientReply> {
         self.replies.iter().find(|told| told.call == call)
     }
 

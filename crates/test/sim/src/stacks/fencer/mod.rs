@@ -24,7 +24,7 @@ use sansio::edge::Spawn;
 use sansio::observe::Node;
 
 use crate::Machine;
-use crate::engine::stack::{AgentCall, Boot, Coverage, DaemonSpec, Stack};
+use crate::engine::stack::{AgentCall, BootContext, Coverage, DaemonSpec, Stack};
 
 pub(crate) use cluster::DeviceBehaviour;
 pub(crate) use runner::run_plan;
@@ -45,7 +45,7 @@ impl Stack for FencerStack {
         &[DaemonSpec { name: NAME, services: &[], datagrams: false }]
     }
 
-    fn boot(&self, _: usize, _: &Boot<'_>) -> Box<dyn Machine> {
+    fn boot(&self, _: usize, _: &BootContext<'_>) -> Box<dyn Machine> {
         unreachable!("plans of fencers are lived in a room")
     }
 

@@ -11,10 +11,10 @@ use pcmk_proto::fencer::{Message, options};
 use sansio::Mono;
 use sansio::observe::Node;
 
-use super::cluster::{DETECTION_TIME, DeviceBehaviour, FencerCluster, Told, Truth};
+use super::cluster::{ClientReply, DETECTION_TIME, DeviceBehaviour, FencerCluster, PowerState};
 use super::shape::{Profile, Shape, Topology, WATCHDOG_TIMEOUT_MS};
 use super::{level, name};
-use crate::Keep;
+use crate::TraceRetention;
 use crate::campaign::{Failure, Fault, Plan, Run, panic_text};
 
 /// How long an agent may keep running after its operation has timed out.
@@ -29,7 +29,7 @@ const REJOIN_TIME: Duration = Duration::from_secs(60);
 const MAX_FENCING_TIME: Duration = Duration::from_secs(120);
 
 /// Runs a plan. A failed check panics, and the panic becomes the run's failure.
-pub(crate) fn run_plan(plan: &Plan, shape: &Shape, keep: Keep) -> Run {
+pub(crate) fn run_plan(plan: &Plan, shape: &Shape, keep: TraceRetention) -> Run {
     let mut runner = PlanRunner::new(plan, shape, keep);
     let result = catch_unwind(AssertUnwindSafe(|| runner.run_plan(plan)));
     let fault = result.err().map(|panic| Failure::Panic(panic_text(panic.as_ref())));
@@ -47,7 +47,7 @@ pub(crate) fn run_plan(plan: &Plan, shape: &Shape, keep: Keep) -> Run {
 
 /// A client's fencing request.
 #[derive(Clone, Debug)]
-struct Wish {
+struct FencingRequest {
     at: Mono,
     by: String,
     target: String,
@@ -71,7 +71,7 @@ struct PlanRunner<'a> {
     cluster: FencerCluster,
     names: Vec<String>,
     /// The fencing requests, by call ID.
-    requests: BTreeMap<String, Wish>,
+    requests: BTreeMap<String, FencingRequest>,
     service: Service,
     /// For each controller, the call ID of the fencing that it waits for before starting the
     /// service.
@@ -82,7 +82,7 @@ struct PlanRunner<'a> {
 }
 
 impl<'a> PlanRunner<'a> {
-    fn new(plan: &Plan, shape: &'a Shape, keep: Keep) -> Self {
+    fn new(plan: &Plan, shape: &'a Shape, keep: TraceRetention) -> Self {
         let count = usize::try_from(plan.nodes).unwrap_or(2);
         let config_delay = Duration::from_millis(shape.reads_ms);
         let mut cluster =
@@ -219,7 +219,8 @@ impl<'a> PlanRunner<'a> {
         });
         let call = self.cluster.fence(by, target, action);
         let (by, target) = (by.to_owned(), target.to_owned());
-        self.requests.insert(call, Wish { at, by, target, action, boots, powered, deeds });
+        self.requests
+            .insert(call, FencingRequest { at, by, target, action, boots, powered, deeds });
     }
 
     /// An unprivileged client confirms manually that a node is off. The fencer must reject that.
@@ -306,7 +307,7 @@ impl<'a> PlanRunner<'a> {
         for entry in &self.cluster.power_log[deeds..] {
             let Some(node) = entry.strip_prefix("panic off ") else { continue };
             let is_fencing_request =
-                |request: &Wish| request.target == node && request.action != "on";
+                |request: &FencingRequest| request.target == node && request.action != "on";
             let is_requested = self.requests.values().any(is_fencing_request);
             assert!(is_requested, "watchdog: {node} has ended itself, and nobody wanted it to");
         }
@@ -315,7 +316,7 @@ impl<'a> PlanRunner<'a> {
 
     /// The requests that `request` may have been merged with, including itself. A request that has
     /// timed out still counts, because its agent may keep running.
-    fn overlapping(&self, request: &Wish) -> impl Iterator<Item = &Wish> {
+    fn overlapping(&self, request: &FencingRequest) -> impl Iterator<Item = &FencingRequest> {
         let completed_at = |call: &str| {
             self.cluster.reply(call).map(|told| {
                 let has_timed_out = told.reason.contains("did not complete");
@@ -330,7 +331,7 @@ impl<'a> PlanRunner<'a> {
     }
 
     /// A reported success must be true, unless a device has lied.
-    fn check_success(&self, told: &Told, request: &Wish) {
+    fn check_success(&self, told: &ClientReply, request: &FencingRequest) {
         let since =
             self.overlapping(request).map(|request| request.deeds).min().unwrap_or(request.deeds);
         let deeds = &self.cluster.power_log[since..told.deeds];
@@ -345,9 +346,9 @@ impl<'a> PlanRunner<'a> {
                 self.shape.devices.iter().map(|def| def.id.as_str()).filter(requires_unfencing);
             ids.all(|id| deeds.contains(&format!("{id} on {}", request.target)))
         } else {
-            let Truth { boots, powered, idle } = told.truth[&request.target];
+            let PowerState { boots, powered, idle } = told.truth[&request.target];
             let by_watchdog = self.shape.profile.has_watchdog() && idle;
-            let lost = |request: &Wish| !request.powered || boots > request.boots;
+            let lost = |request: &FencingRequest| !request.powered || boots > request.boots;
             !powered || by_watchdog || self.overlapping(request).any(lost)
         };
         assert!(is_true, "truth: {told:?} of {request:?}, and the switches have done {deeds:?}");
@@ -482,7 +483,7 @@ impl<'a> PlanRunner<'a> {
         self.run_for(SETTLE_TIME);
         // Skip recent requests: the DC keeps retrying for a node that no device can fence.
         let now = self.cluster.now;
-        let is_old = |request: &Wish| request.at + MAX_FENCING_TIME < now;
+        let is_old = |request: &FencingRequest| request.at + MAX_FENCING_TIME < now;
         let unanswered =
             self.requests.iter().filter(|(_, request)| is_old(request)).find(|(call, request)| {
                 self.cluster.reply(call).is_none()

@@ -52,5 +52,5 @@ fn started_world(nodes: u32) -> World {
 }
 
 fn sent(world: &World) -> u64 {
-    world.counters.things.get("datagram: sent").copied().unwrap_or(0)
+    world.counters.events.get("datagram: sent").copied().unwrap_or(0)
 }

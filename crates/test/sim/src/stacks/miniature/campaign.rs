@@ -2,12 +2,12 @@
 
 use sansio::Rng;
 use sansio::observe::Node;
-use scenario::{Picture, PowerMode};
+use scenario::{ObservedState, PowerMode};
 
 use super::{FENCE_WINDOW_NS, MINORITY_STOP_NS, Miniature};
-use crate::campaign::draw::{Draw, MILLI, Maker, SECOND};
-use crate::campaign::{AnyShape, Fault, Plan, Recovery, Runner, Subject, whole_ring};
-use crate::{Keep, Outcome, Stack, World};
+use crate::campaign::draw::{DrawFault, FaultGenerator, MILLI, SECOND};
+use crate::campaign::{AnyShape, Fault, Plan, Recovery, Runner, Subject, ring_obstacle};
+use crate::{Outcome, Stack, TraceRetention, World};
 
 /// The longest action of a healthy agent.
 const QUICK_AGENT: u64 = 200 * MILLI;
@@ -42,7 +42,7 @@ impl Subject for MiniatureCampaign {
         &self,
         scenario: &scenario::Scenario,
         seed: u64,
-        keep: Keep,
+        keep: TraceRetention,
     ) -> Result<Outcome, String> {
         super::run_scenario(scenario, seed, keep)
     }
@@ -65,9 +65,15 @@ impl Recovery for MiniatureCampaign {
     }
 
     /// Requires one quorate ring of all nodes, one active resource, and equal boards.
-    fn obstacle(&self, _: &Plan, world: &World, picture: &Picture, _: usize) -> Option<String> {
+    fn obstacle(
+        &self,
+        _: &Plan,
+        world: &World,
+        picture: &ObservedState,
+        _: usize,
+    ) -> Option<String> {
         let nodes = world.nodes();
-        whole_ring(picture, &nodes).or_else(|| {
+        ring_obstacle(picture, &nodes).or_else(|| {
             let holders = picture.holders(RSC);
             if holders.len() != 1 {
                 return Some(format!("{RSC} is active on {holders:?}"));
@@ -93,10 +99,15 @@ fn plan(seed: u64, nodes: Option<u32>) -> Plan {
     let daemons =
         if chatter_ms.is_some() { &daemons[..] } else { &daemons[..daemons.len() - 1] }.to_vec();
     let length = rng.range(15, 50) * SECOND;
-    let mut generator =
-        Maker { nodes: (1..=nodes).map(Node).collect(), daemons, rng, faults: Vec::new(), length };
-    generator.make(MENU);
-    let Maker { mut rng, mut faults, length, .. } = generator;
+    let mut generator = FaultGenerator {
+        nodes: (1..=nodes).map(Node).collect(),
+        daemons,
+        rng,
+        faults: Vec::new(),
+        length,
+    };
+    generator.generate(MENU);
+    let FaultGenerator { mut rng, mut faults, length, .. } = generator;
     faults.sort_by_key(|timed| timed.at);
     let bounds = [8, 16, 64, 256];
     Plan {
@@ -112,28 +123,28 @@ fn plan(seed: u64, nodes: Option<u32>) -> Plan {
 }
 
 /// Every kind of fault.
-const MENU: &[Draw] = &[
-    Maker::weather,
-    Maker::local_weather,
-    Maker::cut,
-    Maker::one_way,
-    Maker::kill,
-    Maker::freeze,
-    Maker::kill_daemon,
-    Maker::pause,
-    Maker::disk,
-    Maker::agents,
-    Maker::switch,
-    Maker::jobs,
-    Maker::calendar,
-    Maker::leave,
-    Maker::slow_local,
-    Maker::crash_while_writing,
-    Maker::all_apart,
-    Maker::failing_probes,
+const MENU: &[DrawFault] = &[
+    FaultGenerator::weather,
+    FaultGenerator::local_weather,
+    FaultGenerator::cut,
+    FaultGenerator::one_way,
+    FaultGenerator::kill,
+    FaultGenerator::freeze,
+    FaultGenerator::kill_daemon,
+    FaultGenerator::pause,
+    FaultGenerator::disk,
+    FaultGenerator::agents,
+    FaultGenerator::switch,
+    FaultGenerator::jobs,
+    FaultGenerator::wall_clock_jump,
+    FaultGenerator::leave,
+    FaultGenerator::slow_local,
+    FaultGenerator::crash_while_writing,
+    FaultGenerator::isolate_all,
+    FaultGenerator::failing_probes,
 ];
 
-impl Maker {
+impl FaultGenerator {
     fn agents(&mut self, at: u64) {
         let mut share = || {
             let share = if self.rng.chance(500) { self.rng.below(400) } else { 0 };

@@ -14,8 +14,8 @@ use sansio::edge::Spawn;
 use sansio::observe::Node;
 
 use crate::Machine;
-use crate::engine::machine::Driven;
-use crate::engine::stack::{AgentCall, Boot, Coverage, DaemonSpec, Stack, Verb};
+use crate::engine::machine::DaemonMachine;
+use crate::engine::stack::{AgentCall, BootContext, Coverage, DaemonSpec, ResourceAction, Stack};
 pub(crate) use bench::bench;
 use chatter::Chatter;
 pub use scenarios::run_scenario;
@@ -50,14 +50,14 @@ impl Stack for Miniature {
         if self.chatter_ms.is_some() { DAEMONS } else { &DAEMONS[..2] }
     }
 
-    fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
+    fn boot(&self, slot: usize, boot: &BootContext<'_>) -> Box<dyn Machine> {
         match slot {
             0 => ring(boot),
             1 => keeper(boot),
             _ => {
                 let seed = u64::from(boot.node.0) << 32 | boot.epoch;
                 let make = || Chatter::new(boot.now, self.chatter_ms.unwrap_or(1000), seed);
-                Box::new(Driven::new(make(), boot.shadow.then(make)))
+                Box::new(DaemonMachine::new(make(), boot.shadow.then(make)))
             }
         }
     }
@@ -79,16 +79,16 @@ impl Stack for Miniature {
     }
 }
 
-fn ring(boot: &Boot<'_>) -> Box<dyn Machine> {
+fn ring(boot: &BootContext<'_>) -> Box<dyn Machine> {
     let nodes: BTreeMap<_, _> =
         boot.layout.addresses.iter().map(|(node, links)| (*node, links[0])).collect();
     let stored = (boot.read)(ring::SEQUENCE_FILE);
     let config = ring::Config { node: boot.node, epoch: boot.epoch, nodes, stored };
     let make = || Ring::new(boot.now, config.clone());
-    Box::new(Driven::new(make(), boot.shadow.then(make)))
+    Box::new(DaemonMachine::new(make(), boot.shadow.then(make)))
 }
 
-fn keeper(boot: &Boot<'_>) -> Box<dyn Machine> {
+fn keeper(boot: &BootContext<'_>) -> Box<dyn Machine> {
     let config = keeper::Config {
         node: boot.node,
         all: boot.layout.addresses.keys().copied().collect(),
@@ -98,15 +98,15 @@ fn keeper(boot: &Boot<'_>) -> Box<dyn Machine> {
         fence_agent: FENCE_AGENT.into(),
     };
     let make = || Keeper::new(boot.now, config.clone());
-    Box::new(Driven::new(make(), boot.shadow.then(make)))
+    Box::new(DaemonMachine::new(make(), boot.shadow.then(make)))
 }
 
 fn resource_call(args: &[String]) -> Option<AgentCall> {
     let [verb, rsc] = args else { return None };
     let verb = match verb.as_str() {
-        "start" => Verb::Start,
-        "stop" => Verb::Stop,
-        "monitor" => Verb::Monitor,
+        "start" => ResourceAction::Start,
+        "stop" => ResourceAction::Stop,
+        "monitor" => ResourceAction::Monitor,
         _ => return None,
     };
     Some(AgentCall::Resource { rsc: rsc.clone(), verb })
@@ -132,7 +132,7 @@ mod tests {
     #[test]
     fn programs_are_understood_by_their_arguments_and_input() {
         let words = |list: &[&str]| list.iter().map(|w| (*w).to_string()).collect::<Vec<_>>();
-        let start = AgentCall::Resource { rsc: "vip".into(), verb: Verb::Start };
+        let start = AgentCall::Resource { rsc: "vip".into(), verb: ResourceAction::Start };
         assert_eq!(resource_call(&words(&["start", "vip"])), Some(start));
         assert_eq!(resource_call(&words(&["jump", "vip"])), None);
         assert_eq!(resource_call(&words(&["start"])), None);

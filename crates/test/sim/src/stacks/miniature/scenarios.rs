@@ -4,7 +4,7 @@ use scenario::checkers::Settings;
 use scenario::{Fencing, Scenario};
 
 use super::{FENCE_WINDOW_NS, MINORITY_STOP_NS, Miniature};
-use crate::{Config, Keep, Outcome, Sim, World};
+use crate::{Config, Outcome, ScenarioWorld, TraceRetention, World};
 
 /// How long the fence agent waits before it reports success if a scenario has no fencing. That is
 /// longer than a healthy node without quorum needs to stop, and shorter than the agent's timeout.
@@ -14,7 +14,11 @@ const FAKE_FENCING_NS: u64 = 4_500_000_000;
 ///
 /// # Errors
 /// If the scenario is for other stacks, or has more resources than the miniature can manage.
-pub fn run_scenario(scenario: &Scenario, seed: u64, keep: Keep) -> Result<Outcome, String> {
+pub fn run_scenario(
+    scenario: &Scenario,
+    seed: u64,
+    keep: TraceRetention,
+) -> Result<Outcome, String> {
     let stacks = &scenario.stacks;
     if !stacks.is_empty() && !stacks.iter().any(|name| name == "miniature") {
         return Err(format!("it is for the stacks {}", stacks.join(", ")));
@@ -27,7 +31,7 @@ pub fn run_scenario(scenario: &Scenario, seed: u64, keep: Keep) -> Result<Outcom
     if let Fencing::Off { .. } = scenario.fencing {
         world.agents.fake_fencing_ns = Some(FAKE_FENCING_NS);
     }
-    let mut sim = Sim::new(world);
+    let mut sim = ScenarioWorld::new(world);
     let report = scenario::run(scenario, &mut sim);
     Ok(sim.judge(&settings(scenario, sim.world()), report))
 }
@@ -50,7 +54,7 @@ fn settings(scenario: &Scenario, world: &World) -> Settings {
     let mut settings = Settings::majority(scenario.nodes);
     settings.minority_stop_ns = MINORITY_STOP_NS;
     settings.fence_window_ns = FENCE_WINDOW_NS;
-    settings.unable = world.unable();
+    settings.unavailable = world.unable();
     match &scenario.fencing {
         Fencing::On => settings,
         Fencing::Off { because } => settings.without_fencing(because),

@@ -3,7 +3,7 @@
 use sansio::edge::{Level, Output};
 use sansio::observe::Event;
 
-use crate::{Around, Machine};
+use crate::{Machine, MachineWrapper};
 
 /// The texts of the marks for becoming the DC and for not being the DC.
 pub(crate) const DC_MARK: &str = "decides";
@@ -31,7 +31,7 @@ impl DcReporter {
     }
 }
 
-impl Around for DcReporter {
+impl MachineWrapper for DcReporter {
     type Inner = dyn Machine;
 
     fn inner(&self) -> &Self::Inner {
@@ -42,7 +42,7 @@ impl Around for DcReporter {
         &mut *self.inner
     }
 
-    fn says(&mut self) -> Option<Output<&'static str>> {
+    fn next_output(&mut self) -> Option<Output<&'static str>> {
         let is_dc = DC_STATES.contains(&self.inner.state());
         if self.reported.replace(is_dc) != Some(is_dc) {
             let text = if is_dc { DC_MARK } else { NOT_DC_MARK }.into();

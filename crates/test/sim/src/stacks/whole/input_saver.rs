@@ -11,7 +11,7 @@ use sansio::{Mono, NoJob, Now};
 use schedulerd::Schedulerd;
 
 use crate::stacks::whole::driven;
-use crate::{Around, Boot, Machine};
+use crate::{BootContext, Machine, MachineWrapper};
 
 pub(crate) struct InputSaver {
     inner: Box<dyn Machine>,
@@ -23,7 +23,7 @@ pub(crate) struct InputSaver {
 impl InputSaver {
     /// Wraps a scheduler if `WHOLE_INPUTS` is set. Otherwise it saves a placeholder, because
     /// bzip2 costs several times as much as the calculation.
-    pub(crate) fn wrap(core: Schedulerd, boot: &Boot<'_>) -> Box<dyn Machine> {
+    pub(crate) fn wrap(core: Schedulerd, boot: &BootContext<'_>) -> Box<dyn Machine> {
         let prefix = format!("{}-life{:04}", boot.node, boot.epoch);
         match std::env::var_os("WHOLE_INPUTS") {
             Some(directory) => Box::new(Self {
@@ -49,7 +49,7 @@ impl InputSaver {
     }
 }
 
-impl Around for InputSaver {
+impl MachineWrapper for InputSaver {
     type Inner = dyn Machine;
 
     fn inner(&self) -> &Self::Inner {
@@ -60,11 +60,11 @@ impl Around for InputSaver {
         &mut *self.inner
     }
 
-    fn hears(&mut self, now: Now, _: Option<&Input<NoJob>>) {
+    fn before_input(&mut self, now: Now, _: Option<&Input<NoJob>>) {
         self.now = now.mono;
     }
 
-    fn says(&mut self) -> Option<Output<&'static str>> {
+    fn next_output(&mut self) -> Option<Output<&'static str>> {
         let output = self.inner.poll_output();
         if let Some(Output::Files { steps, .. }) = &output {
             self.save(steps);

@@ -43,9 +43,10 @@ use schedulerd::Schedulerd;
 use schema::Version;
 
 use crate::stacks::corosync::shape::Shape as CorosyncShape;
-use crate::stacks::corosync::{CLIENT, Corosync};
+use crate::stacks::corosync::{CLIENT, CorosyncStack};
 use crate::{
-    AgentCall, Boot, Coverage, DaemonSpec, Driven, Layout, Machine, RemoteNode, Stack, Verb,
+    AgentCall, BootContext, ClusterLayout, Coverage, DaemonMachine, DaemonSpec, Machine,
+    RemoteNode, ResourceAction, Stack,
 };
 use administrator::Administrator;
 use cib_reporter::CibReporter;
@@ -126,7 +127,7 @@ pub const RESOURCE: &str = "web";
 
 /// The `whole` stack.
 pub struct WholeStack {
-    pub corosync: Corosync,
+    pub corosync: CorosyncStack,
     /// Pacemaker's configuration.
     pub shape: Shape,
     pub remotes: Remotes,
@@ -139,7 +140,7 @@ pub struct WholeStack {
 impl Default for WholeStack {
     fn default() -> Self {
         Self {
-            corosync: Corosync { shape: CorosyncShape::plain() },
+            corosync: CorosyncStack { shape: CorosyncShape::plain() },
             shape: Shape::default(),
             remotes: Remotes::default(),
             resource: RESOURCE.into(),
@@ -148,11 +149,11 @@ impl Default for WholeStack {
     }
 }
 
-fn pid(boot: &Boot<'_>) -> u32 {
+fn pid(boot: &BootContext<'_>) -> u32 {
     100 + u32::try_from(boot.epoch).unwrap_or(u32::MAX - 100)
 }
 
-fn seed(boot: &Boot<'_>) -> u64 {
+fn seed(boot: &BootContext<'_>) -> u64 {
     u64::from(boot.node.0) << 32 | boot.epoch
 }
 
@@ -219,7 +220,7 @@ impl WholeStack {
         self.shape.limits.get(index).copied().unwrap_or(FeatureSet::HIGHEST)
     }
 
-    fn cpg_config(boot: &Boot<'_>, kind: DaemonType) -> messaging::cpg::Config {
+    fn cpg_config(boot: &BootContext<'_>, kind: DaemonType) -> messaging::cpg::Config {
         messaging::cpg::Config {
             kind: Some(kind),
             pid: pid(boot),
@@ -232,7 +233,7 @@ impl WholeStack {
         }
     }
 
-    fn based(&self, boot: &Boot<'_>) -> Based {
+    fn based(&self, boot: &BootContext<'_>) -> Based {
         let mut random = [0; 16];
         random[..4].copy_from_slice(&boot.node.0.to_le_bytes());
         random[4..12].copy_from_slice(&boot.epoch.to_le_bytes());
@@ -248,7 +249,7 @@ impl WholeStack {
         Based::new(boot.now, config, Arc::new(RootOnly))
     }
 
-    fn executor_config(boot: &Boot<'_>) -> execd::Config {
+    fn executor_config(boot: &BootContext<'_>) -> execd::Config {
         let places = AgentSettings {
             ocf_path: "/usr/lib/ocf/resource.d".into(),
             ocf_root: "/usr/lib/ocf".into(),
@@ -265,7 +266,7 @@ impl WholeStack {
         }
     }
 
-    fn fencer(boot: &Boot<'_>, sbd_timeout_ms: Option<u64>) -> Fencer {
+    fn fencer(boot: &BootContext<'_>, sbd_timeout_ms: Option<u64>) -> Fencer {
         let settings = Settings {
             node_name: String::new(),
             pid: pid(boot),
@@ -288,7 +289,7 @@ impl WholeStack {
             .with_patterns(&system_libs::regex::PosixMatcher)
     }
 
-    fn attrd_config(&self, boot: &Boot<'_>) -> attrd::Config {
+    fn attrd_config(&self, boot: &BootContext<'_>) -> attrd::Config {
         attrd::Config {
             cluster: Self::cpg_config(boot, DaemonType::ATTRD),
             stand_alone: false,
@@ -302,7 +303,7 @@ impl WholeStack {
         }
     }
 
-    fn controller(&self, boot: &Boot<'_>, sbd_timeout_ms: Option<u64>) -> Controller {
+    fn controller(&self, boot: &BootContext<'_>, sbd_timeout_ms: Option<u64>) -> Controller {
         let config = controld::Config {
             cluster: Self::cpg_config(boot, DaemonType::CRMD),
             codec: codec(),
@@ -321,7 +322,7 @@ impl WholeStack {
         )
     }
 
-    fn administrator(&self, boot: &Boot<'_>) -> Administrator {
+    fn administrator(&self, boot: &BootContext<'_>) -> Administrator {
         let level = self.shape.common_limit();
         Administrator::new(boot.node, self.resource.clone(), level, codec())
     }
@@ -329,7 +330,7 @@ impl WholeStack {
 
 /// Wraps a core that reports no states, for use in a simulated node.
 pub fn driven<D: sansio::edge::Daemon + 'static>(core: D) -> Box<dyn Machine> {
-    Box::new(Driven::new(Opaque(core), None))
+    Box::new(DaemonMachine::new(Opaque(core), None))
 }
 
 impl Stack for WholeStack {
@@ -364,17 +365,17 @@ impl Stack for WholeStack {
         (1..controller).contains(&slot).then_some(controller)
     }
 
-    fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
+    fn boot(&self, slot: usize, boot: &BootContext<'_>) -> Box<dyn Machine> {
         match self.daemons()[slot].name {
             "corosync" => self.corosync.boot(0, boot),
-            "pacemaker-based" => Box::new(Driven::new(
+            "pacemaker-based" => Box::new(DaemonMachine::new(
                 CibReporter::new(self.based(boot), self.reports_digests),
                 None,
             )),
             "pacemaker-execd" => driven(Executor::new(boot.now, Self::executor_config(boot))),
             REMOTED => {
                 let config = execd::remoted::Config::new(Self::executor_config(boot));
-                Box::new(Driven::new(Remoted::new(boot.now, config), None))
+                Box::new(DaemonMachine::new(Remoted::new(boot.now, config), None))
             }
             "pacemaker-schedulerd" => {
                 let config = schedulerd::Config {
@@ -384,10 +385,11 @@ impl Stack for WholeStack {
                 };
                 InputSaver::wrap(Schedulerd::new(config, &system_libs::regex::PosixMatcher), boot)
             }
-            CONTROLLER => {
-                Box::new(DcReporter::new(Box::new(Driven::new(self.controller(boot, None), None))))
-            }
-            CLIENT => Box::new(Driven::new(self.administrator(boot), None)),
+            CONTROLLER => Box::new(DcReporter::new(Box::new(DaemonMachine::new(
+                self.controller(boot, None),
+                None,
+            )))),
+            CLIENT => Box::new(DaemonMachine::new(self.administrator(boot), None)),
             "pacemaker-fenced" => driven(Self::fencer(boot, None)),
             "pacemaker-attrd" => {
                 driven(AttributeManager::new(self.attrd_config(boot)).respawned(boot.is_respawn))
@@ -410,11 +412,11 @@ impl Stack for WholeStack {
         }
         let verb = match spawn.args.last()?.as_str() {
             // A migrating service is simulated as stopped between `migrate_to` and `migrate_from`.
-            "start" | "migrate_from" => Verb::Start,
-            "stop" | "migrate_to" => Verb::Stop,
-            "monitor" => Verb::Monitor,
-            "promote" => Verb::Promote,
-            "demote" => Verb::Demote,
+            "start" | "migrate_from" => ResourceAction::Start,
+            "stop" | "migrate_to" => ResourceAction::Stop,
+            "monitor" => ResourceAction::Monitor,
+            "promote" => ResourceAction::Promote,
+            "demote" => ResourceAction::Demote,
             "meta-data" => return Some(AgentCall::Says { text: AGENT_METADATA.into() }),
             "notify" => return Some(AgentCall::Says { text: String::new() }),
             _ => return None,
@@ -423,20 +425,25 @@ impl Stack for WholeStack {
         Some(AgentCall::Resource { rsc: name?.1.clone(), verb })
     }
 
-    fn trusts_looks(&self) -> bool {
+    fn trusts_probes(&self) -> bool {
         true
     }
 
-    fn seen_as(&self, node: Node, rsc: &str) -> String {
+    fn observed_name(&self, node: Node, rsc: &str) -> String {
         if shape::is_cloned(rsc) { format!("{rsc}:{node}") } else { rsc.into() }
     }
 
-    fn first_files(&self, _: Node) -> Vec<(&'static str, &'static str, Vec<u8>)> {
+    fn initial_files(&self, _: Node) -> Vec<(&'static str, &'static str, Vec<u8>)> {
         let cib = self.shape.initial_cib(&self.resource, &self.remotes);
         vec![("pacemaker-based", "cib.xml", cib.into_bytes())]
     }
 
-    fn configuration(&self, node: Node, layout: &Layout, number: u32) -> Result<Vec<u8>, String> {
+    fn configuration(
+        &self,
+        node: Node,
+        layout: &ClusterLayout,
+        number: u32,
+    ) -> Result<Vec<u8>, String> {
         if remotes::is_remote(node) {
             return Ok(execd::remoted::encode_sbd_timeout(None));
         }

@@ -12,14 +12,18 @@ mod writer;
 
 use scenario::Scenario;
 
-use crate::{Keep, Outcome};
+use crate::{Outcome, TraceRetention};
 use cluster::ScenarioCluster;
 
 /// Runs a scenario, and then all checkers on its trace.
 ///
 /// # Errors
 /// The scenario needs something that is not simulated, or its configuration is invalid.
-pub fn run_scenario(scenario: &Scenario, seed: u64, keep: Keep) -> Result<Outcome, String> {
+pub fn run_scenario(
+    scenario: &Scenario,
+    seed: u64,
+    keep: TraceRetention,
+) -> Result<Outcome, String> {
     support::check(scenario)?;
     let mut cluster = ScenarioCluster::new(scenario, seed, keep)?;
     let report = scenario::run(scenario, &mut cluster);

@@ -7,7 +7,7 @@ use ha_xml::patchset::Version;
 use sansio::edge::Level;
 use sim::cib_disk::{Bench, CONFIGURED_CIB, EMPTY_CIB, read_as_upstream};
 use std::time::Duration;
-use testkit::disk::Folder;
+use testkit::disk::SimDirectory;
 
 type CaseResult<T = ()> = Result<T, Box<dyn std::error::Error>>;
 pub(crate) type Case = fn() -> CaseResult;
@@ -33,7 +33,7 @@ fn all_cases_hold() {
 }
 
 /// Writes `cib.xml` and its digest.
-fn write_cib(cib: &str, disk: &mut Folder) -> text::BaseText {
+fn write_cib(cib: &str, disk: &mut SimDirectory) -> text::BaseText {
     let file = text::base_text(&Document::parse(cib.as_bytes()).expect("it is written well"));
     disk.put(names::XML, &file.text);
     disk.put(names::SIG, file.digest.as_bytes());
@@ -41,7 +41,7 @@ fn write_cib(cib: &str, disk: &mut Folder) -> text::BaseText {
 }
 
 fn started() -> CaseResult<Bench> {
-    let mut disk = Folder::new();
+    let mut disk = SimDirectory::new();
     write_cib(CONFIGURED_CIB, &mut disk);
     let mut bench = Bench::start(disk, 1)?;
     bench.feed(Input::Validated { valid: true });
@@ -49,7 +49,7 @@ fn started() -> CaseResult<Bench> {
 }
 
 /// Starts a store without checking power losses.
-fn restarted(disk: Folder, seed: u64) -> CaseResult<Bench> {
+fn restarted(disk: SimDirectory, seed: u64) -> CaseResult<Bench> {
     let mut bench = Bench::start(disk, seed)?;
     bench.checks_power_loss = false;
     Ok(bench)
@@ -114,7 +114,7 @@ fn replaced() -> CaseResult {
 
 /// Two clusters start with the same empty configuration.
 fn journal_of_another_cluster() -> CaseResult {
-    let mut disk = Folder::new();
+    let mut disk = SimDirectory::new();
     let empty = write_cib(EMPTY_CIB, &mut disk);
     let digest = text::read(Some(&empty.text), None).map_err(|why| format!("{why:?}"))?.digest;
     let base = Base { digest, number: 0 };
@@ -132,7 +132,7 @@ fn journal_of_another_cluster() -> CaseResult {
 }
 
 fn wrong_digest() -> CaseResult {
-    let mut disk = Folder::new();
+    let mut disk = SimDirectory::new();
     write_cib(CONFIGURED_CIB, &mut disk);
     let good = disk.content(names::XML).unwrap_or_default().to_vec();
     let sig = disk.content(names::SIG).unwrap_or_default().to_vec();
@@ -158,7 +158,7 @@ const NEWER: [u8; 16] = [1, 1, 1, 1, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2];
 
 /// After an interrupted write, the same blocks still hold an older journal's records.
 fn older_blocks() -> CaseResult {
-    let mut disk = Folder::new();
+    let mut disk = SimDirectory::new();
     let xml = write_cib(CONFIGURED_CIB, &mut disk);
     let digest = text::read(Some(&xml.text), None).map_err(|why| format!("{why:?}"))?.digest;
     let head = |id| Header { id, base: Base { digest, number: 0 }, version: Version([1, 4, 0]) };

@@ -3,7 +3,7 @@
 use cib_store::{CibSource, names, text};
 use ha_xml::Document;
 use sim::cib_disk::{Bench, EMPTY_CIB};
-use testkit::disk::Folder;
+use testkit::disk::SimDirectory;
 
 const RESOURCES: &str =
     "<resources><primitive id=\"web\" class=\"ocf\" type=\"Dummy\"/></resources>";
@@ -13,8 +13,8 @@ fn configured() -> String {
 }
 
 /// A directory with this `cib.xml`, and perhaps a stale digest and an archive.
-fn disk(edited: &str, stale_digest: bool, archive: Option<&str>) -> Folder {
-    let mut disk = Folder::new();
+fn disk(edited: &str, stale_digest: bool, archive: Option<&str>) -> SimDirectory {
+    let mut disk = SimDirectory::new();
     disk.put(names::XML, edited.as_bytes());
     if stale_digest {
         disk.put(names::SIG, "0".repeat(32).as_bytes());

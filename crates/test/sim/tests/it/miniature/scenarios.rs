@@ -1,7 +1,7 @@
 //! Scenario files on the miniature.
 
 use scenario::Scenario;
-use sim::Keep;
+use sim::TraceRetention;
 use sim::stacks::miniature::run_scenario;
 
 use crate::scenario_files::{assert_passes, files, read};
@@ -28,7 +28,7 @@ fn every_scenario_passes_on_the_miniature() {
 fn what_the_miniature_cannot_run_is_refused_with_the_reason() {
     let refuse = |text: &str| {
         let scenario = scenario::parse(text).expect("it is well-formed");
-        run_scenario(&scenario, 1, Keep::Hash).unwrap_err()
+        run_scenario(&scenario, 1, TraceRetention::Hash).unwrap_err()
     };
     let two = "title t\nnodes 1\nresource a x:y:z\nresource b x:y:z\nstart all\n";
     assert!(refuse(two).contains("one resource"));

@@ -1,7 +1,7 @@
 //! Campaigns on the miniature: determinism, random faults and replay.
 
-use sim::Keep;
-use sim::campaign::{self, Extent, Subject};
+use sim::TraceRetention;
+use sim::campaign::{self, CampaignExtent, Subject};
 
 fn subject() -> &'static dyn Subject {
     sim::stacks::find("miniature").expect("it is in the table")
@@ -12,7 +12,8 @@ fn a_seed_is_one_trace() {
     let mut hashes = std::collections::BTreeSet::new();
     for seed in 1..=20 {
         let plan = subject().plan(seed, None);
-        let (one, two) = (campaign::run(&plan, Keep::All), campaign::run(&plan, Keep::All));
+        let (one, two) =
+            (campaign::run(&plan, TraceRetention::All), campaign::run(&plan, TraceRetention::All));
         let differs = one.lines.iter().zip(&two.lines).find(|(a, b)| a != b);
         assert_eq!(differs, None, "seed {seed}");
         assert_eq!((one.hash, one.lines.len()), (two.hash, two.lines.len()));
@@ -24,19 +25,19 @@ fn a_seed_is_one_trace() {
 
 #[test]
 fn a_short_campaign_finds_nothing() {
-    let summary = campaign::campaign(subject(), 1001, Extent::Seeds(40), None, |_| {});
+    let summary = campaign::campaign(subject(), 1001, CampaignExtent::Seeds(40), None, |_| {});
     assert_eq!(summary.seeds, 40);
     assert_eq!(summary.failed, []);
-    assert!(summary.counters.things.contains_key("fault: cut"));
+    assert!(summary.counters.events.contains_key("fault: cut"));
 }
 
 #[test]
 fn recordings_replay_to_the_same_outputs() {
     for seed in 1..=5 {
         let plan = campaign::Plan { shadow: true, ..subject().plan(seed, None) };
-        let run = campaign::run(&plan, Keep::Hash);
+        let run = campaign::run(&plan, TraceRetention::Hash);
         assert_eq!(run.fault, None, "seed {seed}");
-        let alone = campaign::run(&campaign::Plan { shadow: false, ..plan }, Keep::Hash);
+        let alone = campaign::run(&campaign::Plan { shadow: false, ..plan }, TraceRetention::Hash);
         assert_eq!(run.hash, alone.hash, "the shadow changes nothing");
     }
 }

@@ -4,7 +4,7 @@ use sansio::observe::{Event, Node, PowerCause, Step};
 use scenario::Scenario;
 use sim::stacks::whole::campaign::ELECTION_AND_DC_STATES;
 use sim::stacks::whole::{RESOURCE, WholeStack, run_scenario};
-use sim::{Config, Keep, Outcome, World};
+use sim::{Config, Outcome, TraceRetention, World};
 
 use crate::scenario_files;
 
@@ -37,7 +37,7 @@ fn assert_file_passes(name: &str) {
 }
 
 fn assert_passes(scenario: &Scenario, seed: u64) -> Outcome {
-    let outcome = run_scenario(scenario, seed, Keep::All).expect("it can be simulated");
+    let outcome = run_scenario(scenario, seed, TraceRetention::All).expect("it can be simulated");
     save_trace(outcome.lines.iter().map(String::as_str));
     let (title, Outcome { failure, violations, missed, .. }) = (&scenario.title, &outcome);
     assert!(
@@ -128,7 +128,7 @@ fn a_header_changes_the_result() {
         ("pacemaker off", "start all\npass 10s\nkill n3\nhold 20s down n3".into()),
     ] {
         assert_passes(&three_nodes(&format!("{header}\n{rest}")), 1);
-        let without = run_scenario(&three_nodes(&rest), 1, Keep::Hash).unwrap();
+        let without = run_scenario(&three_nodes(&rest), 1, TraceRetention::Hash).unwrap();
         assert!(without.failure.is_some(), "{header}");
     }
 }
@@ -169,7 +169,7 @@ fn what_cannot_be_simulated_is_an_error() {
         ("members n1,n2\nstart n3", "n3 rejects corosync.conf"),
         ("kill-daemon n1 pacemakerd", "no daemon is called"),
     ] {
-        let why = match run_scenario(&three_nodes(text), 1, Keep::Hash) {
+        let why = match run_scenario(&three_nodes(text), 1, TraceRetention::Hash) {
             Ok(outcome) => outcome.failure.expect(text).why,
             Err(why) => why,
         };
@@ -200,7 +200,7 @@ fn is_settled(world: &World) -> bool {
 
 fn killed_in(state: &str, kill: impl Fn(&mut World, Node)) {
     for seed in seeds() {
-        let config = Config { keep: Keep::All, ..Config::new(seed, 3, RESOURCE) };
+        let config = Config { keep: TraceRetention::All, ..Config::new(seed, 3, RESOURCE) };
         let mut world = World::new(config, Box::new(WholeStack::default()));
         world.nodes().into_iter().for_each(|node| world.start(node));
         let find = |world: &World| {
@@ -245,7 +245,7 @@ fn the_dc_process_is_killed_in_each_state() {
 }
 
 fn holders(world: &World) -> Vec<Node> {
-    let mut picture = scenario::Picture::default();
+    let mut picture = scenario::ObservedState::default();
     world.observations().iter().for_each(|seen| picture.apply(seen));
     picture.holders(RESOURCE).into_iter().collect()
 }

@@ -8,9 +8,9 @@ use messaging::peer_query::{Answer, PeerQuery, QueryFailure, Responder};
 use sansio::edge::{self, Conn, Daemon, Input, Output, Spawn};
 use sansio::observe::{Node, PowerCause};
 use sansio::{Core, Elided, Mono, NoJob, Now, Record, RecordError, Recorded, Rng, Secrets};
-use sim::stacks::corosync::Corosync;
+use sim::stacks::corosync::CorosyncStack;
 use sim::stacks::corosync::shape::Shape;
-use sim::{AgentCall, Boot, Config, Coverage, DaemonSpec, Machine, Stack, World};
+use sim::{AgentCall, BootContext, Config, Coverage, DaemonSpec, Machine, Stack, World};
 
 const SECOND: u64 = 1_000_000_000;
 const TIMEOUT_S: u64 = 30;
@@ -73,7 +73,7 @@ impl Daemon for QueryNode {
     type Jobs = NoJob;
 }
 
-struct QueryStack(Corosync, Sender<(Node, Option<Results>)>);
+struct QueryStack(CorosyncStack, Sender<(Node, Option<Results>)>);
 
 impl Stack for QueryStack {
     fn name(&self) -> &'static str {
@@ -87,7 +87,7 @@ impl Stack for QueryStack {
         ]
     }
 
-    fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
+    fn boot(&self, slot: usize, boot: &BootContext<'_>) -> Box<dyn Machine> {
         if slot == 0 {
             return self.0.boot(0, boot);
         }
@@ -114,10 +114,10 @@ impl Stack for QueryStack {
 /// a fault.
 fn run_queries(seed: u64) -> Vec<(Node, Option<Results>)> {
     let (report, reports) = channel();
-    let stack = QueryStack(Corosync { shape: Shape::plain() }, report);
+    let stack = QueryStack(CorosyncStack { shape: Shape::plain() }, report);
     let mut world = World::new(Config::new(seed, NODES, "none"), Box::new(stack));
     world.nodes().into_iter().for_each(|node| world.start(node));
-    world.jump_calendar(Node(2), 1000 * HOUR_MS * 1_000_000);
+    world.jump_wall_clock(Node(2), 1000 * HOUR_MS * 1_000_000);
     world.run_until(20 * SECOND);
     for node in (1..NODES).map(Node) {
         world.order(node, "queries", &node.to_string()).unwrap();

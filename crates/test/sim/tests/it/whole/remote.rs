@@ -1,9 +1,9 @@
 //! Single faults on a cluster with remote nodes, and what they must and must not cause.
 
 use sansio::observe::{Event, Node, Observation, Step};
-use sim::Keep;
-use sim::campaign::{Fault, HostFault, Plan, Subject, Timed, run};
-use sim::stacks::whole::campaign::RemoteCluster;
+use sim::TraceRetention;
+use sim::campaign::{Fault, HostFault, Plan, Subject, TimedFault, run};
+use sim::stacks::whole::campaign::RemoteCampaign;
 
 const SECOND: u64 = 1_000_000_000;
 const FAULT_AT: u64 = 20 * SECOND;
@@ -12,9 +12,11 @@ const SERVICE: &str = "svc101";
 
 /// What is observed between the faults and the healing, in a run that passes all checkers.
 fn after(seed: u64, faults: &[Fault]) -> Vec<Observation> {
-    let faults = faults.iter().map(|fault| Timed { at: FAULT_AT, fault: fault.clone() }).collect();
+    let faults =
+        faults.iter().map(|fault| TimedFault { at: FAULT_AT, fault: fault.clone() }).collect();
     let heal_at = FAULT_AT + 100 * SECOND;
-    let run = run(&Plan { faults, heal_at, ..RemoteCluster.plan(seed, Some(3)) }, Keep::Hash);
+    let run =
+        run(&Plan { faults, heal_at, ..RemoteCampaign.plan(seed, Some(3)) }, TraceRetention::Hash);
     assert_eq!(run.fault, None);
     run.observations.into_iter().filter(|seen| (FAULT_AT..heal_at).contains(&seen.at)).collect()
 }

@@ -1,8 +1,8 @@
 //! Seeds with random faults, and regression seeds. `WHOLE_SEEDS` sets the number of random ones.
 //! `cargo xtask sim --stack whole` runs the same seeds faster, and can repeat one.
 
-use sim::campaign::{Extent, campaign, never_reached};
-use sim::stacks::whole::campaign::{Cluster, Failover, RemoteCluster};
+use sim::campaign::{CampaignExtent, campaign, never_reached};
+use sim::stacks::whole::campaign::{FailoverCampaign, RemoteCampaign, WholeCampaign};
 
 /// A campaign of this many seeds must reach every state, timer and fault.
 const ENOUGH_TO_REACH_ALL: u64 = 300;
@@ -14,27 +14,27 @@ fn number(name: &str) -> Option<u64> {
 #[test]
 fn random_faults_do_no_harm() {
     let (first, count) = (number("WHOLE_FROM").unwrap_or(1), number("WHOLE_SEEDS").unwrap_or(4));
-    let summary = campaign(&Cluster, first, Extent::Seeds(count), None, |summary| {
+    let summary = campaign(&WholeCampaign, first, CampaignExtent::Seeds(count), None, |summary| {
         eprintln!("{} seeds, {} failed", summary.seeds, summary.failed.len());
     });
     let failed: Vec<String> =
         summary.failed.iter().map(|(seed, why)| format!("seed {seed}: {why}")).collect();
     assert!(failed.is_empty(), "{} of {count} seeds failed\n{}", failed.len(), failed.join("\n"));
-    let missing = never_reached(&Cluster, &summary.counters);
+    let missing = never_reached(&WholeCampaign, &summary.counters);
     assert!(count < ENOUGH_TO_REACH_ALL || missing.is_empty(), "never reached: {missing:?}");
 }
 
 #[test]
 fn every_failover_trial_passes_with_and_without_the_option() {
-    for subject in [Failover::Fast, Failover::Usual] {
-        assert_eq!(campaign(&subject, 1, Extent::Seeds(13), None, |_| {}).failed, []);
+    for subject in [FailoverCampaign::Fast, FailoverCampaign::Usual] {
+        assert_eq!(campaign(&subject, 1, CampaignExtent::Seeds(13), None, |_| {}).failed, []);
     }
 }
 
 /// Repeated identical updates kept the CIB managers from comparing their copies.
 #[test]
 fn copies_that_went_apart_in_a_join_become_equal() {
-    let summary = campaign(&Cluster, 1721, Extent::Seeds(1), None, |_| {});
+    let summary = campaign(&WholeCampaign, 1721, CampaignExtent::Seeds(1), None, |_| {});
     assert_eq!(summary.failed, []);
 }
 
@@ -42,7 +42,7 @@ fn copies_that_went_apart_in_a_join_become_equal() {
 /// stop of the second, and the resource was started elsewhere.
 #[test]
 fn a_refresh_during_a_move_starts_nothing_twice() {
-    let summary = campaign(&Cluster, 7_000_491, Extent::Seeds(1), None, |_| {});
+    let summary = campaign(&WholeCampaign, 7_000_491, CampaignExtent::Seeds(1), None, |_| {});
     assert_eq!(summary.failed, []);
 }
 
@@ -50,40 +50,58 @@ fn a_refresh_during_a_move_starts_nothing_twice() {
 /// without a stop on the target.
 #[test]
 fn a_failed_migration_is_stopped_after_its_failure_timeout() {
-    assert_eq!(campaign(&Cluster, 12_003_441, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(
+        campaign(&WholeCampaign, 12_003_441, CampaignExtent::Seeds(1), None, |_| {}).failed,
+        []
+    );
 }
 
 /// The target's clock was behind, so its pending `migrate_from` had expired at once. The source
 /// lost quorum and recovered the resource.
 #[test]
 fn a_pending_migration_with_an_old_timestamp_starts_nothing_twice() {
-    assert_eq!(campaign(&Cluster, 12_003_500, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(
+        campaign(&WholeCampaign, 12_003_500, CampaignExtent::Seeds(1), None, |_| {}).failed,
+        []
+    );
 }
 
 /// With `no-quorum-policy=ignore`, two fenced nodes returned in different partitions. Each
 /// inherited a CIB that showed the other as down, and started the resources.
 #[test]
 fn two_dcs_without_quorum_do_not_take_each_other_for_down() {
-    assert_eq!(campaign(&Cluster, 14_000_116, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(
+        campaign(&WholeCampaign, 14_000_116, CampaignExtent::Seeds(1), None, |_| {}).failed,
+        []
+    );
 }
 
 /// The DC lost power during its shutdown, before the only other node had its CIB. That node kept
 /// the DC's `shutdown` attribute and did not fence it.
 #[test]
 fn a_dc_that_is_lost_during_its_shutdown_is_fenced() {
-    assert_eq!(campaign(&Cluster, 15_002_221, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(
+        campaign(&WholeCampaign, 15_002_221, CampaignExtent::Seeds(1), None, |_| {}).failed,
+        []
+    );
 }
 
 /// A probe failed, and the DC recovered the resource while it ran on a member without a controller.
 #[test]
 fn a_failed_probe_does_not_start_what_an_unknown_member_runs() {
-    assert_eq!(campaign(&Cluster, 16_001_693, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(
+        campaign(&WholeCampaign, 16_001_693, CampaignExtent::Seeds(1), None, |_| {}).failed,
+        []
+    );
 }
 
 #[test]
 fn members_with_bad_disks_stay_in_the_cluster() {
     for seed in [7, 18, 29] {
-        assert_eq!(campaign(&Cluster, seed, Extent::Seeds(1), None, |_| {}).failed, []);
+        assert_eq!(
+            campaign(&WholeCampaign, seed, CampaignExtent::Seeds(1), None, |_| {}).failed,
+            []
+        );
     }
 }
 
@@ -91,7 +109,7 @@ fn members_with_bad_disks_stay_in_the_cluster() {
 fn the_dc_stops_waiting_for_a_fenced_node_that_seemed_to_be_back() {
     let mut counters = sim::Counters::default();
     for seed in [13, 36, 59] {
-        let summary = campaign(&Cluster, seed, Extent::Seeds(1), None, |_| {});
+        let summary = campaign(&WholeCampaign, seed, CampaignExtent::Seeds(1), None, |_| {});
         assert_eq!(summary.failed, []);
         counters.merge(&summary.counters);
     }
@@ -100,21 +118,21 @@ fn the_dc_stops_waiting_for_a_fenced_node_that_seemed_to_be_back() {
 
 #[test]
 fn faults_on_remote_nodes_do_no_harm() {
-    assert_eq!(campaign(&RemoteCluster, 1, Extent::Seeds(2), None, |_| {}).failed, []);
+    assert_eq!(campaign(&RemoteCampaign, 1, CampaignExtent::Seeds(2), None, |_| {}).failed, []);
 }
 
 /// Fencing failed until the failure of the connection had expired, and the lost node counted as
 /// online again.
 #[test]
 fn a_lost_remote_node_stays_lost_after_its_failure_timeout() {
-    assert_eq!(campaign(&RemoteCluster, 11, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(campaign(&RemoteCampaign, 11, CampaignExtent::Seeds(1), None, |_| {}).failed, []);
 }
 
 /// A connection migrated to a node that had rebooted unnoticed, and its resources counted as
 /// running.
 #[test]
 fn a_remote_node_that_reboots_before_a_migration_is_probed() {
-    assert_eq!(campaign(&RemoteCluster, 78, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(campaign(&RemoteCampaign, 78, CampaignExtent::Seeds(1), None, |_| {}).failed, []);
 }
 
 /// 80: a join replaced the CIB, which lost a stop on a remote node. 112: a late `shutdown`
@@ -123,7 +141,10 @@ fn a_remote_node_that_reboots_before_a_migration_is_probed() {
 #[test]
 fn remote_nodes_recover_from_joins_shutdowns_and_takeovers() {
     for seed in [80, 112, 131, 144] {
-        assert_eq!(campaign(&RemoteCluster, seed, Extent::Seeds(1), None, |_| {}).failed, []);
+        assert_eq!(
+            campaign(&RemoteCampaign, seed, CampaignExtent::Seeds(1), None, |_| {}).failed,
+            []
+        );
     }
 }
 
@@ -131,27 +152,27 @@ fn remote_nodes_recover_from_joins_shutdowns_and_takeovers() {
 /// fencing, so its probes failed and it was fenced again.
 #[test]
 fn a_remote_node_without_a_monitor_is_not_fenced_in_a_loop() {
-    assert_eq!(campaign(&RemoteCluster, 1118, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(campaign(&RemoteCampaign, 1118, CampaignExtent::Seeds(1), None, |_| {}).failed, []);
 }
 
 /// The host was lost during a remote node's shutdown, and the attribute kept the node offline.
 #[test]
 fn a_remote_node_returns_after_an_interrupted_shutdown() {
-    assert_eq!(campaign(&RemoteCluster, 1395, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(campaign(&RemoteCampaign, 1395, CampaignExtent::Seeds(1), None, |_| {}).failed, []);
 }
 
 /// A resource was to migrate to a remote node whose connection had a stop left from its own
 /// migration. The graph had a `migrate_from` and no `migrate_to`.
 #[test]
 fn a_migration_to_a_remote_node_does_not_skip_its_first_half() {
-    assert_eq!(campaign(&RemoteCluster, 1576, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(campaign(&RemoteCampaign, 1576, CampaignExtent::Seeds(1), None, |_| {}).failed, []);
 }
 
 /// A remote node lost its new host before its probes, and its connection could start nowhere else.
 /// It was not fenced, although another partition had started a resource on it.
 #[test]
 fn an_unprobed_remote_node_without_a_host_is_fenced() {
-    assert_eq!(campaign(&RemoteCluster, 1711, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(campaign(&RemoteCampaign, 1711, CampaignExtent::Seeds(1), None, |_| {}).failed, []);
 }
 
 /// A connection's restart waited for a stop on its node, the stop for a probe there, and the probe
@@ -159,7 +180,10 @@ fn an_unprobed_remote_node_without_a_host_is_fenced() {
 #[test]
 fn a_connection_restarts_although_its_node_has_stops_and_probes_left() {
     for seed in [2472, 23_001_122] {
-        assert_eq!(campaign(&RemoteCluster, seed, Extent::Seeds(1), None, |_| {}).failed, []);
+        assert_eq!(
+            campaign(&RemoteCampaign, seed, CampaignExtent::Seeds(1), None, |_| {}).failed,
+            []
+        );
     }
 }
 
@@ -167,92 +191,122 @@ fn a_connection_restarts_although_its_node_has_stops_and_probes_left() {
 /// from before the reboot, so the node's resources counted as running.
 #[test]
 fn a_join_does_not_bring_back_a_remote_nodes_old_history() {
-    assert_eq!(campaign(&RemoteCluster, 3020, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(campaign(&RemoteCampaign, 3020, CampaignExtent::Seeds(1), None, |_| {}).failed, []);
 }
 
 /// A remote node began to shut down during the migration of its connection, refused the new host,
 /// and was fenced.
 #[test]
 fn a_connection_migrates_during_its_nodes_shutdown() {
-    assert_eq!(campaign(&RemoteCluster, 3433, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(campaign(&RemoteCampaign, 3433, CampaignExtent::Seeds(1), None, |_| {}).failed, []);
 }
 
 /// A former host's clock was behind, so it seemed to host the connection still. With
 /// `no-quorum-policy=freeze`, two partitions fenced the remote node and started its resources.
 #[test]
 fn only_one_frozen_partition_recovers_a_remote_nodes_resources() {
-    assert_eq!(campaign(&RemoteCluster, 4055, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(campaign(&RemoteCampaign, 4055, CampaignExtent::Seeds(1), None, |_| {}).failed, []);
 }
 
 /// A connection was stopped for lack of quorum between its start and the probes. The instance that
 /// was promoted on its node was then unknown, and another was promoted.
 #[test]
 fn a_connection_that_stops_before_its_probes_holds_promotions_back() {
-    assert_eq!(campaign(&RemoteCluster, 5337, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(campaign(&RemoteCampaign, 5337, CampaignExtent::Seeds(1), None, |_| {}).failed, []);
 }
 
 /// The controller of a guest's host restarted. The guest counted as fenced before the probe had
 /// found its container running, and its resource was started elsewhere.
 #[test]
 fn a_guest_is_not_taken_for_fenced_before_its_container_is_probed() {
-    assert_eq!(campaign(&RemoteCluster, 24_001_529, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(
+        campaign(&RemoteCampaign, 24_001_529, CampaignExtent::Seeds(1), None, |_| {}).failed,
+        []
+    );
 }
 
 /// With `no-quorum-policy=freeze`, three partitions took a guest without a container for fenced,
 /// and each started its resource.
 #[test]
 fn no_frozen_partition_recovers_the_resources_of_a_guest_without_a_host() {
-    assert_eq!(campaign(&RemoteCluster, 24_002_145, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(
+        campaign(&RemoteCampaign, 24_002_145, CampaignExtent::Seeds(1), None, |_| {}).failed,
+        []
+    );
 }
 
 /// A join request arrived after the integration timeout, and its node stayed pending.
 #[test]
 fn a_node_joins_although_its_request_was_late() {
-    assert_eq!(campaign(&RemoteCluster, 24_001_638, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(
+        campaign(&RemoteCampaign, 24_001_638, CampaignExtent::Seeds(1), None, |_| {}).failed,
+        []
+    );
 }
 
 /// A transition was aborted between a connection's `migrate_to` and `migrate_from`. The next one
 /// chose another host, and fenced the healthy node.
 #[test]
 fn an_abort_during_a_connections_migration_does_not_fence_its_node() {
-    assert_eq!(campaign(&RemoteCluster, 25_000_366, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(
+        campaign(&RemoteCampaign, 25_000_366, CampaignExtent::Seeds(1), None, |_| {}).failed,
+        []
+    );
 }
 
 /// A host's clock was six minutes ahead of the DC's when its connection failed.
 #[test]
 fn unequal_clocks_do_not_delay_a_reconnect() {
-    assert_eq!(campaign(&RemoteCluster, 25_001_100, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(
+        campaign(&RemoteCampaign, 25_001_100, CampaignExtent::Seeds(1), None, |_| {}).failed,
+        []
+    );
 }
 
 /// In maintenance mode, the cancels on a disconnected guest failed, and each failure caused another
 /// transition with the same cancels.
 #[test]
 fn maintenance_mode_with_a_lost_guest_causes_no_loop_of_transitions() {
-    assert_eq!(campaign(&RemoteCluster, 26_001_410, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(
+        campaign(&RemoteCampaign, 26_001_410, CampaignExtent::Seeds(1), None, |_| {}).failed,
+        []
+    );
 }
 
 /// The request to clear an expired failure arrived just after a new one, and deleted that. The lost
 /// remote node then counted as online for good.
 #[test]
 fn clearing_an_old_failure_does_not_hide_a_lost_connection() {
-    assert_eq!(campaign(&RemoteCluster, 27_001_787, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(
+        campaign(&RemoteCampaign, 27_001_787, CampaignExtent::Seeds(1), None, |_| {}).failed,
+        []
+    );
 }
 
 /// A connection had migrated away and back. With unequal clocks its first migration seemed
 /// unfinished, and completing it hid a reboot of the remote node.
 #[test]
 fn a_connection_that_has_returned_does_not_repeat_its_old_migration() {
-    assert_eq!(campaign(&RemoteCluster, 28_000_652, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(
+        campaign(&RemoteCampaign, 28_000_652, CampaignExtent::Seeds(1), None, |_| {}).failed,
+        []
+    );
 }
 
 /// A remote node rebooted while its connection migrated, and the old host's controller restarted.
 #[test]
 fn a_reboot_during_a_migration_is_noticed_without_the_old_host() {
-    assert_eq!(campaign(&RemoteCluster, 29_000_373, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(
+        campaign(&RemoteCampaign, 29_000_373, CampaignExtent::Seeds(1), None, |_| {}).failed,
+        []
+    );
 }
 
 /// The same, but the old host lost power, which was noticed only after the takeover.
 #[test]
 fn a_reboot_during_a_migration_is_noticed_by_the_uptime() {
-    assert_eq!(campaign(&RemoteCluster, 30_001_589, Extent::Seeds(1), None, |_| {}).failed, []);
+    assert_eq!(
+        campaign(&RemoteCampaign, 30_001_589, CampaignExtent::Seeds(1), None, |_| {}).failed,
+        []
+    );
 }

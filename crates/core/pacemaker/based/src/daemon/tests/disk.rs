@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use cib_store::text;
 use sansio::edge::{Conn, Input, Output};
-use testkit::disk::{Folder, FolderFaults};
+use testkit::disk::{DiskFaults, SimDirectory};
 
 use super::kit::{CLUSTER, ClientMessage, Kit, PROPERTY, ROOT, SYNC, code, request};
 
@@ -49,7 +49,7 @@ fn checking() -> (Kit, Conn) {
     (kit, conn)
 }
 
-fn journal(folder: &Folder) -> Option<&[u8]> {
+fn journal(folder: &SimDirectory) -> Option<&[u8]> {
     folder.content("cib.journal")
 }
 
@@ -59,7 +59,7 @@ fn file(kit: &Kit) -> Vec<u8> {
 }
 
 /// The configuration that a daemon loads from these files.
-fn started_on(folder: Folder) -> Vec<u8> {
+fn started_on(folder: SimDirectory) -> Vec<u8> {
     file(&Kit::in_folder(folder, |_| {}))
 }
 
@@ -305,7 +305,7 @@ fn a_full_disk_takes_no_changes_of_clients() {
     kit.pass(Duration::from_secs(2));
     assert_eq!(kit.got(one), []);
     // When the disk has room again, a new `cib.xml` gets all changes.
-    kit.folder.faults = FolderFaults::default();
+    kit.folder.faults = DiskFaults::default();
     kit.pass(Duration::from_secs(2));
     assert_eq!((kit.got(one), count_logged(&kit, "are being saved in /cib again")), (vec![], 1));
     let last = file(&kit);
@@ -411,7 +411,7 @@ fn a_start_chooses_among_what_it_finds() {
     let good = kit.folder.clone();
     let last = file(&kit);
     let archived = good.content("cib-2.raw").expect("what it was before").to_vec();
-    let start_with = |change: &dyn Fn(&mut Folder)| {
+    let start_with = |change: &dyn Fn(&mut SimDirectory)| {
         let mut folder = good.clone();
         change(&mut folder);
         let kit = Kit::in_folder(folder, |config| config.files.writes = true);
@@ -434,7 +434,7 @@ fn a_start_chooses_among_what_it_finds() {
         (false, true, true),
         "tampered"
     );
-    let kit = Kit::in_folder(Folder::new(), |config| config.files.writes = true);
+    let kit = Kit::in_folder(SimDirectory::new(), |config| config.files.writes = true);
     assert_eq!(kit.version(), "0.0.0");
 }
 
@@ -443,7 +443,7 @@ fn a_file_that_the_schema_refuses_stays_as_it_is() {
     let mut kit = Kit::on_disk();
     let text = String::from_utf8(file(&kit)).expect("UTF-8");
     let text = text.replace("<nodes/>", "<nonsense/>");
-    kit.folder = Folder::new();
+    kit.folder = SimDirectory::new();
     kit.folder.put("cib.xml", text.as_bytes());
     let mut kit = Kit::in_folder(kit.folder, |config| config.files.writes = true);
     assert!(kit.logged("cannot be used"));

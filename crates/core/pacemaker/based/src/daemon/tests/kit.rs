@@ -13,7 +13,7 @@ use sansio::cluster::Node;
 use sansio::edge::{Channel, Conn, Credentials, FileStep, FilesFailed, Frame, Input, Output};
 use sansio::{Cancel, Core, Job, Mono, Now, Wall, step};
 use schema::Version;
-use testkit::disk::Folder;
+use testkit::disk::SimDirectory;
 
 use crate::{Based, Config, StorageConfig};
 
@@ -55,7 +55,7 @@ pub(super) struct Kit {
     next: u64,
     number: i32,
     pub(super) last: Vec<Output<BaseJob>>,
-    pub(super) folder: Folder,
+    pub(super) folder: SimDirectory,
     /// The disk does not respond.
     pub(super) hangs: bool,
     /// Test writes succeed at once, as if each fault began just after them.
@@ -97,23 +97,23 @@ impl Kit {
 
     /// A daemon that finds this CIB on its disk.
     pub(super) fn on(cib: &ha_xml::Document, change: impl FnOnce(&mut Config)) -> Self {
-        let mut folder = Folder::new();
+        let mut folder = SimDirectory::new();
         let file = text::base_text(cib);
         folder.put("cib.xml", &file.text);
         folder.put("cib.xml.sig", file.digest.as_bytes());
         Self::in_folder(folder, change)
     }
 
-    pub(super) fn in_folder(folder: Folder, change: impl FnOnce(&mut Config)) -> Self {
+    pub(super) fn in_folder(folder: SimDirectory, change: impl FnOnce(&mut Config)) -> Self {
         Self::start(folder, false, change)
     }
 
     /// A daemon whose disk does not respond at startup.
-    pub(super) fn hanging(folder: Folder) -> Self {
+    pub(super) fn hanging(folder: SimDirectory) -> Self {
         Self::start(folder, true, |_| {})
     }
 
-    fn start(folder: Folder, hangs: bool, change: impl FnOnce(&mut Config)) -> Self {
+    fn start(folder: SimDirectory, hangs: bool, change: impl FnOnce(&mut Config)) -> Self {
         let mut config = config();
         change(&mut config);
         let now = Now { mono: Mono(1), wall: Wall(0), utc_offset_s: 0 };

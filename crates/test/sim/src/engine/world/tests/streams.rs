@@ -51,7 +51,7 @@ impl Stack for WithGuest {
         vec![RemoteNode { node: GUEST, container: Some("rsc".into()) }]
     }
 
-    fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
+    fn boot(&self, slot: usize, boot: &BootContext<'_>) -> Box<dyn Machine> {
         self.0.boot(slot, boot)
     }
 

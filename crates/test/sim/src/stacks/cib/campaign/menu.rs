@@ -4,11 +4,11 @@ use sansio::observe::Node;
 
 use crate::DiskWeather;
 use crate::campaign::Fault;
-use crate::campaign::draw::{MILLI, Maker, SECOND};
+use crate::campaign::draw::{FaultGenerator, MILLI, SECOND};
 use crate::stacks::cib::DAEMON;
 use crate::stacks::corosync::{CLIENT, DAEMON as RING};
 
-impl Maker {
+impl FaultGenerator {
     /// Kills a CIB manager.
     pub(super) fn kill_manager(&mut self, at: u64) {
         let node = self.node();

@@ -5,10 +5,10 @@ mod profile;
 
 use sansio::Rng;
 use sansio::observe::Node;
-use scenario::Picture;
+use scenario::ObservedState;
 
-use crate::campaign::draw::{Maker, SECOND};
-use crate::campaign::{AnyShape, Plan, Recovery, Runner, Subject, whole_ring};
+use crate::campaign::draw::{FaultGenerator, SECOND};
+use crate::campaign::{AnyShape, Plan, Recovery, Runner, Subject, ring_obstacle};
 use crate::stacks::cib::shape::Shape;
 use crate::stacks::cib::{CibManager, DAEMON};
 use crate::stacks::corosync::{CLIENT, DAEMON as COROSYNC};
@@ -33,7 +33,7 @@ impl Subject for CibCampaign {
         Runner::Common(self)
     }
 
-    fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
+    fn mutant_plan(&self, mutant: &str, seed: u64) -> Plan {
         let rng = Rng::new(seed).fork(0x00c1_b0c2);
         match Profile::for_mutant(mutant) {
             Some(profile) => plan(seed, rng, profile, None),
@@ -65,7 +65,7 @@ impl Subject for CibCampaign {
 
 impl Recovery for CibCampaign {
     fn settings(&self, plan: &Plan, settings: &mut scenario::checkers::Settings) {
-        settings.watched = true;
+        settings.separate_observers = true;
         settings.may_restart_lower = settings.votes.keys().copied().collect();
         settings.pause_ns = u64::from(shape(plan).ring.token_ms) * 1_600_000;
     }
@@ -83,8 +83,14 @@ impl Recovery for CibCampaign {
     }
 
     /// Requires one quorate ring of all nodes, and then asks the ledger.
-    fn obstacle(&self, _: &Plan, world: &World, picture: &Picture, _: usize) -> Option<String> {
-        whole_ring(picture, &world.nodes()).or_else(|| world.stack().obstacle())
+    fn obstacle(
+        &self,
+        _: &Plan,
+        world: &World,
+        picture: &ObservedState,
+        _: usize,
+    ) -> Option<String> {
+        ring_obstacle(picture, &world.nodes()).or_else(|| world.stack().obstacle())
     }
 
     fn nudge(&self, world: &mut World) {
@@ -104,15 +110,15 @@ fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
     let nodes = nodes.unwrap_or_else(|| profile.nodes(&mut rng));
     let shape = profile.shape(&mut rng, nodes);
     let length = rng.range(8, 20) * SECOND;
-    let mut generator = Maker {
+    let mut generator = FaultGenerator {
         nodes: (1..=nodes).map(Node).collect(),
         daemons: vec![COROSYNC, DAEMON, CLIENT],
         rng,
         faults: Vec::new(),
         length,
     };
-    generator.make(profile.menu());
-    let Maker { mut rng, mut faults, length, .. } = generator;
+    generator.generate(profile.menu());
+    let FaultGenerator { mut rng, mut faults, length, .. } = generator;
     faults.sort_by_key(|timed| timed.at);
     let bounds = [64, 256, 256];
     Plan {

@@ -4,7 +4,7 @@ use pcmk_types::FeatureSet;
 use sansio::Rng;
 use schema::Version;
 
-use crate::campaign::draw::{Draw, Maker};
+use crate::campaign::draw::{DrawFault, FaultGenerator};
 use crate::stacks::cib::shape::{Shape, Work};
 use crate::stacks::corosync::shape::Shape as Ring;
 
@@ -87,7 +87,7 @@ impl Profile {
     }
 
     /// The faults that plans of this profile draw from.
-    pub(super) fn menu(self) -> &'static [Draw] {
+    pub(super) fn menu(self) -> &'static [DrawFault] {
         match self {
             Self::Plain => PLAIN,
             Self::Disks => DISKS,
@@ -97,48 +97,53 @@ impl Profile {
     }
 }
 
-const PLAIN: &[Draw] = &[
-    Maker::weather,
-    Maker::local_weather,
-    Maker::one_way,
-    Maker::kill,
-    Maker::freeze,
-    Maker::kill_daemon,
-    Maker::pause,
-    Maker::calendar,
-    Maker::leave,
-    Maker::slow_local,
-    Maker::cut,
-    Maker::raise_level,
-    Maker::burst,
-    Maker::pause_readers,
+const PLAIN: &[DrawFault] = &[
+    FaultGenerator::weather,
+    FaultGenerator::local_weather,
+    FaultGenerator::one_way,
+    FaultGenerator::kill,
+    FaultGenerator::freeze,
+    FaultGenerator::kill_daemon,
+    FaultGenerator::pause,
+    FaultGenerator::wall_clock_jump,
+    FaultGenerator::leave,
+    FaultGenerator::slow_local,
+    FaultGenerator::cut,
+    FaultGenerator::raise_level,
+    FaultGenerator::burst,
+    FaultGenerator::pause_readers,
 ];
 
-const DISKS: &[Draw] = &[
-    Maker::disk,
-    Maker::hanging_disk,
-    Maker::kill,
-    Maker::power_loss_while_writing,
-    Maker::power_loss_while_writing,
-    Maker::all_lose_power,
-    Maker::lose_disk,
-    Maker::kill_manager,
-    Maker::leave,
-    Maker::burst,
+const DISKS: &[DrawFault] = &[
+    FaultGenerator::disk,
+    FaultGenerator::hanging_disk,
+    FaultGenerator::kill,
+    FaultGenerator::power_loss_while_writing,
+    FaultGenerator::power_loss_while_writing,
+    FaultGenerator::all_lose_power,
+    FaultGenerator::lose_disk,
+    FaultGenerator::kill_manager,
+    FaultGenerator::leave,
+    FaultGenerator::burst,
 ];
 
-const JOINS: &[Draw] = &[
-    Maker::long_cut,
-    Maker::cut,
-    Maker::one_way,
-    Maker::long_freeze,
-    Maker::kill_primary_during_join,
-    Maker::kill_primary_during_join,
-    Maker::raise_admin_epoch_in_partition,
-    Maker::leave,
-    Maker::lose_disk,
-    Maker::kill_daemon,
-    Maker::kill_manager,
+const JOINS: &[DrawFault] = &[
+    FaultGenerator::long_cut,
+    FaultGenerator::cut,
+    FaultGenerator::one_way,
+    FaultGenerator::long_freeze,
+    FaultGenerator::kill_primary_during_join,
+    FaultGenerator::kill_primary_during_join,
+    FaultGenerator::raise_admin_epoch_in_partition,
+    FaultGenerator::leave,
+    FaultGenerator::lose_disk,
+    FaultGenerator::kill_daemon,
+    FaultGenerator::kill_manager,
 ];
 
-const BULK: &[Draw] = &[Maker::cut, Maker::kill_manager, Maker::burst, Maker::weather];
+const BULK: &[DrawFault] = &[
+    FaultGenerator::cut,
+    FaultGenerator::kill_manager,
+    FaultGenerator::burst,
+    FaultGenerator::weather,
+];

@@ -6,10 +6,10 @@ use sansio::observe::Node;
 
 use crate::DiskWeather;
 use crate::campaign::Fault;
-use crate::campaign::draw::{MILLI, Maker, SECOND};
+use crate::campaign::draw::{FaultGenerator, MILLI, SECOND};
 use crate::stacks::corosync::{DAEMON, shape::configuration};
 
-impl Maker {
+impl FaultGenerator {
     /// Injects corrupted and replayed datagrams.
     pub(super) fn hostile(&mut self, at: u64) {
         let (from, to) = (self.node(), self.node());
@@ -19,7 +19,7 @@ impl Maker {
     }
 
     /// A daemon starts while every write fails. A running daemon writes too seldom for
-    /// [`Maker::disk`] to hit it.
+    /// [`FaultGenerator::disk`] to hit it.
     pub(in crate::stacks) fn start_on_failing_disk(&mut self, at: u64) {
         let node = self.node();
         self.add(at, Fault::Disk(node, DiskWeather { fail: 1000, ..DiskWeather::default() }));

@@ -6,11 +6,11 @@
 use sansio::Rng;
 use sansio::edge::Link;
 use sansio::observe::{Event, Node, Observation};
-use scenario::Picture;
+use scenario::ObservedState;
 
 use super::profile::Profile;
 use super::{CorosyncCampaign, build_plan};
-use crate::campaign::draw::{Draw, MILLI, Maker, SECOND};
+use crate::campaign::draw::{DrawFault, FaultGenerator, MILLI, SECOND};
 use crate::campaign::{Fault, LinkFault, Plan, Recovery, Runner, Subject};
 use crate::stacks::corosync::knet::KnetShape;
 use crate::stacks::corosync::shape::{Shape, configuration};
@@ -43,15 +43,15 @@ impl Subject for KnetCampaign {
             return build_plan(seed, rng, (nodes, shape), |maker| add_masked_faults(maker, &knet));
         }
         let mut menu = profile.menu(&shape);
-        menu.extend([cut_link as Draw, lose_packets, flap, shrink_mtu, slow_node]);
-        build_plan(seed, rng, (nodes, shape), |maker| maker.make(&menu))
+        menu.extend([cut_link as DrawFault, lose_packets, flap, shrink_mtu, slow_node]);
+        build_plan(seed, rng, (nodes, shape), |maker| maker.generate(&menu))
     }
 
     fn runner(&self) -> Runner<'_> {
         Runner::Common(self)
     }
 
-    fn lives_twice(&self, seed: u64) -> bool {
+    fn runs_twice(&self, seed: u64) -> bool {
         seed.is_multiple_of(10)
     }
 
@@ -138,7 +138,7 @@ impl Recovery for KnetCampaign {
         &self,
         plan: &Plan,
         world: &World,
-        picture: &Picture,
+        picture: &ObservedState,
         healed: usize,
     ) -> Option<String> {
         CorosyncCampaign.obstacle(plan, world, picture, healed)
@@ -164,12 +164,12 @@ fn draw_links(rng: &mut Rng) -> KnetShape {
 
 /// Adds faults that knet must hide. Each has ended, and its link is up again, before the next
 /// begins.
-fn add_masked_faults(maker: &mut Maker, knet: &KnetShape) {
-    let mut menu = vec![cut_link as Draw, lose_packets, flap, shrink_mtu, change_key];
+fn add_masked_faults(maker: &mut FaultGenerator, knet: &KnetShape) {
+    let mut menu = vec![cut_link as DrawFault, lose_packets, flap, shrink_mtu, change_key];
     menu.push(change_unevenly);
-    menu.extend((maker.nodes.len() > 2).then_some(cut_pair as Draw));
+    menu.extend((maker.nodes.len() > 2).then_some(cut_pair as DrawFault));
     // A reload adds a link and removes another, so one must be in both configurations.
-    menu.extend((knet.links > 1).then_some(shift_links as Draw));
+    menu.extend((knet.links > 1).then_some(shift_links as DrawFault));
     let mut at = FORMED_NS;
     while at + 9 * SECOND < maker.length + FORMED_NS {
         let draw = maker.rng.pick(&menu).copied().expect("the menu is not empty");
@@ -182,7 +182,7 @@ fn add_masked_faults(maker: &mut Maker, knet: &KnetShape) {
 
 /// Applies `fault` to link 0 or 1: for all nodes, for one node, or in one direction from or to one
 /// node.
-fn link_faults(maker: &mut Maker, fault: &LinkFault) -> Vec<Fault> {
+fn link_faults(maker: &mut FaultGenerator, fault: &LinkFault) -> Vec<Fault> {
     let (node, link) = (maker.node(), Link(maker.rng.chance(300).into()));
     let kind = maker.rng.below(4);
     let is_affected = |from: Node, to: Node| match kind {
@@ -197,30 +197,30 @@ fn link_faults(maker: &mut Maker, fault: &LinkFault) -> Vec<Fault> {
 }
 
 /// Adds the faults, and heals the network up to 5 s later.
-fn add_until_healed(maker: &mut Maker, at: u64, faults: Vec<Fault>) {
+fn add_until_healed(maker: &mut FaultGenerator, at: u64, faults: Vec<Fault>) {
     faults.into_iter().for_each(|fault| maker.add(at, fault));
     let end = maker.later(at, 200, 5_000);
     maker.add(end, Fault::HealNetwork);
 }
 
-fn cut_link(maker: &mut Maker, at: u64) {
+fn cut_link(maker: &mut FaultGenerator, at: u64) {
     let faults = link_faults(maker, &LinkFault::Cut);
     add_until_healed(maker, at, faults);
 }
 
-fn lose_packets(maker: &mut Maker, at: u64) {
+fn lose_packets(maker: &mut FaultGenerator, at: u64) {
     let loss = maker.rng.pick(&[10, 10, 50, 200]).copied().unwrap_or(10);
     let faults = link_faults(maker, &LinkFault::Loss(loss));
     add_until_healed(maker, at, faults);
 }
 
-fn shrink_mtu(maker: &mut Maker, at: u64) {
+fn shrink_mtu(maker: &mut FaultGenerator, at: u64) {
     let mtu = usize::try_from(maker.rng.range(576, 1450)).unwrap_or(576);
     let faults = link_faults(maker, &LinkFault::Mtu(mtu));
     add_until_healed(maker, at, faults);
 }
 
-fn flap(maker: &mut Maker, mut at: u64) {
+fn flap(maker: &mut FaultGenerator, mut at: u64) {
     let faults = link_faults(maker, &LinkFault::Cut);
     let max_ms = maker.rng.pick(&[20, 200, 700]).copied().unwrap_or(200);
     for _ in 0..maker.rng.range(2, 6) {
@@ -232,22 +232,22 @@ fn flap(maker: &mut Maker, mut at: u64) {
 }
 
 /// One direction between two nodes fails on all links.
-fn cut_pair(maker: &mut Maker, at: u64) {
+fn cut_pair(maker: &mut FaultGenerator, at: u64) {
     let (from, to) = (maker.node(), maker.node());
     add_until_healed(maker, at, vec![Fault::OneWay(from, to)]);
 }
 
-fn slow_node(maker: &mut Maker, at: u64) {
+fn slow_node(maker: &mut FaultGenerator, at: u64) {
     let node = maker.node();
     add_until_healed(maker, at, vec![Fault::Throttle(node, 100_000)]);
 }
 
-fn change_key(maker: &mut Maker, at: u64) {
+fn change_key(maker: &mut FaultGenerator, at: u64) {
     reload_and_revert(maker, at, configuration::OTHER_KEY);
 }
 
 /// One node has missed a new key or new links, or cannot use its files.
-fn change_unevenly(maker: &mut Maker, at: u64) {
+fn change_unevenly(maker: &mut FaultGenerator, at: u64) {
     let number = maker.rng.pick(&[configuration::OTHER_KEY, configuration::SHIFTED_LINKS]).copied();
     let own = maker.rng.pick(&[configuration::INITIAL, configuration::INVALID]).copied();
     let odd = maker.node();
@@ -257,11 +257,11 @@ fn change_unevenly(maker: &mut Maker, at: u64) {
     maker.reload_config(end, configuration::INITIAL);
 }
 
-fn shift_links(maker: &mut Maker, at: u64) {
+fn shift_links(maker: &mut FaultGenerator, at: u64) {
     reload_and_revert(maker, at, configuration::SHIFTED_LINKS);
 }
 
-fn reload_and_revert(maker: &mut Maker, at: u64, number: u32) {
+fn reload_and_revert(maker: &mut FaultGenerator, at: u64, number: u32) {
     maker.reload_config(at, number);
     let end = maker.later(at, 1_000, 3_000);
     maker.reload_config(end, configuration::INITIAL);

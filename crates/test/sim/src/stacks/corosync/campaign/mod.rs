@@ -10,11 +10,13 @@ use std::collections::BTreeSet;
 
 use sansio::Rng;
 use sansio::observe::{Event, Node};
-use scenario::Picture;
+use scenario::ObservedState;
 
-use super::{CLIENT, Corosync, DAEMON};
-use crate::campaign::draw::{MILLI, Maker, SECOND};
-use crate::campaign::{AnyShape, Fault, Plan, Recovery, Runner, Subject, Timed, whole_ring};
+use super::{CLIENT, CorosyncStack, DAEMON};
+use crate::campaign::draw::{FaultGenerator, MILLI, SECOND};
+use crate::campaign::{
+    AnyShape, Fault, Plan, Recovery, Runner, Subject, TimedFault, ring_obstacle,
+};
 use crate::stacks::corosync::shape::{Shape, configuration};
 use crate::{Stack, World};
 
@@ -39,7 +41,7 @@ impl Subject for CorosyncCampaign {
         Runner::Common(self)
     }
 
-    fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
+    fn mutant_plan(&self, mutant: &str, seed: u64) -> Plan {
         let mut rng = Rng::new(seed).fork(0xc0c1);
         match Profile::for_mutant(mutant, &mut rng) {
             Some(profile) => plan(seed, rng, profile, None),
@@ -48,7 +50,7 @@ impl Subject for CorosyncCampaign {
     }
 
     fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
-        Box::new(Corosync { shape: plan.shape.get::<Shape>().clone() })
+        Box::new(CorosyncStack { shape: plan.shape.get::<Shape>().clone() })
     }
 
     fn shape(&self, plan: &Plan) -> String {
@@ -78,7 +80,7 @@ impl Recovery for CorosyncCampaign {
         settings.quorum = if is_simple_majority { total / 2 + 1 } else { 0 };
         settings.may_split = may_split(plan, shape);
         settings.wait_for_all = waits_for_all(plan, shape);
-        settings.watched = true;
+        settings.separate_observers = true;
         settings.may_restart_lower = settings.votes.keys().copied().collect();
         // The consensus and token timeouts let the other nodes wait this long for a paused node. It
         // allows for the longer token timeout that a reload may set.
@@ -114,11 +116,11 @@ impl Recovery for CorosyncCampaign {
         &self,
         _: &Plan,
         world: &World,
-        picture: &Picture,
+        picture: &ObservedState,
         healed: usize,
     ) -> Option<String> {
         let nodes = world.nodes();
-        if let Some(why) = whole_ring(picture, &nodes) {
+        if let Some(why) = ring_obstacle(picture, &nodes) {
             return Some(why);
         }
         let whole = picture.ring(nodes[0]);
@@ -145,7 +147,7 @@ impl Recovery for CorosyncCampaign {
 /// Whether an option of the table in docs/spec/quorum.md lets two partitions act.
 fn may_split(plan: &Plan, shape: &Shape) -> bool {
     let waits = shape.has("wait_for_all: 1");
-    let is_set_expected = |timed: &Timed| match &timed.fault {
+    let is_set_expected = |timed: &TimedFault| match &timed.fault {
         Fault::Order(_, order) => order.starts_with("expected"),
         _ => false,
     };
@@ -166,8 +168,9 @@ fn waits_for_all(plan: &Plan, shape: &Shape) -> bool {
 
 /// Whether the plan removes a node from the nodelist.
 fn removes_node(plan: &Plan) -> bool {
-    let is_shorter =
-        |timed: &Timed| matches!(timed.fault, Fault::Configure(_, configuration::WITHOUT_LAST));
+    let is_shorter = |timed: &TimedFault| {
+        matches!(timed.fault, Fault::Configure(_, configuration::WITHOUT_LAST))
+    };
     plan.faults.iter().any(is_shorter)
 }
 
@@ -182,17 +185,17 @@ fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
     let nodes = nodes.filter(|_| profile.any_size).unwrap_or(profile.nodes);
     let shape = profile.shape(&mut rng, nodes);
     let menu = profile.menu(&shape);
-    build_plan(seed, rng, (nodes, shape), |maker| maker.make(&menu))
+    build_plan(seed, rng, (nodes, shape), |maker| maker.generate(&menu))
 }
 
 fn build_plan(
     seed: u64,
     mut rng: Rng,
     (nodes, shape): (u32, Shape),
-    draw: impl FnOnce(&mut Maker),
+    draw: impl FnOnce(&mut FaultGenerator),
 ) -> Plan {
     let length = rng.range(10, 30) * SECOND;
-    let mut maker = Maker {
+    let mut maker = FaultGenerator {
         nodes: (1..=nodes).map(Node).collect(),
         daemons: vec![DAEMON, CLIENT],
         rng,
@@ -200,7 +203,7 @@ fn build_plan(
         length,
     };
     draw(&mut maker);
-    let Maker { mut rng, mut faults, length, .. } = maker;
+    let FaultGenerator { mut rng, mut faults, length, .. } = maker;
     if !shape.listed {
         // Without a nodelist, the nodes must have met before they can count each other's votes.
         faults.retain(|timed| timed.at > 3 * SECOND);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use sansio::Rng;
 use sansio::observe::Node;
 
-use crate::campaign::draw::{Draw, Maker};
+use crate::campaign::draw::{DrawFault, FaultGenerator};
 use crate::stacks::corosync::shape::{Shape, Work};
 
 /// A kind of cluster, with its size.
@@ -202,59 +202,80 @@ impl Profile {
     }
 
     /// The fault generators for this profile.
-    pub(super) fn menu(self, shape: &Shape) -> Vec<Draw> {
+    pub(super) fn menu(self, shape: &Shape) -> Vec<DrawFault> {
         let mut menu = self.own_menu();
         if !shape.listed {
             return menu;
         }
         menu.extend([
-            Maker::one_way as Draw,
-            Maker::kill,
-            Maker::freeze,
-            Maker::kill_daemon,
-            Maker::pause,
-            Maker::calendar,
-            Maker::leave,
-            Maker::hostile,
-            Maker::weather,
-            Maker::local_weather,
+            FaultGenerator::one_way as DrawFault,
+            FaultGenerator::kill,
+            FaultGenerator::freeze,
+            FaultGenerator::kill_daemon,
+            FaultGenerator::pause,
+            FaultGenerator::wall_clock_jump,
+            FaultGenerator::leave,
+            FaultGenerator::hostile,
+            FaultGenerator::weather,
+            FaultGenerator::local_weather,
         ]);
         menu
     }
 
-    fn own_menu(self) -> Vec<Draw> {
+    fn own_menu(self) -> Vec<DrawFault> {
         match self.kind {
             Kind::Plain => vec![
-                Maker::cut,
-                Maker::long_cut,
-                Maker::long_freeze,
-                Maker::disk,
-                Maker::slow_local,
-                Maker::all_apart,
-                Maker::reconfigure,
-                Maker::reconfigure_unevenly,
-                Maker::shut_down,
+                FaultGenerator::cut,
+                FaultGenerator::long_cut,
+                FaultGenerator::long_freeze,
+                FaultGenerator::disk,
+                FaultGenerator::slow_local,
+                FaultGenerator::isolate_all,
+                FaultGenerator::reconfigure,
+                FaultGenerator::reconfigure_unevenly,
+                FaultGenerator::shut_down,
             ],
-            Kind::Busy => vec![Maker::weather, Maker::weather, Maker::cut, Maker::slow_local],
+            Kind::Busy => vec![
+                FaultGenerator::weather,
+                FaultGenerator::weather,
+                FaultGenerator::cut,
+                FaultGenerator::slow_local,
+            ],
             Kind::Disks => vec![
-                Maker::disk,
-                Maker::hanging_disk,
-                Maker::start_on_failing_disk,
-                Maker::crash_while_writing,
-                Maker::kill_during_startup,
-                Maker::kill_during_startup,
+                FaultGenerator::disk,
+                FaultGenerator::hanging_disk,
+                FaultGenerator::start_on_failing_disk,
+                FaultGenerator::crash_while_writing,
+                FaultGenerator::kill_during_startup,
+                FaultGenerator::kill_during_startup,
             ],
-            Kind::Weighted => vec![Maker::cut, Maker::long_cut, Maker::leave_and_start],
-            Kind::WaitForAll => {
-                vec![Maker::restart_partitioned, Maker::long_cut, Maker::restart_partitioned]
+            Kind::Weighted => {
+                vec![FaultGenerator::cut, FaultGenerator::long_cut, FaultGenerator::leave_and_start]
             }
-            Kind::TwoNode => vec![Maker::cut, Maker::restart_partitioned],
-            Kind::TwoNodeOfThree => vec![Maker::kill_daemon, Maker::leave],
-            Kind::TieBreaker => vec![Maker::long_cut, Maker::restart_partitioned, Maker::long_cut],
-            Kind::LastManStanding { .. } => vec![Maker::shrink_and_start, Maker::long_cut],
-            Kind::Downscale { .. } => vec![Maker::leave_and_start, Maker::long_cut],
-            Kind::VotesTracking => vec![Maker::restart_partitioned],
-            Kind::SetExpectedVotes => vec![Maker::expected_votes, Maker::long_cut],
+            Kind::WaitForAll => {
+                vec![
+                    FaultGenerator::restart_partitioned,
+                    FaultGenerator::long_cut,
+                    FaultGenerator::restart_partitioned,
+                ]
+            }
+            Kind::TwoNode => vec![FaultGenerator::cut, FaultGenerator::restart_partitioned],
+            Kind::TwoNodeOfThree => vec![FaultGenerator::kill_daemon, FaultGenerator::leave],
+            Kind::TieBreaker => vec![
+                FaultGenerator::long_cut,
+                FaultGenerator::restart_partitioned,
+                FaultGenerator::long_cut,
+            ],
+            Kind::LastManStanding { .. } => {
+                vec![FaultGenerator::shrink_and_start, FaultGenerator::long_cut]
+            }
+            Kind::Downscale { .. } => {
+                vec![FaultGenerator::leave_and_start, FaultGenerator::long_cut]
+            }
+            Kind::VotesTracking => vec![FaultGenerator::restart_partitioned],
+            Kind::SetExpectedVotes => {
+                vec![FaultGenerator::expected_votes, FaultGenerator::long_cut]
+            }
         }
     }
 }

@@ -8,7 +8,9 @@ use fenced::engine::EngineOutput;
 use pcmk_proto::fencer::Message;
 use sansio::edge::{ChildEvent, ChildOutput, Spawn};
 
-use super::{DeviceBehaviour, Event, FencerCluster, LATENCY, ObservedOperation, Told, Truth};
+use super::{
+    ClientReply, DeviceBehaviour, Event, FencerCluster, LATENCY, ObservedOperation, PowerState,
+};
 use crate::stacks::fencer::NAME;
 
 const POWER_METADATA: &str = "<resource-agent><parameters><parameter name='plug'/></parameters><actions>\
@@ -106,9 +108,9 @@ impl FencerCluster {
             let ok = attr("rc-code") == "0" && attr("op-status") == "0";
             let truth = self.nodes.iter().map(|(name, n)| {
                 let idle = n.boots > 0 && !n.had_quorum;
-                (name.clone(), Truth { boots: n.boots, powered: n.powered, idle })
+                (name.clone(), PowerState { boots: n.boots, powered: n.powered, idle })
             });
-            self.replies.push(Told {
+            self.replies.push(ClientReply {
                 at: self.now,
                 node: name.into(),
                 call: attr("st_callid"),

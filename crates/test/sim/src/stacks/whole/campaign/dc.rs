@@ -25,7 +25,7 @@ struct DcTracker {
 pub(super) fn duplicate_dc(seen: &[Observation], settings: &Settings) -> Option<String> {
     let mut tracker = DcTracker::default();
     let judge = |(one, other): (Node, Node), from: u64, to: u64| {
-        let idle = |node| unable_ns(&settings.unable, node, from, to);
+        let idle = |node| unable_ns(&settings.unavailable, node, from, to);
         let together = (to - from).saturating_sub(idle(one) + idle(other));
         let text = format!("{one} and {other} decide since {} s", from / SECOND);
         (together >= MAX_DUAL_DC_NS).then_some(text)
@@ -106,7 +106,7 @@ mod tests {
             200 * SECOND
         );
         let seen: Vec<Observation> = text.lines().map(|line| line.parse().unwrap()).collect();
-        duplicate_dc(&seen, &Settings { unable, ..Settings::majority(2) })
+        duplicate_dc(&seen, &Settings { unavailable: unable, ..Settings::majority(2) })
     }
 
     #[test]

@@ -6,7 +6,7 @@ use scenario::checkers::Settings;
 
 use super::faults::SECOND;
 use crate::DiskWeather;
-use crate::campaign::{Fault, Maker, Plan};
+use crate::campaign::{Fault, FaultGenerator, Plan};
 
 /// By then the cluster has formed and started its resources.
 const FORMED: u64 = 8 * SECOND;
@@ -16,7 +16,7 @@ pub(super) fn is_drawn(seed: u64) -> bool {
     seed % 11 == 7
 }
 
-pub(super) fn draw(maker: &mut Maker) {
+pub(super) fn draw(maker: &mut FaultGenerator) {
     let lost = maker.node();
     for node in maker.nodes.clone().into_iter().filter(|node| *node != lost) {
         let healthy = DiskWeather::default();
@@ -52,7 +52,7 @@ pub(super) fn lost_member(plan: &Plan, seen: &[Observation]) -> Option<String> {
 
 /// A healthy member on which any daemon exited.
 pub(super) fn exited_daemon(plan: &Plan, settings: &Settings) -> Option<String> {
-    let mut outages = settings.unable.iter().filter(|_| is_drawn(plan.seed));
+    let mut outages = settings.unavailable.iter().filter(|_| is_drawn(plan.seed));
     let outage = outages.find(|outage| outage.from >= FORMED && is_healthy(plan, outage.node))?;
     let (node, at) = (outage.node, outage.from / SECOND);
     Some(format!("a daemon of {node} exits at {at} s, although only disks are bad"))
@@ -64,20 +64,20 @@ fn is_healthy(plan: &Plan, node: Node) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use crate::Keep;
-    use crate::campaign::{Subject, Timed, run};
+    use crate::TraceRetention;
+    use crate::campaign::{Subject, TimedFault, run};
 
     use super::*;
-    use crate::stacks::whole::campaign::Cluster;
+    use crate::stacks::whole::campaign::WholeCampaign;
 
     #[test]
     fn the_exit_of_a_daemon_on_a_healthy_member_fails_the_seed() {
-        let mut plan = Cluster.plan(7, None);
+        let mut plan = WholeCampaign.plan(7, None);
         let node = (1..=plan.nodes).map(Node).find(|node| is_healthy(&plan, *node)).unwrap();
         let fault = Fault::KillDaemon(node, "pacemaker-schedulerd");
-        plan.faults.push(Timed { at: FORMED, fault });
+        plan.faults.push(TimedFault { at: FORMED, fault });
         plan.faults.sort_by_key(|timed| timed.at);
-        let found = run(&plan, Keep::Hash).fault.expect("the seed fails").to_string();
+        let found = run(&plan, TraceRetention::Hash).fault.expect("the seed fails").to_string();
         assert!(found.contains(&format!("a daemon of {node} exits at 8 s")), "{found}");
     }
 }

@@ -7,14 +7,14 @@ mod trial;
 
 use sansio::Rng;
 use sansio::observe::{Event, Node, Observation};
-use scenario::Picture;
+use scenario::ObservedState;
 use scenario::checkers::Settings;
 
 use self::trial::{BEGIN_NS, TOKEN_MS, Trial};
 use super::faults::SECOND;
-use super::{CONVERGE_NS, Cluster, dc, membership_problem, misplaced_resource, size_and_rng};
-use crate::campaign::{AnyShape, Maker, Plan, RSC, Recovery, Runner, Subject};
-use crate::stacks::corosync::Corosync;
+use super::{CONVERGE_NS, WholeCampaign, dc, membership_problem, misplaced_resource, size_and_rng};
+use crate::campaign::{AnyShape, FaultGenerator, Plan, RSC, Recovery, Runner, Subject};
+use crate::stacks::corosync::CorosyncStack;
 use crate::stacks::corosync::knet::KnetShape;
 use crate::stacks::corosync::shape::Shape as CorosyncShape;
 use crate::stacks::whole::{Shape, WholeStack};
@@ -22,15 +22,14 @@ use crate::{Stack, World};
 
 /// Clusters with power fencing, in which one node fails or only seems to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "later:Failover=FailoverCampaign"]
-pub enum Failover {
+pub enum FailoverCampaign {
     /// With the option.
     Fast,
     /// Without it.
     Usual,
 }
 
-impl Subject for Failover {
+impl Subject for FailoverCampaign {
     fn name(&self) -> &'static str {
         match self {
             Self::Fast => "fast-failover",
@@ -41,7 +40,7 @@ impl Subject for Failover {
     fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
         let (nodes, rng) = size_and_rng(seed, nodes);
         let (all, daemons) = ((1..=nodes).map(Node).collect(), vec!["corosync"]);
-        let mut maker = Maker { nodes: all, daemons, rng, faults: Vec::new(), length: 0 };
+        let mut maker = FaultGenerator { nodes: all, daemons, rng, faults: Vec::new(), length: 0 };
         Trial::of(seed).draw(&mut maker);
         let mut faults = maker.faults;
         faults.sort_by_key(|timed| timed.at);
@@ -66,8 +65,8 @@ impl Subject for Failover {
         format!("{:?} with {:?}", Trial::of(plan.seed), knet(plan))
     }
 
-    fn lives_twice(&self, seed: u64) -> bool {
-        Cluster.lives_twice(seed)
+    fn runs_twice(&self, seed: u64) -> bool {
+        WholeCampaign.runs_twice(seed)
     }
 
     fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
@@ -83,7 +82,7 @@ impl Subject for Failover {
             ..shape.corosync_shape()
         };
         Box::new(WholeStack {
-            corosync: Corosync { shape: ring },
+            corosync: CorosyncStack { shape: ring },
             shape,
             resource: RSC.into(),
             ..WholeStack::default()
@@ -112,7 +111,7 @@ impl Subject for Failover {
     }
 }
 
-impl Recovery for Failover {
+impl Recovery for FailoverCampaign {
     fn settings(&self, plan: &Plan, settings: &mut Settings) {
         super::common_settings(settings, TOKEN_MS, plan.nodes == 2);
     }
@@ -134,7 +133,13 @@ impl Recovery for Failover {
         CONVERGE_NS
     }
 
-    fn obstacle(&self, _: &Plan, world: &World, picture: &Picture, _: usize) -> Option<String> {
+    fn obstacle(
+        &self,
+        _: &Plan,
+        world: &World,
+        picture: &ObservedState,
+        _: usize,
+    ) -> Option<String> {
         membership_problem(world, picture).or_else(|| misplaced_resource(picture, vec![RSC.into()]))
     }
 }

@@ -2,14 +2,13 @@
 
 use std::sync::LazyLock;
 
-use super::Cluster;
+use super::WholeCampaign;
 use crate::Stack;
 use crate::campaign::{Plan, Runner, Subject};
 
 /// The `whole-ideal` campaign.
 #[derive(Clone, Copy, Debug)]
-#[deprecated = "later:IdealCluster=IdealCampaign"]
-pub struct IdealCluster;
+pub struct IdealCampaign;
 
 /// Plans reach these counters through totem's datagrams and its ring ID file. A full disk under
 /// the CIB manager counts as "steps failed".
@@ -25,17 +24,17 @@ static FAULTS: LazyLock<Vec<&str>> = LazyLock::new(|| {
     super::FAULTS.iter().copied().filter(|fault| !TOTEM_FAULTS.contains(fault)).collect()
 });
 
-impl Subject for IdealCluster {
+impl Subject for IdealCampaign {
     fn name(&self) -> &'static str {
         "whole-ideal"
     }
 
     fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
-        Plan { subject: &Self, ..Cluster.plan(seed, nodes) }
+        Plan { subject: &Self, ..WholeCampaign.plan(seed, nodes) }
     }
 
     fn runner(&self) -> Runner<'_> {
-        Runner::Common(&Cluster)
+        Runner::Common(&WholeCampaign)
     }
 
     fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
@@ -45,11 +44,11 @@ impl Subject for IdealCluster {
     }
 
     fn shape(&self, plan: &Plan) -> String {
-        Cluster.shape(plan)
+        WholeCampaign.shape(plan)
     }
 
-    fn lives_twice(&self, seed: u64) -> bool {
-        Cluster.lives_twice(seed)
+    fn runs_twice(&self, seed: u64) -> bool {
+        WholeCampaign.runs_twice(seed)
     }
 
     fn faults(&self) -> &'static [&'static str] {
@@ -57,14 +56,14 @@ impl Subject for IdealCluster {
     }
 
     fn unreachable(&self) -> &'static [(&'static str, &'static str)] {
-        Cluster.unreachable()
+        WholeCampaign.unreachable()
     }
 
     fn mutants(&self) -> Vec<&'static str> {
-        Cluster.mutants()
+        WholeCampaign.mutants()
     }
 
-    fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
-        Plan { subject: &Self, ..Cluster.hunting_plan(mutant, seed) }
+    fn mutant_plan(&self, mutant: &str, seed: u64) -> Plan {
+        Plan { subject: &Self, ..WholeCampaign.mutant_plan(mutant, seed) }
     }
 }

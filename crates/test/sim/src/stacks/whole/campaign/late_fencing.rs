@@ -4,7 +4,7 @@
 use sansio::observe::Node;
 
 use super::faults::SECOND;
-use crate::campaign::{Fault, Maker};
+use crate::campaign::{Fault, FaultGenerator};
 
 const FENCER: &str = "pacemaker-fenced";
 const COROSYNC: &str = "corosync";
@@ -14,7 +14,7 @@ pub(super) fn is_drawn(seed: u64) -> bool {
     seed % 23 == 13
 }
 
-pub(super) fn draw(maker: &mut Maker) {
+pub(super) fn draw(maker: &mut FaultGenerator) {
     let target = maker.node();
     let others: Vec<Node> = maker.nodes.iter().copied().filter(|node| *node != target).collect();
     let (lost, back, fenced) = (8 * SECOND, 12 * SECOND, 17 * SECOND);

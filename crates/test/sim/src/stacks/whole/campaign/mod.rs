@@ -14,27 +14,26 @@ mod routine;
 
 use sansio::Rng;
 use sansio::observe::{Node, Observation};
-use scenario::Picture;
+use scenario::ObservedState;
 use scenario::checkers::Settings;
 
-use crate::campaign::{AnyShape, Fault, Maker, Plan, RSC, Recovery, Runner, Subject};
+use crate::campaign::{AnyShape, Fault, FaultGenerator, Plan, RSC, Recovery, Runner, Subject};
 use crate::stacks::corosync::shape::Shape as CorosyncShape;
-use crate::stacks::corosync::{CLIENT, Corosync};
+use crate::stacks::corosync::{CLIENT, CorosyncStack};
 use crate::stacks::whole::cib_reporter::CibReporter;
 use crate::stacks::whole::{CONTROLLER, DAEMONS, Shape, WholeStack};
 use crate::{Stack, World};
 
 pub use crate::stacks::whole::generated::Generated;
-pub use failover::Failover;
+pub use failover::FailoverCampaign;
 pub use faults::ELECTION_AND_DC_STATES;
 use faults::SECOND;
-pub use ideal::IdealCluster;
-pub use remote::RemoteCluster;
+pub use ideal::IdealCampaign;
+pub use remote::RemoteCampaign;
 
 /// The `whole` campaign.
 #[derive(Clone, Copy, Debug)]
-#[deprecated = "later:Cluster=WholeCampaign"]
-pub struct Cluster;
+pub struct WholeCampaign;
 
 /// One seed in this many is run twice, to check determinism.
 const RERUN_PERIOD: u64 = 10;
@@ -60,7 +59,7 @@ fn shape(plan: &Plan) -> Shape {
 
 fn whole(plan: &Plan) -> WholeStack {
     let shape = shape(plan);
-    let ring = Corosync { shape: shape.corosync_shape() };
+    let ring = CorosyncStack { shape: shape.corosync_shape() };
     // The `state` checker is off, and `obstacle` compares the CIBs themselves.
     WholeStack {
         corosync: ring,
@@ -71,11 +70,11 @@ fn whole(plan: &Plan) -> WholeStack {
     }
 }
 
-fn plan(seed: u64, nodes: Option<u32>, draw: impl Fn(&mut Maker, &Shape)) -> Plan {
+fn plan(seed: u64, nodes: Option<u32>, draw: impl Fn(&mut FaultGenerator, &Shape)) -> Plan {
     let (nodes, mut rng) = size_and_rng(seed, nodes);
     let shape = Shape::draw(&mut rng, nodes);
     let length = rng.range(15, 45) * SECOND;
-    let mut maker = Maker {
+    let mut maker = FaultGenerator {
         nodes: (1..=nodes).map(Node).collect(),
         daemons: DAEMONS.iter().map(|spec| spec.name).filter(|name| *name != CLIENT).collect(),
         rng,
@@ -83,14 +82,23 @@ fn plan(seed: u64, nodes: Option<u32>, draw: impl Fn(&mut Maker, &Shape)) -> Pla
         length,
     };
     draw(&mut maker, &shape);
-    let Maker { mut faults, length, .. } = maker;
+    let FaultGenerator { mut faults, length, .. } = maker;
     faults.sort_by_key(|timed| timed.at);
     let (local_bound, heal_at) = (256, length + SECOND);
     let shape = AnyShape::default();
-    Plan { seed, nodes, subject: &Cluster, shape, local_bound, shadow: false, faults, heal_at }
+    Plan {
+        seed,
+        nodes,
+        subject: &WholeCampaign,
+        shape,
+        local_bound,
+        shadow: false,
+        faults,
+        heal_at,
+    }
 }
 
-impl Subject for Cluster {
+impl Subject for WholeCampaign {
     fn name(&self) -> &'static str {
         "whole"
     }
@@ -107,9 +115,9 @@ impl Subject for Cluster {
         plan(seed, nodes, |maker, shape| match maker.rng.chance(ROUTINE_SHARE) {
             _ if disks::is_drawn(seed) => disks::draw(maker),
             _ if late_fencing::is_drawn(seed) => late_fencing::draw(maker),
-            true => maker.make(faults::ROUTINE),
+            true => maker.generate(faults::ROUTINE),
             false if seed.is_multiple_of(SPARSE_PERIOD) => faults::add_sparse_faults(maker, shape),
-            false => maker.make(&faults::for_shape(shape)),
+            false => maker.generate(&faults::for_shape(shape)),
         })
     }
 
@@ -117,7 +125,7 @@ impl Subject for Cluster {
         format!("{:?}", shape(plan))
     }
 
-    fn lives_twice(&self, seed: u64) -> bool {
+    fn runs_twice(&self, seed: u64) -> bool {
         seed.is_multiple_of(RERUN_PERIOD)
     }
 
@@ -137,7 +145,7 @@ impl Subject for Cluster {
         &self,
         scenario: &scenario::Scenario,
         seed: u64,
-        keep: crate::Keep,
+        keep: crate::TraceRetention,
     ) -> Result<crate::Outcome, String> {
         crate::stacks::whole::run::run_scenario(scenario, seed, keep)
     }
@@ -146,22 +154,22 @@ impl Subject for Cluster {
         mutants::mutants()
     }
 
-    fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
+    fn mutant_plan(&self, mutant: &str, seed: u64) -> Plan {
         mutants::plan(mutant, seed)
     }
 }
 
-impl Recovery for Cluster {
+impl Recovery for WholeCampaign {
     fn settings(&self, plan: &Plan, settings: &mut Settings) {
         common_settings(settings, CorosyncShape::plain().token_ms, shape(plan).either);
         // The main resource is ordered after these.
-        settings.held_up = ["ping", "db"].map(str::to_owned).into();
+        settings.blocked_stops = ["ping", "db"].map(str::to_owned).into();
         let runs_without_quorum =
             matches!(shape(plan).option("no-quorum-policy"), Some("freeze" | "demote" | "ignore"));
         let is_maintenance = |fault: &Fault| matches!(fault, Fault::Order(_, order) if order.starts_with("maintenance"));
         if runs_without_quorum || plan.faults.iter().any(|timed| is_maintenance(&timed.fault)) {
             let why = "the configuration says that resources go on without quorum";
-            settings.off.insert("minority-stops", why.into());
+            settings.disabled.insert("minority-stops", why.into());
         }
     }
 
@@ -186,7 +194,13 @@ impl Recovery for Cluster {
         }
     }
 
-    fn obstacle(&self, plan: &Plan, world: &World, picture: &Picture, _: usize) -> Option<String> {
+    fn obstacle(
+        &self,
+        plan: &Plan,
+        world: &World,
+        picture: &ObservedState,
+        _: usize,
+    ) -> Option<String> {
         let at_rest = || shape(plan).expected_active(RSC, &world.nodes());
         membership_problem(world, picture)
             .or_else(|| misplaced_resource(picture, at_rest()))
@@ -211,11 +225,11 @@ fn common_settings(settings: &mut Settings, token_ms: u32, is_two_node: bool) {
         (settings.quorum, settings.may_split, settings.wait_for_all) = (0, true, true);
     }
     let why = "a CIB manager that was killed has no status, until the DC sends it one";
-    settings.off.insert("state", why.into());
+    settings.disabled.insert("state", why.into());
 }
 
 /// Why the nodes are not yet one cluster with a single idle DC.
-fn membership_problem(world: &World, picture: &Picture) -> Option<String> {
+fn membership_problem(world: &World, picture: &ObservedState) -> Option<String> {
     let nodes = world.nodes();
     for node in &nodes {
         let members = picture.members(*node).map_or(0, |members| members.len());
@@ -232,7 +246,7 @@ fn membership_problem(world: &World, picture: &Picture) -> Option<String> {
 }
 
 /// Describes an expected resource that is not active on exactly one node.
-fn misplaced_resource(picture: &Picture, at_rest: Vec<String>) -> Option<String> {
+fn misplaced_resource(picture: &ObservedState, at_rest: Vec<String>) -> Option<String> {
     let rsc = at_rest.into_iter().find(|rsc| picture.holders(rsc).len() != 1)?;
     Some(format!("{rsc} is active on {:?}", picture.holders(&rsc)))
 }

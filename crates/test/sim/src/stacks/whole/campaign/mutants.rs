@@ -6,11 +6,11 @@
 
 use super::faults::SECOND;
 use super::races;
-use crate::campaign::{Draw, Maker, Plan};
+use crate::campaign::{DrawFault, FaultGenerator, Plan};
 use crate::stacks::whole::{Part, Shape};
 
 /// A mutant, a predicate for the clusters in which it matters, and the faults that reveal it.
-type Hunt = (&'static str, fn(&Shape) -> bool, Draw);
+type Hunt = (&'static str, fn(&Shape) -> bool, DrawFault);
 
 const HUNTS: &[Hunt] = &[
     ("CTRL-23/remove", any, races::result_never_comes),
@@ -18,7 +18,7 @@ const HUNTS: &[Hunt] = &[
     ("CTRL-28/remove", any, races::fencers_die),
     ("CTRL-28/weaken", any, races::fencers_die),
     ("CTRL-29/weaken", any, races::fencers_die),
-    ("CTRL-30/remove", any, Maker::leave),
+    ("CTRL-30/remove", any, FaultGenerator::leave),
     ("CTRL-35/remove", needs_no_quorum, races::controllers_begin_apart),
     ("CTRL-39/remove", any, races::leaves_unprobed),
     ("CTRL-44/remove", migrates_and_freezes, races::split_in_a_move),
@@ -57,7 +57,7 @@ pub(super) fn mutants() -> Vec<&'static str> {
 pub(super) fn plan(mutant: &str, seed: u64) -> Plan {
     let hunt = HUNTS.iter().find(|(name, ..)| *name == mutant);
     let (_, fits, draw) = hunt.expect("only what has a ground is hunted");
-    let once = |maker: &mut Maker, _: &Shape| {
+    let once = |maker: &mut FaultGenerator, _: &Shape| {
         maker.length = 16 * SECOND;
         draw(maker, 5 * SECOND);
     };

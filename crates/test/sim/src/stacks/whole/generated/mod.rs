@@ -29,7 +29,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use crate::campaign::{
     AnyShape, Explanation, Failure, Plan, Run, Runner, SHRINK_RUNS, Subject, panic_text,
 };
-use crate::{Keep, Stack};
+use crate::{Stack, TraceRetention};
 use case::Case;
 use driver::Driver;
 
@@ -55,9 +55,12 @@ impl Generated {
 }
 
 /// Unless the whole trace is wanted, the run's lines are its steps, actions and fencings.
-fn run(case: &Case, keep: Keep) -> Run {
-    let mut driver =
-        Driver::new(case, &case.config, if keep == Keep::All { keep } else { Keep::Hash });
+fn run(case: &Case, keep: TraceRetention) -> Run {
+    let mut driver = Driver::new(
+        case,
+        &case.config,
+        if keep == TraceRetention::All { keep } else { TraceRetention::Hash },
+    );
     let fault = match catch_unwind(AssertUnwindSafe(|| driver.run(case))) {
         Ok(Ok(())) => None,
         Ok(Err(violation)) => {
@@ -70,7 +73,7 @@ fn run(case: &Case, keep: Keep) -> Run {
         fault,
         hash: world.trace().hash(),
         node_seconds: world.now() as f64 / 1e9 * case.config.nodes.len() as f64,
-        lines: if keep == Keep::All {
+        lines: if keep == TraceRetention::All {
             world.trace().lines().map(String::from).collect()
         } else {
             story
@@ -115,9 +118,10 @@ impl Subject for Generated {
         (*self == Self::Sweep).then(sweep::size)
     }
 
-    fn explain(&self, plan: &Plan, keep: Keep, shrinks: bool) -> Explanation {
+    fn explain(&self, plan: &Plan, keep: TraceRetention, shrinks: bool) -> Explanation {
         let mut case = self.case(plan);
-        let failure = |case: &Case| run(case, Keep::Hash).fault.map(|it| it.name().to_owned());
+        let failure =
+            |case: &Case| run(case, TraceRetention::Hash).fault.map(|it| it.name().to_owned());
         let mut hint = String::new();
         if let Ok(recipe) = std::env::var(RECIPE) {
             let Some(replayed) = shrink::replay(case, &recipe) else {
@@ -131,7 +135,7 @@ impl Subject for Generated {
             hint = format!("to repeat this case, set {RECIPE}={}\n", shrunk.recipe.join(","));
             case = shrunk.case;
         }
-        let second_hash = run(&case, Keep::Hash).hash;
+        let second_hash = run(&case, TraceRetention::Hash).hash;
         Explanation { run: run(&case, keep), second_hash, description: format!("{case}{hint}") }
     }
 
@@ -140,7 +144,7 @@ impl Subject for Generated {
         Box::new(stack::GeneratedStack::new(&case, &case.config))
     }
 
-    fn lives_twice(&self, seed: u64) -> bool {
+    fn runs_twice(&self, seed: u64) -> bool {
         seed.is_multiple_of(10)
     }
 
@@ -156,7 +160,7 @@ impl Subject for Generated {
             .collect()
     }
 
-    fn first_hunting_seed(&self, mutant: &str) -> u64 {
+    fn first_mutant_seed(&self, mutant: &str) -> u64 {
         let found = mutants::MUTANTS.iter().find(|(name, ..)| *name == mutant);
         found.map_or(1, |(.., seed)| *seed)
     }

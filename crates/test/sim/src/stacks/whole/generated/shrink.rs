@@ -5,7 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use super::case::{Case, Trigger};
 use super::config::{Fencing, Member, NodeKind, Options};
 use super::driver::Driver;
-use crate::Keep;
+use crate::TraceRetention;
 
 /// Applies simplification number `index`, or returns `None` if there are not that many.
 type Pass = fn(&mut Case, usize) -> Option<()>;
@@ -135,7 +135,7 @@ impl Shrunk {
     /// concern.
     fn focus(&mut self, fails: impl Fn(&Case) -> bool) {
         let case = self.case.clone();
-        let mut driver = Driver::new(&case, &case.config, Keep::Hash);
+        let mut driver = Driver::new(&case, &case.config, TraceRetention::Hash);
         let Ok(Err(violation)) = catch_unwind(AssertUnwindSafe(|| driver.run(&case))) else {
             return;
         };

@@ -17,10 +17,13 @@ use super::config::{Config, NodeKind, SECOND};
 use super::tap::{Process, Tap, Tapped};
 use super::xml;
 use crate::stacks::corosync::shape::Shape as CorosyncShape;
-use crate::stacks::corosync::{CLIENT, Corosync, DAEMON as COROSYNC};
+use crate::stacks::corosync::{CLIENT, CorosyncStack, DAEMON as COROSYNC};
 use crate::stacks::whole::remotes::is_remote;
 use crate::stacks::whole::{CONTROLLER, DAEMONS, REMOTED, REMOTED_SPEC, WholeStack, driven};
-use crate::{AgentCall, Boot, Coverage, DaemonSpec, Driven, Layout, Machine, RemoteNode, Stack};
+use crate::{
+    AgentCall, BootContext, ClusterLayout, Coverage, DaemonMachine, DaemonSpec, Machine,
+    RemoteNode, Stack,
+};
 
 pub(super) const BASED: &str = "pacemaker-based";
 pub(super) const FENCER: &str = "pacemaker-fenced";
@@ -36,7 +39,7 @@ pub(super) const SBD_TIMEOUT_MS: u64 = 5_000;
 /// The state that the driver shares with the stack inside the world.
 pub(super) struct Shared {
     pub events: VecDeque<(Process, Tapped)>,
-    pub ring: Corosync,
+    pub ring: CorosyncStack,
     pub corosync_only: BTreeSet<Node>,
 }
 
@@ -71,7 +74,7 @@ impl GeneratedStack {
         whole.shape.level = case.site.feature_set.unwrap_or(FeatureSet::DEFAULT);
         whole.shape.limits = vec![whole.shape.level; count + 1];
         let (events, corosync_only) = Default::default();
-        let shared = Shared { events, ring: Corosync { shape }, corosync_only };
+        let shared = Shared { events, ring: CorosyncStack { shape }, corosync_only };
         let (config, site) = (installed.clone(), case.site.clone());
         Self { whole, daemons, config, site, shared: Rc::new(RefCell::new(shared)) }
     }
@@ -80,14 +83,16 @@ impl GeneratedStack {
         has_sbd(&self.config, &self.site, node).then_some(SBD_TIMEOUT_MS)
     }
 
-    fn daemon(&self, name: &str, boot: &Boot<'_>) -> Box<dyn Machine> {
+    fn daemon(&self, name: &str, boot: &BootContext<'_>) -> Box<dyn Machine> {
         let sbd_timeout_ms = self.sbd_timeout_ms(boot.node);
         match name {
             COROSYNC => self.shared.borrow().ring.boot(0, boot),
             CLIENT => Box::<Client>::default(),
-            BASED => Box::new(Driven::new(self.whole.based(boot), None)),
+            BASED => Box::new(DaemonMachine::new(self.whole.based(boot), None)),
             FENCER => driven(WholeStack::fencer(boot, sbd_timeout_ms)),
-            CONTROLLER => Box::new(Driven::new(self.whole.controller(boot, sbd_timeout_ms), None)),
+            CONTROLLER => {
+                Box::new(DaemonMachine::new(self.whole.controller(boot, sbd_timeout_ms), None))
+            }
             ATTRD => {
                 let patterns = Arc::new(Regexes);
                 let config = attrd::Config { patterns, ..self.whole.attrd_config(boot) };
@@ -95,7 +100,7 @@ impl GeneratedStack {
             }
             REMOTED => {
                 let config = execd::Config { sbd_timeout_ms, ..WholeStack::executor_config(boot) };
-                Box::new(Driven::new(
+                Box::new(DaemonMachine::new(
                     Remoted::new(boot.now, execd::remoted::Config::new(config)),
                     None,
                 ))
@@ -159,7 +164,7 @@ impl Stack for GeneratedStack {
         (if stops_resources { 1_800 } else { 180 }) * SECOND
     }
 
-    fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
+    fn boot(&self, slot: usize, boot: &BootContext<'_>) -> Box<dyn Machine> {
         let daemon = self.daemons[slot].name;
         let process = Process { node: boot.node, daemon, epoch: boot.epoch };
         let is_upstream = daemon == CONTROLLER && self.site.has(Trait::UpstreamPeer(boot.node));
@@ -174,7 +179,7 @@ impl Stack for GeneratedStack {
         unreachable!("the tap gives every child process to the driver")
     }
 
-    fn first_files(&self, _: Node) -> Vec<(&'static str, &'static str, Vec<u8>)> {
+    fn initial_files(&self, _: Node) -> Vec<(&'static str, &'static str, Vec<u8>)> {
         let cib = format!(
             "<cib crm_feature_set='{}' validate-with='pacemaker-3.9' epoch='1' num_updates='0' \
              admin_epoch='0'>{}</cib>\n",
@@ -184,7 +189,12 @@ impl Stack for GeneratedStack {
         vec![(BASED, "cib.xml", cib.into_bytes())]
     }
 
-    fn configuration(&self, node: Node, layout: &Layout, number: u32) -> Result<Vec<u8>, String> {
+    fn configuration(
+        &self,
+        node: Node,
+        layout: &ClusterLayout,
+        number: u32,
+    ) -> Result<Vec<u8>, String> {
         if is_remote(node) {
             return Ok(execd::remoted::encode_sbd_timeout(self.sbd_timeout_ms(node)));
         }

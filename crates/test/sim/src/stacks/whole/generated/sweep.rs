@@ -13,7 +13,7 @@ use super::config::{
 };
 use super::driver::Driver;
 use super::stack::KILLABLE;
-use crate::Keep;
+use crate::TraceRetention;
 
 /// This node is stopped before the operation, so that it can join during it.
 const SPARE: Node = Node(5);
@@ -30,7 +30,7 @@ fn points() -> Vec<(usize, Step)> {
 fn count_points() -> Vec<(usize, Step)> {
     let mut points = Vec::new();
     for (operation, case) in operations().iter().enumerate() {
-        let mut driver = Driver::new(case, &case.config, Keep::Hash);
+        let mut driver = Driver::new(case, &case.config, TraceRetention::Hash);
         // An operation that fails by itself keeps the points of one action, which report that.
         let is_clean = driver.run(case).is_ok();
         let actions = driver.actions_before_step.last().filter(|_| is_clean);

@@ -13,7 +13,7 @@ use sansio::{NoJob, Now};
 use super::stack::{FENCER, Shared};
 use super::upstream_peer;
 use crate::stacks::whole::{CONTROLLER, codec};
-use crate::{Around, Machine};
+use crate::{Machine, MachineWrapper};
 
 /// One incarnation of a daemon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,7 +77,7 @@ impl Drop for Tap {
     }
 }
 
-impl Around for Tap {
+impl MachineWrapper for Tap {
     type Inner = dyn Machine;
 
     fn inner(&self) -> &Self::Inner {
@@ -88,7 +88,7 @@ impl Around for Tap {
         &mut *self.inner
     }
 
-    fn hears(&mut self, _: Now, input: Option<&Input<NoJob>>) {
+    fn before_input(&mut self, _: Now, input: Option<&Input<NoJob>>) {
         if let Some(Input::Frame { frame, .. }) = input
             && frame.channel == Channel::Request
             && self.process.daemon == FENCER
@@ -97,7 +97,7 @@ impl Around for Tap {
         }
     }
 
-    fn says(&mut self) -> Option<Output<&'static str>> {
+    fn next_output(&mut self) -> Option<Output<&'static str>> {
         if self.process.daemon == CONTROLLER && self.state != self.inner.state() {
             self.state = self.inner.state();
             self.report(Some(Tapped::ControllerState(self.state)));

@@ -1,7 +1,7 @@
 //! Plants a violation for each checker in the real stack. Most plants give the cluster another
 //! configuration than the one that the checkers expect.
 
-use crate::Keep;
+use crate::TraceRetention;
 use pcmk_types::ocf::{NOT_RUNNING, UNKNOWN_ERROR};
 use pcmk_types::score::INFINITY;
 use sansio::observe::Node;
@@ -47,7 +47,10 @@ const N1: Target = Target::Node(Node(1));
 
 /// The checker that fails the run.
 fn verdict(case: &Case, installed: &Config) -> Option<Checker> {
-    Driver::new(case, installed, Keep::Hash).run(case).err().map(|violation| violation.checker)
+    Driver::new(case, installed, TraceRetention::Hash)
+        .run(case)
+        .err()
+        .map(|violation| violation.checker)
 }
 
 fn assert_caught(checker: Checker, case: &Case, installed: &Config) {
@@ -188,8 +191,9 @@ fn a_failure_shrinks_to_what_it_needs() {
         .unwrap();
     let lie = Step(Trigger::Settled, Action::BreakFencingS(PowerMode::Lie, 60));
     case.steps.splice(..0, [lie, Step(Trigger::AfterMs(0), Action::Isolate(N1))]);
-    let fails =
-        |it: &Case| super::run(it, Keep::Hash).fault.is_some_and(|it| it.name() == "FencingResult");
+    let fails = |it: &Case| {
+        super::run(it, TraceRetention::Hash).fault.is_some_and(|it| it.name() == "FencingResult")
+    };
     assert!(fails(&case));
     let shrink::Shrunk { case: small, recipe } = shrink::shrink(case.clone(), 100, fails);
     assert_eq!(shrink::replay(case.clone(), &recipe.join(",")).as_ref(), Some(&small));
@@ -225,7 +229,7 @@ fn a_watchdog_fences_a_connected_remote_node_after_a_failed_stop() {
     set_property(&mut case.config, "stonith-watchdog-timeout", "10s");
     case.config.nodes.insert(far, NodeConfig::new(far, NodeKind::Remote { reconnect_s: 0 }));
     case.config.constraints.push(locate("b", far.0, 500));
-    let mut driver = Driver::new(&case, &case.config, Keep::Hash);
+    let mut driver = Driver::new(&case, &case.config, TraceRetention::Hash);
     assert!(driver.run(&case).is_ok());
     assert!(driver.story.iter().any(|it| it.ends_with("the fencing of n101 succeeded")));
 }

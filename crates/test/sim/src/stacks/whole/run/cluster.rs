@@ -11,7 +11,7 @@ use super::corosync::CorosyncConf;
 use super::stack::{CIB_MANAGER, ScenarioStack};
 use super::support::planted_resource;
 use crate::stacks::corosync::{CLIENT, DAEMON as COROSYNC};
-use crate::{Config, Keep, Outcome, Sim, World};
+use crate::{Config, Outcome, ScenarioWorld, TraceRetention, World};
 
 const SECOND_NS: u64 = 1_000_000_000;
 /// The world kills a daemon that has not stopped after a minute, which would hide a hung shutdown.
@@ -22,24 +22,28 @@ const JOIN_NS: u64 = 3 * SECOND_NS;
 const NEVER_NS: u64 = u64::MAX / 2;
 
 pub(super) struct ScenarioCluster {
-    sim: Sim,
+    sim: ScenarioWorld,
     settings: Settings,
     corosync: Rc<CorosyncConf>,
     writers: Rc<RefCell<NodeSet>>,
 }
 
 impl ScenarioCluster {
-    pub(super) fn new(scenario: &Scenario, seed: u64, keep: Keep) -> Result<Self, String> {
+    pub(super) fn new(
+        scenario: &Scenario,
+        seed: u64,
+        keep: TraceRetention,
+    ) -> Result<Self, String> {
         let stack = ScenarioStack::new(scenario)?;
         let (corosync, writers) = (Rc::clone(&stack.corosync), Rc::clone(&stack.writers));
         let resource = planted_resource(scenario).unwrap_or_default();
         let config = Config { keep, ..Config::new(seed, scenario.nodes, resource) };
-        let sim = Sim::new(World::new(config, Box::new(stack)));
+        let sim = ScenarioWorld::new(World::new(config, Box::new(stack)));
         Ok(Self { sim, settings: settings(scenario, &corosync), corosync, writers })
     }
 
     pub(super) fn judge(mut self, report: Report) -> Outcome {
-        self.settings.unable = self.sim.world().unable();
+        self.settings.unavailable = self.sim.world().unable();
         self.sim.judge(&self.settings, report)
     }
 
@@ -123,7 +127,7 @@ fn runs_a_daemon(world: &World, node: Node) -> bool {
 fn settings(scenario: &Scenario, corosync: &CorosyncConf) -> Settings {
     let mut settings = Settings::majority(scenario.nodes);
     settings.quorum = corosync.quorum();
-    settings.watched = true;
+    settings.separate_observers = true;
     settings.may_restart_lower = settings.votes.keys().copied().collect();
     // As in the lab, a planted violation must not be excused as part of a join.
     if !scenario.steps.iter().any(|step| matches!(step.kind, StepKind::Do(Action::Plant(..)))) {
@@ -132,7 +136,7 @@ fn settings(scenario: &Scenario, corosync: &CorosyncConf) -> Settings {
     if let Fencing::Off { because } = &scenario.fencing {
         settings = settings.without_fencing(because);
         // The majority cannot wait for a stop in a partition that it does not see.
-        settings.off.insert("single-active", because.clone());
+        settings.disabled.insert("single-active", because.clone());
     }
     settings
 }

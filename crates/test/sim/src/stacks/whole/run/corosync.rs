@@ -10,7 +10,7 @@ use sansio::edge::Output;
 use sansio::observe::Node;
 use scenario::{NodeSet, Scenario};
 
-use crate::{Around, Boot, Driven, Machine};
+use crate::{BootContext, DaemonMachine, Machine, MachineWrapper};
 
 const MULTICAST_GROUP: Ipv4Addr = Ipv4Addr::new(239, 255, 0, 1);
 
@@ -59,7 +59,7 @@ impl CorosyncConf {
 
     /// # Panics
     /// If the daemon refuses to start.
-    pub(super) fn boot(&self, boot: &Boot<'_>) -> Box<dyn Machine> {
+    pub(super) fn boot(&self, boot: &BootContext<'_>) -> Box<dyn Machine> {
         let setup = Setup {
             source: self.read(boot.node).expect("the steps start and reload validate the file"),
             stored_ring_id: (boot.read)(&membership::ring_id_file(boot.node)),
@@ -72,7 +72,7 @@ impl CorosyncConf {
         };
         let core = Membership::new(boot.now, setup)
             .unwrap_or_else(|why| panic!("corosync does not start on {}: {why}", boot.node));
-        Box::new(BroadcastAsMulticast(Driven::new(core, None)))
+        Box::new(BroadcastAsMulticast(DaemonMachine::new(core, None)))
     }
 
     fn text(&self) -> String {
@@ -132,10 +132,10 @@ fn address(node: Node) -> IpAddr {
 }
 
 /// The world has one subnet, in which a broadcast reaches the same nodes as a multicast.
-struct BroadcastAsMulticast(Driven<Membership>);
+struct BroadcastAsMulticast(DaemonMachine<Membership>);
 
-impl Around for BroadcastAsMulticast {
-    type Inner = Driven<Membership>;
+impl MachineWrapper for BroadcastAsMulticast {
+    type Inner = DaemonMachine<Membership>;
 
     fn inner(&self) -> &Self::Inner {
         &self.0
@@ -145,7 +145,7 @@ impl Around for BroadcastAsMulticast {
         &mut self.0
     }
 
-    fn says(&mut self) -> Option<Output<&'static str>> {
+    fn next_output(&mut self) -> Option<Output<&'static str>> {
         let mut output = self.0.poll_output()?;
         if let Output::Send { to, .. } = &mut output
             && to.ip() == Ipv4Addr::BROADCAST

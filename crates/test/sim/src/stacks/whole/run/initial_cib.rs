@@ -3,7 +3,7 @@
 use cib::Cib;
 use ha_xml::{Document, EditError, Form, NodeId};
 use pcmk_types::FeatureSet;
-use scenario::{Cloned, Fencing, Resource, Scenario};
+use scenario::{CloneResource, Fencing, Resource, Scenario};
 use schema::Version;
 
 /// The text of cib.xml, validated against the schema.
@@ -64,7 +64,7 @@ impl CibBuilder<'_> {
             let group = self.add(parent, "group", &[("id", id)])?;
             nested.extend(members.iter().map(|member| (group, member)));
         }
-        for Cloned { id, resource, promotable } in &scenario.clones {
+        for CloneResource { id, resource, promotable } in &scenario.clones {
             let clone = self.add(parent, "clone", &[("id", id)])?;
             let meta = [("promotable", &*promotable.to_string())];
             self.nvpairs(clone, "meta_attributes", &format!("{id}-meta"), &meta)?;
@@ -97,7 +97,8 @@ impl CibBuilder<'_> {
 
     /// The real `Stateful` agent sets a promotion score. The mock agent does not, so a rule does.
     fn promotion_scores(&mut self, parent: NodeId) -> Result<(), EditError> {
-        for Cloned { id, .. } in self.scenario.clones.iter().filter(|clone| clone.promotable) {
+        for CloneResource { id, .. } in self.scenario.clones.iter().filter(|clone| clone.promotable)
+        {
             let location = [("id", &*format!("{id}-score")), ("rsc", id)];
             let location = self.add(parent, "rsc_location", &location)?;
             let rule = self.add(location, "rule", &[("id", &format!("{id}-rule"))])?;

@@ -12,7 +12,7 @@ use super::initial_cib;
 use super::writer::CibWriter;
 use crate::stacks::corosync::{CLIENT, DAEMON as COROSYNC};
 use crate::stacks::whole::WholeStack;
-use crate::{AgentCall, Boot, Coverage, DaemonSpec, Layout, Machine, Stack};
+use crate::{AgentCall, BootContext, ClusterLayout, Coverage, DaemonSpec, Machine, Stack};
 
 pub(super) const CIB_MANAGER: &str = "pacemaker-based";
 const WRITER: &str = "cib-writer";
@@ -74,7 +74,7 @@ impl Stack for ScenarioStack {
         self.is_knet().then_some(1)
     }
 
-    fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
+    fn boot(&self, slot: usize, boot: &BootContext<'_>) -> Box<dyn Machine> {
         match self.daemons[slot].name {
             COROSYNC => self.corosync.boot(boot),
             CLIENT => self.whole.corosync.boot(1, boot),
@@ -91,15 +91,15 @@ impl Stack for ScenarioStack {
         self.whole.agent(spawn)
     }
 
-    fn seen_as(&self, node: Node, rsc: &str) -> String {
+    fn observed_name(&self, node: Node, rsc: &str) -> String {
         if self.cloned.iter().any(|id| id == rsc) { format!("{rsc}:{node}") } else { rsc.into() }
     }
 
-    fn first_files(&self, _: Node) -> Vec<(&'static str, &'static str, Vec<u8>)> {
+    fn initial_files(&self, _: Node) -> Vec<(&'static str, &'static str, Vec<u8>)> {
         self.cib.iter().map(|cib| (CIB_MANAGER, "cib.xml", cib.clone().into_bytes())).collect()
     }
 
-    fn configuration(&self, node: Node, _: &Layout, _: u32) -> Result<Vec<u8>, String> {
+    fn configuration(&self, node: Node, _: &ClusterLayout, _: u32) -> Result<Vec<u8>, String> {
         Ok(self.corosync.read(node)?.encode())
     }
 }

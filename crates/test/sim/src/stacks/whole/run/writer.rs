@@ -16,7 +16,7 @@ use sansio::observe::{Event, Node, Step};
 use sansio::{JobId, Mono, NoJob, Now};
 use scenario::NodeSet;
 
-use crate::{Boot, Machine};
+use crate::{BootContext, Machine};
 
 const INTERVAL: Duration = Duration::from_millis(400);
 const PROPERTY_PREFIX: &str = "writes-of-";
@@ -34,7 +34,7 @@ pub(super) struct CibWriter {
 }
 
 impl CibWriter {
-    pub(super) fn new(boot: &Boot<'_>, writers: Rc<RefCell<NodeSet>>) -> Self {
+    pub(super) fn new(boot: &BootContext<'_>, writers: Rc<RefCell<NodeSet>>) -> Self {
         let mut session = Session::new(crate::stacks::whole::codec(), "writer", &[], 1);
         session.start();
         Self {

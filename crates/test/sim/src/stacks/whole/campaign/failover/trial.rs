@@ -4,7 +4,7 @@ use sansio::edge::Link;
 use sansio::observe::Node;
 
 use crate::Weather;
-use crate::campaign::{Fault, Maker};
+use crate::campaign::{Fault, FaultGenerator};
 use crate::stacks::whole::campaign::faults::SECOND;
 
 pub(super) const TOKEN_MS: u32 = 1000;
@@ -60,7 +60,7 @@ impl Trial {
         SINGLE.get((seed % 13) as usize).copied().unwrap_or(Several)
     }
 
-    pub(super) fn draw(self, maker: &mut Maker) {
+    pub(super) fn draw(self, maker: &mut FaultGenerator) {
         let (node, at) = (maker.node(), maker.later(BEGIN_NS, 0, 1000));
         let others: Vec<Node> = maker.nodes.iter().copied().filter(|n| *n != node).collect();
         let end = maker.later(at, 100, 3000);
@@ -124,7 +124,7 @@ impl Trial {
     }
 }
 
-fn pause(maker: &mut Maker, node: Node, at: u64, (min_ms, max_ms): (u64, u64)) {
+fn pause(maker: &mut FaultGenerator, node: Node, at: u64, (min_ms, max_ms): (u64, u64)) {
     let end = maker.later(at, min_ms, max_ms);
     let (stop, resume) = match maker.rng.chance(500) {
         true => (Fault::Freeze(node), Fault::Thaw(node)),
@@ -134,7 +134,7 @@ fn pause(maker: &mut Maker, node: Node, at: u64, (min_ms, max_ms): (u64, u64)) {
     maker.add(end, resume);
 }
 
-fn refuse(maker: &mut Maker, node: Node, from: u64, until: u64) {
+fn refuse(maker: &mut FaultGenerator, node: Node, from: u64, until: u64) {
     for at in (from..until).step_by(100_000_000) {
         (0..2).for_each(|link| maker.add(at, Fault::Refusal(node, Link(link))));
     }

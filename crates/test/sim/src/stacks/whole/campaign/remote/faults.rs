@@ -4,13 +4,13 @@ use sansio::observe::Node;
 use scenario::PowerMode;
 
 use super::CONNECTED_NS;
-use crate::campaign::{Draw, Fault, HostFault, Maker};
+use crate::campaign::{DrawFault, Fault, FaultGenerator, HostFault};
 use crate::stacks::whole::campaign::faults::{self, HEALTHY_AGENT_NS, SECOND};
 use crate::stacks::whole::remotes::{container, service};
 use crate::stacks::whole::{CONTROLLER, REMOTED, Shape};
 
 /// Draws one fault, with its end, for a remote or guest node and a time.
-pub(super) type RemoteDraw = fn(&mut Maker, Node, u64);
+pub(super) type RemoteDraw = fn(&mut FaultGenerator, Node, u64);
 
 /// What administrators do to a healthy cluster.
 const ROUTINE: &[RemoteDraw] = &[attribute, leave, move_connection, host_in_standby, standby];
@@ -34,7 +34,7 @@ const FAILURES: &[RemoteDraw] = &[
 ];
 
 /// Draws the faults of one seed.
-pub(super) fn draw(maker: &mut Maker, shape: &Shape, remotes: &[Node]) {
+pub(super) fn draw(maker: &mut FaultGenerator, shape: &Shape, remotes: &[Node]) {
     let all = [ROUTINE, FAILURES].concat();
     match maker.rng.below(10) {
         0 => spaced(maker, remotes, ROUTINE, &[]),
@@ -42,7 +42,7 @@ pub(super) fn draw(maker: &mut Maker, shape: &Shape, remotes: &[Node]) {
         4..=6 => spaced(maker, remotes, &all, &faults::for_shape(shape)),
         _ => {
             if maker.rng.chance(600) {
-                maker.make(&faults::for_shape(shape));
+                maker.generate(&faults::for_shape(shape));
             }
             dense(maker, remotes, &all);
         }
@@ -52,7 +52,7 @@ pub(super) fn draw(maker: &mut Maker, shape: &Shape, remotes: &[Node]) {
 
 /// Two rounds of faults, with time to recover. A second fault often strikes while the cluster
 /// reacts to the first.
-fn spaced(maker: &mut Maker, remotes: &[Node], own: &[RemoteDraw], cluster: &[Draw]) {
+fn spaced(maker: &mut FaultGenerator, remotes: &[Node], own: &[RemoteDraw], cluster: &[DrawFault]) {
     maker.length = 80 * SECOND;
     for at in [CONNECTED_NS, 45 * SECOND] {
         let at = maker.later(at, 0, 3_000);
@@ -71,7 +71,7 @@ fn spaced(maker: &mut Maker, remotes: &[Node], own: &[RemoteDraw], cluster: &[Dr
 }
 
 /// One fault after the other, of a few kinds, from the start of the cluster on.
-fn dense(maker: &mut Maker, remotes: &[Node], all: &[RemoteDraw]) {
+fn dense(maker: &mut FaultGenerator, remotes: &[Node], all: &[RemoteDraw]) {
     let kinds: Vec<RemoteDraw> = (0..4).filter_map(|_| maker.rng.pick(all).copied()).collect();
     let mut at = maker.rng.below(CONNECTED_NS);
     let end = maker.length;
@@ -82,7 +82,7 @@ fn dense(maker: &mut Maker, remotes: &[Node], all: &[RemoteDraw]) {
     }
 }
 
-fn draw_one(maker: &mut Maker, remote: Node, kinds: &[RemoteDraw], at: u64) {
+fn draw_one(maker: &mut FaultGenerator, remote: Node, kinds: &[RemoteDraw], at: u64) {
     if let Some(draw) = maker.rng.pick(kinds).copied() {
         draw(maker, remote, at);
     }
@@ -90,7 +90,7 @@ fn draw_one(maker: &mut Maker, remote: Node, kinds: &[RemoteDraw], at: u64) {
 
 /// Adds the remote nodes to partitions that were drawn for the cluster nodes. A remote node may be
 /// reachable from no side, from one, or from several that cannot reach each other.
-fn place_in_partitions(maker: &mut Maker, remotes: &[Node]) {
+fn place_in_partitions(maker: &mut FaultGenerator, remotes: &[Node]) {
     for timed in &mut maker.faults {
         let Fault::Cut(sides) = &mut timed.fault else { continue };
         for side in sides {
@@ -100,14 +100,20 @@ fn place_in_partitions(maker: &mut Maker, remotes: &[Node]) {
 }
 
 /// The end of a fault, which may or may not outlast the monitor of a connection.
-fn end_of(maker: &mut Maker, at: u64) -> u64 {
+fn end_of(maker: &mut FaultGenerator, at: u64) -> u64 {
     let max_ms = maker.rng.pick(&[3_000, 15_000, 45_000]).copied().unwrap_or(3_000);
     maker.later(at, 50, max_ms)
 }
 
 /// A fault and its end. Half of the time the resources of the remote node are moving, so that the
 /// fault meets actions in flight.
-fn add_with_repair(maker: &mut Maker, remote: Node, at: u64, faults: Vec<Fault>, ends: Vec<Fault>) {
+fn add_with_repair(
+    maker: &mut FaultGenerator,
+    remote: Node,
+    at: u64,
+    faults: Vec<Fault>,
+    ends: Vec<Fault>,
+) {
     let mut at = at;
     if maker.rng.chance(500) {
         maker.add(at, Fault::Agents([0; 4], SECOND));
@@ -122,32 +128,32 @@ fn add_with_repair(maker: &mut Maker, remote: Node, at: u64, faults: Vec<Fault>,
     ends.into_iter().for_each(|fault| maker.add(end, fault));
 }
 
-pub(super) fn kill(maker: &mut Maker, remote: Node, at: u64) {
+pub(super) fn kill(maker: &mut FaultGenerator, remote: Node, at: u64) {
     add_with_repair(maker, remote, at, vec![Fault::Kill(remote)], vec![Fault::Boot(remote)]);
 }
 
 /// The node is back before the monitor of its connection can time out.
-pub(super) fn reboot(maker: &mut Maker, remote: Node, at: u64) {
+pub(super) fn reboot(maker: &mut FaultGenerator, remote: Node, at: u64) {
     maker.add(at, Fault::Kill(remote));
     let back = maker.later(at, 10, 1_000);
     maker.add(back, Fault::Boot(remote));
 }
 
-fn freeze(maker: &mut Maker, remote: Node, at: u64) {
+fn freeze(maker: &mut FaultGenerator, remote: Node, at: u64) {
     add_with_repair(maker, remote, at, vec![Fault::Freeze(remote)], vec![Fault::Thaw(remote)]);
 }
 
-fn kill_remoted(maker: &mut Maker, remote: Node, at: u64) {
+fn kill_remoted(maker: &mut FaultGenerator, remote: Node, at: u64) {
     add_with_repair(maker, remote, at, vec![Fault::KillDaemon(remote, REMOTED)], Vec::new());
 }
 
-fn pause_remoted(maker: &mut Maker, remote: Node, at: u64) {
+fn pause_remoted(maker: &mut FaultGenerator, remote: Node, at: u64) {
     let (pause, resume) = (Fault::Pause(remote, REMOTED), Fault::Resume(remote, REMOTED));
     add_with_repair(maker, remote, at, vec![pause], vec![resume]);
 }
 
 /// Cuts the remote node off from all cluster nodes, in one direction or both.
-fn cut_off(maker: &mut Maker, remote: Node, at: u64) {
+fn cut_off(maker: &mut FaultGenerator, remote: Node, at: u64) {
     let directions = maker.rng.pick(&[0..2, 0..2, 0..1, 1..2]).cloned().unwrap_or(0..2);
     let cuts = maker.nodes.iter().flat_map(|node| {
         [Fault::OneWay(*node, remote), Fault::OneWay(remote, *node)][directions.clone()].to_vec()
@@ -157,13 +163,13 @@ fn cut_off(maker: &mut Maker, remote: Node, at: u64) {
 }
 
 /// Another cluster node can take the connection over, and the old host's data arrives late.
-fn cut_from_host(maker: &mut Maker, remote: Node, at: u64) {
+fn cut_from_host(maker: &mut FaultGenerator, remote: Node, at: u64) {
     let cut = Fault::OnHost(remote, HostFault::CutFromRemote);
     add_with_repair(maker, remote, at, vec![cut], vec![Fault::HealNetwork]);
 }
 
 /// The node is lost while its power switch does not work.
-fn switch_fails(maker: &mut Maker, remote: Node, at: u64) {
+fn switch_fails(maker: &mut FaultGenerator, remote: Node, at: u64) {
     let mode = if maker.rng.chance(500) { PowerMode::Fail } else { PowerMode::Hang };
     maker.add(at, Fault::Switch(remote, mode));
     if maker.rng.chance(500) {
@@ -177,7 +183,7 @@ fn switch_fails(maker: &mut Maker, remote: Node, at: u64) {
 
 /// The host is known only when the fault strikes, so the repair is applied to all cluster nodes.
 fn on_host(
-    maker: &mut Maker,
+    maker: &mut FaultGenerator,
     remote: Node,
     at: u64,
     fault: HostFault,
@@ -187,54 +193,54 @@ fn on_host(
     add_with_repair(maker, remote, at, vec![Fault::OnHost(remote, fault)], ends);
 }
 
-fn host_killed(maker: &mut Maker, remote: Node, at: u64) {
+fn host_killed(maker: &mut FaultGenerator, remote: Node, at: u64) {
     on_host(maker, remote, at, HostFault::Kill, Fault::Boot);
 }
 
-fn host_frozen(maker: &mut Maker, remote: Node, at: u64) {
+fn host_frozen(maker: &mut FaultGenerator, remote: Node, at: u64) {
     on_host(maker, remote, at, HostFault::Freeze, Fault::Thaw);
 }
 
-fn host_leaves(maker: &mut Maker, remote: Node, at: u64) {
+fn host_leaves(maker: &mut FaultGenerator, remote: Node, at: u64) {
     on_host(maker, remote, at, HostFault::Stop, Fault::Start);
 }
 
 /// The host loses the other cluster nodes, and both sides still reach the remote node.
-fn host_cut_off(maker: &mut Maker, remote: Node, at: u64) {
+fn host_cut_off(maker: &mut FaultGenerator, remote: Node, at: u64) {
     let cut = Fault::OnHost(remote, HostFault::CutFromCluster);
     add_with_repair(maker, remote, at, vec![cut], vec![Fault::HealNetwork]);
 }
 
-fn host_daemon(maker: &mut Maker) -> &'static str {
+fn host_daemon(maker: &mut FaultGenerator) -> &'static str {
     let any = maker.rng.pick(&maker.daemons).copied().unwrap_or(CONTROLLER);
     if maker.rng.chance(600) { CONTROLLER } else { any }
 }
 
-fn host_loses_daemon(maker: &mut Maker, remote: Node, at: u64) {
+fn host_loses_daemon(maker: &mut FaultGenerator, remote: Node, at: u64) {
     let kill = Fault::OnHost(remote, HostFault::KillDaemon(host_daemon(maker)));
     add_with_repair(maker, remote, at, vec![kill], Vec::new());
 }
 
-fn host_pauses_daemon(maker: &mut Maker, remote: Node, at: u64) {
+fn host_pauses_daemon(maker: &mut FaultGenerator, remote: Node, at: u64) {
     let daemon = host_daemon(maker);
     on_host(maker, remote, at, HostFault::Pause(daemon), |node| Fault::Resume(node, daemon));
 }
 
 /// `pacemaker-remoted` is stopped cleanly, and started again.
-pub(super) fn leave(maker: &mut Maker, remote: Node, at: u64) {
+pub(super) fn leave(maker: &mut FaultGenerator, remote: Node, at: u64) {
     maker.add(at, Fault::Stop(remote));
     let end = end_of(maker, at);
     maker.add(end, Fault::Start(remote));
 }
 
 /// Bans the connection from its host. That of a guest node moves only with its container.
-fn move_connection(maker: &mut Maker, remote: Node, at: u64) {
+fn move_connection(maker: &mut FaultGenerator, remote: Node, at: u64) {
     let rsc = container(remote).unwrap_or_else(|| remote.to_string());
     maker.add(at, Fault::OnHost(remote, HostFault::Order(format!("move {rsc}"))));
 }
 
 /// The host goes into standby, so that its connections and containers move with all else.
-fn host_in_standby(maker: &mut Maker, remote: Node, at: u64) {
+fn host_in_standby(maker: &mut FaultGenerator, remote: Node, at: u64) {
     maker.add(at, Fault::OnHost(remote, HostFault::Order("standby on".into())));
     let end = maker.later(at, 1_000, 15_000);
     for node in maker.nodes.clone() {
@@ -243,20 +249,20 @@ fn host_in_standby(maker: &mut Maker, remote: Node, at: u64) {
 }
 
 /// The administrator of the remote node changes the CIB through the proxy.
-fn standby(maker: &mut Maker, remote: Node, at: u64) {
+fn standby(maker: &mut FaultGenerator, remote: Node, at: u64) {
     maker.add(at, Fault::Order(remote, "standby on".into()));
     let end = maker.later(at, 1_000, 15_000);
     maker.add(end, Fault::Order(remote, "standby off".into()));
 }
 
 /// The administrator of the remote node sets a transient attribute through the proxy.
-fn attribute(maker: &mut Maker, remote: Node, at: u64) {
+fn attribute(maker: &mut FaultGenerator, remote: Node, at: u64) {
     let value = maker.rng.below(100);
     maker.add(at, Fault::Order(remote, format!("attribute {value}")));
 }
 
 /// The host clears its history of the connection, the container or the remote node's resource.
-fn refresh(maker: &mut Maker, remote: Node, at: u64) {
+fn refresh(maker: &mut FaultGenerator, remote: Node, at: u64) {
     let choices = [Some(remote.to_string()), container(remote), Some(service(remote))];
     let choices: Vec<String> = choices.into_iter().flatten().collect();
     let rsc = maker.rng.pick(&choices).cloned().unwrap_or_default();

@@ -1,5 +1,5 @@
 //! Random faults on clusters with remote and guest nodes. The cluster nodes, their configuration
-//! and their faults are those of [`Cluster`].
+//! and their faults are those of [`WholeCampaign`].
 
 mod faults;
 mod mutants;
@@ -7,11 +7,11 @@ mod races;
 
 use sansio::Rng;
 use sansio::observe::{Node, Observation};
-use scenario::Picture;
+use scenario::ObservedState;
 use scenario::checkers::Settings;
 
 use super::faults::SECOND;
-use super::{Cluster, dc, misplaced_resource, routine};
+use super::{WholeCampaign, dc, misplaced_resource, routine};
 use crate::campaign::{Plan, RSC, Recovery, Runner, Subject};
 use crate::stacks::corosync::CLIENT;
 use crate::stacks::whole::WholeStack;
@@ -20,8 +20,7 @@ use crate::{Stack, World};
 
 /// The `remote` campaign: Corosync and Pacemaker with remote and guest nodes.
 #[derive(Clone, Copy, Debug)]
-#[deprecated = "later:RemoteCluster=RemoteCampaign"]
-pub struct RemoteCluster;
+pub struct RemoteCampaign;
 
 /// By this time the cluster has connected to its remote nodes. One that leaves earlier is fenced,
 /// because the cluster has never seen it.
@@ -31,7 +30,7 @@ fn remotes(seed: u64) -> Remotes {
     Remotes::draw(&mut Rng::new(seed).fork(3121))
 }
 
-impl Subject for RemoteCluster {
+impl Subject for RemoteCampaign {
     fn name(&self) -> &'static str {
         "remote"
     }
@@ -47,7 +46,7 @@ impl Subject for RemoteCluster {
             maker.length = 60 * SECOND;
             draw(maker, remote, CONNECTED_NS);
         });
-        Plan { subject: &RemoteCluster, ..plan }
+        Plan { subject: &RemoteCampaign, ..plan }
     }
 
     fn runner(&self) -> Runner<'_> {
@@ -55,11 +54,11 @@ impl Subject for RemoteCluster {
     }
 
     fn shape(&self, plan: &Plan) -> String {
-        format!("{}, {:?}", Cluster.shape(plan), remotes(plan.seed))
+        format!("{}, {:?}", WholeCampaign.shape(plan), remotes(plan.seed))
     }
 
-    fn lives_twice(&self, seed: u64) -> bool {
-        Cluster.lives_twice(seed)
+    fn runs_twice(&self, seed: u64) -> bool {
+        WholeCampaign.runs_twice(seed)
     }
 
     fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
@@ -74,16 +73,16 @@ impl Subject for RemoteCluster {
         mutants::mutants()
     }
 
-    fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
+    fn mutant_plan(&self, mutant: &str, seed: u64) -> Plan {
         let remote = remotes(seed).nodes()[0];
         let plan = super::plan(seed, None, |maker, _| mutants::draw(maker, mutant, remote));
-        Plan { subject: &RemoteCluster, ..plan }
+        Plan { subject: &RemoteCampaign, ..plan }
     }
 }
 
-impl Recovery for RemoteCluster {
+impl Recovery for RemoteCampaign {
     fn settings(&self, plan: &Plan, settings: &mut Settings) {
-        Cluster.settings(plan, settings);
+        WholeCampaign.settings(plan, settings);
         let guest = |node| Some((remotes::container(node)?, node));
         settings.containers = remotes(plan.seed).nodes().into_iter().filter_map(guest).collect();
     }
@@ -94,7 +93,7 @@ impl Recovery for RemoteCluster {
     }
 
     fn converge_ns(&self, plan: &Plan) -> u64 {
-        Cluster.converge_ns(plan)
+        WholeCampaign.converge_ns(plan)
     }
 
     fn heal(&self, world: &mut World) {
@@ -111,7 +110,7 @@ impl Recovery for RemoteCluster {
         &self,
         plan: &Plan,
         world: &World,
-        picture: &Picture,
+        picture: &ObservedState,
         healed: usize,
     ) -> Option<String> {
         let nodes = remotes(plan.seed).nodes();
@@ -120,7 +119,7 @@ impl Recovery for RemoteCluster {
             all.extend(nodes.iter().copied().filter_map(remotes::container));
             all
         };
-        Cluster
+        WholeCampaign
             .obstacle(plan, world, picture, healed)
             .or_else(|| nodes.iter().find_map(|node| remote_node_problem(world, picture, *node)))
             .or_else(|| misplaced_resource(picture, at_rest()))
@@ -128,7 +127,7 @@ impl Recovery for RemoteCluster {
 }
 
 /// What keeps a remote or guest node from having one connection and running its resource.
-fn remote_node_problem(world: &World, picture: &Picture, node: Node) -> Option<String> {
+fn remote_node_problem(world: &World, picture: &ObservedState, node: Node) -> Option<String> {
     let hosts = world.connected_to(node);
     if hosts.len() != 1 {
         return Some(format!("{node} has connections from {hosts:?}"));

@@ -7,7 +7,7 @@ use sansio::observe::Node;
 
 use super::faults::{self, RemoteDraw};
 use super::{CONNECTED_NS, races};
-use crate::campaign::{Fault, Maker};
+use crate::campaign::{Fault, FaultGenerator};
 use crate::stacks::whole::campaign::faults::SECOND;
 
 const HUNTS: &[(&str, RemoteDraw)] = &[
@@ -20,7 +20,7 @@ const HUNTS: &[(&str, RemoteDraw)] = &[
 
 /// The remote node stops while the agents are slow, so that its resources need more time than the
 /// controller has for acknowledging the shutdown.
-fn leave_slowly(maker: &mut Maker, remote: Node, at: u64) {
+fn leave_slowly(maker: &mut FaultGenerator, remote: Node, at: u64) {
     maker.add(at, Fault::Agents([0; 4], 15 * SECOND));
     maker.add(at, Fault::Stop(remote));
 }
@@ -30,7 +30,7 @@ pub(super) fn mutants() -> Vec<&'static str> {
 }
 
 /// The faults for one mutant, on a cluster that has connected to `remote`.
-pub(super) fn draw(maker: &mut Maker, mutant: &str, remote: Node) {
+pub(super) fn draw(maker: &mut FaultGenerator, mutant: &str, remote: Node) {
     let (_, draw) = HUNTS.iter().find(|(name, _)| *name == mutant).expect("the mutant is hunted");
     maker.length = 60 * SECOND;
     draw(maker, remote, CONNECTED_NS);

@@ -3,7 +3,7 @@
 use sansio::observe::Node;
 
 use super::faults::RemoteDraw;
-use crate::campaign::{Fault, HostFault, Loss, Maker};
+use crate::campaign::{CrashKind, Fault, FaultGenerator, HostFault};
 use crate::stacks::whole::CONTROLLER;
 use crate::stacks::whole::campaign::faults::{HEALTHY_AGENT_NS, SECOND};
 use crate::stacks::whole::remotes::service;
@@ -18,14 +18,14 @@ pub(super) fn is_drawn(seed: u64) -> bool {
     seed % PERIOD == 5
 }
 
-fn on_cluster_nodes(maker: &mut Maker, at: u64, fault: impl Fn(Node) -> Fault) {
+fn on_cluster_nodes(maker: &mut FaultGenerator, at: u64, fault: impl Fn(Node) -> Fault) {
     for node in maker.nodes.clone() {
         maker.add(at, fault(node));
     }
 }
 
 /// The node must be fenced a second time, after it has returned from the first.
-fn cut_off_twice(maker: &mut Maker, remote: Node, at: u64) {
+fn cut_off_twice(maker: &mut FaultGenerator, remote: Node, at: u64) {
     maker.add(at, Fault::Kill(remote));
     maker.add(at + SECOND, Fault::Boot(remote));
     let again = at + 60 * SECOND;
@@ -34,7 +34,7 @@ fn cut_off_twice(maker: &mut Maker, remote: Node, at: u64) {
 }
 
 /// No monitor notices the reboot, so only the probes after the reconnect show that nothing runs.
-fn reboots_with_its_host(maker: &mut Maker, remote: Node, at: u64) {
+fn reboots_with_its_host(maker: &mut FaultGenerator, remote: Node, at: u64) {
     maker.add(at, Fault::OnHost(remote, HostFault::Kill));
     maker.add(at + 1, Fault::Kill(remote));
     let back = maker.later(at, 10, 1_000);
@@ -43,7 +43,7 @@ fn reboots_with_its_host(maker: &mut Maker, remote: Node, at: u64) {
 
 /// The second host is lost after its start has erased the node's history, and before the probes
 /// have restored it. Meanwhile the node's resource is banned from it.
-fn host_lost_before_probes(maker: &mut Maker, remote: Node, at: u64) {
+fn host_lost_before_probes(maker: &mut FaultGenerator, remote: Node, at: u64) {
     maker.add(at, Fault::Agents([0; 4], 5 * SECOND));
     maker.add(at, Fault::OnHost(remote, HostFault::Kill));
     let second = maker.later(at, 3_000, 12_000);
@@ -56,7 +56,7 @@ fn host_lost_before_probes(maker: &mut Maker, remote: Node, at: u64) {
 /// The host executes a start on the node while its CIB manager is paused. It is then lost, and so
 /// is the DC's controller, which alone knew of that start. The resource is then banned from the
 /// node, which is unreachable for a while.
-pub(super) fn start_goes_unrecorded(maker: &mut Maker, remote: Node, at: u64) {
+pub(super) fn start_goes_unrecorded(maker: &mut FaultGenerator, remote: Node, at: u64) {
     if maker.rng.chance(500) {
         maker.add(at, Fault::OnHost(remote, HostFault::Order(format!("move {remote}"))));
     }
@@ -69,7 +69,7 @@ pub(super) fn start_goes_unrecorded(maker: &mut Maker, remote: Node, at: u64) {
     maker.add(pause, Fault::OnHost(remote, HostFault::Pause("pacemaker-based")));
     let lost = returns + 3 * SECOND;
     maker.add(lost, Fault::Agents([0; 4], HEALTHY_AGENT_NS));
-    maker.add(lost, Fault::LoseIn(CONTROLLER, "S_TRANSITION_ENGINE", Loss::Process));
+    maker.add(lost, Fault::LoseIn(CONTROLLER, "S_TRANSITION_ENGINE", CrashKind::Process));
     maker.add(lost, Fault::OnHost(remote, HostFault::Kill));
     ban_from(maker, remote, lost + SECOND / 2);
     on_cluster_nodes(maker, lost, |node| Fault::OneWay(node, remote));
@@ -77,7 +77,7 @@ pub(super) fn start_goes_unrecorded(maker: &mut Maker, remote: Node, at: u64) {
 }
 
 /// Each cluster node's administrator tries, because some of them may be down.
-fn ban_from(maker: &mut Maker, remote: Node, at: u64) {
+fn ban_from(maker: &mut FaultGenerator, remote: Node, at: u64) {
     let order = format!("ban {} {remote}", service(remote));
     on_cluster_nodes(maker, at, |node| Fault::Order(node, order.clone()));
 }

@@ -24,7 +24,7 @@ use super::service::{Call, InstanceId};
 use super::stack::{GeneratedStack, Shared};
 use super::tap::{Process, Tapped};
 use super::truth::Truth;
-use crate::{Keep, World};
+use crate::{TraceRetention, World};
 
 /// The time that a tool needs for an edit.
 const EDIT_NS: u64 = 100 * MILLI;
@@ -106,7 +106,7 @@ enum Work {
 impl Driver {
     /// The cluster gets `installed`, which differs from the case's configuration only in tests
     /// of the checkers.
-    pub(super) fn new(case: &Case, installed: &Config, keep: Keep) -> Self {
+    pub(super) fn new(case: &Case, installed: &Config, keep: TraceRetention) -> Self {
         let stack = GeneratedStack::new(case, installed);
         let shared = Rc::clone(&stack.shared);
         let added = case.steps.iter().filter_map(|step| match step.1 {

@@ -41,7 +41,7 @@ impl Driver {
             Software::Nothing | Software::Corosync => self.world.stop(node),
             Software::Everything => {
                 self.shared.borrow_mut().corosync_only.remove(&node);
-                self.world.start_in_order(node);
+                self.world.start_after_stop(node);
             }
         }
     }
