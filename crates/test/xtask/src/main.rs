@@ -103,7 +103,7 @@ const COMMANDS: &[Command] = &[
     },
     Command {
         name: "dist",
-        arguments: "[--debug | --check] [--layout debian|rhel] DIR",
+        arguments: "[--debug | --check] [--layout NAME] DIR",
         help: "Build the installation tree in DIR, or check an existing tree",
         run: dist::run,
     },

@@ -107,7 +107,7 @@ fn run_queries(lab: &Lab, tool: &str) -> String {
 #[test]
 fn full_units_are_as_under_the_reference() {
     let client = Subprocess::new(|execd| {
-        print_transcript(execd, &Path::new(lab::NODE_SHARE).join("units.talk"))
+        print_transcript(execd, &Path::new(lab::NODE_SHARE).join("units.talk"));
     });
     require(Kind::Full);
     let _machine = lab::layout::MachineLock::acquire().unwrap();
@@ -137,7 +137,7 @@ fn full_units_are_as_under_the_reference() {
 fn full_units_pass_two_hundred_simultaneous_monitors() {
     const COUNT: usize = 200;
     let client = Subprocess::new(|execd| {
-        print_transcript(execd, &Path::new(lab::NODE_SHARE).join("many.talk"))
+        print_transcript(execd, &Path::new(lab::NODE_SHARE).join("many.talk"));
     });
     require(Kind::Full);
     let _machine = lab::layout::MachineLock::acquire().unwrap();
@@ -164,7 +164,7 @@ fn full_units_pass_two_hundred_simultaneous_monitors() {
 #[test]
 fn full_unit_whose_process_survives_its_stop_is_not_stopped() {
     let client = Subprocess::new(|execd| {
-        print_transcript(execd, &Path::new(lab::NODE_SHARE).join("stubborn.talk"))
+        print_transcript(execd, &Path::new(lab::NODE_SHARE).join("stubborn.talk"));
     });
     require(Kind::Full);
     let _machine = lab::layout::MachineLock::acquire().unwrap();

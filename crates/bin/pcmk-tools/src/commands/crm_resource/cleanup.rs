@@ -85,7 +85,7 @@ impl<'a> Cleaner<'a> {
         while controller.pending_replies > 0 {
             match controller.wait_for_reply(deadline) {
                 Ok(()) if controller.pending_replies == 0 => {
-                    self.output.info("... got reply (done)")
+                    self.output.info("... got reply (done)");
                 }
                 Ok(()) => self.output.info("... got reply"),
                 Err(ExitCode::TIMEOUT) => {

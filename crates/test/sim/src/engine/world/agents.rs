@@ -156,7 +156,7 @@ impl World {
         };
         match verb {
             ResourceAction::Promote => {
-                self.observe(node, Event::Start { rsc: promoted(rsc), step })
+                self.observe(node, Event::Start { rsc: promoted(rsc), step });
             }
             ResourceAction::Demote => self.observe(node, Event::Stop { rsc: promoted(rsc), step }),
             ResourceAction::Start => {
@@ -208,9 +208,7 @@ impl World {
         let ok = planned == 0;
         let code = match verb {
             ResourceAction::Start => {
-                if ok || takes_effect_anyway {
-                    state.active.insert(rsc.to_string());
-                }
+                state.active.extend((ok || takes_effect_anyway).then(|| rsc.to_string()));
                 if !ok && takes_effect_anyway {
                     state.running_unreported.insert(rsc.to_string());
                 }
