@@ -1,4 +1,4 @@
-//! Executes the steps of scenario files in a world. A stack wraps [`Sim`] to add the steps that
+//! Executes the steps of scenario files in a world. A stack wraps [`ScenarioWorld`] to add the steps that
 //! only it supports.
 
 use std::collections::BTreeSet;

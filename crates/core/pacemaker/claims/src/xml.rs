@@ -45,7 +45,7 @@ pub fn write(text: &mut XmlBuilder, element: NodeId, rsc: &str, claim: &Claim) {
     }
 }
 
-/// Reads what [`write`] wrote. A state that this release does not know counts as unfinished.
+/// Reads what [`write()`] wrote. A state that this release does not know counts as unfinished.
 pub fn read(element: NodeRef<'_>) -> Option<(String, Claim)> {
     let data = DataElement::new(element);
     let (class, name) = data.owned_attr("class").zip(data.owned_attr("type"))?;

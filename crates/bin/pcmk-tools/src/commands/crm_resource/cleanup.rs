@@ -232,7 +232,7 @@ impl<'a> Cleaner<'a> {
     }
 
     /// Has the attribute manager clear fail counts. `None` selects all nodes or all resources.
-    /// `--operation` and `--interval` apply only to [`Scope::FailureFilter`].
+    /// `--operation` and `--interval` apply only to [`Scope::Failures`].
     fn clear_fail_counts(
         &self,
         node: Option<NodeIdx>,

@@ -41,7 +41,7 @@ pub struct Shape {
     /// How long a fencer waits for its first configuration.
     pub reads_ms: u64,
     /// The timeout of the nodes' watchdogs. They always fire, and do so within
-    /// [`WATCHDOG_TIMEOUT_MS`].
+    /// `WATCHDOG_TIMEOUT_MS`.
     pub watchdog_ms: u64,
     /// The node that has no watchdog, and is missing from the watchdog device's host list.
     pub unwatched: Option<u32>,

@@ -45,7 +45,7 @@ enum Kind {
 }
 
 impl Profile {
-    /// Draws a profile. The weights are per mille, and the remainder goes to [`Kind::Expected`].
+    /// Draws a profile. The weights are per mille, and the remainder goes to [`Kind::SetExpectedVotes`].
     pub(super) fn draw(rng: &mut Rng, nodes: Option<u32>) -> Self {
         let kinds = [
             (200, Kind::Plain),

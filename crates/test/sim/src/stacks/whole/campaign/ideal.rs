@@ -1,4 +1,4 @@
-//! The plans and checkers of [`Cluster`], with the ideal ring in place of totem.
+//! The plans and checkers of [`WholeCampaign`], with the ideal ring in place of totem.
 
 use std::sync::LazyLock;
 
