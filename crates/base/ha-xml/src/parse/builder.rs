@@ -3,7 +3,8 @@
 use triomphe::Arc;
 
 use super::attr_pages::AttrPages;
-use super::attrs::{self, SeenAttributes};
+use super::attrs;
+use super::seen_attrs::SeenAttributes;
 use super::{OffsetError, ParseOptions, TextMode, refs};
 use crate::chars::is_blank;
 use crate::document::AttrRecord;

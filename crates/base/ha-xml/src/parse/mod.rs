@@ -10,6 +10,7 @@ mod builder;
 mod encoding;
 mod fast_path;
 mod refs;
+mod seen_attrs;
 
 use std::string::FromUtf8Error;
 
