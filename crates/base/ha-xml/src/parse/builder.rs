@@ -3,7 +3,6 @@
 use triomphe::Arc;
 
 use super::attr_pages::AttrPages;
-use super::attrs;
 use super::seen_attrs::SeenAttributes;
 use super::{OffsetError, ParseOptions, TextMode, refs};
 use crate::chars::is_blank;
@@ -82,20 +81,6 @@ impl<'s> Builder<'s> {
 
     pub(super) fn is_outside(&self) -> bool {
         self.open.is_empty()
-    }
-
-    /// Handles a start tag, given without its brackets. `at` and `end` are its offsets in the
-    /// source.
-    pub(super) fn start(
-        &mut self,
-        tag: &str,
-        name_len: usize,
-        at: usize,
-        end: usize,
-    ) -> Result<(), OffsetError> {
-        let (_, node) = self.begin_tag(&tag[..name_len], at)?;
-        attrs::read(self, &tag[name_len..], at + 1 + name_len)?;
-        self.finish_tag(node, at, end)
     }
 
     /// Adds an element. The caller pushes its attributes, and then calls [`Self::finish_tag`].

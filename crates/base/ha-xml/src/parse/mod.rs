@@ -161,9 +161,9 @@ fn read(source: &Arc<String>, options: ParseOptions) -> Result<Document, OffsetE
         let end = position(reader.buffer_position());
         let is_cdata = matches!(event, Event::CData(_));
         match event {
-            Event::Start(tag) => builder.start(&tag, tag.name().as_ref().len(), at, end)?,
+            Event::Start(tag) => start_tag(&mut builder, &tag, tag.name().as_ref().len(), at, end)?,
             Event::Empty(tag) => {
-                builder.start(&tag, tag.name().as_ref().len(), at, end)?;
+                start_tag(&mut builder, &tag, tag.name().as_ref().len(), at, end)?;
                 builder.end();
             }
             Event::End(_) => builder.close()?,
@@ -188,6 +188,20 @@ fn read(source: &Arc<String>, options: ParseOptions) -> Result<Document, OffsetE
         first = false;
         builder.set_after_cdata(is_cdata);
     }
+}
+
+/// Handles a start tag, given without its brackets. `at` and `end` are its offsets in the
+/// source.
+fn start_tag(
+    builder: &mut Builder<'_>,
+    tag: &str,
+    name_len: usize,
+    at: usize,
+    end: usize,
+) -> Result<(), OffsetError> {
+    let (_, node) = builder.begin_tag(&tag[..name_len], at)?;
+    attrs::read(builder, &tag[name_len..], at + 1 + name_len)?;
+    builder.finish_tag(node, at, end)
 }
 
 fn position(at: u64) -> usize {
