@@ -4,7 +4,8 @@ use std::iter::successors;
 
 use super::XPathError;
 use super::ast::{Axis, NodeTest};
-use super::eval::{Evaluation, Item};
+use super::evaluation::Evaluation;
+use super::raw_value::Item;
 use crate::document::{Kind, NodeId, NodeRef};
 use crate::names::Name;
 

@@ -3,8 +3,9 @@
 
 use super::XPathError;
 use super::ast::Op;
-use super::eval::{Evaluation, NodeSet, RawValue, as_bool};
+use super::evaluation::Evaluation;
 use super::number;
+use super::raw_value::{NodeSet, RawValue, as_bool};
 
 pub(super) fn compare(
     evaluation: &Evaluation<'_>,

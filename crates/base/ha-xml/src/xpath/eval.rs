@@ -1,38 +1,12 @@
 //! Evaluates expressions within a budget of steps.
 
 use std::borrow::Cow;
-use std::cell::{Cell, OnceCell};
 
 use super::ast::{Expr, Op};
-use super::order::DocumentOrder;
-use super::{TypeError, Value, XPath, XPathError, XPathNode, compare, number};
-use crate::document::{Document, NodeId, NodeRef};
-
-/// A member of a node set.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Item {
-    Document,
-    Node(NodeId),
-    /// An element's attribute, by its index.
-    Attr(NodeId, u16),
-}
-
-/// Distinct items in document order.
-#[derive(Debug, Clone, Default)]
-pub(super) struct NodeSet {
-    pub(super) items: Vec<Item>,
-    /// Whether it is known that no item is a descendant of another.
-    pub(super) flat: bool,
-}
-
-/// An intermediate value. Unlike [`Value`], it does not borrow the document.
-#[derive(Debug, Clone)]
-pub(super) enum RawValue {
-    Nodes(NodeSet),
-    Bool(bool),
-    Number(f64),
-    Text(String),
-}
+use super::evaluation::Evaluation;
+use super::raw_value::{Item, NodeSet, RawValue, as_bool, into_node_set};
+use super::{TypeError, Value, XPath, XPathError, XPathNode, compare};
+use crate::document::NodeId;
 
 /// XPath's context node, position and size.
 #[derive(Debug, Clone, Copy)]
@@ -45,24 +19,7 @@ pub(super) struct Context {
     pub(super) size: usize,
 }
 
-/// Evaluates expressions on one document. All of them share one budget of steps.
-#[derive(Debug)]
-pub struct Evaluation<'a> {
-    pub(super) doc: &'a Document,
-    budget: Cell<u64>,
-    order: OnceCell<DocumentOrder>,
-}
-
 impl<'a> Evaluation<'a> {
-    /// Creates an evaluation of `doc` with a budget of `steps`.
-    pub fn new(doc: &'a Document, steps: u64) -> Self {
-        Self { doc, budget: Cell::new(steps), order: OnceCell::new() }
-    }
-
-    pub fn steps_left(&self) -> u64 {
-        self.budget.get()
-    }
-
     /// Evaluates an expression on the whole document.
     ///
     /// # Errors
@@ -99,20 +56,6 @@ impl<'a> Evaluation<'a> {
                 XPathNode::Attr(node, node.attrs().nth(usize::from(at)).expect("an attribute"))
             }
         }
-    }
-
-    /// Deducts steps from the budget, or fails with [`XPathError::TooCostly`] if too few are left.
-    pub(super) fn spend(&self, steps: usize) -> Result<(), XPathError> {
-        let budget = self.budget.get().checked_sub(steps as u64).ok_or(XPathError::TooCostly)?;
-        self.budget.set(budget);
-        Ok(())
-    }
-
-    pub(super) fn order(&self) -> Result<&DocumentOrder, XPathError> {
-        if self.order.get().is_none() {
-            self.spend(self.doc.count())?;
-        }
-        Ok(self.order.get_or_init(|| DocumentOrder::of(self.doc)))
     }
 
     pub(super) fn eval(&self, expr: &Expr, context: Context) -> Result<RawValue, XPathError> {
@@ -237,56 +180,6 @@ impl<'a> Evaluation<'a> {
         self.as_text(val).map(Cow::Owned)
     }
 
-    pub(super) fn as_number(&self, val: &RawValue) -> Result<f64, XPathError> {
-        Ok(match val {
-            RawValue::Number(number) => *number,
-            RawValue::Bool(b) => f64::from(u8::from(*b)),
-            RawValue::Text(text) => number::read(text),
-            RawValue::Nodes(set) => match set.items.first() {
-                Some(item) => number::read(&self.string_value(*item)?),
-                None => f64::NAN,
-            },
-        })
-    }
-
-    pub(super) fn as_text(&self, val: RawValue) -> Result<String, XPathError> {
-        Ok(match val {
-            RawValue::Text(text) => text,
-            RawValue::Number(number) => number::write(number),
-            RawValue::Bool(b) => b.to_string(),
-            RawValue::Nodes(set) => match set.items.first() {
-                Some(item) => self.string_value(*item)?.into_owned(),
-                None => String::new(),
-            },
-        })
-    }
-
-    /// XPath's string-value of an item.
-    pub(super) fn string_value(&self, item: Item) -> Result<Cow<'a, str>, XPathError> {
-        let text = match item {
-            Item::Attr(node, at) => Cow::Borrowed(self.attr_value(node, at)),
-            Item::Node(node) if !self.doc.node(node).is_element() => {
-                Cow::Borrowed(self.doc.node(node).content())
-            }
-            Item::Node(node) => self.inner_text(self.doc.node(node))?,
-            Item::Document => self.inner_text(self.doc.root())?,
-        };
-        self.spend(text.len() / 16)?;
-        Ok(text)
-    }
-
-    fn inner_text(&self, node: NodeRef<'a>) -> Result<Cow<'a, str>, XPathError> {
-        if node.first_child().is_none() {
-            return Ok(Cow::Borrowed(""));
-        }
-        self.spend(node.descendants().count())?;
-        Ok(Cow::Owned(node.text()))
-    }
-
-    pub(super) fn attr_value(&self, node: NodeId, at: u16) -> &'a str {
-        self.doc.node(node).attrs().nth(usize::from(at)).map_or("", |attr| attr.value)
-    }
-
     fn attr_is(
         &self,
         item: Item,
@@ -302,23 +195,5 @@ impl<'a> Evaluation<'a> {
         let Item::Node(node) = item else { return Ok(None) };
         self.spend(1 + usize::from(self.doc.record(node).attrs_len) / 16)?;
         Ok(self.doc.node(node).attr(name))
-    }
-}
-
-fn into_node_set(val: RawValue) -> Result<NodeSet, XPathError> {
-    match val {
-        RawValue::Nodes(set) => Ok(set),
-        RawValue::Bool(_) | RawValue::Number(_) | RawValue::Text(_) => {
-            Err(XPathError::Type(TypeError::ExpectedNodeSet))
-        }
-    }
-}
-
-pub(super) fn as_bool(val: &RawValue) -> bool {
-    match val {
-        RawValue::Bool(b) => *b,
-        RawValue::Number(number) => *number != 0.0 && !number.is_nan(),
-        RawValue::Text(text) => !text.is_empty(),
-        RawValue::Nodes(set) => !set.items.is_empty(),
     }
 }

@@ -2,8 +2,10 @@
 
 use super::XPathError;
 use super::ast::{Expr, Function};
-use super::eval::{Context, Evaluation, Item, NodeSet, RawValue, as_bool};
+use super::eval::Context;
+use super::evaluation::Evaluation;
 use super::number;
+use super::raw_value::{Item, NodeSet, RawValue, as_bool};
 
 impl Evaluation<'_> {
     pub(super) fn call(

@@ -11,18 +11,20 @@ mod ast;
 mod axes;
 mod compare;
 mod eval;
+mod evaluation;
 mod functions;
 mod lex;
 mod number;
 mod order;
 mod parse;
 mod pattern;
+mod raw_value;
 mod steps;
 
 use crate::document::{Attr, Document, NodeRef};
 
 use ast::Expr;
-pub use eval::Evaluation;
+pub use evaluation::Evaluation;
 pub use pattern::{Pattern, PatternState};
 
 /// The default budget of one evaluation. It is about a second of work, or a hundred times what a

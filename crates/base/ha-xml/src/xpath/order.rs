@@ -1,7 +1,6 @@
 //! Document order.
 
-use super::XPathError;
-use super::eval::{Evaluation, Item, NodeSet};
+use super::raw_value::Item;
 use crate::document::Document;
 
 /// Each node's rank in document order, indexed by its handle.
@@ -23,24 +22,11 @@ impl DocumentOrder {
     }
 
     /// The sort key of an item. Attributes come directly after their element.
-    fn key(&self, item: Item) -> (u32, u32) {
+    pub(super) fn key(&self, item: Item) -> (u32, u32) {
         match item {
             Item::Document => (0, 0),
             Item::Node(node) => (self.0[node.index()], 0),
             Item::Attr(node, at) => (self.0[node.index()], u32::from(at) + 1),
         }
-    }
-}
-
-impl Evaluation<'_> {
-    /// Sorts a set into document order and removes duplicates.
-    pub(super) fn sort(&self, set: &mut NodeSet) -> Result<(), XPathError> {
-        if set.items.len() > 1 {
-            let order = self.order()?;
-            self.spend(set.items.len())?;
-            set.items.sort_unstable_by_key(|item| order.key(*item));
-            set.items.dedup();
-        }
-        Ok(())
     }
 }

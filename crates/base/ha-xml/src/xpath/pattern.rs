@@ -5,7 +5,9 @@
 //! the cost depends on the node's depth and not on the document's size.
 
 use super::ast::{Axis, Expr, NodeTest, Step};
-use super::eval::{Context, Evaluation, Item};
+use super::eval::Context;
+use super::evaluation::Evaluation;
+use super::raw_value::Item;
 use super::{XPath, XPathError};
 use crate::document::NodeRef;
 

@@ -3,7 +3,9 @@
 use super::XPathError;
 use super::ast::{Axis, Expr, Step};
 use super::axes::ResolvedTest;
-use super::eval::{Context, Evaluation, Item, NodeSet, RawValue, as_bool};
+use super::eval::Context;
+use super::evaluation::Evaluation;
+use super::raw_value::{Item, NodeSet, RawValue, as_bool};
 
 /// A step uses the ID index only if it starts from at most this many items, because each needs its
 /// own lookup.
