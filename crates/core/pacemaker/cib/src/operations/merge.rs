@@ -9,6 +9,20 @@ use crate::editor::Editor;
 use crate::outcome::Refusal;
 use crate::score;
 
+/// Merges `input` into the first element at or below `top` that has its name and ID. Returns
+/// whether there is one.
+pub(super) fn update_first(
+    editor: &mut Editor<'_>,
+    top: NodeId,
+    input: NodeRef<'_>,
+    merge: Merge,
+) -> Result<bool, Refusal> {
+    let found = find::first_same(editor.document, top, input.name(), input.xml_id());
+    let Some(found) = found.map(NodeRef::id) else { return Ok(false) };
+    merge.element(editor, found, input)?;
+    Ok(true)
+}
+
 /// The options of a merge.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Merge {

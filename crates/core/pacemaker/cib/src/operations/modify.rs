@@ -2,8 +2,8 @@
 
 use ha_xml::{NodeId, NodeRef};
 
-use super::merge::Merge;
-use super::{Applied, find, not_found, require_input};
+use super::merge::{Merge, update_first};
+use super::{Applied, not_found, require_input};
 use crate::call::{Call, CallOptions};
 use crate::editor::Editor;
 use crate::outcome::{Refusal, errno};
@@ -22,20 +22,6 @@ pub(super) fn modify(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applied
         delete_marked(editor)?;
     }
     Ok(Applied::default())
-}
-
-/// Merges `input` into the first element at or below `top` that has its name and ID. Returns
-/// whether there is one.
-pub(super) fn update_first(
-    editor: &mut Editor<'_>,
-    top: NodeId,
-    input: NodeRef<'_>,
-    merge: Merge,
-) -> Result<bool, Refusal> {
-    let found = find::first_same(editor.document, top, input.name(), input.xml_id());
-    let Some(found) = found.map(NodeRef::id) else { return Ok(false) };
-    merge.element(editor, found, input)?;
-    Ok(true)
 }
 
 /// Finds the section, or creates it if it is missing and its parent exists.

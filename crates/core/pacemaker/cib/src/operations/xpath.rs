@@ -6,8 +6,8 @@ use std::fmt::Display;
 use ha_xml::xpath::{DEFAULT_STEP_BUDGET, Evaluation, Value, XPath, XPathError, XPathNode};
 use ha_xml::{Document, NodeId, NodeRef};
 
-use super::merge::Merge;
-use super::{Applied, modify};
+use super::Applied;
+use super::merge::{Merge, update_first};
 use crate::call::{Call, CallOptions, Operation};
 use crate::editor::Editor;
 use crate::outcome::{Refusal, errno};
@@ -140,7 +140,7 @@ fn update(
     let mut all_updated = true;
     for node in found {
         let updated = match call.input {
-            Some(input) => modify::update_first(editor, *node, input, Merge::for_call(call))?,
+            Some(input) => update_first(editor, *node, input, Merge::for_call(call))?,
             None => false,
         };
         all_updated &= updated;
