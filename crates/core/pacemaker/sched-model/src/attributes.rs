@@ -1,24 +1,13 @@
 //! Sets of name/value pairs (`instance_attributes`, `meta_attributes`, `utilization`), and their
 //! evaluation by score and rule.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::score::parse_score;
 
+pub use crate::attr_map::{Attrs, get_attr, set_attr};
 use crate::rules::{self, RuleContext};
-
-/// Evaluated name/value pairs.
-pub type Attrs = BTreeMap<Arc<str>, Arc<str>>;
-
-pub fn get_attr<'a>(attrs: &'a Attrs, name: &str) -> Option<&'a str> {
-    attrs.get(name).map(|value| &**value)
-}
-
-pub fn set_attr(attrs: &mut Attrs, name: &str, value: &str) {
-    attrs.insert(name.into(), value.into());
-}
 
 /// An XML element that keeps its document alive, so that the model needs no lifetime.
 #[derive(Debug, Clone)]

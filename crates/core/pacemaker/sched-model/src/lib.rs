@@ -15,6 +15,7 @@
 //! ```
 
 pub mod action;
+mod attr_map;
 pub mod attributes;
 pub mod bundle;
 pub mod cluster;

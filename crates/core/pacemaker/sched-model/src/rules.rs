@@ -7,7 +7,7 @@ use pcmk_types::FeatureSet;
 use pcmk_types::time::{LocalClock, Time};
 use rules::{Findings, PatternMatch, ValueLookup};
 
-use crate::attributes::{Attrs, get_attr};
+use crate::attr_map::{Attrs, get_attr};
 use crate::report::Reports;
 
 /// The earliest time at which the result of an evaluated rule changes, in seconds since the epoch.
