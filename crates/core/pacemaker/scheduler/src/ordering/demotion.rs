@@ -4,8 +4,8 @@ use pcmk_types::Task;
 use sansio::mutant;
 use sched_model::{ActionFlags, ActionIdx, Cluster, ResourceKind, Role, RscFlags, RscIdx};
 
-use super::dependents::is_promotion_needed;
 use super::flags::task_of_instance;
+use super::roles::{gains_role, resource_and_role, stays_active};
 use crate::constraints::Orderings;
 
 const OPTIONAL: ActionFlags = ActionFlags::OPTIONAL;
@@ -64,13 +64,15 @@ fn omitted_promotion(cluster: &Cluster, demote: ActionIdx) -> Option<ActionIdx> 
         .filter(|idx| cluster.actions[*idx].is(OPTIONAL))
 }
 
-/// Whether any primitive in `rsc` is active and has no required stop.
-pub(super) fn stays_active(cluster: &Cluster, rsc: RscIdx) -> bool {
-    if cluster[rsc].kind() != ResourceKind::Primitive {
-        return cluster[rsc].children.iter().any(|child| stays_active(cluster, *child));
-    }
-    let stop = cluster.latest_action(rsc, &Task::Stop, None);
-    !cluster[rsc].running_on.is_empty() && stop.is_some_and(|idx| cluster.actions[idx].is(OPTIONAL))
+/// Whether a resource that depends on this one's promoted role stays active or is activated.
+fn is_promotion_needed(cluster: &Cluster, orderings: &Orderings, rsc: RscIdx) -> bool {
+    orderings
+        .iter()
+        .filter(|it| it.is_dependency && resource_and_role(&it.then) == Some((rsc, Role::Promoted)))
+        .filter_map(|order| resource_and_role(&order.first))
+        .any(|(dependent, role)| {
+            stays_active(cluster, dependent) || gains_role(cluster, dependent, role)
+        })
 }
 
 /// [SCHED-17] Whether `then` is a stop or demotion, and `first` is a stop or demotion whose

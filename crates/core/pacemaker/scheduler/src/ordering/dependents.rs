@@ -9,31 +9,21 @@ use sched_model::{
     ActionFlags, ActionIdx, Cluster, NodeIdx, OrderingFlags, ResourceKind, Role, RscFlags, RscIdx,
 };
 
-use super::demotion::{require_role_events, stays_active};
+use super::demotion::require_role_events;
 use super::flags::task_of_instance;
 use super::inputs_through;
 use super::migration::cancel_migration;
+use super::roles::{
+    loses_role, primitives_in_role, resource_and_role, role_ended_by, stays_active,
+};
 use crate::common::graph_filter::belongs_in_graph;
 use crate::common::remote::stays_disconnected;
-use crate::common::resources::{has_instances, instances_of, is_fully_managed};
-use crate::constraints::{Endpoint, Orderings};
+use crate::common::resources::{has_instances, is_fully_managed};
+use crate::constraints::Orderings;
 
 const OPTIONAL: ActionFlags = ActionFlags::OPTIONAL;
 
 const RUNNABLE: ActionFlags = ActionFlags::RUNNABLE;
-
-/// The role that a stop or demotion ends.
-fn role_ended_by(task: &Task) -> Option<Role> {
-    match task {
-        Task::Stop | Task::Stopped => Some(Role::Started),
-        Task::Demote | Task::Demoted => Some(Role::Promoted),
-        _ => None,
-    }
-}
-
-fn resource_and_role(end: &Endpoint) -> Option<(RscIdx, Role)> {
-    end.rsc.zip(role_ended_by(end.task.as_ref()?))
-}
 
 /// [SCHED-18] Requires the stops and demotions that mandatory orders call for.
 /// Returns whether an action has become required.
@@ -79,63 +69,6 @@ pub(super) fn interrupt_dependents(cluster: &mut Cluster, orderings: &Orderings)
         }
     }
     has_changed
-}
-
-/// Whether a resource that depends on this one's promoted role stays active or is activated.
-pub(super) fn is_promotion_needed(cluster: &Cluster, orderings: &Orderings, rsc: RscIdx) -> bool {
-    orderings
-        .iter()
-        .filter(|it| it.is_dependency && resource_and_role(&it.then) == Some((rsc, Role::Promoted)))
-        .filter_map(|order| resource_and_role(&order.first))
-        .any(|(dependent, role)| {
-            stays_active(cluster, dependent) || gains_role(cluster, dependent, role)
-        })
-}
-
-fn gains_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> bool {
-    if cluster[rsc].kind() != ResourceKind::Primitive {
-        return cluster[rsc].children.iter().any(|child| gains_role(cluster, *child, role));
-    }
-    let task = if role == Role::Promoted { Task::Promote } else { Task::Start };
-    cluster
-        .latest_action(rsc, &task, None)
-        .is_some_and(|idx| cluster.actions[idx].is(RUNNABLE) && !cluster.actions[idx].is(OPTIONAL))
-}
-
-/// The active primitives of a resource that currently have at least this role.
-fn primitives_in_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> Vec<RscIdx> {
-    let resource = &cluster[rsc];
-    if resource.kind() == ResourceKind::Primitive {
-        let has_role = resource.role >= role && !resource.running_on.is_empty();
-        return Vec::from_iter(has_role.then_some(rsc));
-    }
-    resource.children.iter().flat_map(|child| primitives_in_role(cluster, *child, role)).collect()
-}
-
-/// Whether the transition takes a resource out of a role, if only for a while. A clone loses
-/// the role if all instances that have it do; `node` limits that to the instances there.
-fn loses_role(cluster: &Cluster, rsc: RscIdx, role: Role, node: Option<NodeIdx>) -> bool {
-    let task = if role == Role::Promoted { Task::Demote } else { Task::Stop };
-    let goes_down = |member: &RscIdx| {
-        cluster.latest_action(*member, &task, None).is_some_and(|idx| {
-            let flags = cluster.actions[idx].flags;
-            flags.contains(RUNNABLE) && !flags.intersects(OPTIONAL | ActionFlags::MIGRATABLE)
-        })
-    };
-    let instances = match cluster[rsc].kind() {
-        ResourceKind::Primitive | ResourceKind::Group => vec![rsc],
-        ResourceKind::Bundle if role == Role::Promoted => cluster
-            .bundled_resource(rsc)
-            .map(|inner| instances_of(cluster, inner))
-            .unwrap_or_default(),
-        ResourceKind::Clone | ResourceKind::Bundle => instances_of(cluster, rsc),
-    };
-    let counts = |member: &RscIdx| node.is_none_or(|on| cluster[*member].running_on.contains(&on));
-    let mut holders = (instances.into_iter())
-        .map(|instance| primitives_in_role(cluster, instance, role))
-        .filter(|members| members.iter().any(counts))
-        .peekable();
-    holders.peek().is_some() && holders.all(|members| members.iter().any(goes_down))
 }
 
 /// Requires the demotion of an instance that was to stay promoted, and its promotion afterwards.

@@ -20,6 +20,7 @@ mod migration;
 mod pending;
 mod probes;
 mod resolve;
+mod roles;
 mod update;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,0 +1,84 @@
+//! Queries about the roles that resources keep, gain and lose in a transition.
+
+use pcmk_types::Task;
+use sched_model::{ActionFlags, Cluster, NodeIdx, ResourceKind, Role, RscIdx};
+
+use crate::common::resources::instances_of;
+use crate::constraints::Endpoint;
+
+const OPTIONAL: ActionFlags = ActionFlags::OPTIONAL;
+
+const RUNNABLE: ActionFlags = ActionFlags::RUNNABLE;
+
+/// The role that a stop or demotion ends.
+pub(super) fn role_ended_by(task: &Task) -> Option<Role> {
+    match task {
+        Task::Stop | Task::Stopped => Some(Role::Started),
+        Task::Demote | Task::Demoted => Some(Role::Promoted),
+        _ => None,
+    }
+}
+
+pub(super) fn resource_and_role(end: &Endpoint) -> Option<(RscIdx, Role)> {
+    end.rsc.zip(role_ended_by(end.task.as_ref()?))
+}
+
+/// Whether any primitive in `rsc` is active and has no required stop.
+pub(super) fn stays_active(cluster: &Cluster, rsc: RscIdx) -> bool {
+    if cluster[rsc].kind() != ResourceKind::Primitive {
+        return cluster[rsc].children.iter().any(|child| stays_active(cluster, *child));
+    }
+    let stop = cluster.latest_action(rsc, &Task::Stop, None);
+    !cluster[rsc].running_on.is_empty() && stop.is_some_and(|idx| cluster.actions[idx].is(OPTIONAL))
+}
+
+pub(super) fn gains_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> bool {
+    if cluster[rsc].kind() != ResourceKind::Primitive {
+        return cluster[rsc].children.iter().any(|child| gains_role(cluster, *child, role));
+    }
+    let task = if role == Role::Promoted { Task::Promote } else { Task::Start };
+    cluster
+        .latest_action(rsc, &task, None)
+        .is_some_and(|idx| cluster.actions[idx].is(RUNNABLE) && !cluster.actions[idx].is(OPTIONAL))
+}
+
+/// Whether the transition takes a resource out of a role, if only for a while. A clone loses
+/// the role if all instances that have it do; `node` limits that to the instances there.
+pub(super) fn loses_role(
+    cluster: &Cluster,
+    rsc: RscIdx,
+    role: Role,
+    node: Option<NodeIdx>,
+) -> bool {
+    let task = if role == Role::Promoted { Task::Demote } else { Task::Stop };
+    let goes_down = |member: &RscIdx| {
+        cluster.latest_action(*member, &task, None).is_some_and(|idx| {
+            let flags = cluster.actions[idx].flags;
+            flags.contains(RUNNABLE) && !flags.intersects(OPTIONAL | ActionFlags::MIGRATABLE)
+        })
+    };
+    let instances = match cluster[rsc].kind() {
+        ResourceKind::Primitive | ResourceKind::Group => vec![rsc],
+        ResourceKind::Bundle if role == Role::Promoted => cluster
+            .bundled_resource(rsc)
+            .map(|inner| instances_of(cluster, inner))
+            .unwrap_or_default(),
+        ResourceKind::Clone | ResourceKind::Bundle => instances_of(cluster, rsc),
+    };
+    let counts = |member: &RscIdx| node.is_none_or(|on| cluster[*member].running_on.contains(&on));
+    let mut holders = (instances.into_iter())
+        .map(|instance| primitives_in_role(cluster, instance, role))
+        .filter(|members| members.iter().any(counts))
+        .peekable();
+    holders.peek().is_some() && holders.all(|members| members.iter().any(goes_down))
+}
+
+/// The active primitives of a resource that currently have at least this role.
+pub(super) fn primitives_in_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> Vec<RscIdx> {
+    let resource = &cluster[rsc];
+    if resource.kind() == ResourceKind::Primitive {
+        let has_role = resource.role >= role && !resource.running_on.is_empty();
+        return Vec::from_iter(has_role.then_some(rsc));
+    }
+    resource.children.iter().flat_map(|child| primitives_in_role(cluster, *child, role)).collect()
+}
