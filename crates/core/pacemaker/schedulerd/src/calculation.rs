@@ -10,6 +10,7 @@ use schema::Version;
 use status::{PlannedChange, ShowOptions};
 
 use crate::reply::{Reply, ReplySummary};
+use crate::request::request_cib;
 use crate::{InputEncoder, Series, compression};
 
 /// A CIB with an older schema is upgraded before it is used.
@@ -283,11 +284,6 @@ fn empty_run(mut reply: Reply, reports: &Reports) -> Result<SchedulerRun, EditEr
         actions: Vec::new(),
         has_run: false,
     })
-}
-
-/// The CIB in a request.
-pub(crate) fn request_cib(request: NodeRef<'_>) -> Option<NodeRef<'_>> {
-    request.child("crm_xml")?.elements().next()
 }
 
 /// [SCHEDD-6] The CIB's feature set, limited to the supported range.

@@ -2,7 +2,7 @@
 
 use ha_xml::{Document, Form, NodeRef};
 
-use crate::calculation::request_cib;
+use crate::request::request_cib;
 
 /// The largest bzip2 block size that is used, in units of [`BLOCK_UNIT_BYTES`]. This and the work
 /// factor are upstream's values.

@@ -14,9 +14,10 @@ use sansio::edge::{
 use sansio::{Core, JobId, JobSlot, Mono, Now, Outbox, mutant};
 use sched_model::RegexMatcher;
 
-use crate::calculation::{self, Calculation, CalculationResult, InputToSave, LastInput};
+use crate::calculation::{Calculation, CalculationResult, InputToSave, LastInput};
 use crate::config::Config;
 use crate::reply::{Reply, ReplySummary};
+use crate::request::request_cib;
 use crate::save_queue::{Content, InputFile, SaveQueue, SaveStep};
 use crate::series::is_confidential;
 use crate::{Compression, InputEncoder, JobResult, SERVICE, SchedulerJob, Series, compression};
@@ -214,7 +215,7 @@ impl Schedulerd {
             self.log(Level::Warning, text);
             return ExitCode::INSUFFICIENT_PRIV;
         }
-        if calculation::request_cib(request.root()).is_none() {
+        if request_cib(request.root()).is_none() {
             let text = format!("Rejecting a request from client {label}: it contains no CIB");
             self.log(Level::Warning, text);
             return ExitCode::INVALID_PARAM;
@@ -267,8 +268,7 @@ impl Schedulerd {
         }
         (self.last_input, self.warned_once) = (last_input, warned_once);
         if let Some(InputToSave { series, max_files, content }) = to_save {
-            let is_confidential =
-                calculation::request_cib(request.root()).is_some_and(is_confidential);
+            let is_confidential = request_cib(request.root()).is_some_and(is_confidential);
             let large = Content::Uncompressed(Compression { request, date, encode: self.encode });
             self.save(
                 series,
@@ -297,7 +297,7 @@ impl Schedulerd {
                  report this as a bug"
             ),
         );
-        let input_xml = calculation::request_cib(request.root())
+        let input_xml = request_cib(request.root())
             .map(|cib| Document::from_node(cib).to_text(Form::FORMATTED));
         let file = input_xml.map(|text| {
             let content = Content::Compressed(compression::compressed(text.as_bytes()));

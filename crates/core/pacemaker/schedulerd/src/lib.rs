@@ -26,6 +26,7 @@ mod daemon;
 mod jobs;
 mod record;
 mod reply;
+mod request;
 mod save_queue;
 mod series;
 
