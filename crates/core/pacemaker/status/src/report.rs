@@ -4,7 +4,6 @@ use pcmk_types::codes::ExitCode;
 use sched_model::Cluster;
 
 use crate::output_item::join;
-use crate::summary::unmanaged_banner;
 use crate::{Ban, Element, FenceEvent, OutputItem, Sections, ShowOptions, StatusFilter};
 
 /// Functions that format a time, given in seconds since the epoch.
@@ -215,6 +214,24 @@ impl StatusReport<'_> {
         }
         all
     }
+}
+
+/// The banner that is shown while resource management is disabled for the whole cluster.
+fn unmanaged_banner(cluster: &Cluster) -> Vec<String> {
+    let lines = if cluster.options.maintenance {
+        [
+            "              *** Resource management is DISABLED ***",
+            "  The cluster will not attempt to start, stop or recover services",
+        ]
+    } else if cluster.options.stop_all {
+        [
+            "    *** Resource management is DISABLED ***",
+            "  The cluster will keep all resources stopped",
+        ]
+    } else {
+        return Vec::new();
+    };
+    lines.map(str::to_owned).to_vec()
 }
 
 /// Changes the titles `Node: NAME` to `NAME:`, as HTML output has them.

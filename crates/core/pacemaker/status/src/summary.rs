@@ -296,21 +296,3 @@ fn options_xml(cluster: &Cluster) -> Element {
         .with_opt("stonith-enabled", new.0)
         .with_opt("stonith-timeout-ms", new.1)
 }
-
-/// The banner that is shown while resource management is disabled for the whole cluster.
-pub(crate) fn unmanaged_banner(cluster: &Cluster) -> Vec<String> {
-    let lines = if cluster.options.maintenance {
-        [
-            "              *** Resource management is DISABLED ***",
-            "  The cluster will not attempt to start, stop or recover services",
-        ]
-    } else if cluster.options.stop_all {
-        [
-            "    *** Resource management is DISABLED ***",
-            "  The cluster will keep all resources stopped",
-        ]
-    } else {
-        return Vec::new();
-    };
-    lines.map(str::to_owned).to_vec()
-}
