@@ -1,6 +1,7 @@
 //! The current transition: which actions are pending, which have completed, and aborts.
 
 mod abort;
+mod action;
 mod gate;
 mod guests;
 mod index;
@@ -22,10 +23,9 @@ use transition::{
 };
 
 pub(crate) use self::abort::Abort;
+pub(crate) use self::action::{is_connection, is_no_wait, is_unfencing, router, target};
 use self::gate::Gate;
-pub(crate) use self::gate::{
-    Limits, Order, ProbeBatch, is_connection, is_no_wait, is_unfencing, router, target,
-};
+pub(crate) use self::gate::{Limits, Order, ProbeBatch};
 use self::index::GraphIndex;
 use self::reconnects::Reconnects;
 use crate::fsm::Fsm;
@@ -338,7 +338,7 @@ impl Transition {
         let Some((current, resource)) = self.current.as_ref().zip(probe.resource.as_ref()) else {
             return false;
         };
-        let mut probes = current.index.probes_of.get(&gate::clone_name(resource));
+        let mut probes = current.index.probes_of.get(&action::clone_name(resource));
         probe.meta("clone_max").is_none() && probes.any(|at| current.exec.is_failed(at))
     }
 

@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::Task;
-use pcmk_types::boolean::is_true;
-use pcmk_types::key::clone_strip;
 use planner::{Doubts, Guard, Held, Holder};
 use sansio::mutant;
 use transition::{
-    Action, ActionIndex, ActionKind, ActionResource, Executor, Graph, GraphExecution,
-    InitiateOutcome, JobCounts,
+    Action, ActionIndex, ActionKind, Executor, Graph, GraphExecution, InitiateOutcome, JobCounts,
 };
 
+use super::action::{
+    clone_name, is_connection, is_no_wait, is_unfencing, moved_connection, router, target,
+};
 use super::index::GraphIndex;
 use super::reconnects::Reconnects;
 use crate::dc::throttle::Throttle;
@@ -366,44 +366,4 @@ impl Executor for Gate<'_> {
 /// Whether an action is pending or ready.
 fn is_pending_or_ready(execution: &GraphExecution, at: ActionIndex) -> bool {
     execution.is_outstanding(at) && !execution.is_waiting(at)
-}
-
-/// The name that all instances of a clone share.
-pub(super) fn clone_name(resource: &ActionResource) -> String {
-    if mutant::active("CTRL-37/weaken") {
-        return resource.long_id.as_ref().unwrap_or(&resource.id).to_string();
-    }
-    clone_strip(&resource.id).to_owned()
-}
-
-/// The node that an action concerns, or an empty string.
-pub(crate) fn target(action: &Action) -> &str {
-    action.header.node.as_ref().map_or("", |node| &node.name)
-}
-
-/// The cluster node whose controller gets an action.
-pub(crate) fn router(action: &Action) -> &str {
-    action.header.router.as_deref().unwrap_or(target(action))
-}
-
-pub(crate) fn is_unfencing(action: &Action) -> bool {
-    action.meta("stonith_action").is_some_and(|kind| kind.eq_ignore_ascii_case("on"))
-}
-
-pub(crate) fn is_no_wait(action: &Action) -> bool {
-    action.meta("op_no_wait").is_some_and(is_true)
-}
-
-/// Whether an action concerns the connection to a remote node.
-pub(crate) fn is_connection(action: &Action) -> bool {
-    action.resource.as_ref().is_some_and(|resource| {
-        resource.agent.as_deref() == Some("remote")
-            && resource.provider.as_deref() == Some("pacemaker")
-    })
-}
-
-/// The remote node whose connection an action migrates, if it is a connection's `migrate_from`.
-pub(super) fn moved_connection(action: &Action) -> Option<&str> {
-    let is_move = is_connection(action) && action.header.operation == Task::MigrateFrom;
-    action.resource.as_ref().filter(|_| is_move).map(|resource| &*resource.id)
 }

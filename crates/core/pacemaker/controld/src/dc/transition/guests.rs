@@ -5,7 +5,7 @@ use planner::Doubts;
 use sansio::mutant;
 use transition::{Action, ActionKind, Graph, SynapseInput};
 
-use super::gate::target;
+use super::action::target;
 use super::reconnects::prerequisites;
 
 /// [REM-18] Adds the probes of a guest's container to the inputs of the guest's fencing. A

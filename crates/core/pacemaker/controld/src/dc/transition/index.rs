@@ -6,7 +6,7 @@ use std::time::Duration;
 use pcmk_types::Task;
 use transition::{Action, ActionIndex, GraphExecution};
 
-use super::gate::{clone_name, is_connection, is_unfencing, moved_connection, router};
+use super::action::{clone_name, is_connection, is_unfencing, moved_connection, router};
 use super::{GraphRun, Transition};
 
 /// The bounds of [`GraphIndex::probing_after_abort`], in milliseconds.

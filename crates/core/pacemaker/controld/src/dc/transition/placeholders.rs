@@ -7,7 +7,7 @@ use pcmk_types::key::clone_strip;
 use planner::Doubts;
 use transition::{Action, Graph};
 
-use super::gate::{is_connection, target};
+use super::action::{is_connection, target};
 
 /// Keeps the expression far below the limits of XPath parsers. A deletion aborts the transition,
 /// so the next one deletes more.

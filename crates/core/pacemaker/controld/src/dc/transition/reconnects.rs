@@ -7,7 +7,7 @@ use planner::Doubts;
 use sansio::mutant;
 use transition::{Action, Graph, GraphExecution, Synapse, SynapseInput};
 
-use super::gate::{is_connection, target};
+use super::action::{is_connection, target};
 
 /// What one graph does to reconnect, fence and probe remote nodes.
 #[derive(Debug, Default)]
