@@ -20,11 +20,41 @@ use crate::local_resources::xpath::quoted;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CibRequests {
     /// The ID of the latest request.
-    pub(crate) last_id: u64,
+    last_id: u64,
     /// The requests that change the CIB.
     pending: BTreeSet<u64>,
     /// The dry runs that check whether a user may delete a resource's history.
-    pub(crate) permission_checks: BTreeMap<u64, Deletion>,
+    permission_checks: BTreeMap<u64, Deletion>,
+}
+
+impl CibRequests {
+    /// Returns the ID for a new request, and counts it as a pending change unless it is a dry run.
+    pub(crate) fn begin(&mut self, is_dry_run: bool) -> u64 {
+        self.last_id += 1;
+        if !is_dry_run {
+            self.pending.insert(self.last_id);
+        }
+        self.last_id
+    }
+
+    /// Holds a deletion until the dry run `id` has its reply.
+    pub(crate) fn await_permission(&mut self, id: u64, deletion: Deletion) {
+        self.permission_checks.insert(id, deletion);
+    }
+
+    /// Removes a request that has its reply, and returns the deletion that waited for it, if any.
+    pub(crate) fn complete(&mut self, id: u64) -> Option<Deletion> {
+        self.pending.remove(&id);
+        self.permission_checks.remove(&id)
+    }
+
+    pub(crate) fn has_pending_changes(&self) -> bool {
+        !self.pending.is_empty()
+    }
+
+    pub(crate) fn last_id(&self) -> u64 {
+        self.last_id
+    }
 }
 
 impl LocalResources {
@@ -35,11 +65,7 @@ impl LocalResources {
         user: Option<String>,
         is_dry_run: bool,
     ) -> u64 {
-        self.cib_requests.last_id += 1;
-        let id = self.cib_requests.last_id;
-        if !is_dry_run {
-            self.cib_requests.pending.insert(id);
-        }
+        let id = self.cib_requests.begin(is_dry_run);
         let is_local = self.controller_state.has_no_primary;
         self.out.push_back(Output::Cib(CibRequest { id, call, user, is_local, is_dry_run }));
         id
@@ -47,10 +73,9 @@ impl LocalResources {
 
     /// Handles the CIB manager's reply: 0, or a negative legacy return code.
     pub(crate) fn on_cib_reply(&mut self, now: Now, id: u64, rc: i32) {
-        if let Some(deletion) = self.cib_requests.permission_checks.remove(&id) {
+        if let Some(deletion) = self.cib_requests.complete(id) {
             return self.on_permission_checked(now, deletion, rc);
         }
-        self.cib_requests.pending.remove(&id);
         if rc < 0 {
             let reason = LegacyCode(rc).text();
             self.log(Level::Warning, format!("Resource history update {id} failed: {reason}"));
@@ -60,7 +85,7 @@ impl LocalResources {
     /// Whether a change of the CIB is still unconfirmed. The controller waits for that before it
     /// exits.
     pub(crate) fn has_unwritten(&self) -> bool {
-        !self.cib_requests.pending.is_empty()
+        self.cib_requests.has_pending_changes()
     }
 
     /// Records an action in the CIB. `lock_s` is the time of the resource's shutdown lock, or 0 if

@@ -52,7 +52,7 @@ impl LocalResources {
         };
         // A dry run of the deletion makes the CIB manager check the user's ACLs.
         let id = self.send_cib_request(call, queued.requester.user.clone(), true);
-        self.cib_requests.permission_checks.insert(id, deletion);
+        self.cib_requests.await_permission(id, deletion);
     }
 
     fn unregister(&mut self, now: Now, deletion: Deletion) {

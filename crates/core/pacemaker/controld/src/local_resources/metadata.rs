@@ -28,8 +28,20 @@ pub(crate) struct RunningQueries {
 }
 
 impl RunningQueries {
+    /// Adds a query for this agent, and returns its ID.
+    pub(crate) fn begin(&mut self, agent: AgentName) -> u64 {
+        self.last_id += 1;
+        self.running.insert(self.last_id, agent);
+        self.last_id
+    }
+
+    /// Removes a query, and returns its agent if it was running.
+    pub(crate) fn complete(&mut self, id: u64) -> Option<AgentName> {
+        self.running.remove(&id)
+    }
+
     /// The ID of the running query for this agent.
-    fn running_for(&self, agent: &AgentName) -> Option<u64> {
+    pub(crate) fn running_for(&self, agent: &AgentName) -> Option<u64> {
         self.running.iter().find(|(_, name)| *name == agent).map(|(id, _)| *id)
     }
 
@@ -86,9 +98,7 @@ impl LocalResources {
         if programs.is_empty() {
             return None;
         }
-        self.metadata_queries.last_id += 1;
-        let id = self.metadata_queries.last_id;
-        self.metadata_queries.running.insert(id, key);
+        let id = self.metadata_queries.begin(key);
         self.out.push_back(Output::QueryMetadata(MetadataQuery { id, programs }));
         Some(id)
     }
@@ -141,7 +151,7 @@ impl LocalResources {
 
     /// Handles the exit of the process that [`Output::QueryMetadata`] has started.
     pub(crate) fn on_metadata(&mut self, now: Now, id: u64, event: &ChildEvent) {
-        let Some(agent) = self.metadata_queries.running.remove(&id) else { return };
+        let Some(agent) = self.metadata_queries.complete(id) else { return };
         let standard =
             if agent.standard == "ocf" { MetadataStandard::Ocf } else { MetadataStandard::Other };
         let label = [&agent.standard, &agent.provider, &agent.name].map(String::as_str);

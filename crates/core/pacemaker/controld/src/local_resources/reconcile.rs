@@ -16,7 +16,7 @@ use crate::local_resources::xpath::quoted;
 impl LocalResources {
     /// A number that changes with each update of the CIB that this executor's results cause.
     pub(crate) fn revision(&self) -> u64 {
-        self.cib_requests.last_id
+        self.cib_requests.last_id()
     }
 
     /// The XPath of the node's `<lrm>`, if a query now would show all of this node's updates.
