@@ -1,7 +1,5 @@
 //! Writes and deletes the node's resource history in the CIB, and tracks the pending requests.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use ha_xml::NodeId;
 use pcmk_proto::xml::XmlBuilder;
 use pcmk_types::Task;
@@ -9,53 +7,11 @@ use pcmk_types::codes::LegacyCode;
 use sansio::Now;
 use sansio::edge::Level;
 
-use crate::local_resources::deletion::Deletion;
 use crate::local_resources::entry::EntryWriter;
 use crate::local_resources::op::{Agent, Op};
 use crate::local_resources::output::{CibCall, CibRequest, Output, Xml};
 use crate::local_resources::resources::LocalResources;
 use crate::local_resources::xpath::quoted;
-
-/// The requests to the CIB manager that have no reply yet.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct CibRequests {
-    /// The ID of the latest request.
-    last_id: u64,
-    /// The requests that change the CIB.
-    pending: BTreeSet<u64>,
-    /// The dry runs that check whether a user may delete a resource's history.
-    permission_checks: BTreeMap<u64, Deletion>,
-}
-
-impl CibRequests {
-    /// Returns the ID for a new request, and counts it as a pending change unless it is a dry run.
-    pub(crate) fn begin(&mut self, is_dry_run: bool) -> u64 {
-        self.last_id += 1;
-        if !is_dry_run {
-            self.pending.insert(self.last_id);
-        }
-        self.last_id
-    }
-
-    /// Holds a deletion until the dry run `id` has its reply.
-    pub(crate) fn await_permission(&mut self, id: u64, deletion: Deletion) {
-        self.permission_checks.insert(id, deletion);
-    }
-
-    /// Removes a request that has its reply, and returns the deletion that waited for it, if any.
-    pub(crate) fn complete(&mut self, id: u64) -> Option<Deletion> {
-        self.pending.remove(&id);
-        self.permission_checks.remove(&id)
-    }
-
-    pub(crate) fn has_pending_changes(&self) -> bool {
-        !self.pending.is_empty()
-    }
-
-    pub(crate) fn last_id(&self) -> u64 {
-        self.last_id
-    }
-}
 
 impl LocalResources {
     /// Queues a request to the CIB manager, and returns its ID.

@@ -11,9 +11,9 @@ use sansio::{Now, mutant};
 
 use crate::local_resources::entry::mark_pending;
 use crate::local_resources::link;
-use crate::local_resources::op::{Agent, Op, Parameters};
+use crate::local_resources::op::{ActiveOp, Agent, Op, Parameters, agent_of};
 use crate::local_resources::output::CibCall;
-use crate::local_resources::resources::{ActiveOp, LocalResources, seconds};
+use crate::local_resources::resources::{LocalResources, seconds};
 use crate::local_resources::xpath::quoted;
 
 /// Systole's message with a `migrate_from` that the receiver must not execute yet.
@@ -312,11 +312,6 @@ impl LocalResources {
             }
         }
     }
-}
-
-pub(crate) fn agent_of(claim: &Claim) -> Agent {
-    let claims::Agent { class, provider, name } = claim.agent.clone();
-    Agent { class, provider, name }
 }
 
 fn outcome(op: &Op) -> Option<Outcome> {

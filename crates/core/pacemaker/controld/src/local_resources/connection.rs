@@ -1,49 +1,16 @@
 //! Connection resources (`ocf:pacemaker:remote`). The controller's `remote` module executes their
 //! actions instead of the executor, but they have a history like any other resource.
 
-use std::time::Duration;
-
 use claims::Ledger;
 use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::Now;
 use sansio::edge::Level;
 
-use crate::local_resources::invoke::QueuedRequest;
 use crate::local_resources::link::State;
-use crate::local_resources::op::{Agent, Op};
-use crate::local_resources::output::Output;
-use crate::local_resources::resources::{ActiveOp, LocalResources, Node, seconds};
-
-/// An action on a connection resource.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ConnectionAction {
-    /// The call ID, which results and cancellations refer to.
-    pub(crate) call: i32,
-    /// The action's name, such as `start`.
-    pub(crate) task: Task,
-    /// Zero for an action that does not recur.
-    pub(crate) interval: Duration,
-    /// The action's timeout, or zero if it has none.
-    pub(crate) timeout: Duration,
-    /// `start-delay`
-    pub(crate) delay: Duration,
-    /// The parameter `addr` or `server`.
-    pub(crate) server: Option<String>,
-    /// The parameter `port`, if it is valid.
-    pub(crate) port: Option<u16>,
-    /// Whether the node is a guest node.
-    pub(crate) is_guest: bool,
-}
-
-/// A request to the controller's `remote` module. Results come back through
-/// [`LocalResources::connection_result`].
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum ConnectionRequest {
-    /// Execute an action. A recurring one may have several results.
-    Execute(ConnectionAction),
-    /// Cancel the recurring action with this call ID, and report it as cancelled in any case.
-    Cancel(i32),
-}
+use crate::local_resources::op::{ActiveOp, Agent, Op};
+use crate::local_resources::output::{ConnectionAction, ConnectionRequest, Output};
+use crate::local_resources::request::QueuedRequest;
+use crate::local_resources::resources::{LocalResources, Node, seconds};
 
 /// The result of a [`ConnectionAction`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,23 +28,6 @@ pub(crate) enum PendingActions {
     Fail,
     /// Nothing is recorded, because the node's history belongs to another controller now.
     Discard,
-}
-
-impl ConnectionAction {
-    fn new(op: &Op, call: i32) -> Self {
-        let duration = |ms: i32| Duration::from_millis(u64::try_from(ms).unwrap_or(0));
-        let parameter = |name: &str| op.parameters.get(name).filter(|value| !value.is_empty());
-        Self {
-            call,
-            task: op.action.clone(),
-            interval: Duration::from_millis(op.interval_ms.into()),
-            timeout: duration(op.timeout_ms),
-            delay: duration(op.delay_ms),
-            server: parameter("addr").or_else(|| parameter("server")).cloned(),
-            port: parameter("port").and_then(|port| port.trim().parse().ok()).filter(|p| *p > 0),
-            is_guest: op.meta("container").is_some(),
-        }
-    }
 }
 
 impl LocalResources {

@@ -10,27 +10,16 @@ use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::Now;
 use sansio::edge::Level;
 
-use crate::local_resources::invoke::QueuedRequest;
-use crate::local_resources::op::Op;
+use crate::local_resources::op::{ActiveOp, Op, agent_of};
 use crate::local_resources::output::{CibCall, DirectReply, Output};
-use crate::local_resources::resources::{ActiveOp, LocalResources, Requester};
+use crate::local_resources::request::{Deletion, QueuedRequest, Requester};
+use crate::local_resources::resources::LocalResources;
 use crate::local_resources::xpath::quoted;
 
 /// EINPROGRESS: the resource is unregistered, but one of its actions is still running.
 const IN_PROGRESS: i32 = -115;
 /// EACCES
 const PERMISSION_DENIED: i32 = -13;
-
-/// A resource's deletion that is in progress.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Deletion {
-    pub(crate) rsc: String,
-    /// The requester, and the `delete` action whose result it receives. `None` if the deletion is
-    /// part of a reprobe or of releasing claims.
-    pub(crate) reply_to: Option<(Requester, Op)>,
-    /// Whether the resource's claim is kept until a probe has verified it.
-    pub(crate) is_refresh: bool,
-}
 
 impl LocalResources {
     /// [LRM-8] Starts a deletion. `is_registered` is set if the executor knows the resource.
@@ -81,7 +70,7 @@ impl LocalResources {
     /// Does to the controller's copy of a claim what an unregistration does to the executor's.
     fn override_claim(&mut self, rsc: &str, is_refresh: bool) {
         let is_broken_connection = self.claims.get(rsc).is_some_and(|claim| {
-            crate::local_resources::claims::agent_of(claim).is_connection()
+            agent_of(claim).is_connection()
                 && (matches!(claim.state, State::Unfinished { .. }) || self.is_lost_connection(rsc))
         });
         if is_refresh && !is_broken_connection {

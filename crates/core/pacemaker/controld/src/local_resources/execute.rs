@@ -9,11 +9,11 @@ use sansio::edge::Level;
 use sansio::{Now, mutant};
 
 use crate::local_resources::entry::mark_pending;
-use crate::local_resources::invoke::QueuedRequest;
 use crate::local_resources::link::State;
-use crate::local_resources::op::{Agent, Op, Parameters};
+use crate::local_resources::op::{ActiveOp, Agent, Op, Parameters};
 use crate::local_resources::output::Output;
-use crate::local_resources::resources::{ActiveOp, LocalResources, seconds};
+use crate::local_resources::request::QueuedRequest;
+use crate::local_resources::resources::{LocalResources, seconds};
 
 /// [LRM-17] A recurring action with a longer start delay is confirmed at once, because no recovery
 /// can begin while the transition waits for it.

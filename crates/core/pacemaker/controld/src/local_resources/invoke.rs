@@ -13,52 +13,11 @@ use crate::local_resources::claims::EXPECT_ARRIVAL;
 use crate::local_resources::link::State;
 use crate::local_resources::op::{Agent, Op};
 use crate::local_resources::output::{DirectReply, Output};
-use crate::local_resources::resources::{Invocation, LocalResources, Registration, Requester};
+use crate::local_resources::request::{Invocation, QueuedRequest, RequestKind, Requester};
+use crate::local_resources::resources::{LocalResources, Registration};
 
 /// The limit on queued requests. Further ones are refused.
 const MAX_QUEUED_REQUESTS: usize = 20_000;
-
-/// The kind of a request about one resource.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum RequestKind {
-    /// Run an action of the agent.
-    Execute,
-    /// Cancel a recurring action.
-    Cancel,
-    /// Unregister the resource and delete its history.
-    Delete,
-    /// Record a simulated failure.
-    Fail,
-}
-
-/// A request about one resource. It is queued while the resource's registration is unknown, or
-/// while it or an earlier request waits for metadata.
-#[derive(Clone, Debug)]
-pub(crate) struct QueuedRequest {
-    pub(crate) rsc: String,
-    pub(crate) kind: RequestKind,
-    pub(crate) requester: Requester,
-    /// The `<rsc_op>`.
-    pub(crate) action: Document,
-    /// The ID of the metadata query that the request waits for.
-    pub(crate) metadata_query: Option<u64>,
-}
-
-impl QueuedRequest {
-    /// The action's `operation` attribute.
-    pub(crate) fn task(&self) -> Task {
-        self.action.root().attr("operation").unwrap_or_default().into()
-    }
-
-    /// The action's interval, or 0 if it does not recur.
-    pub(crate) fn interval_ms(&self) -> u32 {
-        Op::read(self.action.root(), &self.rsc, &self.task(), None).interval_ms
-    }
-
-    fn agent(&self) -> Option<Agent> {
-        self.action.root().child("primitive").and_then(Agent::read)
-    }
-}
 
 impl LocalResources {
     /// Handles a message about this node's resources.

@@ -4,10 +4,9 @@ use std::collections::{BTreeMap, VecDeque};
 
 use pcmk_proto::executor::{Action, Request, registration};
 
-use crate::local_resources::deletion::Deletion;
-use crate::local_resources::op::{Agent, Op};
+use crate::local_resources::op::{ActiveOp, Agent, Op};
 use crate::local_resources::output::Output;
-use crate::local_resources::resources::ActiveOp;
+use crate::local_resources::request::Deletion;
 
 /// The value of `lrmd_origin` in requests.
 const ORIGIN: &str = "controller";

@@ -1,17 +1,15 @@
 //! [LRM-5] Queries agents' metadata. The controller runs the agents itself, as its own user,
 //! instead of going through the executor.
 
-use std::collections::BTreeMap;
-
 use agents::standard::{Agent as AgentProgram, Standard};
 use agents::{AgentName, Metadata, Standard as MetadataStandard, linux_ha};
 use pcmk_types::Task;
 use sansio::Now;
 use sansio::edge::{Child, ChildEvent, Level, Spawn, SpawnOptions};
 
-use crate::local_resources::invoke::RequestKind;
 use crate::local_resources::op::{Agent, Op};
 use crate::local_resources::output::{MetadataQuery, Output};
+use crate::local_resources::request::RequestKind;
 use crate::local_resources::resources::LocalResources;
 
 /// The timeout of a metadata query.
@@ -19,36 +17,6 @@ const TIMEOUT_MS: u64 = 30_000;
 /// The limit on the size of an agent's metadata.
 const MAX_METADATA_BYTES: u32 = 4 << 20;
 const FENCE_AGENT_DIR: &str = "/usr/sbin";
-
-/// The metadata queries that are running, with their agents.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct RunningQueries {
-    last_id: u64,
-    running: BTreeMap<u64, AgentName>,
-}
-
-impl RunningQueries {
-    /// Adds a query for this agent, and returns its ID.
-    pub(crate) fn begin(&mut self, agent: AgentName) -> u64 {
-        self.last_id += 1;
-        self.running.insert(self.last_id, agent);
-        self.last_id
-    }
-
-    /// Removes a query, and returns its agent if it was running.
-    pub(crate) fn complete(&mut self, id: u64) -> Option<AgentName> {
-        self.running.remove(&id)
-    }
-
-    /// The ID of the running query for this agent.
-    pub(crate) fn running_for(&self, agent: &AgentName) -> Option<u64> {
-        self.running.iter().find(|(_, name)| *name == agent).map(|(id, _)| *id)
-    }
-
-    pub(crate) fn is_running(&self, id: u64) -> bool {
-        self.running.contains_key(&id)
-    }
-}
 
 impl Agent {
     /// The agent's key in the metadata cache.

@@ -20,7 +20,8 @@
 //!
 //! | module | job |
 //! |---|---|
-//! | `resources`, `op`, `output` | the state, an action, and the outputs |
+//! | `request`, `op`, `output` | a request, an action, and the outputs |
+//! | `resources`, `resource_history`, `pending` | the state, cached results, and awaited replies |
 //! | `invoke`, `execute`, `results` | a request's way from the queue to its result |
 //! | `deletion`, `connection`, `shutdown` | cleanups, connection resources, and the exit |
 //! | `history`, `claims`, `reconcile` | what the node knows about its resources |
@@ -44,7 +45,10 @@ mod link;
 mod metadata;
 mod op;
 mod output;
+mod pending;
 mod reconcile;
+mod request;
+mod resource_history;
 mod resources;
 mod results;
 mod shutdown;
@@ -53,11 +57,12 @@ mod tests;
 mod xpath;
 
 pub(crate) use self::claims::EXPECT_ARRIVAL;
-pub(crate) use connection::{
-    ConnectionAction, ConnectionRequest, ConnectionResult, PendingActions,
+pub(crate) use connection::{ConnectionResult, PendingActions};
+pub(crate) use output::{
+    CibCall, CibRequest, ConnectionAction, ConnectionRequest, DirectReply, MetadataQuery, Output,
 };
-pub(crate) use output::{CibCall, CibRequest, DirectReply, MetadataQuery, Output};
-pub(crate) use resources::{ControllerState, Invocation, LocalResources, Node, Requester};
+pub(crate) use request::{Invocation, Requester};
+pub(crate) use resources::{ControllerState, LocalResources, Node};
 pub(crate) use shutdown::ShutdownStatus;
 
 /// The mutants that the specification defines for this module.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use claims::Claim;
 use ha_xml::NodeRef;
 use pcmk_proto::executor::{ActionResult, DataElement};
 use pcmk_types::interval::interval_ms;
@@ -250,4 +251,37 @@ impl Op {
 
 fn parse_timeout_ms(text: &str) -> Option<i32> {
     interval_ms(text).map(|ms| i32::try_from(ms).unwrap_or(i32::MAX))
+}
+
+/// An action that has been sent to the executor and has not completed. A recurring action stays
+/// active until it is cancelled.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct ActiveOp {
+    pub(crate) op: Op,
+    /// A copy of the agent, because the resource may be unregistered before the action completes.
+    pub(crate) agent: Agent,
+    /// The time of the resource's shutdown lock, in seconds since 1970, or 0 if it has none.
+    pub(crate) lock_s: i64,
+    /// A cancellation has been sent to the executor.
+    pub(crate) is_cancelled: bool,
+    /// A transition has cancelled the action, and waits for the deletion of its history entry.
+    pub(crate) deletes_entry: bool,
+    /// A recurring action has had its first result, so it has a history entry.
+    pub(crate) has_result: bool,
+    /// The parameters with which a probe is repeated if it finds nothing.
+    pub(crate) second_probe: Option<Parameters>,
+}
+
+/// A result that waits for its agent's metadata before it is recorded.
+#[derive(Debug)]
+pub(crate) struct DeferredResult {
+    pub(crate) op: Op,
+    pub(crate) agent: Option<Agent>,
+    /// Set if the action has already been removed from the table of active ones.
+    pub(crate) active: Option<ActiveOp>,
+}
+
+pub(crate) fn agent_of(claim: &Claim) -> Agent {
+    let claims::Agent { class, provider, name } = claim.agent.clone();
+    Agent { class, provider, name }
 }

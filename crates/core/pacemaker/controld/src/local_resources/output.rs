@@ -1,12 +1,13 @@
 //! The outputs of [`LocalResources`](super::LocalResources).
 
 use std::fmt;
+use std::time::Duration;
 
 use ha_xml::{Document, Form};
 use pcmk_types::Task;
 use sansio::edge::{Level, Spawn};
 
-use crate::local_resources::connection::ConnectionRequest;
+use crate::local_resources::op::Op;
 
 /// An XML document that is compared and printed as its text.
 #[derive(Clone)]
@@ -124,4 +125,52 @@ pub(crate) struct DirectReply {
     pub(crate) system: String,
     /// A `<node_state>` with the result as a history entry, or `None` for a plain acknowledgement.
     pub(crate) data: Option<Xml>,
+}
+
+/// A request to the controller's `remote` module. Results come back through
+/// [`connection_result`](super::LocalResources::connection_result).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum ConnectionRequest {
+    /// Execute an action. A recurring one may have several results.
+    Execute(ConnectionAction),
+    /// Cancel the recurring action with this call ID, and report it as cancelled in any case.
+    Cancel(i32),
+}
+
+/// An action on a connection resource.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ConnectionAction {
+    /// The call ID, which results and cancellations refer to.
+    pub(crate) call: i32,
+    /// The action's name, such as `start`.
+    pub(crate) task: Task,
+    /// Zero for an action that does not recur.
+    pub(crate) interval: Duration,
+    /// The action's timeout, or zero if it has none.
+    pub(crate) timeout: Duration,
+    /// `start-delay`
+    pub(crate) delay: Duration,
+    /// The parameter `addr` or `server`.
+    pub(crate) server: Option<String>,
+    /// The parameter `port`, if it is valid.
+    pub(crate) port: Option<u16>,
+    /// Whether the node is a guest node.
+    pub(crate) is_guest: bool,
+}
+
+impl ConnectionAction {
+    pub(super) fn new(op: &Op, call: i32) -> Self {
+        let duration = |ms: i32| Duration::from_millis(u64::try_from(ms).unwrap_or(0));
+        let parameter = |name: &str| op.parameters.get(name).filter(|value| !value.is_empty());
+        Self {
+            call,
+            task: op.action.clone(),
+            interval: Duration::from_millis(op.interval_ms.into()),
+            timeout: duration(op.timeout_ms),
+            delay: duration(op.delay_ms),
+            server: parameter("addr").or_else(|| parameter("server")).cloned(),
+            port: parameter("port").and_then(|port| port.trim().parse().ok()).filter(|p| *p > 0),
+            is_guest: op.meta("container").is_some(),
+        }
+    }
 }

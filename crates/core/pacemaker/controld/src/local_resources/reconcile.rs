@@ -8,8 +8,8 @@ use sansio::edge::Level;
 use sansio::{Now, mutant};
 
 use crate::local_resources::entry::entry_ids;
-use crate::local_resources::history::ResourceHistory;
 use crate::local_resources::op::Op;
+use crate::local_resources::resource_history::ResourceHistory;
 use crate::local_resources::resources::LocalResources;
 use crate::local_resources::xpath::quoted;
 

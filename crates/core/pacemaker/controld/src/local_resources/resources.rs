@@ -6,7 +6,7 @@ use agents::MetadataCache;
 use agents::alerts::{Alert, Event, Timestamp};
 use agents::standard::AgentSettings;
 use claims::Ledger;
-use ha_xml::{Document, NodeRef};
+use ha_xml::Document;
 use pcmk_proto::executor::{HAS_CLAIMS, Reply};
 use pcmk_types::Task;
 use pcmk_types::codes::LegacyCode;
@@ -14,15 +14,12 @@ use pcmk_types::time::{LocalClock, Time};
 use sansio::Now;
 use sansio::edge::Level;
 
-use crate::local_resources::cib::CibRequests;
-use crate::local_resources::deletion::Deletion;
-use crate::local_resources::history::ResourceHistory;
-use crate::local_resources::invoke::QueuedRequest;
 use crate::local_resources::link::{Link, PendingRequest, State};
-use crate::local_resources::metadata::RunningQueries;
-use crate::local_resources::op::{Agent, Op, Parameters};
+use crate::local_resources::op::{ActiveOp, Agent, DeferredResult, Op, Parameters};
 use crate::local_resources::output::Output;
-use crate::local_resources::results::DeferredResult;
+use crate::local_resources::pending::{CibRequests, RunningQueries};
+use crate::local_resources::request::{Deletion, QueuedRequest};
+use crate::local_resources::resource_history::ResourceHistory;
 
 /// An executor of at most this uptime was started by the same pacemakerd as the controller.
 const MAX_NEW_EXECUTOR_UPTIME_S: u32 = 5;
@@ -54,42 +51,6 @@ pub(crate) struct ControllerState {
     pub(crate) dc_feature_set: String,
 }
 
-/// The sender of a request.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Requester {
-    /// `crm_sys_from` of the message: `tengine` for a transition.
-    pub(crate) system: String,
-    /// `src` of the message.
-    pub(crate) host: Option<String>,
-    /// `crm_user` of the message.
-    pub(crate) user: Option<String>,
-}
-
-impl Requester {
-    /// Whether the request is an action of a transition.
-    pub(crate) fn is_transition(&self) -> bool {
-        self.system == "tengine"
-    }
-
-    /// Whether the user is exempt from ACLs.
-    pub(crate) fn is_privileged(&self) -> bool {
-        self.user
-            .as_deref()
-            .is_none_or(|user| user.is_empty() || ["root", "hacluster"].contains(&user))
-    }
-}
-
-/// A message about resources. Its `crm_task` is `lrm_invoke`, `lrm_delete`, `lrm_fail`,
-/// `lrm_refresh`, `reprobe` or `expect_arrival`.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Invocation<'a> {
-    /// `crm_task` of the message.
-    pub(crate) task: &'a str,
-    pub(crate) requester: &'a Requester,
-    /// The message's `<rsc_op>`, with its `transition-key`.
-    pub(crate) action: Option<NodeRef<'a>>,
-}
-
 /// What is known about a resource's registration with the executor.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Registration {
@@ -97,25 +58,6 @@ pub(crate) enum Registration {
     Querying,
     Absent,
     Registered(Agent),
-}
-
-/// An action that has been sent to the executor and has not completed. A recurring action stays
-/// active until it is cancelled.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct ActiveOp {
-    pub(crate) op: Op,
-    /// A copy of the agent, because the resource may be unregistered before the action completes.
-    pub(crate) agent: Agent,
-    /// The time of the resource's shutdown lock, in seconds since 1970, or 0 if it has none.
-    pub(crate) lock_s: i64,
-    /// A cancellation has been sent to the executor.
-    pub(crate) is_cancelled: bool,
-    /// A transition has cancelled the action, and waits for the deletion of its history entry.
-    pub(crate) deletes_entry: bool,
-    /// A recurring action has had its first result, so it has a history entry.
-    pub(crate) has_result: bool,
-    /// The parameters with which a probe is repeated if it finds nothing.
-    pub(crate) second_probe: Option<Parameters>,
 }
 
 /// The resources of one executor: their requests, running actions, history and claims.

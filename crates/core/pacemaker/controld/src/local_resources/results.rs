@@ -10,8 +10,8 @@ use sansio::edge::Level;
 use sansio::{Now, mutant};
 
 use crate::local_resources::entry::is_state;
-use crate::local_resources::op::{Agent, Op};
-use crate::local_resources::resources::{ActiveOp, LocalResources};
+use crate::local_resources::op::{ActiveOp, Agent, DeferredResult, Op};
+use crate::local_resources::resources::LocalResources;
 
 /// DCs before feature set 3.2.0 lack the execution statuses "not connected" and "invalid", and
 /// expect these exit statuses instead.
@@ -247,13 +247,4 @@ impl LocalResources {
             self.finish_result(now, &op, agent, active);
         }
     }
-}
-
-/// A result that waits for its agent's metadata before it is recorded.
-#[derive(Debug)]
-pub(crate) struct DeferredResult {
-    pub(crate) op: Op,
-    pub(crate) agent: Option<Agent>,
-    /// Set if the action has already been removed from the table of active ones.
-    active: Option<ActiveOp>,
 }

@@ -1,0 +1,83 @@
+//! The results that the controller keeps for one resource, and how a new result replaces them.
+
+use pcmk_types::{ExecStatus, Task, ocf};
+use sansio::mutant;
+
+use crate::local_resources::entry::is_state;
+use crate::local_resources::op::{Agent, Op, Parameters};
+
+/// The cached results of one resource.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct ResourceHistory {
+    pub(crate) agent: Agent,
+    /// The last action that failed.
+    pub(crate) failed: Option<Op>,
+    /// The last non-recurring action, even if it failed. A failed action may have changed the
+    /// resource, so it stays here when its failure is cleared.
+    pub(crate) last: Option<Op>,
+    /// The latest result of each recurring action, the newest first.
+    pub(crate) recurring: Vec<Op>,
+    pub(crate) last_call: i32,
+    /// The parameters that the agent has last accepted.
+    pub(crate) started_with: Option<Parameters>,
+}
+
+impl ResourceHistory {
+    /// Whether the resource may be active, according to its last non-recurring action.
+    pub(crate) fn is_active(&self) -> bool {
+        let Some(last) = &self.last else { return false };
+        match last.exit {
+            ocf::OK => !matches!(last.action, Task::Stop | Task::MigrateTo),
+            ocf::NOT_RUNNING | ocf::NOT_CONFIGURED | ocf::NOT_INSTALLED => false,
+            _ => true,
+        }
+    }
+
+    /// [LRM-15] Whether the result is a successful reload of a promoted instance.
+    pub(crate) fn keeps_promotion(&self, result: &Op) -> bool {
+        let has_succeeded = |op: &Op| op.status == Some(ExecStatus::Done) && op.exit == ocf::OK;
+        let is_promoted = self.last.as_ref().is_some_and(|last| match last.action {
+            Task::Promote => has_succeeded(last),
+            Task::Monitor => matches!(last.exit, ocf::PROMOTED | ocf::DEGRADED_PROMOTED),
+            _ => last.keeps_promotion && !mutant::active("LRM-15/weaken"),
+        });
+        result.action.is_reload()
+            && has_succeeded(result)
+            && is_promoted
+            && !mutant::active("LRM-15/remove")
+    }
+
+    pub(crate) fn update(&mut self, op: &Op) {
+        self.last_call = op.call_id;
+        if op.is_cancelled() && op.interval_ms > 0 {
+            return self.drop_recurring(op);
+        }
+        if op.has_failed() {
+            self.failed = Some(op.clone());
+        }
+        if op.interval_ms == 0 && !op.is_cancelled() {
+            self.last = Some(op.clone());
+            let starts = [Task::Start, Task::Reload, Task::ReloadAgent, Task::Monitor];
+            // A probe expects an inactive resource, so finding an active one counts as a failure.
+            if (starts.contains(&op.action) && !op.has_failed()) || found_active(op) {
+                self.started_with = Some(op.agent_parameters());
+            }
+        }
+        if op.interval_ms > 0 {
+            self.drop_recurring(op);
+            self.recurring.insert(0, op.clone());
+        } else if op.action != Task::Monitor {
+            self.recurring.clear();
+        }
+    }
+
+    fn drop_recurring(&mut self, op: &Op) {
+        self.recurring.retain(|other| other.op_key() != op.op_key());
+    }
+}
+
+/// Whether a monitor found the resource active in any role.
+fn found_active(op: &Op) -> bool {
+    let is_active = op.exit == ocf::OK || (is_state(op.exit) && op.exit != ocf::NOT_RUNNING);
+    op.action == Task::Monitor && op.status == Some(ExecStatus::Done) && is_active
+}
