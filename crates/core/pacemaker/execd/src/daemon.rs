@@ -32,7 +32,7 @@ use crate::config::Config;
 use crate::request::Request;
 use alerts::Alerts;
 use fencer::Fencer;
-use op::{Op, OpId, OwnedAgent};
+use op::{Op, OwnedAgent};
 
 /// Enough for the worst input: every action is cancelled, and every client is notified.
 const OUTBOX_CAPACITY: usize = 1 << 22;
@@ -42,6 +42,10 @@ const MAX_OPS_PER_RESOURCE: usize = 1000;
 const MAX_RESOURCES: usize = 50_000;
 /// How much is captured from each of an agent's output streams.
 const MAX_OUTPUT_BYTES: u32 = 10 << 20;
+
+/// Identifies an action within one run of the executor. Unlike a call ID, it never changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct OpId(u64);
 
 /// A registered resource.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

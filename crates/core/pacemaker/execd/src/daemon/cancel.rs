@@ -7,8 +7,7 @@ use sansio::edge::{Conn, Output};
 use sansio::{Now, mutant};
 
 use super::errno::EOPNOTSUPP;
-use super::op::OpId;
-use super::{ChildOwner, Executor, Timer};
+use super::{ChildOwner, Executor, OpId, Timer};
 
 impl Executor {
     /// Cancels one action of a resource, and returns the reply's code. An action that has started

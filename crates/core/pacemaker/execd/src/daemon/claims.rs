@@ -16,8 +16,8 @@ use sansio::edge::{
 };
 use sansio::{Now, mutant};
 
-use super::Executor;
-use super::op::{Op, OpId};
+use super::op::Op;
+use super::{Executor, OpId};
 
 const FILE_PREFIX: &str = "claim-";
 const TEMPORARY_FILE: &str = "new";

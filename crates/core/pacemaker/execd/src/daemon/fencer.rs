@@ -21,8 +21,7 @@ use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::Now;
 use sansio::edge::{Conn, Frame, Level, Output};
 
-use super::op::OpId;
-use super::{Executor, Timer};
+use super::{Executor, OpId, Timer};
 
 /// How many connection attempts are made before the waiting actions fail.
 const MAX_CONNECT_ATTEMPTS: u32 = 10;

@@ -10,10 +10,6 @@ use sansio::Mono;
 use super::units::UnitAction;
 use crate::request::Request;
 
-/// Identifies an action within one run of the executor. Unlike a call ID, it never changes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct OpId(pub(super) u64);
-
 /// A resource's agent as it was registered. A missing part is empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct OwnedAgent {

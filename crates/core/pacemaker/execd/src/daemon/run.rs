@@ -10,8 +10,8 @@ use sansio::edge::{ChildEvent, Level, Output, Spawn, SpawnOptions};
 use sansio::{Now, mutant};
 
 use super::claims::Continuation;
-use super::op::{Op, OpId, OwnedAgent};
-use super::{ChildOwner, Executor, MAX_OUTPUT_BYTES, Timer, seconds};
+use super::op::{Op, OwnedAgent};
+use super::{ChildOwner, Executor, MAX_OUTPUT_BYTES, OpId, Timer, seconds};
 
 impl Executor {
     /// Appends an action to its resource's queue. [EXE-6] A stop first cancels the recurring

@@ -20,8 +20,7 @@ use sansio::edge::{
 };
 use sansio::{Mono, Now};
 
-use super::op::OpId;
-use super::{Executor, Timer, seconds};
+use super::{Executor, OpId, Timer, seconds};
 use crate::systemd::{Goal, Progress, drop_in, poll_delay, progress, settle_time, unit_name};
 
 /// How long an action retries on a node that may have no systemd at all.

@@ -10,8 +10,11 @@ use sansio::edge::{Conn, Credentials, Frame, Level, Output};
 use sansio::{Now, mutant};
 
 use super::Remoted;
-use super::schemas::FETCHER;
 use crate::remoted::{PROXIED_SERVICES, message};
+
+/// The connection ID that stands for this daemon as the client of a proxy session. The driver never
+/// uses this number.
+pub(super) const FETCHER: Conn = Conn(0);
 
 /// The maximum number of sessions. Each costs the controller an IPC connection of its own.
 pub(super) const SESSIONS_MAX: usize = 1024;

@@ -5,18 +5,13 @@ use std::time::Duration;
 
 use ha_xml::NodeRef;
 use sansio::edge::{
-    Conn, Credentials, FileError, FileStep, FileStepResult, FilesId, FilesOutcome, Lane, Level,
-    Output,
+    Credentials, FileError, FileStep, FileStepResult, FilesId, FilesOutcome, Lane, Level, Output,
 };
 use sansio::{Now, mutant};
 
-use super::proxy::RelayError;
+use super::proxy::{FETCHER, RelayError};
 use super::{Remoted, Timer};
 use crate::remoted::message;
-
-/// The connection ID that stands for this daemon as the client of a proxy session. The driver never
-/// uses this number.
-pub(super) const FETCHER: Conn = Conn(0);
 
 const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
 /// The maximum number of files in a response. Upstream's schemas of all versions together have
