@@ -10,8 +10,9 @@ use sansio::Now;
 use sansio::edge::Level as LogLevel;
 
 use super::device::{Registrant, WATCHDOG};
-use super::replies::{NotificationKind, Requester};
-use super::search::SearchId;
+use super::ids::SearchId;
+use super::replies::NotificationKind;
+use super::requester::Requester;
 use super::topology::{Topology, TopologyLevel};
 use super::{Engine, FencingConfig, Timer};
 

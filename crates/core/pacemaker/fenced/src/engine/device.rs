@@ -10,7 +10,7 @@ use agents::fence::{
 use pcmk_proto::fencer::parse_int;
 use pcmk_types::interval::interval_ms_or_zero;
 
-use super::command::CommandId;
+use super::ids::CommandId;
 
 /// The ID of the device through which a node fences itself with its watchdog.
 pub const WATCHDOG: &str = "watchdog";

@@ -11,18 +11,16 @@ use pcmk_types::ExecStatus;
 use sansio::Now;
 use sansio::edge::Level;
 
-use super::command::{Command, CommandId, CommandPurpose};
+use super::command::{Command, CommandPurpose};
 use super::device::{HostCheck, runs_on_target_only};
-use super::replies::Requester;
+use super::ids::{CommandId, SearchId};
+use super::requester::Requester;
 use super::{Engine, epoch_s, pluralize};
 
 /// The exit statuses of `status` that mean that the target is on or off, so the device controls it.
 const STATUS_ON_OR_OFF: [i32; 2] = [0, 2];
 /// The exit status of `status` that means that the agent does not know the target.
 const STATUS_UNKNOWN_TARGET: i32 = 1;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct SearchId(u64);
 
 /// What a search's result is used for.
 #[derive(Clone, Debug)]

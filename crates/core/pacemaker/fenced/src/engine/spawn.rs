@@ -7,7 +7,7 @@ use agents::standard::output_of;
 use sansio::Now;
 use sansio::edge::{Child, ChildEvent, Level, Secret, Spawn, SpawnOptions};
 
-use super::command::CommandId;
+use super::ids::CommandId;
 use super::{Engine, EngineOutput};
 
 /// How much of an agent's stdout, and of its stderr, is captured.

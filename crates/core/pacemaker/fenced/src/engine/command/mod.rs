@@ -23,8 +23,8 @@ use sansio::edge::{ChildEvent, Level};
 use sansio::{Mono, Now, mutant};
 
 use super::device::{Delay, WATCHDOG, is_fencing, is_watchdog_agent};
-use super::replies::Requester;
-use super::search::SearchId;
+use super::ids::{CommandId, SearchId};
+use super::requester::Requester;
 use super::spawn::ChildPurpose;
 use super::{Engine, EngineOutput, Timer, duration_s, targeting};
 
@@ -36,10 +36,6 @@ const DEFAULT_MAX_ATTEMPTS: i64 = 2;
 const MAX_COMMANDS: usize = 20_000;
 /// The pause before a failed agent is run again.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
-
-/// Identifies a command. IDs increase in the order in which commands are created.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct CommandId(u64);
 
 /// Why a command is executed, which determines where its result goes.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -6,9 +6,9 @@ use pcmk_types::ExecStatus;
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
-use super::{Command, CommandId, CommandPurpose, Run};
-use crate::engine::replies::Requester;
-use crate::engine::search::SearchId;
+use super::{Command, CommandPurpose, Run};
+use crate::engine::ids::{CommandId, SearchId};
+use crate::engine::requester::Requester;
 use crate::engine::{Engine, Timer, pluralize, targeting};
 
 impl Engine {

@@ -9,7 +9,7 @@ use sansio::Now;
 use sansio::edge::Level;
 
 use super::{DEFAULT_TIMEOUT_S, Operation, Progress, State};
-use crate::engine::replies::Requester;
+use crate::engine::requester::Requester;
 use crate::engine::requests::RequestKind;
 use crate::engine::{Engine, EngineOutput, Timer, duration_s, epoch_s, targeting, with_margin};
 

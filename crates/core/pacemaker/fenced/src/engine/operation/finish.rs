@@ -11,7 +11,8 @@ use sansio::{Now, mutant};
 
 use super::{Operation, Phase, Progress, State};
 use crate::engine::device::{Device, runs_on_target_only};
-use crate::engine::replies::{NotificationKind, Requester};
+use crate::engine::replies::NotificationKind;
+use crate::engine::requester::Requester;
 use crate::engine::{Engine, EngineOutput, Timer, targeting, timestamp};
 
 impl Engine {

@@ -36,7 +36,7 @@ use pcmk_types::ExecStatus;
 use sansio::{Mono, Now};
 
 use super::epoch_s;
-use super::replies::Requester;
+use super::requester::Requester;
 
 /// The timeout for each device, if the request specifies none.
 const DEFAULT_TIMEOUT_S: i64 = 60;

@@ -6,7 +6,7 @@ use sansio::Now;
 use sansio::edge::Level as LogLevel;
 
 use super::{Response, no_device, too_many};
-use crate::engine::replies::Requester;
+use crate::engine::requester::Requester;
 use crate::engine::search::{Search, SearchPurpose};
 use crate::engine::{Client, Engine, EngineOutput, targeting};
 

@@ -11,9 +11,10 @@ use sansio::edge::Level as LogLevel;
 use sansio::{Now, mutant};
 
 use self::registration::Registration;
-use super::command::{Command, CommandId, CommandPurpose};
+use super::command::{Command, CommandPurpose};
 use super::device::{Registrant, WATCHDOG};
-use super::replies::Requester;
+use super::ids::CommandId;
+use super::requester::Requester;
 use super::search::{Search, SearchPurpose};
 use super::{Client, Engine};
 
