@@ -27,7 +27,6 @@ pub struct Getopt {
 pub struct Match {
     /// Its entry in the tables.
     pub opt: Opt,
-    /// Its value, if one was given.
     pub value: Option<Vec<u8>>,
     /// Whether it was given as a letter instead of a long name.
     pub is_letter: bool,

@@ -30,7 +30,6 @@ impl FeatureSet {
     /// The feature set that is assumed of a DC whose messages state none.
     pub const UNSTATED_DC: Self = Self::new(3, 0, 14);
 
-    /// The feature set `major.minor.patch`.
     pub const fn new(major: u32, minor: u32, patch: u32) -> Self {
         Self { parts: [major, minor, patch, 0] }
     }
@@ -176,7 +175,7 @@ gates! {
 
     /// Options, graphs and XML API 2.42 use the names `fencing-*` and `removed`.
     has_fencing_names: (3, 20, 5),
-    /// The attribute writer erases the transient attributes of a lost node.
+    /// The attribute manager's elected writer erases the transient attributes of a lost node.
     has_erasing_writer: (3, 20, 5),
     /// Tools have the defaults, messages and exit statuses of Pacemaker 3.0.2.
     has_tools_of_3_0_2: (3, 20, 5),

@@ -15,7 +15,7 @@ pub const MASK: &str = "*****";
 
 /// A name that contains one of these strings denotes a secret in any context.
 const CERTAIN_PARTS: [&str; 5] = ["passw", "passphrase", "passcode", "secret", "credential"];
-/// So does a name in which a word ends with one of these strings.
+/// A name also denotes a secret in any context if one of its words ends with one of these strings.
 const CERTAIN_ENDINGS: [&str; 2] = ["pswd", "psk"];
 /// These denote a secret only in a parameter's name. Protocols and logs use "key" and "token" for
 /// values that are not secret.

@@ -65,17 +65,14 @@ pub trait Core {
 /// Exposes a core's states and timers, so that a simulator campaign can report which of them it
 /// covered.
 pub trait Inspect {
-    /// The names of all states.
     fn states() -> &'static [&'static str]
     where
         Self: Sized;
 
-    /// The names of all timers.
     fn timers() -> Vec<&'static str>
     where
         Self: Sized;
 
-    /// The name of the current state.
     fn state(&self) -> &'static str;
 
     /// The name of the timer that fired last, if any.

@@ -58,8 +58,8 @@ impl Secrets {
         self.numbers.len()
     }
 
-    /// How often a secret has been replaced. An input that raises this count does not replay
-    /// as it was.
+    /// How often a secret has been replaced. If recording an input raises this count, a replay
+    /// delivers that input with numbers in place of its secrets.
     pub fn replacements(&self) -> u64 {
         self.replacements
     }

@@ -48,7 +48,6 @@ pub trait Field: Sized {
 pub struct SetupWriter(Writer);
 
 impl SetupWriter {
-    /// Appends a field.
     pub fn put(&mut self, field: &impl Field) -> &mut Self {
         field.put(self);
         self

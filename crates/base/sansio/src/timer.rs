@@ -48,7 +48,6 @@ impl<T: TimerId> TimerTable<T> {
         self.deadlines[index(timer)] = None;
     }
 
-    /// Disarms all timers.
     pub fn clear(&mut self) {
         self.deadlines.fill(None);
     }

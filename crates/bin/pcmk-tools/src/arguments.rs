@@ -10,7 +10,6 @@ pub(crate) use cli_help::Opt;
 pub(crate) struct ParsedArgs {
     /// The long name and the value of each option, in order. An absent value is empty.
     pub(crate) options: Vec<(&'static str, String)>,
-    /// The operands, in order.
     pub(crate) operands: Vec<String>,
     /// How each of `options` was written, such as `-t` or `--timeout`.
     pub(crate) spellings: Vec<String>,

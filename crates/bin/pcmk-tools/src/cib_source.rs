@@ -27,7 +27,8 @@ use file::FileCib;
 pub(crate) use file::save;
 pub(crate) use shadow::{SHADOW_VARIABLE, path as shadow_path};
 
-/// The feature set only selects the wording of a tool, so a slow CIB manager is not waited for.
+/// How long to wait for the CIB's feature set. It only selects the release that a tool imitates,
+/// which does not justify a long wait for a slow CIB manager.
 const FEATURE_SET_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Reads one of the `CIB_*` variables. As in Pacemaker 2.1.9, an empty one counts as unset.

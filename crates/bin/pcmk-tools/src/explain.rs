@@ -80,7 +80,7 @@ pub(crate) fn explain_plan(
     let resources = chosen.iter().filter(|report| plan.cluster()[report.rsc].children.is_empty());
     let resources = resources.map(|report| plan.summary(report));
     let entries: Vec<OutputItem> = match scope {
-        // The answer to a question about a resource comes first.
+        // If the user has named resources, they are listed before the fencing actions.
         ExplainScope::Only(_) => resources.chain(fencing).map(entry).collect(),
         ExplainScope::All | ExplainScope::Inactive => fencing.chain(resources).map(entry).collect(),
     };

@@ -9,10 +9,8 @@ use pcmk_types::options::{OptionSpec, Usage, cluster, fencing, primitive};
 use crate::output::Output;
 use ha_xml::Element;
 
-/// A table of options.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OptionTable {
-    /// Cluster options.
     Cluster,
     /// The parameters that all fence devices share.
     Fencing,

@@ -172,7 +172,7 @@ impl Output {
     /// Prints an informational line in text output, unless the output is quiet.
     pub(crate) fn info(&mut self, text: &str) {
         if !self.quiet && self.format == Format::Text {
-            // The work is done even if its description cannot be written.
+            // A failure to write an informational line does not fail the command.
             let _ = self.destination.write(&format!("{text}\n"));
         }
     }

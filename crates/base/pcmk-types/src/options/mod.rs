@@ -39,13 +39,10 @@ pub enum ValueType {
     Boolean,
     /// See [`crate::interval`].
     Duration,
-    /// An integer of either sign.
     Integer,
-    /// An integer from 0.
     NonnegativeInteger,
     /// A number followed by `%`.
     Percentage,
-    /// A TCP port.
     Port,
     /// See [`crate::score`].
     Score,

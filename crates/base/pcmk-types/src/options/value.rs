@@ -41,22 +41,18 @@ impl OptionSpec {
         self.read(configured, |value| self.parse_choice(value))
     }
 
-    /// The value as a boolean.
     pub fn boolean(&self, configured: Option<&str>) -> bool {
         self.read(configured, parse_boolean)
     }
 
-    /// The value as an interval in milliseconds.
     pub fn interval_ms(&self, configured: Option<&str>) -> u32 {
         self.read(configured, interval_ms)
     }
 
-    /// The value as an integer.
     pub fn integer(&self, configured: Option<&str>) -> i64 {
         self.read(configured, integer)
     }
 
-    /// The value as a score.
     pub fn score(&self, configured: Option<&str>) -> i32 {
         self.read(configured, parse_score)
     }

@@ -23,6 +23,8 @@ impl Tag<'_> {
     }
 }
 
+/// Groups each `name="value"` in the text by its enclosing tag. A value without a closing quote
+/// ends at the next `<`, newline or NUL, so that a truncated secret is still found.
 pub(super) fn tags(text: &[u8]) -> Vec<Tag<'_>> {
     let (mut found, mut tag, mut at) = (Vec::new(), Tag::default(), 0);
     while let Some(byte) = text.get(at) {

@@ -75,7 +75,8 @@ impl<P: Fn(&str) -> bool> Masker<P> {
         let tags = tags(text);
         for list in tags.iter().filter_map(|tag| tag.value(&["op-secure-params"])) {
             let list = String::from_utf8_lossy(&text[list]);
-            // Pacemaker lists `user` for every agent that marks nothing.
+            // Pacemaker lists `user` by default for an agent that marks no parameter as private, so
+            // that name does not indicate a secret.
             let names = list.split_whitespace().filter(|name| *name != "user");
             let room = MAX_SECRETS.saturating_sub(self.private_names.len());
             self.private_names.extend(names.take(room).map(str::to_owned));
@@ -110,6 +111,7 @@ impl<P: Fn(&str) -> bool> Masker<P> {
         ranges
     }
 
+    /// Whether an agent's metadata or a history entry marks the parameter as private.
     fn is_marked(&self, name: &str) -> bool {
         self.private_names.contains(name) || (self.is_private)(name)
     }
@@ -121,8 +123,9 @@ impl<P: Fn(&str) -> bool> Masker<P> {
         for (attribute, range) in &tag.attributes {
             let value = &text[range.clone()];
             let is_found = match (*attribute, tag.value(&["name", "attr_name"])) {
-                // Its `name` is an XML attribute, such as `transition-key`, and not a parameter.
-                // The patch also contains the changed element, which is checked instead.
+                // The `name` of a `change-attr` is an XML attribute, such as `transition-key`, and
+                // not a parameter. The patch also contains the changed element, which is checked
+                // instead.
                 _ if tag.is("change-attr") => false,
                 ("value" | "attr_value", Some(name)) => {
                     self.add_parameter(&String::from_utf8_lossy(&text[name]), value)
@@ -189,6 +192,7 @@ fn is_placeholder(value: &[u8]) -> bool {
         || number.is_some_and(|it| it.iter().all(u8::is_ascii_digit))
 }
 
+/// Replaces the ranges with [`MASK`]. Ranges that overlap or touch share one mask.
 fn replace(text: &[u8], mut ranges: Vec<Range<usize>>) -> Vec<u8> {
     ranges.sort_by_key(|range| range.start);
     let (mut masked, mut end) = (Vec::with_capacity(text.len()), None);

@@ -80,9 +80,9 @@ pub(crate) fn year_and_day(day: i64) -> (i32, i32) {
     }
 }
 
-/// The year and the zero-based day for day `within` of a 400-year cycle, or `None` if the estimate
-/// of the year is wrong. The estimate ignores leap days and can be one too high, which the caller
-/// corrects with `back`.
+/// The year and the zero-based day for a day of a 400-year cycle, or `None` if the estimate of the
+/// year is wrong. The estimate ignores leap days and can be one too high, so the caller tries a
+/// `correction` of 1 and of 0.
 fn year_in_cycle(within: i64, back: i64) -> Option<(i64, i32)> {
     let year = within / 365 + 1 - back;
     let start = days_before_year(i32::try_from(year).ok()?);

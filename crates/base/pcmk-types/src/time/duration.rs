@@ -50,7 +50,8 @@ impl Duration {
     }
 
     /// The length in seconds as an interval, in which a year has 365 days and a month has 30.
-    /// Pacemaker up to 3.0 does not count the first year and the first day (5b715ebfcb).
+    /// Negative years, months and days count as 0. Unlike this function, Pacemaker up to 3.0 does
+    /// not count the first year and the first day (see upstream commit 5b715ebfcb).
     pub fn interval_s(self) -> i64 {
         let years = 365 * i64::from(self.years.max(0));
         let months = 30 * i64::from(self.months.max(0));

@@ -27,9 +27,7 @@ pub struct TimeFormat {
     pub form: DateFormat,
     /// Whether to print the time with its own offset instead of in UTC.
     pub local: bool,
-    /// Whether to print the date.
     pub date: bool,
-    /// Whether to print the time of day.
     pub time: bool,
     /// Microseconds to print after the seconds. A [`Time`] does not store them.
     pub micros: Option<u32>,

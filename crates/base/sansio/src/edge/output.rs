@@ -127,7 +127,6 @@ pub enum Output<J> {
     SetLogs(Vec<u8>),
     /// Write the part of the flight recording that is still only in memory.
     DumpRecording,
-    /// Log a line.
     Log {
         /// The subsystem that the line names, such as `TOTEM`.
         part: &'static str,

@@ -54,7 +54,6 @@ impl<'a> Reader<'a> {
         self.at
     }
 
-    /// Bytes that have not been read yet.
     pub fn remaining(&self) -> usize {
         self.bytes.len() - self.at
     }

@@ -25,8 +25,8 @@ const EACCES: LegacyCode = LegacyCode(-13);
 const EEXIST: LegacyCode = LegacyCode(-17);
 const EPROTONOSUPPORT: LegacyCode = LegacyCode(-93);
 
-/// The steps that an XPath may take on a file. No daemon is blocked meanwhile, so
-/// this is far more than the CIB manager allows.
+/// The evaluation budget of an XPath expression on a file. It is far higher than the CIB manager's,
+/// because a slow query on a file blocks no daemon.
 const XPATH_STEPS: u64 = 500 * ha_xml::xpath::DEFAULT_STEP_BUDGET;
 
 /// The operations that a file supports.

@@ -16,7 +16,7 @@ const OPTIONS: &[Opt] = &[
     Opt::new("rc", 'r', "Interpret the codes as standard return codes instead of legacy ones"),
 ];
 
-/// Return codes that Pacemaker added after 2.1.5. None of our programs returns one, but they
+/// Return codes that Pacemaker added after 2.1.5. No program of Systole returns one, but they
 /// appear in upstream's logs.
 const NEWER_CODES: [(i32, &str, &str); 10] = [
     (-1043, "pcmk_rc_digest_mismatch", "Digest does not match expected value"),
@@ -83,7 +83,7 @@ impl CrmErrorArgs {
 }
 
 fn print_codes(args: &CrmErrorArgs, output: &mut Output) {
-    // Only the codes of Pacemaker 3 are worth a query for the feature set.
+    // Querying the feature set costs a CIB call, and only the codes of Pacemaker 3 need it.
     let feature_set = LazyCell::new(|| crate::cib_source::feature_set("crm_error"));
     let exists = |number| match (args.kind, number) {
         (CodeKind::Exit, 114) | (CodeKind::Return, -1041..=-1040) => {

@@ -11,9 +11,9 @@ use crate::errno::EPROTO;
 /// Why a request to the attribute manager failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum AttrdError {
-    /// It is not running, or did not reply.
+    /// The attribute manager is not running, or did not reply.
     Unavailable(ReturnCode),
-    /// It replied that it refused the request, or that the sync point timed out.
+    /// The attribute manager refused the request, or reported that the sync point timed out.
     Reported(ReturnCode),
 }
 

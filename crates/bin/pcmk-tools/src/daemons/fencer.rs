@@ -19,7 +19,6 @@ use crate::errno::EPROTO;
 
 const REPLY_TIMEOUT: Duration = Duration::from_secs(180);
 
-/// A connection to the fencer.
 pub(crate) struct Fencer {
     client: Client,
 }

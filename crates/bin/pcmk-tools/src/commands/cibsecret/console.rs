@@ -46,7 +46,7 @@ impl Console {
         }
     }
 
-    /// Prints the result of the command with this name, and returns the exit status.
+    /// Prints the error if `command` has failed, and returns the exit status.
     pub(super) fn finish(self, command: &str, result: Result<(), SecretError>) -> ExitCode {
         let code = match result {
             Ok(()) => ExitCode::OK,

@@ -59,8 +59,8 @@ pub(super) enum SecretError {
     NothingToUnstash(ParameterId),
     #[error("cannot unstash {0}: the CIB cannot hold control characters or invalid UTF-8")]
     NotStorable(ParameterId),
-    /// A step failed with this status, as a shell would give it. The message follows the command's
-    /// name.
+    /// A helper program or a file operation failed with this shell exit status. The message is
+    /// printed after the command's name, as in `set(): failed with rc: 1`.
     #[error("failed with rc: {0}")]
     Step(i32),
 }

@@ -96,7 +96,8 @@ fn warn_if_ignored(args: &CrmAttributeArgs) {
     }
     let is_set = |name: &str| (args.name.as_deref() == Some(name)).then_some(());
     let ignored_at = |feature_set| resolve_names(feature_set, is_set).1;
-    // Only a newer name is worth a query for the feature set.
+    // Querying the feature set costs a CIB call, so skip it for an option that every supported
+    // feature set has.
     if !ignored_at(FeatureSet::LOWEST).is_empty() {
         for option in ignored_at(cib_source::feature_set(TOOL)) {
             print_error(&format!("crm_attribute: warning: {option}\n"));

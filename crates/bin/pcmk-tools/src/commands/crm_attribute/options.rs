@@ -185,7 +185,8 @@ impl CrmAttributeArgs {
         }
     }
 
-    /// Whether the tool resolves a node, which Pacemaker does for all sections but these two.
+    /// Whether the command needs a target node. As in Pacemaker, that includes the sections of
+    /// resource and operation defaults.
     pub(super) fn needs_node(&self) -> bool {
         !["crm_config", "tickets"].iter().any(|name| self.section().eq_ignore_ascii_case(name))
     }

@@ -42,7 +42,7 @@ pub(super) enum Mode {
     OneShot,
     /// Updates the status whenever the cluster changes.
     Update,
-    /// The same as a background process.
+    /// Like `Update`, but in a background process.
     Daemon,
 }
 

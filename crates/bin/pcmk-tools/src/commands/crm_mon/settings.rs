@@ -109,7 +109,7 @@ fn format_and_mode(
         true => Some(Mode::OneShot),
         false => args.mode.or(context.is_cgi_program.then_some(Mode::OneShot)),
     };
-    // A daemon must have some effect.
+    // A daemon has no terminal, so it needs an output file or an external agent.
     if mode == Some(Mode::Daemon) && args.external_agent.is_none() {
         if !has_output_file {
             return Err(UsageError::DaemonWithoutDestination);

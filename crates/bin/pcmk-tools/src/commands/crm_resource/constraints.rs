@@ -147,7 +147,7 @@ impl<'a> ConstraintLister<'a> {
         if !self.visited.insert(rsc) {
             return;
         }
-        // Pacemaker 2.1.9 prints the default attribute too (6c642c207c).
+        // Pacemaker 2.1.9 prints the default attribute too (upstream commit 6c642c207c).
         let shows_default = crate::output::has_newer_api_schema();
         let is_shown = |attribute: &&str| shows_default || *attribute != "#uname";
         let found: Vec<(RscIdx, Element)> = self

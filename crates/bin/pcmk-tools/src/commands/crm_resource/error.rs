@@ -58,7 +58,8 @@ pub(super) enum UsageError {
          To prevent '{resource}' from running on a specific location, specify a node."
     )]
     NoSingleActiveNode { resource: String, active: usize },
-    /// The same for a promotable clone that is not promoted on exactly one node either.
+    /// `--move` or `--ban` has no `--node`, and the promotable clone is neither active nor promoted
+    /// on exactly one node.
     #[error(
         "Resource '{resource}' not moved: active in {active} locations (promoted in {promoted}).\n\
          To prevent '{resource}' from running on a specific location, specify a node.\

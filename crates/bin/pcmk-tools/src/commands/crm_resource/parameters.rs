@@ -280,7 +280,8 @@ fn resource_with_pair(
 enum Lookup {
     /// The ID of the only match.
     One(String),
-    /// The `id` attribute of the reply's root element, which normally has none.
+    /// Several pairs match. The value is the `id` of the element that wraps them in the reply. It
+    /// is normally absent, and a warning then prints `(null)`.
     Several(Option<String>),
     Missing,
     Failed(ReturnCode),

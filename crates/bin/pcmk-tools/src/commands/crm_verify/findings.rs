@@ -96,8 +96,9 @@ impl<'a> FindingPrinter<'a> {
         }
     }
 
-    /// crmsh pipes the CIB, and shows each line of stderr after the first as an error. So the
-    /// warnings share one line, which goes to stdout if it would not be the first.
+    /// Prints the deferred warnings. crmsh pipes the CIB to this tool, and shows each line of
+    /// stderr after the first as an error. The warnings therefore share one line, which goes to
+    /// stdout if stderr already has output.
     pub(super) fn print_deferred(&mut self) {
         if let Some(texts) = self.deferred.take().filter(|texts| !texts.is_empty()) {
             let line = format!("warning: {}\n", texts.join("; "));

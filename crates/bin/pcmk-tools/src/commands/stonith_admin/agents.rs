@@ -44,7 +44,7 @@ pub(super) fn validate(args: &StonithAdminArgs, output: &mut Output) -> ExitCode
             (LegacyCode(-ENOENT.0), ChildOutput { stderr, ..ChildOutput::default() })
         }
         Some(_) if linux_ha::is_plugin(agent) => {
-            // Plugins have no action for it, and Pacemaker refuses in the same way.
+            // Linux-HA plugins have no validation action. Pacemaker refuses in the same way.
             eprintln!("Cannot validate Linux-HA fence agents: {} (95)", EOPNOTSUPP.text());
             (LegacyCode(-EOPNOTSUPP.0), ChildOutput::default())
         }

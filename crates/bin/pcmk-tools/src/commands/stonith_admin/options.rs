@@ -6,7 +6,7 @@ use crate::tool::{OptionGroup, Tool};
 /// The default of `--timeout`.
 pub(super) const DEFAULT_TIMEOUT_S: i64 = 120;
 
-/// Differs from the other tools' group in offering HTML.
+/// The output options. Unlike the common group, they include HTML.
 const OUTPUT: OptionGroup = OptionGroup {
     help: "help-output",
     title: "Output Options",
