@@ -25,7 +25,7 @@ const LIKELY_ENDINGS: [&str; 4] = ["pass", "pw", "pwd", "key"];
 /// Whether the name of a parameter, or its value, suggests a secret.
 pub fn is_secret(parameter: Option<&str>, value: &str) -> bool {
     parameter.is_some_and(is_secret_name)
-        || !credentials(value.as_bytes(), is_secret_name).is_empty()
+        || !credential_ranges(value.as_bytes(), is_secret_name).is_empty()
         || suggests_credentials(value)
 }
 
@@ -57,14 +57,14 @@ fn suggests_credentials(value: &str) -> bool {
 }
 
 fn is_secret_name(name: &str) -> bool {
-    is_certainly_secret_name(name) || has_any(name, &LIKELY_PARTS, &LIKELY_ENDINGS)
+    is_certainly_secret_name(name) || matches_keyword(name, &LIKELY_PARTS, &LIKELY_ENDINGS)
 }
 
 fn is_certainly_secret_name(name: &str) -> bool {
-    has_any(name, &CERTAIN_PARTS, &CERTAIN_ENDINGS)
+    matches_keyword(name, &CERTAIN_PARTS, &CERTAIN_ENDINGS)
 }
 
-fn has_any(name: &str, parts: &[&str], endings: &[&str]) -> bool {
+fn matches_keyword(name: &str, parts: &[&str], endings: &[&str]) -> bool {
     let name = name.to_ascii_lowercase();
     let mut words = name.split(|c: char| !c.is_ascii_alphabetic());
     parts.iter().any(|part| name.contains(part))
@@ -72,7 +72,7 @@ fn has_any(name: &str, parts: &[&str], endings: &[&str]) -> bool {
 }
 
 /// The byte range of each `x` in `password=x`, `--password x` and `https://user:x@host`.
-fn credentials(text: &[u8], is_named: impl Fn(&str) -> bool) -> Vec<Range<usize>> {
+fn credential_ranges(text: &[u8], denotes_secret: impl Fn(&str) -> bool) -> Vec<Range<usize>> {
     let value_from = |start: usize| match text.get(start) {
         Some(quote @ (b'"' | b'\'')) => {
             span_while(text, start + 1, |byte| byte != *quote && byte >= b' ')
@@ -82,16 +82,17 @@ fn credentials(text: &[u8], is_named: impl Fn(&str) -> bool) -> Vec<Range<usize>
     let mut found = Vec::new();
     for (at, byte) in text.iter().enumerate() {
         let is_option = || name_before(text, at).starts_with("--");
-        if (*byte == b'=' || *byte == b' ' && is_option()) && is_named(name_before(text, at)) {
+        if (*byte == b'=' || *byte == b' ' && is_option()) && denotes_secret(name_before(text, at))
+        {
             found.push(value_from(at + 1));
         } else if text[at..].starts_with(b"://") {
             let authority =
                 span_while(text, at + 3, |byte| byte > b' ' && !b"/\"'<".contains(&byte));
-            let inside = &text[authority.clone()];
-            let colon = inside.iter().position(|byte| *byte == b':');
-            let both = colon.zip(inside.iter().rposition(|byte| *byte == b'@'));
+            let authority_text = &text[authority.clone()];
+            let colon = authority_text.iter().position(|byte| *byte == b':');
+            let delimiters = colon.zip(authority_text.iter().rposition(|byte| *byte == b'@'));
             found.extend(
-                both.map(|(colon, end)| authority.start + colon + 1..authority.start + end),
+                delimiters.map(|(colon, end)| authority.start + colon + 1..authority.start + end),
             );
         }
     }

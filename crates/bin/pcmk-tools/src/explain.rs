@@ -93,12 +93,12 @@ pub(crate) fn explain_plan(
 /// nothing to explain.
 pub(crate) fn explain_cib(
     cib: &Document,
-    view: UnpackOptions,
+    unpack_options: UnpackOptions,
     scope: &ExplainScope,
 ) -> Result<Option<(OutputItem, Element)>, ExplainError> {
-    let input = planner::predicted(cib, view);
-    let cluster =
-        Cluster::unpack_with_reasons(&input, view).map_err(ExplainError::FeatureSetTooNew)?;
+    let input = planner::predicted(cib, unpack_options);
+    let cluster = Cluster::unpack_with_reasons(&input, unpack_options)
+        .map_err(ExplainError::FeatureSetTooNew)?;
     let plan = crate::planning::plan(cluster, ScoreLogOptions { scores: true, utilization: false });
     let Some(explanation) = plan.explanation() else { return Ok(None) };
     let (entries, element) = explain_plan(&plan, &explanation, scope)?;
@@ -107,10 +107,10 @@ pub(crate) fn explain_cib(
 }
 
 /// The actions that the DC holds back, each with its reason and remedy.
-pub(crate) fn held_actions(cib: &Document, view: UnpackOptions) -> Option<OutputItem> {
-    let input = planner::predicted_if_held(cib, view)?;
+pub(crate) fn held_actions(cib: &Document, unpack_options: UnpackOptions) -> Option<OutputItem> {
+    let input = planner::predicted_if_held(cib, unpack_options)?;
     let plan = crate::planning::plan(
-        Cluster::unpack_with_options(&input, view).ok()?,
+        Cluster::unpack_with_options(&input, unpack_options).ok()?,
         ScoreLogOptions::default(),
     );
     let lines = plan.held().map(|(rsc, hold)| {

@@ -5,7 +5,7 @@ use scheduler::{Plan, ScoreLogOptions};
 
 /// The scheduler recurses along groups and chains of constraints. With more resources than this,
 /// the main thread's stack might not be enough.
-const MANY_RESOURCES: usize = 2000;
+const MAX_RESOURCES_ON_MAIN_STACK: usize = 2000;
 
 /// The options with which every tool unpacks a CIB: the defaults, and the regular expression
 /// matcher that `rsc-pattern` needs. The caller sets the time.
@@ -14,17 +14,17 @@ pub(crate) fn unpack_options() -> UnpackOptions {
 }
 
 /// [`Plan::make`], on a stack that is large enough for the cluster.
-pub(crate) fn plan(cluster: Cluster, telling: ScoreLogOptions) -> Plan {
-    run(cluster, |cluster| Plan::make(cluster, telling))
+pub(crate) fn plan(cluster: Cluster, score_log: ScoreLogOptions) -> Plan {
+    with_enough_stack(cluster, |cluster| Plan::make(cluster, score_log))
 }
 
 /// [`Plan::check`], on a stack that is large enough for the cluster.
 pub(crate) fn check(cluster: Cluster) -> Plan {
-    run(cluster, Plan::check)
+    with_enough_stack(cluster, Plan::check)
 }
 
-fn run(cluster: Cluster, schedule: impl FnOnce(Cluster) -> Plan + Send) -> Plan {
-    if cluster.resources.len() <= MANY_RESOURCES {
+fn with_enough_stack(cluster: Cluster, schedule: impl FnOnce(Cluster) -> Plan + Send) -> Plan {
+    if cluster.resources.len() <= MAX_RESOURCES_ON_MAIN_STACK {
         return schedule(cluster);
     }
     std::thread::scope(|scope| {

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::markup::{Tag, tags};
-use super::{MASK, credentials, is_certainly_secret_name, is_secret, is_secret_name, span_while};
+use super::{
+    MASK, credential_ranges, is_certainly_secret_name, is_secret, is_secret_name, span_while,
+};
 
 /// Shorter values, such as the 1 of `use_key=1`, would match all over the text.
 const MIN_SECRET_LEN: usize = 4;
@@ -41,22 +43,23 @@ impl<P: Fn(&str) -> bool> Masker<P> {
             && !is_placeholder(value)
         {
             let text = String::from_utf8_lossy(value).into_owned();
-            let plain = ENTITIES.iter().fold(text, |text, (entity, it)| text.replace(entity, it));
-            self.values.extend([value.to_vec(), plain.into_bytes()]);
+            let unescaped =
+                ENTITIES.iter().fold(text, |text, (entity, it)| text.replace(entity, it));
+            self.values.extend([value.to_vec(), unescaped.into_bytes()]);
         }
     }
 
     /// Remembers a parameter's value, or the credentials in it. Returns whether it is secret.
     pub fn add_parameter(&mut self, name: &str, value: &[u8]) -> bool {
-        let is_named = is_secret_name(name) || self.is_marked(name);
-        let inside = credentials(value, is_secret_name);
-        inside.iter().for_each(|range| self.add_value(&value[range.clone()]));
-        let is_whole =
-            is_named || inside.is_empty() && is_secret(None, &String::from_utf8_lossy(value));
-        if is_whole {
+        let has_secret_name = is_secret_name(name) || self.is_marked_private(name);
+        let embedded = credential_ranges(value, is_secret_name);
+        embedded.iter().for_each(|range| self.add_value(&value[range.clone()]));
+        let is_wholly_secret = has_secret_name
+            || embedded.is_empty() && is_secret(None, &String::from_utf8_lossy(value));
+        if is_wholly_secret {
             self.add_value(value);
         }
-        (is_whole || !inside.is_empty()) && !is_placeholder(value)
+        (is_wholly_secret || !embedded.is_empty()) && !is_placeholder(value)
     }
 
     /// Remembers the values of lines such as `key: x` and `PASSWORD=x` in a configuration file.
@@ -64,7 +67,7 @@ impl<P: Fn(&str) -> bool> Masker<P> {
         for line in String::from_utf8_lossy(text).lines() {
             let Some((name, value)) = line.split_once([':', '=']) else { continue };
             let name = name.trim().trim_start_matches("export ");
-            if name == "key" || is_certainly_secret_name(name) || self.is_marked(name) {
+            if name == "key" || is_certainly_secret_name(name) || self.is_marked_private(name) {
                 self.add_value(value.trim().trim_matches(['"', '\'']).as_bytes());
             }
         }
@@ -92,7 +95,7 @@ impl<P: Fn(&str) -> bool> Masker<P> {
 
     /// Replaces only the remembered values.
     pub fn mask_known(&self, text: &[u8]) -> Vec<u8> {
-        replace(text, self.occurrences(text))
+        replace(text, self.known_value_ranges(text))
     }
 
     /// Overwrites each secret without changing any length. Returns whether there was one.
@@ -104,25 +107,25 @@ impl<P: Fn(&str) -> bool> Masker<P> {
 
     fn find(&mut self, text: &[u8]) -> Vec<Range<usize>> {
         let mut ranges = self.learn(text);
-        ranges.extend(credentials(text, is_certainly_secret_name));
+        ranges.extend(credential_ranges(text, is_certainly_secret_name));
         ranges.extend(self.logged_changes(text));
-        ranges.extend(self.occurrences(text));
+        ranges.extend(self.known_value_ranges(text));
         ranges.retain(|range| !range.is_empty() && !is_placeholder(&text[range.clone()]));
         ranges
     }
 
     /// Whether an agent's metadata or a history entry marks the parameter as private.
-    fn is_marked(&self, name: &str) -> bool {
+    fn is_marked_private(&self, name: &str) -> bool {
         self.private_names.contains(name) || (self.is_private)(name)
     }
 
     fn learn_tag(&mut self, text: &[u8], tag: &Tag<'_>) -> Vec<Range<usize>> {
         // A datagram may begin in the middle of a tag.
-        let is_cut = tag.name.is_none() && self.has_secrets();
+        let is_partial_tag = tag.name.is_none() && self.has_secrets();
         let mut ranges = Vec::new();
         for (attribute, range) in &tag.attributes {
             let value = &text[range.clone()];
-            let is_found = match (*attribute, tag.value(&["name", "attr_name"])) {
+            let must_mask = match (*attribute, tag.value(&["name", "attr_name"])) {
                 // The `name` of a `change-attr` is an XML attribute, such as `transition-key`, and
                 // not a parameter. The patch also contains the changed element, which is checked
                 // instead.
@@ -134,15 +137,18 @@ impl<P: Fn(&str) -> bool> Masker<P> {
                 // The command line of a bundle's container.
                 ("options" | "run-command", _) => self.add_parameter("", value),
                 // A request can change a value by its ID alone.
-                ("value", None) => tag.is("nvpair") || is_cut,
+                ("value", None) => tag.is("nvpair") || is_partial_tag,
                 (name, _) if tag.is("attributes") && !name.starts_with("CRM_meta_") => {
                     self.add_parameter(name, value)
                 }
                 (name, _) => {
-                    is_cut && (is_secret(Some(name), "") || name.is_empty() || self.is_marked(name))
+                    is_partial_tag
+                        && (is_secret(Some(name), "")
+                            || name.is_empty()
+                            || self.is_marked_private(name))
                 }
             };
-            ranges.extend(is_found.then(|| range.clone()));
+            ranges.extend(must_mask.then(|| range.clone()));
         }
         ranges
     }
@@ -155,23 +161,24 @@ impl<P: Fn(&str) -> bool> Masker<P> {
             let line = span_while(text, id.end, |byte| byte >= b' ');
             let id = String::from_utf8_lossy(&text[id]);
             let value = match_offsets(&text[line.clone()], b"@value=").next()?;
-            let is_named =
-                is_secret_name(&id) || id.rsplit('-').take(1).any(|it| self.is_marked(it));
-            is_named.then_some(line.start + value + b"@value=".len()..line.end)
+            let has_secret_name =
+                is_secret_name(&id) || id.rsplit('-').take(1).any(|it| self.is_marked_private(it));
+            has_secret_name.then_some(line.start + value + b"@value=".len()..line.end)
         };
         match_offsets(text, START).filter_map(change).collect()
     }
 
-    fn occurrences(&self, text: &[u8]) -> Vec<Range<usize>> {
+    fn known_value_ranges(&self, text: &[u8]) -> Vec<Range<usize>> {
         let mut ranges = Vec::new();
         for value in &self.values {
             // A password such as "cluster" must not match within other words.
-            let is_word = value.len() < 8 || value.iter().all(u8::is_ascii_lowercase);
-            let is_inside = |at: usize| {
-                let beside = [at.checked_sub(1), Some(at + value.len())].into_iter().flatten();
-                beside.filter_map(|at| text.get(at)).any(|it| super::is_name_byte(*it))
+            let needs_word_boundary = value.len() < 8 || value.iter().all(u8::is_ascii_lowercase);
+            let is_inside_word = |at: usize| {
+                let neighbours = [at.checked_sub(1), Some(at + value.len())].into_iter().flatten();
+                neighbours.filter_map(|at| text.get(at)).any(|it| super::is_name_byte(*it))
             };
-            let found = match_offsets(text, value).filter(|at| !(is_word && is_inside(*at)));
+            let found = match_offsets(text, value)
+                .filter(|at| !(needs_word_boundary && is_inside_word(*at)));
             ranges.extend(found.map(|at| at..at + value.len()));
         }
         ranges

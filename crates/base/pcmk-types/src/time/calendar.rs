@@ -70,11 +70,14 @@ pub(crate) fn days_before_year(year: i32) -> i64 {
 /// saturates at the first and last day that an `i32` year can represent.
 pub(crate) fn year_and_day(day: i64) -> (i32, i32) {
     let cycles = day.div_euclid(CYCLE_DAYS);
-    let within = day.rem_euclid(CYCLE_DAYS);
-    let (year, left) = (0..=1).rev().find_map(|back| year_in_cycle(within, back)).unwrap_or((1, 0));
+    let day_of_cycle = day.rem_euclid(CYCLE_DAYS);
+    let (year, day_of_year) = (0..=1)
+        .rev()
+        .find_map(|correction| year_in_cycle(day_of_cycle, correction))
+        .unwrap_or((1, 0));
     let year = cycles.saturating_mul(CYCLE_YEARS).saturating_add(year);
     match i32::try_from(year) {
-        Ok(year) => (year, left + 1),
+        Ok(year) => (year, day_of_year + 1),
         Err(_) if year > 0 => (i32::MAX, days_in_year(i32::MAX)),
         Err(_) => (i32::MIN, 1),
     }
@@ -83,12 +86,12 @@ pub(crate) fn year_and_day(day: i64) -> (i32, i32) {
 /// The year and the zero-based day for a day of a 400-year cycle, or `None` if the estimate of the
 /// year is wrong. The estimate ignores leap days and can be one too high, so the caller tries a
 /// `correction` of 1 and of 0.
-fn year_in_cycle(within: i64, back: i64) -> Option<(i64, i32)> {
-    let year = within / 365 + 1 - back;
+fn year_in_cycle(day_of_cycle: i64, correction: i64) -> Option<(i64, i32)> {
+    let year = day_of_cycle / 365 + 1 - correction;
     let start = days_before_year(i32::try_from(year).ok()?);
-    let left = i32::try_from(within - start).ok()?;
+    let day_of_year = i32::try_from(day_of_cycle - start).ok()?;
     let length = days_in_year(i32::try_from(year).ok()?);
-    (0..length).contains(&left).then_some((year, left))
+    (0..length).contains(&day_of_year).then_some((year, day_of_year))
 }
 
 /// The weekday of January 1, from 1 for Monday to 7 for Sunday. The divisions truncate towards 0 as

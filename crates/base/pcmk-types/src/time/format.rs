@@ -52,7 +52,9 @@ impl Time {
     pub fn format(self, style: TimeFormat) -> String {
         match style.form {
             DateFormat::SinceYearOne => with_micros(self.era_s(), style.micros),
-            DateFormat::Epoch if self.year < 1 => with_micros(self.era_s() - EPOCH_S, style.micros),
+            DateFormat::Epoch if self.year < 1 => {
+                with_micros(self.era_s() - YEAR_ONE_TO_EPOCH_S, style.micros)
+            }
             DateFormat::Epoch => with_micros(self.epoch_s(), style.micros),
             _ => self.format_date_and_time(style),
         }
@@ -143,7 +145,7 @@ impl Duration {
 }
 
 /// Seconds from the beginning of year 1 to 1970.
-const EPOCH_S: i64 = 62_135_596_800;
+const YEAR_ONE_TO_EPOCH_S: i64 = 62_135_596_800;
 
 fn plural(amount: i64, unit: &str) -> String {
     format!("{unit}{}", if amount == 1 { "" } else { "s" })

@@ -24,15 +24,15 @@ pub fn record<R>(input: &Input<R>, outcome: impl FnOnce(&R) -> Vec<u8>) -> Recor
     let mut w = Writer::new();
     let kind = match input {
         Input::Datagram { link, from, bytes } => {
-            address(w.u8(link.0), *from).blob(bytes);
+            put_address(w.u8(link.0), *from).blob(bytes);
             "datagram"
         }
         Input::Accepted { conn, service, peer } => {
-            credentials(w.u64(conn.0).text(service), *peer);
+            put_credentials(w.u64(conn.0).text(service), *peer);
             "accepted"
         }
         Input::Connected { conn, peer } => {
-            credentials(w.u64(conn.0), *peer);
+            put_credentials(w.u64(conn.0), *peer);
             "connected"
         }
         Input::Dialed { conn } => put_conn(&mut w, *conn, "dialed"),
@@ -51,7 +51,7 @@ pub fn record<R>(input: &Input<R>, outcome: impl FnOnce(&R) -> Vec<u8>) -> Recor
         Input::Blocked(conn) => put_conn(&mut w, *conn, "blocked"),
         Input::Writable(conn) => put_conn(&mut w, *conn, "writable"),
         Input::Child { child, event } => {
-            child_event(w.u64(child.0), event);
+            put_child_event(w.u64(child.0), event);
             "child"
         }
         Input::Persisted(id) => {
@@ -89,7 +89,7 @@ pub fn record<R>(input: &Input<R>, outcome: impl FnOnce(&R) -> Vec<u8>) -> Recor
     Record { kind, body: w.finish(), elided: None }
 }
 
-fn address(w: &mut Writer, address: SocketAddr) -> &mut Writer {
+fn put_address(w: &mut Writer, address: SocketAddr) -> &mut Writer {
     match address.ip() {
         IpAddr::V4(ip) => w.u8(4).raw(&ip.octets()),
         IpAddr::V6(ip) => w.u8(6).raw(&ip.octets()),
@@ -98,7 +98,7 @@ fn address(w: &mut Writer, address: SocketAddr) -> &mut Writer {
 }
 
 fn put_refused(w: &mut Writer, to: SocketAddr) -> &'static str {
-    address(w, to);
+    put_address(w, to);
     "refused"
 }
 
@@ -237,11 +237,11 @@ fn put_counters(w: &mut Writer, counters: &[(String, u64)]) -> &'static str {
     "counters"
 }
 
-fn credentials(w: &mut Writer, peer: Credentials) {
+fn put_credentials(w: &mut Writer, peer: Credentials) {
     w.u32(peer.pid).u32(peer.uid).u32(peer.gid);
 }
 
-fn child_event(w: &mut Writer, event: &ChildEvent) {
+fn put_child_event(w: &mut Writer, event: &ChildEvent) {
     match event {
         ChildEvent::SpawnFailed { errno, found } => w.u8(0).i32(*errno).u8(u8::from(*found)),
         ChildEvent::Exited { code, output } => put_child_output(w.u8(1).i32(*code), output),

@@ -127,10 +127,11 @@ fn read_input(args: &CrmRuleArgs<'_>) -> Result<Document, RuleError> {
 /// Prints the state of each rule. The exit status comes from the last code that is not `OK`. As in
 /// Pacemaker, a rule that is still in effect therefore hides an earlier failure.
 fn check_rules(args: &CrmRuleArgs<'_>, cib: &Document, output: &mut Output) -> ExitCode {
-    let facts = RuleInput { here: local_now(), ..RuleInput::at(args.date) };
+    let rule_input = RuleInput { here: local_now(), ..RuleInput::at(args.date) };
     let mut last_code = ReturnCode::OK;
     for rule in &args.rules {
-        let (code, reason) = match check_date_rule(cib, rule, &facts, &mut Findings::default()) {
+        let (code, reason) = match check_date_rule(cib, rule, &rule_input, &mut Findings::default())
+        {
             Ok(code) => (code, None),
             Err(error) => (error.code(), Some(error.to_string())),
         };

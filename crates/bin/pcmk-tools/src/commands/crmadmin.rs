@@ -165,18 +165,18 @@ fn execute(args: &CrmadminArgs<'_>, output: &mut Output) -> ExitCode {
         output.error("Usage:\n  crmadmin [OPTION...]; crmadmin --help-all lists the options");
         return ExitCode::USAGE;
     };
-    let mut admin = Admin { timeout: args.timeout, output };
+    let mut runner = CommandRunner { timeout: args.timeout, output };
     let result = match command {
-        Command::ControllerStatus { node } => admin.controller_status(node),
-        Command::PacemakerdStatus { ipc_name } => admin.pacemakerd_status(ipc_name),
-        Command::DcLookup => match admin.dc_lookup() {
+        Command::ControllerStatus { node } => runner.controller_status(node),
+        Command::PacemakerdStatus { ipc_name } => runner.pacemakerd_status(ipc_name),
+        Command::DcLookup => match runner.dc_lookup() {
             Ok(false) => return report_no_dc(crate::cib_source::feature_set(TOOL), output),
             result => result.map(drop),
         },
-        Command::Nodes { types, bash_export } => admin.list_nodes(types, bash_export),
+        Command::Nodes { types, bash_export } => runner.list_nodes(types, bash_export),
         Command::RaiseFeatureSet { level } => {
             match level.map(FeatureSet::parse_supported).transpose() {
-                Ok(level) => admin.raise_feature_set(level),
+                Ok(level) => runner.raise_feature_set(level),
                 Err(error) => {
                     output.error(&format!("error: {error}"));
                     return ExitCode::USAGE;
@@ -200,12 +200,12 @@ fn report_no_dc(feature_set: FeatureSet, output: &mut Output) -> ExitCode {
 
 /// Runs the commands. A command that fails prints the details, and returns the code for the final
 /// "Command failed" line.
-struct Admin<'a> {
+struct CommandRunner<'a> {
     timeout: Option<Duration>,
     output: &'a mut Output,
 }
 
-impl Admin<'_> {
+impl CommandRunner<'_> {
     fn controller_status(&mut self, node: &str) -> Result<(), ReturnCode> {
         let reply = self.call(Recipient::Controller(node), Task::Ping, &[])?;
         let (state, result) = (reply.attr("crmd_state"), reply.attr("result"));

@@ -28,12 +28,12 @@ enum PidFileError {
 
 /// Starts the daemon, or in the child completes the detachment. Returns the exit status if this
 /// process has to exit, and `None` if it goes on to monitor the cluster.
-pub(super) fn detach(settings: &Settings, called: &str) -> Option<ExitCode> {
+pub(super) fn detach(settings: &Settings, argv0: &str) -> Option<ExitCode> {
     if settings.mode != Mode::Daemon {
         return None;
     }
     if std::env::var_os(DAEMON_MARKER).is_none() {
-        return Some(spawn_daemon(&settings.pid_file, called));
+        return Some(spawn_daemon(&settings.pid_file, argv0));
     }
     // In a session of its own, the daemon does not exit with the terminal.
     let _ = nix::unistd::setsid();
@@ -51,14 +51,14 @@ pub(super) fn detach(settings: &Settings, called: &str) -> Option<ExitCode> {
 }
 
 /// Spawns the child, and waits until it has written its PID file or failed.
-fn spawn_daemon(pid_file: &str, called: &str) -> ExitCode {
+fn spawn_daemon(pid_file: &str, argv0: &str) -> ExitCode {
     if let Err(error) = check_not_running(pid_file) {
         print(&format!("{error}\n"));
         return ExitCode::ERROR;
     }
-    let program = std::env::current_exe().unwrap_or_else(|_| called.into());
+    let program = std::env::current_exe().unwrap_or_else(|_| argv0.into());
     let mut command = Command::new(program);
-    command.arg0(called).args(std::env::args_os().skip(1)).env(DAEMON_MARKER, "1");
+    command.arg0(argv0).args(std::env::args_os().skip(1)).env(DAEMON_MARKER, "1");
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut child = match command.spawn() {
         Ok(child) => child,

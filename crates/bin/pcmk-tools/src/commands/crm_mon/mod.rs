@@ -33,9 +33,9 @@ use crate::output::{self, Destination, Output};
 use crate::print::{print, print_error};
 use crate::tool::{Tool, command_line};
 
-pub(crate) fn run(called: &str, argv: &[String]) -> ExitCode {
+pub(crate) fn run(argv0: &str, argv: &[String]) -> ExitCode {
     let tool = Tool {
-        argv0: called,
+        argv0,
         name: "crm_mon",
         operands: "",
         summary: "show the status of the cluster's nodes and resources",
@@ -47,13 +47,13 @@ pub(crate) fn run(called: &str, argv: &[String]) -> ExitCode {
         Ok(parsed) => parsed,
         Err(code) => return code,
     };
-    let (args, command_line) = (Args::parse(&parsed), command_line(called, argv));
+    let (args, command_line) = (Args::parse(&parsed), command_line(argv0, argv));
     let source = args
         .xml_file
         .map_or_else(CibLocation::from_environment, |file| CibLocation::File(file.into()));
     let context = Context {
         reads_file: matches!(source, CibLocation::File(_)),
-        is_cgi_program: called.ends_with(".cgi"),
+        is_cgi_program: argv0.ends_with(".cgi"),
         has_terminal: system_libs::terminal::supports_cursor_addressing(),
     };
     let mut settings = match Settings::new(&args, context) {
@@ -84,7 +84,7 @@ pub(crate) fn run(called: &str, argv: &[String]) -> ExitCode {
             Ok(snapshot) => printer.print_status(&settings, snapshot),
             Err(error) => printer.print_no_status(&error),
         },
-        (Mode::Update | Mode::Daemon, _) => monitor::run(&mut settings, &printer, called),
+        (Mode::Update | Mode::Daemon, _) => monitor::run(&mut settings, &printer, argv0),
     }
 }
 

@@ -27,8 +27,8 @@ const UPDATE_DELAY: Duration = Duration::from_secs(2);
 const MAX_DELAYED_CHANGES: u32 = 10;
 
 /// Monitors the cluster until a signal or the user ends the tool.
-pub(super) fn run(settings: &mut Settings, printer: &Printer, called: &str) -> ExitCode {
-    if let Some(code) = daemonize::detach(settings, called) {
+pub(super) fn run(settings: &mut Settings, printer: &Printer, argv0: &str) -> ExitCode {
+    if let Some(code) = daemonize::detach(settings, argv0) {
         return code;
     }
     // The console is closed before an error is printed, so that the error stays on the screen.

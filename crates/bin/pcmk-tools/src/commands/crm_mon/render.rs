@@ -48,9 +48,9 @@ pub(super) fn render(
     let clock = crate::times::local_now();
     let cib = upgrade_and_validate("crm_mon", snapshot.cib, None)?;
     let (now, utc_offset_s) = (clock.epoch_s, clock.utc_offset_s);
-    let view = UnpackOptions { now, utc_offset_s, ..crate::planning::unpack_options() };
-    let observed = snapshot.is_live.then(|| planner::observed(&cib, view));
-    let cluster = Cluster::unpack_with_options(observed.as_ref().unwrap_or(&cib), view)?;
+    let unpack_options = UnpackOptions { now, utc_offset_s, ..crate::planning::unpack_options() };
+    let observed = snapshot.is_live.then(|| planner::observed(&cib, unpack_options));
+    let cluster = Cluster::unpack_with_options(observed.as_ref().unwrap_or(&cib), unpack_options)?;
     if settings.format != Format::Console {
         print_reports(&cluster.reports, settings.verbosity);
     }
@@ -59,10 +59,10 @@ pub(super) fn render(
         return Ok(Rendered::SimpleStatus { line, is_healthy });
     }
     let scope = &explain::ExplainScope::Inactive;
-    let explained = settings.explain.then(|| explain::explain_cib(&cib, view, scope));
+    let explained = settings.explain.then(|| explain::explain_cib(&cib, unpack_options, scope));
     let (explanation, explanation_xml) = explained.transpose()?.flatten().unzip();
     let shows_holds = snapshot.is_live && settings.sections.intersects(Sections::RESOURCES);
-    let holds = || shows_holds.then(|| explain::held_actions(&cib, view))?;
+    let holds = || shows_holds.then(|| explain::held_actions(&cib, unpack_options))?;
     let instances = cluster.count_instances();
     let (mut cluster, bans) = apply_constraints(cluster, settings.sections);
     status::include_offline_members(&mut cluster);

@@ -42,9 +42,9 @@ use crate::output::Output;
 use crate::print::print_error;
 use crate::tool::{Invocation, Tool};
 
-pub(crate) fn run(called: &str, argv: &[String]) -> ExitCode {
+pub(crate) fn run(argv0: &str, argv: &[String]) -> ExitCode {
     let tool = Tool {
-        argv0: called,
+        argv0,
         name: "crm_resource",
         operands: "",
         summary: "query, configure, move and clean up cluster resources",

@@ -82,7 +82,7 @@ fn status_text(cluster: &Cluster, entry: NodeRef<'_>) -> &'static str {
 
 fn operation_line(cluster: &Cluster, id: &str, node: &str, entry: NodeRef<'_>) -> String {
     let text = |name: &str| entry.attr(name).unwrap_or("(null)");
-    let what = match find(cluster, id, BaseNameMatch::Never) {
+    let resource_text = match find(cluster, id, BaseNameMatch::Never) {
         Some(rsc) => status::resource_line(cluster, rsc),
         None => format!("Unknown resource {id}"),
     };
@@ -92,7 +92,7 @@ fn operation_line(cluster: &Cluster, id: &str, node: &str, entry: NodeRef<'_>) -
         format!(", last-rc-change='{}', exec={}ms", format_ctime(when), text("exec-time"))
     });
     let (call, rc, status) = (text("call-id"), text("rc-code"), status_text(cluster, entry));
-    format!("{what}: {key} (node={node}, call={call}, rc={rc}{when}): {status}")
+    format!("{resource_text}: {key} (node={node}, call={call}, rc={rc}{when}): {status}")
 }
 
 fn operation_xml(cluster: &Cluster, id: &str, node: &str, entry: NodeRef<'_>) -> Element {

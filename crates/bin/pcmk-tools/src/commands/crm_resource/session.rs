@@ -140,7 +140,7 @@ pub(super) fn query_cib(cib: &mut CibSource) -> Result<Document, ReturnCode> {
 }
 
 /// The settings for unpacking a CIB at the current time.
-pub(super) fn current_view() -> UnpackOptions {
+pub(super) fn current_unpack_options() -> UnpackOptions {
     let clock = crate::times::local_now();
     UnpackOptions {
         now: clock.epoch_s,
@@ -155,5 +155,5 @@ pub(super) fn unpack(document: Document) -> Result<Cluster, CommandError> {
         crate::print::print_error(&format!("{error}\n"));
         CommandError::Failed(error.exit_code())
     })?;
-    Ok(Cluster::unpack_with_options(&document, current_view())?)
+    Ok(Cluster::unpack_with_options(&document, current_unpack_options())?)
 }

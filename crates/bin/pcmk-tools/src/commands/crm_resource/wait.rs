@@ -8,7 +8,7 @@ use scheduler::{Plan, ScoreLogOptions};
 use super::args::Args;
 use super::error::{CommandError, ETIME};
 use super::poller::Poller;
-use super::session::{current_view, open_cib, query_cib, unpack};
+use super::session::{current_unpack_options, open_cib, query_cib, unpack};
 use crate::cib_source::CibLocation;
 use crate::output::Output;
 
@@ -27,7 +27,7 @@ pub(super) fn wait(args: &Args, output: &mut Output) -> Result<(), CommandError>
             output.error(&format!("Could not obtain the current CIB: {text} ({number})"));
         })?;
         let mut remaining = planner::busy_resources(document.root());
-        let cluster = unpack(planner::predicted(&document, current_view()))?;
+        let cluster = unpack(planner::predicted(&document, current_unpack_options()))?;
         if !warned
             && cluster.options.raw(&DC_VERSION) != crate::tool::dc_version(cluster.feature_set)
         {

@@ -8,7 +8,7 @@ use sched_model::{Cluster, LocationKind, NodeIdx, Role, RscFlags, RscIdx};
 
 use super::args::Args;
 use super::error::CommandError;
-use super::session::{Session, current_view};
+use super::session::{Session, current_unpack_options};
 use crate::explain;
 use crate::output::{Format, Output};
 
@@ -65,14 +65,14 @@ pub(super) fn why(
     if args.explain {
         return explain(session, resource, output);
     }
-    point_to_explain(session, output);
+    suggest_explain(session, output);
     Ok(())
 }
 
 /// Suggests `--explain` if `--why` gave no reason for the resource that was named, or for one
 /// that is stopped. The hint goes only to a terminal, so that scripts read the same stdout and
 /// stderr as from Pacemaker's tool.
-fn point_to_explain(session: &Session, output: &mut Output) {
+fn suggest_explain(session: &Session, output: &mut Output) {
     if output.format() != Format::Text || output.is_quiet() || !std::io::stderr().is_terminal() {
         return;
     }
@@ -103,7 +103,7 @@ fn explain(
         Some(rsc) => explain::ExplainScope::Only(vec![cluster[rsc].display_id().to_owned()]),
         None => explain::ExplainScope::All,
     };
-    let explanation = explain::explain_cib(&cluster.document, current_view(), &selection)
+    let explanation = explain::explain_cib(&cluster.document, current_unpack_options(), &selection)
         .map_err(CommandError::Explain)?;
     if let Some((entry, element)) = explanation {
         let mut text = String::new();

@@ -49,7 +49,7 @@ impl SimulationClock {
 
     /// The settings for unpacking the CIB at this time. Any input other than the live CIB counts
     /// as sanitized, because its private parameters may have been masked.
-    pub(super) fn view(&self, args: &Args<'_>) -> UnpackOptions {
+    pub(super) fn unpack_options(&self, args: &Args<'_>) -> UnpackOptions {
         UnpackOptions {
             now: self.effective_s,
             utc_offset_s: self.utc_offset_s,

@@ -24,9 +24,9 @@ pub(crate) use self::validate::{InvalidCib, upgrade_and_validate};
 use crate::print::print_error;
 use crate::tool::{Invocation, Tool};
 
-pub(crate) fn run(called: &str, argv: &[String]) -> ExitCode {
+pub(crate) fn run(argv0: &str, argv: &[String]) -> ExitCode {
     let tool = Tool {
-        argv0: called,
+        argv0,
         name: "crm_simulate",
         operands: "",
         summary: "predict the cluster's actions without executing them",

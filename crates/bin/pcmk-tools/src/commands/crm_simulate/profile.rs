@@ -71,7 +71,7 @@ fn profile_file(
         if args.datetime.is_some() {
             clock.notice.iter().for_each(|notice| printer.info(notice));
         }
-        match Cluster::unpack_with_options(&document, clock.view(args)) {
+        match Cluster::unpack_with_options(&document, clock.unpack_options(args)) {
             Ok(cluster) => {
                 let plan = crate::planning::plan(cluster, args.scheduler_details());
                 let (entries, scores) = sections::scores(plan.score_log(), printer.quiet);

@@ -86,18 +86,18 @@ impl Simulation<'_, '_> {
     /// Unpacks the simulated CIB in its present state, and prints the messages about it.
     fn unpack(&mut self) -> Result<Cluster, CommandError> {
         self.clock.notice.iter().for_each(|notice| self.printer.info(notice));
-        let view = UnpackOptions {
+        let unpack_options = UnpackOptions {
             warned_once: self.printer.logged_warnings,
-            ..self.clock.view(self.args)
+            ..self.clock.unpack_options(self.args)
         };
         // The planner corrects the input as the DC would. A file is read as upstream reads it.
         let is_live = self.args.source == Source::Live
             && CibLocation::from_environment() == CibLocation::Live;
-        let corrected = is_live.then(|| planner::predicted(self.cib.document(), view));
+        let corrected = is_live.then(|| planner::predicted(self.cib.document(), unpack_options));
         let document = corrected.as_ref().unwrap_or(self.cib.document());
         let cluster = match self.args.explain {
-            Some(_) => Cluster::unpack_with_reasons(document, view)?,
-            None => Cluster::unpack_with_options(document, view)?,
+            Some(_) => Cluster::unpack_with_reasons(document, unpack_options)?,
+            None => Cluster::unpack_with_options(document, unpack_options)?,
         };
         self.printer.log_reports(&cluster.reports, 0);
         cluster.messages.iter().for_each(|message| self.printer.info(message));

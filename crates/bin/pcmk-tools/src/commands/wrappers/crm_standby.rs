@@ -121,8 +121,8 @@ fn standby_deletion_status(
     if permanent != ExitCode::OK {
         return permanent;
     }
-    let is_moot = transient == ExitCode::INSUFFICIENT_PRIV && transient_is_unset();
-    if is_moot { ExitCode::OK } else { transient }
+    let is_harmless_refusal = transient == ExitCode::INSUFFICIENT_PRIV && transient_is_unset();
+    if is_harmless_refusal { ExitCode::OK } else { transient }
 }
 
 #[cfg(test)]
