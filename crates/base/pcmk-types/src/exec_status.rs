@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_of_statuses_go_both_ways() {
+    fn status_numbers_round_trip() {
         for number in 0..12 {
             assert_eq!(ExecStatus::from_number(number).number(), number);
         }

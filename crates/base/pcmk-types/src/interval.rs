@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn for_people() {
+    fn intervals_are_formatted_with_units() {
         for (ms, text) in [
             (0, "0s"),
             (10, "10ms"),

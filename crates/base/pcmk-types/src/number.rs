@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_what_a_text_begins_with() {
+    fn only_the_leading_integer_is_parsed() {
         assert_eq!(clipped_integer(" -12x"), Some(-12));
         assert_eq!(clipped_integer("+3"), Some(3));
         assert_eq!(clipped_integer("x3"), None);

@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_at_a_time_and_only_fresh_results_count() {
+    fn a_slot_allows_one_job_and_rejects_stale_results() {
         let mut slot = JobSlot::default();
         let first = slot.start(1).unwrap();
         assert_eq!(slot.start(1), None);

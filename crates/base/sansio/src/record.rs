@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn elided_bulk_keeps_length_and_hash() {
+    fn an_elided_payload_keeps_its_length_and_hash() {
         assert_eq!(Elided::of(b""), Elided { len: 0, hash: 0xcbf2_9ce4_8422_2325 });
         assert_ne!(Elided::of(b"a").hash, Elided::of(b"b").hash);
     }

@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_is_a_sequence() {
+    fn the_seed_determines_the_sequence() {
         let draw = |seed| {
             std::iter::repeat_with({
                 let mut r = Rng::new(seed);

@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_name_the_option() {
+    fn errors_name_the_option() {
         let refused = |line| parsed(line).expect_err("refused").to_string();
         assert_eq!(refused("--nope"), "Unknown option --nope");
         assert_eq!(refused("-n5"), "Unknown option -5");

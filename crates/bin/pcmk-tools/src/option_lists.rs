@@ -158,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn people_see_what_is_common_unless_they_ask_for_all() {
+    fn text_lists_advanced_options_only_with_all() {
         let some = text(OptionTable::Cluster, FeatureSet::DEFAULT, false);
         assert!(some.contains("\n\n  * dc-deadtime: "), "{some}");
         assert!(some.contains("\n    * Possible values: duration (default: \"20s\")\n"), "{some}");

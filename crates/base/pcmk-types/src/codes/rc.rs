@@ -236,7 +236,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_forms_name_the_same() {
+    fn standard_and_legacy_codes_round_trip() {
         let codes = [(ReturnCode::CIB_CORRUPT, -212), (ReturnCode::SCHEMA_UNCHANGED, -211)];
         for (code, legacy) in codes.into_iter().chain([(ReturnCode(13), -13), (ReturnCode::OK, 0)])
         {

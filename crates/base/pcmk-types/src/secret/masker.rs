@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn other_values_stay() {
+    fn values_that_are_not_secret_are_unchanged() {
         let text = "<lrm_rsc_op transition-key='1:2:0' operation_key='a_start_0'/> key=a_start_0 \
                     <nvpair name='passwd' value='lrm://'/><nvpair name='user' value='alice'/>\n\
                     token: 3000 https://host:80/a@b";

@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn seconds_pass_days_and_years() {
+    fn added_seconds_carry_into_days_and_years() {
         let new_year = time("2023-12-31 23:59:59Z").plus_seconds(1);
         assert_eq!(new_year.format(TimeFormat::UTC), "2024-01-01 00:00:00Z");
         assert_eq!(new_year.plus_seconds(-1).epoch_s(), 1_704_067_199);
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn moments_compare_in_utc() {
+    fn times_are_compared_in_utc() {
         let east = time("2024-01-01 01:00:00 +02:00");
         assert_eq!(east.compare(time("2023-12-31 23:00:00Z")), Ordering::Equal);
         assert_eq!(east.compare(time("2024-01-01")), Ordering::Less);

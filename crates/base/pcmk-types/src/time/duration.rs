@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes() {
+    fn invalid_input_is_rejected() {
         for text in [
             "",
             "P",

@@ -24,7 +24,7 @@ fn parses(line: &str) -> bool {
 }
 
 #[test]
-fn lines_are_read_whole_or_not_at_all() {
+fn mutated_lines_round_trip_or_are_rejected() {
     let mut valid = Vec::new();
     for (name, text) in CORPUS {
         let bytes = text.as_bytes();

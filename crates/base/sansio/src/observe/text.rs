@@ -256,7 +256,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_event_survives_its_text() {
+    fn every_event_round_trips_as_text() {
         let ring = RingId { seq: 12, rep: Node(1) };
         let events = [
             Event::RingUp,
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_is_none_says_what_it_lacks() {
+    fn a_parse_error_names_the_expected_field() {
         let wanted = |line: &str| line.parse::<Observation>().unwrap_err().wanted;
         assert_eq!(wanted("x n1 left"), "a time in nanoseconds");
         assert_eq!(wanted("1 x left"), "a node (n1)");

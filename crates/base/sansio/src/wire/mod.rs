@@ -154,7 +154,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_is_read() {
+    fn written_values_round_trip() {
         let bytes = Writer::new().u8(1).u16(2).u32(3).u64(4).i32(-5).i64(-6).text("ring").finish();
         let mut r = Reader::new(&bytes);
         assert_eq!(r.u8("a"), Ok(1));
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn short_and_long_inputs_name_the_place() {
+    fn errors_give_the_offset_and_the_expected_field() {
         let mut r = Reader::new(&[1, 0]);
         assert_eq!(r.u8("version"), Ok(1));
         assert_eq!(r.u32("length"), Err(Malformed { at: 1, wanted: "length" }));

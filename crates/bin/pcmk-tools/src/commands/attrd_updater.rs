@@ -380,7 +380,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_command_counts() {
+    fn the_last_command_wins() {
         let command = |line| parse(line).map(|args| args.command);
         assert_eq!(command("-n x -Q -U 5"), Ok(Command::Update("5".to_owned())));
         assert_eq!(command("-n x -v 5 -D"), Ok(Command::Delete));

@@ -168,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_read_as_far_as_they_go() {
+    fn only_the_leading_integer_is_parsed() {
         for (text, read) in [
             ("5", 5),
             (" +5x", 5),

@@ -364,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_in_the_order_of_people() {
+    fn node_names_sort_in_natural_order() {
         let mut names = ["node10", "Node2", "a", "node1", "10", "9", "node1b", "node02"];
         names.sort_by(|a, b| natural_order(a, b));
         assert_eq!(names, ["9", "10", "a", "node1", "node1b", "Node2", "node02", "node10"]);

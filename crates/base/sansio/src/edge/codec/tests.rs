@@ -117,7 +117,7 @@ fn outcome(bytes: &[u8]) -> Result<u64, RecordError> {
 }
 
 #[test]
-fn every_input_comes_back() {
+fn every_input_round_trips() {
     for input in samples().into_iter().chain(unit_and_process_samples()).chain(stream_samples()) {
         let record = record(&input, |n| n.to_le_bytes().to_vec());
         assert_eq!(restore(record.kind, &record.body, outcome), Ok(input));

@@ -190,7 +190,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn operations_are_told_with_their_results() {
+    fn an_operation_notification_has_the_result() {
         let entry = |magic: &str| {
             let text = format!(
                 "<lrm_rsc_op id='db_last_0' operation_key='db_start_0' \
@@ -209,7 +209,7 @@ mod tests {
         assert_eq!(describe("nonsense"), None);
     }
     #[test]
-    fn fencings_are_told_in_a_sentence() {
+    fn a_fencing_notification_describes_the_event() {
         let event = |result: &str| {
             let text = format!(
                 "<notify subt='st_notify_fence' {result}><st_calldata><st_notify_fence \

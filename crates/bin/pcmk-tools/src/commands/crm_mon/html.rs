@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_stands_alone_has_no_line() {
+    fn an_only_child_shares_the_line_of_its_parent() {
         let (one, two) = (["a<b".to_owned()], ["a".to_owned(), "b".to_owned()]);
         let item = [OutputItem::Item { text: "x".to_owned(), class: None }];
         assert_eq!(body(&[], &one), "<body><ul><li>a&lt;b</li></ul></body>\n");

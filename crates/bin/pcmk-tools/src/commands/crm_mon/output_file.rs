@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_reads_finds_a_whole_file() {
+    fn the_file_is_replaced_atomically() {
         let directory = std::env::temp_dir().join(format!("crm-mon-file-{}", std::process::id()));
         std::fs::create_dir_all(&directory).expect("a directory");
         let path = directory.join("page.html");

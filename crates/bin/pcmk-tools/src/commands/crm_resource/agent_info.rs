@@ -85,7 +85,7 @@ mod tests {
     use super::parse_spec;
 
     #[test]
-    fn specifications() {
+    fn only_ocf_agent_specs_have_a_provider() {
         assert_eq!(parse_spec("ocf:a:b"), Some(("ocf", Some("a"), "b")));
         assert_eq!(parse_spec("lsb:b"), Some(("lsb", None, "b")));
         assert_eq!(parse_spec("systemd:a:b"), Some(("systemd", None, "a:b")));

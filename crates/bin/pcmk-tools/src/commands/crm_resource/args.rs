@@ -267,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_command_counts() {
+    fn the_last_command_wins() {
         let args = parse(&[("list-standards", ""), ("list-agents", "ocf")]).expect("valid");
         assert_eq!(args.command, Command::ListAgents { spec: "ocf".into() });
         let args = parse(&[]).expect("valid");
@@ -294,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn levels() {
+    fn the_check_level_is_an_optional_integer() {
         let level = |value| parse(&[("validate", value)]).map(|args| args.check_level);
         assert_eq!((level(""), level("10"), level("-1")), (Ok(None), Ok(Some(10)), Ok(Some(-1))));
         assert!(level("x").is_err());

@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_that_are_left_are_named_and_steer_no_terminal() {
+    fn progress_lists_three_items_without_control_characters() {
         let remaining = ["a\ton n1", "b\x1b[2J", "c", "d", "e"].map(String::from);
         let line = |count| progress_line(Duration::from_secs(7), &remaining[..count]);
         assert_eq!(line(1), "7s: waiting for a on n1");

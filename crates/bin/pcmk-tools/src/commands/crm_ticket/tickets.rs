@@ -123,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_read_as_far_as_they_go() {
+    fn only_the_leading_integer_is_parsed() {
         for (text, expected) in
             [("12", 12), (" -3x", -3), ("", 0), ("x", 0), ("99999999999999999999", 0)]
         {

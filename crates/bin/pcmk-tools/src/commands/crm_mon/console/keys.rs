@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_are_told_apart() {
+    fn letters_and_escape_sequences_are_decoded() {
         assert_eq!(decode(b"rA"), (vec![Key::Char('r'), Key::Char('A')], true));
         assert_eq!(decode(b"\x1b[B\x1bOAm").0, [Key::Lines(1), Key::Lines(-1), Key::Char('m')]);
         assert_eq!(decode(b"\x1b[6~\x1b[5~").0, [Key::Pages(1), Key::Pages(-1)]);
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn half_a_key_is_waited_for() {
+    fn an_incomplete_escape_sequence_is_reported() {
         assert_eq!(decode(b"\x1b"), (vec![Key::Other], false));
         assert_eq!(decode(b"r\x1b[1;"), (vec![Key::Char('r')], false));
         // Alt-r arrives as Escape followed by the letter.

@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_wide_goes_on_in_the_next_row() {
+    fn long_lines_wrap() {
         assert_eq!(wrap_text("abcde\n\nf", 2), ["ab", "cd", "e", "", "f"]);
         assert_eq!(wrap_text("a\tb", 9), ["a       b"]);
         assert_eq!(wrap_text("a\tb", 5), ["a    ", "b"]);
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn what_others_wrote_does_not_steer_it() {
+    fn control_characters_are_replaced() {
         assert_eq!(wrap_text("a\x1b[2J\u{9b}", 80), ["a?[2J?"]);
     }
 }
