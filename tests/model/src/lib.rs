@@ -164,7 +164,7 @@ mod tests {
 
     #[cfg(debug_assertions)]
     #[test]
-    fn every_planted_bug_makes_it_run_twice() {
+    fn every_mutant_makes_a_resource_run_twice() {
         for mutant in claims::MUTANTS {
             let checker = Mutated(mutant).checker().spawn_bfs().join();
             let path =

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn literals_are_those_of_the_c_library() {
+fn literals_match_the_c_library() {
     let v4 = |text: &str| parse_ip_literal(text).map(|a| a.to_string());
     for (text, address) in [
         ("10.0.0.1", "10.0.0.1"),

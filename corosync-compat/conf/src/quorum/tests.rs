@@ -30,7 +30,7 @@ fn votes_come_from_the_nodelist_unless_set() {
 }
 
 #[test]
-fn two_nodes_wait_for_all_unless_told_not_to() {
+fn two_node_implies_wait_for_all_unless_disabled() {
     let q = quorum("two_node: 1", &[1, 1]).unwrap();
     assert!(q.effective_two_node() && q.waits_for_all());
     assert!(!quorum("two_node: 1\nwait_for_all: 0", &[1, 1]).unwrap().waits_for_all());

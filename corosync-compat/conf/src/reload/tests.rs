@@ -22,7 +22,7 @@ fn the_same_file_again_changes_nothing() {
 }
 
 #[test]
-fn a_node_that_goes_leaves_no_gap() {
+fn a_removed_node_leaves_no_gap_in_the_nodelist() {
     let old = config(UDPU, &[A, B, C], "");
     let new = config(UDPU, &[A, C], "");
     let plan = plan(&old, &old.keys, &new, false).unwrap();

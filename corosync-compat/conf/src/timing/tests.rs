@@ -32,7 +32,7 @@ fn zero_means_the_default_where_zero_makes_no_sense() {
 }
 
 #[test]
-fn large_tokens_lose_precision_like_the_reference() {
+fn large_tokens_lose_precision_like_upstream() {
     // 1.2 * 16777217 = 20132660.4, which single precision rounds to 20132660;
     // 1.2 * 30000001 = 36000001.2 becomes 36000000.
     assert_eq!(timing(&[("token", 16_777_217)], 2).consensus_ms, 20_132_660);

@@ -4,7 +4,7 @@ use crate::totem::{Hash, Transport};
 use crate::{Files, SourceFile};
 
 #[test]
-fn secauth_is_on_only_for_the_word_that_upstream_knows() {
+fn secauth_is_enabled_only_by_the_value_that_upstream_accepts() {
     for value in ["off", "Off", "false", "False", "no", "0", "none", "disabled", "\"off\""] {
         let config = load(with_totem(&format!("secauth: {value}"))).unwrap();
         assert_eq!(config.totem.protection.hash, Hash::None, "{value}");
@@ -129,7 +129,7 @@ fn an_impossible_knet_mtu_is_ignored_with_a_warning() {
 }
 
 #[test]
-fn what_pcs_writes_for_knet_causes_no_warning() {
+fn a_knet_configuration_from_pcs_causes_no_warning() {
     let text = with_totem("cluster_uuid: 0123abcd\n rrp_mode: passive").replace("udpu", "knet");
     assert_eq!(load(text).unwrap().warnings, [""; 0]);
 }

@@ -168,7 +168,7 @@ fn values_of_the_logging_section() {
 }
 
 #[test]
-fn a_host_that_the_nodelist_does_not_have_is_told_its_name() {
+fn the_error_for_an_unlisted_host_includes_its_name() {
     let directory =
         ConfigDirectory::new(&GOOD.replace("alpha", "other").replace("10.7.0.1", "192.0.2.77"));
     let refused = directory.load().expect_err("no node is this host");

@@ -44,7 +44,7 @@ fn of(found: &str, operands: &str, errors: &str) -> (String, String, String) {
 }
 
 #[test]
-fn letters_share_a_dash_and_operands_stand_anywhere() {
+fn short_options_combine_and_operands_may_appear_anywhere() {
     assert_eq!(parse(PLAIN, "x -ac y -bv -b w - z"), of("a c bv bw", "x y - z", ""));
     assert_eq!(parse(PLAIN, "-acbrest -- -a"), of("a c brest", "-a", ""));
     assert_eq!(parse(PLAIN, "-b -a"), of("b-a", "", ""));

@@ -14,7 +14,7 @@ fn alone() -> Node {
 }
 
 #[test]
-fn state_is_shown_alike() {
+fn state_is_shown_like_upstream() {
     let node = alone();
     for line in [
         "corosync-quorumtool",
@@ -46,7 +46,7 @@ fn state_is_shown_alike() {
 }
 
 #[test]
-fn strangers_are_refused_alike() {
+fn unauthorized_users_are_refused_like_upstream() {
     let node = alone();
     for line in [
         "corosync-quorumtool",
@@ -66,7 +66,7 @@ fn strangers_are_refused_alike() {
 }
 
 #[test]
-fn keys_of_every_type_are_set_and_shown_alike() {
+fn keys_of_every_type_are_set_and_shown_like_upstream() {
     let node = alone();
     for (kind, values) in [
         ("i8", &["-128", "127", "128", "x", "7y", "+5"][..]),
@@ -112,7 +112,7 @@ fn keys_of_every_type_are_set_and_shown_alike() {
 }
 
 #[test]
-fn keys_that_cannot_be_are_refused_alike() {
+fn invalid_keys_are_refused_like_upstream() {
     let node = alone();
     let long = "k".repeat(256);
     let longest = "k".repeat(255);
@@ -146,7 +146,7 @@ fn keys_that_cannot_be_are_refused_alike() {
 }
 
 #[test]
-fn keys_are_deleted_alike() {
+fn keys_are_deleted_like_upstream() {
     let node = alone();
     let fill = || {
         for key in ["test.a.one", "test.a.two", "test.b"] {
@@ -161,7 +161,7 @@ fn keys_are_deleted_alike() {
 }
 
 #[test]
-fn a_file_is_loaded_alike() {
+fn a_file_is_loaded_like_upstream() {
     let node = alone();
     let files = [
         (
@@ -211,7 +211,7 @@ fn a_file_that_cannot_be_read_is_a_failure() {
 /// A line whose value is the same in two runs of Debian's tool must be the same in Systole's. For
 /// the others, such as counters and times, only the key and the type must match.
 #[test]
-fn all_keys_are_listed_alike() {
+fn all_keys_are_listed_like_upstream() {
     let node = alone();
     for line in ["corosync-cmapctl", "corosync-cmapctl -m stats", "corosync-cmapctl -b -m default"]
     {
@@ -263,7 +263,7 @@ impl Watcher {
 }
 
 #[test]
-fn changes_are_told_alike() {
+fn tracked_changes_are_printed_like_upstream() {
     let node = alone();
     std::fs::write(node.directory.join("etc/bytes"), [1, 2, 255]).unwrap();
     for line in [
@@ -312,7 +312,7 @@ fn until_tracking(node: &Node, count: usize, trackers: usize) {
 }
 
 #[test]
-fn the_end_of_input_ends_the_watch_alike() {
+fn the_end_of_input_ends_the_watch_like_upstream() {
     let node = alone();
     let outcome = same(&node, "corosync-cmapctl -t test.x");
     assert_eq!(outcome.stdout, "Type \"q\" to finish\n");
@@ -320,7 +320,7 @@ fn the_end_of_input_ends_the_watch_alike() {
 }
 
 #[test]
-fn the_daemons_end_ends_the_watch_alike() {
+fn a_daemon_exit_ends_the_watch_like_upstream() {
     let mut node = alone();
     let spawn = |vendor, line| Watcher(node.spawn(vendor, User::Root, line));
     let watchers =
@@ -351,7 +351,7 @@ fn changes_are_seen_when_they_happen() {
 }
 
 #[test]
-fn a_reader_that_leaves_is_no_reason_to_complain() {
+fn a_closed_stdout_prints_no_error() {
     let node = alone();
     let mut child = node.spawn(Vendor::Ours, User::Root, "corosync-cmapctl");
     drop(child.stdout.take());
@@ -360,7 +360,7 @@ fn a_reader_that_leaves_is_no_reason_to_complain() {
 }
 
 #[test]
-fn votes_are_set_alike() {
+fn votes_are_set_like_upstream() {
     let node = alone();
     for (line, status) in [
         ("corosync-quorumtool -e 2", Some(1)),
@@ -381,7 +381,7 @@ fn votes_are_set_alike() {
 }
 
 #[test]
-fn without_a_provider_there_is_no_quorum_to_speak_of() {
+fn quorumtool_fails_without_a_quorum_provider() {
     let mut node = Node::new();
     node.start(&configuration("udpu", &["127.0.0.1"], ""));
     for line in ["corosync-quorumtool", "corosync-quorumtool -m"] {
@@ -395,7 +395,7 @@ fn without_a_provider_there_is_no_quorum_to_speak_of() {
 }
 
 #[test]
-fn a_reload_is_told_alike() {
+fn a_reload_is_reported_like_upstream() {
     let node = alone();
     assert_eq!(same(&node, "corosync-cfgtool -R").stdout, "Reloading corosync.conf...\nDone\n");
     node.configure("totem {\n nonsense\n");
@@ -404,7 +404,7 @@ fn a_reload_is_told_alike() {
 }
 
 #[test]
-fn a_shutdown_is_asked_for_alike() {
+fn a_shutdown_is_asked_for_like_upstream() {
     for line in ["corosync-cfgtool -H", "corosync-cfgtool --shutdown --force"] {
         let [theirs, ours] = [Vendor::Debian, Vendor::Ours].map(|vendor| {
             let mut node = alone();

@@ -55,7 +55,7 @@ fn alone(more: &str) -> Node {
 }
 
 #[test]
-fn groups_are_listed_alike() {
+fn groups_are_listed_like_upstream() {
     let node = alone(VOTEQUORUM);
     let _client = Client::start(&node, "");
     for line in ["", "-n", "-e", "-n -e", "-d,", "-d, -n", "-d, -e", "-d: -d"] {
@@ -84,7 +84,7 @@ fn an_objection_holds_a_shutdown_back_unless_forced() {
 }
 
 #[test]
-fn a_quorum_device_is_shown_and_removed_alike() {
+fn a_quorum_device_is_shown_and_removed_like_upstream() {
     let quorum = "quorum {\n provider: corosync_votequorum\n \
                   device {\n  model: net\n  votes: 1\n }\n}\n";
     let node = alone(quorum);

@@ -4,7 +4,7 @@ use crate::node::{Node, OURS, User, Vendor};
 use crate::same::{Outcome, same, same_as};
 
 #[test]
-fn without_a_daemon_each_tool_says_so() {
+fn each_tool_reports_a_missing_daemon() {
     let node = Node::new();
     for line in [
         "corosync-cfgtool -s",
@@ -33,7 +33,7 @@ fn without_a_daemon_each_tool_says_so() {
 }
 
 #[test]
-fn wrong_options_are_refused_alike() {
+fn wrong_options_are_refused_like_upstream() {
     let node = Node::new();
     for line in [
         "corosync-cfgtool -x",
@@ -78,7 +78,7 @@ fn wrong_options_are_refused_alike() {
 
 /// The help text is Systole's own, but its stream and the exit status match upstream's.
 #[test]
-fn help_goes_where_it_goes_there() {
+fn help_uses_upstreams_stream_and_exit_status() {
     let node = Node::new();
     for line in [
         "corosync-cfgtool",
@@ -99,7 +99,7 @@ fn help_goes_where_it_goes_there() {
 }
 
 #[test]
-fn keys_are_generated_alike() {
+fn keys_are_generated_like_upstream() {
     let node = Node::new();
     let file = |name: &str| node.directory.join("etc").join(name);
     for (line, len) in [
@@ -137,7 +137,7 @@ fn a_source_of_too_few_bytes_is_an_error() {
 }
 
 #[test]
-fn without_a_recording_the_blackbox_says_so() {
+fn the_blackbox_reports_a_missing_recording() {
     let node = Node::new();
     let outcome = Outcome::of(&node.run(Vendor::Ours, User::Root, "corosync-blackbox", ""));
     assert_eq!(outcome.status, Some(1));

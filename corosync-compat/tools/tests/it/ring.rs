@@ -40,7 +40,7 @@ const SHOWING: [&str; 12] = [
 ];
 
 #[test]
-fn a_ring_over_udpu_is_shown_alike() {
+fn a_ring_over_udpu_is_shown_like_upstream() {
     let nodes = ring("udpu");
     for node in &nodes {
         for line in SHOWING {

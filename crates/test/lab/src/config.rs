@@ -245,7 +245,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_cib_holds_what_was_asked_for() {
+    fn the_cib_contains_the_requested_configuration() {
         let vip = Resource {
             id: "vip".into(),
             agent: "ocf:heartbeat:IPaddr2".into(),
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn each_transport_has_what_it_needs() {
+    fn each_transport_gets_its_required_options() {
         let mut spec = Spec::new(2);
         assert!(corosync_conf(&spec).contains("two_node: 1"));
         spec.transport = "knet".into();
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scenario_has_the_last_word() {
+    fn scenario_settings_take_precedence() {
         let mut spec = Spec::new(3);
         spec.transport = "udp".into();
         spec.members = vec![1, 3];

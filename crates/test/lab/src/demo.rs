@@ -373,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn the_story_is_told_in_order_of_time() {
+    fn lines_are_printed_in_time_order() {
         let line_at = |at: u64| (at, at.to_string());
         let pending = Mutex::new(vec![line_at(30), line_at(10), line_at(40), line_at(20)]);
         assert_eq!(take_until(&pending, 30), [line_at(10), line_at(20), line_at(30)]);

@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_refused_by_name() {
+    fn an_invalid_mix_is_refused_by_name() {
         for (text, wanted) in [
             ("theirs", "a stack is"),
             ("x2=ours", "a place is"),

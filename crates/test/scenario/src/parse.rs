@@ -551,7 +551,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_are_named_with_their_line() {
+    fn errors_name_their_line() {
         assert_eq!(parse("nodes 3\n").unwrap_err().to_string(), "line 0: no title");
         assert_eq!(why("jump n1\n"), "line 4: \"jump\" is neither a line of the head nor a step");
         assert_eq!(why("kill n4\n"), "line 4: there is no node n4: the cluster has 3");

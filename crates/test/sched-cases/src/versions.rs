@@ -34,7 +34,7 @@ pub const VERSIONS: &[Version] = &[
     Version {
         commit: "87ad7d1da5",
         what: "what is in maintenance is said to be so, and not to be unmanaged",
-        test: "maintenance_is_said",
+        test: "maintenance_mode_is_shown",
         seen: Handling::Words("unmanaged", "maintenance"),
     },
     Version {
@@ -70,7 +70,7 @@ pub const VERSIONS: &[Version] = &[
     Version {
         commit: "27361e775c",
         what: "a result that has expired says nothing of the state",
-        test: "an_expired_result_says_nothing",
+        test: "an_expired_result_is_ignored",
         seen: Handling::Difference(expired),
     },
     Version {

@@ -156,7 +156,7 @@ fn a_node_with_a_key_counts_rejections_and_distinguishes_its_incarnations() {
 }
 
 #[test]
-fn sctp_is_refused_with_the_line_that_says_so() {
+fn sctp_is_refused_with_its_line_number() {
     let text = session_output(
         r#"sed -i 's/transport: udpu/interface {\n knet_transport: sctp\n }/' $conf
         $DAEMON -t; echo "test $?"; $DAEMON -f; echo "start $?"

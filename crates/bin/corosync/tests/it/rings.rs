@@ -69,11 +69,11 @@ fn check(transport: &str) {
 }
 
 #[test]
-fn udpu_over_ipv6_with_the_reference() {
+fn udpu_over_ipv6_with_upstream() {
     check("udpu");
 }
 
 #[test]
-fn udp_over_ipv6_with_the_reference() {
+fn udp_over_ipv6_with_upstream() {
     check("udp");
 }

@@ -30,7 +30,7 @@ corosync-cmapctl -g totem.transport; echo "USR2 does not: $?"
 "#;
 
 #[test]
-fn exit_statuses_and_signals_are_those_of_the_reference() {
+fn exit_statuses_and_signals_match_upstream() {
     let text = |daemon| String::from_utf8_lossy(&before_start(daemon, SESSION).stdout).into_owned();
     let systole = text(SYSTOLE);
     assert_eq!(systole, text(UPSTREAM));
@@ -70,7 +70,7 @@ fn a_test_of_the_configuration_talks_to_standard_error() {
 }
 
 #[test]
-fn the_network_may_come_and_go() {
+fn the_daemon_tolerates_a_missing_local_address() {
     let session = r#"
         set -e
         ip addr del 10.9.9.1/24 dev lo

@@ -49,7 +49,7 @@ fn three_nodes_lose_one_and_their_recordings_replay() {
 }
 
 #[test]
-fn a_mistake_on_the_command_line_is_named() {
+fn a_usage_error_names_the_bad_argument() {
     let (code, stderr) = cluster::run(&["ring", "--node", "4", "--peers", "1=127.0.0.1:1"]);
     assert_eq!(code, Some(64));
     assert!(stderr.contains("--service is missing"), "{stderr}");

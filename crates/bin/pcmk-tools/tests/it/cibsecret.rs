@@ -175,7 +175,7 @@ fn files_calls_and_words_are_the_same() {
 }
 
 #[test]
-fn names_that_lead_out_of_the_folder_are_refused() {
+fn names_that_escape_the_directory_are_refused() {
     let ours = |args: &[&str]| {
         let folder = ScratchDir::new().expect("a folder");
         symlink(env!("CARGO_BIN_EXE_pcmk-tools"), folder.path().join("cibsecret")).expect("linked");

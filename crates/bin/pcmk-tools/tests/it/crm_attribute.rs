@@ -176,7 +176,7 @@ fn every_option() {
 }
 
 #[test]
-fn what_the_cluster_tells_an_agent() {
+fn agent_environment_variables_are_used_like_upstream() {
     let mut both = both(CIB);
     let env = [
         ("OCF_RESOURCE_INSTANCE", "db"),
@@ -195,7 +195,7 @@ fn what_the_cluster_tells_an_agent() {
 
 /// As in 2.1.9, which reads the variables under the names that agents receive.
 #[test]
-fn an_agent_in_a_container_means_its_host_when_told_so() {
+fn the_container_attribute_target_selects_the_node() {
     for (target, node) in [("host", "n2"), ("container", "n1")] {
         let mut both = both(CIB);
         both.set("OCF_RESKEY_CRM_meta_on_node", "n1");
@@ -209,7 +209,7 @@ fn an_agent_in_a_container_means_its_host_when_told_so() {
 
 /// As in 2.1.9, where a pattern also applies to permanent attributes.
 #[test]
-fn a_name_beside_a_pattern_deletes_nothing() {
+fn deleting_by_both_name_and_pattern_is_a_usage_error() {
     let did = both(CIB).0[0].run("crm_attribute", &words("-n foo -P .* -D"), "");
     assert_eq!(did.code, Some(64), "{did:?}");
     assert!(did.files.values().any(|file| file == CIB));

@@ -120,7 +120,7 @@ fn the_history_of_crmsh_finds_the_transitions_in_it() {
 }
 
 #[test]
-fn without_nodes_there_is_none() {
+fn a_single_node_report_needs_a_valid_start_time() {
     let directory = ScratchDir::new().expect("a folder");
     let done = report(&directory, &["-f", "yesterday", "-S", "archive"]);
     assert!(

@@ -304,7 +304,7 @@ fn take_clearing(did: &mut RunResult) -> Option<usize> {
 }
 
 #[test]
-fn nobody_serves_or_nothing_can_be_read() {
+fn a_missing_daemon_or_unreadable_input_is_an_error() {
     let both = SandboxPair::new();
     for place in &both.0 {
         for (line, code) in [("-L", 66), ("-L --output-as=xml", 66)] {
@@ -321,7 +321,7 @@ fn nobody_serves_or_nothing_can_be_read() {
 }
 
 #[test]
-fn a_folder_is_profiled() {
+fn a_directory_is_profiled() {
     let both = SandboxPair::new();
     for place in &both.0 {
         let directory = place.path().join("cases");

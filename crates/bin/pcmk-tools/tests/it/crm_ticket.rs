@@ -153,7 +153,7 @@ fn a_missing_value_names_its_attribute() {
 /// There are enough tickets and attributes to resize Pacemaker's hash tables, which determine the
 /// order.
 #[test]
-fn many_tickets_come_in_the_same_order() {
+fn tickets_are_listed_in_upstreams_order() {
     let both = both();
     let mut rng = Rng::new(7);
     for number in [1, 7, 8, 9, 15, 16, 40, 300] {

@@ -98,7 +98,7 @@ fn xml_has_the_findings() {
 
 /// crmsh 4.4 writes `<master>` for `ms`, and commits nothing that crm_verify refuses.
 #[test]
-fn what_will_go_one_day_is_told_and_no_failure() {
+fn deprecated_syntax_warns_but_does_not_fail() {
     let both = SandboxPair::new();
     let primitive = "<primitive id=\"S\" class=\"ocf\" provider=\"pacemaker\" type=\"Stateful\"/>";
     let master = format!("<resources><master id=\"M\">{primitive}</master></resources>");
@@ -304,7 +304,7 @@ const VALID_CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemake
 "#;
 
 #[test]
-fn mistakes_in_a_configuration() {
+fn configuration_errors_are_reported_like_upstream() {
     let both = SandboxPair::new();
     let mut different = Vec::new();
     both.put("whole.xml", VALID_CIB);

@@ -20,7 +20,7 @@ const SEEDS: u64 = 40;
 const UNEXPLAINED: [u64; 2] = [15, 35];
 
 #[test]
-fn as_debians_but_for_what_has_changed() {
+fn decisions_match_upstream_except_for_known_changes() {
     let requested = std::env::var("SYSTOLE_SCHED_SEEDS").ok().and_then(|text| text.parse().ok());
     let scratch = ScratchDir::new().expect("a directory");
     let campaign = Campaign {

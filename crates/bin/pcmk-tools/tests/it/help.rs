@@ -29,7 +29,7 @@ fn a_question_mark_prints_the_help() {
 }
 
 #[test]
-fn the_help_says_where_verbose_has_no_effect() {
+fn the_help_states_when_verbose_has_no_effect() {
     let ignoring =
         ["attrd_updater", "crm_attribute", "crm_diff", "crm_node", "crm_ticket", "crmadmin"];
     for tool in TOOLS {

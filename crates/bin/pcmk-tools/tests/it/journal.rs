@@ -74,7 +74,7 @@ fn text_of(output: &Output) -> String {
 }
 
 #[test]
-fn what_a_killed_daemon_acknowledged_is_seen_and_kept() {
+fn tools_read_and_keep_the_journal_of_a_killed_daemon() {
     let lines: [(&str, &[&str]); 3] = [
         ("cibadmin", &["-Q"]),
         ("crm_attribute", &["-n", "color", "-G"]),
@@ -99,7 +99,7 @@ fn what_a_killed_daemon_acknowledged_is_seen_and_kept() {
 }
 
 #[test]
-fn a_change_of_the_file_does_not_lose_what_the_journal_had() {
+fn editing_the_file_keeps_journaled_changes() {
     let scratch = Scratch::new("change");
     let done = tool(&scratch.xml(), "crm_attribute", &["-n", "size", "-v", "large"]);
     assert!(done.status.success(), "{}", text_of(&done));

@@ -10,7 +10,7 @@ use crate::beside::{Sandbox, SandboxPair, words};
 use crate::cibadmin::CIB;
 
 #[test]
-fn nobody_serves() {
+fn a_missing_daemon_is_reported_like_upstream() {
     let mut both = SandboxPair::new();
     both.set("CIB_shadow_dir", ".");
     both.put("shadow.x", CIB);

@@ -28,7 +28,7 @@ enum Outcome {
 }
 
 #[test]
-fn transitions_come_to_an_end() {
+fn repeated_transitions_converge() {
     let seeds = std::env::var("SYSTOLE_SCHED_SEEDS").ok().and_then(|text| text.parse().ok());
     let seeds = seeds.unwrap_or(60);
     let scratch = ScratchDir::new().expect("a directory");

@@ -131,12 +131,12 @@ fn compare(both: &SandboxPair, lines: &[&str], suffix: &str) {
 }
 
 #[test]
-fn what_is_shown_is_the_same() {
+fn text_output_matches_upstream() {
     compare(&both(), QUERIES, "");
 }
 
 #[test]
-fn what_is_shown_is_the_same_as_xml() {
+fn xml_output_matches_upstream() {
     let lines: Vec<&str> =
         QUERIES.iter().copied().filter(|line| line.starts_with("crm_resource")).collect();
     compare(&both(), &lines, " --output-as=xml");
@@ -188,7 +188,7 @@ const NEWER: &[&str] = &[
 
 /// The test helper that runs a tool has already validated each output against Systole's schema.
 #[test]
-fn xml_is_as_the_schemas_say() {
+fn xml_output_validates_against_the_schemas() {
     let both = both();
     let lines = QUERIES.iter().chain(CHANGES).filter(|line| !line.contains("output"));
     for line in lines.chain(NEWER) {

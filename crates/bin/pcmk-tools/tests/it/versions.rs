@@ -66,7 +66,7 @@ fn resources_are_in_maintenance_and_have_descriptions() {
 }
 
 #[test]
-fn failures_without_keys_are_told_apart_and_whole_minutes_are_minutes() {
+fn failures_without_keys_are_listed_separately_with_readable_intervals() {
     // 4c93005a14; 6d44208906
     let text = stdout_of("crm_mon -1");
     assert!(text.contains("p2 1m-interval monitor on n2 returned 'error'"), "{text}");
@@ -139,7 +139,7 @@ fn history(rsc: &str, operations: &[(&str, &str, &str)]) -> String {
 }
 
 #[test]
-fn states_of_nodes_say_since_when() {
+fn node_states_may_be_timestamps() {
     // 1950cab269
     let since = STATE.replace("\"true\"", "\"1700000000\"").replace("online", "1700000001");
     let text = status_with(&since, &[]);
@@ -172,7 +172,7 @@ fn a_failure_that_has_expired_blocks_nothing() {
 }
 
 #[test]
-fn what_has_failed_is_not_under_way() {
+fn a_failed_resource_is_not_shown_as_pending() {
     // 5e59653bfb
     let pending = ("monitor_10000", "monitor", "-1:193");
     let (stopped, failed) = (("last_0", "stop", "0:0"), ("last_failure_0", "monitor", "0:7"));

@@ -86,7 +86,7 @@ fn run_finds_the_daemon_in_the_recording() {
 }
 
 #[test]
-fn pacemaker_recordings_of_version_1_say_why_they_cannot_be_replayed() {
+fn version_1_pacemaker_recordings_are_refused_with_the_reason() {
     for (daemon, _) in RECORDS.into_iter().filter(|(daemon, _)| *daemon != "corosync") {
         let recording = fixture("v1/recordings").join(daemon);
         for arguments in [&["run", "-q"][..], &["run", "-q", "--core", daemon]] {

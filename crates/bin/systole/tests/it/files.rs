@@ -173,7 +173,7 @@ fn a_node_in_maintenance_is_named_as_the_obstacle() {
 }
 
 #[test]
-fn a_file_without_a_status_stands_for_a_started_cluster() {
+fn a_file_without_a_status_is_treated_as_a_started_cluster() {
     let scratch = Scratch::new("no-status");
     let strip = "/<status/,/<.status/d";
     let ticket = r#"s|<constraints>|&<rsc_ticket id="site" rsc="web" ticket="a"/>|"#;

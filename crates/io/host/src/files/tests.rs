@@ -43,7 +43,7 @@ fn a_program_does_its_steps_in_order() {
 }
 
 #[test]
-fn it_ends_at_the_first_step_that_fails() {
+fn execution_stops_at_the_first_failed_step() {
     let dir = tempfile::tempdir().unwrap();
     let directory = StateDirectory::locked(dir.path());
     let failed =
@@ -75,7 +75,7 @@ fn a_partial_append_is_overwritten() {
 }
 
 #[test]
-fn what_is_expected_is_compared_by_content() {
+fn an_expect_step_compares_file_contents() {
     let dir = tempfile::tempdir().unwrap();
     let directory = StateDirectory::locked(dir.path());
     let expect =

@@ -32,7 +32,7 @@ fn status_output_and_environment() {
 }
 
 #[test]
-fn what_cannot_be_started_says_why() {
+fn a_failed_spawn_reports_its_errno() {
     let daemon = Daemon::start(&[]);
     let enoent = libc(nix::errno::Errno::ENOENT);
     let einval = libc(nix::errno::Errno::EINVAL);
@@ -65,7 +65,7 @@ fn a_timeout_kills_the_whole_group_even_if_it_ignores_sigterm() {
 
 /// A daemon that was suspended or swapped out must not report false timeouts.
 #[test]
-fn a_child_that_ended_while_the_daemon_stood_still_was_in_time() {
+fn a_child_that_exits_during_a_daemon_pause_does_not_time_out() {
     let daemon = Daemon::start(&[]);
     let scratch = Scratch::new();
     let children = 1..9;
@@ -96,7 +96,7 @@ fn secret_in_a_pipe(daemon: &Daemon, scratch: &Scratch) -> String {
 }
 
 #[test]
-fn a_start_during_which_the_daemon_stood_still_is_not_late() {
+fn a_daemon_pause_during_a_spawn_causes_no_timeout() {
     let daemon = Daemon::start(&[]);
     let scratch = Scratch::new();
     let pipe = secret_in_a_pipe(&daemon, &scratch);

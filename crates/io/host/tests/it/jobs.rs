@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::daemon::Daemon;
 
 #[test]
-fn the_loop_goes_on_while_a_job_runs() {
+fn a_running_job_does_not_block_the_loop() {
     let daemon = Daemon::start(&["period=100"]);
     daemon.send("count 1 600000");
     for n in 0..20 {
@@ -51,7 +51,7 @@ fn a_newer_job_cancels_the_running_one_of_its_kind() {
 }
 
 #[test]
-fn a_running_job_does_not_hold_up_the_end() {
+fn a_running_job_does_not_delay_the_exit() {
     let mut daemon = Daemon::start(&[]);
     daemon.send("count 1 600000");
     assert_eq!(daemon.request("running"), "running");

@@ -8,7 +8,7 @@ use nix::sys::signal::Signal;
 use crate::daemon::Daemon;
 
 #[test]
-fn a_tick_comes_at_its_time_and_answers_in_order() {
+fn replies_stay_in_order_between_ticks() {
     let daemon = Daemon::start(&["period=20"]);
     for n in 0..200 {
         assert_eq!(daemon.request(&format!("echo {n}")), format!("echo {n}"));
@@ -31,7 +31,7 @@ fn a_deadline_that_passed_in_a_long_handler_comes_before_the_next_input() {
 }
 
 #[test]
-fn a_stopped_process_is_told_so_before_anything_else_but_its_deadlines() {
+fn a_pause_is_reported_after_deadlines_and_before_other_inputs() {
     let daemon = Daemon::start(&["period=100", "pause=300"]);
     assert_eq!(daemon.request("hello"), "hello");
     daemon.stop();

@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use crate::daemon::{Daemon, Scratch, SmallDisk};
 
 #[test]
-fn what_is_persisted_is_there() {
+fn persisted_data_reaches_the_file() {
     let scratch = Scratch::new();
     let state = scratch.path().to_str().expect("UTF-8");
     let mut daemon = Daemon::start(&[&format!("state={state}")]);
@@ -24,7 +24,7 @@ fn what_is_persisted_is_there() {
 }
 
 #[test]
-fn a_full_disk_fails_and_keeps_what_was_there() {
+fn a_write_to_a_full_disk_fails_and_keeps_the_old_file() {
     let disk = SmallDisk::new(64);
     let state = disk.path().to_str().expect("UTF-8");
     let daemon = Daemon::start(&[&format!("state={state}")]);
@@ -52,7 +52,7 @@ fn persisting_without_a_state_directory_fails() {
 }
 
 #[test]
-fn steps_are_carried_out_in_the_state_directory() {
+fn steps_are_executed_in_the_state_directory() {
     let disk = SmallDisk::new(64);
     let state = disk.path().to_str().expect("UTF-8");
     let mut daemon = Daemon::start(&[&format!("state={state}")]);

@@ -52,7 +52,7 @@ fn one_instance_by_pid_file_and_a_crash_leaves_no_obstacle() {
 }
 
 #[test]
-fn the_service_manager_is_told() {
+fn the_service_manager_is_notified() {
     let scratch = Scratch::new();
     let path = scratch.at("notify");
     let abstract_name = format!("host-it-notify-{}", std::process::id());

@@ -5,7 +5,7 @@ use std::process::Stdio;
 use crate::daemon::{Daemon, Scratch, command, wait_for};
 
 #[test]
-fn what_is_granted_is_in_force() {
+fn granted_realtime_settings_take_effect() {
     let daemon = Daemon::start(&["rr=3", "mlock=1", "oom=300"]);
     assert_eq!(daemon.proc("oom_score_adj").trim(), "300");
     assert_ne!(daemon.status("VmLck"), "0 kB");
@@ -20,7 +20,7 @@ fn what_is_granted_is_in_force() {
 }
 
 #[test]
-fn a_refusal_is_a_warning_or_the_end() {
+fn a_refused_setting_is_a_warning_or_fatal() {
     let scratch = Scratch::new();
     let (log, mount) = (scratch.at("log"), scratch.at("no-cgroups"));
     let setting = format!("cgroup={mount}");

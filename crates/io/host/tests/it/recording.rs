@@ -122,7 +122,7 @@ fn a_later_segment_without_a_snapshot_reports_a_gap() {
 }
 
 #[test]
-fn a_killed_daemon_leaves_a_good_recording_and_the_next_life_goes_on_behind_it() {
+fn a_recording_survives_a_kill_and_continues_after_the_restart() {
     let scratch = Scratch::new();
     let directory = scratch.path().join("rec");
     let record = format!("record={}", scratch.at("rec"));
@@ -178,7 +178,7 @@ fn omitted_inputs_are_reported() {
 }
 
 #[test]
-fn damage_is_reported_with_its_place_and_what_stands_before_is_used() {
+fn damage_is_reported_with_its_offset_and_earlier_entries_are_used() {
     let scratch = Scratch::new();
     let directory = scratch.path().join("rec");
     let daemon = Daemon::start(&[&format!("record={}", scratch.at("rec"))]);

@@ -28,7 +28,7 @@ fn reports_loss(line: &str, name: &str) -> bool {
 }
 
 #[test]
-fn a_standard_error_that_nobody_reads() {
+fn an_unread_stderr_does_not_block_the_daemon() {
     let mut command = command(&[&NOISE[..], &["stderr=info"]].concat());
     command.stderr(Stdio::piped());
     let mut daemon = Daemon::from(command);
@@ -38,7 +38,7 @@ fn a_standard_error_that_nobody_reads() {
 }
 
 #[test]
-fn a_pipe_in_the_place_of_the_log_file_that_nobody_reads() {
+fn an_unread_pipe_as_the_log_file_does_not_block_the_daemon() {
     let scratch = Scratch::new();
     let path = scratch.at("log");
     nix::unistd::mkfifo(path.as_str(), nix::sys::stat::Mode::S_IRWXU).expect("a pipe");
@@ -108,7 +108,7 @@ fn a_system_logger_and_a_journal_that_do_not_read() {
 }
 
 #[test]
-fn a_system_logger_that_comes_back_is_found_again() {
+fn logging_resumes_after_syslog_restarts() {
     let scratch = Scratch::new();
     let path = scratch.at("socket");
     let daemon = Daemon::start(&[&format!("syslog={path}")]);
@@ -148,7 +148,7 @@ fn observations_are_lines_of_the_schema() {
 
 /// The queued lines are flushed to stderr before the daemon exits.
 #[test]
-fn the_last_lines_come_out() {
+fn the_log_is_flushed_at_exit() {
     let mut command = command(&["stderr=info"]);
     command.stderr(Stdio::piped());
     let mut daemon = Daemon::from(command);

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn sizes_are_those_of_the_c_structures() {
+fn sizes_match_the_c_structures() {
     let request = encode_connection_request(ConnectionRequest { max_msg_size: 7 });
     assert_eq!(request.len(), CONNECTION_REQUEST_SIZE);
     assert_eq!(&request[16..20], &[7, 0, 0, 0]);
@@ -33,7 +33,7 @@ fn a_refusal_carries_no_names() {
 }
 
 #[test]
-fn a_name_without_an_end_is_malformed() {
+fn an_unterminated_name_is_malformed() {
     let mut bytes = encode_connection_response(&ConnectionResponse::default());
     bytes[40..40 + 4096].fill(b'x');
     assert_eq!(decode_connection_response(&bytes).unwrap_err().wanted, "a NUL-terminated name");
@@ -56,7 +56,7 @@ fn wrong_ids_and_lengths_of_a_connection_request_are_malformed() {
 }
 
 #[test]
-fn claimed_sizes_are_bounded_by_what_came_and_by_the_channel() {
+fn claimed_sizes_are_bounded_by_the_received_length_and_the_channel() {
     let message = |size: i32, len: usize| {
         let mut bytes = vec![0; len];
         bytes[8..12].copy_from_slice(&size.to_ne_bytes());
@@ -74,7 +74,7 @@ fn claimed_sizes_are_bounded_by_what_came_and_by_the_channel() {
 }
 
 #[test]
-fn headers_say_what_was_put_in() {
+fn headers_round_trip() {
     let header = decode_response_header(&response_header(5, -11, 10)).unwrap();
     assert_eq!(header, ResponseHeader { id: 5, size: 34, error: -11 });
     let header = decode_request_header(&request_header(-3, 0)).unwrap();

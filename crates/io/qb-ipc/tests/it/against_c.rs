@@ -239,7 +239,7 @@ fn flow_control_holds_our_client_by_level() {
 }
 
 #[test]
-fn socket_messages_end_where_the_kernel_says() {
+fn socket_message_size_is_limited_by_the_kernel() {
     let text = std::fs::read_to_string("/proc/sys/net/core/wmem_max").unwrap();
     let wmem_max: usize = text.trim().parse().unwrap();
     let max = (3 * wmem_max).to_string();
@@ -265,7 +265,7 @@ fn socket_messages_end_where_the_kernel_says() {
 }
 
 #[test]
-fn shm_messages_end_at_the_channels_size() {
+fn shm_message_size_is_limited_by_the_channel() {
     let name = unique("limit");
     let _service = Service::start(config(&name, Transport::Shm), allow_all());
     let lines = c_client(&[&name, "20000", "toolong"]).finish();
@@ -374,7 +374,7 @@ fn the_c_client_sees_the_end_of_our_server() {
 }
 
 #[test]
-fn a_close_comes_after_what_is_queued() {
+fn queued_events_are_delivered_before_a_close() {
     for (transport, _) in TRANSPORTS {
         let name = unique("close");
         let service = Service::start(config(&name, transport), allow_all());
@@ -410,7 +410,7 @@ fn our_clients_insist_on_the_server_they_expect() {
 }
 
 #[test]
-fn a_refusal_says_why() {
+fn a_refused_connection_reports_the_reason() {
     let name = unique("deny");
     let _server = c_server(&["-d", "13", &name, "shm"]);
     let error = BlockingClient::connect_with(&name, &options(16384)).err().unwrap();

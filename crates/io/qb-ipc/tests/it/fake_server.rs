@@ -110,7 +110,7 @@ fn forbidden_file_names_are_rejected() {
 }
 
 #[test]
-fn files_that_are_not_what_they_should_be() {
+fn invalid_ring_files_are_refused() {
     let corrupt: [(&str, Corruption); 8] = [
         ("a link", |path| {
             fs::rename(path, format!("{path}.real")).unwrap();
@@ -208,7 +208,7 @@ fn requests_wait_while_the_server_holds_them_back() {
 }
 
 #[test]
-fn counters_say_what_happened() {
+fn statistics_count_connections_and_messages() {
     for transport in [Transport::Shm, Transport::Socket] {
         let name = unique("stats");
         let service = Service::start(config(&name, transport), allow_all());

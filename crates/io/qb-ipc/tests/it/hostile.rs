@@ -250,7 +250,7 @@ fn requests_with_impossible_sizes_and_ids() {
 }
 
 #[test]
-fn datagrams_with_impossible_sizes_and_strangers() {
+fn datagrams_with_invalid_sizes_or_senders_are_rejected() {
     let name = unique("dgram");
     let service = Service::start(config(&name, Transport::Socket), allow_all());
     let healthy = HealthyClient::start(&name, options(16384));
@@ -334,7 +334,7 @@ fn a_client_that_never_reads_is_dropped_with_one_line() {
 
 /// Each client stays within its own limit, and only the total is exceeded.
 #[test]
-fn many_clients_that_never_read_stay_within_what_all_may_take() {
+fn clients_that_never_read_are_bounded_by_the_total_queue_limit() {
     let name = unique("deaf-all");
     let mut config = config(&name, Transport::Socket);
     config.limits.queue_bytes_total = 1 << 20;
@@ -472,7 +472,7 @@ fn scribble(rng: &mut Rng, raw: &mut RawClient) {
 }
 
 #[test]
-fn scribbling_over_everything_disturbs_nobody_else() {
+fn corrupted_shared_memory_does_not_affect_other_clients() {
     let name = unique("scribble");
     let service = Service::start(config(&name, Transport::Shm), allow_all());
     let healthy = HealthyClient::start(&name, options(16384));
@@ -519,7 +519,7 @@ fn a_scribbled_control_file_hurts_only_its_owner() {
 }
 
 #[test]
-fn a_thousand_clients_come_and_go() {
+fn a_thousand_clients_connect_and_disconnect() {
     for transport in [Transport::Shm, Transport::Socket] {
         let (name, dir) = (unique("crowd"), TempShmDir::new());
         let service = Service::start(config_in(&name, transport, &dir), allow_all());

@@ -101,7 +101,7 @@ fn files_are_as_the_c_library_makes_them_for_corosync() {
 }
 
 #[test]
-fn everybody_who_may_is_served_over_both_transports() {
+fn every_authorized_user_is_served_over_both_transports() {
     for (transport, _) in TRANSPORTS {
         for server in [ROOT, hacluster()] {
             let name = unique("serve");
@@ -163,7 +163,7 @@ fn the_descriptor_shows_the_server_as_pacemaker_asks_it() {
 }
 
 #[test]
-fn the_rule_sees_who_the_client_is() {
+fn the_access_rule_receives_the_clients_credentials() {
     let name = unique("who");
     let service = Service::start(config(&name, Transport::Shm), qb_ipc::allow_all());
     for user in [ROOT, hacluster(), member(), UNKNOWN_USER] {

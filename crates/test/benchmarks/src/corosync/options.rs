@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_refused() {
+    fn invalid_options_are_refused() {
         for line in ["--only x", "--rounds", "--rounds x", "word"] {
             assert!(parsed(line).err().unwrap().contains("usage"), "{line}");
         }

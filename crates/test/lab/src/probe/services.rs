@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_comes_back_as_it_was_sent() {
+    fn a_cpg_message_round_trips() {
         let sent = cpg_message(7, 8).body;
         let mut body = vec![0; GroupName::ENCODED_LEN];
         body.extend(words(&[16, 0, 3, 0, 1234, 0]));

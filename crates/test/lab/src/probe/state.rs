@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_local_leaves_the_digest_alone() {
+    fn the_digest_ignores_only_node_local_attributes() {
         assert_eq!(digest(CIB), digest(&CIB.replace("\"n1\"", "\"n2\"").replace("Sat", "Sun")));
         assert_ne!(digest(CIB), digest(&CIB.replace("dc-uuid=\"1\"", "dc-uuid=\"2\"")));
     }

@@ -124,7 +124,7 @@ fn assert_values_agree(mix: &str) {
 }
 
 #[test]
-fn who_waits_for_the_cluster_finds_his_value_everywhere() {
+fn a_cluster_wide_wait_returns_once_every_node_has_the_value() {
     let _machine = lab::layout::MachineLock::acquire().unwrap();
     let cluster = ToolCluster::start("ours");
     let set = "crm_attribute --node n1 --lifetime reboot --name mood --wait=cluster --update";

@@ -37,7 +37,7 @@ fn a_slow_network_delays_each_direction_once() {
 }
 
 #[test]
-fn a_cluster_comes_through_a_slow_and_lossy_time() {
+fn a_cluster_recovers_from_delay_and_packet_loss() {
     // A node that is lost meanwhile is fenced and rejoins. No checker may report a violation.
     let outcome = run("title t\nnodes 3\nresource dummy ocf:heartbeat:Dummy\nstart all\n\
                        within 180s view all\nwithin 180s active dummy\nslow 5ms\nloss 1%\npass 4s\n\
@@ -68,7 +68,7 @@ fn a_frozen_node_is_fenced_like_a_dead_one() {
 }
 
 #[test]
-fn a_node_that_thaws_in_time_goes_on() {
+fn a_briefly_frozen_node_stays_a_member() {
     let outcome =
         run("title t\nnodes 3\nstart all\nwithin 180s quorate all\nwithin 180s agree all\n\
                        freeze n3\npass 300ms\nthaw n3\nhold 4s view all\nnow up all\n");

@@ -138,12 +138,12 @@ fn assert_ring_is_undisturbed(transport: &str) {
 }
 
 #[test]
-fn a_protected_ring_over_udpu_stands() {
+fn a_protected_ring_over_udpu_is_stable() {
     assert_ring_is_undisturbed("udpu");
 }
 
 #[test]
-fn a_protected_ring_over_udp_stands() {
+fn a_protected_ring_over_udp_is_stable() {
     assert_ring_is_undisturbed("udp");
 }
 

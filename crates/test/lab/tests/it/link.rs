@@ -87,7 +87,7 @@ fn check_group_messaging(ours: bool) {
 }
 
 #[test]
-fn a_link_takes_part_over_the_references_corosync() {
+fn a_link_takes_part_over_upstreams_corosync() {
     check_group_messaging(false);
 }
 
@@ -97,7 +97,7 @@ fn a_link_takes_part_in_a_mixed_ring() {
 }
 
 #[test]
-fn our_client_asks_the_references_daemon_and_its_tool_our_server() {
+fn our_client_asks_upstreams_daemon_and_its_tool_our_server() {
     let (lab, _machine) = light(Spec::new(2));
     lab.start_stack(&[1]).expect("the stack starts");
     let probe = probe(&lab, "ipc-probe");

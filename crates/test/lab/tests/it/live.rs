@@ -102,7 +102,7 @@ const UNANSWERED: &[(&str, &str)] = &[
 
 /// The tool must connect within the second before the daemon is killed.
 #[test]
-fn tools_whose_daemon_vanishes_say_so_and_end() {
+fn tools_report_a_lost_daemon_and_exit() {
     // Systole's daemons are used because Debian's exit when another one dies.
     require(Kind::Light);
     let _machine = MachineLock::acquire().unwrap();

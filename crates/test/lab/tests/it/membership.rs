@@ -28,22 +28,22 @@ const ONE_OF_OURS: &str = "n1:corosync=ours";
 const TWO_OF_OURS: &str = "n2:corosync=ours,n3:corosync=ours";
 
 #[test]
-fn the_reference_is_cut_and_heals() {
+fn upstream_rings_split_and_merge() {
     passes("05-cut", REFERENCE, "udpu");
 }
 
 #[test]
-fn the_reference_takes_a_node_by_reload() {
+fn upstream_rings_add_a_node_by_reload() {
     passes("09-reload", REFERENCE, "udpu");
 }
 
 #[test]
-fn ours_form_at_once() {
+fn systole_nodes_form_a_ring_at_once() {
     passes("01-form", OURS, "udp");
 }
 
 #[test]
-fn ours_lose_a_node_and_their_lowest() {
+fn systole_rings_lose_a_node_and_their_lowest_node() {
     passes("03-killed", OURS, "udpu");
 }
 
@@ -53,32 +53,32 @@ fn a_mixed_ring_finds_itself_by_broadcast() {
 }
 
 #[test]
-fn ours_freeze_and_thaw() {
+fn systole_nodes_freeze_and_thaw() {
     passes("04-frozen", OURS, "udpu");
 }
 
 #[test]
-fn ours_are_cut_and_heal() {
+fn systole_rings_split_and_merge() {
     passes("05-cut", OURS, "udp");
 }
 
 #[test]
-fn ours_live_with_one_way_links() {
+fn systole_rings_tolerate_one_way_links() {
     passes("06-one-way", OURS, "udpu");
 }
 
 #[test]
-fn ours_restart_one_after_the_other() {
+fn systole_rings_survive_a_rolling_restart() {
     passes("08-rolling-restart", OURS, "udpu");
 }
 
 #[test]
-fn ours_take_a_node_by_reload() {
+fn systole_rings_add_a_node_by_reload() {
     passes("09-reload", OURS, "udpu");
 }
 
 #[test]
-fn five_of_ours_lose_two_and_are_cut() {
+fn five_systole_nodes_lose_two_and_split() {
     passes("10-five", OURS, "udpu");
 }
 
@@ -124,16 +124,16 @@ fn passes_all_over_knet(mix: &str) {
 }
 
 #[test]
-fn ours_pass_the_scenarios_over_knet() {
+fn systole_rings_pass_the_scenarios_over_knet() {
     passes_all_over_knet(OURS);
 }
 
 #[test]
-fn mixed_rings_with_one_of_ours_pass_the_scenarios_over_knet() {
+fn mixed_rings_with_one_systole_node_pass_the_scenarios_over_knet() {
     passes_all_over_knet(ONE_OF_OURS);
 }
 
 #[test]
-fn mixed_rings_with_two_of_ours_pass_the_scenarios_over_knet() {
+fn mixed_rings_with_two_systole_nodes_pass_the_scenarios_over_knet() {
     passes_all_over_knet(TWO_OF_OURS);
 }

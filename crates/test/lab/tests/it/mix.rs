@@ -47,7 +47,7 @@ fn started(nodes: u32) -> (Lab, lab::layout::MachineLock) {
 }
 
 #[test]
-fn one_daemon_of_one_node_is_ours_through_a_failover() {
+fn a_single_systole_daemon_passes_a_failover_and_the_audit() {
     let dist = Dist::new();
     let mut options = options();
     options.mix = Mix::parse("n2:pacemaker-attrd=ours").unwrap();
@@ -78,7 +78,7 @@ fn a_wrong_program_in_place_fails_the_audit() {
 }
 
 #[test]
-fn the_reference_where_ours_was_asked_for_fails_the_audit() {
+fn an_upstream_daemon_in_place_of_systoles_fails_the_audit() {
     let dist = Dist::new();
     let mut spec = Spec::new(1);
     spec.mix = Mix::parse("n1:pacemaker-attrd=ours").unwrap();

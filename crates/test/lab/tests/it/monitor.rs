@@ -66,7 +66,7 @@ fn wait_for_same_output(lab: &Lab, what: &str, words: &[&str]) {
 }
 
 #[test]
-fn pages_and_agents_of_both_are_told_the_same() {
+fn html_pages_and_external_agent_calls_match_upstream() {
     let (lab, _machine) = light(Spec::new(2));
     lab.start_stack(&[1, 2]).unwrap();
     let online = || lab.run_in(1, &["crm_mon", "-1"]).is_ok_and(|s| s.contains("[ n1 n2 ]"));

@@ -10,11 +10,11 @@ fn pacemaker_fails_over_on_our_corosync() {
 }
 
 #[test]
-fn one_ring_of_ours_and_the_references_is_cut_and_heals() {
+fn a_mixed_ring_splits_and_merges() {
     on_ours("04-minority-cut.scn", "n1:corosync=ours");
 }
 
 #[test]
-fn two_of_ours_and_one_of_the_references_fail_over() {
+fn two_systole_nodes_and_one_upstream_node_fail_over() {
     on_ours("03-node-killed.scn", "n2:corosync=ours,n3:corosync=ours");
 }

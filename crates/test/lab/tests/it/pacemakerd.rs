@@ -54,7 +54,7 @@ fn inherited(lab: &Lab, daemon: &str) -> String {
 }
 
 #[test]
-fn daemons_find_what_debians_gives_them() {
+fn daemons_inherit_the_same_environment_as_under_upstream() {
     let all = |mix| {
         let (lab, _machine) = start_node(mix);
         subdaemons().map(|daemon| (daemon, inherited(&lab, daemon))).collect::<Vec<_>>()
@@ -67,7 +67,7 @@ fn daemons_find_what_debians_gives_them() {
 }
 
 #[test]
-fn killed_hung_and_orphaned_daemons_are_looked_after() {
+fn killed_hung_and_orphaned_daemons_are_recovered() {
     let (lab, _machine) = start_node(OURS);
     for daemon in subdaemons() {
         let before = pid(&lab, daemon);
@@ -133,7 +133,7 @@ fn a_panic_ends_the_machine() {
 
 /// Tests `PCMK_panic_action`. A lab node cannot crash the kernel, so `crash` also reboots it.
 #[test]
-fn the_machine_ends_as_it_was_told() {
+fn a_panic_takes_the_configured_action() {
     let (lab, _machine) = start_node(OURS);
     for (action, comes_back) in [("sync-reboot", true), ("crash", true), ("off", false)] {
         wait_for_ping_reply(&lab, "Pacemaker is running");
@@ -216,7 +216,7 @@ fn check_sbd_sync(mix: &str) {
 }
 
 #[test]
-fn sbd_is_heard_before_the_start_and_after_the_end() {
+fn startup_and_shutdown_synchronize_with_sbd() {
     check_sbd_sync("reference");
     check_sbd_sync(OURS);
 }

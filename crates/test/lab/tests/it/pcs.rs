@@ -143,7 +143,7 @@ fn check_history(cluster: &PcsCluster, mix: &str) {
 }
 
 #[test]
-fn full_nodes_of_ours_become_a_cluster_by_pcs() {
+fn full_systole_nodes_are_set_up_by_pcs() {
     let cluster = PcsCluster::new(2, "ours");
     cluster.ok(1, "pcs host auth n1 n2 -u hacluster -p hacluster");
     cluster.ok(1, "pcs cluster setup site n1 n2");

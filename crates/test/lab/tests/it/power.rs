@@ -36,7 +36,7 @@ fn nothing_moves_while_the_switch_hangs() {
 }
 
 #[test]
-fn the_agent_does_what_the_cluster_and_people_ask() {
+fn the_agent_performs_requested_power_actions() {
     require(Kind::Light);
     let (lab, _machine) = light(Spec::new(2));
     let agent = |words: &[&str]| {
@@ -62,7 +62,7 @@ fn the_agent_does_what_the_cluster_and_people_ask() {
 }
 
 #[test]
-fn who_lacks_root_is_told_so() {
+fn running_without_root_is_refused_with_the_reason() {
     use std::os::unix::fs::PermissionsExt;
     use std::os::unix::process::CommandExt;
     // Copy the program to where any user can run it, whatever the build directory's mode.

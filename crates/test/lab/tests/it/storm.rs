@@ -219,26 +219,26 @@ fn one_is_lost(mix: &str, transport: &str, lost: u32) {
 }
 
 #[test]
-fn a_storm_with_one_of_ours() {
+fn a_storm_with_one_systole_node() {
     all_arrive("n1:corosync=ours", "udpu");
 }
 
 #[test]
-fn a_storm_with_two_of_ours_and_the_reference_lost() {
+fn a_storm_with_two_systole_nodes_and_upstream_lost() {
     one_is_lost("n2:corosync=ours,n3:corosync=ours", "udp", 1);
 }
 
 #[test]
-fn a_storm_with_two_of_ours_and_one_of_them_lost() {
+fn a_storm_with_two_systole_nodes_and_one_of_them_lost() {
     one_is_lost("n1:corosync=ours,n2:corosync=ours", "udpu", 1);
 }
 
 #[test]
-fn a_storm_over_knet_with_one_of_ours() {
+fn a_storm_over_knet_with_one_systole_node() {
     all_arrive("n1:corosync=ours", "knet");
 }
 
 #[test]
-fn a_storm_over_knet_with_two_of_ours_and_the_reference_lost() {
+fn a_storm_over_knet_with_two_systole_nodes_and_upstream_lost() {
     one_is_lost("n2:corosync=ours,n3:corosync=ours", "knet", 1);
 }

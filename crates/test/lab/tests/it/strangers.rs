@@ -116,7 +116,7 @@ fn daemon_pids(lab: &Lab) -> Vec<String> {
 }
 
 #[test]
-fn a_stranger_among_the_daemons_does_no_harm() {
+fn an_unauthorized_group_member_does_no_harm() {
     let mut spec = Spec::new(3);
     spec.mix = Mix::parse("ours").unwrap();
     spec.dist = Some(tree());

@@ -105,7 +105,7 @@ fn run_queries(lab: &Lab, tool: &str) -> String {
 }
 
 #[test]
-fn full_units_are_as_under_the_reference() {
+fn full_units_are_as_under_upstream() {
     let client = Subprocess::new(|execd| {
         print_transcript(execd, &Path::new(lab::NODE_SHARE).join("units.talk"));
     });

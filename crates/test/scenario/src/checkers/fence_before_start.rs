@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn luck_is_no_knowledge() {
+    fn an_unconfirmed_power_loss_does_not_count_as_fencing() {
         let lucky = "4 n0 power n1 off fault\n5 n2 view 2.2 2,3\n6 n2 start begin a\n";
         assert_eq!(verdict(lucky), ["fence-before-start"]);
         let unnoticed = "4 n0 power n1 off fault\n6 n2 start begin a\n";
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_lives_and_was_lost_breaks_both_rules() {
+    fn a_start_while_the_lost_node_still_runs_breaks_both_rules() {
         let cut = "5 n2 view 2.2 2,3\n6 n2 start begin a\n";
         assert_eq!(verdict(cut), ["single-active", "fence-before-start"]);
     }
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fencing_before_the_last_start_says_nothing_of_it() {
+    fn fencing_does_not_cover_a_later_start() {
         let early = "4 n0 power n1 off fence\n5 n2 fenced n1 yes\n6 n0 power n1 on operator\n\
                      7 n1 ring-up\n8 n1 view 1.5 1,2,3\n9 n1 start begin a\n\
                      10 n0 power n1 off fault\n11 n2 view 2.6 2,3\n12 n2 start begin a\n";
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_comes_back_empty_and_is_met_is_known_clean() {
+    fn a_rebooted_node_is_clean_once_it_rejoins() {
         let back = "4 n0 power n1 off fault\n5 n0 power n1 on operator\n6 n1 ring-up\n";
         let met = "7 n2 view 1.5 1,2,3\n8 n2 start begin a\n";
         assert_eq!(verdict(&format!("{back}{met}")), [""; 0]);
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_restarted_daemon_says_nothing_of_what_runs() {
+    fn a_daemon_restart_does_not_prove_that_resources_stopped() {
         let restarted = "4 n1 ring-up\n5 n1 view 1.5 1,2,3\n6 n2 view 2.6 2,3\n\
                          7 n2 start begin a\n";
         assert_eq!(verdict(restarted), ["single-active", "fence-before-start"]);

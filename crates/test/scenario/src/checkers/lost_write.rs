@@ -299,7 +299,7 @@ mod tests {
     const BOTH_HOLD_7: &str = "6 n1 holds 7 w1\n6 n2 holds 7 w1\n";
 
     #[test]
-    fn what_was_acknowledged_is_held_by_all() {
+    fn every_node_must_hold_an_acknowledged_write() {
         assert_eq!(verdict(&format!("3 n1 write ok 7 w1\n{BOTH_HOLD_7}")), [""; 0]);
         let lost =
             format!("3 n1 write ok 7 w1\n{BOTH_HOLD_7}7 n1 write ok 9 w1\n8 n1 holds 9 w1\n");
@@ -310,13 +310,13 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_that_goes_back_has_lost_it() {
+    fn a_rolled_back_copy_is_a_lost_write() {
         let back = format!("3 n1 write ok 7 w1\n{BOTH_HOLD_7}9 n2 holds 5 w1\n");
         assert_eq!(verdict(&back), [NAME]);
     }
 
     #[test]
-    fn who_stands_still_at_the_end_is_not_asked() {
+    fn a_node_that_is_unavailable_at_the_end_is_not_checked() {
         let text = format!("{RING}3 n1 write ok 7 w1\n6 n1 holds 7 w1\n{LATER}");
         let mut settings = settings(3);
         assert_eq!(caught(&settings, &text), [NAME]);
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn who_dies_at_once_may_take_it_along() {
+    fn a_write_may_be_lost_if_its_node_dies_immediately() {
         let dies =
             "3 n1 write begin 7 w1\n5 n1 write ok 7 w1\n6 n1 holds 7 w1\n8 n0 power n1 off fault\n";
         assert_eq!(verdict(dies), [""; 0]);

@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn who_moves_on_together_delivered_the_same() {
+    fn nodes_that_change_rings_together_delivered_the_same_messages() {
         let one_more = "2 n1 deliver 1.1 n1 7 1 g\n";
         let together = "3 n1 view 1.2 1,2\n3 n2 view 1.2 1,2\n";
         assert_eq!(verdict(&format!("{one_more}{together}")), ["order"]);
@@ -357,13 +357,13 @@ mod tests {
     }
 
     #[test]
-    fn a_new_life_of_a_sender_counts_from_one_again() {
+    fn a_restarted_sender_counts_from_one_again() {
         let lives = "2 n1 deliver 1.1 n2 7 5 g\n3 n1 deliver 1.1 n2 8 1 g\n";
         assert_eq!(verdict(lives), [""; 0]);
     }
 
     #[test]
-    fn what_was_found_says_who_and_where() {
+    fn a_violation_names_the_nodes_and_the_message() {
         let gap = format!("{RING}2 n1 deliver 1.1 n1 7 1 g\n3 n1 deliver 1.1 n1 7 3 g\n");
         let lines = check_lines(&settings(3), &gap);
         assert_eq!(lines[0], "order at 0.000s: n1 delivers message 3 of n1 with a gap, after 1");

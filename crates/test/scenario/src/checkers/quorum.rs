@@ -122,7 +122,7 @@ mod tests {
     use crate::checkers::testing::{caught, settings};
 
     #[test]
-    fn a_majority_may_say_so() {
+    fn a_majority_may_claim_quorum() {
         let majority = "1 n1 view 1.1 1,2\n2 n1 quorum 1.1 yes\n3 n2 view 1.1 1,2\n\
                         4 n2 quorum 1.1 yes\n5 n3 view 3.1 3\n6 n3 quorum 3.1 no\n";
         assert_eq!(caught(&settings(3), majority), [""; 0]);
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reload_changes_what_is_needed() {
+    fn a_reload_changes_the_required_votes() {
         let mut reloaded = settings(4);
         reloaded.quorum_changes = vec![(5, 2)];
         let two = |at: u64| format!("{at} n1 view 1.1 1,2\n{at} n1 quorum 1.1 yes\n");
@@ -153,12 +153,12 @@ mod tests {
     }
 
     #[test]
-    fn strangers_have_no_votes() {
+    fn unlisted_nodes_have_no_votes() {
         assert_eq!(caught(&settings(3), "1 n1 view 1.1 1,8,9\n2 n1 quorum 1.1 yes\n"), ["quorum"]);
     }
 
     #[test]
-    fn the_membership_may_be_told_after_the_verdict_but_must_be_told() {
+    fn a_quorum_claim_needs_a_membership_which_may_follow_it() {
         let late = "1 n1 quorum 1.1 yes\n2 n1 view 1.1 1,2\n";
         assert_eq!(caught(&settings(3), late), [""; 0]);
         assert_eq!(caught(&settings(3), "1 n1 quorum 1.1 yes\n2 n1 view 1.1 1\n"), ["quorum"]);

@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_never_comes_again_on_a_node() {
+    fn a_node_never_reuses_a_ring_number() {
         assert_eq!(verdict("1 n1 view 1.4 1,2\n2 n1 view 1.3 1\n"), ["views"]);
         assert_eq!(verdict("1 n1 view 1.4 1,2\n2 n1 view 2.4 1,2\n"), ["views"]);
         let forgotten = "1 n1 view 1.1 1\n2 n1 ring-up\n3 n1 view 1.1 1\n";

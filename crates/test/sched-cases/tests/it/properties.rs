@@ -51,7 +51,7 @@ fn actions(graph: &Graph) -> impl Iterator<Item = (usize, &Action)> {
 }
 
 #[test]
-fn what_is_unique_is_started_once() {
+fn an_uncloned_resource_is_started_at_most_once() {
     for seed in seeds(80) {
         let cib = generate_cib(seed);
         let unique = uncloned(&cib);

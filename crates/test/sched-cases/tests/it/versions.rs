@@ -54,7 +54,7 @@ fn each_entry_has_its_test_here() {
 }
 
 #[test]
-fn maintenance_is_said() {
+fn maintenance_mode_is_shown() {
     let option = r#"<nvpair id="m" name="maintenance-mode" value="true"/>"#;
     let cluster = cluster(option, &dummy("a"), MEMBER, "");
     let rsc = cluster.find("a").expect("the resource");
@@ -108,7 +108,7 @@ fn transitions_count_from_one() {
 }
 
 #[test]
-fn an_expired_result_says_nothing() {
+fn an_expired_result_is_ignored() {
     for (timeout, role) in [("1h", Role::Stopped), ("9000d", Role::Promoted)] {
         let inner = format!(
             r#"<meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/>

@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_never_occurred_is_named() {
+    fn unreached_coverage_points_are_listed() {
         let mut counters = Counters::default();
         counters.count("fault: cut");
         let missing = never_reached(crate::stacks::find("corosync").unwrap(), &counters);

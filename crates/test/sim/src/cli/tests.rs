@@ -6,7 +6,7 @@ fn parse(text: &str) -> Result<Command, String> {
 }
 
 #[test]
-fn what_is_asked_is_understood() {
+fn valid_arguments_are_parsed() {
     assert_eq!(parse(""), Ok(Command::default()));
     let hour = Command { time: Some(Duration::from_secs(3600)), ..Command::default() };
     assert_eq!(parse("--for 1h"), Ok(hour));
@@ -17,7 +17,7 @@ fn what_is_asked_is_understood() {
 }
 
 #[test]
-fn misuse_is_named() {
+fn usage_errors_name_the_problem() {
     let why = |text| parse(text).unwrap_err();
     assert_eq!(why("--sedes 3"), "\"--sedes\" is not understood");
     assert_eq!(why("--seeds"), "--seeds wants a value");

@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn the_end_of_time_is_no_overflow() {
+    fn the_largest_time_does_not_overflow() {
         assert_eq!(Clock::exact().when(Mono(u64::MAX)), u64::MAX);
         let slow = Clock { drift_ppm: -500, booted_at: 10, ..Clock::exact() };
         assert_eq!(slow.when(Mono(u64::MAX)), u64::MAX);

@@ -306,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_write_leaves_what_was_there() {
+    fn a_failed_write_keeps_the_old_content() {
         let (mut disk, mut rng) = (Disk::default(), Rng::new(1));
         write(&mut disk, &mut rng, 1, b"one");
         disk.finish(&mut rng, 0);
@@ -337,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn power_loss_keeps_what_was_answered_and_never_tears() {
+    fn power_loss_keeps_acknowledged_writes_and_never_tears() {
         assert_eq!(after_power_loss(false), [b"one".to_vec(), b"two".to_vec()].into());
     }
 

@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn the_hash_tells_lines_and_their_borders_apart() {
+    fn the_hash_depends_on_line_order_and_boundaries() {
         assert_eq!(hash_of(&["ab", "c"]), hash_of(&["ab", "c"]));
         assert_ne!(hash_of(&["ab", "c"]), hash_of(&["a", "bc"]));
         assert_ne!(hash_of(&["ab", "c"]), hash_of(&["c", "ab"]));

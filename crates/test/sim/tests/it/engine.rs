@@ -59,7 +59,7 @@ fn after_power_losses(seed: u64, lying: bool) -> Vec<&'static str> {
 }
 
 #[test]
-fn a_disk_that_lies_breaks_what_an_honest_one_keeps() {
+fn a_disk_that_loses_synced_writes_violates_the_views_check() {
     assert!((1..=10).all(|seed| after_power_losses(seed, false).is_empty()));
     let broken = (1..=10).flat_map(|seed| after_power_losses(seed, true));
     assert!(broken.collect::<Vec<_>>().contains(&"views"));

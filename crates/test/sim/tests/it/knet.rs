@@ -183,7 +183,7 @@ fn one_percent_of_loss_is_logged_once_and_leaves_half_the_throughput() {
 }
 
 #[test]
-fn thirty_two_nodes_start_together_and_lose_nobody_with_either_coefficient() {
+fn thirty_two_nodes_form_a_stable_ring_with_either_coefficient() {
     for coefficient in [125, 650] {
         let work = Work { mean_ms: 1000, bulk: 20, parts: 0, leaves: 0 };
         let shape =
@@ -195,7 +195,7 @@ fn thirty_two_nodes_start_together_and_lose_nobody_with_either_coefficient() {
 }
 
 #[test]
-fn a_node_that_restarts_within_100_ms_is_heard_at_once() {
+fn a_node_that_restarts_within_100_ms_rejoins_at_once() {
     let mut world = ring(1, 3, shape(3, KnetShape::usual(1), SMALL_MESSAGES));
     for _ in 0..3 {
         world.kill_daemon(Node(2), DAEMON).unwrap();

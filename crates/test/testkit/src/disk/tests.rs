@@ -52,7 +52,7 @@ fn a_write_that_is_not_synced_may_be_missing_whole_torn_or_an_older_files() {
 }
 
 #[test]
-fn a_sync_that_failed_has_forgotten() {
+fn a_failed_sync_leaves_its_data_unpersisted() {
     let mut directory = SimDirectory::new();
     directory.put("f", b"ab");
     directory.faults.fail_sync = true;
@@ -74,7 +74,7 @@ fn a_full_disk_takes_a_part() {
 }
 
 #[test]
-fn what_is_expected_may_be_missing_but_not_different() {
+fn an_expected_file_may_be_missing_but_not_different() {
     let mut directory = SimDirectory::new();
     let expect =
         |is: &[u8]| FileStep::Expect { name: "f".into(), any_of: vec![Fingerprint::of(is)] };

@@ -34,7 +34,7 @@ fn member(node: u32, flags: u32) -> Member {
 }
 
 #[test]
-fn dates_are_those_of_ctime() {
+fn dates_match_ctime() {
     let time =
         LocalTime { weekday: 6, month: 10, day: 1, hour: 9, minute: 5, second: 0, year: 2026 };
     assert_eq!(date(time), "Sat Nov  1 09:05:00 2026");
@@ -84,7 +84,7 @@ fn a_device_has_a_column_and_a_line() {
 }
 
 #[test]
-fn the_column_comes_on_demand_and_ids_in_hexadecimal() {
+fn options_enable_the_qdevice_column_and_hexadecimal_ids() {
     let list = [member(1, 0)];
     let wanted = Style { always_devices: true, hexadecimal: true, ..style() };
     let shown = listed(&wanted, &list, 2);

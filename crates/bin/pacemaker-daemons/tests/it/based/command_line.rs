@@ -68,7 +68,7 @@ fn errors_give_the_same_exit_status_as_upstream() {
 }
 
 #[test]
-fn a_mistake_is_a_usage_error() {
+fn an_unknown_option_is_a_usage_error() {
     let (code, out, err) = run(&["--bogus"]);
     assert_eq!((code, out.as_str()), (Some(64), ""));
     assert!(err.contains("--bogus") && err.contains("Usage:"), "{err}");

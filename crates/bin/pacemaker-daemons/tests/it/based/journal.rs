@@ -144,7 +144,7 @@ fn a_kill_under_writers_loses_nothing_acknowledged() {
 }
 
 #[test]
-fn the_reference_takes_the_files_over_and_gives_them_back() {
+fn upstream_takes_the_files_over_and_gives_them_back() {
     let folder = ScratchDir::new().expect("a folder");
     let files = folder.path();
     // After a clean stop, the files need no settling.

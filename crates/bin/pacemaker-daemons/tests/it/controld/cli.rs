@@ -47,7 +47,7 @@ fn metadata_names_the_same_options() {
 }
 
 #[test]
-fn statuses_are_the_references() {
+fn exit_statuses_match_upstream() {
     for (arguments, code) in [(["metadata"], 0), (["version"], 0), (["--bogus"], 64)] {
         let run = |program| Command::new(program).args(arguments).output().expect("it runs");
         assert_eq!(run(REFERENCE).status.code(), Some(code), "{arguments:?}");
@@ -57,7 +57,7 @@ fn statuses_are_the_references() {
 
 /// crmsh reads the version from the third word.
 #[test]
-fn the_version_stands_where_crmsh_looks_for_it() {
+fn the_version_has_the_format_that_crmsh_parses() {
     for program in [OURS, REFERENCE] {
         let output = Command::new(program).arg("version").output().expect("it runs");
         let text = String::from_utf8(output.stdout).expect("text");

@@ -127,6 +127,6 @@ fn misbehave_beside_a_good_client() {
 }
 
 #[test]
-fn nobody_is_disturbed_by_hostile_clients() {
+fn hostile_clients_do_not_affect_other_clients() {
     isolated(misbehave_beside_a_good_client);
 }

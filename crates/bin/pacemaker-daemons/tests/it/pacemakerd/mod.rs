@@ -11,7 +11,7 @@ fn text(bytes: &[u8]) -> String {
 }
 
 #[test]
-fn what_is_printed_and_its_status() {
+fn informational_options_print_and_exit() {
     let version = pacemakerd(&["--version"]);
     assert!(text(&version.stdout).starts_with("Pacemaker 2.1.9 "));
     let features = pacemakerd(&["-F"]);

@@ -39,7 +39,7 @@ fn metadata_names_the_same_options() {
 }
 
 #[test]
-fn statuses_are_the_references() {
+fn exit_statuses_match_upstream() {
     for (arguments, code) in [
         (&["--version"][..], 0),
         (&["metadata"], 0),

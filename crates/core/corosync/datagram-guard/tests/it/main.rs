@@ -180,7 +180,7 @@ fn replays_are_rejected_and_no_sender_is_locked_out() {
 
 #[cfg(debug_assertions)]
 #[test]
-fn planted_mistakes_are_found() {
+fn every_mutant_is_detected() {
     for mutant in datagram_guard::MUTANTS {
         sansio::mutant::set(Some(mutant));
         let found = (0..SEEDS).any(|seed| campaign(seed).is_err());

@@ -239,7 +239,7 @@ fn join_for(target: u32) -> Input<NoJob> {
 }
 
 #[test]
-fn a_protected_datagram_for_another_node_is_counted_and_goes_no_further() {
+fn a_protected_datagram_for_another_node_is_counted_and_dropped() {
     let text = CONF.replace("udpu", "udpu\n secauth: on\n block_unlisted_ips: no");
     let now = Now { mono: Mono(1), ..Now::default() };
     let mut core = Membership::new(now, setup(&text)).unwrap();
@@ -307,7 +307,7 @@ fn a_recording_leaves_the_configuration_out() {
 }
 
 #[test]
-fn a_links_mtu_is_what_the_reference_shows() {
+fn the_link_mtu_matches_upstream() {
     let mut node = running();
     let conn = Conn(1 << 32);
     let peer = Credentials::default();

@@ -76,7 +76,7 @@ fn one_no_is_a_veto_once_all_have_answered() {
 }
 
 #[test]
-fn all_yes_or_regardless_ends_the_node() {
+fn a_unanimous_or_forced_shutdown_stops_the_node() {
     let mut cfg = with_clients(&[2]);
     request(&mut cfg, 1, TRYSHUTDOWN, 0);
     assert_eq!(request(&mut cfg, 2, REPLY, 1), ["1 <- 9 1", "Shutdown", "2 <- 13 1"]);

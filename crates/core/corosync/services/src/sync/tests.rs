@@ -28,7 +28,7 @@ fn started(own: &[Service], members: &[u32]) -> Barrier {
 }
 
 #[test]
-fn a_ring_starts_with_the_list_of_services_as_the_reference_lays_it_out() {
+fn a_ring_starts_with_the_service_list_in_upstreams_layout() {
     let mut barrier = Barrier::new([Service::CPG, Service::CMAP]);
     barrier.configuration(&configuration(ConfigurationKind::Transitional, &[1, 3], 4));
     barrier.configuration(&configuration(ConfigurationKind::Regular, &[1, 2], 8));

@@ -54,7 +54,7 @@ fn requests_that_send_wait_for_the_ring() {
 }
 
 #[test]
-fn a_full_ring_holds_everybody_back() {
+fn a_full_ring_throttles_all_clients() {
     let mut model = super::model::Model::new(1, equal(1));
     model.become_rings(&[&[1]]);
     model.connect(1, 4, Service::VOTEQUORUM);

@@ -99,7 +99,7 @@ fn joins_are_reported_in_one_order() {
 /// The driver may have read a multicast just before flow control began, and it has no reply through
 /// which it could be rejected.
 #[test]
-fn a_message_that_comes_just_after_a_new_ring_is_sent_in_it() {
+fn a_message_submitted_during_sync_is_delivered_in_the_new_ring() {
     let mut model = three_joined();
     drop(model.events(2, 7));
     model.rings(&[&[1, 2, 3]]);
@@ -164,7 +164,7 @@ fn a_process_that_ends_unheard_is_dropped() {
 
 /// The process exits after its node has listed it, and before the synchronization completes.
 #[test]
-fn a_process_that_ends_after_it_was_listed_does_not_come_back() {
+fn a_process_that_exits_during_sync_does_not_reappear() {
     for delivered in 0..40 {
         let mut model = three_joined();
         model.become_rings(&[&[1, 2], &[3]]);

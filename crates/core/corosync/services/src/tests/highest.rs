@@ -9,7 +9,7 @@ use super::model::Model;
 #[cfg(debug_assertions)]
 pub(crate) const SCENARIOS: &[fn()] = &[
     one_node_alone_is_never_quorate,
-    what_was_seen_is_waited_for_after_a_start,
+    a_restarted_node_waits_for_the_highest_vote_count_seen,
     members_share_the_highest_votes_seen,
     no_node_is_quorate_before_the_votes_are_persisted,
 ];
@@ -61,7 +61,7 @@ fn halves_that_have_never_met_both_act() {
 }
 
 #[test]
-fn what_was_seen_is_waited_for_after_a_start() {
+fn a_restarted_node_waits_for_the_highest_vote_count_seen() {
     let mut model = formed(5);
     (1..=5).for_each(|node| model.boot(node));
     model.become_rings(&[&[1, 2, 3], &[4, 5]]);
@@ -90,7 +90,7 @@ fn members_share_the_highest_votes_seen() {
 }
 
 #[test]
-fn an_administrator_lowers_it_and_nobody_else() {
+fn only_an_administrator_lowers_the_highest_vote_count() {
     let mut model = formed(5);
     model.become_rings(&[&[1, 2, 3]]);
     (4..=5).for_each(|node| model.boot(node));
@@ -131,7 +131,7 @@ fn no_node_is_quorate_before_the_votes_are_persisted() {
 
 /// A quorate node stays quorate while it writes a higher number. A newcomer waits for its write.
 #[test]
-fn a_growing_cluster_goes_on() {
+fn a_growing_cluster_stays_quorate() {
     let mut model = formed(2);
     model.slow_disks = true;
     (3..=4).for_each(|node| model.boot(node));

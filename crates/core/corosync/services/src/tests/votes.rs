@@ -13,13 +13,13 @@ use crate::Input;
 pub(crate) const SCENARIOS: &[fn()] = &[
     a_majority_is_quorate_and_a_half_is_not,
     wait_for_all_waits_after_a_start_only,
-    two_node_goes_on_with_one_and_starts_with_two,
+    two_node_needs_both_nodes_to_gain_quorum_and_one_to_keep_it,
     two_node_means_two_nodes,
     a_tie_is_broken_for_one_side_only,
     a_tie_breaker_yields_to_a_possible_majority,
-    the_last_man_stands_after_the_window,
+    last_man_standing_takes_effect_after_its_window,
     expected_votes_survive_a_restart,
-    what_is_not_on_disk_does_not_count,
+    quorum_waits_until_expected_votes_are_persisted,
     a_paused_node_is_not_quorate,
 ];
 
@@ -78,7 +78,7 @@ fn an_administrator_ends_the_waiting() {
 }
 
 #[test]
-fn two_node_goes_on_with_one_and_starts_with_two() {
+fn two_node_needs_both_nodes_to_gain_quorum_and_one_to_keep_it() {
     let mut model = Model::new(2, Config { two_node: true, ..equal(2) });
     model.become_rings(&[&[1], &[2]]);
     assert_eq!(model.quorate(), [], "wait_for_all is implied");
@@ -140,7 +140,7 @@ fn joining_nodes_do_not_offset_lost_nodes() {
 }
 
 #[test]
-fn the_last_man_stands_after_the_window() {
+fn last_man_standing_takes_effect_after_its_window() {
     let config = Config { last_man_standing: true, wait_for_all: Some(true), ..equal(5) };
     let window = Duration::from_millis(10_001);
     let mut model = formed(5, config.clone());
@@ -206,7 +206,7 @@ fn stored_expected_votes_do_not_override_a_longer_nodelist() {
 }
 
 #[test]
-fn what_is_not_on_disk_does_not_count() {
+fn quorum_waits_until_expected_votes_are_persisted() {
     let config = Config { expected_votes_tracking: true, ..equal(3) };
     let mut model = Model::new(0, config);
     model.slow_disks = true;
@@ -321,7 +321,7 @@ mod two_partitions {
     }
 
     #[test]
-    fn an_outdated_tie_breaker_beside_a_restarted_node() {
+    fn an_outdated_tie_breaker_joins_a_restarted_node() {
         let config = Config { auto_tie_breaker: true, ..equal(4) };
         for (config, is_split) in [(config.clone(), true), (waiting(config), false)] {
             let mut model = formed(4, config);
@@ -393,7 +393,7 @@ mod two_partitions {
     }
 
     #[test]
-    fn an_administrator_sets_expected_votes_below_what_there_is() {
+    fn an_administrator_sets_expected_votes_below_the_cluster_size() {
         let model = expected_set_to_three(equal(5));
         assert_eq!(model.quorate(), [1, 2, 3, 4, 5]);
         let model = expected_set_to_three(waiting(equal(5)));

@@ -118,7 +118,7 @@ fn a_load_above_its_limit_fails_and_is_recovered_once() {
 }
 
 #[test]
-fn limits_come_go_and_change_while_running() {
+fn limits_are_added_changed_and_removed_at_runtime() {
     let mut node = Node::new(&[]);
     node.outputs();
     node.set("resources.system.memory_used.max", Value::text("90"));

@@ -83,7 +83,7 @@ fn swap(bytes: &[u8]) -> Bytes {
 }
 
 #[test]
-fn what_is_encoded_is_decoded() {
+fn messages_round_trip() {
     let kinds: Vec<Message> = samples().iter().map(|b| Message::decode(b).unwrap()).collect();
     let Message::Token(token) = &kinds[0] else { panic!("{:?}", kinds[0]) };
     assert_eq!((token.seq, token.aru_addr, token.retransmits.len()), (9, 2, 2));
@@ -98,7 +98,7 @@ fn what_is_encoded_is_decoded() {
 
 /// [TOTEM-1] The lengths of the messages and the offsets of their fields.
 #[test]
-fn layouts_are_those_of_the_reference() {
+fn layouts_match_upstream() {
     let lengths: Vec<usize> = samples().iter().map(Bytes::len).collect();
     assert_eq!(lengths, [57 + 2 * 16, 45 + 15, 29, 33 + 3 * 4, 33 + 3 * 4, 41 + 2 * 28, 25]);
     let mcast = &samples()[1];

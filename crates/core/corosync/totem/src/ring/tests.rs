@@ -44,7 +44,7 @@ fn a_commit_token_is_taken_for_the_agreed_members_only() {
 }
 
 #[test]
-fn a_commit_token_that_lies_is_not_taken() {
+fn an_inconsistent_commit_token_is_ignored() {
     for (members, filled, seq) in [
         (&[1, 2][..], 0, 12),
         (&[1, 2], 2, 12),

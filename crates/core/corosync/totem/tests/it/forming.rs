@@ -102,7 +102,7 @@ fn a_one_way_cut_ends_in_rings_and_heals() {
 }
 
 #[test]
-fn a_frozen_node_comes_back_without_believing_the_old_ring() {
+fn a_thawed_node_discards_its_old_ring_and_rejoins() {
     for seed in 0..10 {
         let mut net = Net::new(seed, 3);
         net.form(&[1, 2, 3]);
@@ -193,7 +193,7 @@ fn a_returning_peer_does_not_wait_for_the_disks_of_the_survivors() {
 }
 
 #[test]
-fn a_fresh_node_whose_disk_hangs_joins_nobody_and_disturbs_nobody() {
+fn a_new_node_with_a_hung_disk_neither_joins_nor_disturbs_the_ring() {
     let mut net = Net::new(8, 2);
     net.form(&[1, 2]);
     let ring = net.peers[&Node(1)].totem.ring_id();

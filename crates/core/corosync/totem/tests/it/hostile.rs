@@ -231,7 +231,7 @@ fn a_message_from_a_non_member_is_not_delivered() {
 }
 
 #[test]
-fn what_is_dropped_is_counted() {
+fn dropped_datagrams_are_counted() {
     let mut net = Net::new(6, 1);
     net.form(&[1]);
     let before = net.peers[&Node(1)].totem.stats().rx_msg_dropped;

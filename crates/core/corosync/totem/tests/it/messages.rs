@@ -37,7 +37,7 @@ fn messages_of_all_sizes_arrive_whole() {
 }
 
 #[test]
-fn a_full_queue_says_so_and_recovers() {
+fn a_full_queue_refuses_messages_and_recovers() {
     let mut net = Net::new(2, 2);
     net.form(&[1, 2]);
     let mut taken = 0;
@@ -184,7 +184,7 @@ fn a_message_survives_a_membership_change() {
 
 /// A node that fails to receive forms its own ring, and the others continue.
 #[test]
-fn a_node_that_fails_to_receive_goes_alone() {
+fn a_node_that_fails_to_receive_forms_its_own_ring() {
     let mut net = Net::new(4, 3);
     net.timing.fail_recv_const = 50;
     for id in 1..=3 {

@@ -21,7 +21,7 @@ fn is_found(
 }
 
 #[test]
-fn planted_mistakes_are_found() {
+fn every_mutant_is_detected() {
     for mutant in totem::MUTANTS.iter().copied() {
         let found = match &mutant[..7] {
             "TOTEM-3" => is_found(mutant, 1, |_| forming::ring_ids_are_durable_first()),

@@ -389,7 +389,7 @@ fn configuration(all: &BTreeSet<u32>) -> String {
 }
 
 #[test]
-fn one_real_node_and_one_of_ours() {
+fn one_upstream_node_and_one_systole_node_form_a_ring() {
     isolated(|| {
         let mut mixed = MixedRing::new(&[1], &[2]);
         mixed.boot_upstream(1);
@@ -406,7 +406,7 @@ fn one_real_node_and_one_of_ours() {
 }
 
 #[test]
-fn ours_represents_and_the_real_node_is_killed_and_returns() {
+fn a_killed_upstream_node_rejoins_a_systole_representative() {
     isolated(|| {
         let mut mixed = MixedRing::new(&[2], &[1]);
         mixed.form(&[1]);
@@ -420,7 +420,7 @@ fn ours_represents_and_the_real_node_is_killed_and_returns() {
 }
 
 #[test]
-fn two_real_nodes_and_one_of_ours() {
+fn two_upstream_nodes_and_one_systole_node_form_a_ring() {
     isolated(|| {
         let mut mixed = MixedRing::new(&[1, 3], &[2]);
         mixed.boot_upstream(1);
@@ -436,7 +436,7 @@ fn two_real_nodes_and_one_of_ours() {
 /// Messages of all sizes pass through a ring with an upstream node, which is killed midway and then
 /// returns.
 #[test]
-fn messages_of_two_of_ours_through_a_real_node() {
+fn two_systole_nodes_exchange_messages_in_a_mixed_ring() {
     isolated(|| {
         let mut mixed = MixedRing::new(&[2], &[1, 3]);
         mixed.boot_upstream(2);

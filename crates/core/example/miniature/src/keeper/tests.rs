@@ -68,7 +68,7 @@ fn a_running_resource_stays_and_a_second_one_is_cleared() {
 }
 
 #[test]
-fn who_leaves_gets_nothing_and_needs_no_fencing() {
+fn a_leaving_node_gets_no_resource_and_needs_no_fencing() {
     let mut b = board(&[1, 2]);
     b.apply(Node(1), &hello(Status::Stopped, &[3]));
     b.apply(Node(2), &hello(Status::Stopped, &[3]));
@@ -222,7 +222,7 @@ fn a_keeper_leaves_when_its_resource_is_stopped() {
 }
 
 #[test]
-fn a_lost_ring_is_looked_for_again() {
+fn a_lost_ring_connection_is_retried() {
     let mut harness = Harness::in_ring();
     harness.input(Input::Closed { conn: Conn(1), why: "gone".into() });
     let outputs = harness.pass(200);

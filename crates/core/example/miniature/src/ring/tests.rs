@@ -250,7 +250,7 @@ fn a_client_that_must_see_a_ring_from_its_start_gets_a_new_one() {
 }
 
 #[test]
-fn nobody_takes_the_whole_window() {
+fn one_sender_cannot_use_the_whole_window() {
     let mut net = Net::new(2);
     net.client(1);
     net.run(2000);
@@ -361,7 +361,7 @@ fn inject_forged(net: &mut Net, body: Body) {
 }
 
 #[test]
-fn promises_that_nobody_can_have_made_are_not_followed() {
+fn implausible_promises_are_ignored() {
     for promised in [u64::MAX, u64::MAX - 1, 1 << 63] {
         let mut net = Net::new(2);
         net.rings.remove(&Node(2));
@@ -386,7 +386,7 @@ fn promises_that_nobody_can_have_made_are_not_followed() {
 }
 
 #[test]
-fn a_stored_promise_that_nobody_can_have_made_counts_as_none() {
+fn an_implausible_stored_promise_is_ignored() {
     let stored = Some(u64::MAX.to_le_bytes().to_vec());
     let mut net = Net::new(1);
     net.rings.insert(Node(1), Ring::new(at(net.now), config(Node(1), 1, 1, stored)));

@@ -65,7 +65,7 @@ fn the_primary_coordinates_an_upgrade() {
 }
 
 #[test]
-fn what_is_for_one_node_is_performed_there() {
+fn a_request_addressed_to_one_node_is_executed_there() {
     let text = r#"<a cib_op="cib_query" cib_host="N2" cib_delegated_from="n1"/>"#;
     assert_eq!(route(text, "n1", "n2", false), REPLY_TO_PEER);
     assert_eq!(route(text, "n1", "n3", false), PeerRoute::Ignore);

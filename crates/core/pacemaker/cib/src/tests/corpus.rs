@@ -12,7 +12,7 @@ macro_rules! corpus {
 }
 
 #[test]
-fn requests_are_carried_out_or_leave_everything_as_it_was() {
+fn requests_succeed_or_leave_the_cib_unchanged() {
     for file in corpus!("modify", "xpath", "patch", "transaction", "replace") {
         let line = file.iter().position(|b| *b == b'\n').unwrap();
         let (text, request) = file.split_at(line);

@@ -12,7 +12,7 @@ fn call(operation: Operation, xpath: &str) -> Call<'_> {
 }
 
 #[test]
-fn an_attribute_does_not_stand_for_its_element_in_a_deletion_or_replacement() {
+fn an_attribute_match_does_not_delete_or_replace_its_element() {
     for operation in [Operation::Delete, Operation::Replace] {
         for xpath in ["//primitive/@type", "//node | //@uname"] {
             let outcome = run_with(&mut cib(), "<x/>", |_| call(operation, xpath));

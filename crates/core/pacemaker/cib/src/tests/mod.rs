@@ -67,7 +67,7 @@ fn code(outcome: &Outcome) -> i32 {
 /// The increment does not hide a decreased version, and the outcome has the patchset of the refused
 /// change.
 #[test]
-fn a_version_that_goes_back_is_refused_before_it_is_counted() {
+fn a_lower_version_is_refused_before_it_is_incremented() {
     let input = "<cib epoch='4'><configuration><nodes><node id='1' uname='anna'/></nodes>\
                  </configuration></cib>";
     for level in [FeatureSet::LOWEST, FeatureSet::HIGHEST] {
@@ -152,7 +152,7 @@ fn stamps_record_the_change_and_are_omitted_from_patches() {
 }
 
 #[test]
-fn what_the_schema_refuses_is_answered_with_the_reasons() {
+fn a_schema_violation_is_refused_with_the_reasons() {
     let mut cib = cib();
     let outcome = run(&mut cib, Operation::Modify, "nodes", "<node id='1' color='red'/>");
     assert_eq!(code(&outcome), -203);
@@ -174,7 +174,7 @@ fn what_the_schema_refuses_is_answered_with_the_reasons() {
 }
 
 #[test]
-fn what_is_there_is_not_created_and_what_is_not_is_not_modified() {
+fn creating_an_existing_element_or_modifying_a_missing_one_fails() {
     let mut cib = cib();
     let outcome = run(&mut cib, Operation::Create, "nodes", "<node id='1' uname='x'/>");
     assert_eq!(code(&outcome), -17);
@@ -222,7 +222,7 @@ fn a_whole_cib_is_taken_when_it_is_not_older() {
 }
 
 #[test]
-fn a_feature_set_above_ours_and_epochs_that_go_back_are_refused() {
+fn a_newer_feature_set_and_lower_epochs_are_refused() {
     let mut cib = cib();
     let limited = |call| Call { max_feature_set: Some(FeatureSet::new(3, 16, 1)), ..call };
     assert_eq!(code(&run_with(&mut cib, "<node id='1' uname='x'/>", limited)), -93);
@@ -264,7 +264,7 @@ fn our_patchsets_lead_from_each_document_to_the_next() {
 }
 
 #[test]
-fn patchsets_are_refused_by_version_and_by_what_they_find() {
+fn patchsets_with_the_wrong_version_or_content_are_refused() {
     let version = |from: &str, to: &str| {
         format!(
             "<diff format='2'><version><source {from}/><target {to}/></version>\
@@ -283,7 +283,7 @@ fn patchsets_are_refused_by_version_and_by_what_they_find() {
 }
 
 #[test]
-fn a_dry_run_changes_nothing_and_says_what_would() {
+fn a_dry_run_returns_the_patch_and_changes_nothing() {
     let mut cib = cib();
     let before = cib.document().snapshot();
     let outcome = run_with(&mut cib, "<node id='1' uname='anna'/>", |call| Call {
@@ -321,7 +321,7 @@ fn a_clone_does_not_change_with_its_original() {
 }
 
 #[test]
-fn increments_are_carried_out_when_asked_for_and_always_below_3_19_5() {
+fn increments_are_executed_when_asked_for_and_always_below_3_19_5() {
     let input = "<node_state id='1' join='2'/>";
     let increment = "<node_state id='1' join='join+=3' x='x++'/>";
     for (level, options, join, x) in [
@@ -382,7 +382,7 @@ fn expressions_change_one_match_or_all() {
 }
 
 #[test]
-fn what_is_marked_in_a_mixed_update_is_deleted() {
+fn a_mixed_update_deletes_marked_elements() {
     let mut cib = cib();
     let input =
         "<nodes><node id='1' uname='alice' __delete__='1'/><node id='2' uname='bert'/></nodes>";
@@ -416,7 +416,7 @@ fn an_upgrade_raises_admin_epoch_and_is_none_when_there_is_nothing_newer() {
 
 /// As in Pacemaker, a version attribute that a replacement lacks continues from its old value.
 #[test]
-fn a_count_that_a_replacement_lacks_goes_on() {
+fn a_replacement_without_num_updates_continues_the_count() {
     let replace = |updates: &str, name: &str| {
         let old = CIB.replace("num_updates=\"7\"", &format!("num_updates=\"{updates}\""));
         let mut cib = Cib::parse(old.as_bytes()).unwrap();
@@ -471,9 +471,9 @@ fn deletions_of_a_replacement_are_reported_in_document_order() {
 #[test]
 fn every_mutant_is_found() {
     let tests: [fn(); 4] = [
-        what_is_there_is_not_created_and_what_is_not_is_not_modified,
-        what_the_schema_refuses_is_answered_with_the_reasons,
-        a_feature_set_above_ours_and_epochs_that_go_back_are_refused,
+        creating_an_existing_element_or_modifying_a_missing_one_fails,
+        a_schema_violation_is_refused_with_the_reasons,
+        a_newer_feature_set_and_lower_epochs_are_refused,
         a_whole_cib_is_taken_when_it_is_not_older,
     ];
     let mutants = [

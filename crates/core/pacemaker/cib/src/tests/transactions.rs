@@ -75,7 +75,7 @@ fn a_request_that_fails_takes_all_with_it() {
 }
 
 #[test]
-fn what_comes_and_goes_within_counts_as_each_does() {
+fn changes_that_cancel_out_still_raise_the_version() {
     let mut cib = cib();
     let outcome = commit(
         &mut cib,

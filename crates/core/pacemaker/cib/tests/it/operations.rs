@@ -20,13 +20,13 @@ const NEWEST: schema::Version = schema::Version::new(3, 9);
 const STEPS: usize = 8;
 
 #[test]
-fn requests_from_seeds_come_to_the_same() {
+fn generated_requests_match_upstream() {
     compare_seeds(&documents());
 }
 
 #[test]
 #[ignore = "needs upstream's scheduler cases"]
-fn requests_on_scheduler_cases_come_to_the_same() {
+fn requests_on_scheduler_cases_match_upstream() {
     compare_seeds(&with_scheduler_cases());
 }
 

@@ -340,7 +340,7 @@ fn only_root_is_believed_to_be_the_membership_daemon() {
 }
 
 #[test]
-fn an_evicted_daemon_is_told_so_and_nothing_more() {
+fn an_eviction_is_the_last_event() {
     let mut mock = Mock::joined(config());
     mock.change(&[(2, 20)], &[(1, 77, 3)], &[]);
     let last = mock.logged().pop().expect("an event");
@@ -400,7 +400,7 @@ fn messages_wait_for_those_in_flight() {
 }
 
 #[test]
-fn messages_that_do_not_come_back_are_reported() {
+fn undelivered_messages_are_reported() {
     let mut mock = Mock::joined(config());
     assert_eq!(mock.send(b"<a/>"), Ok(1));
     mock.pass(9_999);
@@ -411,7 +411,7 @@ fn messages_that_do_not_come_back_are_reported() {
 }
 
 #[test]
-fn long_messages_go_in_parts_and_come_back_whole() {
+fn long_messages_are_fragmented_and_reassembled() {
     let mut rng = Rng::new(5);
     let text: Vec<u8> =
         (0..3 << 20).map(|_| 33 + u8::try_from(rng.below(90)).expect("a byte")).collect();
@@ -451,7 +451,7 @@ fn long_messages_go_in_parts_and_come_back_whole() {
 }
 
 #[test]
-fn leaving_waits_for_what_is_queued() {
+fn leaving_waits_for_queued_messages() {
     let mut mock = Mock::joined(config());
     assert_eq!(mock.send(b"<a/>"), Ok(1));
     mock.hold = vec![(2, CPG_LEAVE)];
@@ -566,7 +566,7 @@ fn reasons_have_their_numbers() {
 #[test]
 fn every_mutant_is_found() {
     let rules: [fn(); 2] =
-        [losing_the_connection_is_fatal, long_messages_go_in_parts_and_come_back_whole];
+        [losing_the_connection_is_fatal, long_messages_are_fragmented_and_reassembled];
     for mutant in crate::cpg::MUTANTS {
         sansio::mutant::set(Some(mutant));
         let found = rules.iter().any(|rule| std::panic::catch_unwind(rule).is_err());

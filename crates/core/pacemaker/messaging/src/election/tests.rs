@@ -250,7 +250,7 @@ fn a_candidate_wins_when_the_election_times_out() {
 }
 
 #[test]
-fn nonsense_changes_nothing() {
+fn invalid_input_changes_nothing() {
     let members = peers(&[1, 2]);
     let mut election = election(1, 1);
     election.vote(at(0), &members, LEVEL);

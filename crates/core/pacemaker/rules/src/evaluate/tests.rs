@@ -78,7 +78,7 @@ fn dates() {
 }
 
 #[test]
-fn parts_of_dates_are_those_of_the_local_time() {
+fn parts_of_dates_match_the_local_time() {
     let spec =
         |parts: &str| date(r#"operation="date_spec""#, &format!(r#"<date_spec id="s" {parts}/>"#));
     for (parts, expected) in [
@@ -196,7 +196,7 @@ fn rules_combine() {
 }
 
 #[test]
-fn rules_that_contain_themselves_end() {
+fn self_referencing_rules_terminate() {
     let itself = Document::parse(br#"<rule id="a"><rule id-ref="a"/></rule>"#).expect("xml");
     let mut findings = Findings::default();
     assert!(!evaluate(itself.root(), &RuleInput::at(now()), &mut findings));
@@ -215,7 +215,7 @@ fn rules_that_contain_themselves_end() {
 }
 
 #[test]
-fn several_rules_beside_each_other() {
+fn sibling_rules_pass_if_any_passes() {
     let all = |inner: &str| {
         let text = format!("<lifetime>{inner}</lifetime>");
         let element = Document::parse(text.as_bytes()).expect(inner);

@@ -142,7 +142,7 @@ const LATER: i64 = 1_798_761_600;
 
 #[test]
 #[ignore = "needs upstream's scheduler cases"]
-fn all_cases_of_the_reference() {
+fn all_upstream_cases() {
     let files = testkit::scheduler_inputs();
     let mut all = Vec::new();
     for (at, file) in files.iter().enumerate() {
@@ -231,7 +231,7 @@ fn fencing_cites_the_history_of_the_resource_that_it_names() {
 }
 
 #[test]
-fn a_later_members_explanation_says_that_the_first_gets_the_group_score() {
+fn a_later_members_explanation_attributes_the_group_score_to_the_first() {
     let group = r#"<group id="g"><primitive id="a" class="ocf" provider="p" type="t"/>
         <primitive id="b" class="ocf" provider="p" type="t"/></group>"#;
     let ban = r#"<rsc_location id="l" rsc="g" node="one" score="-INFINITY"/>"#;

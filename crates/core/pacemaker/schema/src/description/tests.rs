@@ -14,7 +14,7 @@ fn every_version_can_be_read() {
 }
 
 #[test]
-fn mistakes_name_line_and_reason() {
+fn errors_name_the_line_and_reason() {
     assert_eq!(fails("a = @x"), "cib.schema:0: cib is not defined");
     assert_eq!(fails("cib = x\n"), "cib.schema:1: x is not defined");
     assert_eq!(fails("\ncib = @a: colour"), "cib.schema:2: colour is not a type");

@@ -95,7 +95,7 @@ fn only_names_of_elements_are_ids() {
 }
 
 #[test]
-fn what_is_missing_is_named() {
+fn missing_content_is_named() {
     let mut grammar = Grammar::new(NEWEST);
     let order = path(&grammar, &["configuration", "constraints", "rsc_order"]);
     let state = with(&mut grammar, order, &["id=o", "first=a"]).unwrap();

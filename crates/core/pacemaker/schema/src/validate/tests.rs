@@ -29,7 +29,7 @@ fn messages(resources: &str) -> Vec<String> {
 }
 
 #[test]
-fn messages_say_where_what_and_what_would_be_right() {
+fn messages_give_the_location_the_error_and_the_expected_content() {
     assert_eq!(
         messages("<primitive id=\"vip\" class=\"ocf\" type=\"IPaddr2\"/>"),
         [
@@ -76,7 +76,7 @@ fn messages_say_where_what_and_what_would_be_right() {
 }
 
 #[test]
-fn several_mistakes_are_told_in_the_order_of_the_document() {
+fn errors_are_reported_in_document_order() {
     let found =
         messages("<primitive id=\"a\" class=\"lsb\"/>\n<group id=\"b\" x=\"1\"/>\n<clone/>");
     let lines: Vec<_> = found.iter().map(|text| &text[..15]).collect();

@@ -6,7 +6,7 @@ use schema::{VERSIONS, Validator, Version};
 use crate::mutate::Mutator;
 
 #[test]
-fn a_change_is_judged_as_the_whole_document_is() {
+fn incremental_validation_agrees_with_full_validation() {
     let mutator = Mutator::new();
     let mut rng = Rng::new(7);
     let (mut right, mut wrong) = (0, 0);

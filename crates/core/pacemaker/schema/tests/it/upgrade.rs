@@ -141,13 +141,13 @@ fn scheduler_cases_are_upgraded_as_by_cibadmin() {
 
 /// Compares the transformations to 2.0 and 3.0, one at a time, with Debian's XSLT style sheets.
 #[test]
-fn steps_are_those_of_the_style_sheets() {
+fn steps_match_the_style_sheets() {
     compare_steps(&TempDir::new("sheets"), Vec::new());
 }
 
 #[test]
 #[ignore = "needs upstream's scheduler cases"]
-fn steps_on_scheduler_cases_are_those_of_the_style_sheets() {
+fn steps_on_scheduler_cases_match_the_style_sheets() {
     let cases = testkit::scheduler_inputs().iter().filter_map(old).collect();
     compare_steps(&TempDir::new("sheets-of-cases"), cases);
 }

@@ -15,7 +15,7 @@ fn lines(plan: &[PlannedChange<'_>]) -> String {
 }
 
 #[test]
-fn columns_grow_with_what_is_printed() {
+fn columns_widen_to_fit_their_content() {
     let start = PlannedChange { role: Role::Stopped, ..plan("Start", None, Some("node1")) };
     let long = PlannedChange { resource: "longer", ..plan("Move", Some("node1"), Some("node2")) };
     let blocked = PlannedChange { blocked: true, ..plan("Stop", Some("node1"), None) };

@@ -39,7 +39,7 @@ mod golden {
 
     #[test]
     #[ignore = "needs upstream's scheduler cases"]
-    fn cases_of_the_reference() {
+    fn upstream_cases() {
         let dir = testkit::scheduler_cases();
         let mut wrong = Vec::new();
         for file in testkit::scheduler_inputs() {
@@ -109,7 +109,7 @@ mod execution {
 
     #[test]
     #[ignore = "needs upstream's scheduler cases"]
-    fn cases_of_the_reference() {
+    fn upstream_cases() {
         let dir = testkit::scheduler_cases();
         let mut wrong = Vec::new();
         for file in testkit::scheduler_inputs() {

@@ -154,7 +154,7 @@ fn failing_and_refused_actions_abort() {
 }
 
 #[test]
-fn what_is_not_allowed_waits_for_another_pass() {
+fn a_disallowed_action_waits_for_the_next_pass() {
     let mut execution = execution("1 start\n2 start");
     let mut executor =
         FakeExecutor { forbids: [1].into(), completes_at_once: true, ..FakeExecutor::default() };

@@ -10,7 +10,7 @@ use transition::{Graph, GraphExecution, JobCounts, SynapseInput};
 
 #[test]
 #[ignore = "needs upstream's scheduler cases"]
-fn graphs_of_the_reference_come_out_as_they_went_in() {
+fn upstream_graphs_round_trip() {
     let dir = testkit::scheduler_cases().join("exp");
     let mut files: Vec<PathBuf> = std::fs::read_dir(&dir)
         .unwrap_or_else(|error| panic!("{}: {error}", dir.display()))
@@ -74,7 +74,7 @@ fn graph() -> Graph {
 }
 
 #[test]
-fn everything_that_a_graph_can_say() {
+fn every_graph_feature_is_parsed_and_written() {
     let graph = graph();
     assert_eq!(graph.to_document().expect("writable").to_text(Form::FORMATTED), GRAPH);
     assert_eq!(graph.settings.network_delay_ms(), 60_000);

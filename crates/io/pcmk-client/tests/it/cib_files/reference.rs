@@ -135,7 +135,7 @@ fn store_with_changes(directory: &CibDirectory) -> DiskStore {
 }
 
 #[test]
-fn the_reference_takes_the_files_over_after_a_clean_stop_and_we_take_them_back() {
+fn upstream_and_systole_read_each_others_files_after_a_clean_stop() {
     let directory = CibDirectory::new();
     let mut store = store_with_changes(&directory);
     store.stop();

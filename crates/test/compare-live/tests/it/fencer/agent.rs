@@ -27,7 +27,7 @@ fn run_agent(agent: &str, args: &[&str], input: &str) -> (String, Option<i32>) {
 }
 
 #[test]
-fn the_watchdogs_agent_fences_nobody() {
+fn the_watchdog_agents_exit_statuses_match_upstream() {
     let calls: [(&[&str], &str); 8] = [
         (&[], "action=off\nplug=n1\n"),
         (&[], "action=monitor\n"),

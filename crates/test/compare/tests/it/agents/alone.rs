@@ -56,6 +56,6 @@ fn the_snmp_sample_selects_fencing_events_by_action() {
 }
 
 #[test]
-fn agents_stand_alone() {
+fn agents_run_without_the_resource_agents_package() {
     isolated(run_agents_without_resource_agents);
 }

@@ -99,7 +99,7 @@ fn parameters_and_actions_are_the_same() {
 }
 
 #[test]
-fn every_agent_says_what_it_is_for() {
+fn every_agent_has_descriptions() {
     for agent in AGENTS {
         let text = metadata(Side::Ours, agent);
         let doc = document(&text);

@@ -5,7 +5,7 @@ use compare::single_node::SingleNode;
 use crate::single_node::kit::{assert_same, on_ours, on_reference, one_vote, talk};
 
 #[test]
-fn a_client_in_c_is_told_what_the_reference_tells_it() {
+fn a_c_client_gets_the_same_replies_as_from_upstream() {
     let talk = talk().to_str().expect("a path in UTF-8");
     let node = SingleNode::start(one_vote()).expect("a node of ours");
     let ours = on_ours(&node, &[talk]);

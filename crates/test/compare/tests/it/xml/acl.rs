@@ -89,7 +89,7 @@ fn printed(doc: &Document) -> String {
 }
 
 #[test]
-fn a_user_sees_what_cibadmin_shows_him() {
+fn read_access_matches_cibadmin() {
     let directory = InputDir::new();
     let mut shown = 0;
     for seed in seeds(40) {
@@ -171,7 +171,7 @@ fn is_known_to_differ(old: &Document, ours: &Result<(), AccessDenied>) -> bool {
 }
 
 #[test]
-fn a_user_may_patch_and_replace_what_cibadmin_lets_him() {
+fn patch_and_replace_access_matches_cibadmin() {
     let directory = InputDir::new();
     let (mut same, mut differ) = ([0, 0], 0);
     for seed in seeds(40) {
@@ -237,7 +237,7 @@ fn in_place(old: &Document, rng: &mut Rng) -> (Document, Vec<String>) {
 }
 
 #[test]
-fn a_user_may_change_in_place_what_cibadmin_lets_him() {
+fn modify_access_matches_cibadmin() {
     let directory = InputDir::new();
     let mut same = [0, 0];
     for seed in seeds(60) {

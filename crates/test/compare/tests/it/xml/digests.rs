@@ -6,7 +6,7 @@ use ha_xml::{Document, Escaping, Form, digest};
 use super::reference::{ALL, InputDir, run, seeds};
 
 #[test]
-fn both_digests_of_cibadmin_are_ours() {
+fn both_digests_match_cibadmin() {
     let directory = InputDir::new();
     for seed in seeds(15) {
         let doc = cib(&mut Rng::new(seed), ALL);
@@ -21,7 +21,7 @@ fn both_digests_of_cibadmin_are_ours() {
 
 /// Needs root, because the live CIB file is created in a private mount namespace.
 #[test]
-fn the_signature_beside_a_live_file_is_ours() {
+fn the_signature_of_a_live_file_matches_upstream() {
     let script = "set -e\n\
         mount -t tmpfs none /var/lib/pacemaker/cib\n\
         cd /var/lib/pacemaker/cib\n\

@@ -55,7 +55,7 @@ fn ours(old: &Document, new: &Document, as_cib: bool) -> String {
 }
 
 #[test]
-fn our_patchsets_are_written_as_theirs() {
+fn patchsets_match_upstream() {
     let directory = InputDir::new();
     for seed in seeds(24) {
         let DocumentPair { old, mut new, .. } = pair(seed);
@@ -84,7 +84,7 @@ fn our_patchsets_are_written_as_theirs() {
 }
 
 #[test]
-fn each_side_applies_what_the_other_made() {
+fn each_side_applies_the_others_patchsets() {
     let directory = InputDir::new();
     let check = ApplyChecks { version: true, digest: Some(Escaping::Legacy) };
     for seed in seeds(24) {

@@ -7,7 +7,7 @@ use ha_xml::{Document, Escaping, Form, ParseOptions};
 use super::reference::{ALL, InputDir, run, seeds};
 
 #[test]
-fn what_is_written_is_read_again_in_every_form() {
+fn documents_round_trip_in_every_form() {
     for seed in seeds(60) {
         let mut doc = cib(&mut Rng::new(seed), ALL);
         change(&mut doc, &mut Rng::new(seed + 1), ALL, 20);

@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_module_says_what_it_needs() {
+    fn module_dependencies_are_parsed() {
         assert_eq!(
             dependencies(b"license=GPL\0depends=virtio,net-failover\0x=1\0"),
             ["virtio", "net_failover"]

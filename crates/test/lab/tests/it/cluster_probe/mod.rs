@@ -4,7 +4,7 @@
 use std::process::Command;
 
 #[test]
-fn a_probe_without_a_daemon_says_so_and_ends_as_pacemakers_do() {
+fn a_probe_without_a_daemon_reports_it_and_exits_with_100() {
     let run = Command::new(env!("CARGO_BIN_EXE_cluster-probe")).output().unwrap();
     let stdout = String::from_utf8_lossy(&run.stdout);
     assert!(stdout.contains("CMAP service is unavailable"), "{stdout}");

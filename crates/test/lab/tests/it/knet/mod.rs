@@ -100,7 +100,7 @@ fn a_mixed_ring_uses_every_compression_model() {
 }
 
 #[test]
-fn the_tools_show_what_upstreams_show() {
+fn the_tools_print_the_same_as_upstreams() {
     let ring = Ring::form(MIXED, TWO_LINKS);
     // Nodes 1 and 2 see the same but for their own numbers.
     let view = |node: u32, command: &str| {

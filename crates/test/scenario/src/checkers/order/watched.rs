@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn who_saw_the_whole_ring_skips_nothing_while_it_stands() {
+    fn an_observer_of_a_stable_ring_must_not_skip_messages() {
         let skips = "4 n1 deliver 1.5 n2 7 1 g\n5 n1 deliver 1.5 n3 7 1 g\n\
                      5 n2 deliver 1.5 n3 7 1 g\n";
         assert_eq!(verdict(&format!("{ONE}{skips}")), ["order"]);
@@ -363,7 +363,7 @@ mod tests {
 
     /// n2 is cut off. It lacks a message from n1, but delivers a later one of its own.
     #[test]
-    fn what_is_lost_at_the_end_of_a_ring_may_be_missing_there() {
+    fn the_last_messages_of_a_ring_may_be_missed_by_a_departing_node() {
         let tail = "4 n1 deliver 1.5 n1 7 2 g\n5 n1 deliver 1.5 n2 7 1 g\n\
                     4 n3 deliver 1.5 n1 7 2 g\n5 n3 deliver 1.5 n2 7 1 g\n\
                     6 n2 deliver 1.5 n2 7 1 g\n3 n3 deliver 1.5 n1 7 1 g\n";
@@ -375,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn who_goes_on_together_has_delivered_the_same() {
+    fn nodes_that_change_rings_together_delivered_the_same_messages() {
         let more = "4 n1 deliver 1.5 n2 7 1 g\n";
         let on = "7 n1 view 1.9 1,2\n7 n2 view 1.9 1,2\n9 n1 watch 1.9 on\n9 n2 watch 1.9 on\n";
         assert_eq!(verdict(&format!("{ONE}{more}{on}")), ["order"]);
@@ -385,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn an_observer_that_begins_anew_may_have_missed_something() {
+    fn a_restarted_observer_may_have_missed_messages() {
         let first = "3 n3 deliver 1.5 n1 7 1 g\n4 n1 deliver 1.5 n1 7 2 g\n\
                      4 n1 deliver 1.5 n1 7 3 g\n";
         let gap = "5 n3 deliver 1.5 n1 7 3 g\n";

@@ -162,7 +162,7 @@ mod tests {
                         2 n2 quorum 1.1 yes\n";
 
     #[test]
-    fn two_rings_that_stand_may_not_both_act() {
+    fn two_concurrent_rings_may_not_both_be_quorate() {
         let apart = "5 n1 view 1.5 1\n6 n1 quorum 1.5 yes\n7 n2 view 2.5 2\n";
         let fine = format!("{BOTH}{apart}8 n2 quorum 2.5 no\n");
         assert_eq!(caught(&by_options(2), &fine), [""; 0]);
@@ -171,13 +171,13 @@ mod tests {
     }
 
     #[test]
-    fn a_ring_that_a_member_has_left_does_not_stand() {
+    fn a_ring_that_a_member_has_left_is_not_counted() {
         let left = "5 n1 view 1.5 1\n6 n1 quorum 1.5 yes\n";
         assert_eq!(caught(&by_options(2), &format!("{BOTH}{left}")), [""; 0]);
     }
 
     #[test]
-    fn at_rest_nobody_else_may_still_call_itself_quorate() {
+    fn no_node_may_keep_a_stale_quorum_after_the_cluster_settles() {
         let text = format!("{BOTH}5 n1 view 1.5 1\n6 n1 quorum 1.5 yes\n99 n1 left\n");
         let mut settings = by_options(2);
         settings.settled_at = vec![50];

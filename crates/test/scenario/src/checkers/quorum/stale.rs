@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_thawed_node_says_at_once_that_it_is_not_quorate() {
+    fn a_thawed_node_must_report_the_loss_of_quorum_at_once() {
         assert_eq!(verdict("100000001 n2 quorum 1.1 no\n"), [""; 0]);
         assert_eq!(verdict("100000001 n2 ring-up\n"), [""; 0], "or starts again");
         assert_eq!(verdict(""), ["quorum"]);

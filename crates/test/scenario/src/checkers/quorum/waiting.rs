@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_has_seen_all_goes_on_and_vouches() {
+    fn a_quorate_node_satisfies_wait_for_all_for_a_restarted_peer() {
         let all = "1 n1 view 1.1 1,2,3\n1 n2 view 1.1 1,2,3\n1 n3 view 1.1 1,2,3\n\
                    2 n1 quorum 1.1 yes\n2 n2 quorum 1.1 yes\n2 n3 quorum 1.1 yes\n";
         let back = "5 n2 ring-up\n6 n1 view 1.5 1,2\n6 n2 view 1.5 1,2\n7 n2 quorum 1.5 yes\n";

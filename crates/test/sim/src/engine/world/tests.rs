@@ -261,7 +261,7 @@ fn a_connection_carries_messages_and_its_end() {
 }
 
 #[test]
-fn nobody_serves_before_he_is_ready_or_after_he_is_killed() {
+fn a_daemon_accepts_connections_only_while_it_is_ready() {
     let (mut world, log) = world(IDLE, CONNECT);
     world.run_until(1000 * MS);
     assert_eq!(count(&log, "client connected 1"), 1);
@@ -277,7 +277,7 @@ fn nobody_serves_before_he_is_ready_or_after_he_is_killed() {
 }
 
 #[test]
-fn who_does_not_read_blocks_the_sender_and_then_costs_the_connection() {
+fn a_client_that_does_not_read_blocks_the_sender_and_is_disconnected() {
     let flood: Script = |daemon, input| {
         if let Input::Datagram { bytes, .. } = input {
             for id in 0..i32::from(bytes[0]) {
@@ -330,7 +330,7 @@ fn flow_control_holds_requests_back() {
 }
 
 #[test]
-fn a_paused_daemon_learns_how_long_and_then_gets_what_queued_up() {
+fn a_resumed_daemon_gets_the_pause_length_before_queued_inputs() {
     let arm: Script = |daemon, input| {
         if let Input::Datagram { bytes, .. } = input
             && bytes == &[1]
@@ -378,7 +378,7 @@ const WRITE: Script = |daemon, input| {
 };
 
 #[test]
-fn what_was_answered_is_there_after_the_power_comes_back() {
+fn acknowledged_writes_survive_a_power_cycle() {
     let (mut world, log) = world(WRITE, IDLE);
     world.run_until(1000 * MS);
     datagram(&mut world, 0, 1);
@@ -451,7 +451,7 @@ fn jobs_of_a_kind_run_one_after_the_other_and_kinds_overtake() {
 }
 
 #[test]
-fn a_look_waits_for_the_start_that_an_earlier_life_left_behind() {
+fn a_probe_waits_for_a_start_from_an_earlier_incarnation() {
     let agent: Script = |daemon, input| match input {
         Input::Datagram { .. } => daemon.call(1, "start", 10_000),
         Input::Reload => daemon.call(2, "monitor", 10_000),
@@ -504,7 +504,7 @@ fn an_agent_that_hangs_is_killed_at_its_time_and_an_unknown_program_is_not_found
 }
 
 #[test]
-fn daemons_stop_in_the_opposite_order_and_come_back_when_they_die() {
+fn daemons_stop_in_reverse_order_and_respawn_when_they_die() {
     let exit: Script = |daemon, input| {
         if let Input::Stop = input {
             daemon.emit(Output::Exit { code: 0 });
@@ -526,7 +526,7 @@ fn daemons_stop_in_the_opposite_order_and_come_back_when_they_die() {
 }
 
 #[test]
-fn nothing_reaches_a_daemon_of_an_earlier_life() {
+fn events_for_an_earlier_incarnation_are_dropped() {
     let (mut world, log) = world(IDLE, CONNECT);
     world.run_until(1000 * MS);
     let old = world.pid(Node(1), 0).unwrap();

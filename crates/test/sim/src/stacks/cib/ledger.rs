@@ -365,7 +365,7 @@ mod tests {
     const FULL_SYNC: Step = Step { message: Some(8), took_full_cib: true, resync: false };
 
     #[test]
-    fn each_rule_is_looked_after() {
+    fn each_rule_is_enforced() {
         fails("versions: ", |l| {
             l.step(Node(1), UPDATE, Some(&cib(3, 3)));
             l.step(Node(1), FULL_SYNC, Some(&cib(2, 3)));
@@ -410,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_given_up_is_not_lost_with_the_disk() {
+    fn a_discarded_write_is_not_counted_as_lost_with_the_disk() {
         let mut ledger = Ledger::default();
         ledger.started(Node(1), 1, &cib(1, 1));
         ledger.step(Node(1), UPDATE, Some(&cib(3, 3)));

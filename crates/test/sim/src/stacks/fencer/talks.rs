@@ -25,7 +25,7 @@ pub(super) fn succeeded(sim: &mut FencerCluster, call: &str) -> bool {
 }
 
 #[test]
-fn a_dead_node_is_fenced_and_all_are_told() {
+fn a_dead_node_is_fenced_and_all_nodes_are_notified() {
     let mut sim = three_nodes();
     sim.kill("n3");
     sim.run(2 * DETECTION_TIME);
@@ -124,7 +124,7 @@ fn the_same_twice_is_done_once() {
 }
 
 #[test]
-fn who_waits_for_an_operation_of_a_dead_node_does_it_himself() {
+fn a_merged_request_is_executed_when_the_first_requester_dies() {
     let mut sim = three_nodes();
     sim.agent_time = Duration::from_secs(5);
     sim.fence("n1", "n3", "off");
@@ -159,7 +159,7 @@ fn delays_decide_a_race() {
 }
 
 #[test]
-fn devices_are_started_looked_after_and_stopped() {
+fn devices_are_started_monitored_and_stopped() {
     let mut sim = three_nodes();
     let monitor = "<d st_device_id='power' st_device_action='monitor'/>";
     let call = sim.request("n1", "st_execute", 0, monitor);
@@ -204,7 +204,7 @@ pub(super) fn manual_confirmation() {
 }
 
 #[test]
-fn a_confirmation_is_somebodys_word() {
+fn fencing_can_be_confirmed_manually() {
     manual_confirmation();
 }
 
@@ -316,7 +316,7 @@ pub(super) fn only_target_self_fences() {
 }
 
 #[test]
-fn the_watchdog_ends_nobody_else() {
+fn watchdog_fencing_affects_only_the_target() {
     only_target_self_fences();
 }
 

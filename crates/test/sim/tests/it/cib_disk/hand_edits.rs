@@ -44,7 +44,7 @@ fn unusable() -> Vec<(String, bool)> {
 }
 
 #[test]
-fn an_unambiguous_mistake_is_repaired_and_logged() {
+fn an_unambiguous_error_is_repaired_and_logged() {
     let edited = configured().replace("<resources>", "<resources><!-- keep -- see ticket 7 -->");
     let bench = Bench::start(disk(&edited, false, None), 1).expect("it starts");
     assert_eq!(bench.started().source, CibSource::File);

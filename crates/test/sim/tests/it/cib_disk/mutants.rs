@@ -50,7 +50,7 @@ fn first_failure() -> Option<String> {
 
 #[test]
 #[ignore = "long: a full campaign"]
-fn every_planted_mistake_is_found() {
+fn every_mutant_is_detected() {
     sansio::mutant::set(None);
     assert_eq!(first_failure(), None, "without a mistake");
     let mut survived = Vec::new();

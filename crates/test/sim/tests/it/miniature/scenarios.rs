@@ -25,7 +25,7 @@ fn every_scenario_passes_on_the_miniature() {
 }
 
 #[test]
-fn what_the_miniature_cannot_run_is_refused_with_the_reason() {
+fn an_unsupported_scenario_is_refused_with_the_reason() {
     let refuse = |text: &str| {
         let scenario = scenario::parse(text).expect("it is well-formed");
         run_scenario(&scenario, 1, TraceRetention::Hash).unwrap_err()

@@ -152,7 +152,7 @@ fn only_the_chosen_nodes_write() {
 }
 
 #[test]
-fn what_cannot_be_simulated_is_an_error() {
+fn an_unsupported_scenario_is_an_error() {
     for (text, expected) in [
         ("stacks reference", "only for the stacks reference"),
         ("within 5s run n1 true", "line 3 (within 5s run n1 true): simulated nodes cannot run"),

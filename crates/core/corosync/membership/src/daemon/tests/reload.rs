@@ -45,7 +45,7 @@ impl TestNode {
 }
 
 #[test]
-fn nodes_come_and_go_and_the_list_has_no_gap() {
+fn adding_and_removing_nodes_leaves_no_gap_in_the_nodelist() {
     let mut node = TestNode::of(setup(&with_nodes("", &[1, 2, 3])));
     assert_eq!(node.value("config.reload_status"), None, "no reload has happened");
     node.reload(&with_nodes("token: 5000", &[1, 3, 4]));

@@ -128,7 +128,7 @@ fn a_value_that_is_set_is_read_back() {
 }
 
 #[test]
-fn what_does_not_fit_is_refused() {
+fn invalid_requests_are_refused() {
     let mut bench = Bench::new();
     bench.store.set_read_only("ro.", true, true).unwrap();
     assert_eq!(bench.status(ME, id::SET, set("ro.x", 2, 1, &[1])), 11);
@@ -188,7 +188,7 @@ fn trackers_are_notified_before_the_reply_and_until_they_stop() {
 }
 
 #[test]
-fn a_client_that_goes_takes_its_trackers_along() {
+fn a_disconnect_removes_the_clients_trackers() {
     let mut bench = Bench::new();
     bench.status(OTHER, id::TRACK_ADD, track("", 15, 1));
     assert_eq!(bench.request(ME, id::SET, set("a.key", 2, 1, &[5])).len(), 2);

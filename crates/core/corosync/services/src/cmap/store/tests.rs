@@ -15,7 +15,7 @@ fn keys(store: &Store, prefix: &str) -> Vec<String> {
 }
 
 #[test]
-fn keys_come_in_the_order_of_their_bytes() {
+fn keys_are_iterated_in_byte_order() {
     let mut store = Store::new();
     for key in ["b.2", "b.10", "b.1", "B.x", "b", "b_x", "a/b", "ab:", "b.1.x"] {
         let outcome = store.set(key, Value::U8(1));
@@ -27,7 +27,7 @@ fn keys_come_in_the_order_of_their_bytes() {
 }
 
 #[test]
-fn an_iteration_outlives_the_keys_it_stands_on() {
+fn an_iteration_survives_deleting_the_current_key() {
     let mut store = Store::new();
     for key in ["k.1", "k.2", "k.3"] {
         store.set(key, Value::U8(1)).unwrap();
@@ -69,7 +69,7 @@ fn the_same_value_again_is_no_change() {
 }
 
 #[test]
-fn trackers_hear_what_they_asked_for_nearest_first() {
+fn matching_trackers_are_notified_most_specific_first() {
     let mut store = Store::new();
     let everything = store.track(None, 7 | PREFIX).unwrap();
     let everything_too = store.track(None, 7 | PREFIX).unwrap();

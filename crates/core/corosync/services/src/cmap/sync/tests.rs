@@ -7,7 +7,7 @@ fn with_version(version: u64) -> Store {
 }
 
 #[test]
-fn the_message_is_laid_out_as_the_reference_sends_it() {
+fn the_message_layout_matches_upstream() {
     let bytes = Message::from_store(&with_version(0x0102), Reason::Sync).encode();
     assert_eq!(bytes.len(), 48 + 280 + 8);
     assert_eq!(bytes[8..12], 336i32.to_le_bytes());

@@ -142,7 +142,7 @@ fn an_unchecked_update_from_a_peer_neither_reaches_the_cib_nor_blocks_root() {
 }
 
 #[test]
-fn a_secret_is_neither_logged_nor_told_to_a_reader() {
+fn a_secret_is_neither_logged_nor_returned_to_a_reader() {
     let mut world = with_acls(1);
     world.request(1, &update("db_password", "x1y2"));
     world.deliver_all();

@@ -183,7 +183,7 @@ fn old_peers_get_one_update_at_a_time() {
 }
 
 #[test]
-fn what_the_cib_refuses_is_tried_again_when_it_changes() {
+fn a_refused_write_is_retried_on_a_change_or_refresh() {
     let mut world = World::new(1);
     world.refusing = true;
     world.request(1, &update("foo", "1"));
@@ -242,7 +242,7 @@ fn a_removed_node_has_no_values() {
 }
 
 #[test]
-fn nonsense_is_answered_and_changes_nothing() {
+fn invalid_requests_are_answered_and_change_nothing() {
     let mut world = World::new(2);
     let before = world.members[&1].attrs.table.clone();
     for text in [
@@ -299,7 +299,7 @@ fn clients_have_no_vote() {
 }
 
 #[test]
-fn partitions_without_names_come_together() {
+fn partitions_without_node_names_merge() {
     let mut world = World::new(2);
     world.nameless = true;
     world.repartition(vec![[1].into(), [2].into()]);

@@ -160,7 +160,7 @@ fn a_dry_run_changes_nothing_and_sends_no_notification() {
 }
 
 #[test]
-fn a_part_of_a_transaction_never_comes_alone() {
+fn a_transaction_request_outside_a_commit_is_ignored() {
     let mut kit = Kit::new();
     let (before, conn) = (kit.cib(), kit.connect("cib_rw", ROOT));
     let text = request("cib_modify", SYNC | 1 << 10, "cib_section=\"crm_config\"", PROPERTY);
@@ -169,7 +169,7 @@ fn a_part_of_a_transaction_never_comes_alone() {
 }
 
 #[test]
-fn what_is_no_message_is_refused() {
+fn malformed_messages_are_refused() {
     let mut kit = Kit::new();
     let conn = kit.connect("cib_rw", ROOT);
     for bad in [&b"<a"[..], b"", b"\xff\xfe", b"<a>&unknown;</a>"] {

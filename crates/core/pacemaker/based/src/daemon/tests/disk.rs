@@ -141,7 +141,7 @@ fn requests() -> Vec<String> {
 }
 
 #[test]
-fn what_was_acknowledged_is_there_after_any_loss_of_power() {
+fn acknowledged_changes_survive_any_power_loss() {
     let (mut kit, one) = configured();
     for (at, text) in requests().iter().enumerate() {
         let before = kit.version();
@@ -398,7 +398,7 @@ fn an_unresponsive_disk_counts_as_failing() {
 }
 
 #[test]
-fn a_start_chooses_among_what_it_finds() {
+fn startup_selects_a_usable_cib_file() {
     // An archive without resources would be no fallback for a damaged file [STO-15].
     let mut kit = Kit::on_disk();
     let one = kit.connect("cib_rw", ROOT);

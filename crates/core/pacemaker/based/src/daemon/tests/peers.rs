@@ -183,7 +183,7 @@ fn differing_peer_gets_a_full_sync() {
 }
 
 #[test]
-fn a_peer_with_another_cib_gets_ours() {
+fn a_peer_with_a_different_cib_gets_a_full_sync() {
     differing_peer_gets_a_full_sync();
 }
 
@@ -237,7 +237,7 @@ fn a_ping_is_answered_with_digest_and_version() {
 /// In a cluster with Pacemaker 2.1.5, the CIB never gets a schema that 2.1.5 lacks, even if it is
 /// installed here.
 #[test]
-fn nobody_makes_a_cib_of_a_schema_that_its_level_lacks() {
+fn the_schema_is_limited_by_the_feature_set() {
     let newest = |config: &mut crate::Config| config.newest_schema = schema::Version::new(3, 10);
     let named = |kit: &Kit, name: &str| kit.cib().contains(&format!("validate-with=\"{name}\""));
     let whole = |set: &str| {

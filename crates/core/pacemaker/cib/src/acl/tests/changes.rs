@@ -180,7 +180,7 @@ fn new_permissions_apply_only_to_later_changes() {
 }
 
 #[test]
-fn an_element_that_is_replaced_is_compared_with_what_it_was() {
+fn a_replaced_element_is_compared_with_its_old_content() {
     let doc = cib_for_alice("read /cib\nwrite //nvpair[@name='target-role']");
     let replace = |from: &'static str, to: &'static str| {
         move |doc: &mut Document| {

@@ -23,7 +23,7 @@ pub(super) fn the_nearest_permission_counts_and_one_that_denies_most() {
 }
 
 #[test]
-fn what_is_denied_may_have_something_readable_inside() {
+fn a_denied_element_may_have_readable_descendants() {
     let doc =
         cib_for_alice("read /cib\ndeny //primitive[@id='a']\nwrite //nvpair[@name='target-role']");
     let text = view(&doc).unwrap();
@@ -51,7 +51,7 @@ fn without_permissions_nothing_is_readable() {
 }
 
 #[test]
-fn expressions_stand_for_the_elements_of_what_they_select() {
+fn xpath_permissions_apply_to_the_elements_of_their_matches() {
     let seen = |permissions: &str| {
         let view = view(&cib_for_alice(permissions)).unwrap();
         // Leave out the `acls` section, which differs between the documents.
@@ -94,7 +94,7 @@ fn a_patch_leads_from_view_to_view() {
 }
 
 #[test]
-fn a_user_who_may_read_everything_gets_the_whole_patch() {
+fn a_user_with_full_read_access_gets_the_whole_patch() {
     let doc = cib_for_alice("read /cib");
     let (after, _) = changed(&doc, |doc| set(doc, "a-role", "value", "Stopped"));
     let acl = alice(&doc);

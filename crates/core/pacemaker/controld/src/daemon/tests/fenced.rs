@@ -10,7 +10,7 @@ use crate::fsm::State;
 use crate::nodes::JoinPhase;
 
 #[test]
-fn what_was_promoted_on_a_fenced_member_is_promoted_elsewhere() {
+fn a_promotion_proceeds_after_the_promoted_member_is_fenced() {
     let promote = |after| action(2, "promote", "id=\"db\"", 2, after);
     let mut kit = Kit::idle_dc();
     kit.states = "<node_state id='3' uname='n3' in_ccm='true' crmd='offline' expected='member'>\

@@ -235,7 +235,7 @@ fn fencing_fails_a_connection_once_with_or_without_a_monitor() {
 }
 
 #[test]
-fn the_node_is_told_whether_the_cib_manager_serves_schemas() {
+fn the_protocol_version_depends_on_whether_the_cib_manager_serves_schemas() {
     for (rc, version) in [(0, "1.2"), (-71, "1.2"), (-22, "1.1")] {
         let mut kit = Kit::member();
         kit.cib_hangs = true;

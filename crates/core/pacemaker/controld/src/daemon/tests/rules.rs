@@ -81,7 +81,7 @@ fn answers_of_an_earlier_round_do_not_count() {
 }
 
 #[test]
-fn the_best_cib_goes_to_all() {
+fn the_newest_cib_is_synced_to_all_nodes() {
     let mut kit = Kit::new();
     kit.silent.extend([2, 3]);
     kit.win_election();
@@ -234,7 +234,7 @@ fn nothing_is_promoted_while_a_member_is_unknown() {
 }
 
 #[test]
-fn nothing_is_promoted_beside_what_a_node_left_running() {
+fn an_instance_left_running_by_a_departed_node_blocks_promotion() {
     let entry = |clone: &str, last: &str| {
         format!(
             "<lrm_resource id=\"{clone}\"><lrm_rsc_op id=\"{clone}_last_0\" {last}/></lrm_resource>"
@@ -557,7 +557,7 @@ fn every_mutant_is_found() {
         nothing_starts_before_fencing_is_confirmed,
         an_earlier_fencing_confirms_nothing,
         answers_of_an_earlier_round_do_not_count,
-        the_best_cib_goes_to_all,
+        the_newest_cib_is_synced_to_all_nodes,
         a_join_waits_for_pending_actions,
         an_empty_join_round_waits_for_pending_actions,
         the_scheduler_sees_all_of_our_changes,

@@ -243,7 +243,7 @@ fn a_history_that_cannot_be_sent_does_not_count_as_written() {
 }
 
 #[test]
-fn a_fencer_that_does_not_come_ends_the_transition() {
+fn an_unreachable_fencer_ends_the_transition() {
     let mut kit = Kit::idle_dc();
     kit.absent = "stonith-ng";
     kit.disconnect("stonith-ng");

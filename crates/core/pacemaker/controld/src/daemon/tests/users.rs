@@ -29,7 +29,7 @@ fn users_cannot_run_agents_or_shut_nodes_down() {
 }
 
 #[test]
-fn peers_hear_who_really_asks() {
+fn a_relayed_request_cannot_claim_another_user() {
     let mut kit = Kit::idle_dc();
     let head = "crm_sys_to='crmd' crm_host_to='n2' acl_target='root' crm_user='root'";
     says(&mut kit, 1000, &message("lrm_fail", head, ""));
@@ -48,7 +48,7 @@ fn a_request_without_room_for_its_user_is_refused() {
 }
 
 #[test]
-fn results_come_from_executors() {
+fn results_are_accepted_only_from_executors() {
     let result = format!("<lrm_rsc_op transition-key='1:50:0:{UUID}' rc-code='0' op-status='0'/>");
     for (from, next) in [("a-client", 0), ("lrmd", 1)] {
         let mut kit = Kit::idle_dc();

@@ -76,7 +76,7 @@ fn a_failure_has_two_entries_and_is_kept() {
 }
 
 #[test]
-fn a_stop_gets_what_the_start_got() {
+fn a_stop_uses_the_parameters_of_the_start() {
     let mut bench = Bench::new().running();
     bench.execute("stop", "port='8080' root='/b'");
     bench.settle();
@@ -119,7 +119,7 @@ fn recurring_actions_end_before_the_resource_changes() {
 }
 
 #[test]
-fn a_cancelled_actions_entry_goes_with_it() {
+fn cancelling_an_action_deletes_its_history_entry() {
     let cancel = "CRM_meta_operation='monitor' CRM_meta_interval='10000'";
     let mut bench = Bench::new().running();
     bench.execute("monitor", "CRM_meta_interval='10000'");

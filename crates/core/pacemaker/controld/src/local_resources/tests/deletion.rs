@@ -71,7 +71,7 @@ fn a_busy_resource_is_deleted_when_its_action_completes() {
 }
 
 #[test]
-fn users_delete_what_they_may() {
+fn history_deletion_is_subject_to_the_users_acls() {
     let mut bench = stopped();
     bench.send("lrm_delete", "crm_resource", Some("joe"), &delete());
     assert_eq!(bench.outputs(), [format!("cib-delete as joe perhaps {HISTORY}")]);
@@ -104,7 +104,7 @@ fn a_simulated_failure_is_recorded_like_a_real_one() {
 }
 
 #[test]
-fn all_are_looked_for_anew() {
+fn a_reprobe_clears_the_history_of_all_resources() {
     let mut bench = stopped();
     bench.send("reprobe", "crm_resource", None, "<rsc_op/>");
     assert_eq!(
@@ -125,7 +125,7 @@ fn names_with_quotes_are_no_expressions() {
 }
 
 #[test]
-fn failures_are_forgotten_in_all_three_places() {
+fn failures_are_cleared_in_all_three_places() {
     let mut bench = Bench::new().running();
     bench.execute("monitor", "CRM_meta_interval='10000'");
     bench.exit_agent(7);

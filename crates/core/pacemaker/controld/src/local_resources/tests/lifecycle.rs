@@ -136,7 +136,7 @@ fn a_node_that_leaves_waits_for_actions_and_not_for_monitors() {
 }
 
 #[test]
-fn what_an_earlier_controller_began_is_recorded() {
+fn an_action_started_before_a_controller_restart_is_recorded() {
     let mut bench = Bench::new();
     bench.execute("start", "");
     bench.complete_metadata(AGENT);

@@ -132,7 +132,7 @@ fn lengths_must_agree() {
 }
 
 #[test]
-fn what_cannot_be_sent_is_refused() {
+fn an_invalid_payload_or_name_cannot_be_encoded() {
     let nul = Message { text: b"a\0b".to_vec(), ..sample() };
     assert_eq!(nul.encode(), Err(MessageError::InvalidPayload));
     let to = Destination::Node { node: 1, name: Some("n".repeat(256)) };

@@ -47,7 +47,7 @@ fn two_nodes(reaping: bool) -> PeerCache {
 }
 
 #[test]
-fn who_is_in_the_group_is_a_member_and_forgotten_when_it_leaves() {
+fn a_peer_is_a_member_until_it_leaves_the_group() {
     let mut peers = two_nodes(true);
     let own = member(1, 10);
     assert!(peers.group_changed(
@@ -79,7 +79,7 @@ fn a_second_process_of_a_node_does_not_take_the_first_along() {
 }
 
 #[test]
-fn who_is_not_among_the_members_was_evicted() {
+fn a_local_process_missing_from_the_group_was_evicted() {
     let mut peers = two_nodes(true);
     let own = member(1, 10);
     assert!(!peers.group_changed(NOW, own, &[member(2, 20)], &[], &[]));
@@ -239,5 +239,5 @@ fn nodes_of_the_configuration_are_found_when_they_agree() {
 #[cfg(debug_assertions)]
 pub(crate) const RULES: &[fn()] = &[
     a_second_process_of_a_node_does_not_take_the_first_along,
-    who_is_not_among_the_members_was_evicted,
+    a_local_process_missing_from_the_group_was_evicted,
 ];

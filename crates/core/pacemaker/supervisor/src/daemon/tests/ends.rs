@@ -164,7 +164,7 @@ fn without_corosync_its_clients_wait_for_it() {
 }
 
 #[test]
-fn what_ends_the_node() {
+fn fatal_subdaemon_exits_stop_the_node() {
     fatal_exits();
 }
 
@@ -188,7 +188,7 @@ pub(super) fn fatal_exits() {
 }
 
 #[test]
-fn a_panic_goes_by_sbd_where_it_runs() {
+fn a_panic_is_delegated_to_a_running_sbd() {
     let mut machine = Machine::new(config(), &["sbd"]);
     machine.run();
     machine.log.clear();
@@ -217,7 +217,7 @@ fn ways_to_panic() {
 }
 
 #[test]
-fn a_delay_comes_before_the_exit() {
+fn the_shutdown_delay_precedes_the_exit() {
     let shutdown_delay = Some(Duration::from_secs(5));
     let mut machine = Machine::running(Config { shutdown_delay, ..config() });
     machine.input(Input::Stop);

@@ -28,7 +28,7 @@ fn request(machine: &mut Machine, task: &str, from: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_ping_tells_state_and_progress() {
+fn a_ping_reports_state_and_progress() {
     let mut machine = Machine::running(config());
     machine.advance(7_000);
     connect(&mut machine, 1000);
@@ -110,7 +110,7 @@ fn an_sbd_that_has_asked_early_is_not_waited_for() {
 }
 
 #[test]
-fn nobody_waits_for_an_sbd_that_has_ended() {
+fn the_supervisor_does_not_wait_for_an_sbd_that_exited() {
     let mut machine = Machine::new(Config { sbd_sync: Some(true), ..config() }, &["sbd"]);
     machine.run();
     machine.terminate("sbd", Err(9));

@@ -24,7 +24,7 @@ fn value<'a>(machine: &'a Machine, name: &str) -> Option<&'a str> {
 }
 
 #[test]
-fn daemons_start_in_order_with_what_they_need_to_know() {
+fn daemons_start_in_order_with_their_environment() {
     let mut machine = Machine::new(config(), &[]);
     machine.debug = Some("on");
     machine.run();
@@ -45,7 +45,7 @@ fn daemons_start_in_order_with_what_they_need_to_know() {
 }
 
 #[test]
-fn the_administrators_word_on_debugging_counts_before_corosyncs() {
+fn an_explicit_debug_setting_overrides_corosyncs() {
     let environment = vec![("PCMK_debug".into(), "pacemaker-execd".into())];
     let mut machine = Machine::new(Config { environment, ..config() }, &[]);
     machine.debug = Some("on");
@@ -96,7 +96,7 @@ fn running_subdaemons_are_adopted() {
 }
 
 #[test]
-fn one_that_hangs_is_adopted_and_replaced_while_the_others_start() {
+fn a_hung_daemon_is_adopted_and_replaced_while_the_others_start() {
     let mut machine = Machine::new(config(), &["pacemaker-execd"]);
     machine.process("pacemaker-execd").frozen = true;
     machine.advance(10_000);
@@ -143,7 +143,7 @@ pub(super) fn unauthorized_processes() {
 }
 
 #[test]
-fn lines_of_the_membership_conversation_are_told() {
+fn startup_opens_two_corosync_connections_without_errors() {
     let mut core = crate::Supervisor::new(now(0), config());
     let mut outputs = Vec::new();
     while let Some(output) = sansio::Core::poll_output(&mut core) {

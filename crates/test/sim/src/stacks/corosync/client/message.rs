@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_comes_back() {
+    fn a_message_round_trips() {
         for len in [HEADER, 100, 70_000] {
             assert_eq!(Message::decode(&sample(len).encode()), sample(len));
         }

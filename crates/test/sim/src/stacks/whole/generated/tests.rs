@@ -180,7 +180,7 @@ fn a_cluster_that_does_not_start_settle_or_stop_is_caught() {
 }
 
 #[test]
-fn a_failure_shrinks_to_what_it_needs() {
+fn a_failure_shrinks_to_a_minimal_case() {
     let mut cases = (1..).map(|seed| draw::case(seed, 4));
     let mut case = cases
         .find(|it| {

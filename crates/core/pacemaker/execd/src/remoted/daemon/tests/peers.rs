@@ -47,7 +47,7 @@ fn a_peer_with_an_old_protocol_does_not_become_a_controller() {
 }
 
 #[test]
-fn a_controller_is_told_of_new_peers_but_not_of_local_clients() {
+fn a_controller_is_notified_of_new_peers_but_not_of_local_clients() {
     let mut bench = Bench::connected();
     assert_eq!(bench.accept(TOOL, "lrmd").frames(OLD).count(), 0);
     let done = bench.incoming(NEW);
