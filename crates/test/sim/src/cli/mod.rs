@@ -33,30 +33,32 @@ usage: cargo xtask sim [--stack NAME] [--seeds N | --for TIME] [--from SEED] [--
        cargo xtask sim [--stack NAME] --mutants [--seeds N] [--from SEED]
        cargo xtask sim --bench
 
-  --stack NAME     what the nodes run: miniature (the default); corosync, the
-                   membership daemon with clients; knet, the same over knet,
-                   with faults of single links; cib, the CIB manager on it,
-                   with a controller's part and writers; fencer, fencers with
-                   devices that know who has power; whole, all daemons, with
-                   resources, agents and an administrator; whole-ideal, the same
-                   without totem; remote, with remote and guest nodes;
-                   generated, all daemons with a random configuration; or
-                   sweep, each fault at each action of five operations.
-                   A campaign of whole includes one of generated.
+  --stack NAME     Select the software that the nodes run:
+                     miniature    the example stack (default)
+                     corosync     the membership daemon and its clients
+                     knet         corosync over knet, with faults on single links
+                     cib          corosync, the CIB manager, a stub controller and writers
+                     fencer       fencers and devices that track each node's power
+                     whole        all daemons, with resources, agents and an administrator
+                     whole-ideal  whole without totem
+                     remote       whole with remote and guest nodes
+                     generated    all daemons with a random configuration
+                     sweep        each fault at each action of five operations
+                   A campaign of whole also runs a campaign of generated.
 
-  --seeds N        run so many seeds (300), each twice
-  --for TIME       run seeds for so long (90s, 10m, 1h)
-  --keep-going     do not stop after ten failures, and shrink none
-  --alone          leave out the campaigns that the stack includes
-  --from SEED      begin with this seed (1)
-  --nodes N        clusters of N nodes instead of as many as the seed says
-  --seed SEED      run one seed
-  --trace          print its trace, one line an event
-  --shrink         simplify it while it still fails
-  --scenario FILE  run a scenario file; may be given again
-  --mutant NAME    with this known mistake planted
-  --mutants        plant each known mistake; every one must be found
-  --bench          simulated node-seconds per second for 5 and 32 nodes";
+  --seeds N        Run N seeds (default: 300, unless the stack sets its own count)
+  --for TIME       Run seeds for this long, for example 90s, 10m or 1h
+  --keep-going     Continue after ten failures, and do not shrink them
+  --alone          Skip the other campaigns that the stack includes
+  --from SEED      Start at this seed (default: 1)
+  --nodes N        Use N nodes instead of deriving the count from the seed
+  --seed SEED      Run one seed
+  --trace          Print the trace, one line per event
+  --shrink         Reduce a failing plan to a smaller one that still fails
+  --scenario FILE  Run a scenario file (may be repeated)
+  --mutant NAME    Enable this mutant, a deliberate bug
+  --mutants        Enable each mutant in turn, and fail if one is not detected
+  --bench          Measure simulated node-seconds per second with 5 and 32 nodes";
 
 /// The default number of seeds in a campaign.
 const DEFAULT_SEEDS: u64 = 300;
@@ -92,7 +94,7 @@ impl Command {
         let mut command = Command::default();
         let mut args = args.iter();
         while let Some(arg) = args.next() {
-            let mut value = || args.next().ok_or_else(|| format!("{arg} wants a value"));
+            let mut value = || args.next().ok_or_else(|| format!("{arg} requires a value"));
             match arg.as_str() {
                 "--stack" => command.stack = Some(stack(value()?)?),
                 "--seeds" => command.seeds = Some(number(value()?)?),
@@ -108,7 +110,7 @@ impl Command {
                 "--mutant" => command.mutant = Some(value()?.clone()),
                 "--mutants" => command.mutants = true,
                 "--bench" => command.bench = true,
-                _ => return Err(format!("\"{arg}\" is not understood")),
+                _ => return Err(format!("\"{arg}\" is not a known option")),
             }
         }
         command.check()?;
@@ -130,19 +132,19 @@ impl Command {
             self.bench,
         ];
         if modes.iter().filter(|mode| **mode).count() > 1 {
-            return Err("one of --seed, --scenario, --mutants, --bench".into());
+            return Err("use only one of --seed, --scenario, --mutants and --bench".into());
         }
         if self.seeds == Some(0) {
-            return Err("--seeds 0 would try nothing and find nothing".into());
+            return Err("--seeds must be at least 1".into());
         }
         if self.seeds.is_some() && self.time.is_some() {
-            return Err("--seeds or --for, not both".into());
+            return Err("--seeds and --for cannot be combined".into());
         }
         if (self.trace || self.shrink) && self.seed.is_none() && self.scenarios.is_empty() {
-            return Err("--trace and --shrink are for one --seed".into());
+            return Err("--trace and --shrink require --seed or --scenario".into());
         }
         if self.mutant.is_some() && self.seed.is_none() {
-            return Err("--mutant is for one --seed; --mutants tries all".into());
+            return Err("--mutant requires --seed; use --mutants to run all mutants".into());
         }
         Ok(())
     }
@@ -256,7 +258,7 @@ impl Command {
         if let Some(name) = &self.mutant
             && !campaign::activate_mutant(self.subject(), name)
         {
-            eprintln!("sim: there is no mutant {name}, or this is a release build, which has none");
+            eprintln!("sim: unknown mutant {name} (release builds have no mutants)");
             return false;
         }
         let plan = match &self.mutant {
@@ -349,16 +351,16 @@ fn stack(name: &str) -> Result<&'static dyn Subject, String> {
 }
 
 fn number(text: &str) -> Result<u64, String> {
-    text.parse().map_err(|_| format!("\"{text}\" is no number"))
+    text.parse().map_err(|_| format!("\"{text}\" is not a number"))
 }
 
 fn nodes(text: &str) -> Result<u32, String> {
     let count = text.parse().ok().filter(|count| (1..=64).contains(count));
-    count.ok_or_else(|| format!("\"{text}\" is no number of nodes (1 to 64)"))
+    count.ok_or_else(|| format!("\"{text}\" is not a node count from 1 to 64"))
 }
 
 fn time(text: &str) -> Result<Duration, String> {
-    let invalid = || format!("\"{text}\" is no time (90s, 10m, 1h)");
+    let invalid = || format!("\"{text}\" is not a duration such as 90s, 10m or 1h");
     let split = text.find(|c: char| !c.is_ascii_digit()).ok_or_else(invalid)?;
     let (count, unit) = text.split_at(split);
     let count: u64 = count.parse().map_err(|_| invalid())?;

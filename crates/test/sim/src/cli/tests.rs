@@ -19,13 +19,16 @@ fn valid_arguments_are_parsed() {
 #[test]
 fn usage_errors_name_the_problem() {
     let why = |text| parse(text).unwrap_err();
-    assert_eq!(why("--sedes 3"), "\"--sedes\" is not understood");
-    assert_eq!(why("--seeds"), "--seeds wants a value");
-    assert_eq!(why("--seeds x"), "\"x\" is no number");
-    assert!(why("--seeds 0").contains("would try nothing"));
-    assert_eq!(why("--for 3"), "\"3\" is no time (90s, 10m, 1h)");
-    assert_eq!(why("--nodes 65"), "\"65\" is no number of nodes (1 to 64)");
-    assert_eq!(why("--mutants --bench"), "one of --seed, --scenario, --mutants, --bench");
-    assert_eq!(why("--seeds 3 --for 1m"), "--seeds or --for, not both");
-    assert_eq!(why("--trace"), "--trace and --shrink are for one --seed");
+    assert_eq!(why("--sedes 3"), "\"--sedes\" is not a known option");
+    assert_eq!(why("--seeds"), "--seeds requires a value");
+    assert_eq!(why("--seeds x"), "\"x\" is not a number");
+    assert!(why("--seeds 0").contains("must be at least 1"));
+    assert_eq!(why("--for 3"), "\"3\" is not a duration such as 90s, 10m or 1h");
+    assert_eq!(why("--nodes 65"), "\"65\" is not a node count from 1 to 64");
+    assert_eq!(
+        why("--mutants --bench"),
+        "use only one of --seed, --scenario, --mutants and --bench"
+    );
+    assert_eq!(why("--seeds 3 --for 1m"), "--seeds and --for cannot be combined");
+    assert_eq!(why("--trace"), "--trace and --shrink require --seed or --scenario");
 }
