@@ -2,6 +2,7 @@
 
 mod attrd;
 mod based;
+mod cli;
 mod controld;
 mod execd;
 mod pacemakerd;
