@@ -82,16 +82,17 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
         feed(&mut based, &mut folder, Some(Input::Accepted { conn, service, peer }));
     }
     for (line, number) in bytes.split(|byte| *byte == b'\n').zip(1..) {
-        let who =
-            ["root ", "reader ", "member "].iter().position(|who| line.starts_with(who.as_bytes()));
-        let Some(who) = who else { continue };
+        let user = ["root ", "reader ", "member "]
+            .iter()
+            .position(|user| line.starts_with(user.as_bytes()));
+        let Some(user) = user else { continue };
         let at = line.iter().position(|byte| *byte == b' ').unwrap_or(0);
         let Ok(frame) = Codec::default().request(number, Flags::CLIENT_RESPONSE, &line[at + 1..])
         else {
             continue;
         };
         let before = based.cib().version();
-        let conn = Conn((1 << 32) + who as u64);
+        let conn = Conn((1 << 32) + user as u64);
         feed(&mut based, &mut folder, Some(Input::Frame { conn, frame }));
         assert!(based.cib().version() >= before);
     }

@@ -120,8 +120,8 @@ fn keys_are_generated_like_upstream() {
     assert_eq!(same(&node, "corosync-keygen -k /nonexistent/key").status, Some(2));
     assert_eq!(same(&node, "corosync-keygen -r /nonexistent").status, Some(1));
     assert_eq!(same(&node, "corosync-keygen -r /etc").status, Some(1));
-    let stranger = same_as(&node, User::Unauthorized, "corosync-keygen", "");
-    assert_eq!(stranger.status, Some(2));
+    let unauthorized = same_as(&node, User::Unauthorized, "corosync-keygen", "");
+    assert_eq!(unauthorized.status, Some(2));
 }
 
 /// Upstream prompts for keystrokes forever, and Systole exits.

@@ -33,7 +33,7 @@ enum Handling {
 pub const VERSIONS: &[Version] = &[
     Version {
         commit: "87ad7d1da5",
-        what: "what is in maintenance is said to be so, and not to be unmanaged",
+        what: "a resource in maintenance is shown as such, not as unmanaged",
         test: "maintenance_mode_is_shown",
         seen: Handling::Words("unmanaged", "maintenance"),
     },
@@ -51,7 +51,7 @@ pub const VERSIONS: &[Version] = &[
     },
     Version {
         commit: "f2e7159f20",
-        what: "actions are told the response to failure that they have, not what was configured",
+        what: "actions carry their effective on-fail value, not the configured one",
         test: "actions_have_their_own_response_to_failure",
         seen: Handling::Attribute("CRM_meta_on_fail"),
     },
@@ -69,7 +69,7 @@ pub const VERSIONS: &[Version] = &[
     },
     Version {
         commit: "27361e775c",
-        what: "a result that has expired says nothing of the state",
+        what: "an expired result does not affect the resource's state",
         test: "an_expired_result_is_ignored",
         seen: Handling::Difference(expired),
     },

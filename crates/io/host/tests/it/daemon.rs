@@ -40,7 +40,7 @@ impl Daemon {
         let mut process = command.spawn().expect("the test daemon starts");
         let mut lines = BufReader::new(process.stdout.take().expect("a pipe")).lines();
         let mut value = |key: &str| {
-            let line = lines.next().expect("the daemon says more").expect("readable");
+            let line = lines.next().expect("another line of output").expect("readable");
             line.strip_prefix(key).unwrap_or_else(|| panic!("{key} in {line}")).trim().to_string()
         };
         let port: u16 = value("port").parse().expect("a port");

@@ -29,7 +29,7 @@ fn a_cancelled_job_ends_early() {
     assert_eq!(daemon.request("running"), "running");
     assert_eq!(daemon.request("cancel 1"), "job 1 failed cancelled");
     daemon.send("cancel 1");
-    assert_eq!(daemon.request("count 2 1"), "job 2 done 1", "a late cancel hits nobody else");
+    assert_eq!(daemon.request("count 2 1"), "job 2 done 1", "a late cancel spares other jobs");
 }
 
 #[test]

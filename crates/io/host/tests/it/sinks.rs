@@ -70,7 +70,7 @@ fn a_log_on_a_full_disk() {
     let daemon = Daemon::start(&[&NOISE[..], &[&format!("file={path}")]].concat());
     assert_ticks_in_time(&daemon);
     disk.empty();
-    wait_for("the losses are said", || {
+    wait_for("the report of lost lines", || {
         let text = fs::read(&path).ok()?;
         String::from_utf8_lossy(&text).lines().any(|line| reports_loss(line, "file")).then_some(())
     });

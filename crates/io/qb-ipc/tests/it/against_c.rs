@@ -351,7 +351,7 @@ fn the_c_client_notices_that_our_server_was_killed() {
         assert_eq!(dir.entries().len(), 1);
         server.kill();
         client.kill();
-        assert_eq!(dir.entries().len(), 1, "nobody was left to clean up");
+        assert_eq!(dir.entries().len(), 1, "no process was left to clean up");
         // The next server to start removes the directory.
         let _service = Service::start(config_in(&unique("next"), transport, &dir), allow_all());
         assert!(dir.entries().is_empty());

@@ -129,7 +129,7 @@ fn invalid_ring_files_are_refused() {
             nix::unistd::mkfifo(path, nix::sys::stat::Mode::S_IRWXU).unwrap();
         }),
         ("gone", |path| fs::remove_file(path).unwrap()),
-        ("a stranger's", |path| {
+        ("another user's", |path| {
             std::os::unix::fs::chown(path, Some(UNKNOWN_USER.uid), Some(UNKNOWN_USER.gid)).unwrap();
         }),
         ("a device", |path| {

@@ -293,7 +293,7 @@ fn datagrams_with_invalid_sizes_or_senders_are_rejected() {
     });
     assert_eq!(sent.finish(), "true");
     healthy.check();
-    assert_eq!(service.closed().len(), count, "a stranger ended somebody's connection");
+    assert_eq!(service.closed().len(), count, "another user closed a client's connection");
 }
 
 #[test]
@@ -399,7 +399,7 @@ fn a_disconnect_detected_while_notifying_is_reported() {
         // Nothing else polls the server, so it must report the disconnect without another wake-up.
         tokio::select! {
             biased;
-            () = tokio::time::sleep(Duration::from_secs(4)) => panic!("nobody was told"),
+            () = tokio::time::sleep(Duration::from_secs(4)) => panic!("no disconnect was reported"),
             event = server.next_event() => assert!(matches!(event, Event::Closed { .. }), "{event:?}"),
         }
     });

@@ -151,14 +151,14 @@ fn the_descriptor_shows_the_server_as_pacemaker_asks_it() {
         let name = unique("cred");
         let server = systole_server(user, &name, Transport::Shm, pacemaker);
         let lines = c_client(&[&name, "20000", "peercred"]).finish();
-        let who = format!("{} {} {}", server.pid(), user.uid, user.gid);
-        assert_eq!(lines[1..3], [format!("descriptor {who}"), format!("auth {who}")]);
+        let ids = format!("{} {} {}", server.pid(), user.uid, user.gid);
+        assert_eq!(lines[1..3], [format!("descriptor {ids}"), format!("auth {ids}")]);
         let name = unique("cred");
         let server = systole_server(user, &name, Transport::Socket, pacemaker);
         let lines = c_client(&[&name, "20000", "peercred"]).finish();
         // The event socket has no peer credentials, with libqb's server either.
-        let who = format!("{} {} {}", server.pid(), user.uid, user.gid);
-        assert_eq!(lines[1..3], ["descriptor 0 -1 -1".to_string(), format!("auth {who}")]);
+        let ids = format!("{} {} {}", server.pid(), user.uid, user.gid);
+        assert_eq!(lines[1..3], ["descriptor 0 -1 -1".to_string(), format!("auth {ids}")]);
     }
 }
 

@@ -147,7 +147,7 @@ fn propagation_ms(lab: &Lab, program: &str, source: &str) -> Result<Vec<f64>, St
     let times = sent.lines().map(|line| {
         let (value, began) = parse(line)?;
         let seen = last.get(&value);
-        let seen = seen.ok_or_else(|| format!("nobody saw value {value} in {source}"))?;
+        let seen = seen.ok_or_else(|| format!("no node saw value {value} in {source}"))?;
         Ok(super::seconds(began, *seen) * 1000.0)
     });
     times.collect()

@@ -111,7 +111,7 @@ impl ScenarioCluster {
     }
 
     fn holder(&self, rsc: &str) -> Result<Node, String> {
-        self.state.holders(rsc).into_iter().next().ok_or_else(|| format!("nobody runs {rsc}"))
+        self.state.holders(rsc).into_iter().next().ok_or_else(|| format!("no node runs {rsc}"))
     }
 
     /// The DC according to node 1's CIB.
@@ -201,7 +201,7 @@ fn election_seconds(cluster: &ScenarioCluster, began: u64) -> Result<f64, String
             first = Some(first.map_or(took, |first| first.min(took)));
         }
     }
-    first.ok_or_else(|| "no log says who decides".into())
+    first.ok_or_else(|| "no log names the DC".into())
 }
 
 fn seconds_of_hour(at: u64) -> f64 {
@@ -242,7 +242,7 @@ pub(super) fn kill_service_node(
             matches!(&seen.event, Event::View { members, .. } if !members.contains(&victim));
         without && seen.at > killed
     };
-    let noticed = trace.iter().find(notices).ok_or("nobody noticed")?.at;
+    let noticed = trace.iter().find(notices).ok_or("no node noticed")?.at;
     let at = |what: &str, is: &dyn Fn(&Event) -> bool| {
         let found = trace.iter().find(|seen| seen.at > killed && is(&seen.event));
         found.map(|seen| seen.at).ok_or_else(|| format!("{what} was not seen"))

@@ -155,7 +155,7 @@ impl Ring {
         let output = finish(client)?;
         let mut took = output.trim().strip_prefix("took ").unwrap_or_default().split(' ');
         let mut next = || took.next().and_then(|n| n.parse().ok()).map(Duration::from_nanos);
-        next().zip(next()).ok_or_else(|| format!("the client said \"{output}\""))
+        next().zip(next()).ok_or_else(|| format!("the client printed \"{output}\""))
     }
 
     /// Starts a client that reports membership changes.
@@ -221,7 +221,7 @@ impl ClientCounters {
                     counters.messages += messages;
                     counters.bytes += bytes;
                 }
-                _ => return Err(format!("the client said \"{line}\"")),
+                _ => return Err(format!("the client printed \"{line}\"")),
             }
         }
         Ok(counters)
@@ -259,7 +259,8 @@ impl Watch {
         let mut times = [None; N];
         while times.contains(&None) {
             let line = self.lines.recv_timeout(TIMEOUT);
-            let line = line.map_err(|_| format!("nobody was told {what:?} of {nodes} nodes"))?;
+            let line =
+                line.map_err(|_| format!("timed out waiting for {what:?} of {nodes} nodes"))?;
             let mut words = line.split(' ');
             let kind = words.next();
             let at = words.next().and_then(|n| n.parse().ok()).map(Duration::from_nanos);

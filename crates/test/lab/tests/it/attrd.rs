@@ -58,7 +58,7 @@ fn wait_for_values(lab: &Lab, attribute: &str, values: [&str; 3]) {
                 break;
             }
             let is_expired = std::time::Instant::now() > end;
-            assert!(!is_expired, "n{node} says {queried} and its CIB {found}, not {expected:?}");
+            assert!(!is_expired, "n{node} has {queried} and its CIB {found}, not {expected:?}");
         }
     }
 }

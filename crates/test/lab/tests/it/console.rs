@@ -245,7 +245,7 @@ fn check_hangups(lab: &Lab, program: &str) {
     {
         run(lab, "crm_resource -r db -p state -v /run/db-$(date +%N)");
         let gone = Terminal::open(lab, "waits", &format!("{tool} {line}"));
-        wait_for("somebody who waits", TIMEOUT, waits);
+        wait_for("a waiting client", TIMEOUT, waits);
         if tool != "crm_resource" {
             gone.wait_for_text("s: waiting for db");
         }

@@ -79,9 +79,9 @@ fn check_group_messaging(ours: bool) {
     signal(&lab, 2, "TERM", &format!("{} {words} .*", probe.display()));
     wait_for("it has left", TIMEOUT, || has_line(&lab, 2, "lrmd", "left"));
     wait_for("the others see it", TIMEOUT, || has_line(&lab, 1, "lrmd", "group 2 left 1"));
-    wait_for("it ended well", TIMEOUT, || lines(&lab, 2, "lrmd.exit") == ["0"]);
+    wait_for("a clean exit", TIMEOUT, || lines(&lab, 2, "lrmd.exit") == ["0"]);
     signal(&lab, 3, "KILL", "(/usr/sbin/)?corosync.*");
-    wait_for("it is told", TIMEOUT, || has_line(&lab, 3, "lrmd", "lost "));
+    wait_for("the loss notification", TIMEOUT, || has_line(&lab, 3, "lrmd", "lost "));
     wait_for("it ended so", TIMEOUT, || lines(&lab, 3, "lrmd.exit") == ["102"]);
     lab.down().expect("it goes");
 }

@@ -154,7 +154,7 @@ fn assert_same_events(clients: &[&Client]) -> EventLog {
         let pairs = first.lines.iter().zip(&other.lines).enumerate();
         if let Some((at, (one, two))) = pairs.into_iter().find(|(_, (one, two))| one != two) {
             panic!(
-                "line {at}: {} was told \"{one}\", {} \"{two}\"",
+                "line {at}: {} received \"{one}\", {} \"{two}\"",
                 clients[0].log.display(),
                 client.log.display()
             );

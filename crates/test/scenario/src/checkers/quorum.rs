@@ -167,7 +167,7 @@ mod tests {
 
     #[test]
     fn a_ring_is_quorate_for_its_members_only() {
-        let stranger = "1 n1 view 1.1 1,2\n2 n3 quorum 1.1 yes\n";
-        assert_eq!(caught(&settings(3), stranger), ["quorum"]);
+        let non_member = "1 n1 view 1.1 1,2\n2 n3 quorum 1.1 yes\n";
+        assert_eq!(caught(&settings(3), non_member), ["quorum"]);
     }
 }

@@ -330,7 +330,7 @@ mod tests {
             disk.finish(&mut rng, 0);
             write(&mut disk, &mut rng, 3, b"two");
             disk.power_lost(&mut rng);
-            assert_eq!(disk.finish(&mut rng, 0), None, "nobody waits for the answer");
+            assert_eq!(disk.finish(&mut rng, 0), None, "no daemon awaits the result");
             disk.read(0, "f").unwrap().to_vec()
         };
         (0..200).map(after).collect()

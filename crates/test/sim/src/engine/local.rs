@@ -171,7 +171,7 @@ mod tests {
         let results: Vec<PushResult> = (0..9).map(|i| locals.push(id, 1, frame(i))).collect();
         assert_eq!(results[..5], [PushResult::Accepted; 5]);
         assert_eq!(results[5], PushResult::NowBlocked);
-        assert_eq!(results[6..8], [PushResult::Accepted; 2], "told once");
+        assert_eq!(results[6..8], [PushResult::Accepted; 2], "reported once");
         assert_eq!(results[8], PushResult::Overflow);
         let taken: Vec<(i32, bool)> =
             std::iter::from_fn(|| locals.pop(id, 1)).map(|(f, w)| (f.id, w)).collect();

@@ -60,8 +60,12 @@ fn errors_give_the_same_exit_status_as_upstream() {
         assert_eq!((ours.0, theirs.0), (Some(expected), Some(expected)), "{args:?}: {ours:?}");
         assert_eq!(ours.1, "", "{args:?}");
         if expected == 100 {
-            let said = |text: &str| text.lines().any(|line| line.starts_with("ERROR: Bad perm"));
-            assert!(said(&ours.2) && said(&theirs.2), "{args:?}: {ours:?} {theirs:?}");
+            let reports_error =
+                |text: &str| text.lines().any(|line| line.starts_with("ERROR: Bad perm"));
+            assert!(
+                reports_error(&ours.2) && reports_error(&theirs.2),
+                "{args:?}: {ours:?} {theirs:?}"
+            );
         }
     }
     std::fs::remove_dir(&folder).expect("empty");

@@ -43,7 +43,7 @@ say crm_attribute -n third -G
 kill $daemon; wait $daemon; echo "ended $?"
 "#;
 
-const FULL_SAYS: &str = r#"= 0
+const FULL_OUTPUT: &str = r#"= 0
 Error setting second=2 (section=crm_config, set=cib-bootstrap-options): No space left on device
 crm_attribute: Error performing operation: No space left on device
 = 1
@@ -79,7 +79,7 @@ say crm_attribute -n color -G -q
 kill $daemon; wait $daemon; echo "ended $?"
 "#;
 
-const DESTROY_SAYS: &str = r#"= 0
+const DESTROY_OUTPUT: &str = r#"= 0
 = 0
 there is a journal
 destroyed 0
@@ -104,7 +104,7 @@ kill $daemon; wait $daemon; echo "ended $?"
 grep -c 'id="web"\|value="blue"' $cib/cib.xml /run/linked.xml
 "#;
 
-const LINKED_SAYS: &str = "dangling 66
+const LINKED_OUTPUT: &str = "dangling 66
 = 0
 ended 0
 /var/lib/pacemaker/cib/cib.xml:2
@@ -125,17 +125,17 @@ fn run(script: &str) -> (String, String) {
 #[test]
 fn a_full_disk_is_reported_and_writes_resume() {
     let (out, err) = run(FULL);
-    assert_eq!(out, FULL_SAYS, "{err}");
+    assert_eq!(out, FULL_OUTPUT, "{err}");
 }
 
 #[test]
 fn a_symbolic_link_is_read_and_replaced_but_a_dangling_one_stops_the_start() {
     let (out, err) = run(LINKED);
-    assert_eq!(out, LINKED_SAYS, "{err}");
+    assert_eq!(out, LINKED_OUTPUT, "{err}");
 }
 
 #[test]
 fn pcs_destroys_the_journal_with_the_rest() {
     let (out, err) = run(DESTROY);
-    assert_eq!(out, DESTROY_SAYS, "{err}");
+    assert_eq!(out, DESTROY_OUTPUT, "{err}");
 }

@@ -71,17 +71,17 @@ fn values_in(cib: &Document) -> Vec<u64> {
 /// they continue. Returns each writer's last acknowledged value.
 fn writers_until(based: &Based, changes: u64, signal: Signal) -> Vec<u64> {
     let before = values(based);
-    let (told, connected) = (AtomicU64::new(0), AtomicUsize::new(0));
+    let (acks, connected) = (AtomicU64::new(0), AtomicUsize::new(0));
     std::thread::scope(|scope| {
         let write = |writer: usize, mut last: u64| {
-            let (told, connected) = (&told, &connected);
+            let (acks, connected) = (&acks, &connected);
             move || {
                 let written = based.in_namespaces(|| {
                     let mut client = Client::connect(Channel::Command, "test").expect("it serves");
                     connected.fetch_add(1, Ordering::Relaxed);
                     while set(&mut client, writer, last + 1) {
                         last += 1;
-                        told.fetch_add(1, Ordering::Relaxed);
+                        acks.fetch_add(1, Ordering::Relaxed);
                     }
                     last
                 });
@@ -94,9 +94,9 @@ fn writers_until(based: &Based, changes: u64, signal: Signal) -> Vec<u64> {
             .map(|(writer, last)| scope.spawn(write(writer, *last)))
             .collect();
         let end = Instant::now() + Duration::from_secs(60);
-        while told.load(Ordering::Relaxed) < changes || connected.load(Ordering::Relaxed) < WRITERS
+        while acks.load(Ordering::Relaxed) < changes || connected.load(Ordering::Relaxed) < WRITERS
         {
-            assert!(Instant::now() < end, "only {told:?} changes in a minute");
+            assert!(Instant::now() < end, "only {acks:?} changes in a minute");
             std::thread::sleep(Duration::from_millis(5));
         }
         based.signal(signal).expect("it runs");
@@ -106,7 +106,7 @@ fn writers_until(based: &Based, changes: u64, signal: Signal) -> Vec<u64> {
 
 /// Asserts that each value is the acknowledged one, or the one that was in flight.
 fn assert_kept(found: &[u64], acknowledged: &[u64]) {
-    let kept = found.iter().zip(acknowledged).all(|(found, told)| found - told <= 1);
+    let kept = found.iter().zip(acknowledged).all(|(found, acks)| found - acks <= 1);
     assert!(kept, "found {found:?}, acknowledged {acknowledged:?}");
 }
 
@@ -161,8 +161,8 @@ fn upstream_takes_the_files_over_and_gives_them_back() {
     assert_eq!(values(&based), found);
     let acknowledged = writers_until(&based, 60, Signal::SIGKILL);
     drop(based);
-    let (code, said) = settle(files);
-    assert_eq!(code, Some(0), "{said}");
+    let (code, printed) = settle(files);
+    assert_eq!(code, Some(0), "{printed}");
     assert!(!has_journal(files));
     let theirs = start_upstream(files);
     let found = values(&theirs);
@@ -180,9 +180,9 @@ fn settling_leaves_a_daemon_alone_and_nothing_behind() {
     let folder = ScratchDir::new().expect("a folder");
     assert_eq!(settle(folder.path()), (Some(0), String::new()));
     let based = start_systole(folder.path());
-    let (code, said) = settle(folder.path());
-    assert_eq!(code, Some(75), "{said}");
-    assert!(said.contains("are in use") && said.contains("Stop the cluster"), "{said}");
+    let (code, printed) = settle(folder.path());
+    assert_eq!(code, Some(75), "{printed}");
+    assert!(printed.contains("are in use") && printed.contains("Stop the cluster"), "{printed}");
     writers_until(&based, 10, Signal::SIGKILL);
     drop(based);
     assert_eq!(settle(folder.path()).0, Some(0));

@@ -74,7 +74,7 @@ fn assert_served(good: &mut ExecdSession, why: &str) {
     }
 }
 
-fn misbehave_beside_a_good_client() {
+fn run_hostile_clients() {
     let mut good = ExecdSession::start(OURS);
     let transcript = good.run(
         "register o ocf:testing:script\nawait 1\nexec o monitor interval=1000 says=well\nawait 1",
@@ -103,7 +103,7 @@ fn misbehave_beside_a_good_client() {
             break;
         }
     }
-    assert!(!clients.is_empty(), "nobody may connect");
+    assert!(!clients.is_empty(), "no client could connect");
     clients.truncate(1);
     for text in invalid_requests() {
         let Some(client) = clients.last_mut() else { break };
@@ -111,16 +111,16 @@ fn misbehave_beside_a_good_client() {
             clients = as_unprivileged(|| Client::connect("lrmd")).into_iter().collect();
         }
     }
-    assert_served(&mut good, "requests that are none");
+    assert_served(&mut good, "invalid requests");
     // A client that subscribes to notifications and never reads them.
     let mut non_reader = as_unprivileged(|| Client::connect("lrmd")).expect("there is room again");
-    non_reader.request(REGISTRATION, REPLY_TIMEOUT).expect("he may sign on");
+    non_reader.request(REGISTRATION, REPLY_TIMEOUT).expect("it registers");
     let log = || std::fs::read_to_string("/tmp/execd.log").expect("a log");
     let is_dropped = || log().contains("dropping client");
     // Each registration causes a notification to all clients.
     let register = "register o ocf:testing:script\nawait 1\n".repeat(100);
     (0..100).take_while(|_| !is_dropped()).for_each(|_| drop(good.run(&register)));
-    assert!(is_dropped(), "who never reads is kept");
+    assert!(is_dropped(), "a client that never reads was not dropped");
     assert_served(&mut good, "one that never reads");
     let log = log();
     assert!(!log.contains("panic"), "{log}");
@@ -128,5 +128,5 @@ fn misbehave_beside_a_good_client() {
 
 #[test]
 fn hostile_clients_do_not_affect_other_clients() {
-    isolated(misbehave_beside_a_good_client);
+    isolated(run_hostile_clients);
 }

@@ -72,7 +72,7 @@ fn a_restarted_node_waits_for_the_highest_vote_count_seen() {
     assert_eq!(model.quorate(), [1, 2, 3]);
     model.boot(3);
     model.become_rings(&[&[1, 2, 3], &[4, 5]]);
-    assert_eq!(model.quorate(), [1, 2, 3], "those who act vouch for it");
+    assert_eq!(model.quorate(), [1, 2, 3], "quorate peers end the wait");
 }
 
 #[test]

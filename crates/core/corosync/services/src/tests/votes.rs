@@ -33,7 +33,7 @@ fn formed(nodes: u32, config: Config) -> Model {
 #[test]
 fn a_majority_is_quorate_and_a_half_is_not() {
     let mut model = Model::new(3, equal(3));
-    assert_eq!(model.quorate(), [], "nobody acts before there is a ring");
+    assert_eq!(model.quorate(), [], "no node is quorate without a ring");
     model.become_rings(&[&[1], &[2], &[3]]);
     assert_eq!(model.quorate(), []);
     model.become_rings(&[&[1, 2], &[3]]);
@@ -397,6 +397,6 @@ mod two_partitions {
         let model = expected_set_to_three(equal(5));
         assert_eq!(model.quorate(), [1, 2, 3, 4, 5]);
         let model = expected_set_to_three(waiting(equal(5)));
-        assert_eq!(model.quorate(), [1, 2, 3, 4, 5], "who acted vouches for those who wait");
+        assert_eq!(model.quorate(), [1, 2, 3, 4, 5], "quorate peers end the wait");
     }
 }

@@ -95,7 +95,7 @@ fn same_messages(ring: RingId, a: &RingTenure, b: &RingTenure) -> Result<(), Str
     };
     let go_together = next_a == next_b && with_a.contains(&b.node);
     if go_together && with_a != with_b {
-        return Err(format!("{} and {} differ in who leaves {ring}", a.node, b.node));
+        return Err(format!("{} and {} disagree on which nodes leave {ring}", a.node, b.node));
     }
     if go_together && comparable_messages(a, b) != comparable_messages(b, a) {
         let lens = (a.messages.len(), b.messages.len());

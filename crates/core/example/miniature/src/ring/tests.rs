@@ -243,7 +243,7 @@ fn a_client_that_must_see_a_ring_from_its_start_gets_a_new_one() {
     net.request(Node(1), MCAST, encode_mcast(first, b"x"));
     net.request(Node(1), TRACK, Vec::new());
     net.run(1000);
-    assert_eq!(ring(&net), first, "who does not mind joins late");
+    assert_eq!(ring(&net), first, "a late tracker does not force a new ring");
     net.request(Node(1), TRACK, FROM_START.to_vec());
     net.run(1000);
     assert!(ring(&net).seq > first.seq);

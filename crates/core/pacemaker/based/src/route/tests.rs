@@ -26,7 +26,7 @@ fn recorded_messages() {
         let Some((node, rest)) = line.split_once(' ').filter(|(node, _)| *node != "#") else {
             continue;
         };
-        let (to, text) = rest.split_once(' ').expect("who it is for");
+        let (to, text) = rest.split_once(' ').expect("a destination");
         let from = format!("n{node}");
         lines += 1;
         for (local_name, primary) in [("n1", false), ("n2", true)] {

@@ -103,7 +103,7 @@ impl Bench {
             matches!(output, Output::Frame { conn: to, frame } if *to == conn && frame.channel == Channel::Response)
         });
         let Output::Frame { frame, .. } = self.outputs.remove(at.expect("a reply")) else {
-            unreachable!("it was looked for");
+            unreachable!("the search matches only frames");
         };
         self.root(&frame, |root| root.attr("lrmd_rc").expect("a code").parse().expect("a number"))
     }

@@ -100,7 +100,7 @@ impl Bench {
                 let input = String::from_utf8_lossy(&spawn.stdin).replace('\n', " ");
                 let is_metadata = input.contains("action=metadata");
                 let stdout = if is_metadata { self.metadata } else { self.stdout };
-                let said = ChildOutput { pid: 7, stdout: stdout.into(), stderr: Vec::new() };
+                let printed = ChildOutput { pid: 7, stdout: stdout.into(), stderr: Vec::new() };
                 let code = i32::from(input.contains("mode=fail"));
                 self.runs.push(format!("{} {}", spawn.program, input.trim_end()));
                 if let Some((_, text)) = self.interruption.take_if(|it| it.0 == self.runs.len()) {
@@ -115,7 +115,7 @@ impl Bench {
                 self.engine.handle_child_event(
                     self.now,
                     spawn.child,
-                    &ChildEvent::Exited { code, output: said },
+                    &ChildEvent::Exited { code, output: printed },
                 );
             }
             EngineOutput::Log { text, .. } => self.log.push(text),
@@ -357,7 +357,7 @@ fn a_peers_operation_does_not_end_with_another() {
 
 /// How often device `a` switches n3 off while a peer's unfencing is pending until `ends_after`
 /// agents have run.
-fn offs_beside_an_unfencing(ends_after: usize) -> usize {
+fn offs_during_unfencing(ends_after: usize) -> usize {
     let mut bench = Bench::new();
     ["a", "b"].iter().for_each(|id| bench.register(id, "fence_x", &format!("feed='{id}'")));
     let level = "<fencing-level id='1' index='1' target='n3' devices='a,b'/>";
@@ -382,7 +382,7 @@ fn offs_beside_an_unfencing(ends_after: usize) -> usize {
 /// [FENCE-35]
 #[test]
 fn a_level_is_repeated_after_an_overlapping_unfencing() {
-    assert_eq!([1, 3].map(offs_beside_an_unfencing), [2, 3]);
+    assert_eq!([1, 3].map(offs_during_unfencing), [2, 3]);
 }
 
 #[cfg(debug_assertions)]
@@ -390,7 +390,7 @@ fn a_level_is_repeated_after_an_overlapping_unfencing() {
 fn the_mutants_of_an_overlap_are_found() {
     for name in ["FENCE-35/remove", "FENCE-35/weaken"] {
         sansio::mutant::set(Some(name));
-        let offs = offs_beside_an_unfencing(1);
+        let offs = offs_during_unfencing(1);
         sansio::mutant::set(None);
         assert_eq!(offs, 1, "{name}");
     }

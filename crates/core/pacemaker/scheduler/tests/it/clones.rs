@@ -52,9 +52,9 @@ fn instances_are_notified() {
     let small =
         without_probes(2).resource(&clone(&[("notify", "true")])).ran(0, "each", "start", 0);
     let actions = small.actions();
-    let told = |part: &str| actions.iter().any(|action| action.contains(part));
-    assert!(told("each_pre_notify_start_0 one"), "{actions:?}");
-    assert!(told("post_notify_start_0 two"), "{actions:?}");
+    let has_action = |part: &str| actions.iter().any(|action| action.contains(part));
+    assert!(has_action("each_pre_notify_start_0 one"), "{actions:?}");
+    assert!(has_action("post_notify_start_0 two"), "{actions:?}");
 }
 
 #[test]

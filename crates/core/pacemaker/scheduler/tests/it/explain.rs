@@ -75,9 +75,9 @@ fn explanation_errors(document: &Document, now: i64, compare: bool) -> Vec<Strin
     for change in plan.changes().iter().filter(|change| change.kind == ChangeKind::Start) {
         let report = explanation.resources.iter().find(|report| report.rsc == change.rsc);
         let report = report.expect("each resource is explained");
-        let told = report.actions.iter().any(|action| !action.blocked.is_empty());
-        if change.blocked && !(report.cannot_start && told) {
-            wrong.push(format!("nobody says why {} cannot start: {report:?}", report.id));
+        let has_reason = report.actions.iter().any(|action| !action.blocked.is_empty());
+        if change.blocked && !(report.cannot_start && has_reason) {
+            wrong.push(format!("no reason why {} cannot start: {report:?}", report.id));
         }
     }
     for report in &explanation.resources {
@@ -122,17 +122,17 @@ fn contribution_errors(plan: &Plan) -> Vec<String> {
             stated.push(format!("{phase} {id} {name} {score}"));
         }
     }
-    let told = plan.score_log().iter().filter_map(|told| match told {
+    let logged = plan.score_log().iter().filter_map(|logged| match logged {
         ScoreLogEntry::Score { phase, rsc, node, score } => {
             Some(format!("{phase} {rsc} {node} {score}"))
         }
         _ => None,
     });
-    let mut told: Vec<String> = told.collect();
-    told.sort();
+    let mut logged: Vec<String> = logged.collect();
+    logged.sort();
     stated.sort();
-    if told != stated {
-        wrong.push("other scores are explained than are told".to_owned());
+    if logged != stated {
+        wrong.push("the explained and logged scores differ".to_owned());
     }
     wrong
 }

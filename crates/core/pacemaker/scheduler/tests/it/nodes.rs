@@ -57,12 +57,12 @@ fn messages_precede_the_scores() {
     // A private parameter was changed, or was masked when the input was sanitized.
     let text = text.replace(" op-digest=", r#" op-digest="0" op-secure-digest="#);
     let document = Document::parse(text.as_bytes()).unwrap();
-    let told = |sanitized| {
+    let printed = |sanitized| {
         let cluster = Cluster::unpack(&document, 1_700_000_000, sanitized).unwrap();
         let plan = Plan::make(cluster, ScoreLogOptions { scores: true, utilization: false });
         plan.score_log()[0].to_string()
     };
     let noticed = "Only 'private' parameters to 0s-interval start for a on one changed: 0:0;";
-    assert!(told(true).starts_with(noticed), "{}", told(true));
-    assert!(told(false).starts_with("pcmk__primitive_assign"), "{}", told(false));
+    assert!(printed(true).starts_with(noticed), "{}", printed(true));
+    assert!(printed(false).starts_with("pcmk__primitive_assign"), "{}", printed(false));
 }

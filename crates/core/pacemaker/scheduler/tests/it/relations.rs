@@ -81,7 +81,7 @@ fn in_a_set_a_member_of_a_clone_is_apart_from_all() {
                 r#"<rsc_colocation id="c" score="-70"><resource_set id="s">
                 <resource_ref id="{name}"/><resource_ref id="a"/></resource_set></rsc_colocation>"#
             ));
-        let found = small.plan().score_log().iter().any(|told| match told {
+        let found = small.plan().score_log().iter().any(|logged| match logged {
             ScoreLogEntry::Score { rsc, node, score: found, .. } => {
                 &**rsc == "a" && &**node == "one" && *found == score
             }

@@ -139,7 +139,7 @@ fn requests_are_worked_on_one_at_a_time_and_numbered() {
     let (status, first) = kit.send(CLIENT, &calculation(1));
     assert_eq!(status.as_deref(), Some("112"));
     let (_, nothing) = kit.send(CLIENT, &calculation(2));
-    assert!(job(&nothing).is_none(), "the first is under way");
+    assert!(job(&nothing).is_none(), "the first job is still running");
     let second = kit.run_job(&first);
     // Fencing is enabled without a fence device, which is a configuration error.
     assert_eq!(created(&second), ["pe-error-7.bz2", "pe-error.last"]);

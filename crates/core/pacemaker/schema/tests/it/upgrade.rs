@@ -86,12 +86,12 @@ fn results_are_cibadmins() {
         }
         let before = document.to_text(Form::FORMATTED);
         match (upgrade(&mut document, NEWEST), cibadmin(&dir.0, &before)) {
-            (Ok(said), Some(theirs)) => {
+            (Ok(report), Some(theirs)) => {
                 let theirs = Document::parse(theirs.as_bytes()).unwrap();
                 assert_eq!(
                     upgraded_parts(&document),
                     upgraded_parts(&theirs),
-                    "{said:?}\n{before}"
+                    "{report:?}\n{before}"
                 );
                 done += 1;
             }
@@ -121,12 +121,12 @@ fn scheduler_cases_are_upgraded_as_by_cibadmin() {
         document.set_attr(document.root().id(), "crm_feature_set", "3.0.10").unwrap();
         let before = document.to_text(Form::FORMATTED);
         match (upgrade(&mut document, NEWEST), cibadmin(&dir.0, &before)) {
-            (Ok(said), Some(theirs)) => {
+            (Ok(report), Some(theirs)) => {
                 let theirs = Document::parse(theirs.as_bytes()).unwrap();
                 assert_eq!(
                     upgraded_parts(&document),
                     upgraded_parts(&theirs),
-                    "{}: {said:?}",
+                    "{}: {report:?}",
                     case.display()
                 );
                 done += 1;
@@ -197,12 +197,12 @@ fn a_document_that_is_valid_nowhere_stays_as_it_is() {
 #[test]
 fn an_upgrade_ends_at_its_limit() {
     let mut document = Document::parse(BASE.as_bytes()).unwrap();
-    let said = upgrade(&mut document, Version::new(3, 4)).unwrap();
-    assert_eq!(said.to, Some(Version::new(3, 4)));
+    let report = upgrade(&mut document, Version::new(3, 4)).unwrap();
+    assert_eq!(report.to, Some(Version::new(3, 4)));
     assert_eq!(document.root().attr("validate-with"), Some("pacemaker-3.4"));
     let before = document.snapshot();
-    let said = upgrade(&mut document, Version::new(3, 4)).unwrap();
-    assert_eq!((said.from, said.to), (Some(Version::new(3, 4)), Some(Version::new(3, 4))));
+    let report = upgrade(&mut document, Version::new(3, 4)).unwrap();
+    assert_eq!((report.from, report.to), (Some(Version::new(3, 4)), Some(Version::new(3, 4))));
     assert!(document.same_as(&before));
 }
 

@@ -78,16 +78,16 @@ fn verdicts(schema: &Path, files: &[PathBuf]) -> BTreeMap<PathBuf, bool> {
     let run =
         Command::new("xmllint").arg("--noout").arg("--relaxng").arg(schema).args(files).output();
     let run = run.expect("xmllint: install the package libxml2-utils");
-    let said = String::from_utf8_lossy(&run.stderr);
+    let stderr = String::from_utf8_lossy(&run.stderr);
     let mut verdicts = BTreeMap::new();
-    for line in said.lines() {
+    for line in stderr.lines() {
         if let Some(file) = line.strip_suffix(" fails to validate") {
             verdicts.insert(PathBuf::from(file), false);
         } else if let Some(file) = line.strip_suffix(" validates") {
             verdicts.insert(PathBuf::from(file), true);
         }
     }
-    assert_eq!(verdicts.len(), files.len(), "{}: {said}", schema.display());
+    assert_eq!(verdicts.len(), files.len(), "{}: {stderr}", schema.display());
     verdicts
 }
 

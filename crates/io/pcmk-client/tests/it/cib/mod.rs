@@ -90,7 +90,7 @@ fn subscribers_are_notified_of_changes() {
         let mut bump = Call::new("cib_bump");
         bump.options = CallOptions::SYNC_CALL;
         assert_eq!(other.call(bump).expect("answered").code, LegacyCode(0));
-        let notification = listener.next_notification(Duration::from_secs(10)).expect("told");
+        let notification = listener.next_notification(Duration::from_secs(10)).expect("notified");
         assert_eq!(notification.root().attr("subt"), Some("cib_diff_notify"));
         assert_eq!(notification.root().attr("cib_op"), Some("cib_bump"));
         // A notification that arrives while a call waits for its reply is queued.
@@ -128,7 +128,7 @@ fn an_exited_daemon_is_reported() {
         Based::start(&Setup::reference(Mode::StandAlone, directory.path())).expect("it starts");
     let refused = based.in_namespaces(|| {
         nix::sched::unshare(nix::sched::CloneFlags::CLONE_NEWNET).expect("root");
-        Client::connect(Channel::Command, "test").map(drop).expect_err("nobody serves").code()
+        Client::connect(Channel::Command, "test").map(drop).expect_err("no server").code()
     });
     assert_eq!(refused.expect("its namespaces"), LegacyCode(-107));
     assert!(based.stop().expect("it ends").success());

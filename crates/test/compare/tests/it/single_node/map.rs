@@ -79,8 +79,8 @@ fn debians_client_sees_no_difference() {
     let theirs = printed(&of_reference());
     let ours = std::thread::spawn(of_ours).join().expect("our service");
     let ours = printed(&ours);
-    assert!(theirs.contains("modify> test.str (str) = other"), "the reference says\n{theirs}");
-    assert!(theirs.contains("test.u32 (u32) = 4000000000"), "the reference says\n{theirs}");
+    assert!(theirs.contains("modify> test.str (str) = other"), "upstream printed\n{theirs}");
+    assert!(theirs.contains("test.u32 (u32) = 4000000000"), "upstream printed\n{theirs}");
     for (number, (their, our)) in theirs.lines().zip(ours.lines()).enumerate() {
         assert_eq!(our, their, "line {number} of ours\n{ours}\nof theirs\n{theirs}");
     }

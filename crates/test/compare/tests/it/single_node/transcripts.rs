@@ -10,7 +10,7 @@ fn a_c_client_gets_the_same_replies_as_from_upstream() {
     let node = SingleNode::start(one_vote()).expect("a node of ours");
     let ours = on_ours(&node, &[talk]);
     let theirs = on_reference(&[talk]);
-    assert!(theirs.lines().count() > 80, "the reference says little: {theirs}");
+    assert!(theirs.lines().count() > 80, "upstream's output is too short: {theirs}");
     assert_same(&ours, &theirs);
     node.stop();
 }

@@ -37,7 +37,7 @@ fn the_signature_of_a_live_file_matches_upstream() {
     let output = run("unshare", &["--mount", "sh", "-c", script], cib);
     let (file, sig) = output.out.split_once("\n--\n").unwrap_or_else(|| panic!("{output:?}"));
     let doc = Document::parse(file.as_bytes()).expect("what cibadmin wrote");
-    assert_eq!(doc.root().attr("epoch"), Some("2"), "cibadmin wrote the file anew");
+    assert_eq!(doc.root().attr("epoch"), Some("2"), "cibadmin rewrote the file");
     assert_eq!(digest::v1(doc.root(), Escaping::Legacy), sig.trim());
     assert_eq!(doc.to_text(Form::FORMATTED.escaped(Escaping::Legacy)).trim_end(), file.trim_end());
 }

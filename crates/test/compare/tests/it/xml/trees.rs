@@ -58,7 +58,7 @@ fn a_patchset_turns_the_old_into_the_new() {
         for (how, patch) in [("log", logged), ("diff", compared)] {
             let mut copy = old.snapshot();
             let Some(patch) = patch else {
-                assert!(copy.same_as(&new), "seed {seed}: {how} says nothing");
+                assert!(copy.same_as(&new), "seed {seed}: {how} produced no patch");
                 continue;
             };
             let text = patch.to_text(Form::UNFORMATTED);

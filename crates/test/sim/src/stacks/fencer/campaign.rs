@@ -55,8 +55,8 @@ impl Subject for FencerCampaign {
 /// Mutants that a campaign rarely triggers, each with the reason. This stack's unit tests detect
 /// them.
 const RARELY_TRIGGERED: &[(&str, &str)] = &[
-    ("FENCE-2/remove", "only a peer of the reference leaves the choice of devices to who does it"),
-    ("FENCE-2/weaken", "only a peer of the reference leaves the choice of devices to who does it"),
+    ("FENCE-2/remove", "only an upstream peer lets the executing node choose the devices"),
+    ("FENCE-2/weaken", "only an upstream peer lets the executing node choose the devices"),
     ("FENCE-28/remove", "a fencer is always respawned at once"),
     ("FENCE-28/weaken", "a fencer is always respawned at once"),
     ("FENCE-29/remove", "an operation must fail while its agent still runs"),

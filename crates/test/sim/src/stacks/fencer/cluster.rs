@@ -444,7 +444,7 @@ impl FencerCluster {
 
     /// The reply to a call, if it has arrived.
     pub(super) fn reply(&self, call: &str) -> Option<&ClientReply> {
-        self.replies.iter().find(|told| told.call == call)
+        self.replies.iter().find(|reply| reply.call == call)
     }
 
     /// Restores a node's power, as an operator would.

@@ -230,8 +230,8 @@ impl<'a> PlanRunner<'a> {
         let confirmed = options::MANUAL_ACK;
         let call = self.cluster.request_as(by, "st_fence", confirmed, &data, "somebody", false);
         self.cluster.run(Duration::from_millis(20));
-        let told = self.cluster.reply(&call);
-        assert!(told.is_none_or(|told| !told.ok), "words: somebody's word is enough: {told:?}");
+        let reply = self.cluster.reply(&call);
+        assert!(reply.is_none_or(|reply| !reply.ok), "words: somebody's word is enough: {reply:?}");
     }
 
     /// Sends a message that no correct fencer would send: a success for the latest operation from a
@@ -299,10 +299,10 @@ impl<'a> PlanRunner<'a> {
 
     /// Checks the new replies, and that no node has self-fenced without a request.
     fn check_results(&mut self) {
-        let (told, deeds) = self.checked;
-        for told in self.cluster.replies[told..].iter().filter(|told| told.ok) {
-            let Some(request) = self.requests.get(&told.call) else { continue };
-            self.check_success(told, request);
+        let (checked, deeds) = self.checked;
+        for reply in self.cluster.replies[checked..].iter().filter(|reply| reply.ok) {
+            let Some(request) = self.requests.get(&reply.call) else { continue };
+            self.check_success(reply, request);
         }
         for entry in &self.cluster.power_log[deeds..] {
             let Some(node) = entry.strip_prefix("panic off ") else { continue };
@@ -318,9 +318,9 @@ impl<'a> PlanRunner<'a> {
     /// timed out still counts, because its agent may keep running.
     fn overlapping(&self, request: &FencingRequest) -> impl Iterator<Item = &FencingRequest> {
         let completed_at = |call: &str| {
-            self.cluster.reply(call).map(|told| {
-                let has_timed_out = told.reason.contains("did not complete");
-                if has_timed_out { told.at + AGENT_OVERRUN } else { told.at }
+            self.cluster.reply(call).map(|reply| {
+                let has_timed_out = reply.reason.contains("did not complete");
+                if has_timed_out { reply.at + AGENT_OVERRUN } else { reply.at }
             })
         };
         let request = request.clone();
@@ -331,13 +331,13 @@ impl<'a> PlanRunner<'a> {
     }
 
     /// A reported success must be true, unless a device has lied.
-    fn check_success(&self, told: &ClientReply, request: &FencingRequest) {
+    fn check_success(&self, reply: &ClientReply, request: &FencingRequest) {
         let since =
             self.overlapping(request).map(|request| request.deeds).min().unwrap_or(request.deeds);
-        let deeds = &self.cluster.power_log[since..told.deeds];
+        let deeds = &self.cluster.power_log[since..reply.deeds];
         let lie = format!(" lie {}", request.target);
         if deeds.iter().any(|entry| entry.ends_with(&lie)) {
-            assert!(!told.delegate.is_empty(), "truth: nobody is named for a lie: {told:?}");
+            assert!(!reply.delegate.is_empty(), "truth: nobody is named for a lie: {reply:?}");
             return;
         }
         let is_true = if request.action == "on" {
@@ -346,12 +346,12 @@ impl<'a> PlanRunner<'a> {
                 self.shape.devices.iter().map(|def| def.id.as_str()).filter(requires_unfencing);
             ids.all(|id| deeds.contains(&format!("{id} on {}", request.target)))
         } else {
-            let PowerState { boots, powered, idle } = told.truth[&request.target];
+            let PowerState { boots, powered, idle } = reply.truth[&request.target];
             let by_watchdog = self.shape.profile.has_watchdog() && idle;
             let lost = |request: &FencingRequest| !request.powered || boots > request.boots;
             !powered || by_watchdog || self.overlapping(request).any(lost)
         };
-        assert!(is_true, "truth: {told:?} of {request:?}, and the switches have done {deeds:?}");
+        assert!(is_true, "truth: {reply:?} of {request:?}, and the switches have done {deeds:?}");
     }
 
     /// Models the controllers: in each quorate partition, the lowest node is the DC and recovers
@@ -405,7 +405,7 @@ impl<'a> PlanRunner<'a> {
             self.awaited_calls.insert(dc.to_owned(), self.cluster.last_call());
             return None;
         };
-        let result = self.cluster.reply(call).map(|told| told.ok);
+        let result = self.cluster.reply(call).map(|reply| reply.ok);
         if result.is_none() && self.cluster.is_same_fencer(dc, self.requests[call].at) {
             return None;
         }
@@ -499,9 +499,10 @@ impl<'a> PlanRunner<'a> {
         let call = self.cluster.last_call();
         let took = self.cluster.wait(&call, MAX_FENCING_TIME);
         self.check_results();
-        let told = self.cluster.reply(&call);
-        let fenced = told.is_some_and(|told| told.ok) && self.cluster.nodes[&target].boots > boots;
-        assert!(fenced, "bound: all is well and {target} is not fenced: {took:?} {told:?}");
+        let reply = self.cluster.reply(&call);
+        let fenced =
+            reply.is_some_and(|reply| reply.ok) && self.cluster.nodes[&target].boots > boots;
+        assert!(fenced, "bound: all is well and {target} is not fenced: {took:?} {reply:?}");
         let limit = self.cluster.timeouts.get(&call).map(|limit_s| Duration::from_secs(*limit_s));
         let in_time = limit.zip(took).is_none_or(|(limit, took)| took <= limit);
         assert!(in_time, "bound: it took {took:?}, and {limit:?} were worked out");

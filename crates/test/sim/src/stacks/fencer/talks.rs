@@ -60,7 +60,7 @@ fn without_a_device_nothing_is_claimed() {
     let mut sim = FencerCluster::new(3, 1, &[]);
     let call = sim.fence("n1", "n3", "off");
     assert!(!succeeded(&mut sim, &call));
-    assert_eq!(sim.reply(&call).map(|told| told.status.as_str()), Some("10"));
+    assert_eq!(sim.reply(&call).map(|reply| reply.status.as_str()), Some("10"));
     let mut sim = FencerCluster::new(3, 1, &[power("power", &[("pcmk_host_list", "n1 n2")])]);
     let call = sim.fence("n1", "n3", "off");
     assert!(!succeeded(&mut sim, &call));
@@ -163,7 +163,7 @@ fn devices_are_started_monitored_and_stopped() {
     let mut sim = three_nodes();
     let monitor = "<d st_device_id='power' st_device_action='monitor'/>";
     let call = sim.request("n1", "st_execute", 0, monitor);
-    assert!(!succeeded(&mut sim, &call), "nobody has started it");
+    assert!(!succeeded(&mut sim, &call), "the device is not started");
     let register =
         "<st_device_id id='power' agent='fence_power'><attributes switch='power'/></st_device_id>";
     let call = sim.request("n1", "st_device_register", options::SYNC, register);

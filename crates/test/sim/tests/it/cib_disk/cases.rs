@@ -76,7 +76,7 @@ fn check_writes_disabled(name: &str, by: &[u8]) -> CaseResult {
     bench.run_until_idle()?;
     ensure(bench.disk.content(name) == Some(by), "it was written over")?;
     ensure(before.content(names::XML) == bench.disk.content(names::XML), "cib.xml was replaced")?;
-    ensure(error(&bench).contains("modified by another process"), "nobody was told")?;
+    ensure(error(&bench).contains("modified by another process"), "no error logged")?;
     bench.change();
     ensure(bench.is_durable(), "changes wait for a disk that is not written")
 }
@@ -128,7 +128,7 @@ fn journal_of_another_cluster() -> CaseResult {
     let next = restarted(disk, 2)?;
     let found = text::base_text(&next.started().cib);
     ensure(found.is_empty, "the configuration of an older cluster came back")?;
-    ensure(error(&next).contains("1 change that was made here"), "nobody was told")
+    ensure(error(&next).contains("1 change that was made here"), "no error logged")
 }
 
 fn wrong_digest() -> CaseResult {
@@ -208,7 +208,7 @@ fn damaged() -> CaseResult {
     disk.put(names::JOURNAL, &bytes);
     let mut next = restarted(disk, 3)?;
     ensure(next.started().replayed == 0, "a damaged record was carried out")?;
-    ensure(error(&next).contains("is corrupt"), "nobody was told")?;
+    ensure(error(&next).contains("is corrupt"), "no error logged")?;
     next.feed(Input::Validated { valid: true });
     next.run_until_idle()?;
     let kept = next.disk.files().find(|(name, _)| name.starts_with(names::SET_ASIDE_PREFIX));

@@ -303,7 +303,7 @@ fn notifications_are_filtered() {
     let (for_alice, for_bob, for_daemon) = change(
         "<nvpair id=\"o-3\" name=\"new\" value=\"1\"/><nvpair id=\"o-4\" name=\"secret\" value=\"2nd\"/>",
     );
-    let for_alice = for_alice.expect("she is told");
+    let for_alice = for_alice.expect("alice is notified");
     assert!(
         for_alice.contains("<cib_update_result><diff") && for_alice.contains("o-3"),
         "{for_alice}"
@@ -352,7 +352,7 @@ fn a_reply_goes_to_the_waiting_client() {
         kit.message("n2", &text);
         kit.got(conn)
     };
-    assert!(answer(&mut kit, "4").is_empty(), "nobody waits for it");
+    assert!(answer(&mut kit, "4").is_empty(), "no client waits for this call");
     assert!(matches!(&answer(&mut kit, "5")[..], [ClientMessage::Response(9, _)]));
     assert!(answer(&mut kit, "5").is_empty(), "it has been answered");
 }

@@ -288,8 +288,8 @@ fn a_full_disk_takes_no_changes_of_clients() {
         }
         assert_eq!(code(&kit.call(two, text)), Some(ENOSPC), "{text}");
     }
-    assert_eq!(kit.version(), before, "nobody has heard of it");
-    assert_eq!(count_logged(&kit, "Configuration changes cannot be saved"), 0, "it is said once");
+    assert_eq!(kit.version(), before, "a refused change is not applied");
+    assert_eq!(count_logged(&kit, "Configuration changes cannot be saved"), 0, "logged once");
     // Queries, dry runs and status changes proceed.
     assert_eq!(code(&kit.call(two, &request("cib_query", SYNC, "", ""))), Some(0));
     let dry = property("dry").replace("cib_callopt=\"4096\"", "cib_callopt=\"4608\"");

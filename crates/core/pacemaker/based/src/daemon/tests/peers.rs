@@ -68,7 +68,7 @@ fn a_whole_cib_that_a_change_has_overtaken_is_sent_again() {
     let again = sent(&mut kit);
     assert_eq!(again.len(), 1);
     assert!(again[0].1.contains("epoch=\"2\"") && again[0].1.contains("cib_replace"), "{again:?}");
-    assert!(!again[0].1.contains("cib_callid"), "nobody is answered twice");
+    assert!(!again[0].1.contains("cib_callid"), "no client gets a second reply");
 }
 
 #[test]

@@ -37,8 +37,8 @@ pub(super) fn attributes_need_permission_to_write() {
 #[test]
 pub(super) fn an_attribute_cannot_be_used_to_forge_what_is_denied() {
     let doc = cib_for_alice(PASSWORDS);
-    let said = refusal(&doc, |doc| set(doc, "a-role", "name", "password"));
-    assert!(said.contains("change name of") && said.contains("to this value"), "{said}");
+    let reason = refusal(&doc, |doc| set(doc, "a-role", "name", "password"));
+    assert!(reason.contains("change name of") && reason.contains("to this value"), "{reason}");
     // Renaming an element to a writable name does not make it writable.
     let doc = cib_for_alice("write //nvpair[@name='target-role']");
     refusal(&doc, |doc| set(doc, "a-secret", "name", "target-role"));
@@ -66,10 +66,10 @@ pub(super) fn deleting_needs_permission_to_write() {
     let delete = |id: &'static str| move |doc: &mut Document| doc.remove(by_id(doc, id)).unwrap();
     let doc = cib_for_alice(PASSWORDS);
     assert_eq!(check_change(&doc, delete("b")), Ok(()));
-    let said = refusal(&doc, delete("a-secret"));
-    assert!(said.contains("delete /cib") && said.contains("denies it"), "{said}");
-    let said = refusal(&doc, delete("1"));
-    assert!(said.contains("no ACL permission"), "{said}");
+    let reason = refusal(&doc, delete("a-secret"));
+    assert!(reason.contains("delete /cib") && reason.contains("denies it"), "{reason}");
+    let reason = refusal(&doc, delete("1"));
+    assert!(reason.contains("no ACL permission"), "{reason}");
     refusal(&cib_for_alice("read /cib"), delete("b"));
     // A denied element can be deleted together with a writable ancestor.
     assert_eq!(check_change(&doc, delete("a")), Ok(()));
@@ -88,10 +88,10 @@ pub(super) fn creating_needs_permission_in_the_document_after() {
     };
     let role = |doc: &mut Document| pair(doc, "a-meta", &[("id", "x"), ("name", "target-role")]);
     assert_eq!(check_change(&doc, role), Ok(()));
-    let said = refusal(&doc, |doc| pair(doc, "a-meta", &[("id", "x"), ("name", "other")]));
-    assert!(said.contains("create /cib") && said.contains("no ACL permission"), "{said}");
-    let said = refusal(&doc, |doc| pair(doc, "a-meta", &[("id", "x"), ("name", "password")]));
-    assert!(said.contains("denies it"), "{said}");
+    let reason = refusal(&doc, |doc| pair(doc, "a-meta", &[("id", "x"), ("name", "other")]));
+    assert!(reason.contains("create /cib") && reason.contains("no ACL permission"), "{reason}");
+    let reason = refusal(&doc, |doc| pair(doc, "a-meta", &[("id", "x"), ("name", "password")]));
+    assert!(reason.contains("denies it"), "{reason}");
     // An element with only an ID needs no permission, but its children do.
     let scaffold = |doc: &mut Document| {
         let meta = add(doc, by_id(doc, "b"), "meta_attributes", &[("id", "b-meta")]);
@@ -105,8 +105,8 @@ pub(super) fn creating_needs_permission_in_the_document_after() {
     };
     refusal(&doc, filled);
     // This exception does not apply to a user without any permission.
-    let nobody = cib("<acl_target id='alice'/>");
-    refusal(&nobody, |doc| {
+    let no_roles = cib("<acl_target id='alice'/>");
+    refusal(&no_roles, |doc| {
         add(doc, by_id(doc, "b"), "meta_attributes", &[("id", "b-meta")]);
     });
     // A `deny` that applied to the parent before the change still applies.
@@ -218,8 +218,8 @@ pub(super) fn what_is_not_his_keeps_its_order() {
         }
     };
     let doc = cib_for_alice("read /cib");
-    let said = refusal(&doc, before("b", "a"));
-    assert!(said.contains("may not move /cib/configuration/resources/group"), "{said}");
+    let reason = refusal(&doc, before("b", "a"));
+    assert!(reason.contains("may not move /cib/configuration/resources/group"), "{reason}");
     // Moving one element down is the same as moving the others up.
     let doc = cib_for_alice("write //primitive[@id='b']");
     assert_eq!(check_change(&doc, before("b", "a")), Ok(()));

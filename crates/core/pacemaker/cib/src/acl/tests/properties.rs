@@ -195,9 +195,9 @@ fn patches_lead_from_view_to_view() {
         let (old, new) = (acl.readable_view(&doc), acl.readable_view(&after));
         match readable_patch((&doc, Some(&acl)), (&after, Some(&acl))) {
             ReadablePatch::Part(patch) => {
-                let mut view = old.expect("something is told");
+                let mut view = old.expect("a readable view");
                 ha_xml::patchset::apply(&mut view, patch.root(), Default::default()).expect("fits");
-                assert!(view.same_as(&new.expect("something is told")), "seed {seed}");
+                assert!(view.same_as(&new.expect("a readable view")), "seed {seed}");
                 partial_patches += 1;
             }
             ReadablePatch::Whole => {

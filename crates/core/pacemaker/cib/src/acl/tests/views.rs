@@ -68,7 +68,7 @@ fn xpath_permissions_apply_to_the_elements_of_their_matches() {
 #[test]
 fn a_patch_leads_from_view_to_view() {
     let doc = cib_for_alice("read //primitive\ndeny //nvpair[@name='password']");
-    let told = |change: &dyn Fn(&mut Document)| {
+    let visible = |change: &dyn Fn(&mut Document)| {
         let (after, _) = changed(&doc, change);
         let acls = (alice(&doc), Acl::for_user(&after, "alice", &[]));
         match readable_patch((&doc, Some(&acls.0)), (&after, Some(&acls.1))) {
@@ -82,14 +82,14 @@ fn a_patch_leads_from_view_to_view() {
             ReadablePatch::Whole => panic!("something is hidden"),
         }
     };
-    assert_eq!(told(&|doc| set(doc, "a-secret", "value", "opensesame")), None);
-    assert_eq!(told(&|doc| set(doc, "1", "uname", "n2")), None);
-    let text = told(&|doc| set(doc, "a-role", "value", "Stopped")).unwrap();
+    assert_eq!(visible(&|doc| set(doc, "a-secret", "value", "opensesame")), None);
+    assert_eq!(visible(&|doc| set(doc, "1", "uname", "n2")), None);
+    let text = visible(&|doc| set(doc, "a-role", "value", "Stopped")).unwrap();
     assert!(text.contains("Stopped") && !text.contains("digest"), "{text}");
     // An element that becomes readable appears as a creation.
-    let text = told(&|doc| set(doc, "a-secret", "name", "user")).unwrap();
+    let text = visible(&|doc| set(doc, "a-secret", "name", "user")).unwrap();
     assert!(text.contains("operation=\"create\"") && text.contains("swordfish"), "{text}");
-    let text = told(&|doc| set(doc, "a-role", "name", "password")).unwrap();
+    let text = visible(&|doc| set(doc, "a-role", "name", "password")).unwrap();
     assert!(text.contains("operation=\"delete\"") && !text.contains("Started"), "{text}");
 }
 
@@ -98,10 +98,10 @@ fn a_user_with_full_read_access_gets_the_whole_patch() {
     let doc = cib_for_alice("read /cib");
     let (after, _) = changed(&doc, |doc| set(doc, "a-role", "value", "Stopped"));
     let acl = alice(&doc);
-    let told = readable_patch((&doc, Some(&acl)), (&after, Some(&acl)));
-    assert!(matches!(told, ReadablePatch::Whole));
+    let visible = readable_patch((&doc, Some(&acl)), (&after, Some(&acl)));
+    assert!(matches!(visible, ReadablePatch::Whole));
     assert!(matches!(readable_patch((&doc, None), (&after, None)), ReadablePatch::Whole));
-    let nobody = Acl::for_user(&doc, "bob", &[]);
-    let told = readable_patch((&doc, Some(&nobody)), (&after, Some(&nobody)));
-    assert!(matches!(told, ReadablePatch::Nothing));
+    let no_access = Acl::for_user(&doc, "bob", &[]);
+    let visible = readable_patch((&doc, Some(&no_access)), (&after, Some(&no_access)));
+    assert!(matches!(visible, ReadablePatch::Nothing));
 }

@@ -54,10 +54,10 @@ fn a_node_that_only_the_cib_knows_is_fenced_by_hand() {
 fn a_state_that_an_administrator_deleted_is_written_again() {
     let mut kit = Kit::idle_dc();
     kit.sent.clear();
-    let news = "<notify t='cib_notify' subt='cib_diff_notify' cib_clientname='cibadmin'>\
+    let diff = "<notify t='cib_notify' subt='cib_diff_notify' cib_clientname='cibadmin'>\
          <cib_update_result><diff format='2'><change operation='delete' \
          path=\"/cib/status/node_state[@id='2']\"/></diff></cib_update_result></notify>";
-    kit.event("cib_shm", news);
+    kit.event("cib_shm", diff);
     assert_eq!(kit.count("cib_shm", &["<node_state id=\"2\"", "join=\"member\""]), 1);
     assert_eq!(kit.count("pengine", &[]), 0, "not before all have joined again");
 }
@@ -104,8 +104,8 @@ fn alerts_get_the_task_and_the_code_of_a_fencing() {
     let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
     kit.load_options(&options);
     kit.event("stonith-ng", &notice("n3", 1).replace(" rc-code", " st_rc='-62' rc-code"));
-    let told = ["CRM_alert_task=\"st_notify_fence\"", "CRM_alert_rc=\"-62\""];
-    assert_eq!(kit.count("lrmd", &told), 1, "{:?}", kit.sent);
+    let alert_env = ["CRM_alert_task=\"st_notify_fence\"", "CRM_alert_rc=\"-62\""];
+    assert_eq!(kit.count("lrmd", &alert_env), 1, "{:?}", kit.sent);
 }
 
 #[test]

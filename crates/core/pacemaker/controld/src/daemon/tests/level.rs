@@ -42,17 +42,17 @@ fn the_log_names_a_node_that_is_too_old_to_join() {
 
 #[test]
 fn all_follow_the_cib_to_a_higher_feature_set() {
-    let news = "<notify t=\"cib_notify\" subt=\"cib_diff_notify\" cib_op=\"cib_modify\" cib_rc=\"0\">\
+    let diff = "<notify t=\"cib_notify\" subt=\"cib_diff_notify\" cib_op=\"cib_modify\" cib_rc=\"0\">\
          <cib_update_result><diff format=\"2\"><change operation=\"modify\" path=\"/cib\">\
          <change-list><change-attr name=\"crm_feature_set\" operation=\"set\" value=\"3.19.6\"/>\
          </change-list><change-result><cib crm_feature_set=\"3.19.6\"/></change-result></change>\
          </diff></cib_update_result></notify>";
     for mut kit in [Kit::idle_dc(), Kit::member()] {
         let offers = kit.count("peer", &["join_offer"]);
-        kit.event("cib_shm", news);
+        kit.event("cib_shm", diff);
         assert_eq!(kit.count("peer", &["join_offer"]), offers, "nothing is new");
         kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::LOWEST);
-        kit.event("cib_shm", news);
+        kit.event("cib_shm", diff);
         assert_eq!(kit.core.fsm.feature_set(), pcmk_types::FeatureSet::DEFAULT);
         let asked = if kit.core.fsm.is_dc() { 3 } else { 0 };
         assert_eq!(kit.count("peer", &["join_offer"]), offers + asked);
@@ -61,7 +61,7 @@ fn all_follow_the_cib_to_a_higher_feature_set() {
     let mut kit = Kit::idle_dc();
     kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::LOWEST);
     kit.core.nodes.roster_mut().set_max_feature_set(3, Some(pcmk_types::FeatureSet::LOWEST));
-    kit.event("cib_shm", news);
+    kit.event("cib_shm", diff);
     assert_eq!(kit.core.fsm.feature_set(), pcmk_types::FeatureSet::LOWEST);
     assert_eq!(kit.count("cib_shm", &["cib_modify", "crm_feature_set=\"3.16.1\""]), 1);
 }

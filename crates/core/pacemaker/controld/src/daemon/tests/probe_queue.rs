@@ -4,10 +4,10 @@ use super::kit::{Kit, action, message, plan};
 use crate::dc::transition::Abort;
 
 fn probing(supporters: &[u32], settings: &str) -> Kit {
-    probing_beside("", supporters, settings)
+    probing_with("", supporters, settings)
 }
 
-fn probing_beside(others: &str, supporters: &[u32], settings: &str) -> Kit {
+fn probing_with(others: &str, supporters: &[u32], settings: &str) -> Kit {
     let mut kit = Kit::idle_dc();
     for node in supporters {
         kit.core.nodes.roster_mut().set_queues_probes(*node, true);
@@ -45,7 +45,7 @@ fn batches_wait_until_a_recovery_has_completed() {
         action(41, "stop", "id='web40'", 2, "") + &action(42, "start", "id='web40'", 2, "41");
     for (others, ids) in [(restart, &[41, 42][..]), (action(41, "start", "id='db'", 2, ""), &[41])]
     {
-        let mut kit = probing_beside(&others, &[2, 3], "");
+        let mut kit = probing_with(&others, &[2, 3], "");
         for (probe, id) in (1..).zip(ids) {
             assert_eq!(kit.count("peer", &["queue_probes"]), 0);
             for completed in [probe, *id] {
@@ -61,7 +61,7 @@ fn batches_wait_until_a_recovery_has_completed() {
 #[test]
 fn the_start_of_a_probed_resource_prevents_no_batch() {
     let start = action(41, "start", "id='web40'", 2, "40");
-    assert_eq!(probing_beside(&start, &[2, 3], "").count("peer", &["queue_probes"]), 1);
+    assert_eq!(probing_with(&start, &[2, 3], "").count("peer", &["queue_probes"]), 1);
 }
 
 #[test]
@@ -96,8 +96,7 @@ fn a_return_for_another_transition_is_ignored() {
 fn a_monitor_waits_until_its_nodes_probes_are_initiated() {
     let monitor = action(41, "monitor", "id='db'", 1, "")
         .replace("<attributes", "<attributes CRM_meta_interval='5000'");
-    let mut kit =
-        probing_beside(&monitor.replace("<synapse", "<synapse priority='9'"), &[2, 3], "");
+    let mut kit = probing_with(&monitor.replace("<synapse", "<synapse priority='9'"), &[2, 3], "");
     assert!(!kit.is_action_pending(41));
     for id in 1..=40 {
         let index = kit.core.transition.find(id).unwrap();

@@ -112,11 +112,11 @@ fn options_are_read_again_when_they_may_have_changed() {
     ] {
         let mut kit = Kit::member();
         kit.sent.clear();
-        let news = format!(
+        let diff = format!(
             "<notify t='cib_notify' subt='cib_diff_notify' cib_rc='0'><cib_update_result>\
              <diff format='2'><change {change}/></diff></cib_update_result></notify>"
         );
-        kit.event("cib_shm", &news);
+        kit.event("cib_shm", &diff);
         assert_eq!(kit.count("cib_shm", &["cib_query", "crm_config"]), reads, "{change}");
     }
 }
@@ -134,7 +134,7 @@ fn attributes_outlast_a_controller_but_not_its_node() {
     let mut kit = Kit::idle_dc();
     kit.receive(2, &message("req_shutdown", "crm_sys_to='crmd' crm_sys_from='crmd'", ""));
     kit.exit_controller(2);
-    assert_eq!(kit.count("cib_shm", &all), 1, "who leaves takes them along");
+    assert_eq!(kit.count("cib_shm", &all), 1, "a clean exit clears them");
 }
 
 #[test]

@@ -20,7 +20,7 @@ pub(super) fn fenced(call: u32, rc: i32) -> String {
 /// The call ID of the latest fencing request.
 pub(super) fn last_call(kit: &Kit) -> u32 {
     let is = |(to, text): &&(String, String)| to == "stonith-ng" && text.contains("\"st_fence\"");
-    let (_, text) = kit.sent.iter().rev().find(is).expect("somebody is to be fenced");
+    let (_, text) = kit.sent.iter().rev().find(is).expect("a fencing request");
     let call = text.split("st_callid=\"").nth(1).and_then(|rest| rest.split('"').next());
     call.and_then(|call| call.parse().ok()).expect("a number")
 }
@@ -43,7 +43,7 @@ fn nothing_starts_before_fencing_is_confirmed() {
     let mut kit = fencing();
     kit.disconnect("stonith-ng");
     kit.advance(3);
-    assert_eq!(kit.count("peer", &START), 0, "nobody knows whether it was done");
+    assert_eq!(kit.count("peer", &START), 0, "the fencing result is unknown");
 
     let mut kit = fencing();
     kit.event("stonith-ng", &fenced(last_call(&kit), 0));
@@ -160,10 +160,10 @@ fn old_plans(delay_s: u64) {
     kit.plan("");
     assert!(matches!(kit.state(), State::Scheduling(_)));
     kit.core.transition.set_delay(std::time::Duration::from_secs(delay_s));
-    let news = "<notify t=\"cib_notify\" subt=\"cib_diff_notify\" cib_rc=\"0\"><cib_update_result>\
+    let diff = "<notify t=\"cib_notify\" subt=\"cib_diff_notify\" cib_rc=\"0\"><cib_update_result>\
          <diff format=\"2\"><change operation=\"create\" path=\"/cib/configuration/resources\">\
          <primitive id=\"x\"/></change></diff></cib_update_result></notify>";
-    kit.event("cib_shm", news);
+    kit.event("cib_shm", diff);
     kit.send_graph(&plan(50, &start(1, 2, "")));
     assert_eq!(kit.count("peer", &START), 0);
     kit.advance(delay_s);
@@ -263,7 +263,7 @@ fn an_instance_left_running_by_a_departed_node_blocks_promotion() {
 #[test]
 fn an_absent_node_that_did_not_leave_cleanly_is_fenced() {
     let (there, gone) = ("in_ccm=\"5\" crmd=\"5\"", "in_ccm=\"0\" crmd=\"0\" join=\"down\"");
-    for (id, state, more, is_told) in [
+    for (id, state, more, is_sent) in [
         (4, there, "", true),
         (4, there, "expected=\"down\"", true),
         (4, there, "remote_node=\"true\"", false),
@@ -274,9 +274,9 @@ fn an_absent_node_that_did_not_leave_cleanly_is_fenced() {
         let mut kit = Kit::idle_dc();
         kit.states = format!("<node_state id=\"{id}\" uname=\"x{id}\" {state} {more}/>");
         kit.plan(&plan(50, ""));
-        let told = [&*format!("<node_state id=\"{id}\""), "in_ccm=\"0\"", "expected=\"member\""];
-        assert_eq!(kit.count("pengine", &told) > 0, is_told, "{id} {state} {more}");
-        assert_eq!(kit.count("cib_shm", &told) > 0, is_told, "{id} {state} {more}");
+        let update = [&*format!("<node_state id=\"{id}\""), "in_ccm=\"0\"", "expected=\"member\""];
+        assert_eq!(kit.count("pengine", &update) > 0, is_sent, "{id} {state} {more}");
+        assert_eq!(kit.count("cib_shm", &update) > 0, is_sent, "{id} {state} {more}");
     }
 }
 
@@ -292,7 +292,7 @@ fn a_former_dc_is_cleared() {
     kit.receive(2, &offer);
     assert_eq!(kit.core.fsm.dc(), Some("n2"));
     kit.receive(3, &offer);
-    assert_eq!(kit.core.fsm.dc(), None, "who decides has to be found out");
+    assert_eq!(kit.core.fsm.dc(), None, "the DC is not known yet");
     kit.receive(3, &offer);
     assert_eq!(kit.core.fsm.dc(), Some("n3"));
 }

@@ -5,7 +5,7 @@ use sansio::edge::{Conn, Credentials, Input};
 
 use super::kit::{Kit, UUID, message, plan, start};
 
-fn says(kit: &mut Kit, uid: u32, text: &str) {
+fn send_as(kit: &mut Kit, uid: u32, text: &str) {
     let (conn, peer) = (Conn(1 << 40), Credentials { pid: 7, uid, gid: 189 });
     kit.input(Input::Accepted { conn, service: "crmd".into(), peer });
     let frame = Codec::default().request(1, Flags::NONE, text.as_bytes()).expect("short");
@@ -22,7 +22,7 @@ fn users_cannot_run_agents_or_shut_nodes_down() {
     ] {
         for (uid, may) in [(0, true), (1000, false)] {
             let mut kit = Kit::idle_dc();
-            says(&mut kit, uid, &request);
+            send_as(&mut kit, uid, &request);
             assert_eq!(kit.count(service, &[word]) > 0, may, "{uid} {request}");
         }
     }
@@ -32,7 +32,7 @@ fn users_cannot_run_agents_or_shut_nodes_down() {
 fn a_relayed_request_cannot_claim_another_user() {
     let mut kit = Kit::idle_dc();
     let head = "crm_sys_to='crmd' crm_host_to='n2' acl_target='root' crm_user='root'";
-    says(&mut kit, 1000, &message("lrm_fail", head, ""));
+    send_as(&mut kit, 1000, &message("lrm_fail", head, ""));
     assert_eq!((kit.count("peer", &["lrm_fail"]), kit.count("peer", &["\"root\""])), (1, 0));
 }
 
@@ -43,7 +43,7 @@ fn a_request_without_room_for_its_user_is_refused() {
     let room = 1024 - plain.root().attrs().count();
     let padding: String = (0..room).map(|number| format!(" a{number}=''")).collect();
     let mut kit = Kit::idle_dc();
-    says(&mut kit, 1000, &message("lrm_fail", &format!("{head}{padding}"), ""));
+    send_as(&mut kit, 1000, &message("lrm_fail", &format!("{head}{padding}"), ""));
     assert_eq!((kit.count("peer", &["lrm_fail"]), kit.count("log", &["too many attr"])), (0, 1));
 }
 

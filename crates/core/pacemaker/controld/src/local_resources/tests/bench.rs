@@ -190,11 +190,11 @@ impl Bench {
     pub(super) fn exit_agent(&mut self, code: i32) -> String {
         self.settle();
         let spawn = self.agents.pop_front().expect("an agent runs");
-        let said = ChildOutput {
+        let printed = ChildOutput {
             stderr: b"ocf-exit-reason:so it is\n".to_vec(),
             ..ChildOutput::default()
         };
-        let event = ChildEvent::Exited { code, output: said };
+        let event = ChildEvent::Exited { code, output: printed };
         self.executor.handle(self.now, Input::Child { child: spawn.child, event });
         self.settle();
         let value = |wanted: &str| {
@@ -208,8 +208,13 @@ impl Bench {
     pub(super) fn complete_metadata(&mut self, text: &str) {
         self.settle();
         for id in std::mem::take(&mut self.metadata_queries) {
-            let said = ChildOutput { stdout: text.as_bytes().to_vec(), ..ChildOutput::default() };
-            self.resources.on_metadata(self.now, id, &ChildEvent::Exited { code: 0, output: said });
+            let printed =
+                ChildOutput { stdout: text.as_bytes().to_vec(), ..ChildOutput::default() };
+            self.resources.on_metadata(
+                self.now,
+                id,
+                &ChildEvent::Exited { code: 0, output: printed },
+            );
         }
         self.settle();
     }

@@ -62,8 +62,8 @@ impl<'a> Replay<'a> {
                     let program = &query.programs[0].program;
                     let is_it = |(name, _): &&(String, &str)| program.ends_with(name);
                     let text = self.agents.iter().find(is_it).map_or("", |(_, text)| *text);
-                    let said = ChildOutput { stdout: text.into(), ..ChildOutput::default() };
-                    let event = ChildEvent::Exited { code: 0, output: said };
+                    let printed = ChildOutput { stdout: text.into(), ..ChildOutput::default() };
+                    let event = ChildEvent::Exited { code: 0, output: printed };
                     self.resources.on_metadata(self.now, query.id, &event);
                 }
                 Output::Cib(request) => {
@@ -101,7 +101,7 @@ impl<'a> Replay<'a> {
         let get = |name: &str| result.attr(name).expect("an entry has it");
         let call = get("call-id").parse().expect("a number");
         let active = self.resources.active.get(&(rsc.to_owned(), call));
-        let op = active.expect("it is under way").op.clone();
+        let op = active.expect("a pending operation").op.clone();
         let mut event = XmlBuilder::new("lrmd_notify");
         event.set("lrmd_op", "lrmd_rsc_exec").set("lrmd_rsc_id", &op.rsc);
         event.set("lrmd_rsc_action", op.action.as_str()).set("lrmd_callid", get("call-id"));
@@ -129,7 +129,7 @@ fn the_history_matches_upstreams() {
     let doc = Document::parse(RECORDED.as_bytes()).expect("XML");
     let metadata = RECORDED.lines().filter(|line| line.starts_with("<resource-agent"));
     let names = doc.root().elements().filter(|node| node.is("resource-agent")).map(|agent| {
-        let get = |name: &str| agent.attr(name).expect("it says");
+        let get = |name: &str| agent.attr(name).expect("the attribute is set");
         format!("{}/{}", get("provider"), get("name"))
     });
     let agents: Vec<(String, &str)> = names.zip(metadata).collect();

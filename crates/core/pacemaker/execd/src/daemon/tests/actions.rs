@@ -203,8 +203,8 @@ fn an_oversized_result_is_still_reported() {
     let child = bench.spawned()[0].child;
     let mut rng = sansio::Rng::new(3);
     let noise = (0..2_000_000).map(|_| 33 + u8::try_from(rng.below(90)).expect("a byte")).collect();
-    let said = ChildOutput { stdout: noise, ..ChildOutput::default() };
-    bench.input(Input::Child { child, event: ChildEvent::Exited { code: 0, output: said } });
+    let noisy = ChildOutput { stdout: noise, ..ChildOutput::default() };
+    bench.input(Input::Child { child, event: ChildEvent::Exited { code: 0, output: noisy } });
     assert_eq!(bench.results(), ["start 2 0/0 0"]);
 }
 

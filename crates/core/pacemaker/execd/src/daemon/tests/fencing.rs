@@ -145,7 +145,7 @@ fn losing_the_fencer_fails_pending_device_actions() {
     assert!(results.contains(&format!("monitor {running} 1/1 0")), "{results:?}");
     assert!(results.contains(&format!("stop {waiting} 1/4 0")), "{results:?}");
     bench.exec("f", "monitor", 0);
-    assert!(bench.results()[0].ends_with("1/4 0"), "nobody knows");
+    assert!(bench.results()[0].ends_with("1/4 0"), "the device's state is unknown");
 }
 
 #[test]

@@ -18,7 +18,7 @@ use scheduler::{Plan, ScoreLogOptions};
 const RICH: &str = include_str!("rich.xml");
 const NOW: i64 = 1_700_000_000;
 /// A plan over a few resources takes milliseconds; with the most instances seconds.
-const PATIENCE: Duration = Duration::from_secs(300);
+const TIMEOUT: Duration = Duration::from_secs(300);
 const CHANGES: u64 = 30;
 
 fn plan(document: &Document) -> Option<Plan> {
@@ -34,7 +34,7 @@ fn assert_plans_in_time(document: &Document, what: &str) {
     let since = Instant::now();
     let done = std::panic::catch_unwind(|| plan(document).is_some());
     assert!(done.is_ok(), "it fails: {what}");
-    assert!(since.elapsed() < PATIENCE, "{:?}: {what}", since.elapsed());
+    assert!(since.elapsed() < TIMEOUT, "{:?}: {what}", since.elapsed());
 }
 
 /// Every attribute of the document, as its element and its name.

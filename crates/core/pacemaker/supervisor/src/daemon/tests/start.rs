@@ -19,7 +19,7 @@ const STARTS: [&str; 8] = [
 fn value<'a>(machine: &'a Machine, name: &str) -> Option<&'a str> {
     let mut found = machine.environment.iter().filter(|(known, _)| known == name);
     let value = found.next().map(|(_, value)| value.as_str());
-    assert!(found.next().is_none(), "{name} stands there once");
+    assert!(found.next().is_none(), "{name} is set only once");
     value
 }
 

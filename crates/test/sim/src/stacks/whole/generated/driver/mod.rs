@@ -304,8 +304,8 @@ impl Driver {
             Work::Agent(run) => (self.end_agent(&run, killed.as_ref()), Vec::new()),
             Work::Reply(code, text) => (code, text.into_bytes()),
         };
-        let said = ChildOutput { stdout, ..ChildOutput::default() };
-        let event = killed.unwrap_or(ChildEvent::Exited { code, output: said });
+        let printed = ChildOutput { stdout, ..ChildOutput::default() };
+        let event = killed.unwrap_or(ChildEvent::Exited { code, output: printed });
         self.world.deliver(parent.node, parent.epoch, Input::Child { child, event });
     }
 
