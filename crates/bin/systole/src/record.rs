@@ -1,7 +1,7 @@
-//! The record of an installation. systole(8) describes the format.
+//! The record of what `systole install` has changed. systole(8) describes the format.
 //!
-//! The record is written before the changes that it lists, so either command can be repeated
-//! after an interruption.
+//! The record is written before the changes that it lists, so `systole install` and `systole
+//! uninstall` can be repeated after an interruption.
 
 use std::collections::BTreeSet;
 use std::path::{Component, Path};
@@ -21,9 +21,10 @@ pub(crate) struct Record {
     /// The path and checksum of each installed file. During an upgrade, a path is listed with both
     /// its old and its new checksum.
     pub(crate) files: BTreeSet<(String, String)>,
-    /// The foreign files that were moved aside.
+    /// The existing files, such as Pacemaker's, that were moved aside to make room for Systole's.
     pub(crate) replaced: BTreeSet<String>,
-    /// The names under which dpkg diverts them.
+    /// The replaced files that belong to a package, by their path in dpkg's database. Each has a
+    /// diversion, so that a package upgrade does not overwrite Systole's file.
     pub(crate) diverted: BTreeSet<String>,
 }
 

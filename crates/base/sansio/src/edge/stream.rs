@@ -12,9 +12,11 @@ use super::ipc::{Channel, Frame};
 pub enum Security {
     /// Plain TCP.
     Clear,
-    /// TLS that authenticates both ends, by certificates if configured or the cluster's key.
+    /// TLS that authenticates both ends with the cluster's pre-shared key. If certificates are
+    /// configured, the driver uses those instead (RTP-10).
     Psk,
-    /// TLS for remote CIB access. Without certificates or user keys, neither end is authenticated.
+    /// TLS for remote CIB access. It authenticates neither end, unless the driver has certificates
+    /// (RTP-10) or a pre-shared key for each user (RTP-11).
     Anonymous,
 }
 

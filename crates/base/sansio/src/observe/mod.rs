@@ -1,9 +1,9 @@
 //! Observations: the facts about a cluster that test checkers read.
 //!
 //! Checkers see a cluster only through these events. In the simulator they come directly from the
-//! cores. On real nodes they come from each node's probe, the agents' journals and the journal of
-//! the power switch. Each observation has a one-line text form (`Display` and `FromStr`), so a
-//! trace can be read, edited and checked again.
+//! cores. On real nodes they come from the lab's monitoring process on each node (`lab::probe`),
+//! the agents' journals and the journal of the power switch. Each observation has a one-line text
+//! form (`Display` and `FromStr`), so a trace can be read, edited and checked again.
 //!
 //! All nodes of a run share one clock: virtual time, or the `CLOCK_REALTIME` of the machine that
 //! hosts them. A checker may compare the times of two nodes, but the code under test never does.
@@ -39,7 +39,8 @@ pub enum Event {
     },
     /// The node reports whether the membership `ring` is quorate.
     Quorum { ring: RingId, quorate: bool },
-    /// An ordered message was delivered to the observer on this node.
+    /// An ordered message was delivered to this node's *observer*: the test client that joins a
+    /// process group and reports what it receives.
     Deliver {
         /// The membership in which it was delivered.
         ring: RingId,
@@ -62,11 +63,12 @@ pub enum Event {
     },
     /// A resource agent's start or promote action began or returned.
     Start {
-        /// The resource's ID, including the instance number of a clone.
+        /// The resource's ID, including the instance number of a clone. The promoted role counts as
+        /// a resource of its own, named `ID@promoted`.
         rsc: String,
         step: Step,
     },
-    /// A resource agent's stop action began or returned.
+    /// A resource agent's stop or demote action began or returned. `rsc` is as in `Start`.
     Stop { rsc: String, step: Step },
     /// A node's power was switched. The switch itself reports this, so it is the ground truth.
     Power {

@@ -91,7 +91,8 @@ struct CrmDiffArgs {
     second: Option<XmlSource>,
     as_cib: bool,
     no_version: bool,
-    /// Only Pacemaker 3.0.2 has these options, and it treats a missing input as a usage error.
+    /// Whether `--output-as` or `--output-to` was given. A missing input is then a usage error, as
+    /// in Pacemaker 3.0.2, from which these options come.
     has_output_options: bool,
 }
 
@@ -108,8 +109,9 @@ impl CrmDiffArgs {
     }
 }
 
-/// A string takes precedence over `--stdin`, and that over a file. The value is that of the last of
-/// these options, whatever its kind.
+/// The source of one input. A string takes precedence over `--stdin`, and `--stdin` over a file.
+/// The value comes from the last file or string option, so `-O XML -o FILE` parses the name `FILE`
+/// as XML.
 fn input_source(
     parsed: &ParsedArgs,
     file_options: &[&str],

@@ -27,7 +27,8 @@ pub enum CibSource {
 /// What the writer expects to find on disk before it replaces `cib.xml`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ExpectedFiles {
-    /// The fingerprints that `cib.xml` may have. If there is none, the file should not exist.
+    /// The fingerprints that `cib.xml` may have. There are several after a failed write whose
+    /// rename may have taken effect. If there is none, the file should not exist.
     pub(crate) xml: Vec<Fingerprint>,
     /// The fingerprints that `cib.xml.sig` may have. If there is none, the file should not exist.
     pub(crate) sig: Vec<Fingerprint>,

@@ -18,14 +18,15 @@ pub const SERVICE: &str = "lrmd";
 /// The protocol version that Systole speaks. Executors accept clients of version 1.0 or later.
 pub const PROTOCOL: &str = "1.2";
 
-/// Systole's attribute of a registration, by which the client asks whether the executor has claims.
+/// Systole's attribute of a client's [`registration`], which asks whether the executor has claims.
 /// A claim records that a resource may be active on the node.
 pub const WANTS_CLAIMS: &str = "lrmd_wants_claims";
 /// In the reply to such a registration: whether [`Request::Claims`] has something to return.
 pub const HAS_CLAIMS: &str = "lrmd_has_claims";
 /// In a remote node's shutdown request: the node has failed the check of its watchdog.
 pub const LACKS_WATCHDOG: &str = "lrmd_lacks_watchdog";
-/// Marks [`Request::Refresh`]. Upstream's executor treats that request as an unregistration.
+/// The attribute that turns `lrmd_rsc_unregister` into [`Request::Refresh`], which keeps the
+/// resource's claim. Upstream's executor ignores it, and simply unregisters the resource.
 pub const IS_REFRESH: &str = "lrmd_is_refresh";
 
 bitflags::bitflags! {
@@ -36,8 +37,9 @@ bitflags::bitflags! {
         const ORIGINATOR_ONLY = 1 << 1;
         /// A recurring action's result is reported only when it changes.
         const CHANGES_ONLY = 1 << 2;
-        /// In a registration: the resource's recurring actions are cancelled when their client
-        /// disconnects. Both bits must be set.
+        /// In [`Request::Register`]: the resource's recurring actions are cancelled when their
+        /// client disconnects. This value has two bits, one shared with `ORIGINATOR_ONLY`, and
+        /// applies only if both are set.
         const DROP_RECURRING = 0b11;
         const _ = !0;
     }

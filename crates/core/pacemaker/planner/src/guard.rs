@@ -106,8 +106,9 @@ impl Guard {
         }
     }
 
-    /// Removes or demotes the instances that an action with its expected result has ended or
-    /// demoted. Of the pseudo-actions, only a guest's fencing counts.
+    /// Updates the holders after an action has returned its expected result: removes the instances
+    /// that are now stopped, and marks those that are now unpromoted. Pseudo-actions are ignored,
+    /// except the fencing of a guest node.
     pub fn on_success(&mut self, action: &Action) {
         let Some(node) = action.header.node.as_ref().map(|node| &*node.name) else { return };
         let task = &action.header.operation;
@@ -159,7 +160,8 @@ fn is_exempt(class: Option<&str>, agent: Option<&str>) -> bool {
 /// Whether the guard counts a history as an instance that may be active.
 fn is_holder(history: History<'_>) -> bool {
     let Some(last) = history.last_action().filter(|_| may_be_active(history)) else { return false };
-    // An unmanaged resource that was stopped by hand has no other record of that.
+    // If an unmanaged resource is stopped by hand, its history has no stop. The only evidence is a
+    // later "not running" result.
     let has_ended = history.entries().any(|entry| {
         entry.rc() == Some(ocf::NOT_RUNNING)
             && last.call_id().is_some()
@@ -169,7 +171,8 @@ fn is_holder(history: History<'_>) -> bool {
     has_result && !has_ended && !is_exempt(history.0.attr("class"), history.0.attr("type"))
 }
 
-/// The scheduler ignores the state of a node that has been removed.
+/// Whether the node is still in the configuration. The scheduler ignores the state of a node that
+/// has been removed.
 fn is_configured(cib: NodeRef<'_>, node: NodeState<'_>) -> bool {
     if node.is_remote() {
         return connections(cib).any(|id| id == node.id());

@@ -14,7 +14,8 @@ use crate::runtime::Runtime;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Status {
     pub(crate) phase: Phase,
-    /// When a liveness check last had an acceptable result, in seconds since the epoch.
+    /// When a liveness check last found a subdaemon alive, stopped on purpose or still recoverable
+    /// by a respawn, in seconds since the epoch. sbd resets the node if this stops advancing.
     pub(crate) last_progress_s: i64,
 }
 
@@ -173,7 +174,8 @@ impl IpcServer {
         }
     }
 
-    /// Sends a reply as an event. The response to the request was its acknowledgement.
+    /// Sends a reply as an IPC event, because a request has only one IPC response and the `ack` has
+    /// used it.
     fn send_reply(&mut self, rt: &mut Runtime, conn: Conn, reply: Result<String, ReplyError>) {
         match reply.and_then(|xml| Ok(self.clients.event(Flags::NONE, xml.as_bytes())?)) {
             Ok(frame) => rt.push(Output::Frame { conn, frame }),

@@ -4,13 +4,13 @@
 //!
 //! ```text
 //!   Connecting ─▶ Discovering ─▶ (WaitingForSbd) ─▶ Starting ─▶ Running
-//!     │ no Corosync:  adopts running                    │          │ SIGTERM, a quit request,
-//!     ▼ exit 69       subdaemons                        ▼          ▼ or a subdaemon's exit 100
+//!     │ no Corosync                                     │          │ SIGTERM, a quit request,
+//!     ▼ exit 69                                         ▼          ▼ or a subdaemon's exit 100
 //!                                    Stopping ─▶ Stopped ─▶ (StoppingCorosync) ─▶ exit 0 or 100
 //! ```
 //!
 //! No subdaemon depends on this process. If it is killed, they keep running, and its next
-//! incarnation adopts them.
+//! incarnation adopts them in the `Discovering` phase.
 //!
 //! [`Supervisor`] in `daemon` routes the inputs, tracks the phase and coordinates these parts, each
 //! of which owns its state:

@@ -131,7 +131,8 @@ impl Pump {
     }
 
     async fn close(&mut self) -> Result<(), Error> {
-        // A peer that has not logged in has nothing queued, and must not keep a descriptor.
+        // Nothing is queued for a remote CIB client that has not logged in. Close at once, so that
+        // it cannot tie up a file descriptor.
         if !self.connection.is_trusted() {
             return Ok(());
         }

@@ -38,7 +38,8 @@ impl<'a> Printer<'a> {
         !self.quiet || self.output.is_xml()
     }
 
-    /// Logs the scheduler's reports to stderr, as far as `-V` requests, except the first `skip`.
+    /// Skips the scheduler's first `skip` reports, and logs the rest to stderr, filtered by the
+    /// verbosity (`-V`).
     pub(super) fn log_reports(&mut self, reports: &Reports, skip: usize) {
         self.logged_warnings = reports.warned_once();
         print_reports_from(reports, skip, self.verbosity);

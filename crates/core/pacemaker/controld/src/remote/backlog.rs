@@ -1,5 +1,5 @@
-//! Flow control for the IPC proxy's messages to one remote node. Little of it is on the stream at
-//! any time, so that actions and pokes do not wait behind many copies of the CIB.
+//! Flow control for the IPC proxy's messages to one remote node. It limits the unacknowledged bytes
+//! on the stream, so that actions and pokes do not wait behind many copies of the CIB.
 
 use std::collections::VecDeque;
 
@@ -7,9 +7,9 @@ use ha_xml::Document;
 
 /// No further message is sent while this many bytes are unacknowledged.
 const WINDOW: usize = 1 << 20;
-/// The bytes that may wait for the window.
+/// The backlog is full when more than this many bytes are waiting to be sent.
 const WAITING_MAX: usize = 128 << 20;
-/// What a message counts for, apart from its body.
+/// The bytes that are counted for each message in addition to its body.
 const OVERHEAD: usize = 512;
 
 /// An `ipc_fwd` request, and the text of the element that it carries.

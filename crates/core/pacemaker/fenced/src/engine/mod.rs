@@ -263,7 +263,8 @@ impl Engine {
         self.watchdog.set_ring(now, members, &self.nodes);
     }
 
-    /// Sets the Corosync members that are idle (VQ-17), which shows whether a target has rebooted.
+    /// Sets the Corosync members that are idle (VQ-17). A node that was not idle when it left the
+    /// membership, and is idle now, counts as rebooted.
     pub fn set_idle_members(&mut self, now: Now, idle: BTreeSet<u32>) {
         for name in self.watchdog.set_idle(idle, &self.nodes) {
             self.on_rebooted(now, &name);

@@ -15,8 +15,9 @@ use crate::report::{Reports, WarnOnce};
 const KEPT_IF_INVALID: [OptionSpec; 2] =
     [cluster::FENCE_REACTION, cluster::STONITH_WATCHDOG_TIMEOUT];
 
-/// Whether `crm_verify` of Pacemaker 2.1.5 skips an option, because its scheduler does not read
-/// it. An invalid value must not block configuration changes after an upgrade.
+/// Whether an invalid value of this option is reported without making `crm_verify` fail. Pacemaker
+/// 2.1.5 checks only the options that its scheduler reads, and a value that it accepted must not
+/// block configuration changes after an upgrade.
 fn is_tolerated(option: &OptionSpec) -> bool {
     option.owner() != Some(Daemon::Scheduler) || *option == cluster::NODE_PENDING_TIMEOUT
 }

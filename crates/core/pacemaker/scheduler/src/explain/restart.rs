@@ -24,8 +24,8 @@ impl Plan {
         found.or_else(|| self.restarted_host(rsc, on)).unwrap_or_default()
     }
 
-    /// The outcome and the cause for a resource that stays on its node, but whose start or
-    /// migration has not completed.
+    /// Explains a resource that stays on its node, but whose start or migration has not completed.
+    /// Returns a phrase about the resource, such as "is not ready yet", and the cause.
     pub(super) fn unfinished_change(&self, rsc: RscIdx, on: NodeIdx) -> Option<(String, Cause)> {
         let cited = |node: NodeIdx, text: &str| {
             let (name, cause) =
@@ -47,8 +47,8 @@ impl Plan {
         Some((format!("will be stopped on {}", self[source].name), cause))
     }
 
-    /// Whether a managed resource has a pending start. A changed agent also sets `START_PENDING`,
-    /// but is told apart by its required stop.
+    /// Whether a managed resource has a pending start. `START_PENDING` is also set if the
+    /// resource's agent has changed, but then the plan requires a stop as well.
     pub(super) fn is_starting(&self, rsc: RscIdx) -> bool {
         self[rsc].is(RscFlags::START_PENDING)
             && self[rsc].is(RscFlags::MANAGED)

@@ -12,8 +12,8 @@ use sansio::{Now, mutant};
 use super::Remoted;
 use crate::remoted::{PROXIED_SERVICES, message};
 
-/// The connection ID that stands for this daemon as the client of a proxy session. The driver never
-/// uses this number.
+/// The client connection ID of the session that this daemon itself opens to fetch schemas from the
+/// CIB manager. The driver never uses this number.
 pub(super) const FETCHER: Conn = Conn(0);
 
 /// The maximum number of sessions. Each costs the controller an IPC connection of its own.

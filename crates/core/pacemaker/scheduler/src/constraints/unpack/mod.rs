@@ -105,8 +105,10 @@ impl ConstraintUnpacker<'_> {
         self.cluster.reports.notice(LOG_FUNCTION, text);
     }
 
-    /// Looks up the resource in the attribute `name`, or its instance if the deprecated attribute
-    /// `instance` is set. `missing` is the severity with which an unknown resource is reported.
+    /// Looks up the resource on one side of a constraint. `name` and `instance` are attribute
+    /// names, such as `first` and the deprecated `first-instance`. The latter selects an instance
+    /// of a clone, and is ignored from schema 4.0 on. `missing` is the severity with which an
+    /// unknown resource is reported.
     fn resolve_side(
         &self,
         xml: NodeRef<'_>,
