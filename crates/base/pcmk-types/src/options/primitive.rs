@@ -69,7 +69,7 @@ pub const ALL: &[OptionSpec] = &[
     OptionSpec::new("remote-node", Text, None,
         "Name of the guest node that the resource provides",
         "The name must differ from all node names and resource IDs, and pacemaker-remoted must \
-         run in the guest. Systole schedules guest nodes, but cannot connect to them."),
+         run in the guest."),
     OptionSpec::new("remote-addr", Text, None,
         "Host name or IP address of the guest node",
         "The default is the value of remote-node."),
