@@ -134,7 +134,14 @@ impl Supervisor {
             ProcessEvent::Running { process, pid } if sbd == Some(process) => {
                 self.sbd.on_running(&mut self.rt, pid);
             }
-            ProcessEvent::Gone { process } if sbd == Some(process) => self.on_sbd_exit(now),
+            // The kernel version determines whether an adopted process has an exit status.
+            ProcessEvent::Gone { process }
+            | ProcessEvent::Exited { process, .. }
+            | ProcessEvent::Signalled { process, .. }
+                if sbd == Some(process) =>
+            {
+                self.on_sbd_exit(now);
+            }
             ProcessEvent::Running { process, pid } => self.on_running(now, process, pid),
             ProcessEvent::NotStarted { process, errno } => self.on_not_started(now, process, errno),
             ProcessEvent::Exited { process, code } => self.on_exited(now, process, code),

@@ -199,6 +199,19 @@ fn a_panic_is_delegated_to_a_running_sbd() {
 }
 
 #[test]
+fn a_panic_resets_the_node_directly_after_sbd_has_exited() {
+    for (reports_status, status) in [(false, Ok(0)), (true, Ok(0)), (true, Err(9))] {
+        let mut machine = Machine::new(config(), &["sbd"]);
+        machine.reports_adopted_status = reports_status;
+        machine.run();
+        machine.terminate("sbd", status);
+        machine.log.clear();
+        machine.input(Input::Process(ProcessEvent::Panic));
+        assert!(machine.log.contains(&format!("reset {REBOOT:?}")), "{:?}", machine.log);
+    }
+}
+
+#[test]
 fn ways_to_panic() {
     let action = PanicAction::parse(Some("sync-off"));
     let mut machine =

@@ -33,6 +33,8 @@ pub(super) struct Machine {
     pub(super) now_ms: u64,
     pub(super) processes: BTreeMap<u32, Process>,
     pub(super) corosync: bool,
+    /// Whether the exit status of an adopted process is reported, as it is from Linux 6.15 on.
+    pub(super) reports_adopted_status: bool,
     /// The error with which all daemons refuse connections.
     pub(super) refusal: Option<&'static str>,
     /// The value of Corosync's `logging.debug`.
@@ -78,6 +80,7 @@ impl Machine {
             now_ms: 0,
             processes: BTreeMap::new(),
             corosync: true,
+            reports_adopted_status: false,
             refusal: None,
             debug: None,
             log: Vec::new(),
@@ -159,8 +162,9 @@ impl Machine {
         let holders = self.handles.iter().filter(|(_, handles)| **handles == pid);
         for holder in holders.map(|(holder, _)| *holder).collect::<Vec<_>>() {
             self.handles.remove(&holder);
+            let has_status = self.reports_adopted_status || process.child_of == Some(holder);
             let event = match code {
-                _ if process.child_of != Some(holder) => ProcessEvent::Gone { process: holder },
+                _ if !has_status => ProcessEvent::Gone { process: holder },
                 Ok(code) => ProcessEvent::Exited { process: holder, code },
                 Err(signal) => {
                     ProcessEvent::Signalled { process: holder, signal, dumped: signal == 11 }
