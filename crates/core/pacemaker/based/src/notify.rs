@@ -27,8 +27,8 @@ pub(crate) struct DiffNotification<'a> {
     pub(crate) input: Option<NodeRef<'a>>,
     pub(crate) code: LegacyCode,
     pub(crate) patch: &'a Document,
-    /// The CIB before the change. It is set only if ACLs applied to a subscriber in that CIB.
-    pub(crate) filter_from: Option<&'a Document>,
+    /// The CIB before the change.
+    pub(crate) before: &'a Document,
 }
 
 impl DiffNotification<'_> {
@@ -54,11 +54,11 @@ impl DiffNotification<'_> {
         body.extend(input.filter(|text| text.len() < MAX_INPUT_BYTES));
         body.push_str(&wrapped("cib_update_result", self.patch.root()));
         let unfiltered = header.to_message_around(&body);
-        let Some(before) = self.filter_from else {
+        if !has_restricted_subscriber(clients, Notifications::DIFF, self.before, cib.document()) {
             return clients.notify_all(kind, &unfiltered, out);
-        };
+        }
         clients.notify_by_user(kind, out, |user| {
-            match patch_for_user(user, &cib.groups_of(user), before, cib.document()) {
+            match patch_for_user(user, &cib.groups_of(user), self.before, cib.document()) {
                 ReadablePatch::Whole => Some(unfiltered.clone()),
                 // The request's input and the attributes of the `cib` element may be hidden too.
                 ReadablePatch::Part(patch) => Some(header.to_message_around(&format!(
@@ -116,9 +116,16 @@ impl DiffNotification<'_> {
     }
 }
 
-/// Whether ACLs apply to the user of any client that subscribes to diffs.
-pub(crate) fn has_restricted_subscriber(clients: &Clients, cib: &Document) -> bool {
-    clients.subscribers(Notifications::DIFF).any(|(_, user)| acl::is_required(cib, user))
+/// Whether ACLs apply to the user of any subscriber, either before or after a change.
+fn has_restricted_subscriber(
+    clients: &Clients,
+    kind: Notifications,
+    before: &Document,
+    after: &Document,
+) -> bool {
+    clients
+        .subscribers(kind)
+        .any(|(_, user)| acl::is_required(before, user) || acl::is_required(after, user))
 }
 
 /// [BASED-17] The part of a change that a user may see. Each document is filtered by its own ACLs,

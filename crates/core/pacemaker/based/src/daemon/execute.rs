@@ -77,7 +77,6 @@ impl Based {
         input: Option<NodeRef<'_>>,
     ) -> Reply {
         let before = self.cib.document().snapshot();
-        let needs_filtering = notify::has_restricted_subscriber(&self.clients, &before);
         self.sync.on_change_attempt();
         let mut outcome = self.cib.modify(now, request, operation, input, &mut self.out);
         outcome.code = self.repair_divergence(now, request, operation, outcome.code);
@@ -99,8 +98,8 @@ impl Based {
             }
         }
         if let Some(patch) = &outcome.patch {
-            let (code, filter_from) = (outcome.code, needs_filtering.then_some(&before));
-            let diff = DiffNotification { request, operation, input, code, patch, filter_from };
+            let code = outcome.code;
+            let diff = DiffNotification { request, operation, input, code, patch, before: &before };
             self.notify_subscribers(&diff, &outcome);
         }
         if !outcome.is_ok() {

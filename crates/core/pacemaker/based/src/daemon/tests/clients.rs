@@ -319,6 +319,34 @@ fn notifications_are_filtered_by_acls() {
     notifications_are_filtered();
 }
 
+/// Subscribes alice, a user without permissions and the cluster user, and then replaces the CIB.
+/// Returns the notification that each of them receives.
+fn notifications_of_replacement(kind: &str, old: &str, new: &str) -> [Option<String>; 3] {
+    let mut kit = Kit::on(&ha_xml::Document::parse(old.as_bytes()).expect("XML"), |_| {});
+    let subscribers = [MEMBER, 4000, CLUSTER].map(|uid| kit.connect("cib_ro", uid));
+    let text = format!("<c cib_op='cib_notify' cib_notify_type='{kind}' cib_notify_activate='1'/>");
+    for conn in subscribers {
+        kit.call(conn, &text);
+    }
+    let root = kit.connect("cib_rw", ROOT);
+    assert_eq!(code(&kit.call(root, &request("cib_replace", SYNC, "", new))), Some(0));
+    subscribers.map(|conn| match &kit.got(conn)[..] {
+        [ClientMessage::Event(text)] => Some(text.clone()),
+        [] => None,
+        other => panic!("{other:?}"),
+    })
+}
+
+#[test]
+fn the_change_that_enables_acls_is_filtered() {
+    let open = RESTRICTED.replace("true", "false").replace("swordfish", "none");
+    let [alice, bob, daemon] = notifications_of_replacement("cib_diff_notify", &open, RESTRICTED);
+    let alice = alice.expect("alice is notified");
+    assert!(alice.contains("enable-acl") && !alice.contains("swordfish"), "{alice}");
+    assert_eq!(bob, None);
+    assert!(daemon.is_some_and(|text| text.contains("swordfish")));
+}
+
 #[test]
 fn an_invalid_cib_is_filtered_by_acls() {
     let cib = RESTRICTED.replace("<nodes/>", "<nodes/><nonsense/>");
