@@ -150,21 +150,40 @@ fn patch_for_user(
 #[must_use]
 pub(crate) fn send_refresh(
     sections: ChangedSections,
-    cib: &Document,
+    before: &Document,
+    cib: &LocalCib,
     clients: &mut Clients,
     out: &mut Outbox,
 ) -> Vec<Conn> {
-    if !clients.has_subscriber(Notifications::REFRESH) {
+    let (kind, after) = (Notifications::REFRESH, cib.document());
+    if !clients.has_subscriber(kind) {
         return Vec::new();
     }
+    let unfiltered = refresh_message(sections, &generation(after));
+    if !has_restricted_subscriber(clients, kind, before, after) {
+        return clients.notify_all(kind, &unfiltered, out);
+    }
+    clients.notify_by_user(kind, out, |user| {
+        match patch_for_user(user, &cib.groups_of(user), before, after) {
+            ReadablePatch::Whole => Some(unfiltered.clone()),
+            // Name all sections, so that the user cannot tell which hidden one has changed.
+            ReadablePatch::Part(_) => {
+                Some(refresh_message(ChangedSections::all(), "<generation_tuple/>"))
+            }
+            ReadablePatch::Nothing => None,
+        }
+    })
+}
+
+fn refresh_message(sections: ChangedSections, generation: &str) -> String {
     let header = Element::new("notify-replace")
         .with("t", "cib_notify")
         .with("subt", REFRESH_NOTIFY)
         .with("cib_op", "cib_replace")
         .with_number("cib_rc", 0)
         .with_number("cib_change_section", sections.bits());
-    let body = format!("<cib-replace-generation>{}</cib-replace-generation>", generation(cib));
-    clients.notify_all(Notifications::REFRESH, &header.to_message_around(&body), out)
+    let body = format!("<cib-replace-generation>{generation}</cib-replace-generation>");
+    header.to_message_around(&body)
 }
 
 /// A `<generation_tuple>` with the attributes of the `cib` element.

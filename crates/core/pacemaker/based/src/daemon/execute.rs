@@ -147,7 +147,7 @@ impl Based {
             evicted.extend(diff.send(cib, clients, out));
         }
         if outcome.is_ok() && !outcome.refresh.is_empty() {
-            evicted.extend(notify::send_refresh(outcome.refresh, cib.document(), clients, out));
+            evicted.extend(notify::send_refresh(outcome.refresh, diff.before, cib, clients, out));
         }
         for conn in evicted {
             persistence.remove_client(conn);

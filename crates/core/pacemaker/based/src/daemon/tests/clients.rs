@@ -348,6 +348,21 @@ fn the_change_that_enables_acls_is_filtered() {
 }
 
 #[test]
+fn refresh_notifications_are_filtered_by_acls() {
+    let refresh = |new: &str| notifications_of_replacement("cib_refresh_notify", RESTRICTED, new);
+    let hidden_change = RESTRICTED.replace("<nodes/>", "<nodes><node id='1' uname='a'/></nodes>");
+    let [alice, bob, daemon] = refresh(&hidden_change);
+    assert_eq!((alice, bob), (None, None));
+    let daemon = daemon.expect("the cluster user is notified");
+    assert!(daemon.contains("cib_change_section=\"1\"") && daemon.contains("epoch="), "{daemon}");
+
+    let [alice, bob, _] = refresh(&hidden_change.replace("true", "yes"));
+    let alice = alice.expect("alice is notified");
+    assert!(alice.contains("cib_change_section=\"7\"") && !alice.contains("epoch="), "{alice}");
+    assert_eq!(bob, None);
+}
+
+#[test]
 fn an_invalid_cib_is_filtered_by_acls() {
     let cib = RESTRICTED.replace("<nodes/>", "<nodes/><nonsense/>");
     let cib = ha_xml::Document::parse(cib.as_bytes()).expect("XML");
