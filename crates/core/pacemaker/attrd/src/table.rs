@@ -319,11 +319,15 @@ fn describe_change(
         0 => "no".to_owned(),
         ms => pcmk_types::interval::readable_interval(ms),
     };
-    let [old, new] = [previous, update.value.as_deref()]
-        .map(|value| value.map_or("(unset)", |value| secret::redact(Some(name), value)));
+    let [old, new] = [previous, update.value.as_deref()].map(|value| value_for_log(name, value));
     format!(
         "Setting {name}[{host}] in {set_type}: {old} -> {new} | from {from} with {delay} write delay"
     )
+}
+
+/// [ATTR-23] A value of the attribute `name` as a log line shows it. A secret is masked.
+pub(crate) fn value_for_log<'a>(name: &str, value: Option<&'a str>) -> &'a str {
+    value.map_or("(unset)", |value| secret::redact(Some(name), value))
 }
 
 /// [ATTR-2] Values are compared without regard to case.

@@ -19,7 +19,7 @@ use crate::cib_link::{CibLink, EACCES};
 use crate::dampening::DampeningTimers;
 use crate::outputs::Outputs;
 use crate::peers::ClusterLink;
-use crate::table::AttributeTable;
+use crate::table::{AttributeTable, value_for_log};
 
 /// No attribute is added to a round that has this many values. An attribute is never split.
 const MAX_VALUES_PER_ROUND: usize = 1000;
@@ -236,7 +236,7 @@ impl CibWriter<'_> {
                 "Cannot update {name}[{}]='{}' now because node's UUID is unknown (will retry if \
                  learned)",
                 value.host,
-                value.current.as_deref().unwrap_or("(unset)")
+                value_for_log(name, value.current.as_deref())
             );
             self.out.log(Level::Notice, text);
         }

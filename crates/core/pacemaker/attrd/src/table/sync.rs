@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use sansio::edge::Level;
 
-use super::{Attribute, AttributeTable, Value, values_equal};
+use super::{Attribute, AttributeTable, Value, value_for_log, values_equal};
 use crate::message::{Message, Task};
 use crate::outputs::Outputs;
 use crate::update::Update;
@@ -35,7 +35,7 @@ impl AttributeTable {
         if values_equal(local, synced) {
             return false;
         }
-        let [local, synced] = [local, synced].map(|value| value.unwrap_or("(unset)"));
+        let [local, synced] = [local, synced].map(|value| value_for_log(name, value));
         let text = format!(
             "{name}[{host}]: local value '{local}' takes priority over '{synced}' from {from}"
         );

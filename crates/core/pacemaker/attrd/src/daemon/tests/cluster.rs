@@ -337,7 +337,7 @@ impl World {
         }
     }
 
-    fn post(
+    pub(super) fn post(
         &mut self,
         from: u32,
         to: &Destination,

@@ -1,4 +1,6 @@
-//! The log lines that upstream's cts-attrd matches, and the variables of alerts.
+//! The log lines that upstream's cts-attrd matches, masked secrets, and the variables of alerts.
+
+use messaging::cluster::{DaemonType, Destination};
 
 use super::cluster::World;
 
@@ -51,4 +53,33 @@ fn an_alert_has_the_id_of_a_node_that_the_update_names() {
     assert!(sent.contains(r#"CRM_alert_nodeid="1""#), "{sent}");
     let logs = &world.members[&1].logs;
     assert!(logs.iter().any(|line| line == "Sending attribute alert via a to (null)"), "{logs:?}");
+}
+
+#[test]
+fn a_secret_for_an_unknown_node_is_masked() {
+    let mut world = World::new(1);
+    world.request(
+        1,
+        r#"<x task="update" attr_name="password" attr_value="hunter2" attr_host="n9"/>"#,
+    );
+    world.settle();
+    assert_logged_without_secret(&world, "Cannot update password[n9]");
+}
+
+#[test]
+fn conflicting_secrets_are_masked() {
+    let mut world = World::new(2);
+    world.request(1, r#"<x task="update" attr_name="password" attr_value="hunter2"/>"#);
+    world.settle();
+    let sync = r#"<x task="sync-response">
+        <x task="update" attr_name="password" attr_value="hunter3" attr_host="n1"/></x>"#;
+    world.post(2, &Destination::All, DaemonType::ATTRD, sync);
+    world.deliver_all();
+    assert_logged_without_secret(&world, "password[n1]: local value");
+}
+
+fn assert_logged_without_secret(world: &World, prefix: &str) {
+    let logs = &world.members[&1].logs;
+    assert!(logs.iter().any(|line| line.starts_with(prefix)), "{logs:?}");
+    assert_eq!(logs.iter().find(|line| line.contains("hunter")), None);
 }
