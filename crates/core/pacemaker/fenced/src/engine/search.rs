@@ -12,7 +12,7 @@ use sansio::Now;
 use sansio::edge::Level;
 
 use super::command::{Command, CommandPurpose};
-use super::device::{HostCheck, runs_on_target_only};
+use super::device::{HostCheck, is_watchdog_agent, runs_on_target_only};
 use super::ids::{CommandId, SearchId};
 use super::requester::Requester;
 use super::{Engine, epoch_s, pluralize};
@@ -143,6 +143,13 @@ impl Engine {
             (false, "This node is not allowed to execute action".to_owned())
         } else {
             match device.host_check(&capabilities) {
+                // The watchdog device has no agent to ask. Its commands would succeed for any
+                // target, and before the search has begun to wait for them.
+                HostCheck::Status | HostCheck::DynamicList
+                    if is_watchdog_agent(&device.def.agent) =>
+                {
+                    (self.is_local(target), "A watchdog fences only its own node".into())
+                }
                 HostCheck::Status | HostCheck::DynamicList if self.is_overloaded() => {
                     (false, "Too many commands are pending".into())
                 }

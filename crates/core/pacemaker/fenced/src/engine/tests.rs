@@ -438,3 +438,20 @@ fn the_history_is_limited() {
     };
     assert!((500..=501).contains(&(0..600).map(&mut fence).max().expect("operations")));
 }
+
+#[test]
+fn the_watchdog_device_passes_a_host_check_only_for_the_local_node() {
+    for check in ["status", "dynamic-list"] {
+        let mut bench = Bench::new();
+        bench.engine.watchdog.configure(10_000);
+        bench.register(WATCHDOG, "fence_watchdog", &format!("pcmk_host_check='{check}'"));
+        for target in ["n1", "n3"] {
+            let query = format!("<query st_target='{target}' st_device_action='off'/>");
+            assert!(bench.request("st_query", "", &query).is_ok());
+        }
+        bench.assert_logged(&[
+            "watchdog is eligible to fence (off) n1",
+            "watchdog is not eligible to fence (off) n3",
+        ]);
+    }
+}
