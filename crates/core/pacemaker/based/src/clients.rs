@@ -96,7 +96,7 @@ impl Clients {
     ) {
         self.registry.accepted(conn, service, peer, &*self.users);
         self.sessions.insert(conn, Session::default());
-        if self.is_congested {
+        if self.is_congested && service != READ_ONLY_SERVICE {
             out.push(Output::FlowControl { conn, level: FLOW_CONTROL_BLOCK });
         }
     }

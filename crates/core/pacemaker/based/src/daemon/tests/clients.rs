@@ -1,7 +1,8 @@
 //! The requests of local clients, and their replies and notifications.
 
+use messaging::cpg::Event;
 use messaging::ipc::Flags;
-use sansio::edge::Input;
+use sansio::edge::{Input, Output};
 
 use super::kit::{CLUSTER, ClientMessage, Kit, MEMBER, PROPERTY, ROOT, SYNC, code, request};
 
@@ -237,6 +238,22 @@ fn slow_clients_are_evicted() {
 #[test]
 fn a_client_that_does_not_read_is_evicted() {
     slow_clients_are_evicted();
+}
+
+#[test]
+fn a_client_that_connects_during_congestion_does_not_stay_blocked() {
+    for (service, expected) in [("cib_rw", &[2, 0][..]), ("cib_ro", &[])] {
+        let mut kit = Kit::new();
+        kit.based.on_cluster_event(kit.now, Event::Congested(true));
+        kit.connect(service, ROOT);
+        kit.based.on_cluster_event(kit.now, Event::Congested(false));
+        kit.last.extend(std::iter::from_fn(|| kit.based.out.pop()));
+        let levels = kit.last.iter().filter_map(|output| match output {
+            Output::FlowControl { level, .. } => Some(*level),
+            _ => None,
+        });
+        assert_eq!(levels.collect::<Vec<_>>(), expected, "{service}");
+    }
 }
 
 #[test]
