@@ -1,6 +1,8 @@
 //! One engine as a cluster of one node, with scripted agents. The log messages that these tests
 //! expect are the ones that Pacemaker's `cts-fencing` matches.
 
+mod pending;
+
 use std::time::Duration;
 
 use pcmk_proto::fencer::{ActionResult, SERVICE, options};

@@ -175,6 +175,10 @@ impl Engine {
         operation.total_timeout_s = 0;
         operation.progress =
             Progress { expected_replies: self.nodes.peers().clone(), ..Progress::default() };
+        // The end of the original would otherwise cancel this operation's own total timeout.
+        for original in self.operations.values_mut() {
+            original.duplicates.retain(|duplicate| duplicate != id);
+        }
         self.send_query(now, id);
     }
 

@@ -1,0 +1,70 @@
+//! Events that arrive while a fencing request is pending.
+
+use super::*;
+
+/// The attributes of an operation of n2.
+const PEER_OPERATION: &str = "st_remote_op='other' st_device_action='off' st_origin='n2'";
+
+impl Bench {
+    /// Requests that a node be switched off, and returns the ID of the new operation.
+    fn begin_fencing(&mut self, target: &str) -> Arc<str> {
+        let text = format!(
+            "<stonith_command st_op='st_fence' st_callid='1'><st_calldata>\
+             <fence st_target='{target}' st_device_action='off'/></st_calldata></stonith_command>"
+        );
+        let client = Client { id: "id".into(), name: "admin".into(), privileged: true };
+        let request = Message::parse(text.as_bytes()).expect("XML");
+        self.engine.handle_client_message(self.now, &client, &request);
+        self.engine.operation_ids(|it| it.requester.client_id == "id").pop().expect("an operation")
+    }
+
+    /// Runs until the engine starts an agent, and returns that output without performing it.
+    fn run_until_spawn(&mut self) -> EngineOutput {
+        loop {
+            match self.engine.poll_output() {
+                Some(spawn @ EngineOutput::Spawn(_)) => return spawn,
+                Some(output) => self.perform(output),
+                None => {
+                    self.now.mono = self.engine.poll_timeout().expect("an agent or a timer");
+                    self.engine.handle_timeout(self.now);
+                }
+            }
+        }
+    }
+
+    fn set_peers(&mut self, names: &[&str]) {
+        self.engine.set_peers(self.now, names.iter().map(ToString::to_string).collect());
+    }
+
+    fn receive(&mut self, from: &str, text: &str) {
+        let message = Message::parse(text.as_bytes()).expect("XML");
+        self.engine.handle_peer_message(self.now, from, message);
+    }
+
+    fn receive_query(&mut self, from: &str, attributes: &str) {
+        self.receive(from, &format!("<stonith_command st_op='st_query' {attributes}/>"));
+    }
+}
+
+/// [FENCE-21]
+#[test]
+fn an_operation_that_took_over_keeps_its_timeout_when_the_original_ends() {
+    let failure = format!(
+        "<st-reply subt='broadcast' st_op='st_notify' {PEER_OPERATION} rc-code='1' op-status='0'/>"
+    );
+    let keeps_timeout = |end_original: &dyn Fn(&mut Bench)| {
+        let mut bench = Bench::new();
+        bench.register("f", "fence_x", "");
+        bench.set_peers(&["n1", "n2"]);
+        bench.receive_query("n2", &format!("{PEER_OPERATION} st_target='n3'"));
+        let id = bench.begin_fencing("n3");
+        bench.run_until_spawn();
+        bench.assert_logged(&["Taking over the fencing of n3"]);
+        end_original(&mut bench);
+        assert!(bench.engine.operations["other"].state.is_complete());
+        bench.engine.timers.is_armed(&Timer::Total(id))
+    };
+    let after_result = keeps_timeout(&|bench| bench.receive("n2", &failure));
+    let after_loss = keeps_timeout(&|bench| bench.set_peers(&["n1"]));
+    assert_eq!((after_result, after_loss), (true, true));
+}
