@@ -126,6 +126,7 @@ impl Based {
     ) -> LegacyCode {
         let Self { sync, cib, peers, out, .. } = self;
         match (operation, code) {
+            (Operation::Replace, _) if request.has(CallOptions::DRY_RUN) => {}
             (Operation::Replace, rc::OK) if request.data().is_some_and(|data| data.is("cib")) => {
                 sync.on_cib_replaced();
             }

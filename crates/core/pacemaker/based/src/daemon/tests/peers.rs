@@ -130,6 +130,20 @@ fn patches_wait_for_the_whole_cib() {
     assert_eq!(kit.version(), "0.2.1", "the whole CIB may have been lost");
 }
 
+#[test]
+fn a_dry_run_does_not_complete_a_pending_resync() {
+    let mut kit = Kit::new();
+    let conn = kit.connect("cib_rw", ROOT);
+    let crate::Based { sync, peers, out, .. } = &mut kit.based;
+    sync.become_secondary(out);
+    sync.request_resync(kit.now, peers, out);
+    for (options, is_pending) in [(cib::CallOptions::DRY_RUN.bits(), true), (0, false)] {
+        let replace = request("cib_replace", options, "", &kit.cib());
+        assert_eq!(code(&kit.call(conn, &replace)), Some(0));
+        assert_eq!(kit.based.sync.is_resync_pending(), is_pending);
+    }
+}
+
 /// A peer's reply to a ping.
 fn ping_reply(kit: &Kit, number: u64, digest: &str) -> String {
     let root = kit.based.cib().document().root();
