@@ -101,9 +101,8 @@ impl Engine {
         if is_required(device) == Some(true) && !mutant::active("FENCE-2/weaken") {
             return None;
         }
-        let is_registered = |id: &String| self.devices.contains_key(id);
-        let next = command.other_devices.pop_front()?;
-        is_registered(&next).then_some(next)
+        let at = command.other_devices.iter().position(|id| self.devices.contains_key(id))?;
+        command.other_devices.drain(..=at).next_back()
     }
 
     /// Completes the identical commands of other clients that a successful run covers (FENCE-29).

@@ -68,3 +68,21 @@ fn an_operation_that_took_over_keeps_its_timeout_when_the_original_ends() {
     let after_loss = keeps_timeout(&|bench| bench.set_peers(&["n1"]));
     assert_eq!((after_result, after_loss), (true, true));
 }
+
+/// [FENCE-20]
+#[test]
+fn a_delegate_skips_a_fallback_device_that_was_removed() {
+    let mut bench = Bench::new();
+    bench.register("a", "fence_a", "mode='fail' pcmk_off_retries='1'");
+    bench.register("b", "fence_b", "");
+    bench.register("c", "fence_c", "");
+    bench.begin_fencing("n3");
+    let first_agent = bench.run_until_spawn();
+    assert!(bench.request("st_device_remove", "", "<st_device_id id='b'/>").is_ok());
+    bench.perform(first_agent);
+    while let Some(output) = bench.engine.poll_output() {
+        bench.perform(output);
+    }
+    assert!(bench.last_run().contains("fence_c action=off"), "{:?}", bench.runs);
+    assert!(bench.reply.expect("a result").is_ok());
+}
