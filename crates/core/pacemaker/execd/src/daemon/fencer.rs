@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use agents::standard::Outcome;
 use ha_xml::Document;
-use messaging::ipc::{Codec, Flags};
+use messaging::ipc::{Codec, Flags, IpcError};
 use pcmk_proto::fencer::{
     Command, EventKind, Incoming, Request, SERVICE, Sender, options, registration,
 };
@@ -118,9 +118,9 @@ impl Executor {
             return self.ensure_fencer_connection();
         }
         match action {
-            Task::Start => self.register_device(id),
-            Task::Stop => self.remove_device(id),
-            Task::Monitor => self.monitor_device(id),
+            Task::Start => self.register_device(now, id),
+            Task::Stop => self.remove_device(now, id),
+            Task::Monitor => self.monitor_device(now, id),
             _ => {
                 let reason = "Invalid fence device action (bug?)";
                 let failed = Outcome::failed(ocf::UNKNOWN_ERROR, ExecStatus::Error, reason);
@@ -149,29 +149,30 @@ impl Executor {
 
     pub(super) fn on_fencer_connected(&mut self) {
         self.fencer.state = State::Registering;
-        self.send_to_fencer(&registration("pacemaker-execd"), Some(Purpose::RegisterClient));
+        self.send_to_fencer(&registration("pacemaker-execd"), Some(Purpose::RegisterClient))
+            .expect("the registration is a short, constant text");
     }
 
     /// Sends a request. With a `purpose`, it asks for an IPC response.
-    fn send_to_fencer(&mut self, text: &str, purpose: Option<Purpose>) {
+    fn send_to_fencer(&mut self, text: &str, purpose: Option<Purpose>) -> Result<(), IpcError> {
         self.fencer.last_message_id = self.fencer.last_message_id.checked_add(1).unwrap_or(1);
         let message_id = self.fencer.last_message_id;
         let flags = if purpose.is_some() { Flags::CLIENT_RESPONSE } else { Flags::NONE };
-        match self.fencer.codec.request(message_id, flags, text.as_bytes()) {
-            Ok(frame) => {
-                if let Some(purpose) = purpose {
-                    self.fencer.pending_requests.insert(message_id, purpose);
-                }
-                self.out.push(Output::Frame { conn: self.fencer.conn, frame });
-            }
-            Err(why) => {
-                // No reply will come to a request that was not sent.
-                let conn = self.fencer.conn;
-                let why = why.to_string();
-                self.log(Level::Error, format!("Could not send request to the fencer: {why}"));
-                self.out.push(Output::Close { conn, why });
-            }
+        let frame = self.fencer.codec.request(message_id, flags, text.as_bytes())?;
+        if let Some(purpose) = purpose {
+            self.fencer.pending_requests.insert(message_id, purpose);
         }
+        self.out.push(Output::Frame { conn: self.fencer.conn, frame });
+        Ok(())
+    }
+
+    /// [EXE-12] Fails an action whose request cannot be encoded. Nothing was sent, so the
+    /// connection stays usable for the other devices.
+    fn fail_unsent_action(&mut self, now: Now, id: OpId, error: &IpcError) {
+        let reason = format!("Could not send request to the fencer: {error}");
+        let failed = Outcome::failed(ocf::UNKNOWN_ERROR, ExecStatus::Error, &reason);
+        self.log(Level::Error, reason);
+        self.complete_device_action(now, id, failed);
     }
 
     /// The call ID and the XML of the next request.
@@ -182,7 +183,7 @@ impl Executor {
         (call, request.to_xml(Sender::Executor, call))
     }
 
-    fn register_device(&mut self, id: OpId) {
+    fn register_device(&mut self, now: Now, id: OpId) {
         let Some(op) = self.ops.get(&id).cloned() else { return };
         let rsc = self.resources.get(&op.rsc);
         let agent = rsc.and_then(|rsc| rsc.agent.clone()).unwrap_or_default();
@@ -194,22 +195,28 @@ impl Executor {
             parameters: &op.parameters,
         };
         let (_, text) = self.call(command, options::SYNC, 0);
-        self.send_to_fencer(&text, Some(Purpose::RegisterDevice(id)));
+        if let Err(error) = self.send_to_fencer(&text, Some(Purpose::RegisterDevice(id))) {
+            self.fail_unsent_action(now, id, &error);
+        }
     }
 
-    fn remove_device(&mut self, id: OpId) {
+    fn remove_device(&mut self, now: Now, id: OpId) {
         let Some(name) = self.ops.get(&id).map(|op| op.rsc.clone()) else { return };
         let (_, text) = self.call(Command::RemoveDevice(&name), options::SYNC, 0);
-        self.send_to_fencer(&text, Some(Purpose::RemoveDevice(id)));
+        if let Err(error) = self.send_to_fencer(&text, Some(Purpose::RemoveDevice(id))) {
+            self.fail_unsent_action(now, id, &error);
+        }
     }
 
-    fn monitor_device(&mut self, id: OpId) {
+    fn monitor_device(&mut self, now: Now, id: OpId) {
         let Some(op) = self.ops.get(&id) else { return };
         let (name, timeout_s) = (op.rsc.clone(), op.timeout_ms / 1000);
         let command = Command::Execute { device: &name, action: "monitor" };
         let (call, text) = self.call(command, 0, timeout_s);
+        if let Err(error) = self.send_to_fencer(&text, None) {
+            return self.fail_unsent_action(now, id, &error);
+        }
         self.fencer.pending_calls.insert(call, id);
-        self.send_to_fencer(&text, None);
     }
 
     /// Handles a response or an event from the fencer.
@@ -256,7 +263,7 @@ impl Executor {
                 self.on_fencer_closed(now, &why);
             }
             Purpose::RegisterDevice(id) => match message.outcome() {
-                outcome if outcome.is_ok() => self.monitor_device(id),
+                outcome if outcome.is_ok() => self.monitor_device(now, id),
                 outcome => self.complete_device_action(now, id, outcome),
             },
             Purpose::RemoveDevice(id) => {

@@ -118,6 +118,10 @@ impl Codec {
     /// # Errors
     /// [`IpcError::AboveLimit`].
     pub fn request(&self, id: i32, flags: Flags, text: &[u8]) -> Result<Frame, IpcError> {
+        // The server would refuse to decompress such a request, however small it becomes.
+        if text.len() >= TEXT_MAX {
+            return Err(IpcError::AboveLimit);
+        }
         let Ok(body) = self.body(flags, text) else {
             return uncompressed(Channel::Request, id, flags, text);
         };

@@ -1,5 +1,7 @@
 //! Fence devices: the requests to the fencer, and the results of its replies.
 
+use messaging::cluster::TEXT_MAX;
+
 use super::*;
 
 impl Bench {
@@ -173,4 +175,19 @@ fn connecting_to_the_fencer_is_attempted_ten_times() {
     }
     assert_eq!(bench.results(), [format!("start {call} 1/4 0")]);
     assert_eq!(bench.take_connect(), None);
+}
+
+#[test]
+fn a_request_above_the_ipc_limit_fails_only_its_action() {
+    let mut bench = Bench::new();
+    let conn = bench.start_device();
+    // The agent name exceeds the limit only when the executor escapes it.
+    let quotes = "\"".repeat(TEXT_MAX.div_ceil("&quot;".len()));
+    assert_eq!(bench.register("large", "stonith", &quotes), 0);
+    bench.exec("large", "start", 0);
+    let results = bench.results();
+    assert!(matches!(&results[..], [result] if result.ends_with("1/4 0")), "{results:?}");
+    assert!(!bench.outputs.iter().any(|output| matches!(output, Output::Close { .. })));
+    bench.exec("f", "monitor", 10_000);
+    assert!(matches!(&bench.fencer_requests()[..], [(to, ..)] if *to == conn));
 }
