@@ -277,6 +277,10 @@ impl Operation {
         self.relayed_to = Some(peer.to_owned());
     }
 
+    pub(super) fn is_relayed_to(&self, peer: &str) -> bool {
+        self.relayed_to.as_deref().is_some_and(|receiver| receiver.eq_ignore_ascii_case(peer))
+    }
+
     /// Inherits the relay peer and the merged operations from `relayed`, which is this node's own
     /// record of the request for which a peer began this operation.
     pub(super) fn replace_relayed(&mut self, relayed: Self) {

@@ -16,9 +16,8 @@ impl Engine {
     pub(in crate::engine) fn on_peer_lost(&mut self, now: Now, name: &str) {
         let is_lost = |peer: &str| peer.eq_ignore_ascii_case(name);
 
-        let was_relayed = |operation: &Operation| {
-            !operation.state.is_complete() && operation.relayed_to.as_deref().is_some_and(is_lost)
-        };
+        let was_relayed =
+            |operation: &Operation| !operation.state.is_complete() && operation.is_relayed_to(name);
         for id in self.operation_ids(was_relayed) {
             let reason = format!("{name} left the cluster while handling the forwarded request");
             self.fail(now, &id, ActionResult::failed(ExecStatus::Error, reason));

@@ -232,7 +232,7 @@ impl Engine {
         let (relay, target) = (message.attr("st_remote_op_relay"), message.attr("st_target"));
         let relay = relay.filter(|_| target.is_some_and(|target| self.is_local(target)));
         let may_record = self.may_record_operation_of(requester.peer.as_deref());
-        let relay = relay.filter(|relay| self.may_replace_relayed(relay, may_record));
+        let relay = relay.filter(|relay| self.may_replace_relayed(relay, requester, may_record));
         let relayed = relay.and_then(|relay| self.operations.remove(relay));
         if let Some(node) = message.find_with_attr("st_target").filter(|_| may_record) {
             let id = self.record_operation(now, requester.clone(), node, true);
@@ -248,10 +248,16 @@ impl Engine {
     ///
     /// The client gets its result only through one of the two records. The local record must
     /// therefore stay if it has already failed and its result is still to be delivered, or if the
-    /// history's limit prevents recording the peer's operation.
-    fn may_replace_relayed(&self, id: &str, may_record: bool) -> bool {
-        let is_pending =
-            self.operations.get(id).is_some_and(|operation| !operation.state.is_complete());
+    /// history's limit prevents recording the peer's operation. It also stays if the query has no
+    /// operation ID, or if the request was not relayed to the query's sender.
+    fn may_replace_relayed(&self, id: &str, query: &Requester, may_record: bool) -> bool {
+        let Some((record, peer)) = self.operations.get(id).zip(query.peer.as_deref()) else {
+            return false;
+        };
+        if !record.is_relayed_to(peer) || query.operation_id.is_none() {
+            return false;
+        }
+        let is_pending = !record.state.is_complete();
         (is_pending && (may_record || mutant::active("FENCE-30/weaken")))
             || mutant::active("FENCE-30/remove")
     }

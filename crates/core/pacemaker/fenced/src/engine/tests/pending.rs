@@ -86,3 +86,22 @@ fn a_delegate_skips_a_fallback_device_that_was_removed() {
     assert!(bench.last_run().contains("fence_c action=off"), "{:?}", bench.runs);
     assert!(bench.reply.expect("a result").is_ok());
 }
+
+/// [FENCE-30]
+#[test]
+fn a_query_replaces_only_a_request_that_was_relayed_to_its_sender() {
+    let is_replaced = |(target, sender, operation): (&str, &str, &str)| {
+        let mut bench = Bench::new();
+        bench.set_peers(&["n1", "n2", "n3"]);
+        // A request for n1 is relayed to n2.
+        let id = bench.begin_fencing(target);
+        bench.receive_query(
+            sender,
+            &format!("{operation} st_target='n1' st_remote_op_relay='{id}'"),
+        );
+        !bench.engine.operations.contains_key(&id)
+    };
+    assert!(is_replaced(("n1", "n2", PEER_OPERATION)));
+    let others = [("n3", "n2", PEER_OPERATION), ("n1", "n3", PEER_OPERATION), ("n1", "n2", "")];
+    assert_eq!(others.map(is_replaced), [false; 3]);
+}
