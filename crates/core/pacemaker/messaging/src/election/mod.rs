@@ -98,7 +98,7 @@ pub enum ElectionState {
 pub enum VoteOutcome {
     /// The local node outranks the sender. The owner must call [`Election::vote`].
     LocalIsBetter,
-    /// The local node has conceded, and a `no-vote` to the sender is queued.
+    /// The local node has conceded. If the message was a `vote`, a `no-vote` is queued in reply.
     Lost,
     /// A reply to the local node's vote was recorded. The owner must call [`Election::check`].
     Counted,
@@ -334,6 +334,10 @@ impl Election {
         self.last_loss = Some(now.mono);
         self.reset();
         self.state = ElectionState::Lost;
+        // Two ineligible nodes would otherwise answer each other's `no-vote` indefinitely.
+        if ballot.kind == BallotKind::NoVote {
+            return VoteOutcome::Lost;
+        }
         let concession = Ballot {
             kind: BallotKind::NoVote,
             owner: ballot.owner.clone(),

@@ -211,6 +211,23 @@ fn an_ineligible_node_concedes_to_every_candidate() {
 }
 
 #[test]
+fn a_no_vote_is_never_answered() {
+    let no_vote =
+        message(r#"<x crm_task="no-vote" version="3.16.1" election-owner="1" election-id="1"/>"#);
+    // After its vote, the candidate begins to shut down or drops out of the membership.
+    for (from, active, is_eligible) in
+        [("n1", [1, 2], false), ("n2", [1, 2], false), ("n2", [2, 3], true)]
+    {
+        let mut election = election(1, 1);
+        election.vote(at(0), &peers(&[1, 2]), LEVEL);
+        sent(&mut election);
+        election.count_vote(at(0), &peers(&active), LEVEL, from, no_vote.root(), is_eligible);
+        assert_eq!(sent(&mut election), []);
+        assert_eq!((election.state(), election.poll_timeout()), (ElectionState::Lost, None));
+    }
+}
+
+#[test]
 fn answers_count_once_for_this_round_and_from_members() {
     let members = peers(&[1, 2, 3]);
     let answer = |owner: u32, round: u32| {
