@@ -274,8 +274,9 @@ impl Gather {
         now: Mono,
         join: &Join,
     ) -> Phase {
+        // [TOTEM-2] A list may repeat a node, so each node of the set is looked up in the list.
         let is_equal = |list: &[Node], set: &BTreeSet<Node>| {
-            list.len() == set.len() && list.iter().all(|node| set.contains(node))
+            list.len() == set.len() && set.iter().all(|node| list.contains(node))
         };
         if is_equal(&join.proc_list, &self.lists.proc_list)
             && is_equal(&join.failed_list, &self.lists.failed_list)

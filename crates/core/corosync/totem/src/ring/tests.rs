@@ -1,15 +1,25 @@
 use super::*;
 use crate::message::{CommitEntry, CommitToken};
 
-/// Node 2 in GATHER, after a join from node 1 with this proc list.
-fn gathering(proc_list: &[u32]) -> Totem {
+/// Node 2 after its start.
+fn started() -> Totem {
     let mut totem = Totem::new(Now::default(), Config::new(Node(2)));
     totem.handle(Now::default(), Input::Persisted(PersistId(1)));
     totem.handle(Now::default(), Input::Interface { up: true });
+    totem
+}
+
+fn receive_join(totem: &mut Totem, from: u32, proc_list: &[u32]) {
     let proc_list = proc_list.iter().map(|id| Node(*id)).collect();
-    let from = Node(1);
+    let from = Node(from);
     let join = Join { from, leaving: false, ring_seq: 8, proc_list, failed_list: Vec::new() };
     totem.handle(Now::default(), Input::Datagram(join.encode()));
+}
+
+/// Node 2 in GATHER, after a join from node 1 with this proc list.
+fn gathering(proc_list: &[u32]) -> Totem {
+    let mut totem = started();
+    receive_join(&mut totem, 1, proc_list);
     assert_eq!(totem.state(), "gather");
     totem
 }
@@ -66,4 +76,17 @@ fn agreement_mutants_are_detected() {
         sansio::mutant::set(None);
         assert!(!holds, "{mutant} survives");
     }
+}
+
+/// [TOTEM-2]
+#[test]
+fn a_repeated_node_in_a_join_does_not_stand_for_a_missing_one() {
+    let mut totem = started();
+    // The first join extends the lists, and the second agrees with them.
+    receive_join(&mut totem, 3, &[2, 3, 4]);
+    receive_join(&mut totem, 3, &[2, 3, 4]);
+    receive_join(&mut totem, 4, &[2, 4, 4]);
+    assert_eq!(totem.state(), "gather");
+    receive_join(&mut totem, 4, &[4, 3, 2]);
+    assert_eq!(totem.state(), "commit");
 }
