@@ -55,12 +55,19 @@ pub(crate) fn warnings(
         warnings.extend(redundancy_warning(document, local));
     }
     warnings.extend(secauth_warning(document, totem));
+    warnings.extend(window_warning(totem));
     warnings.extend(knet_warnings(document, totem));
     warnings.extend(document.warnings.iter().cloned());
     warnings.extend(ineffective_options(document, totem));
     warnings.extend(renamed_options(document));
     warnings.extend(document.unknown_warning());
     warnings
+}
+
+fn window_warning(totem: &Totem) -> Option<String> {
+    let (configured, effective) = (totem.timing.window_size, totem.timing.effective_window_size());
+    (configured > effective)
+        .then(|| format!("window_size {configured} is above the limit: using {effective}"))
 }
 
 /// A larger sum of `token` and `consensus` causes a warning. Watchdogs commonly wait 60 s, and

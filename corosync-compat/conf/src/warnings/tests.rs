@@ -151,3 +151,10 @@ fn a_nodelist_beyond_the_protocols_limit_is_refused() {
     assert_eq!(refusal(384), None);
     assert_eq!(refusal(385).as_deref(), Some("385 nodes are listed, and the limit is 384"));
 }
+
+#[test]
+fn a_window_size_above_the_limit_is_accepted_with_a_warning() {
+    assert!(load(with_totem("window_size: 4096")).unwrap().warnings.is_empty());
+    let warnings = load(with_totem("window_size: 4097")).unwrap().warnings;
+    assert_eq!(warnings, ["window_size 4097 is above the limit: using 4096"]);
+}

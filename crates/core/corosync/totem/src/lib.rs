@@ -25,7 +25,7 @@ mod timing;
 pub use group::{Delivery, Group, MessageClass, QueueLevel, SubmitError, reported_mtu};
 pub use ring::{Config, Destination, ExitReason, Input, Output, Timer, Totem};
 pub use stats::{Stats, TokenAverages};
-pub use timing::{Timing, TimingError};
+pub use timing::Timing;
 
 /// The mutants that the tests must detect, two for each safety requirement.
 pub const MUTANTS: &[&str] = &[

@@ -4,7 +4,6 @@
 //! and the option table of `corosync-conf` refers to them. All of them are upstream's, including
 //! the rounding, so that all nodes of a mixed ring detect a lost token at the same time [CONF-7].
 
-use std::fmt;
 use std::time::Duration;
 
 /// The protocol's timeouts and limits. corosync.conf(5) describes the option behind each field.
@@ -49,26 +48,11 @@ pub struct Timing {
     pub cancel_token_hold_on_retransmit: bool,
 }
 
-/// A value that the protocol cannot work with.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TimingError {
-    /// The option's name in the `totem` section.
-    pub option: &'static str,
-    pub reason: String,
-}
-
-impl fmt::Display for TimingError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "totem.{}: {}", self.option, self.reason)
-    }
-}
-
-impl std::error::Error for TimingError {}
-
 /// The kernel tick that upstream assumes.
 const TICK_MS: u32 = 10;
-/// The largest burst of messages that the window of ordered messages has room for.
-const MAX_BURST: u32 = 8192;
+/// Flow control keeps up to two windows of the sort queue free. This limit leaves the other half of
+/// the queue for messages that have not been released.
+const MAX_WINDOW_SIZE: u32 = 4096;
 
 impl Default for Timing {
     fn default() -> Self {
@@ -131,38 +115,9 @@ impl Timing {
         cast_like_c((1.2 * token_ms as f64) as f32 as f64)
     }
 
-    /// Checks the range of each value, and that `consensus` is not shorter than `join`.
-    pub fn validate(&self) -> Result<(), TimingError> {
-        let invalid = |option, reason| Err(TimingError { option, reason });
-        let timeouts = [
-            ("token", self.token_ms, Self::MIN_TIMEOUT_MS),
-            ("token_retransmit", self.token_retransmit_ms, Self::MIN_TIMEOUT_MS),
-            ("hold", self.hold_ms, Self::MIN_HOLD_MS),
-            ("join", self.join_ms, Self::MIN_TIMEOUT_MS),
-            ("consensus", self.consensus_ms, Self::MIN_TIMEOUT_MS),
-            ("merge", self.merge_ms, Self::MIN_TIMEOUT_MS),
-            ("downcheck", self.downcheck_ms, Self::MIN_TIMEOUT_MS),
-            ("max_network_delay", self.max_network_delay_ms, Self::MIN_TIMEOUT_MS),
-        ];
-        for (option, value, min) in timeouts {
-            if value < min {
-                return invalid(option, format!("{value} ms is less than {min} ms"));
-            }
-        }
-        if self.consensus_ms < self.join_ms {
-            return invalid("consensus", format!("shorter than join ({} ms)", self.join_ms));
-        }
-        if self.token_warning_percent > 100 {
-            return invalid("token_warning", "must not exceed 100 percent".into());
-        }
-        let counts = [("window_size", self.window_size), ("max_messages", self.max_messages)];
-        let max = MAX_BURST / 2;
-        for (option, value) in counts {
-            if value == 0 || value > max {
-                return invalid(option, format!("{value} is not in the range 1 to {max}"));
-            }
-        }
-        Ok(())
+    /// [TOTEM-12] The `window_size` that flow control uses.
+    pub fn effective_window_size(&self) -> u32 {
+        self.window_size.min(MAX_WINDOW_SIZE)
     }
 
     /// The heartbeat timeout, which detects the loss of a circulating token early. `None` if the
@@ -203,25 +158,7 @@ mod tests {
         let computed = (timing.token_retransmit_ms, timing.hold_ms, timing.consensus_ms);
         assert_eq!(computed, (238, 180, 1200));
         assert_eq!(Timing::default().consensus_ms, 3600);
-        assert_eq!(Timing::default().validate(), Ok(()));
         assert_eq!(Timing::MIN_HOLD_MS, 14);
-    }
-
-    #[test]
-    fn impossible_values_are_named() {
-        type Change = fn(&mut Timing);
-        let cases: [(&str, Change); 5] = [
-            ("token", |t| t.token_ms = 29),
-            ("hold", |t| t.hold_ms = 13),
-            ("consensus", |t| t.consensus_ms = 40),
-            ("window_size", |t| t.window_size = 0),
-            ("token_warning", |t| t.token_warning_percent = 101),
-        ];
-        for (option, change) in cases {
-            let mut timing = Timing::default();
-            change(&mut timing);
-            assert_eq!(timing.validate().unwrap_err().option, option);
-        }
     }
 
     #[test]

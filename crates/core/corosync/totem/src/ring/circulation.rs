@@ -210,7 +210,7 @@ impl TokenCirculation {
         source: &mut impl MessageSource,
     ) -> bool {
         let own_limit = ctx.timing.max_messages.saturating_sub(self.last_mcast_count);
-        let limit = own_limit.min(ctx.timing.window_size.saturating_sub(token.fcc));
+        let limit = own_limit.min(ctx.timing.effective_window_size().saturating_sub(token.fcc));
         let allowed = limit_to_queue_span(ctx, token, sort_queue, limit);
         let was_complete = token.aru == token.seq;
         let sent = self.send_new(ctx, now, token, sort_queue, source, allowed);
@@ -246,7 +246,7 @@ impl TokenCirculation {
     /// at most what the last rotation left of `window_size`, and at most this node's share of
     /// `window_size` in proportion to the backlogs.
     fn flow_control_limit(&self, ctx: &NodeContext, token: &OrfToken, backlog: u32) -> u32 {
-        let window_size = ctx.timing.window_size;
+        let window_size = ctx.timing.effective_window_size();
         // `fcc` can wrap below zero after `sanitize` has reset it.
         let in_flight = if token.fcc > u32::MAX - QUEUE_SPAN { 0 } else { token.fcc };
         let allowed = ctx.timing.max_messages.min(window_size.saturating_sub(in_flight));
@@ -443,7 +443,7 @@ fn limit_to_queue_span(
     sort_queue: &SortQueue,
     allowed: u32,
 ) -> u32 {
-    let headroom = allowed.saturating_add(ctx.timing.window_size);
+    let headroom = allowed.saturating_add(ctx.timing.effective_window_size());
     let end = sort_queue.released().wrapping_add(QUEUE_SPAN.saturating_sub(headroom));
     if before(end, token.seq) { 0 } else { allowed }
 }

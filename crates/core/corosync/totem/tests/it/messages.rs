@@ -201,3 +201,27 @@ fn a_node_that_fails_to_receive_forms_its_own_ring() {
         net.is_ring(&[1, 2]) && net.peers[&Node(3)].totem.members() == Some(&[Node(3)].into())
     });
 }
+
+/// [TOTEM-12]
+#[test]
+fn a_window_beyond_the_sort_queue_does_not_stall_recovery() {
+    for window_size in [300, 16_384, u32::MAX] {
+        let mut net = Net::new(1, 0);
+        net.timing.window_size = window_size;
+        (1..=3).for_each(|id| net.boot(Node(id), None));
+        net.form(&[1, 2, 3]);
+        // Node 2 misses ordered messages, which nodes 1 and 3 must send again in recovery.
+        net.drop_type = Some((Node(2), 1));
+        for _ in 0..10 {
+            net.submit(Node(1), false, pattern(1_300)).unwrap();
+        }
+        net.until(1_000, "node 3 delivers", |net| !net.messages(3).is_empty());
+        net.boot(Node(4), None);
+        net.until(5_000, "the ring ends", |net| !net.is_ring(&[1, 2, 3]));
+        assert!(net.messages(2).is_empty());
+        net.drop_type = None;
+        net.until(20_000, &format!("recovery with a window of {window_size}"), |net| {
+            net.is_ring(&[1, 2, 3, 4]) && net.messages(2).len() == 10
+        });
+    }
+}
