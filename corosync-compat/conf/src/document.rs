@@ -3,6 +3,7 @@
 use crate::characters::UnusualCharacters;
 use crate::error::{ConfigError, ErrorKind};
 use crate::keys::Keys;
+use crate::totem::Transport;
 
 /// A parsed configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -25,6 +26,8 @@ pub struct Document {
     pub dropped_rings: Vec<u8>,
     /// What was repaired or skipped while the files were parsed.
     pub warnings: Vec<String>,
+    /// At a reload, the transport in use. It replaces the default that the file implies.
+    pub(crate) running_transport: Option<Transport>,
     pub(crate) unusual_characters: UnusualCharacters,
 }
 

@@ -3,6 +3,7 @@
 use crate::document::{Document, PluginService};
 use crate::grammar::{Statement, StatementKind};
 use crate::options::address_link;
+use crate::totem::Transport;
 
 /// The settings that an old file implies, because the defaults of its version were different.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -43,6 +44,11 @@ impl Legacy {
             implies_votequorum,
             implies_secauth: implies_votequorum && !CRYPTO_KEYS.iter().any(|key| has(key)),
         }
+    }
+
+    /// The transport of a file that sets none.
+    pub(crate) fn default_transport(self) -> Transport {
+        if self.implies_udp { Transport::Udp } else { Transport::Knet }
     }
 }
 

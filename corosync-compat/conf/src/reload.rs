@@ -7,6 +7,7 @@ use services::cmap::Value;
 use crate::config::Config;
 use crate::document::Document;
 use crate::keys::Keys;
+use crate::legacy::Legacy;
 use crate::link::{Link, Member};
 use crate::options::{self, ReloadRule};
 use crate::secrets::KeySource;
@@ -37,7 +38,7 @@ pub struct ReloadPlan {
 /// Why a valid configuration cannot be applied to a running daemon.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReloadError {
-    /// The key, cipher or hash changes with udp or udpu.
+    /// The key, cipher or hash changes with udp or udpu, or a knet node gets a Corosync 2 file.
     #[error("Unable to reload config file: {reason}")]
     RestartNeeded { reason: String },
     /// A node's address or a link's `knet_transport` changes. `details` has a log line for each
@@ -65,6 +66,7 @@ pub fn plan(
 ) -> Result<ReloadPlan, ReloadError> {
     let changes_protection = check_protection(old, new, keys_differ)?;
     check_local_node(old, new)?;
+    check_rings(old, new)?;
     check_links(old, new)?;
     let (target, ignored) = restore_fixed_keys(cmap, new, &fixed_keys(old, new));
     let mut changes: Vec<Change> = deleted_keys(cmap, &target).map(Change::Delete).collect();
@@ -80,13 +82,23 @@ pub fn plan(
 }
 
 /// Replaces the transport of a parsed file by the running one, so that the rest of the file is
-/// validated for that transport. Returns a log line if the file names another one.
+/// validated for that transport. Returns a log line if the file selects another one.
 pub fn keep_transport(running: &Totem, new: &mut Document) -> Option<String> {
     let key = options::TRANSPORT.key();
     let configured = new.keys.text(&key).map(str::to_owned);
     let name = running.transport.name();
-    if configured.as_deref() == Some(name) || configured.is_none() && running.transport_is_implied {
+    new.running_transport = Some(running.transport);
+    if configured.as_deref() == Some(name) {
         return None;
+    }
+    if configured.is_none() && running.transport_is_implied {
+        let implied = Legacy::of(new).default_transport().name();
+        return (implied != name).then(|| {
+            format!(
+                "corosync.conf now implies {implied}, but '{key}' cannot be changed at run-time. \
+                 Set 'transport: {name}' to keep {name} after a restart"
+            )
+        });
     }
     if running.transport_is_implied {
         new.keys.remove(&key);
@@ -144,6 +156,17 @@ fn check_local_node(old: &Config, new: &Config) -> Result<(), ReloadError> {
         before.0, after.0
     );
     Err(ReloadError::LocalNodeChanged { reason })
+}
+
+/// The parser drops the redundant rings of a Corosync 2 file [CONF-16], so applying such a file
+/// would remove knet links that it still lists.
+fn check_rings(old: &Config, new: &Config) -> Result<(), ReloadError> {
+    if old.totem.transport == Transport::Knet && new.document.has_corosync_2_rings {
+        let reason = "the file selects the redundant rings of Corosync 2: restart needed. To keep \
+                      knet, set 'transport: knet' and a name for every node";
+        return Err(ReloadError::RestartNeeded { reason: reason.to_owned() });
+    }
+    Ok(())
 }
 
 fn check_links(old: &Config, new: &Config) -> Result<(), ReloadError> {

@@ -141,7 +141,7 @@ pub(crate) fn transport(
         Some("udp") => Ok((Transport::Udp, false)),
         Some("knet") => Ok((Transport::Knet, false)),
         None if document.keys.value("totem.transport").is_none() => {
-            Ok((if legacy.implies_udp { Transport::Udp } else { Transport::Knet }, true))
+            Ok((document.running_transport.unwrap_or(legacy.default_transport()), true))
         }
         _ => {
             let reason = "Invalid transport type. Should be udpu, udp or knet";

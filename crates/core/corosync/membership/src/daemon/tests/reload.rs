@@ -143,3 +143,30 @@ fn a_node_without_a_nodelist_still_knows_its_peers_after_a_reload() {
         node.core.transport.udp().unwrap().destinations(totem::Destination::Node(Node(2)));
     assert_eq!(to_peer, [(sansio::edge::Link(0), ([10, 0, 0, 2], 5405).into())]);
 }
+
+#[test]
+fn implied_udp_stays_when_the_file_gains_a_nodelist() {
+    let interface = "interface {\n bindnetaddr: 10.0.0.0\n mcastaddr: 239.1.1.1\n }";
+    let old = format!("totem {{\n version: 2\n nodeid: 1\n {interface}\n}}\n");
+    for transport in ["", "transport: udpu"] {
+        let mut node = TestNode::of(setup(&old));
+        node.reload(&with_nodes(interface, &[1, 2]).replace("transport: udpu", transport));
+        assert_eq!(node.nodelist(), [1, 2]);
+        assert_eq!(node.core.config.totem.transport.name(), "udp");
+        assert_eq!(node.value("totem.transport"), None);
+        assert!(node.last_log("totem.transport").contains("cannot be changed at run-time"));
+    }
+}
+
+#[test]
+fn implied_knet_keeps_its_links_when_the_file_looks_like_one_of_corosync_2() {
+    let named = with_nodes("cluster_name: a\n rrp_mode: passive", &[1, 2])
+        .replace("transport: udpu", "")
+        .replace("10.0.0.1", "10.0.0.1\n ring1_addr: 10.0.1.1")
+        .replace("10.0.0.2", "10.0.0.2\n ring1_addr: 10.0.1.2");
+    let mut node = TestNode::of(setup(&named));
+    node.reload(&named.replace("name: n2", ""));
+    let config = &node.core.config;
+    assert_eq!((config.totem.transport.name(), config.links.len()), ("knet", 2));
+    assert!(node.last_log("Unable to reload").contains("a name for every node"));
+}
