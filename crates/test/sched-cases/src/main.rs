@@ -85,9 +85,9 @@ fn main() -> ExitCode {
 
 /// Runs the campaign. Returns whether the number of differences is within `--at-most`.
 fn run(options: &Options) -> std::io::Result<bool> {
-    let temporary = tempfile::tempdir()?;
-    let scratch = options.scratch.as_deref().unwrap_or(temporary.path());
-    std::fs::create_dir_all(scratch)?;
+    let parent = options.scratch.clone().unwrap_or_else(std::env::temp_dir);
+    std::fs::create_dir_all(&parent)?;
+    let scratch = tempfile::tempdir_in(parent)?;
     if let Some(keep) = &options.keep {
         std::fs::create_dir_all(keep)?;
     }
@@ -97,12 +97,12 @@ fn run(options: &Options) -> std::io::Result<bool> {
         newer: options.newer.as_deref().map(Program::standalone),
         recorded: options.cases.as_deref().map(Recorded::read).transpose()?,
         depth: options.depth,
-        scratch: scratch.to_owned(),
+        scratch: scratch.path().to_owned(),
         budget: options.budget,
     };
     let seeds = options.from..options.from + options.seeds;
     let counts = campaign.run(seeds, options.keep.as_deref(), &mut print_outcome)?;
-    std::fs::remove_dir_all(scratch)?;
+    scratch.close()?;
     for (title, classes) in [("of version", &counts.of_version), ("classes", &counts.classes)] {
         println!("\n{title}:");
         let mut classes: Vec<_> = classes.iter().collect();

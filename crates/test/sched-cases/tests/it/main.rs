@@ -2,6 +2,7 @@
 
 mod found;
 mod properties;
+mod scratch;
 mod versions;
 
 /// Options for unpacking a saved CIB at time `now`, with the real regex matcher.
