@@ -108,8 +108,9 @@ const ACTIONS: &[&str] = &[
     "--validate --class ocf --provider pacemaker --agent nobody",
     "--validate --class ocf --provider pacemaker --agent Dummy --option novalue",
     "--validate --class ocf --provider pacemaker --agent Dummy --option a=",
-    "--validate --class ocf --provider pacemaker --agent Dummy extra",
-    "--validate --class ocf --provider pacemaker --agent Dummy extra=",
+    // The invalid argument comes first, because 2.1.5 always names the first argument.
+    "extra --validate --class ocf --provider pacemaker --agent Dummy",
+    "extra= --validate --class ocf --provider pacemaker --agent Dummy",
     "--validate",
     "--validate -r x",
     "--force-start --class ocf --provider pacemaker --agent Dummy",
@@ -165,7 +166,7 @@ const CLUSTER_COMMANDS: &[&str] = &[
     "--fail -r x -N y",
     "--digests -r x",
     "--digests -r x -N y a=b",
-    "--digests -r x -N y a",
+    "a --digests -r x -N y",
     "--cleanup",
     "--set-parameter a -r x -v 1",
     "--output-as=xml -L",
@@ -252,6 +253,15 @@ fn actions_as_xml() {
 #[test]
 fn without_a_cluster() {
     compare(CLUSTER_COMMANDS);
+}
+
+#[test]
+fn an_invalid_override_is_named() {
+    let args = words("--digests -r x -N y a=b wrong c=d");
+    let output = run_in_sandbox(install_agents().path(), crate::OURS, &args);
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(stderr, "crm_resource: Error parsing 'wrong' as a name=value pair\n");
+    assert_eq!(output.status.code(), Some(64));
 }
 
 /// Commands of pcs and crmsh that call `crm_resource`.

@@ -31,9 +31,8 @@ pub(super) enum UsageError {
     ExpiredWithoutClear,
     #[error("non-option ARGV-elements:\n{}", numbered_lines(.0))]
     UnexpectedArguments(Vec<String>),
-    /// As upstream, the message names the first argument and not the invalid one.
-    #[error("Error parsing '{first_argument}' as a name=value pair")]
-    InvalidOverride { first_argument: String },
+    #[error("Error parsing '{argument}' as a name=value pair")]
+    InvalidOverride { argument: String },
     #[error("Must supply a resource id with -r")]
     MissingResource,
     #[error("Must supply a node name with -N")]

@@ -71,7 +71,7 @@ pub(crate) fn run(argv0: &str, argv: &[String]) -> ExitCode {
         print_error("crm_resource: --explain has no effect with a command other than --why\n");
     }
     output.set_quiet(args.quiet);
-    let result = validate::validate(&args, &parsed.operands, argv)
+    let result = validate::validate(&args, &parsed.operands)
         .map_err(CommandError::from)
         .and_then(|overrides| run_command(&args, &overrides, &mut output));
     match result {

@@ -6,12 +6,8 @@ use super::error::UsageError;
 use super::units::installed_agents;
 
 /// Validates the command line, and returns the parameter overrides among its `positional`
-/// arguments. `argv` is the whole command line, without the program's name.
-pub(super) fn validate(
-    args: &Args,
-    positional: &[String],
-    argv: &[String],
-) -> Result<Parameters, UsageError> {
+/// arguments.
+pub(super) fn validate(args: &Args, positional: &[String]) -> Result<Parameters, UsageError> {
     let command = &args.command;
     if args.expired && !matches!(command, Command::Cluster(ClusterCommand::Clear { .. })) {
         return Err(UsageError::ExpiredWithoutClear);
@@ -19,9 +15,7 @@ pub(super) fn validate(
     if !positional.is_empty() && !command.accepts_overrides() {
         return Err(UsageError::UnexpectedArguments(positional.to_vec()));
     }
-    let overrides = parse_overrides(positional).ok_or_else(|| UsageError::InvalidOverride {
-        first_argument: argv.first().cloned().unwrap_or_default(),
-    })?;
+    let overrides = parse_overrides(positional)?;
     if let Some(spec) = &args.agent {
         validate_agent(args, spec)?;
     } else if command.requires_resource(args.expired) && !args.has_resource {
@@ -32,15 +26,17 @@ pub(super) fn validate(
     Ok(overrides)
 }
 
-/// Parses `NAME=VALUE` arguments. Returns `None` if one has no name or no value.
-fn parse_overrides(positional: &[String]) -> Option<Parameters> {
+/// Parses `NAME=VALUE` arguments. Fails if one has no name or no value.
+fn parse_overrides(positional: &[String]) -> Result<Parameters, UsageError> {
     let mut overrides = Vec::new();
     for argument in positional {
-        let (name, value) = argument.split_once('=').filter(|(name, _)| !name.is_empty())?;
+        let invalid = || UsageError::InvalidOverride { argument: argument.clone() };
+        let (name, value) =
+            argument.split_once('=').filter(|(name, _)| !name.is_empty()).ok_or_else(invalid)?;
         // Upstream ignores everything after the first word of the value.
-        set_parameter(&mut overrides, name, value.split_whitespace().next()?);
+        set_parameter(&mut overrides, name, value.split_whitespace().next().ok_or_else(invalid)?);
     }
-    Some(overrides)
+    Ok(overrides)
 }
 
 /// Checks that the command can run an agent from the command line, and that it is installed.
