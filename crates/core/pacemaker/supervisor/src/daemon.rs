@@ -184,6 +184,7 @@ impl Supervisor {
             Timer::CorosyncRetry => self.probe_corosync_again(now),
             Timer::StopEscalation => self.shutdown.escalate(rt, subdaemons),
             Timer::StopReminder => self.shutdown.remind(rt, now, subdaemons),
+            Timer::Exit if self.phase == Phase::Stopped => self.finish_shutdown(now),
             Timer::Exit => self.shutdown.exit(rt),
             Timer::SbdTrigger => self.on_sbd_trigger_timeout(now),
         }
@@ -245,8 +246,9 @@ impl Supervisor {
         }
     }
 
-    /// Exits, after any configured delay. After a fatal error without such a delay, Corosync is
-    /// asked to shut down first. This is called once sbd has seen the shutdown or need not see it.
+    /// Exits, after any configured delay. After a fatal error, Corosync is asked to shut down
+    /// first. This is called once sbd has seen the shutdown or need not see it, and again when the
+    /// delay has passed.
     fn finish_shutdown(&mut self, now: Now) {
         debug_assert_eq!(self.phase, Phase::Stopped);
         if self.shutdown.begin_delay(&mut self.rt, now) {

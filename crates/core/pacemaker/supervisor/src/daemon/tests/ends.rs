@@ -240,3 +240,15 @@ fn the_shutdown_delay_precedes_the_exit() {
     machine.advance(200);
     assert_eq!(machine.log.last().map(String::as_str), Some("exit 0"));
 }
+
+#[test]
+fn a_fatal_shutdown_stops_corosync_after_the_shutdown_delay() {
+    let shutdown_delay = Some(Duration::from_secs(5));
+    let mut machine = Machine::running(Config { shutdown_delay, ..config() });
+    machine.terminate("pacemaker-controld", Ok(100));
+    machine.advance(4_900);
+    assert!(machine.corosync);
+    machine.advance(200);
+    assert!(!machine.corosync, "{:?}", machine.log);
+    assert_eq!(machine.log.last().map(String::as_str), Some("exit 100"));
+}
