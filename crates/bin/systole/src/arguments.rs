@@ -10,16 +10,18 @@ use cli_help::{Arg, Error, Opt, Reader, ValueExt};
 use crate::inspect::times;
 
 const USAGE: &str = "\
-Usage: systole why RESOURCE|NODE [--at TIME] [--xml-file FILE]
+Usage: systole why [RESOURCE|NODE] [--verbose] [--at TIME] [--xml-file FILE]
        systole timeline [--since TIME] [--until TIME]
        systole check [--xml-file FILE] [--corosync-conf FILE]... [--sbd-config FILE]
+                     [--acknowledge CODE[:SUBJECT]]...
        systole metrics
        systole web [--listen ADDRESS] [--allow-host NAME]... [--user NAME]
        systole install [--root DIR] [--force] [--from DIR]
        systole uninstall [--root DIR]
 
 why        Explain why a resource runs where it does, is stopped or has moved, or
-           why a node is unavailable or was fenced.
+           why a node is unavailable or was fenced. Without a name, explain
+           everything that is wrong.
 timeline   Show the last failover, or a time range, from the logs of all nodes.
 check      Look for problems in the live cluster, or in the given files. The exit
            status is 1 for warnings, 2 for errors and 3 if the check cannot run.
@@ -37,12 +39,15 @@ const INSPECT: &[Opt] = &[
     Opt::long_only("json", "Print JSON instead of text (also for metrics and web)"),
     Opt::new("xml-file", 'x', "Read a CIB or a saved scheduler input instead of the cluster")
         .takes("FILE"),
+    Opt::long_only("verbose", "Show every cause and score, not only the root cause"),
     Opt::long_only("at", "Explain the last change at or before this time").takes("TIME"),
     Opt::long_only("since", "Begin the timeline at this time").takes("TIME"),
     Opt::long_only("until", "End the timeline at this time").takes("TIME"),
     Opt::long_only("corosync-conf", "Check this corosync.conf; repeat it to compare nodes")
         .takes("FILE"),
     Opt::long_only("sbd-config", "Check this environment file of sbd").takes("FILE"),
+    Opt::long_only("acknowledge", "Accept the findings with this CODE or CODE:SUBJECT")
+        .takes("FINDING"),
     Opt::long_only("timeout", "How long to wait for the other nodes (default 15)").takes("SECONDS"),
 ];
 
@@ -67,9 +72,13 @@ const GENERAL: &[Opt] = &[
 
 /// Each subcommand with the options that apply to it.
 const SUBCOMMANDS: &[(&str, Subcommand, &[&str])] = &[
-    ("why", Subcommand::Why, &["json", "xml-file", "at", "timeout"]),
+    ("why", Subcommand::Why, &["json", "xml-file", "verbose", "at", "timeout"]),
     ("timeline", Subcommand::Timeline, &["json", "since", "until", "timeout"]),
-    ("check", Subcommand::Check, &["json", "xml-file", "corosync-conf", "sbd-config", "timeout"]),
+    (
+        "check",
+        Subcommand::Check,
+        &["json", "xml-file", "corosync-conf", "sbd-config", "acknowledge", "timeout"],
+    ),
     ("metrics", Subcommand::Metrics, &["json"]),
     ("web", Subcommand::Web, &["json", "listen", "allow-host", "user"]),
     ("install", Subcommand::Install, &["root", "force", "from"]),
@@ -98,7 +107,9 @@ pub(crate) enum Subcommand {
 /// The options of all subcommands. Times are in seconds since the epoch.
 #[derive(Debug, Default)]
 pub(crate) struct Args {
+    /// Empty if `why` was given no name.
     pub(crate) subject: String,
+    pub(crate) verbose: bool,
     pub(crate) json: bool,
     pub(crate) xml_file: Option<PathBuf>,
     pub(crate) at: Option<i64>,
@@ -106,6 +117,7 @@ pub(crate) struct Args {
     pub(crate) until: Option<i64>,
     pub(crate) corosync_confs: Vec<PathBuf>,
     pub(crate) sbd_config: Option<PathBuf>,
+    pub(crate) acknowledged: Vec<String>,
     pub(crate) timeout: Option<Duration>,
     pub(crate) listen: Option<SocketAddr>,
     pub(crate) allowed_hosts: Vec<String>,
@@ -160,8 +172,12 @@ pub(crate) fn parse(
         return Err("--since is later than --until".into());
     }
     if *command == Subcommand::Why {
-        args.subject =
-            operands.next().ok_or("why needs the name of a resource or node")?.string()?;
+        match operands.next() {
+            Some(name) if name.is_empty() => return Err("the name after why is empty".into()),
+            Some(name) => args.subject = name.string()?,
+            None if args.at.is_some() => return Err("--at needs a resource or node".into()),
+            None => {}
+        }
     }
     operands.next().map_or(Ok((*command, args)), |extra| Err(cli_help::unexpected(extra)))
 }
@@ -175,6 +191,8 @@ impl Args {
         };
         match name {
             "json" => self.json = true,
+            "verbose" => self.verbose = true,
+            "acknowledge" => self.acknowledged.push(value.string()?),
             "force" => self.force = true,
             "at" => self.at = time()?,
             "since" => self.since = time()?,
