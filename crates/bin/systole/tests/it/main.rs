@@ -1,8 +1,10 @@
 //! `systole install` and `systole uninstall` in a scratch root, with a small tree. The lab's
 //! `packages::` tests install the real one on running systems.
 
+mod check;
 mod files;
 mod fixtures;
+mod why;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,0 +1,69 @@
+//! `systole why` on the cluster in `tests/files`.
+
+use crate::Scratch;
+use crate::files::{PROMOTABLE, run};
+
+#[test]
+fn why_ends_in_the_line_or_the_event() {
+    let scratch = Scratch::new("why");
+    let failure = r#"s/rc-code="0"/rc-code="6"/; s/exit-reason="/&login with hunter2 failed/"#;
+    for (edit, subject, parts) in [
+        ("", "db", &["db is running on n1", "line 31: <rsc_location id=\"db-on-n1\""][..]),
+        (
+            "s/Started/Stopped/",
+            "web",
+            &[
+                "line 32: <rsc_order",
+                "line 22: <nvpair id=\"db-role\"",
+                "Next step: For db: To start it",
+            ],
+        ),
+        (
+            failure,
+            "web",
+            &["start of db on n1: not configured (login with ***** failed)", "--cleanup -r db"],
+        ),
+        (
+            "/uname=.n1/s/true/false/",
+            "db",
+            &["will move to n2", "Cause for n1", "line 36: <node_state"],
+        ),
+        (
+            "s/have-quorum=.1/have-quorum=\"0/",
+            "web",
+            &["Warning: This partition has no quorum", "<cib have-quorum=\"0\"/>"],
+        ),
+        (
+            r#"s/call-id="1" rc-code="0" op-status="0"/call-id="-1" rc-code="193" op-status="-1"/"#,
+            "db",
+            &["db is starting on n1", "start of db on n1: pending"],
+        ),
+        ("", "n1", &["n1 is online and is the DC", "Active there: db"]),
+    ] {
+        let (status, text) = run(&scratch, edit, &format!("systole why {subject} -x cib.xml"));
+        assert!(status == 0 && parts.iter().all(|part| text.contains(part)), "{edit}\n{text}");
+    }
+}
+
+#[test]
+fn why_gives_a_step_for_a_resource_that_cannot_run() {
+    let scratch = Scratch::new("why-stuck");
+    let ban = concat!(
+        r#"s|<rsc_order.*|<rsc_colocation id="c" rsc="web" with-rsc="db" score="INFINITY"/>"#,
+        r#"<rsc_location id="cli-ban-web-on-n1" rsc="web" node="n1" score="-INFINITY"/>|; "#,
+        r#"s/"n1" score="100"/"n2" score="-INFINITY"/"#,
+    );
+    let capacity = concat!(
+        r#"s/stonith-enabled" value="true/placement-strategy" value="balanced/; "#,
+        r#"s|<operations>|<utilization id="u"><nvpair id="db-ram" name="ram" value="5"/></utilization>&|"#,
+    );
+    for (edit, part) in [
+        (ban, "Next step: To undo the move or ban, run `crm_resource --clear -r web`"),
+        (&format!("{ban}; s/cli-ban/never/"), "Next step: To "),
+        (PROMOTABLE, "its agent has set no promotion score"),
+        (capacity, "<nvpair id=\"db-ram\""),
+    ] {
+        let (status, text) = run(&scratch, edit, "systole why web -x cib.xml");
+        assert!(status == 0 && text.contains(part), "{edit}\n{text}");
+    }
+}
