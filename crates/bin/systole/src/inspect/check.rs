@@ -38,18 +38,50 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode, InspectError> {
     } else {
         (facts_in_files(args, salt)?, BTreeMap::new())
     };
-    let metadata = cib.as_ref().map(local_metadata).unwrap_or_default();
+    let mut metadata = BTreeMap::new();
+    cib.iter().for_each(|cib| add_metadata(cib, &mut metadata));
     let unpack_options =
         cib::unpack_options(cib.as_ref().filter(|_| !is_live).and_then(cib::execution_date));
     let matches = pcmk_daemon::patterns::matches;
     let report =
         Evidence { cib, unpack_options, matches, nodes, is_live, unanswered, metadata }.check()?;
     output::print(args.json, &report, lines)?;
-    Ok(match report.findings.first().map(|finding| finding.severity) {
+    Ok(match report.verdict() {
         None => ExitCode::SUCCESS,
         Some(Severity::Warning) => EXIT_WARNINGS.into(),
         Some(Severity::Error) => EXIT_ERRORS.into(),
     })
+}
+
+/// Checks the live cluster with the evidence that an unprivileged user has on this node.
+#[derive(Default)]
+pub(crate) struct LocalChecker {
+    metadata: BTreeMap<String, Metadata>,
+}
+
+impl LocalChecker {
+    /// Checks the live `cib`, and collects the other evidence itself. The call can take seconds: it
+    /// runs the scheduler once for each node, and each new agent once for its metadata.
+    pub(crate) fn check(&mut self, cib: &Document) -> Result<Report, InspectError> {
+        add_metadata(cib, &mut self.metadata);
+        let conf = settings::corosync_conf(settings::COROSYNC_CONF.as_ref()).ok();
+        let corosync = conf.map(|conf| facts::corosync(&conf, peers::random()));
+        let evidence = Evidence {
+            cib: Some(cib.snapshot()),
+            unpack_options: cib::unpack_options(None),
+            matches: pcmk_daemon::patterns::matches,
+            nodes: [("this node".to_owned(), NodeFacts { corosync, ..NodeFacts::default() })]
+                .into(),
+            is_live: true,
+            unanswered: BTreeMap::new(),
+            metadata: self.metadata.clone(),
+        };
+        let mut report = evidence.check()?;
+        report
+            .not_checked
+            .push("keys, sbd and the other nodes: run `systole check` as root".into());
+        Ok(report)
+    }
 }
 
 fn facts_in_files(args: &Args, salt: u64) -> Result<BTreeMap<String, NodeFacts>, InspectError> {
@@ -64,14 +96,15 @@ fn facts_in_files(args: &Args, salt: u64) -> Result<BTreeMap<String, NodeFacts>,
     Ok(found)
 }
 
-fn local_metadata(cib: &Document) -> BTreeMap<String, Metadata> {
+fn add_metadata(cib: &Document, known: &mut BTreeMap<String, Metadata>) {
     let environment = [("PATH".to_owned(), "/usr/sbin:/usr/bin:/sbin:/bin".to_owned())];
     // A CIB from elsewhere must not be able to run a program outside the agents' directory.
     let is_plain = |name: &str| Path::new(name).file_name().is_some_and(|file| file == name);
     let agents = inspect::audit::agents_in(cib).into_iter().filter(|(class, provider, name)| {
         *class == "ocf" && provider.is_some_and(is_plain) && is_plain(name)
     });
-    let described = agents.filter_map(|agent| {
+    let unknown = agents.filter(|agent| !known.contains_key(&inspect::audit::agent_name(*agent)));
+    let described = unknown.filter_map(|agent| {
         let text = InstalledAgents { units: &NoUnits }.metadata(
             agent.0,
             agent.1,
@@ -83,7 +116,8 @@ fn local_metadata(cib: &Document) -> BTreeMap<String, Metadata> {
             Metadata::parse(Standard::Ocf, &text).ok()?.metadata,
         ))
     });
-    described.collect()
+    let described: Vec<_> = described.collect();
+    known.extend(described);
 }
 
 fn lines(report: &Report) -> Vec<String> {

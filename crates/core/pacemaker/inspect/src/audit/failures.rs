@@ -51,6 +51,7 @@ pub(crate) fn check(
             let (reason, next_step) = obstacle(plan, &impact, is_blocked);
             report.warn(
                 "node-failure",
+                name,
                 format!("If {name} failed, {} would stop: {reason}.", list(&impact.stops)),
                 next_step,
             );

@@ -13,7 +13,7 @@ use sched_model::role::NoQuorumPolicy;
 use sched_model::{NodeIdx, RscFlags, RscIdx};
 use scheduler::Plan;
 
-use crate::audit::report::list;
+use crate::audit::report::{CLUSTER, list};
 use crate::audit::{CorosyncFacts, Evidence, Report};
 
 /// These agents only test a condition, so they fence nothing without another device in their level.
@@ -33,6 +33,7 @@ pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) -> BT
             "Fencing is disabled, so a resource can run twice when a node is lost.".into();
         report.error(
             "fencing-disabled",
+            "stonith-enabled",
             message,
             "Configure fence devices, and set stonith-enabled=true.",
         );
@@ -42,7 +43,7 @@ pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) -> BT
         let message =
             "startup-fencing is false, so a node that was never seen is assumed to run nothing."
                 .into();
-        report.warn("fencing-disabled", message, "Remove that option.");
+        report.warn("fencing-disabled", "startup-fencing", message, "Remove that option.");
     }
     let fencers = Fencers::read(evidence, plan);
     if fencers.by_node.len() < 2 {
@@ -50,7 +51,12 @@ pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) -> BT
             .not_checked
             .push("the targets of fence devices: there are fewer than two nodes".into());
         if !plan.options.has_fence_device {
-            report.error("unfenceable-node", "There is no fence device.".into(), "Configure one.");
+            report.error(
+                "unfenceable-node",
+                CLUSTER,
+                "There is no fence device.".into(),
+                "Configure one.",
+            );
         }
     }
     // A guest node is fenced by stopping its resource.
@@ -64,6 +70,7 @@ pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) -> BT
             unfenceable.insert(node);
             report.error(
                 "unfenceable-node",
+                name,
                 format!("No device can fence {name}: {reason}."),
                 "Check the devices' pcmk_host_list, pcmk_host_map, target-role and location \
                  constraints, and the fencing levels.",
@@ -91,6 +98,7 @@ fn check_levels(evidence: &Evidence, plan: &Plan, report: &mut Report) {
         if !missing.is_empty() {
             report.warn(
                 "fencing-level",
+                id,
                 format!("The fencing level {id} names an unknown device: {}.", list(&missing)),
                 "Correct the level, or configure the device.",
             );
@@ -99,6 +107,7 @@ fn check_levels(evidence: &Evidence, plan: &Plan, report: &mut Report) {
         {
             report.warn(
                 "fencing-level",
+                id,
                 format!("The fencing level {id} applies to no node: {reason}."),
                 "Correct its target, or remove it. A node without levels is fenced by any one \
                  device.",
@@ -168,6 +177,7 @@ fn check_races(fencers: &Fencers<'_>, plan: &Plan, report: &mut Report) {
     if !racing.is_empty() {
         report.error(
             "fence-race",
+            CLUSTER,
             format!(
                 "After a network split, these nodes can fence each other at the same moment: {}.",
                 list(&racing)

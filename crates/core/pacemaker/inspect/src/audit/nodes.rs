@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::interval::readable_interval;
 
-use crate::audit::report::list;
+use crate::audit::report::{CLUSTER, list};
 use crate::audit::{CorosyncFacts, Evidence, NodeFacts, Report};
 
 /// The most links that knet supports.
@@ -18,6 +18,7 @@ pub(crate) fn check(evidence: &Evidence, report: &mut Report) {
     for (node, reason) in &evidence.unanswered {
         report.warn(
             "no-answer",
+            node,
             format!("{node} could not be checked: {reason}."),
             "Run the check again when the node can answer.",
         );
@@ -30,6 +31,7 @@ pub(crate) fn check(evidence: &Evidence, report: &mut Report) {
     match evidence.corosync() {
         Some(conf) if conf.link_count() < 2 && conf.nodes().len() != 1 => report.warn(
             "single-link",
+            CLUSTER,
             "Corosync has a single link, so one network fault can split the cluster.".into(),
             "Add a knet link (ring1_addr) on an independent network, unless the link is a bond.",
         ),
@@ -45,6 +47,7 @@ pub(crate) fn check(evidence: &Evidence, report: &mut Report) {
         let skew = readable_interval(first.0.abs_diff(last.0));
         report.warn(
             "clock-skew",
+            CLUSTER,
             format!("The clock of {} is {skew} ahead of that of {}.", first.1, last.1),
             "Synchronize the clocks: time-based rules, failure-timeout and the order of logs \
              depend on them.",
@@ -62,6 +65,7 @@ fn check_startable(source: &str, conf: &CorosyncFacts, report: &mut Report) {
     if !conf.settings.contains_key("quorum.provider") {
         report.error(
             "invalid-configuration",
+            source,
             format!("{source}: Corosync has no quorum provider, so Pacemaker cannot start."),
             "Add `provider: corosync_votequorum` to the quorum section.",
         );
@@ -72,6 +76,7 @@ fn check_startable(source: &str, conf: &CorosyncFacts, report: &mut Report) {
     for name in names.filter(|name| !seen.insert(name.to_ascii_lowercase())) {
         report.error(
             "invalid-configuration",
+            source,
             format!("{source}: the name {name} appears twice in Corosync's node list."),
             "Give every node its own name. Fencing and constraints identify nodes by name.",
         );
@@ -84,6 +89,7 @@ fn check_startable(source: &str, conf: &CorosyncFacts, report: &mut Report) {
             is_complete = false;
             report.error(
                 "invalid-configuration",
+                source,
                 format!(
                     "{source}: only some nodes in Corosync's node list have a ring{link}_addr."
                 ),
@@ -95,6 +101,7 @@ fn check_startable(source: &str, conf: &CorosyncFacts, report: &mut Report) {
     if let Some(reason) = conf.refusal.as_ref().filter(|_| is_complete) {
         report.error(
             "invalid-configuration",
+            source,
             format!("{source}: Corosync would not start: {}.", reason.trim_end_matches(['.', '!'])),
             "Correct the file before any node restarts.",
         );
@@ -121,6 +128,7 @@ fn compare_files(evidence: &Evidence, report: &mut Report) {
             add(
                 report,
                 "corosync-conf-differs",
+                key,
                 message,
                 "Copy the correct file to all nodes, then run `corosync-cfgtool -R`.",
             );
@@ -130,6 +138,7 @@ fn compare_files(evidence: &Evidence, report: &mut Report) {
         if let Some(versions) = versions(&group_by(evidence, |facts| Some(facts.keys.get(key)))) {
             report.error(
                 "key-differs",
+                if key.starts_with("Corosync") { "corosync" } else { "pacemaker-remote" },
                 format!("The {key} differs between the nodes: {versions}."),
                 "Copy the key that is in use to all nodes before any of them restarts.",
             );
@@ -141,6 +150,7 @@ fn compare_files(evidence: &Evidence, report: &mut Report) {
         {
             report.warn(
                 "key-exposed",
+                node,
                 format!("On {node}, {problem}."),
                 &format!("There, {remedy}."),
             );
@@ -153,6 +163,7 @@ fn compare_files(evidence: &Evidence, report: &mut Report) {
         {
             report.warn(
                 "agent-differs",
+                agent,
                 format!("The agent {agent} differs between the nodes: {versions}."),
                 "Install the same version on all nodes.",
             );
@@ -192,6 +203,7 @@ fn check_machine(node: &str, facts: &NodeFacts, report: &mut Report) {
     for reason in &facts.errors {
         report.error(
             "unreadable",
+            node,
             format!("{node}: {}.", reason.trim_end_matches('.')),
             "Correct this, and run the check again.",
         );
@@ -200,6 +212,7 @@ fn check_machine(node: &str, facts: &NodeFacts, report: &mut Report) {
         let message = format!("{node} has lost {}.", list(&facts.links_down));
         report.warn(
             "link-down",
+            node,
             message,
             "Repair the network; `corosync-cfgtool -n` shows the addresses.",
         );
@@ -215,6 +228,7 @@ fn check_machine(node: &str, facts: &NodeFacts, report: &mut Report) {
         let message = format!("The file system of {} on {node} {usage}.", disk.path);
         report.warn(
             "disk-full",
+            node,
             message,
             "Free some space. The daemons need it for the CIB, their logs and IPC.",
         );

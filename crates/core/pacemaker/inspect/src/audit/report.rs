@@ -3,8 +3,10 @@
 use serde::Serialize;
 
 const NAMES_MAX: usize = 8;
+/// The subject of a finding about the cluster as a whole.
+pub(crate) const CLUSTER: &str = "cluster";
 
-/// All findings, the most severe first.
+/// All findings, the most severe first. Acknowledged findings follow the others.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Report {
     pub findings: Vec<Finding>,
@@ -30,10 +32,14 @@ pub struct Finding {
     pub severity: Severity,
     /// A stable name for the kind of problem, such as `fence-race`.
     pub code: &'static str,
+    /// The resource, node, constraint, agent or setting that the finding is about, or `cluster`.
+    pub subject: String,
     /// What is wrong, and where.
     pub message: String,
     /// What to do about it.
     pub next_step: String,
+    /// Whether the administrator has accepted the finding, so that the verdict ignores it.
+    pub acknowledged: bool,
 }
 
 /// The simulated failure of one node.
@@ -51,20 +57,29 @@ pub struct FailureImpact {
 }
 
 impl Report {
-    pub(crate) fn error(&mut self, code: &'static str, message: String, next_step: &str) {
-        self.add(Finding { severity: Severity::Error, code, message, next_step: next_step.into() });
+    /// The highest severity of the findings that are not acknowledged.
+    pub fn verdict(&self) -> Option<Severity> {
+        self.findings.iter().filter(|it| !it.acknowledged).map(|it| it.severity).max()
     }
 
-    pub(crate) fn warn(&mut self, code: &'static str, message: String, next_step: &str) {
-        self.add(Finding {
-            severity: Severity::Warning,
-            code,
-            message,
-            next_step: next_step.into(),
-        });
+    pub(crate) fn error(&mut self, code: &'static str, subject: &str, message: String, step: &str) {
+        self.add(Severity::Error, code, subject, message, step);
     }
 
-    fn add(&mut self, finding: Finding) {
+    pub(crate) fn warn(&mut self, code: &'static str, subject: &str, message: String, step: &str) {
+        self.add(Severity::Warning, code, subject, message, step);
+    }
+
+    fn add(
+        &mut self,
+        severity: Severity,
+        code: &'static str,
+        subject: &str,
+        message: String,
+        step: &str,
+    ) {
+        let (subject, next_step) = (subject.to_owned(), step.to_owned());
+        let finding = Finding { severity, code, subject, message, next_step, acknowledged: false };
         if !self.findings.contains(&finding) {
             self.findings.push(finding);
         }

@@ -44,6 +44,7 @@ pub(crate) fn check(evidence: &Evidence, cib: &Document, plan: &mut Plan, report
             let message = format!("The constraint {id} is left over from a move or ban of {rsc}.");
             report.warn(
                 "leftover-constraint",
+                id,
                 message,
                 &format!("Run `crm_resource --clear -r {rsc}`."),
             );
@@ -71,6 +72,7 @@ pub(crate) fn check(evidence: &Evidence, cib: &Document, plan: &mut Plan, report
             format!("Operation timeouts of {} are below the advice of {advice}.", list(&resources));
         report.warn(
             "operation-timeout",
+            &resources[0],
             message,
             "Raise them. A stop that times out gets its node fenced.",
         );
@@ -106,6 +108,7 @@ fn check_validity(cib: &Document, plan: &Plan, report: &mut Report) {
     for text in invalid.into_iter().chain(errors.map(|error| error.text)) {
         report.error(
             "invalid-configuration",
+            "cib",
             format!("{text}."),
             "Correct the CIB; `crm_verify -V` shows the details.",
         );
@@ -137,6 +140,7 @@ fn check_installed(evidence: &Evidence, cib: &Document, report: &mut Report) {
             let message = format!("The agent {agent} is not installed on {}.", list(&nodes));
             report.error(
                 "agent-missing",
+                &agent,
                 message,
                 "Install it, or ban its resources from these nodes.",
             );

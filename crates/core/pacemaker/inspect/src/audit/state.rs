@@ -6,7 +6,7 @@ use sched_model::node::NodeKind;
 use sched_model::{Role, RscFlags, RscIdx};
 use scheduler::Plan;
 
-use crate::audit::report::list;
+use crate::audit::report::{CLUSTER, list};
 use crate::audit::{CorosyncFacts, Evidence, Report};
 
 pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) {
@@ -16,6 +16,7 @@ pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) {
         let message = "The cluster is in maintenance mode, and recovers nothing.".into();
         report.warn(
             "maintenance",
+            CLUSTER,
             message,
             "Run `crm_attribute --name maintenance-mode --delete`.",
         );
@@ -27,6 +28,7 @@ pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) {
             format!("The actions of {} wait for each other.", list(&Vec::from_iter(stuck)));
         report.error(
             "ordering-loop",
+            CLUSTER,
             message,
             "Remove or reverse an order constraint in the loop.",
         );
@@ -37,6 +39,7 @@ fn check_nodes(evidence: &Evidence, plan: &Plan, report: &mut Report) {
     if !plan.quorate {
         report.error(
             "no-quorum",
+            CLUSTER,
             "This partition has no quorum.".into(),
             "Start or reconnect the missing nodes.",
         );
@@ -44,6 +47,7 @@ fn check_nodes(evidence: &Evidence, plan: &Plan, report: &mut Report) {
     if evidence.is_live && !plan.nodes.iter().any(|node| node.is_dc && node.online) {
         report.error(
             "no-dc",
+            CLUSTER,
             "The cluster has no DC.".into(),
             "Wait for the election, and read pacemaker.log if it does not end.",
         );
@@ -51,6 +55,7 @@ fn check_nodes(evidence: &Evidence, plan: &Plan, report: &mut Report) {
     for name in plan.nodes.iter().filter(|node| node.unclean).map(|node| &node.name) {
         report.error(
             "unclean-node",
+            name,
             format!("{name} is unclean."),
             &format!("Run `systole why {name}`."),
         );
@@ -70,6 +75,7 @@ fn check_listed(conf: &CorosyncFacts, plan: &Plan, report: &mut Report) {
     for name in members.filter(|node| conf.excludes(&node.id, &node.name)).map(|node| &node.name) {
         report.warn(
             "unlisted-node",
+            name,
             format!("{name} is in the CIB but not in Corosync's node list, so it cannot join."),
             &format!("Add it to corosync.conf, or run `crm_node --force --remove {name}`."),
         );
@@ -100,6 +106,6 @@ fn check_resources(plan: &Plan, report: &mut Report) {
             "These resources are blocked, or cannot start or be promoted: {}.",
             list(&down)
         );
-        report.warn("resource-down", message, &format!("Run `systole why {first}`."));
+        report.warn("resource-down", first, message, &format!("Run `systole why {first}`."));
     }
 }

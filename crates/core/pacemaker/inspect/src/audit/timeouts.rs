@@ -5,6 +5,7 @@ use pcmk_types::options::cluster::{STONITH_TIMEOUT, STONITH_WATCHDOG_TIMEOUT};
 use sched_model::role::NoQuorumPolicy;
 use scheduler::Plan;
 
+use crate::audit::report::CLUSTER;
 use crate::audit::{CorosyncFacts, Evidence, Report, SbdFacts};
 
 /// The defaults from corosync-qdevice(8).
@@ -34,6 +35,7 @@ pub(crate) fn check(evidence: &Evidence, plan: Option<&Plan>, report: &mut Repor
             );
             report.error(
                 "sbd-no-reset",
+                CLUSTER,
                 message,
                 "Change that setting. Two nodes need a quorum device or a shared sbd disk.",
             );
@@ -49,6 +51,7 @@ pub(crate) fn check(evidence: &Evidence, plan: Option<&Plan>, report: &mut Repor
             add(
                 report,
                 "sbd-timeout",
+                "stonith-watchdog-timeout",
                 message,
                 "Raise it, so that a lost node has reset before its resources are recovered.",
             );
@@ -60,6 +63,7 @@ fn check_corosync(conf: &CorosyncFacts, report: &mut Report) {
     if u64::from(conf.consensus_ms) + 1 < with_margin(conf.token_ms) {
         report.warn(
             "consensus-timeout",
+            "totem.consensus",
             format!(
                 "The consensus timeout ({}) is less than 1.2 times the token timeout ({} \
                  with token_coefficient).",
@@ -74,6 +78,7 @@ fn check_corosync(conf: &CorosyncFacts, report: &mut Report) {
     if let Some(sync_ms) = device_sync_ms(conf).filter(|sync_ms| *sync_ms < timeout_ms) {
         report.warn(
             "qdevice-timeout",
+            "quorum.device.sync_timeout",
             format!(
                 "The quorum device's sync_timeout ({}) is less than its timeout ({}).",
                 readable_interval(sync_ms),
@@ -96,6 +101,7 @@ fn check_watchdog(sbd: &SbdFacts, conf: &CorosyncFacts, report: &mut Report) {
     if sbd.disks.is_empty() && sbd.watchdog_ms <= conf.token_ms {
         report.warn(
             "sbd-timeout",
+            "SBD_WATCHDOG_TIMEOUT",
             too_short("the token timeout", conf.token_ms),
             "Raise SBD_WATCHDOG_TIMEOUT. Otherwise a pause that Corosync tolerates resets \
              the node.",
@@ -104,6 +110,7 @@ fn check_watchdog(sbd: &SbdFacts, conf: &CorosyncFacts, report: &mut Report) {
     if let Some(sync_ms) = device_sync_ms(conf).filter(|sync_ms| sbd.watchdog_ms <= *sync_ms) {
         report.error(
             "qdevice-timeout",
+            "SBD_WATCHDOG_TIMEOUT",
             too_short("the quorum device's sync_timeout", sync_ms),
             "Raise the watchdog timeout or lower sync_timeout. An isolated node keeps quorum \
              for that long.",
@@ -144,6 +151,7 @@ fn check_disks(sbd: &SbdFacts, plan: Option<&Plan>, report: &mut Report) {
             );
             report.error(
                 "sbd-timeout",
+                &disk.path,
                 message,
                 "Stop the cluster, and recreate the header with a longer msgwait (`sbd -4`).",
             );
@@ -157,6 +165,7 @@ fn check_disks(sbd: &SbdFacts, plan: Option<&Plan>, report: &mut Report) {
             );
             report.error(
                 "sbd-timeout",
+                "stonith-timeout",
                 message,
                 "Raise stonith-timeout. Otherwise fencing times out before sbd confirms it.",
             );
