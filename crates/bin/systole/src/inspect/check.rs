@@ -1,14 +1,17 @@
 //! `systole check`
 
+mod metadata;
+mod text;
+
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::process::ExitCode;
+use std::sync::mpsc::{self, Receiver, TryRecvError};
+use std::time::{Duration, Instant};
 
-use agents::{Metadata, Standard};
 use ha_xml::Document;
-use inspect::audit::{Evidence, NodeFacts, Report, Severity};
-use pcmk_client::local_agents::{InstalledAgents, NoUnits};
+use inspect::audit::{AgentLookup, Evidence, NodeFacts, Report, Severity};
 
+use super::corosync::CorosyncClient;
 use super::questions::Question;
 use super::{InspectError, cib, facts, output, peers, settings};
 use crate::arguments::Args;
@@ -17,6 +20,11 @@ use crate::arguments::Args;
 const EXIT_WARNINGS: u8 = 1;
 const EXIT_ERRORS: u8 = 2;
 pub(crate) const EXIT_NOT_RUN: u8 = 3;
+
+/// How long [`LocalChecker`] keeps metadata, which changes when an agent is upgraded.
+const METADATA_LIFETIME: Duration = Duration::from_secs(600);
+/// How long [`LocalChecker`] waits for the local daemons.
+const SAMPLE_WAIT: Duration = Duration::from_secs(8);
 
 pub(crate) fn run(args: &Args) -> Result<ExitCode, InspectError> {
     let (file, salt) = (cib::chosen_file(args), peers::random());
@@ -39,13 +47,18 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode, InspectError> {
         (facts_in_files(args, salt)?, BTreeMap::new())
     };
     let mut metadata = BTreeMap::new();
-    cib.iter().for_each(|cib| add_metadata(cib, &mut metadata));
+    cib.iter().for_each(|cib| metadata::add(cib, &mut metadata));
     let unpack_options =
         cib::unpack_options(cib.as_ref().filter(|_| !is_live).and_then(cib::execution_date));
     let matches = pcmk_daemon::patterns::matches;
-    let report =
+    let mut report =
         Evidence { cib, unpack_options, matches, nodes, is_live, unanswered, metadata }.check()?;
-    output::print(args.json, &report, lines)?;
+    for pattern in &args.acknowledged {
+        report
+            .acknowledge(pattern)
+            .map_err(|error| InspectError::file("--acknowledge".as_ref(), error))?;
+    }
+    output::print(args.json, &report, text::lines)?;
     Ok(match report.verdict() {
         None => ExitCode::SUCCESS,
         Some(Severity::Warning) => EXIT_WARNINGS.into(),
@@ -56,22 +69,47 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode, InspectError> {
 /// Checks the live cluster with the evidence that an unprivileged user has on this node.
 #[derive(Default)]
 pub(crate) struct LocalChecker {
-    metadata: BTreeMap<String, Metadata>,
+    metadata: BTreeMap<String, AgentLookup>,
+    metadata_expiry: Option<Instant>,
+    /// The channel of the latest sampling thread, which a frozen daemon may still block.
+    sampling: Option<Receiver<LocalSample>>,
+}
+
+#[derive(Default)]
+struct LocalSample {
+    node_id: Option<u32>,
+    quorate: Option<bool>,
+    facts: NodeFacts,
 }
 
 impl LocalChecker {
     /// Checks the live `cib`, and collects the other evidence itself. The call can take seconds: it
     /// runs the scheduler once for each node, and each new agent once for its metadata.
     pub(crate) fn check(&mut self, cib: &Document) -> Result<Report, InspectError> {
-        add_metadata(cib, &mut self.metadata);
-        let conf = settings::corosync_conf(settings::COROSYNC_CONF.as_ref()).ok();
-        let corosync = conf.map(|conf| facts::corosync(&conf, peers::random()));
+        if self.metadata_expiry.is_none_or(|expiry| expiry <= Instant::now()) {
+            self.metadata.clear();
+            self.metadata_expiry = Some(Instant::now() + METADATA_LIFETIME);
+        }
+        metadata::add(cib, &mut self.metadata);
+        let LocalSample { node_id, quorate, mut facts } = self.sample(cib).unwrap_or_default();
+        let uid = nix::unistd::geteuid();
+        let user = nix::unistd::User::from_uid(uid).ok().flatten();
+        facts.unprivileged_user = Some(user.map_or(uid.to_string(), |user| user.name));
+        let name = node_id.and_then(|id| {
+            let nodes = cib.root().child("configuration")?.child("nodes")?;
+            nodes.child_with_id("node", &id.to_string())?.attr("uname")
+        });
+        let mut cib = cib.snapshot();
+        // Only a DC updates this attribute.
+        if quorate == Some(false) {
+            cib.set_attr(cib.root().id(), "have-quorum", "0")
+                .map_err(pcmk_client::cib::Error::Encode)?;
+        }
         let evidence = Evidence {
-            cib: Some(cib.snapshot()),
+            cib: Some(cib),
             unpack_options: cib::unpack_options(None),
             matches: pcmk_daemon::patterns::matches,
-            nodes: [("this node".to_owned(), NodeFacts { corosync, ..NodeFacts::default() })]
-                .into(),
+            nodes: [(name.unwrap_or("localhost").to_owned(), facts)].into(),
             is_live: true,
             unanswered: BTreeMap::new(),
             metadata: self.metadata.clone(),
@@ -79,8 +117,30 @@ impl LocalChecker {
         let mut report = evidence.check()?;
         report
             .not_checked
-            .push("keys, sbd and the other nodes: run `systole check` as root".into());
+            .push("keys, sbd's disks and the other machines: run `systole check` as root".into());
         Ok(report)
+    }
+
+    /// Samples this node in a thread, of which there is at most one. Returns `None` on a timeout.
+    fn sample(&mut self, cib: &Document) -> Option<LocalSample> {
+        if self
+            .sampling
+            .as_ref()
+            .is_some_and(|it| matches!(it.try_recv(), Err(TryRecvError::Empty)))
+        {
+            return None;
+        }
+        let ((sender, receiver), cib) = (mpsc::channel(), cib.snapshot());
+        let collect = move || {
+            let ring = CorosyncClient::connect().and_then(|mut it| it.sample()).ok();
+            let (node_id, quorate) = ring.map(|it| (it.local, it.quorate)).unzip();
+            let facts = facts::without_privileges(&cib, peers::random());
+            let _ = sender.send(LocalSample { node_id, quorate, facts });
+        };
+        std::thread::Builder::new().spawn(collect).ok()?;
+        let sample = receiver.recv_timeout(SAMPLE_WAIT).ok();
+        self.sampling = sample.is_none().then_some(receiver);
+        sample
     }
 }
 
@@ -94,54 +154,4 @@ fn facts_in_files(args: &Args, salt: u64) -> Result<BTreeMap<String, NodeFacts>,
         found.entry(path.display().to_string()).or_default().sbd = Some(facts::sbd(Some(path))?);
     }
     Ok(found)
-}
-
-fn add_metadata(cib: &Document, known: &mut BTreeMap<String, Metadata>) {
-    let environment = [("PATH".to_owned(), "/usr/sbin:/usr/bin:/sbin:/bin".to_owned())];
-    // A CIB from elsewhere must not be able to run a program outside the agents' directory.
-    let is_plain = |name: &str| Path::new(name).file_name().is_some_and(|file| file == name);
-    let agents = inspect::audit::agents_in(cib).into_iter().filter(|(class, provider, name)| {
-        *class == "ocf" && provider.is_some_and(is_plain) && is_plain(name)
-    });
-    let unknown = agents.filter(|agent| !known.contains_key(&inspect::audit::agent_name(*agent)));
-    let described = unknown.filter_map(|agent| {
-        let text = InstalledAgents { units: &NoUnits }.metadata(
-            agent.0,
-            agent.1,
-            agent.2,
-            &environment,
-        )?;
-        Some((
-            inspect::audit::agent_name(agent),
-            Metadata::parse(Standard::Ocf, &text).ok()?.metadata,
-        ))
-    });
-    let described: Vec<_> = described.collect();
-    known.extend(described);
-}
-
-fn lines(report: &Report) -> Vec<String> {
-    let mut lines = Vec::new();
-    for finding in &report.findings {
-        let severity = if finding.severity == Severity::Error { "error" } else { "warning" };
-        lines.extend([
-            format!("{severity} [{}]: {}", finding.code, finding.message),
-            format!("  {}", finding.next_step),
-            String::new(),
-        ]);
-    }
-    lines.extend(
-        report
-            .node_failures
-            .iter()
-            .map(|impact| format!("If {} failed now, {}.", impact.node, impact.summary())),
-    );
-    lines.extend(report.not_checked.iter().map(|what| format!("Not checked: {what}.")));
-    let errors =
-        report.findings.iter().filter(|finding| finding.severity == Severity::Error).count();
-    lines.push(match report.findings.len() {
-        0 => "No problems found.".to_owned(),
-        all => format!("Errors: {errors}. Warnings: {}.", all - errors),
-    });
-    lines
 }

@@ -45,6 +45,23 @@ impl CorosyncClient {
         (0..).map_while(entry).collect()
     }
 
+    /// The keys with these prefixes that this user may read.
+    pub(super) fn settings(&mut self, prefixes: &[&str]) -> Result<corosync_conf::Keys, CsError> {
+        let mut found = Vec::new();
+        for prefix in prefixes {
+            for entry in self.cmap.keys(prefix.as_bytes())? {
+                match self.cmap.get(&entry.key) {
+                    Ok(value) => {
+                        found.push((String::from_utf8_lossy(&entry.key).into_owned(), value))
+                    }
+                    Err(CsError::ACCESS) => {}
+                    Err(error) => return Err(error),
+                }
+            }
+        }
+        Ok(found.into_iter().collect())
+    }
+
     pub(crate) fn members(&mut self) -> Result<Vec<u32>, CsError> {
         let entries = self.cmap.keys(b"runtime.members.")?;
         let joined = entries.iter().filter_map(|entry| {

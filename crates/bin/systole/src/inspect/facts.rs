@@ -1,5 +1,7 @@
 //! Collects the facts that `systole check` needs from a node or from files.
 
+mod running;
+
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
@@ -9,7 +11,7 @@ use std::time::{Duration, Instant};
 use agents::standard::{Agent, Standard};
 use corosync_conf::timing::{self, Timing};
 use ha_xml::{Document, NodeRef};
-use inspect::audit::{CorosyncFacts, DiskFacts, NodeFacts, SbdDisk, SbdFacts};
+use inspect::audit::{AgentSpec, CorosyncFacts, DiskFacts, NodeFacts, SbdDisk, SbdFacts};
 use pcmk_types::boolean::parse_boolean;
 use pcmk_types::interval::interval_ms;
 use ring::{digest, pbkdf2};
@@ -35,16 +37,17 @@ const ITERATIONS: NonZeroU32 = NonZeroU32::new(50_000).unwrap();
 const SBD_WATCHDOG_DEFAULT: &str = "5";
 
 pub(super) fn of_this_node(salt: u64) -> NodeFacts {
+    let conf = settings::corosync_conf(settings::COROSYNC_CONF.as_ref());
     let mut facts = NodeFacts {
-        disks: disks(),
-        links_down: links_down().unwrap_or_default(),
-        ..NodeFacts::default()
+        unloaded_environment: running::unloaded_environment(),
+        versions: Some(running::versions()),
+        ..public_facts(conf.as_ref().ok(), salt)
     };
     let mut key_files = vec![(
         "Pacemaker Remote key",
         settings::pacemaker("authkey_location", "/etc/pacemaker/authkey"),
     )];
-    let conf = settings::corosync_conf(settings::COROSYNC_CONF.as_ref()).map(|conf| {
+    let conf = conf.map(|conf| {
         key_files.push((
             "Corosync key",
             conf.keys
@@ -52,7 +55,12 @@ pub(super) fn of_this_node(salt: u64) -> NodeFacts {
                 .unwrap_or(corosync_conf::secrets::DEFAULT_FILE)
                 .to_owned(),
         ));
-        facts.corosync = Some(corosync(&conf, salt));
+        if let Some((_, file)) = key_files.last().filter(|_| needs_key_file(&conf.keys))
+            && Path::new(file).try_exists().is_ok_and(|exists| !exists)
+            && let Some(corosync) = &mut facts.corosync
+        {
+            corosync.refusal.get_or_insert(format!("its key {file} does not exist"));
+        }
         facts.key_warning = key_files.last().and_then(|(_, file)| key_warning(file));
     });
     for (purpose, file) in key_files.iter().filter(|(_, file)| Path::new(file).exists()) {
@@ -69,11 +77,56 @@ pub(super) fn of_this_node(salt: u64) -> NodeFacts {
     });
     let sbd =
         pcmk_daemon::sbd::is_running().then(|| sbd(settings::environment_path("sbd").as_deref()));
-    let sbd = sbd.transpose().map(|sbd| facts.sbd = sbd);
+    let sbd = sbd
+        .transpose()
+        .map(|sbd| facts.sbd = sbd.map(|it| SbdFacts { is_enabled: is_sbd_enabled(), ..it }));
     facts.errors.extend(
         [conf, cib, sbd].into_iter().filter_map(Result::err).map(|error| error.to_string()),
     );
     facts
+}
+
+/// The facts that a member of haclient can collect. It has no fence device run an action.
+pub(super) fn without_privileges(cib: &Document, salt: u64) -> NodeFacts {
+    let conf = settings::corosync_conf(settings::COROSYNC_CONF.as_ref()).ok();
+    let is_absent = |path: &String| Path::new(path).try_exists().is_ok_and(|exists| !exists);
+    let missing = inspect::audit::agents_in(cib).into_iter().filter(|agent| {
+        let paths = agent_paths(*agent);
+        agent.0 != "service" && !paths.is_empty() && paths.iter().all(is_absent)
+    });
+    let file = settings::environment_path("sbd").filter(|_| pcmk_daemon::sbd::is_running());
+    // The header of a disk overrides the file, and only root can read it.
+    let sbd = file.and_then(|file| sbd(Some(&file)).ok()).filter(|it| it.disks.is_empty());
+    let agents = missing.map(|agent| (inspect::audit::agent_name(agent), None)).collect();
+    NodeFacts { agents, sbd, ..public_facts(conf.as_ref(), salt) }
+}
+
+fn public_facts(conf: Option<&corosync_conf::Document>, salt: u64) -> NodeFacts {
+    let mut client = CorosyncClient::connect().ok();
+    NodeFacts {
+        corosync: conf.map(|conf| corosync(conf, salt)),
+        disks: disks(),
+        links_down: client.as_mut().and_then(links_down).unwrap_or_default(),
+        unloaded_corosync: client
+            .as_mut()
+            .zip(conf)
+            .and_then(|(client, conf)| running::unloaded_corosync(client, &conf.keys, salt)),
+        hosts: conf.and_then(|conf| running::hosts(&conf.keys)),
+        fencing: running::fencing(),
+        ..NodeFacts::default()
+    }
+}
+
+fn needs_key_file(keys: &corosync_conf::Keys) -> bool {
+    let hash = keys.text("totem.crypto_hash");
+    hash.map_or(keys.text("totem.secauth") == Some("on"), |it| it != "none")
+        && keys.value("totem.key").is_none()
+}
+
+/// Whether systemd starts sbd, or `None` without systemd.
+fn is_sbd_enabled() -> Option<bool> {
+    let query = ["show", "--value", "--property=UnitFileState", "sbd.service"];
+    output_of("/bin/systemctl", &query).map(|state| state.trim() != "disabled")
 }
 
 fn key_warning(file: &str) -> Option<String> {
@@ -83,19 +136,7 @@ fn key_warning(file: &str) -> Option<String> {
 
 pub(super) fn corosync(conf: &corosync_conf::Document, salt: u64) -> CorosyncFacts {
     let keys = &conf.keys;
-    let settings = keys.iter().map(|(key, value)| {
-        let text = Zeroizing::new(value.to_string());
-        // A command of the quorum device's heuristics may contain a password.
-        let is_secret = key.ends_with(".key") || key.contains(".exec_");
-        (
-            key.to_owned(),
-            if is_secret {
-                format!("a secret with the fingerprint {}", fingerprint(text.as_bytes(), salt))
-            } else {
-                text.to_string()
-            },
-        )
-    });
+    let settings = keys.iter().map(|(key, value)| (key.to_owned(), shown_value(key, value, salt)));
     let members = (0..)
         .take_while(|index| keys.with_prefix(&format!("nodelist.node.{index}.")).next().is_some());
     let Timing { token_ms, consensus_ms, .. } =
@@ -105,6 +146,18 @@ pub(super) fn corosync(conf: &corosync_conf::Document, salt: u64) -> CorosyncFac
         token_ms,
         consensus_ms,
         refusal: startable::refusal(conf),
+        unknown_keys: conf.unknown.iter().map(|(key, _)| key.clone()).collect(),
+    }
+}
+
+/// The value of a Corosync setting, or its fingerprint if it is a secret.
+fn shown_value(key: &str, value: &corosync_client::Value, salt: u64) -> String {
+    let text = Zeroizing::new(value.to_string());
+    // A command of the quorum device's heuristics may contain a password.
+    if key.ends_with(".key") || key.contains(".exec_") {
+        format!("a secret with the fingerprint {}", fingerprint(text.as_bytes(), salt))
+    } else {
+        text.to_string()
     }
 }
 
@@ -125,6 +178,8 @@ pub(super) fn sbd(file: Option<&Path>) -> Result<SbdFacts, InspectError> {
     let mut facts = SbdFacts {
         watchdog_ms: interval_ms(timeout).ok_or_else(invalid)?,
         disks: Vec::new(),
+        start_mode: settings.get("SBD_STARTMODE").filter(|it| !it.is_empty()).cloned(),
+        is_enabled: None,
         lacks_watchdog: settings.get("SBD_WATCHDOG_DEV").is_some_and(|it| it == "/dev/null"),
         ignores_cluster: settings.get("SBD_PACEMAKER").and_then(|it| parse_boolean(it))
             == Some(false),
@@ -132,20 +187,7 @@ pub(super) fn sbd(file: Option<&Path>) -> Result<SbdFacts, InspectError> {
     let devices =
         settings.get("SBD_DEVICE").into_iter().flat_map(|list| list.split(';')).map(str::trim);
     for path in devices.filter(|path| !path.is_empty()) {
-        let args = ["-d", path, "dump"].map(String::from).into();
-        let dump = pcmk_client::local_agents::ProgramInvocation {
-            program: "/usr/sbin/sbd".into(),
-            args,
-            env: Vec::new(),
-            input: String::new(),
-            timeout: WAIT,
-        };
-        let header = match pcmk_client::local_agents::run(&dump) {
-            ChildEvent::Exited { code: 0, output } => {
-                String::from_utf8_lossy(&output.stdout).into_owned()
-            }
-            _ => String::new(),
-        };
+        let header = output_of("/usr/sbin/sbd", &["-d", path, "dump"]).unwrap_or_default();
         let field = |name: &str| {
             interval_ms(header.lines().find(|line| line.contains(name))?.split(':').nth(1)?.trim())
         };
@@ -153,6 +195,23 @@ pub(super) fn sbd(file: Option<&Path>) -> Result<SbdFacts, InspectError> {
         facts.disks.push(SbdDisk { path: path.to_owned(), msgwait_ms: field("(msgwait)") });
     }
     Ok(facts)
+}
+
+/// The standard output of a program, if it succeeds.
+fn output_of(program: &str, args: &[&str]) -> Option<String> {
+    let invocation = pcmk_client::local_agents::ProgramInvocation {
+        program: program.into(),
+        args: args.iter().map(|arg| (*arg).to_owned()).collect(),
+        env: Vec::new(),
+        input: String::new(),
+        timeout: WAIT,
+    };
+    match pcmk_client::local_agents::run(&invocation) {
+        ChildEvent::Exited { code: 0, output } => {
+            Some(String::from_utf8_lossy(&output.stdout).into_owned())
+        }
+        _ => None,
+    }
 }
 
 /// [QUERY-6] A short salted hash of a key. Each query has its own salt, so fingerprints can be
@@ -171,36 +230,42 @@ fn fingerprint(key: &[u8], salt: u64) -> String {
 
 /// The digest of an agent's program, or `None` if the agent is not installed. Systemd units and
 /// legacy fence plugins are only checked for their existence.
-fn agent_version((class, provider, name): (&str, Option<&str>, &str)) -> Option<String> {
-    let standard = Standard::from_name(class)?;
-    let programs = |standard| {
-        Agent { standard, provider: provider.unwrap_or_default(), name }
-            .candidate_paths(&pcmk_client::local_agents::default_agent_paths(Vec::new()))
-    };
-    let candidates = match standard {
-        Standard::Stonith if name.starts_with("fence_") => {
-            vec![agents::fence::agent_path(name)]
-        }
-        Standard::Stonith => {
-            return pcmk_client::local_agents::fence_agents()
-                .contains(&name.to_owned())
-                .then(|| "plugin".into());
-        }
-        Standard::Ocf => programs(Standard::Ocf),
-        Standard::Lsb | Standard::Service => programs(Standard::Lsb),
-        Standard::Systemd => Vec::new(),
-    };
+fn agent_version(agent @ (class, _, name): AgentSpec<'_>) -> Option<String> {
+    let (standard, candidates) = (Standard::from_name(class)?, agent_paths(agent));
+    if standard == Standard::Stonith && candidates.is_empty() {
+        return pcmk_client::local_agents::fence_agents()
+            .contains(&name.to_owned())
+            .then(|| "plugin".into());
+    }
     let is_executable = |path: &&String| {
         std::fs::metadata(path).is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o111 != 0)
     };
     match candidates.iter().find(is_executable) {
-        Some(path) => {
-            Some(format!("{:?}", digest::digest(&digest::SHA256, &std::fs::read(path).ok()?)))
-        }
+        Some(path) => file_digest(path),
         None => (matches!(standard, Standard::Systemd | Standard::Service)
             && sysbus::exists(name, WAIT).unwrap_or(false))
         .then(|| "unit".into()),
     }
+}
+
+/// The possible paths of an agent's program. Systemd units and legacy fence plugins have none.
+fn agent_paths((class, provider, name): AgentSpec<'_>) -> Vec<String> {
+    let programs = |standard| {
+        Agent { standard, provider: provider.unwrap_or_default(), name }
+            .candidate_paths(&pcmk_client::local_agents::default_agent_paths(Vec::new()))
+    };
+    match Standard::from_name(class) {
+        Some(Standard::Stonith) if name.starts_with("fence_") => {
+            vec![agents::fence::agent_path(name)]
+        }
+        Some(Standard::Ocf) => programs(Standard::Ocf),
+        Some(Standard::Lsb | Standard::Service) => programs(Standard::Lsb),
+        Some(Standard::Stonith | Standard::Systemd) | None => Vec::new(),
+    }
+}
+
+fn file_digest(path: &str) -> Option<String> {
+    Some(format!("{:?}", digest::digest(&digest::SHA256, &std::fs::read(path).ok()?)))
 }
 
 /// Asks the local fencer for the devices that can fence each node. Nodes that cannot be queried
@@ -224,8 +289,7 @@ fn fence_devices(cib: &Document) -> Option<BTreeMap<String, Vec<String>>> {
     )
 }
 
-fn links_down() -> Option<Vec<String>> {
-    let mut corosync = CorosyncClient::connect().ok()?;
+fn links_down(corosync: &mut CorosyncClient) -> Option<Vec<String>> {
     let (ring, names) = (corosync.sample().ok()?, corosync.node_names());
     let down = ring.links.iter().filter(|link| !link.up && ring.members.contains(&link.node_id));
     down.map(|link| Some(format!("link {} to {}", link.link, names.get(&link.node_id)?))).collect()

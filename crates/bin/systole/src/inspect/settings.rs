@@ -28,12 +28,17 @@ pub(super) fn environment_path(service: &str) -> Option<PathBuf> {
         .find(|path| path.exists())
 }
 
-pub(super) fn environment(path: &Path) -> Result<BTreeMap<String, String>, InspectError> {
+/// Reads a text file in any encoding that corosync.conf may have.
+pub(super) fn text(path: &Path) -> Result<String, InspectError> {
     let content = read_at_most(path, FILE_MAX)?;
-    let text = String::from_utf8_lossy(&corosync_conf::decode(&content)).replace('\u{feff}', "");
+    Ok(String::from_utf8_lossy(&corosync_conf::decode(&content)).replace('\u{feff}', ""))
+}
+
+pub(super) fn environment(path: &Path) -> Result<BTreeMap<String, String>, InspectError> {
+    let text = text(path)?;
     let assignments = text.split(['\n', '\r']).filter_map(|line| {
         let (name, value) = line.trim().trim_start_matches("export ").split_once('=')?;
-        let value = value.split(" #").next()?.trim().trim_matches(['"', '\'']);
+        let value = value.split(" #").next()?.split("\t#").next()?.trim().trim_matches(['"', '\'']);
         Some((name.trim().to_owned(), value.to_owned()))
     });
     Ok(assignments.collect())

@@ -14,7 +14,7 @@
         <instance_attributes id="pdu-params">
           <nvpair id="pdu-map" name="pcmk_host_map" value="n1:1;n2:2"/>
           <nvpair id="pdu-delay" name="pcmk_delay_base" value="n1:10s"/>
-          <nvpair id="pdu-password" name="password" value="hunter2"/>
+          <nvpair id="pdu-ip" name="ip" value="192.0.2.9"/><nvpair id="pdu-user" name="username" value="operator"/><nvpair id="pdu-password" name="password" value="hunter2"/>
         </instance_attributes>
       </primitive>
       <primitive id="db" class="ocf" provider="heartbeat" type="Dummy">

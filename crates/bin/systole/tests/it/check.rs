@@ -1,5 +1,8 @@
 //! `systole check` on the cluster in `tests/files`.
 
+mod resources;
+mod shells;
+
 use serde_json::Value;
 
 use crate::Scratch;
@@ -7,19 +10,29 @@ use crate::files::{PROMOTABLE, run};
 
 const CHECK: &str =
     "systole check --json -x cib.xml --corosync-conf corosync.conf --sbd-config sbd";
-const DEVICE: &str = r"s/two_node: 1/device {\nmodel: net\nsync_timeout: 9000\ntimeout: 5000\n}/";
+const DEVICE: &str = r"s/two_node: 1/device {\nmodel: net\nsync_timeout: 9000\ntimeout: 5000\nnet {\nhost: arbiter\n}\n}/";
 const WATCHDOG: &str = r#"s/stonith-enabled" value="true/stonith-watchdog-timeout" value="20s/"#;
+
+const NO_STATUS: &str = "/<status/,/<.status/d";
+/// Gives the clone of `PROMOTABLE` an agent, monitors and an order that suit it.
+const PROMOTE_FIRST: &str = concat!(
+    r#"/id="db"/s/heartbeat" type="Dummy/pacemaker" type="Stateful/; "#,
+    r#"s|<operations>|&<op id="m1" name="monitor" interval="8"/><op id="m2" name="monitor" interval="9" role="Promoted"/>|; "#,
+    r#"s|</constraints>|<rsc_order id="o" first="dbs" first-action="promote" then="web" then-action="start"/>&|"#,
+);
+
+/// The findings of a JSON report, as `CODE:SUBJECT`.
+fn findings(text: &str) -> Vec<String> {
+    let report: Value = serde_json::from_str(text).expect(text);
+    let name = |it: &Value| ["code", "subject"].map(|key| it[key].as_str().unwrap()).join(":");
+    report["findings"].as_array().unwrap().iter().map(name).collect()
+}
 
 #[track_caller]
 fn assert_findings(scratch: &Scratch, edit: &str, command: &str, expected: (i32, &str)) {
     let (status, text) = run(scratch, edit, command);
-    let report: Value = serde_json::from_str(&text).expect(&text);
-    let codes: Vec<&str> = report["findings"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .map(|it| it["code"].as_str().unwrap())
-        .collect();
+    let found = findings(&text);
+    let codes: Vec<&str> = found.iter().filter_map(|it| it.split(':').next()).collect();
     assert_eq!((status, codes.join(" ").as_str()), expected, "{edit}\n{text}");
 }
 
@@ -29,9 +42,8 @@ fn check_finds_faults_in_the_cib() {
     let level = r#"s|</constraints>|&<fencing-topology><fencing-level id="l" target="n1" index="1" devices="pdu,ups"/></fencing-topology>|"#;
     let fallback =
         r#"s|</fencing-topology>|<fencing-level id="l2" target="n1" index="2" devices="pdu"/>&|"#;
-    let delayed = r#"/pdu-delay/d; s/pdu,ups/slow,ups/; s|<resources>|&<primitive id="slow" class="stonith" type="fence_apc"><instance_attributes id="s"><nvpair id="s1" name="delay" value="9"/></instance_attributes></primitive>|"#;
-    let heuristics =
-        r#"s|<resources>|&<primitive id="ping" class="stonith" type="fence_heuristics_ping"/>|"#;
+    let delayed = r#"/pdu-delay/d; s/pdu,ups/slow,ups/; s|<resources>|&<primitive id="slow" class="stonith" type="fence_ipmilan"><instance_attributes id="s"><nvpair id="s1" name="delay" value="9"/></instance_attributes></primitive>|"#;
+    let heuristics = r#"s|<resources>|&<primitive id="ping" class="stonith" type="fence_heuristics_ping"><instance_attributes id="h"><nvpair id="h1" name="ping_targets" value="192.0.2.1"/></instance_attributes></primitive>|"#;
     for (edit, status, codes) in [
         ("", 0, ""),
         (r"/<status/,/<.status/d; s/have-quorum=.1.//", 0, ""),
@@ -53,15 +65,16 @@ fn check_finds_faults_in_the_cib() {
         ("s/have-quorum=.1.//", 2, "no-quorum"),
         ("s/<nodes>/&<typo\\/>/", 2, "invalid-configuration"),
         (
-            "s/fence_apc/fence_kdump/",
+            "s/fence_apc/fence_kdump/; /pdu-password/d",
             2,
             "unfenceable-node unfenceable-node node-failure node-failure",
         ),
         ("/<node /d; /<status/,/<.status/d; s/n1:1;//", 2, "unfenceable-node node-failure"),
         ("s/stonith-enabled/maintenance-mode/", 1, "maintenance node-failure"),
         ("/uname=.n2/s/true/false/", 2, "unclean-node node-failure"),
-        ("s/rc-code=.0/rc-code=\"6/", 1, "resource-down"),
+        ("s/rc-code=.0/rc-code=\"6/", 1, "resource-down resource-down"),
         (r#"s|<constraints>|&<rsc_order id="back" first="web" then="db"/>|"#, 2, "ordering-loop"),
+        (r#"s/target-role" value="Started/critical" value="flase/"#, 1, "configuration-warning"),
         ("s/60s/5s/", 1, "operation-timeout"),
         ("s/db-on-n1/cli-prefer-db/", 1, "leftover-constraint"),
         (r#"s/"n1" score="100"/"n2" score="-INFINITY"/"#, 1, "node-failure"),
@@ -139,8 +152,10 @@ fn only_a_priority_that_favours_one_node_prevents_a_fence_race() {
         r#"/<status/,/<.status/d; /pdu-delay/d; s/target-role" value="Started/priority" value="1/; "#,
         r#"s/stonith-enabled" value="true/priority-fencing-delay" value="15s/"#,
     );
-    let promotable = format!("{priority}; {PROMOTABLE}");
-    let plain = format!(r#"{promotable}; s/"promotable"/"interleave"/; /<rsc_colocation/d"#);
+    let promotable = format!("{priority}; {PROMOTABLE}; {PROMOTE_FIRST}");
+    let plain = format!(
+        r#"{promotable}; s/"promotable"/"interleave"/; /<rsc_colocation/d; s/first-action=.promote.//; s/<op id="m2"[^>]*>//"#
+    );
     assert_findings(&scratch, priority, CHECK, (0, ""));
     assert_findings(&scratch, &promotable, CHECK, (0, ""));
     assert_findings(&scratch, &plain, CHECK, (2, "fence-race"));
@@ -163,8 +178,13 @@ fn a_file_without_a_status_is_treated_as_a_started_cluster() {
     let strip = "/<status/,/<.status/d";
     let ticket = r#"s|<constraints>|&<rsc_ticket id="site" rsc="web" ticket="a"/>|"#;
     let ping = r#"s|<constraints>|&<rsc_location id="net" rsc="web"><rule id="r" score="-INFINITY"><expression id="e" attribute="pingd" operation="not_defined"/></rule></rsc_location>|"#;
-    for edit in [PROMOTABLE, ticket, ping] {
-        assert_findings(&scratch, edit, CHECK, (1, "resource-down"));
+    let promotable = format!("{PROMOTABLE}; {PROMOTE_FIRST}");
+    for (edit, with_status) in [
+        (&*promotable, (1, "resource-down resource-down")),
+        (ticket, (0, "")),
+        (ping, (1, "resource-down")),
+    ] {
+        assert_findings(&scratch, edit, CHECK, with_status);
         assert_findings(&scratch, &format!("{strip}; {edit}"), CHECK, (0, ""));
     }
     let (_, text) = run(&scratch, &format!("{strip}; {ping}"), "systole check -x cib.xml");
@@ -191,7 +211,17 @@ fn check_finds_faults_in_links_votes_and_timeouts() {
         ("s/192.0.2./host/; s/198.51.100.2/other/", 0, ""),
         ("s/198.51.100.1/2001:db8::1/; s/198.51.100.2/other/", 0, ""),
         ("s/token: 3000/ip_version: ipv6/; s/192.0.2./a/; s/198.51.100./b/", 0, ""),
-        ("/two_node/d", 1, "node-failure node-failure"),
+        ("/two_node/d", 1, "quorum-votes node-failure node-failure"),
+        ("s/192.0.2.2/192.0.2.1/", 2, "invalid-configuration"),
+        ("s/192.0.2.2/127.0.1.1/", 2, "invalid-configuration"),
+        ("/^nodelist/,/^}/d", 2, "invalid-configuration single-link"),
+        (
+            "s/two_node: 1/expected_votes: 5/",
+            2,
+            "invalid-configuration quorum-votes node-failure node-failure",
+        ),
+        ("s/token:/tokne:/", 1, "unknown-option"),
+        (&format!("{DEVICE}; /cluster_name/d"), 1, "quorum-votes"),
         ("s/two_node/auto_tie_breaker/", 1, "node-failure"),
         (r"s/token: 3000/&\nconsensus: 3000/", 1, "consensus-timeout"),
         ("s/token: 3000/token: 10000/", 1, "sbd-timeout"),

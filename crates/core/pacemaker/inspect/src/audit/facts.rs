@@ -29,6 +29,48 @@ pub struct NodeFacts {
     pub clock_ahead_ms: i64,
     /// The errors that prevented the collection of some facts.
     pub errors: Vec<String>,
+    /// The settings in which corosync.conf differs from the running Corosync. In this field and the
+    /// next four, `None` means unknown, as in the answer of an older release.
+    pub unloaded_corosync: Option<Vec<UnloadedSetting>>,
+    /// The variables of the environment files that differ from those of the running Pacemaker.
+    pub unloaded_environment: Option<Vec<String>>,
+    pub hosts: Option<HostsFacts>,
+    /// The installed version of each program of the cluster.
+    pub versions: Option<BTreeMap<String, String>>,
+    /// The latest results in the fencer's history.
+    pub fencing: Option<Vec<FencingResult>>,
+    /// The user that collected the facts and read the CIB, if it had no privileges. Absent facts
+    /// then prove nothing.
+    #[serde(skip)]
+    pub unprivileged_user: Option<String>,
+}
+
+/// A setting of corosync.conf that is not in effect. Secret values are replaced by fingerprints.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(default)]
+pub struct UnloadedSetting {
+    pub key: String,
+    pub in_file: Option<String>,
+    pub running: Option<String>,
+}
+
+/// The host names of Corosync's node list that have no usable entry in /etc/hosts.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct HostsFacts {
+    pub missing: Vec<String>,
+    pub loopback: Vec<String>,
+}
+
+/// A completed fencing operation. Its exit reason is left out, because it may quote a secret.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct FencingResult {
+    pub target: String,
+    pub is_unfencing: bool,
+    pub succeeded: bool,
+    /// Seconds since the epoch, and nanoseconds.
+    pub completed: (i64, i64),
 }
 
 /// The content of a corosync.conf.
@@ -43,6 +85,8 @@ pub struct CorosyncFacts {
     pub consensus_ms: u32,
     /// Why Corosync would refuse to start with this file, if it would.
     pub refusal: Option<String>,
+    /// The keys that Corosync ignores.
+    pub unknown_keys: Vec<String>,
 }
 
 /// The space on one file system.
@@ -71,6 +115,10 @@ pub struct SbdFacts {
     pub ignores_cluster: bool,
     /// The shared disks.
     pub disks: Vec<SbdDisk>,
+    /// `SBD_STARTMODE`, if it is set.
+    pub start_mode: Option<String>,
+    /// Whether systemd starts sbd with the cluster, if that is known.
+    pub is_enabled: Option<bool>,
 }
 
 /// A shared disk of sbd.
@@ -82,6 +130,17 @@ pub struct SbdDisk {
     /// How long fencing waits for the target to read its message. `None` if the disk's header could
     /// not be read.
     pub msgwait_ms: Option<u32>,
+}
+
+impl FencingResult {
+    /// The latest fencing and the latest unfencing of each target.
+    pub fn latest(results: impl Iterator<Item = Self>) -> Vec<Self> {
+        let mut results: Vec<Self> = results.collect();
+        results.sort_by_key(|it| std::cmp::Reverse((it.completed, it.succeeded)));
+        let mut seen = BTreeSet::new();
+        results.retain(|it| seen.insert((it.target.to_ascii_lowercase(), it.is_unfencing)));
+        results
+    }
 }
 
 impl CorosyncFacts {

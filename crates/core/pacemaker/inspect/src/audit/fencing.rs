@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
+use agents::fence::DeviceDefinition;
 use fenced::engine::{CandidateDevice, WATCHDOG};
 use fenced::{FencingConfig, ReadConfigJob};
 use ha_xml::NodeRef;
+use pcmk_types::key::clone_strip;
 use pcmk_types::score::parse_score;
 use sansio::{Cancel, Job};
 use sched_model::node::NodeKind;
@@ -13,8 +15,9 @@ use sched_model::role::NoQuorumPolicy;
 use sched_model::{NodeIdx, RscFlags, RscIdx};
 use scheduler::Plan;
 
+use crate::audit::history::FailedDevices;
 use crate::audit::report::{CLUSTER, list};
-use crate::audit::{CorosyncFacts, Evidence, Report};
+use crate::audit::{CorosyncFacts, Evidence, Report, plugs};
 
 /// These agents only test a condition, so they fence nothing without another device in their level.
 const HEURISTICS: &str = "fence_heuristics_";
@@ -23,10 +26,16 @@ const HEURISTICS: &str = "fence_heuristics_";
 struct Fencers<'a> {
     evidence: &'a Evidence,
     by_node: BTreeMap<&'a str, FencingConfig>,
+    failed: &'a FailedDevices,
 }
 
 /// Runs the fencing checks, and returns the nodes that cannot be fenced.
-pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) -> BTreeSet<NodeIdx> {
+pub(crate) fn check(
+    evidence: &Evidence,
+    plan: &Plan,
+    failed: &FailedDevices,
+    report: &mut Report,
+) -> BTreeSet<NodeIdx> {
     let mut unfenceable = BTreeSet::new();
     if !plan.options.fencing_enabled {
         let message =
@@ -45,7 +54,7 @@ pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) -> BT
                 .into();
         report.warn("fencing-disabled", "startup-fencing", message, "Remove that option.");
     }
-    let fencers = Fencers::read(evidence, plan);
+    let fencers = Fencers::read(evidence, plan, failed);
     if fencers.by_node.len() < 2 {
         report
             .not_checked
@@ -68,17 +77,16 @@ pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) -> BT
         let name = &*plan[node].name;
         if let Some(reason) = fencers.obstacle(name, report) {
             unfenceable.insert(node);
-            report.error(
-                "unfenceable-node",
-                name,
-                format!("No device can fence {name}: {reason}."),
-                "Check the devices' pcmk_host_list, pcmk_host_map, target-role and location \
-                 constraints, and the fencing levels.",
-            );
+            fencers.report_unfenceable(name, reason, report);
         }
     }
     check_levels(evidence, plan, report);
     check_races(&fencers, plan, report);
+    let targets = plan.nodes.iter().map(|node| &*node.name);
+    plugs::check(
+        targets.flat_map(|it| fencers.listing(it).map(move |device| (device, it))),
+        report,
+    );
     unfenceable
 }
 
@@ -189,7 +197,7 @@ fn check_races(fencers: &Fencers<'_>, plan: &Plan, report: &mut Report) {
 }
 
 impl<'a> Fencers<'a> {
-    fn read(evidence: &'a Evidence, plan: &'a Plan) -> Self {
+    fn read(evidence: &'a Evidence, plan: &'a Plan, failed: &'a FailedDevices) -> Self {
         let members = plan.nodes.iter().filter(|node| node.kind == NodeKind::Cluster);
         let by_node = members.filter_map(|node| {
             let job = ReadConfigJob {
@@ -203,7 +211,32 @@ impl<'a> Fencers<'a> {
             };
             Some((&*node.name, job.run(&Cancel::new(&|| false)).ok()?))
         });
-        Self { evidence, by_node: by_node.collect() }
+        Self { evidence, by_node: by_node.collect(), failed }
+    }
+
+    /// The devices whose configuration says that they fence `target`, as other nodes read them.
+    fn listing(&self, target: &str) -> impl Iterator<Item = &DeviceDefinition> {
+        self.candidates(target).filter(|it| !it.needs_agent).map(|it| it.device)
+    }
+
+    fn candidates(&self, target: &str) -> impl Iterator<Item = CandidateDevice<'_>> {
+        let peers = self.by_node.iter().filter(move |(node, _)| **node != target);
+        peers.flat_map(move |(_, config)| config.devices_for(target))
+    }
+
+    fn report_unfenceable(&self, target: &str, reason: &str, report: &mut Report) {
+        let mut ids = self.candidates(target).map(|it| clone_strip(&it.device.id));
+        let (reason, step) = match ids.find(|id| self.failed.contains_key(*id)) {
+            Some(id) => (format!("{id} has failed"), format!("Run `systole why {id}`.")),
+            None => (
+                reason.to_owned(),
+                "Check the devices' pcmk_host_list, pcmk_host_map, target-role and location \
+                 constraints, and the fencing levels."
+                    .to_owned(),
+            ),
+        };
+        let message = format!("No device can fence {target}: {reason}.");
+        report.error("unfenceable-node", target, message, &step);
     }
 
     /// Why the other nodes cannot fence `target`, or `None` if they can. The target's own devices
@@ -214,14 +247,17 @@ impl<'a> Fencers<'a> {
         let devices: Vec<CandidateDevice<'_>> =
             peers().flat_map(|(peer, _)| self.devices(peer, target)).collect();
         let lacks_sbd = self.evidence.is_live
-            && self.evidence.nodes.get(target).is_some_and(|facts| facts.sbd.is_none());
+            && self
+                .evidence
+                .nodes
+                .get(target)
+                .is_some_and(|facts| facts.sbd.is_none() && facts.unprivileged_user.is_none());
         let has_watchdog = configured.has_watchdog(target);
         let levels = configured.levels_for(target, self.evidence.matches);
         let works = |trusts_agents: bool| {
             let usable = devices.iter().filter(|candidate| trusts_agents || !candidate.needs_agent);
-            let mut ids: Vec<&str> = usable
-                .map(|candidate| pcmk_types::key::clone_strip(&candidate.device.id))
-                .collect();
+            let mut ids: Vec<&str> =
+                usable.map(|candidate| clone_strip(&candidate.device.id)).collect();
             ids.extend((has_watchdog && !lacks_sbd).then_some(WATCHDOG));
             let fences = |id: &str| {
                 !devices
@@ -260,6 +296,9 @@ impl<'a> Fencers<'a> {
         let mut devices = self.by_node[node].devices_for(target);
         // fence_kdump only waits for a crashed node to report, and cannot power a node off.
         devices.retain(|candidate| candidate.device.agent != "fence_kdump");
+        devices.retain(|it| {
+            self.failed.get(clone_strip(&it.device.id)).is_none_or(|nodes| !nodes.contains(node))
+        });
         if let Some(confirmed) =
             self.evidence.nodes.get(node).and_then(|facts| facts.fence_devices.get(target))
         {

@@ -1,28 +1,51 @@
 //! The checks of `systole check`: from a CIB and facts about each node to a list of findings.
 //!
-//! `docs/INSPECTING.md` lists the findings by their codes.
+//! `docs/CHECKING.md` lists the findings by their codes.
 
+mod acknowledge;
+mod constraints;
+mod corosync;
+mod dependencies;
 mod facts;
 mod failures;
 mod fencing;
+mod history;
 mod nodes;
 mod offline;
+mod operations;
+mod options;
+mod parameters;
+mod plugs;
+mod primitives;
 mod report;
 mod resources;
+mod running;
+mod sbd;
+mod spelling;
 mod state;
+mod storage;
+#[cfg(test)]
+mod tests;
+mod tickets;
 mod timeouts;
+mod validity;
+mod visibility;
 
 use std::collections::BTreeMap;
 
-use agents::Metadata;
-use ha_xml::Document;
+use ha_xml::{Document, NodeRef};
 use sched_model::{Cluster, FeatureSetTooNew, UnpackOptions};
 use scheduler::{Plan, ScoreLogOptions};
 
-pub use facts::{CorosyncFacts, DiskFacts, NodeFacts, SbdDisk, SbdFacts};
+pub use acknowledge::{CODES, UnknownCode};
+pub use facts::{
+    CorosyncFacts, DiskFacts, FencingResult, HostsFacts, NodeFacts, SbdDisk, SbdFacts,
+    UnloadedSetting,
+};
 pub use offline::as_started;
+pub use primitives::{AgentDescription, AgentLookup, AgentSpec, agent_name, agents_in};
 pub use report::{FailureImpact, Finding, Report, Severity};
-pub use resources::{agent_name, agents_in};
+pub use spelling::similar_name;
 
 /// Everything that is known about a cluster.
 pub struct Evidence {
@@ -39,7 +62,7 @@ pub struct Evidence {
     /// The nodes that did not answer, with the reasons.
     pub unanswered: BTreeMap<String, String>,
     /// The metadata of the local agents, by [`agent_name`].
-    pub metadata: BTreeMap<String, Metadata>,
+    pub metadata: BTreeMap<String, AgentLookup>,
 }
 
 impl Evidence {
@@ -50,6 +73,7 @@ impl Evidence {
     pub fn check(&self) -> Result<Report, FeatureSetTooNew> {
         let mut report = Report::default();
         nodes::check(self, &mut report);
+        running::check(self, &mut report);
         let cib = self.cib.as_ref().map(|cib| {
             if self.is_live { cib.snapshot() } else { offline::completed(cib, self.corosync()) }
         });
@@ -61,8 +85,11 @@ impl Evidence {
         };
         let mut plan = cib.as_ref().map(|cib| read(cib).map(schedule)).transpose()?;
         timeouts::check(self, plan.as_ref(), &mut report);
+        sbd::check(self, plan.as_ref(), &mut report);
         if let Some((cib, plan)) = cib.zip(plan.as_mut()) {
-            resources::check(self, &cib, plan, &mut report);
+            validity::check(&cib, plan, &mut report);
+            let primitives = self.check_configuration(&cib, &mut report)?;
+            let pinned = storage::pinned_mounts(&primitives);
             let lacks_status = !self.is_live && !self.cib.iter().any(offline::has_status);
             if lacks_status && let Some((rest, ids)) = offline::without_runtime_constraints(&cib) {
                 report.not_checked.push(format!(
@@ -71,14 +98,36 @@ impl Evidence {
                 ));
                 *plan = schedule(Cluster::unpack_with_options(&rest, self.unpack_options)?);
             }
-            state::check(self, plan, &mut report);
-            let unfenceable = fencing::check(self, plan, &mut report);
+            state::check(self, plan, &pinned, &mut report);
+            history::check_fencing(self, plan, &mut report);
+            let failed_devices = history::check_resources(plan, &mut report);
+            let unfenceable = fencing::check(self, plan, &failed_devices, &mut report);
             failures::check(self, plan, &unfenceable, &mut report)?;
+            storage::accept_pinned(&pinned, &mut report);
+            visibility::restrict(self, &cib, &mut report);
+            acknowledge::apply_properties(plan, &mut report);
         } else {
             report.not_checked.push("fencing, resources and node failures: there is no CIB".into());
         }
-        report.findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
+        report.sort();
         Ok(report)
+    }
+
+    /// Runs the checks that do not depend on the status, and returns the configured primitives.
+    fn check_configuration(
+        &self,
+        cib: &Document,
+        report: &mut Report,
+    ) -> Result<Vec<primitives::Primitive<'_>>, FeatureSetTooNew> {
+        // Assignment bans a resource from every node but the chosen one, so use only the scores of
+        // the location constraints.
+        let options = UnpackOptions { without_status: true, ..self.unpack_options };
+        let mut plan = Plan::with_location_scores(Cluster::unpack_with_options(cib, options)?);
+        let primitives = primitives::Primitive::all(self, &mut plan);
+        options::check(cib, report);
+        constraints::check(&plan, report);
+        resources::check(self, &mut plan, &primitives, report);
+        Ok(primitives)
     }
 
     /// The corosync.conf of the first node that has one. It stands for all nodes, because a
@@ -90,4 +139,10 @@ impl Evidence {
 
 fn schedule(cluster: Cluster) -> Plan {
     Plan::make(cluster, ScoreLogOptions::default())
+}
+
+/// The elements in a section of the configuration.
+fn section<'a>(cib: &'a Document, name: &str) -> impl Iterator<Item = NodeRef<'a>> + use<'a> {
+    let section = cib.root().child("configuration").and_then(|it| it.child(name));
+    section.into_iter().flat_map(NodeRef::elements)
 }

@@ -5,10 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use pcmk_types::interval::readable_interval;
 
 use crate::audit::report::{CLUSTER, list};
-use crate::audit::{CorosyncFacts, Evidence, NodeFacts, Report};
+use crate::audit::{Evidence, NodeFacts, Report, corosync};
 
-/// The most links that knet supports.
-const LINKS_MAX: u8 = 8;
 const SKEW_MAX_MS: u64 = 1000;
 const USED_MAX_PERCENT: u64 = 90;
 /// A file system with this much free space is not reported as full, whatever its percentage.
@@ -26,7 +24,7 @@ pub(crate) fn check(evidence: &Evidence, report: &mut Report) {
     compare_files(evidence, report);
     for (node, facts) in &evidence.nodes {
         check_machine(node, facts, report);
-        facts.corosync.iter().for_each(|conf| check_startable(node, conf, report));
+        facts.corosync.iter().for_each(|conf| corosync::check(node, conf, report));
     }
     match evidence.corosync() {
         Some(conf) if conf.link_count() < 2 && conf.nodes().len() != 1 => report.warn(
@@ -54,56 +52,8 @@ pub(crate) fn check(evidence: &Evidence, report: &mut Report) {
         );
     }
     if !evidence.is_live {
-        report
-            .not_checked
-            .push("keys, installed agents, clocks and disks: these need a live cluster".into());
-    }
-}
-
-/// Finds the settings with which the cluster cannot start.
-fn check_startable(source: &str, conf: &CorosyncFacts, report: &mut Report) {
-    if !conf.settings.contains_key("quorum.provider") {
-        report.error(
-            "invalid-configuration",
-            source,
-            format!("{source}: Corosync has no quorum provider, so Pacemaker cannot start."),
-            "Add `provider: corosync_votequorum` to the quorum section.",
-        );
-    }
-    let (entries, mut is_complete) = (conf.nodes(), true);
-    let mut seen = BTreeSet::new();
-    let names = entries.iter().filter_map(|entry| conf.settings.get(&format!("{entry}.name")));
-    for name in names.filter(|name| !seen.insert(name.to_ascii_lowercase())) {
-        report.error(
-            "invalid-configuration",
-            source,
-            format!("{source}: the name {name} appears twice in Corosync's node list."),
-            "Give every node its own name. Fencing and constraints identify nodes by name.",
-        );
-    }
-    for link in 0..LINKS_MAX {
-        let lacks =
-            |entry: &&&str| !conf.settings.contains_key(&format!("{entry}.ring{link}_addr"));
-        let lacking = entries.iter().filter(lacks).count();
-        if lacking > 0 && lacking < entries.len() {
-            is_complete = false;
-            report.error(
-                "invalid-configuration",
-                source,
-                format!(
-                    "{source}: only some nodes in Corosync's node list have a ring{link}_addr."
-                ),
-                "Give every node an address on each link.",
-            );
-        }
-    }
-    // Corosync's own message for a missing address does not name the cause.
-    if let Some(reason) = conf.refusal.as_ref().filter(|_| is_complete) {
-        report.error(
-            "invalid-configuration",
-            source,
-            format!("{source}: Corosync would not start: {}.", reason.trim_end_matches(['.', '!'])),
-            "Correct the file before any node restarts.",
+        report.not_checked.push(
+            "keys, installed agents, clocks, disks and daemons: these need a live cluster".into(),
         );
     }
 }

@@ -1,5 +1,7 @@
 //! The result of the checks. Its field names are those of `systole check --json`.
 
+use std::cmp::Reverse;
+
 use serde::Serialize;
 
 const NAMES_MAX: usize = 8;
@@ -62,6 +64,12 @@ impl Report {
         self.findings.iter().filter(|it| !it.acknowledged).map(|it| it.severity).max()
     }
 
+    /// Failed fencing comes first, because it blocks every recovery.
+    pub(crate) fn sort(&mut self) {
+        self.findings
+            .sort_by_key(|it| (it.acknowledged, Reverse(it.severity), it.code != "fencing-failed"));
+    }
+
     pub(crate) fn error(&mut self, code: &'static str, subject: &str, message: String, step: &str) {
         self.add(Severity::Error, code, subject, message, step);
     }
@@ -78,6 +86,7 @@ impl Report {
         message: String,
         step: &str,
     ) {
+        debug_assert!(super::CODES.contains(&code), "{code} could not be acknowledged");
         let (subject, next_step) = (subject.to_owned(), step.to_owned());
         let finding = Finding { severity, code, subject, message, next_step, acknowledged: false };
         if !self.findings.contains(&finding) {

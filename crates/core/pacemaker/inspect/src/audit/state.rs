@@ -7,9 +7,16 @@ use sched_model::{Role, RscFlags, RscIdx};
 use scheduler::Plan;
 
 use crate::audit::report::{CLUSTER, list};
+use crate::audit::storage::PinnedMounts;
+use crate::audit::tickets::AwaitingTicket;
 use crate::audit::{CorosyncFacts, Evidence, Report};
 
-pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) {
+pub(crate) fn check(
+    evidence: &Evidence,
+    plan: &Plan,
+    pinned: &PinnedMounts<'_>,
+    report: &mut Report,
+) {
     check_nodes(evidence, plan, report);
     evidence.corosync().iter().for_each(|conf| check_listed(conf, plan, report));
     if plan.options.maintenance {
@@ -21,7 +28,7 @@ pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) {
             "Run `crm_attribute --name maintenance-mode --delete`.",
         );
     } else if plan.quorate && !plan.nodes.is_empty() {
-        check_resources(plan, report);
+        check_resources(plan, pinned, report);
     }
     if let Some(stuck) = planner::simulation::deadlocked_resources(plan.graph()) {
         let message =
@@ -82,16 +89,24 @@ fn check_listed(conf: &CorosyncFacts, plan: &Plan, report: &mut Report) {
     }
 }
 
-fn check_resources(plan: &Plan, report: &mut Report) {
+fn check_resources(plan: &Plan, pinned: &PinnedMounts<'_>, report: &mut Report) {
+    let awaiting = AwaitingTicket::find(plan, report);
     let mut is_served: BTreeMap<&str, bool> = BTreeMap::new();
     for rsc in
         (0..plan.resources.len()).map(RscIdx::new).filter(|rsc| plan[*rsc].children.is_empty())
     {
         let resource = &plan[rsc];
-        let is_wanted =
-            resource.is(RscFlags::MANAGED) && !plan.is_removed(rsc) && !plan.is_disabled(rsc);
+        let top = plan.outermost(rsc);
+        let home = pinned.get(&*resource.def.id).and_then(|name| plan.node_named(name));
+        let is_on_standby =
+            awaiting.to_start.contains(&top) || home.is_some_and(|it| plan[it].standby);
+        let is_wanted = !is_on_standby
+            && resource.is(RscFlags::MANAGED)
+            && !plan.is_removed(rsc)
+            && !plan.is_disabled(rsc);
         // An agent sets its promotion score only once it has started.
         let lacks_promotion = plan.wants_promotion(rsc)
+            && !awaiting.to_promote.contains(&top)
             && !resource.running_on.is_empty()
             && resource.next_role != Role::Promoted;
         if is_wanted || resource.is(RscFlags::BLOCKED) {
@@ -99,13 +114,8 @@ fn check_resources(plan: &Plan, report: &mut Report) {
                 is_wanted && plan.final_node(rsc).is_some() && !lacks_promotion;
         }
     }
-    let down: Vec<&str> =
-        is_served.into_iter().filter(|(_, is_served)| !is_served).map(|(id, _)| id).collect();
-    if let Some(first) = down.first() {
-        let message = format!(
-            "These resources are blocked, or cannot start or be promoted: {}.",
-            list(&down)
-        );
-        report.warn("resource-down", first, message, &format!("Run `systole why {first}`."));
+    for (id, _) in is_served.into_iter().filter(|(_, is_served)| !is_served) {
+        let message = format!("{id} is blocked, or cannot start or be promoted.");
+        report.warn("resource-down", id, message, &format!("Run `systole why {id}`."));
     }
 }

@@ -37,7 +37,7 @@ pub(crate) fn check(evidence: &Evidence, plan: Option<&Plan>, report: &mut Repor
                 "sbd-no-reset",
                 CLUSTER,
                 message,
-                "Change that setting. Two nodes need a quorum device or a shared sbd disk.",
+                "Change that setting. Two nodes need a quorum device, or a disk with fence_sbd.",
             );
         }
         let wait_ms = watchdog_wait.map_or(0, |wait| stonith_watchdog_ms(wait, sbd.watchdog_ms));
@@ -119,22 +119,24 @@ fn check_watchdog(sbd: &SbdFacts, conf: &CorosyncFacts, report: &mut Report) {
 }
 
 /// Why an isolated node would not reset itself, although watchdog fencing assumes that it does.
-/// Returns `None` if nothing prevents the reset, or if sbd has a shared disk.
+/// Returns `None` if nothing prevents the reset, or if a device fences through sbd's disks.
 fn reset_obstacle(
     sbd: &SbdFacts,
     conf: Option<&CorosyncFacts>,
     plan: &Plan,
 ) -> Option<&'static str> {
+    if !sbd.disks.is_empty() {
+        let reason = "sbd keeps it alive while it can read SBD_DEVICE, and no fence_sbd device \
+                      writes to that disk";
+        return (!super::sbd::has_device(plan)).then_some(reason);
+    }
     let obstacles = [
         (sbd.lacks_watchdog, "SBD_WATCHDOG_DEV is /dev/null"),
         (sbd.ignores_cluster, "SBD_PACEMAKER is off"),
         (plan.options.no_quorum == NoQuorumPolicy::Ignore, "no-quorum-policy is ignore"),
         (conf.is_some_and(CorosyncFacts::is_two_node), "it keeps quorum with two_node"),
     ];
-    obstacles
-        .into_iter()
-        .find(|(applies, _)| *applies && sbd.disks.is_empty())
-        .map(|(_, reason)| reason)
+    obstacles.into_iter().find(|(applies, _)| *applies).map(|(_, reason)| reason)
 }
 
 fn check_disks(sbd: &SbdFacts, plan: Option<&Plan>, report: &mut Report) {
