@@ -52,7 +52,7 @@ impl CorosyncClient {
             for entry in self.cmap.keys(prefix.as_bytes())? {
                 match self.cmap.get(&entry.key) {
                     Ok(value) => {
-                        found.push((String::from_utf8_lossy(&entry.key).into_owned(), value))
+                        found.push((String::from_utf8_lossy(&entry.key).into_owned(), value));
                     }
                     Err(CsError::ACCESS) => {}
                     Err(error) => return Err(error),

@@ -180,7 +180,7 @@ fn a_file_without_a_status_is_treated_as_a_started_cluster() {
     let ping = r#"s|<constraints>|&<rsc_location id="net" rsc="web"><rule id="r" score="-INFINITY"><expression id="e" attribute="pingd" operation="not_defined"/></rule></rsc_location>|"#;
     let promotable = format!("{PROMOTABLE}; {PROMOTE_FIRST}");
     for (edit, with_status) in [
-        (&*promotable, (1, "resource-down resource-down")),
+        (&*promotable, (1, "resource-down")),
         (ticket, (0, "")),
         (ping, (1, "resource-down")),
     ] {

@@ -103,7 +103,7 @@ fn a_standby_site_waits_for_its_ticket() {
             (&[ticket], ""),
             (&[ticket, granted, "/ticket_state/s/true/false/"], ""),
             (&[promotable, ticket, role], ""),
-            (&[promotable, ticket, role, granted], "resource-down:db resource-down:web"),
+            (&[promotable, ticket, role, granted], "resource-down:web"),
         ],
     );
 }
@@ -121,6 +121,7 @@ fn fence_devices() {
             (&["s/n2:2/n2:1/"], "shared-plug:pdu"),
             (&["s/n2:2/n2:2,1/"], "shared-plug:pdu"),
             (&[listed], ""),
+(&["/pdu-password/d"], "missing-parameter:pdu"),
             (&[listed, fixed], "shared-plug:pdu"),
             (&[listed, "s/fence_apc/fence_ipmilan/"], "shared-plug:pdu"),
             (&[second], "shared-plug:pdu"),

@@ -9,7 +9,7 @@ const CRM: &str = "HOME=$PWD CIB_file=cib.xml crm --force configure";
 /// A part of each complaint of crmsh about `mistakes.crm`, and the corresponding finding.
 const MISTAKES: [(&str, &str); 25] = [
     ("no-ip", "missing-parameter:no-ip"),
-    ("no-login", "missing-parameter:no-login"),
+    ("no-disk", "missing-parameter:no-disk"),
     ("odd-param", "unknown-parameter:odd-param"),
     ("odd-template", "unknown-parameter:odd-template"),
     ("same-ip", "duplicate-parameter:same-ip"),
@@ -30,9 +30,9 @@ const MISTAKES: [(&str, &str); 25] = [
     ("lost-rule", "unknown-node:lost-rule"),
     ("bad-pattern", "invalid-configuration:bad-pattern"),
     ("with-member", "constraint-on-member:with-member"),
-    ("after-instance", "constraint-on-member:after-instance"),
-    ("n9 not a node", "fencing-level:fencing"),
-    ("web not a stonith", "fencing-level:fencing-1"),
+    ("instance", "constraint-on-member:after-instance"),
+    ("n9 not a node", "fencing-level:fencing-0"),
+    ("web not a stonith", "fencing-level:fencing-2"),
 ];
 
 fn configured(name: &str, script: &str) -> Scratch {

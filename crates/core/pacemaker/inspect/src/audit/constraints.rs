@@ -9,7 +9,7 @@ use scheduler::Plan;
 use crate::audit::dependencies::{Dependencies, mandatory_colocations, references};
 use crate::audit::primitives::is_address;
 use crate::audit::report::list;
-use crate::audit::{Report, section};
+use crate::audit::{Report, section, subtree};
 
 pub(crate) fn check(plan: &Plan, report: &mut Report) {
     let resources = section(&plan.document, "resources").flat_map(NodeRef::descendants);
@@ -68,9 +68,7 @@ fn check_nodes(plan: &Plan, id: &str, constraint: NodeRef<'_>, report: &mut Repo
 fn check_orders(plan: &Plan, report: &mut Report) {
     let orders = Dependencies::of_orders(plan, |_| true);
     let promotions = Dependencies::of_orders(plan, |order| {
-        order
-            .descendants()
-            .any(|it| it.attr("first-action").or(it.attr("action")) == Some("promote"))
+        subtree(order).any(|it| it.attr("first-action").or(it.attr("action")) == Some("promote"))
     });
     for it in mandatory_colocations(plan).filter(|it| it.attribute == "#uname") {
         let [primary, dependent] = [it.primary.0, it.dependent.0].map(|rsc| plan.outermost(rsc));

@@ -146,3 +146,8 @@ fn section<'a>(cib: &'a Document, name: &str) -> impl Iterator<Item = NodeRef<'a
     let section = cib.root().child("configuration").and_then(|it| it.child(name));
     section.into_iter().flat_map(NodeRef::elements)
 }
+
+/// An element and its descendants.
+fn subtree(element: NodeRef<'_>) -> impl Iterator<Item = NodeRef<'_>> {
+    std::iter::once(element).chain(element.descendants())
+}

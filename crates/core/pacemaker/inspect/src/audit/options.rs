@@ -5,7 +5,7 @@ use pcmk_types::FeatureSet;
 use pcmk_types::options::{OptionSpec, cluster, primitive};
 
 use crate::audit::spelling::{advice, similar_name};
-use crate::audit::{Report, acknowledge, constraints, section};
+use crate::audit::{Report, acknowledge, constraints, section, subtree};
 
 /// The meta-attributes of all resources that `primitive::ALL` does not list.
 const RESOURCE: [&str; 6] =
@@ -32,7 +32,7 @@ pub(crate) fn check(cib: &Document, report: &mut Report) {
     let sets = ["resources", "rsc_defaults", "op_defaults"]
         .into_iter()
         .flat_map(|name| section(cib, name))
-        .flat_map(NodeRef::descendants)
+        .flat_map(subtree)
         .filter(|it| it.is("meta_attributes"));
     for (set, owner) in sets.filter_map(|set| Some((set, set.parent()?))) {
         let (id, known) = (owner.xml_id().unwrap_or(owner.name()), options_of(owner, &common));

@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use agents::{Metadata, Standard};
-use ha_xml::{Document, NodeRef};
+use ha_xml::Document;
 use sched_model::attributes::{Attrs, get_attr};
 use sched_model::definition::ResourceDefinition;
 use sched_model::role::Discovery;
 use sched_model::{NodeIdx, RscFlags, RscIdx};
 use scheduler::Plan;
 
-use crate::audit::{Evidence, section};
+use crate::audit::{Evidence, section, subtree};
 
 /// The value of a parameter that `cibsecret` keeps outside the CIB.
 pub(crate) const SECRET: &str = "lrm://";
@@ -58,7 +58,7 @@ pub fn agent_name((class, provider, name): AgentSpec<'_>) -> String {
 /// The agents that the primitives and templates of a CIB name.
 pub fn agents_in(cib: &Document) -> BTreeSet<AgentSpec<'_>> {
     let all = section(cib, "resources")
-        .flat_map(NodeRef::descendants)
+        .flat_map(subtree)
         .filter(|it| it.is("primitive") || it.is("template"));
     all.filter_map(|it| Some((it.attr("class")?, it.attr("provider"), it.attr("type")?))).collect()
 }

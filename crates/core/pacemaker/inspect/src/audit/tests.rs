@@ -14,7 +14,7 @@ const CIB: &str = "<cib crm_feature_set='3.16.1' have-quorum='1' dc-uuid='1'><co
 fn check(cib: &str, [n1, n2]: [NodeFacts; 2]) -> (String, String) {
     let evidence = Evidence {
         cib: as_started(&Document::parse(cib.as_bytes()).unwrap()),
-        unpack_options: UnpackOptions::default(),
+        unpack_options: UnpackOptions { now: 1_772_373_930, ..UnpackOptions::default() },
         matches: |_, _| None,
         nodes: [("n1".into(), n1), ("n2".into(), n2)].into(),
         is_live: true,
