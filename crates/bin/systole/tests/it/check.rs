@@ -179,11 +179,9 @@ fn a_file_without_a_status_is_treated_as_a_started_cluster() {
     let ticket = r#"s|<constraints>|&<rsc_ticket id="site" rsc="web" ticket="a"/>|"#;
     let ping = r#"s|<constraints>|&<rsc_location id="net" rsc="web"><rule id="r" score="-INFINITY"><expression id="e" attribute="pingd" operation="not_defined"/></rule></rsc_location>|"#;
     let promotable = format!("{PROMOTABLE}; {PROMOTE_FIRST}");
-    for (edit, with_status) in [
-        (&*promotable, (1, "resource-down")),
-        (ticket, (0, "")),
-        (ping, (1, "resource-down")),
-    ] {
+    for (edit, with_status) in
+        [(&*promotable, (1, "resource-down")), (ticket, (0, "")), (ping, (1, "resource-down"))]
+    {
         assert_findings(&scratch, edit, CHECK, with_status);
         assert_findings(&scratch, &format!("{strip}; {edit}"), CHECK, (0, ""));
     }
@@ -220,6 +218,9 @@ fn check_finds_faults_in_links_votes_and_timeouts() {
             2,
             "invalid-configuration quorum-votes node-failure node-failure",
         ),
+        ("s/192.0.2.2/localhost/", 2, "invalid-configuration"),
+        ("s/192.0.2.2/192.0.2.300/", 2, "invalid-configuration"),
+        ("s|192.0.2.2|&/24|", 2, "invalid-configuration"),
         ("s/token:/tokne:/", 1, "unknown-option"),
         (&format!("{DEVICE}; /cluster_name/d"), 1, "quorum-votes"),
         ("s/two_node/auto_tie_breaker/", 1, "node-failure"),

@@ -121,7 +121,7 @@ fn fence_devices() {
             (&["s/n2:2/n2:1/"], "shared-plug:pdu"),
             (&["s/n2:2/n2:2,1/"], "shared-plug:pdu"),
             (&[listed], ""),
-(&["/pdu-password/d"], "missing-parameter:pdu"),
+            (&["/pdu-password/d"], "missing-parameter:pdu"),
             (&[listed, fixed], "shared-plug:pdu"),
             (&[listed, "s/fence_apc/fence_ipmilan/"], "shared-plug:pdu"),
             (&[second], "shared-plug:pdu"),

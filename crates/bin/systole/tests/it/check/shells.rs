@@ -89,12 +89,12 @@ fn an_ordinary_cluster_of_pcs_has_no_findings() {
 #[test]
 fn upstreams_tools_write_and_keep_an_acknowledgement() {
     let script = format!(
-        "sed -i '/id=.pdu.* class/,/<.primitive/d; /stonith-enabled/s/true/false/' cib.xml
+        "sed -i /pdu-delay/d cib.xml
         CIB_file=cib.xml crm_attribute --set-name systole-check --name systole-acknowledge \
-            --update 'single-link fencing-disabled:stonith-enabled'
+            --update 'single-link fence-race:cluster'
         pcs -f cib.xml property set batch-limit=9; {CRM} property migration-limit=9"
     );
     let scratch = configured("check-acknowledged", &script);
     assert_eq!(scratch.ok(&format!("{CRM} verify; crm_verify -V -x cib.xml")), "");
-    assert_eq!(check(&scratch), (0, vec!["fencing-disabled:stonith-enabled".to_owned()]));
+    assert_eq!(check(&scratch), (0, vec!["fence-race:cluster".to_owned()]));
 }

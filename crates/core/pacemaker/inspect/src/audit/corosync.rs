@@ -28,7 +28,8 @@ fn check_addresses(source: &str, conf: &CorosyncFacts, report: &mut Report) {
         for text in
             entries.iter().filter_map(|it| conf.settings.get(&format!("{it}.ring{link}_addr")))
         {
-            let address = text.parse::<IpAddr>().ok();
+            let address =
+                if text == "localhost" { "127.0.0.1" } else { text }.parse::<IpAddr>().ok();
             let is_unreachable = |it: IpAddr| {
                 it.is_multicast() || it.is_unspecified() || (it.is_loopback() && entries.len() > 1)
             };
@@ -37,6 +38,8 @@ fn check_addresses(source: &str, conf: &CorosyncFacts, report: &mut Report) {
                     "belongs to two nodes"
                 } else if address.is_some_and(is_unreachable) {
                     "cannot be reached from another node"
+                } else if address.is_none() && is_malformed(text) {
+                    "is neither an address nor a host name"
                 } else {
                     continue;
                 };
@@ -45,6 +48,14 @@ fn check_addresses(source: &str, conf: &CorosyncFacts, report: &mut Report) {
             report.error("invalid-configuration", source, message, step);
         }
     }
+}
+
+/// Whether a text is a mistyped IPv4 address, or has a prefix length, a port or a second address.
+fn is_malformed(text: &str) -> bool {
+    let is_numeric = text.chars().all(|it| it.is_ascii_digit() || it == '.');
+    let has_bad_octet =
+        text.contains('.') && text.split('.').any(|part| part.parse::<u8>().is_err());
+    (is_numeric && has_bad_octet) || text.contains(['/', ',']) || text.matches(':').count() == 1
 }
 
 fn check_votes(source: &str, conf: &CorosyncFacts, report: &mut Report) {
