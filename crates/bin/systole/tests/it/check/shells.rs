@@ -95,6 +95,7 @@ fn upstreams_tools_write_and_keep_an_acknowledgement() {
         pcs -f cib.xml property set batch-limit=9; {CRM} property migration-limit=9"
     );
     let scratch = configured("check-acknowledged", &script);
-    assert_eq!(scratch.ok(&format!("{CRM} verify; crm_verify -V -x cib.xml")), "");
+    // This runs crm_verify too, and prints its warnings.
+    assert_eq!(scratch.ok(&format!("{CRM} verify")), "");
     assert_eq!(check(&scratch), (0, vec!["fence-race:cluster".to_owned()]));
 }
