@@ -2,11 +2,14 @@
 //!
 //! The inputs contain passwords, so they stay on the node and only the answers travel.
 
+use std::fmt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use inspect::diagnosis::{Answer, Diagnosis, Subject};
+use ha_xml::Document;
+use inspect::diagnosis::{Answer, Diagnosis, StartCounter, Subject};
+use sched_model::UnpackOptions;
 use serde::{Deserialize, Serialize};
 
 use super::{InspectError, cib, times};
@@ -16,6 +19,12 @@ const SEARCH_TIME: Duration = Duration::from_secs(8);
 const WRITE_DELAY_S: i64 = 10;
 const ANSWERS_MAX: usize = 100;
 const DECISIONS_MAX: usize = 4;
+/// How many earlier inputs are read for a changed parameter or for repeated starts, and how long.
+const EARLIER_MAX: usize = 30;
+const EARLIER_TIME: Duration = Duration::from_millis(500);
+/// This many starts within `REPEAT_WINDOW_S` are worth reporting.
+const REPEATED_STARTS: usize = 3;
+const REPEAT_WINDOW_S: i64 = 3600;
 
 /// What one transition decided about the subject.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -40,14 +49,35 @@ pub(super) struct Decisions {
     pub(super) change: Vec<Decision>,
     /// What the search had to leave out.
     pub(super) gaps: Vec<String>,
+    pub(super) repeated_starts: Option<RepeatedStarts>,
+}
+
+/// A resource that was started several times in the hour before `until`.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct RepeatedStarts {
+    until: i64,
+    /// A lower bound, because not all inputs are read.
+    count: usize,
+    resource: String,
+}
+
+impl fmt::Display for RepeatedStarts {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Self { count, resource, .. }, until) = (self, times::show(self.until));
+        write!(
+            f,
+            "Repeated restarts: {resource} was started at least {count} times in the hour before {until}."
+        )
+    }
 }
 
 /// Finds the last change of the resource or node `name` at or before `at`.
 pub(super) fn search(name: &str, at: Option<i64>) -> Result<Decisions, InspectError> {
     let (at, began, mut found) = (at.unwrap_or(i64::MAX), Instant::now(), Decisions::default());
     let (mut is_newest, mut damaged) = (true, Vec::new());
-    for (modified, file) in
-        newest_first()?.into_iter().filter(|(modified, _)| modified - WRITE_DELAY_S <= at)
+    for (modified, file) in newest_first(Path::new(schedulerd::INPUT_DIR))?
+        .into_iter()
+        .filter(|(modified, _)| modified - WRITE_DELAY_S <= at)
     {
         if began.elapsed() > SEARCH_TIME {
             found.gaps.push(format!(
@@ -64,10 +94,16 @@ pub(super) fn search(name: &str, at: Option<i64>) -> Result<Decisions, InspectEr
         if time > at {
             continue;
         }
-        let diagnosis = Diagnosis::new(&input, cib::unpack_options(Some(time)))?;
+        let mut diagnosis = Diagnosis::new(&input, cib::unpack_options(Some(time)))?;
         let subjects = diagnosis.subjects(name);
         let changed: Vec<Subject> =
             subjects.iter().copied().filter(|it| diagnosis.is_changed(*it)).collect();
+        if !changed.is_empty() {
+            diagnosis.find_changed_parameters(before(&file));
+            if found.change.is_empty() {
+                found.repeated_starts = repeated_starts(&diagnosis, &changed, &file);
+            }
+        }
         let decision = |subjects: &[Subject]| Decision {
             time,
             dc: String::new(),
@@ -98,10 +134,56 @@ pub(super) fn search(name: &str, at: Option<i64>) -> Result<Decisions, InspectEr
     Ok(found)
 }
 
+fn repeated_starts(
+    diagnosis: &Diagnosis,
+    subjects: &[Subject],
+    file: &Path,
+) -> Option<RepeatedStarts> {
+    let until = diagnosis.plan().now;
+    let since = until - REPEAT_WINDOW_S;
+    let mut counter = StartCounter::new(diagnosis, subjects, since);
+    counter.add(&diagnosis.plan().document);
+    before(file)
+        .take_while(|(_, options)| options.now >= since)
+        .for_each(|(input, _)| counter.add(&input));
+    let (resource, count) = counter.highest().filter(|(_, count)| *count >= REPEATED_STARTS)?;
+    Some(RepeatedStarts { until, count, resource })
+}
+
+/// The last inputs that this node has saved, newest first.
+pub(super) fn latest() -> impl Iterator<Item = (Document, UnpackOptions)> {
+    read_some(listed(Some(Path::new(schedulerd::INPUT_DIR))))
+}
+
+/// The inputs in the directory of `file` that precede it, newest first. There are none unless the
+/// file is a saved input itself.
+pub(super) fn before(file: &Path) -> impl Iterator<Item = (Document, UnpackOptions)> {
+    let all = listed(file.parent());
+    read_some(all.skip_while(|other| other.file_name() != file.file_name()).skip(1))
+}
+
+/// Lists a directory only when the first of its inputs is needed.
+fn listed(directory: Option<&Path>) -> impl Iterator<Item = PathBuf> {
+    let files = directory
+        .into_iter()
+        .flat_map(|it| newest_first(&Path::new(".").join(it)).unwrap_or_default());
+    files.map(|(_, file)| file)
+}
+
+fn read_some(
+    files: impl Iterator<Item = PathBuf>,
+) -> impl Iterator<Item = (Document, UnpackOptions)> {
+    let began = Instant::now();
+    files.take(EARLIER_MAX).take_while(move |_| began.elapsed() < EARLIER_TIME).filter_map(|file| {
+        let input = cib::read(&file).ok()?;
+        let options = cib::unpack_options(cib::execution_date(&input));
+        Some((input, options))
+    })
+}
+
 /// The saved inputs with their modification times, newest first. The numbers in their names cannot
 /// give the order, because they wrap around and run in three series.
-fn newest_first() -> Result<Vec<(i64, PathBuf)>, InspectError> {
-    let directory = Path::new(schedulerd::INPUT_DIR);
+fn newest_first(directory: &Path) -> Result<Vec<(i64, PathBuf)>, InspectError> {
     let entries = directory.read_dir().map_err(|error| InspectError::file(directory, error))?;
     let files = entries.flatten().filter_map(|entry| {
         let number: u32 =

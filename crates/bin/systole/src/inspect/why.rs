@@ -1,14 +1,18 @@
 //! `systole why`
 
+mod brief;
+mod membership;
+mod verbose;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use inspect::diagnosis::{Answer, Diagnosis, Source, Subject, last_fencing};
+use inspect::diagnosis::{Answer, Diagnosis, Overview, Source, Subject, last_fencing};
 use pcmk_proto::fencer::HistoryEntry;
 use serde::Serialize;
 
 use super::questions::{Question, require_privilege};
-use super::saved_inputs::{Decision, Decisions};
+use super::saved_inputs::{self, Decision, Decisions, RepeatedStarts};
 use super::{CLIENT_NAME, InspectError, cib, output, peers, times};
 use crate::arguments::Args;
 
@@ -24,6 +28,11 @@ const NO_STATUS: &str = "The file has no status, so this answer assumes that all
 struct WhyReport {
     subject: String,
     warnings: Vec<String>,
+    /// The root causes of the present state.
+    overview: Overview,
+    /// Whether `answers` is filled in. The brief text does not need it.
+    #[serde(skip)]
+    is_detailed: bool,
     /// The explanations of the present state.
     answers: Vec<Answer>,
     last_change: Option<Source>,
@@ -33,19 +42,25 @@ struct WhyReport {
     has_unread_past: bool,
     /// The past transitions that explain the subject, oldest first.
     transitions: Vec<Decision>,
+    repeated_starts: Option<RepeatedStarts>,
     unanswered: BTreeMap<String, String>,
 }
 
 pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
-    let mut report = WhyReport { subject: args.subject.clone(), ..WhyReport::default() };
+    let mut report = WhyReport {
+        subject: args.subject.clone(),
+        is_detailed: args.json || args.verbose,
+        ..WhyReport::default()
+    };
     if let Some(file) = cib::chosen_file(args) {
         let input = cib::read(&file)?;
         let unpack_options = cib::unpack_options(args.at.or(cib::execution_date(&input)));
         // The scheduler would plan to fence every node of a file without a status.
         let started = inspect::audit::as_started(&input);
-        report.add_present(
-            &Diagnosis::new(started.as_ref().unwrap_or(&input), unpack_options)?.with_lines(),
-        )?;
+        let mut diagnosis =
+            Diagnosis::new(started.as_ref().unwrap_or(&input), unpack_options)?.with_lines();
+        diagnosis.find_changed_parameters(saved_inputs::before(&file));
+        report.add_present(&diagnosis, &[])?;
         if started.is_some() {
             report.warnings = vec![NO_STATUS.to_owned()];
         }
@@ -68,35 +83,55 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
     } else {
         report.add_live(args.timeout.unwrap_or(BRIEF_WAIT))?;
     }
-    output::print(args.json, &report, WhyReport::lines)
+    let lines = if args.verbose { WhyReport::verbose_lines } else { WhyReport::brief_lines };
+    output::print(args.json, &report, lines)
 }
 
 impl WhyReport {
-    fn add_present(&mut self, diagnosis: &Diagnosis) -> Result<Vec<Subject>, InspectError> {
-        let subjects = diagnosis.subjects(&self.subject);
-        if subjects.is_empty() {
+    fn add_present(
+        &mut self,
+        diagnosis: &Diagnosis,
+        fencing: &[HistoryEntry],
+    ) -> Result<Vec<Subject>, InspectError> {
+        let is_named = !self.subject.is_empty();
+        let subjects =
+            if is_named { diagnosis.subjects(&self.subject) } else { diagnosis.problems() };
+        if is_named && subjects.is_empty() {
             return Err(InspectError::UnknownSubject(self.subject.clone()));
         }
         self.warnings = diagnosis.warnings();
-        self.answers = subjects.iter().map(|subject| diagnosis.explain(*subject)).collect();
+        self.overview = diagnosis.overview(&subjects, fencing);
+        if self.is_detailed {
+            self.answers = subjects.iter().map(|subject| diagnosis.explain(*subject)).collect();
+            self.answers.iter_mut().for_each(|answer| answer.note_failed_fencing(fencing));
+        }
         Ok(subjects)
     }
 
     fn add_live(&mut self, timeout: Duration) -> Result<(), InspectError> {
-        let diagnosis = Diagnosis::new(&cib::live()?, cib::unpack_options(None))?;
-        let subjects = self.add_present(&diagnosis)?;
+        let sample = membership::sample();
+        let cib = cib::live()?;
+        let membership = sample.recv_timeout(BRIEF_WAIT).ok().and_then(Result::ok);
+        let mut diagnosis = Diagnosis::live(cib, cib::unpack_options(None), membership)?;
+        let size = diagnosis.plan().nodes.len() * diagnosis.plan().resources.len();
+        let reads_past = size <= SMALL_CLUSTER && require_privilege().is_ok();
+        if reads_past {
+            diagnosis.find_changed_parameters(saved_inputs::latest());
+        }
         let history = fencing_history();
-        self.answers.iter_mut().for_each(|answer| answer.note_failed_fencing(&history));
-        let changes = subjects.iter().filter_map(|subject| match subject {
-            Subject::Node(_) => last_fencing(&history, diagnosis.name(*subject))
-                .map(|entry| (entry.into(), entry.client.starts_with("pacemaker-controld"))),
-            Subject::Resource(_) => diagnosis.last_change(*subject).map(|change| (change, true)),
-        });
+        let subjects = self.add_present(&diagnosis, &history)?;
+        if self.subject.is_empty() {
+            return Ok(());
+        }
+        let nodes = subjects.iter().filter(|subject| matches!(subject, Subject::Node(_)));
+        let fenced = nodes.filter_map(|node| last_fencing(&history, diagnosis.name(*node)));
+        let changes = fenced
+            .map(|entry| (entry.into(), entry.client.starts_with("pacemaker-controld")))
+            .chain(diagnosis.last_change(&subjects).map(|change| (change, true)));
         let Some((change, is_scheduled)) = changes.max_by_key(|(change, _)| change.time) else {
             return Ok(());
         };
-        let size = diagnosis.plan().nodes.len() * diagnosis.plan().resources.len();
-        if is_scheduled && size <= SMALL_CLUSTER && require_privilege().is_ok() {
+        if is_scheduled && reads_past {
             self.add_past(change.time, Some(timeout))?;
             if !self.transitions.iter().any(|decision| has_planned(decision, &change)) {
                 self.transitions.clear();
@@ -109,6 +144,23 @@ impl WhyReport {
         }
         self.last_change = Some(change);
         Ok(())
+    }
+
+    /// The answer to `systole why` without a name, if there is no problem.
+    fn all_clear(&self) -> Option<String> {
+        (self.overview.topics.is_empty() && self.transitions.is_empty()).then(|| {
+            "Nothing is wrong with any node or resource. `systole check` looks for risks."
+                .to_owned()
+        })
+    }
+
+    /// Suggests the command that explains the last change, if this one has not.
+    fn past_hint(&self) -> Option<String> {
+        let time = times::show(self.last_change.as_ref()?.time.filter(|_| self.has_unread_past)?);
+        Some(format!(
+            "For the scheduler's reasons, run `systole why {} --at '{time}'`.",
+            self.subject
+        ))
     }
 
     /// Adds the transitions of the subject's last change at or before `at`, from the saved inputs
@@ -136,6 +188,7 @@ impl WhyReport {
                 .chain(&mut found.state)
                 .for_each(|decision| decision.dc.clone_from(&node));
             self.warnings.extend(found.gaps.iter().map(|gap| format!("On {node}, {gap}.")));
+            self.repeated_starts = self.repeated_starts.take().max(found.repeated_starts);
             if rank(found.change.last()) > rank(self.transitions.last()) {
                 self.transitions = found.change;
             }
@@ -145,45 +198,6 @@ impl WhyReport {
         }
         self.unanswered = replies.unanswered;
         Ok(state.filter(|state| Some(state.time) >= time(self.transitions.last())))
-    }
-
-    fn lines(&self) -> Vec<String> {
-        let mut lines: Vec<String> =
-            self.warnings.iter().map(|text| format!("Warning: {text}")).collect();
-        for answer in &self.answers {
-            lines.extend(answer_lines(answer));
-            lines.extend([format!("  Next step: {}", answer.next_step), String::new()]);
-        }
-        if let Some(change) = &self.last_change {
-            lines.push(format!("Last change: {}", source_text(change)));
-            let hint = |time| {
-                format!(
-                    "For the scheduler's reasons, run `systole why {} --at '{}'`.",
-                    self.subject,
-                    times::show(time)
-                )
-            };
-            lines.extend(change.time.filter(|_| self.has_unread_past).map(hint));
-        }
-        for Decision { time, dc, file, warnings, answers, .. } in &self.transitions {
-            lines.push(format!(
-                "At {}, the scheduler on {dc} decided ({}):",
-                times::show(*time),
-                file.display()
-            ));
-            lines.extend(warnings.iter().map(|text| format!("  Warning: {text}")));
-            for answer in answers {
-                lines.extend(answer_lines(answer).iter().map(|line| format!("  {line}")));
-                // A past next step is obsolete if there is an answer about the present.
-                lines.extend(
-                    self.answers.is_empty().then(|| format!("    Next step: {}", answer.next_step)),
-                );
-            }
-            lines.push(String::new());
-        }
-        lines.extend(peers::unanswered_lines(&self.unanswered));
-        lines.pop_if(|line| line.is_empty());
-        lines
     }
 }
 
@@ -198,34 +212,11 @@ fn fencing_history() -> Vec<HistoryEntry> {
 fn has_planned(decision: &Decision, change: &Source) -> bool {
     let ends = |text: &str| {
         let action = text.split(": ").next()?;
-        Some([action.split(' ').next()?, action.rsplit(' ').next()?].map(String::from))
+        // The history records a reload as a start.
+        let task = action.split(' ').next().filter(|task| !task.starts_with("reload"));
+        Some([task.unwrap_or("start"), action.rsplit(' ').next()?].map(String::from))
     };
     let mut actions = decision.answers.iter().flat_map(|answer| &answer.actions);
     // A fencing has no entry in the CIB.
     change.id.is_none() || actions.any(|action| ends(&action.name) == ends(&change.text))
-}
-
-fn answer_lines(answer: &Answer) -> Vec<String> {
-    let mut lines = vec![answer.answer.clone()];
-    lines.extend(answer.details.iter().map(|detail| format!("  {detail}")));
-    lines.extend(answer.actions.iter().map(|action| match &action.cause {
-        Some(cause) => format!("  Action: {}, because {}", action.name, cause.text),
-        None => format!("  Action: {}", action.name),
-    }));
-    for cause in &answer.causes {
-        let about = if cause.subject == answer.subject {
-            String::new()
-        } else {
-            format!(" for {}", cause.subject)
-        };
-        lines.push(format!("  Cause{about}: {}", cause.text));
-        lines.extend(cause.sources.iter().map(|source| format!("    {}", source_text(source))));
-    }
-    lines
-}
-
-fn source_text(source: &Source) -> String {
-    let line = source.line.map(|line| format!("line {line}: ")).unwrap_or_default();
-    let time = source.time.map(|time| format!(", at {}", times::show(time))).unwrap_or_default();
-    format!("{line}{}{time}", source.text)
 }

@@ -26,7 +26,7 @@ fn why_ends_in_the_line_or_the_event() {
         (
             "/uname=.n1/s/true/false/",
             "db",
-            &["will move to n2", "Cause for n1", "line 36: <node_state"],
+            &["will move to n2", "n1 will be fenced", "line 36: <node_state"],
         ),
         (
             "s/have-quorum=.1/have-quorum=\"0/",
@@ -40,8 +40,11 @@ fn why_ends_in_the_line_or_the_event() {
         ),
         ("", "n1", &["n1 is online and is the DC", "Active there: db"]),
     ] {
-        let (status, text) = run(&scratch, edit, &format!("systole why {subject} -x cib.xml"));
-        assert!(status == 0 && parts.iter().all(|part| text.contains(part)), "{edit}\n{text}");
+        for form in ["", "--verbose"] {
+            let (status, text) =
+                run(&scratch, edit, &format!("systole why {subject} -x cib.xml {form}"));
+            assert!(status == 0 && parts.iter().all(|part| text.contains(part)), "{edit}\n{text}");
+        }
     }
 }
 
@@ -60,10 +63,34 @@ fn why_gives_a_step_for_a_resource_that_cannot_run() {
     for (edit, part) in [
         (ban, "Next step: To undo the move or ban, run `crm_resource --clear -r web`"),
         (&format!("{ban}; s/cli-ban/never/"), "Next step: To "),
-        (PROMOTABLE, "its agent has set no promotion score"),
+        (PROMOTABLE, "db:0's agent has set no promotion score"),
         (capacity, "<nvpair id=\"db-ram\""),
     ] {
         let (status, text) = run(&scratch, edit, "systole why web -x cib.xml");
         assert!(status == 0 && text.contains(part), "{edit}\n{text}");
     }
+}
+
+#[test]
+fn why_without_a_name_is_brief_however_much_is_wrong() {
+    let scratch = Scratch::new("why-all");
+    let disabled = |n| {
+        format!(
+            "<primitive id=\"r{n}\" class=\"lsb\" type=\"x\"><meta_attributes id=\"m{n}\">\
+             <nvpair id=\"t{n}\" name=\"target-role\" value=\"Stopped\"/></meta_attributes></primitive>"
+        )
+    };
+    let edit = format!(
+        "s|</resources>|{}&|; /uname=.n1/s/true/false/",
+        (0..80).map(disabled).collect::<String>()
+    );
+    let (status, text) = run(&scratch, &edit, "systole why -x cib.xml");
+    assert!(status == 0 && text.lines().count() <= 15, "{text}");
+    assert!(text.starts_with("Node n1 will be fenced") && text.contains("Not shown: "), "{text}");
+    let (_, text) = run(&scratch, &edit, "systole why -x cib.xml --verbose");
+    assert!(text.contains("r79 is stopped"), "{text}");
+    let (_, text) = run(&scratch, &edit, "systole why -x cib.xml --json");
+    let json: serde_json::Value = serde_json::from_str(&text).unwrap();
+    assert_eq!(json["overview"]["topics"][0]["root_causes"][0]["kind"], "fencing");
+    assert_eq!(json["answers"][0]["brief"]["headline"], json["answers"][0]["answer"]);
 }

@@ -117,7 +117,8 @@ impl Cluster {
         next.is_some_and(|(name, _)| name.starts_with("fail-count-"))
     }
 
-    fn recorded_failures(&self, node: NodeIdx, rsc: RscIdx) -> FailCount {
+    /// The fail count in the node attributes, whether or not it has expired.
+    pub fn recorded_failures(&self, node: NodeIdx, rsc: RscIdx) -> FailCount {
         if !self.has_failures(node) {
             return FailCount::default();
         }

@@ -73,6 +73,13 @@ impl Cluster {
         if let Some((_, cached)) = cache.find(|(of, _)| *of == node) {
             return Arc::clone(cached);
         }
+        let params = Arc::new(self.evaluate_params(rsc, node));
+        self[first_instance].params.push((node, Arc::clone(&params)));
+        params
+    }
+
+    /// The configured parameters of a resource on a node, without the cache and its overrides.
+    pub fn evaluate_params(&self, rsc: RscIdx, node: Option<NodeIdx>) -> Attrs {
         let context = RuleContext { node: self.attrs_of(node), ..self.rule_context() };
         let mut params = Attrs::new();
         let mut at = Some(rsc);
@@ -81,8 +88,6 @@ impl Cluster {
             at = self[rsc].parent;
         }
         self.rsc_default_params.fill(&mut params, &context);
-        let params = Arc::new(params);
-        self[first_instance].params.push((node, Arc::clone(&params)));
         params
     }
 

@@ -175,11 +175,17 @@ pub struct ReasonLedger {
     pub blockers: BTreeMap<RscIdx, Vec<Arc<Cause>>>,
     /// The snapshots of all reported scores, in order.
     pub snapshots: Vec<ScoreSnapshot>,
+    /// The position of each resource's last snapshot.
+    last_snapshots: BTreeMap<RscIdx, usize>,
 }
 
 impl ReasonLedger {
     pub fn score_history(&self, rsc: RscIdx) -> Option<&ScoreHistory> {
         self.score_histories.get(&rsc)
+    }
+
+    pub fn last_snapshot(&self, rsc: RscIdx) -> Option<&ScoreSnapshot> {
+        self.snapshots.get(*self.last_snapshots.get(&rsc)?)
     }
 
     /// Why a resource counts as failed on a node.

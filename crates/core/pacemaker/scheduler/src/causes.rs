@@ -11,6 +11,10 @@ use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 use crate::common::resources::{lineage, parent_entry};
 use crate::constraints::{ColocationIdx, Colocations, Location, Locations};
 
+/// The remedy for a location constraint of which nothing more is known.
+pub(crate) const LIFT_RESTRICTION: &str =
+    "To lift the restriction, change or remove the location constraint.";
+
 pub(crate) fn stickiness(cluster: &Cluster, rsc: RscIdx, stickiness: i32) -> Cause {
     Cause::new("stickiness", format!("resource-stickiness={stickiness}"))
         .with_resource_origin(cluster, rsc)
@@ -210,10 +214,14 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
     let run = |command: String| Some(format!("To use {name} again, run `{command}`."));
     let (state, remedy) = if details.unclean && cluster.can_fence(node) {
         ("unclean and will be fenced", None)
+    } else if details.unclean && !cluster.quorate && !details.online {
+        // The node may be healthy and have quorum, so the remedy must not touch it.
+        ("in an unknown state", no_quorum().remedy)
+    } else if details.unclean && !cluster.quorate {
+        ("unclean and cannot be fenced", no_quorum().remedy)
     } else if details.unclean {
-        let fix = if cluster.quorate { "Configure fencing" } else { "Restore quorum" };
         let confirm = format!("power {name} off and then run `stonith_admin --confirm {name}`");
-        ("unclean and cannot be fenced", Some(format!("{fix}, or {confirm}.")))
+        ("unclean and cannot be fenced", Some(format!("Configure fencing, or {confirm}.")))
     } else if details.pending {
         let state = if details.expected_up {
             "still joining the cluster"
@@ -241,8 +249,9 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
 
 /// A cause that cites a cluster option and its value.
 pub(crate) fn option(cluster: &Cluster, name: &str) -> Cause {
-    let root = cluster.document.root();
-    let mut all = root.descendants();
+    let options =
+        cluster.document.root().child("configuration").and_then(|it| it.child("crm_config"));
+    let mut all = options.into_iter().flat_map(ha_xml::NodeRef::descendants);
     let pair = all.find(|pair| pair.is("nvpair") && pair.attr("name") == Some(name));
     let value = pair.and_then(|pair| pair.attr("value")).unwrap_or("not set");
     let cause = Cause::new("option", format!("{name} is {value}"));
@@ -303,7 +312,7 @@ pub(crate) fn location_cause(cluster: &Cluster, location: &Location) -> Cause {
         } else if let Some(name) = attribute {
             format!("Check the node attribute {name} with `crm_mon -1 -A`, or change the rule.")
         } else {
-            "To lift the restriction, change or remove the location constraint.".to_owned()
+            LIFT_RESTRICTION.to_owned()
         }
     };
     if !source.is("rule") {

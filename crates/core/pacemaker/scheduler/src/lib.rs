@@ -48,7 +48,8 @@ mod settling;
 
 pub use changes::{ChangeKind, NodeChange, ResourceChange};
 pub use explain::{
-    ActionReport, Explanation, FenceReport, NO_ACTION, NodeReport, ResourceReport, Summary,
+    ActionReport, Explanation, FenceReport, NO_ACTION, NodeReport, ResourceReport, Subject,
+    Summary, Trace, Tracer, join_with_and,
 };
 pub use plan::{ConfiguredColocation, ConfiguredLocation, Plan, Reach};
 pub use score_log::{ScoreLogEntry, ScoreLogOptions};

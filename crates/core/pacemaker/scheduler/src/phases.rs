@@ -70,7 +70,7 @@ pub(crate) fn run(
     let (graph, dropped) = create_graph(cluster, &notifications, &claim_probes, &mut tallies);
 
     let score_log = score_log.finish(cluster);
-    let diagnostics = Diagnostics { held_actions, unpaired, dropped };
+    let diagnostics = Diagnostics { held_actions, unpaired, dropped, ..Diagnostics::default() };
     Plan { cluster: model, constraints, graph, score_log, diagnostics }
 }
 

@@ -18,6 +18,26 @@ pub struct Answer {
     pub causes: Vec<Cause>,
     /// What the administrator can do.
     pub next_step: String,
+    /// The short form of this answer. Older releases do not send it.
+    pub brief: Option<Brief>,
+}
+
+/// What happens to a resource or node, the root causes, and the next step.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Brief {
+    /// One sentence that says what happens, and the first root cause.
+    pub headline: String,
+    /// The causes at the ends of the chain, the most important first.
+    pub root_causes: Vec<Cause>,
+    /// The dependencies that lead to the root causes, nearest first.
+    pub dependencies: Vec<Cause>,
+    /// Whether this partition has no quorum, so that other nodes may know better.
+    pub isolated: bool,
+    /// Sentences about earlier failures, live migration and what is unknown.
+    pub notes: Vec<String>,
+    /// What the administrator can do about the root causes.
+    pub next_step: String,
 }
 
 /// An action of the transition.

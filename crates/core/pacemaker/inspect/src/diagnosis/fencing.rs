@@ -36,7 +36,23 @@ impl Answer {
     /// because the scheduler assumes that fencing will succeed. Failed fencing that is not being
     /// retried becomes the answer's last cause.
     pub fn note_failed_fencing(&mut self, history: &[HistoryEntry]) {
+        let (length, causes) = (self.answer.len(), self.causes.len());
         self.note_failed_unfencing(history);
+        self.note_failed_attempt(history);
+        let Some(brief) = self.brief.as_mut().filter(|_| self.answer.len() > length) else {
+            return;
+        };
+        brief.headline += &self.answer[length..];
+        brief.root_causes.splice(..0, self.causes[causes..].iter().cloned());
+        // Without quorum, the target may be the healthy side, so nothing may suggest fencing it.
+        if brief.isolated {
+            self.next_step.clone_from(&brief.next_step);
+        } else {
+            brief.next_step.clone_from(&self.next_step);
+        }
+    }
+
+    fn note_failed_attempt(&mut self, history: &[HistoryEntry]) {
         let targets = self.causes.iter().filter(|cause| cause.kind == "fencing");
         let attempts = targets.filter_map(|cause| last_fencing(history, &cause.subject));
         let (retried, abandoned): (Vec<_>, Vec<_>) = attempts
@@ -97,12 +113,8 @@ fn is_pending(history: &[HistoryEntry], node: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn answer_after(attempts: &[(&str, HistoryState)]) -> Answer {
-        answer_about("fencing", "reboot", attempts)
-    }
-
-    fn answer_about(kind: &str, action: &str, attempts: &[(&str, HistoryState)]) -> Answer {
-        let entry = |&(target, state): &(&str, HistoryState)| HistoryEntry {
+    fn entry(target: &str, action: &str, state: HistoryState) -> HistoryEntry {
+        HistoryEntry {
             target: target.into(),
             action: action.into(),
             origin: "n1".into(),
@@ -111,12 +123,33 @@ mod tests {
             reason: None,
             state,
             completed: (0, 0),
-        };
+        }
+    }
+
+    fn answer_after(attempts: &[(&str, HistoryState)]) -> Answer {
+        answer_about("fencing", "reboot", attempts)
+    }
+
+    fn answer_about(kind: &str, action: &str, attempts: &[(&str, HistoryState)]) -> Answer {
+        let entry = |&(target, state): &(&str, HistoryState)| entry(target, action, state);
         let (subject, kind) = ("n2".into(), kind.into());
         let cause = Cause { subject, kind, text: String::new(), sources: Vec::new() };
         let mut answer = Answer { causes: vec![cause], ..Answer::default() };
         answer.note_failed_fencing(&attempts.iter().map(entry).collect::<Vec<_>>());
         answer
+    }
+
+    #[test]
+    fn only_a_quorate_partition_suggests_a_confirmation() {
+        for isolated in [false, true] {
+            let brief = Some(crate::diagnosis::Brief { isolated, ..Default::default() });
+            let mut answer = Answer { brief, ..answer_after(&[]) };
+            answer.note_failed_fencing(&[entry("n2", "reboot", HistoryState::Failed)]);
+            let brief = answer.brief.unwrap();
+            assert_eq!(brief.root_causes[0].kind, "fencing-failed");
+            assert_eq!(brief.next_step, answer.next_step);
+            assert_eq!(brief.next_step.contains("--confirm"), !isolated);
+        }
     }
 
     #[test]

@@ -1,24 +1,34 @@
 //! The scheduler gives a reason for each decision. This module follows those reasons through the
 //! resources and nodes that the decision depends on, and cites the CIB elements at their root. No
-//! answer contains a resource parameter.
+//! answer contains the value of a resource parameter.
 
 mod actions;
 mod answer;
+mod brief;
+mod failures;
 mod fencing;
+mod overview;
+mod parameters;
+mod partition;
+mod pending;
 mod redact;
 mod sources;
 mod subjects;
 
+use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
-use ha_xml::Document;
-use sched_model::{ActionIdx, Cluster, FeatureSetTooNew, UnpackOptions};
-use scheduler::{Plan, ScoreLogOptions};
+use ha_xml::{Document, NodeId};
+use sched_model::{ActionIdx, Cluster, FeatureSetTooNew, RscIdx, UnpackOptions};
+use scheduler::{Plan, ScoreLogOptions, Tracer};
 
 pub use actions::GraphAction;
-pub use answer::{Answer, Cause, PlannedAction, Source, SourceKind};
+pub use answer::{Answer, Brief, Cause, PlannedAction, Source, SourceKind};
+pub use failures::StartCounter;
 pub use fencing::last_fencing;
-pub use subjects::Subject;
+pub use overview::{Overview, Topic};
+pub use partition::{Membership, some_names};
+pub use scheduler::Subject;
 
 /// The scheduler's decisions for one CIB, with their reasons.
 #[derive(Debug)]
@@ -27,6 +37,13 @@ pub struct Diagnosis {
     /// The actions of the transition, without pseudo-actions.
     actions: BTreeMap<Subject, Vec<ActionIdx>>,
     cites_lines: bool,
+    membership: Option<Membership>,
+    /// The names of the parameters that differ from those in an earlier CIB.
+    changed_parameters: BTreeMap<RscIdx, Vec<String>>,
+    tracer: RefCell<Tracer>,
+    pending: OnceCell<pending::PendingActions>,
+    /// The elements of the configuration that a cause can cite, by ID.
+    elements: OnceCell<BTreeMap<String, NodeId>>,
 }
 
 impl Diagnosis {
@@ -38,7 +55,16 @@ impl Diagnosis {
         let input = planner::predicted(&redact::exit_reasons(cib), options);
         let cluster = Cluster::unpack_with_reasons(&input, options)?;
         let plan = Plan::make(cluster, ScoreLogOptions::default());
-        Ok(Self { actions: actions::by_subject(&plan), plan, cites_lines: false })
+        Ok(Self {
+            actions: actions::by_subject(&plan),
+            plan,
+            cites_lines: false,
+            membership: None,
+            changed_parameters: BTreeMap::new(),
+            tracer: RefCell::default(),
+            pending: OnceCell::new(),
+            elements: OnceCell::new(),
+        })
     }
 
     /// Adds line numbers to the sources, for a CIB that was read from a file.

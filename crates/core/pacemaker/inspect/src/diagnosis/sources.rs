@@ -1,5 +1,7 @@
 //! Finds the CIB elements behind a cause.
 
+use std::collections::BTreeSet;
+
 use cib_status::Entry;
 use ha_xml::NodeRef;
 use pcmk_types::key::clone_strip;
@@ -43,6 +45,7 @@ impl Diagnosis {
         let mut names: Vec<&str> = cause.text.split(is_separator).collect();
         names.extend(match cause.kind {
             "node" => &["shutdown"][..],
+            "hold" => return Vec::new(),
             "fencing" => &["terminate"],
             "instances" => &["clone-max", "clone-node-max"],
             "order" => &["clone-min"],
@@ -121,9 +124,11 @@ impl Diagnosis {
                     .collect()
             }
             (Subject::Node(node), _) => self.node_state(node).into_iter().collect(),
-            (Subject::Resource(rsc), "order" | "colocation" | "follows") => self.links(rsc, cause),
+            (Subject::Resource(rsc), "order" | "action" | "colocation" | "follows") => {
+                self.links(rsc, cause)
+            }
             (Subject::Resource(rsc), "removed" | "multiple-active") => {
-                self.role_changes(rsc).collect()
+                self.role_changes(&[rsc]).collect()
             }
             (Subject::Resource(rsc), "promotion") => {
                 self.promotion_scores(rsc).chain(self.definitions(rsc).last()).collect()
@@ -135,10 +140,7 @@ impl Diagnosis {
                 let sets = self.definitions(rsc).chain(nodes).flat_map(NodeRef::elements);
                 sets.filter(|set| set.is("utilization")).flat_map(NodeRef::elements).collect()
             }
-            (Subject::Resource(rsc), "placement" | "changed" | "instances") => {
-                self.definitions(rsc).take(1).collect()
-            }
-            (Subject::Resource(_), _) => Vec::new(),
+            (Subject::Resource(rsc), _) => self.definitions(rsc).take(1).collect(),
         }
     }
 
@@ -146,7 +148,8 @@ impl Diagnosis {
     /// innermost group or container that they share.
     fn links(&self, rsc: RscIdx, cause: &reasons::Cause) -> Vec<NodeRef<'_>> {
         let Some(other) = cause.depends_on else { return Vec::new() };
-        let tag = if cause.kind == "order" { "rsc_order" } else { "rsc_colocation" };
+        let tag =
+            if matches!(cause.kind, "order" | "action") { "rsc_order" } else { "rsc_colocation" };
         let [ours, theirs] = [rsc, other].map(|rsc| self.aliases(rsc));
         let relates = |constraint: &NodeRef<'_>| {
             let values = || {
@@ -182,15 +185,19 @@ impl Diagnosis {
         })
     }
 
-    /// The history entries of a resource that show it active or that changed its role.
-    pub(crate) fn role_changes(&self, rsc: RscIdx) -> impl Iterator<Item = NodeRef<'_>> {
-        let id = clone_strip(&self.plan[rsc].id);
+    /// The history entries of resources that show them active or that changed their roles.
+    pub(crate) fn role_changes<'a>(
+        &'a self,
+        resources: &[RscIdx],
+    ) -> impl Iterator<Item = NodeRef<'a>> + use<'a> {
+        let ids: BTreeSet<&str> =
+            resources.iter().map(|rsc| clone_strip(&self.plan[*rsc].id)).collect();
         let states =
             self.plan.document.root().child("status").into_iter().flat_map(NodeRef::elements);
         let lists = states.filter_map(|state| state.child("lrm")?.child("lrm_resources"));
         let histories = lists
             .flat_map(NodeRef::elements)
-            .filter(move |it| it.xml_id().map(clone_strip) == Some(id));
+            .filter(move |it| it.xml_id().is_some_and(|id| ids.contains(clone_strip(id))));
         histories.flat_map(NodeRef::elements).filter(|entry| {
             let found_nothing =
                 Entry(*entry).task() == Task::Monitor && entry.attr("rc-code") == Some("7");
@@ -233,15 +240,15 @@ impl Diagnosis {
     }
 
     fn configured(&self, id: &str) -> Option<NodeRef<'_>> {
-        // A remote node has the same ID as its connection resource. The resource explains more, so
-        // its section is searched first.
-        let sections =
-            ["resources", "nodes", "constraints", "crm_config"].map(|name| self.section(name));
-        sections
-            .into_iter()
-            .flatten()
-            .flat_map(NodeRef::descendants)
-            .find(|it| it.xml_id() == Some(id))
+        let elements = self.elements.get_or_init(|| {
+            // A remote node has the same ID as its connection resource. The resource explains more,
+            // so its section comes last and replaces the node.
+            let sections =
+                ["crm_config", "constraints", "nodes", "resources"].map(|name| self.section(name));
+            let all = sections.into_iter().flatten().flat_map(NodeRef::descendants);
+            all.filter_map(|it| Some((it.xml_id()?.to_owned(), it.id()))).collect()
+        });
+        Some(self.plan.document.node(*elements.get(id)?))
     }
 
     fn section(&self, name: &str) -> Option<NodeRef<'_>> {

@@ -122,6 +122,7 @@ impl Cluster {
         let scores = self[rsc].allowed.iter().map(|(node, entry)| (node, entry.score)).collect();
         if let Some(ledger) = &mut self.reasons {
             let history = ledger.score_histories.get(&rsc).cloned().unwrap_or_default();
+            ledger.last_snapshots.insert(rsc, ledger.snapshots.len());
             ledger.snapshots.push(ScoreSnapshot { phase, rsc, steps: history.steps, scores });
         }
     }

@@ -3,11 +3,14 @@
 //!
 //! The facts come from the plan and from the ledger that was kept while it was computed
 //! ([`sched_model::reasons`]). Nothing is calculated again. `summary` turns them into text for
-//! administrators.
+//! administrators, and `trace` follows them to their root causes.
 
+mod migration;
 mod obstacles;
+mod promotion;
 mod restart;
 mod summary;
+mod trace;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,7 +22,9 @@ use sched_model::{ActionFlags, ActionIdx, NodeIdx, OrderingFlags, Role, RscFlags
 use crate::causes;
 use crate::plan::Plan;
 
+pub use self::obstacles::join_with_and;
 pub use self::summary::{NO_ACTION, Summary};
+pub use self::trace::{Subject, Trace, Tracer};
 
 /// The reasons for all decisions of a plan.
 #[derive(Debug, Clone)]
@@ -120,6 +125,16 @@ impl Plan {
         (!self.is_available(node)).then(|| causes::unavailable(self, node))
     }
 
+    /// Whether this partition has no quorum, and other cluster nodes may form one that has.
+    pub fn is_isolated(&self) -> bool {
+        !self.quorate && self.nodes.iter().any(|node| !node.online && !node.is_remote())
+    }
+
+    /// Whether a primitive must be stopped or promoted, but cannot.
+    pub fn is_stalled(&self, rsc: RscIdx) -> bool {
+        [Task::Stop, Task::Promote].iter().any(|task| self.unrunnable(rsc, task).is_some())
+    }
+
     /// The node on which a primitive is active once the transition has succeeded.
     pub fn final_node(&self, rsc: RscIdx) -> Option<NodeIdx> {
         let runs = self[rsc].next_role > Role::Stopped && self.unrunnable_start(rsc).is_none();
@@ -135,7 +150,7 @@ impl Plan {
 
     fn explain_resource(&self, ledger: &ReasonLedger, rsc: RscIdx) -> ResourceReport {
         let resource = &self[rsc];
-        let snapshot = ledger.snapshots.iter().rev().find(|snapshot| snapshot.rsc == rsc);
+        let snapshot = ledger.last_snapshot(rsc);
         let name = |node: NodeIdx| Arc::clone(&self[node].name);
         let to = resource.assigned_node();
         let nodes = self.node_order.iter().copied();
@@ -186,7 +201,7 @@ impl Plan {
     ) -> Option<NodeReport> {
         let entry = self[rsc].allowed.get(node)?;
         let all = ledger.score_history(rsc).map_or(&[][..], |history| &history.steps);
-        let snapshot = ledger.snapshots.iter().rev().find(|snapshot| snapshot.rsc == rsc);
+        let snapshot = ledger.last_snapshot(rsc);
         let reported = snapshot.map_or(all, |snapshot| &snapshot.steps);
         let of_node = |steps: &[ScoreStep]| -> Vec<ScoreStep> {
             steps.iter().filter(|step| step.node == node).cloned().collect()
@@ -324,7 +339,10 @@ impl Plan {
             }
             (None, None) => format!("{name} cannot run"),
         };
-        let mut cause = Cause::new("action", text);
+        let first =
+            reason.and_then(|it| it.strip_prefix("unrunnable ").or(it.strip_prefix("required ")));
+        let first = first.and_then(|it| self.find(it.split(' ').next()?));
+        let mut cause = Cause::new("action", text).depending_on(first);
         if reason == Some("no quorum") {
             let policy = causes::option(self, "no-quorum-policy");
             cause = cause.with_origins_of(Some(&policy));

@@ -30,11 +30,11 @@ pub(super) struct ExclusionCauses {
 }
 
 /// One cause and the nodes that it rules out.
-struct Obstacle<'a> {
-    cause: &'a Cause,
-    nodes: Vec<NodeIdx>,
+pub(super) struct Obstacle<'a> {
+    pub(super) cause: &'a Cause,
+    pub(super) nodes: Vec<NodeIdx>,
     /// Whether the cause contributes -INFINITY, and not just a negative score.
-    is_ban: bool,
+    pub(super) is_ban: bool,
 }
 
 impl Plan {
@@ -79,7 +79,7 @@ impl Plan {
     }
 
     /// The negative scores on nodes that are ruled out, grouped by cause.
-    fn obstacles<'a>(&self, nodes: &[&'a NodeReport]) -> Vec<Obstacle<'a>> {
+    pub(super) fn obstacles<'a>(&self, nodes: &[&'a NodeReport]) -> Vec<Obstacle<'a>> {
         let mut found: Vec<Obstacle<'a>> = Vec::new();
         for node in nodes.iter().copied().filter(|node| !node.ruled_out.is_empty()) {
             let is_available = self.is_available(node.index);
@@ -106,7 +106,7 @@ impl Plan {
     }
 
     /// The cause of an obstacle, with its text completed to a clause.
-    fn describe_obstacle(&self, rsc: RscIdx, obstacle: &Obstacle<'_>) -> Cause {
+    pub(super) fn describe_obstacle(&self, rsc: RscIdx, obstacle: &Obstacle<'_>) -> Cause {
         let (cause, nodes) = (obstacle.cause, self.node_list(&obstacle.nodes));
         if let Some(index) = cause.colocation {
             let described =
@@ -127,18 +127,17 @@ impl Plan {
         Cause { text, ..cause.clone() }
     }
 
-    fn describe_colocation(&self, rsc: RscIdx, colocation: &Colocation, nodes: &str) -> Cause {
+    pub(super) fn describe_colocation(
+        &self,
+        rsc: RscIdx,
+        colocation: &Colocation,
+        nodes: &str,
+    ) -> Cause {
         let (dependent, primary) = (colocation.dependent, colocation.primary);
-        let id = colocation.source.and_then(|source| self.document.node(source).attr("id"));
-        let group = self[dependent].parent.filter(|parent| self[*parent].as_group().is_some());
-        let source = match (id, group) {
-            (Some(id), _) => format!("colocation constraint {id}"),
-            (None, Some(group)) => format!("group {}", self[group].def.id),
-            (None, None) => "implicit colocation".to_owned(),
-        };
+        let source = self.colocation_name(colocation);
         let must = if colocation.score.abs() >= INFINITY { "must" } else { "should" };
         let cause = |text: String| Cause::new("colocation", text);
-        if rsc != dependent && !self.is_inside(rsc, dependent) {
+        if !self.is_dependent(rsc, colocation) {
             // The preferences of a dependent count for its primary too.
             let other = &self[dependent].id;
             return cause(if colocation.score < 0 {
@@ -167,6 +166,28 @@ impl Plan {
         cause(format!("it {must} {with}, {lack}"))
             .depending_on(Some(primary))
             .with_remedy(explain_remedy(&self[primary].def.id))
+    }
+
+    /// Names the constraint or group from which a colocation comes.
+    pub(super) fn colocation_name(&self, colocation: &Colocation) -> String {
+        let id = colocation.source.and_then(|source| self.document.node(source).attr("id"));
+        let group =
+            self[colocation.dependent].parent.filter(|parent| self[*parent].as_group().is_some());
+        match (id, group) {
+            (Some(id), _) => format!("colocation constraint {id}"),
+            (None, Some(group)) => format!("group {}", self[group].def.id),
+            (None, None) => "implicit colocation".to_owned(),
+        }
+    }
+
+    /// Whether a colocation affects `rsc` as its dependent. The members of a group share each
+    /// other's colocations.
+    pub(super) fn is_dependent(&self, rsc: RscIdx, colocation: &Colocation) -> bool {
+        let top = self.outermost(colocation.dependent);
+        if top == self.outermost(colocation.primary) {
+            return rsc == colocation.dependent || self.is_inside(rsc, colocation.dependent);
+        }
+        top == self.outermost(rsc)
     }
 
     /// The assigned nodes of a resource. A group counts by its last member, as it does for a
@@ -217,7 +238,11 @@ impl Plan {
                 };
                 let text = format!("it is ordered after {name}, which is not possible");
                 let remedy = first.rsc.map(|other| explain_remedy(&self[other].def.id));
-                return Some(Cause { remedy, depends_on: first.rsc, ..Cause::new("order", text) });
+                let cause = Cause { remedy, depends_on: first.rsc, ..Cause::new("order", text) };
+                let fenced = first.node.filter(|_| first.rsc.is_none());
+                return Some(
+                    fenced.iter().fold(cause, |it, node| it.with_node_origin(self, *node)),
+                );
             }
         }
         None
@@ -226,6 +251,9 @@ impl Plan {
     /// The cause for a start that waits for itself through the actions of other resources. The
     /// scheduler does not notice such a loop, and the transition never gets past it.
     pub(super) fn ordering_loop(&self, rsc: RscIdx, start: ActionIdx) -> Option<Cause> {
+        if !self.diagnostics.has_loop.get_or_init(|| self.has_ordering_loop()) {
+            return None;
+        }
         // Maps each action that the start waits for to the one through which it was reached.
         let mut waiter: BTreeMap<ActionIdx, ActionIdx> = BTreeMap::new();
         let mut next = vec![start];
@@ -244,6 +272,24 @@ impl Plan {
         let text = format!("its start and {other} wait for each other in an ordering loop");
         let remedy = "Remove or reverse an order constraint in the loop.";
         Some(Cause::new("order", text).depending_on(self.actions[idx].rsc).with_remedy(remedy))
+    }
+
+    /// Whether any action remains after those that nothing waits for are removed one by one.
+    fn has_ordering_loop(&self) -> bool {
+        let inputs = |idx: ActionIdx| self.actions[idx].before.iter().filter(|it| it.in_graph);
+        let mut waiters = vec![0_usize; self.actions.len()];
+        for input in self.actions.latest_first().flat_map(inputs) {
+            waiters[input.action.index()] += 1;
+        }
+        let mut free: Vec<ActionIdx> =
+            self.actions.latest_first().filter(|idx| waiters[idx.index()] == 0).collect();
+        while let Some(idx) = free.pop() {
+            for input in inputs(idx) {
+                waiters[input.action.index()] -= 1;
+                free.extend((waiters[input.action.index()] == 0).then_some(input.action));
+            }
+        }
+        waiters.iter().any(|count| *count > 0)
     }
 
     /// Describes an action in words if it is a fencing, or changes the state of a resource other
@@ -286,7 +332,7 @@ pub(super) fn task_noun(task: &Task) -> Option<&'static str> {
 }
 
 /// Joins items, as in "a, b and c".
-pub(super) fn join_with_and(items: &[String]) -> String {
+pub fn join_with_and(items: &[String]) -> String {
     match items {
         [] => String::new(),
         [only] => only.clone(),

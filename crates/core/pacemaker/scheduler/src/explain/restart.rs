@@ -6,6 +6,7 @@ use sched_model::reasons::Cause;
 use sched_model::{ActionIdx, NodeIdx, RscFlags, RscIdx};
 
 use super::obstacles::task_noun;
+use crate::common::resources::lineage;
 use crate::plan::Plan;
 
 impl Plan {
@@ -16,8 +17,16 @@ impl Plan {
         stop: ActionIdx,
         start: ActionIdx,
     ) -> Cause {
-        let stated = || [start, stop].iter().find_map(|idx| self.actions[*idx].reason.as_deref());
-        let found = stated().map(|reason| self.stated_cause(on, reason));
+        // A reason that names the resource's own group or clone continues in that parent's start.
+        let inherited = lineage(self, rsc).skip(1).flat_map(|parent| &self[parent].actions);
+        let inherited = inherited.copied().filter(|idx| self.actions[*idx].task == Task::Start);
+        let stated =
+            |idx: ActionIdx| Some(self.stated_cause(on, self.actions[idx].reason.as_deref()?));
+        let is_foreign = |cause: &Cause| cause.depends_on.is_none_or(|it| !self.is_inside(rsc, it));
+        let found = stated(start).or_else(|| stated(stop)).map(|own| match is_foreign(&own) {
+            true => own,
+            false => inherited.filter_map(stated).find(is_foreign).unwrap_or(own),
+        });
         let found =
             found.or_else(|| self.failure_inside(rsc)).or_else(|| self.unfinished_start(rsc, on));
         let found = found.or_else(|| self.has_new_parameters(rsc, on).then(changed));
@@ -109,7 +118,7 @@ impl Plan {
 
     /// Whether the parameters of a non-recurring operation on the node have changed. This reads the
     /// digests, because the ordering phase can erase the reason that was given to the start.
-    fn has_new_parameters(&self, rsc: RscIdx, on: NodeIdx) -> bool {
+    pub(super) fn has_new_parameters(&self, rsc: RscIdx, on: NodeIdx) -> bool {
         self[on].digests.iter().any(|((of, _, interval_ms), digest)| {
             (*of, *interval_ms) == (rsc, 0) && digest.comparison != DigestComparison::Match
         })

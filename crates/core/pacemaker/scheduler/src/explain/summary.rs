@@ -3,7 +3,6 @@
 use pcmk_types::Task;
 use pcmk_types::score::readable_score;
 use sched_model::reasons::{Cause, Origin};
-use sched_model::role::NoQuorumPolicy;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 
 use super::obstacles::{ExclusionCauses, FOLLOWS, is_instance_limit, join_with_and, task_noun};
@@ -11,14 +10,13 @@ use super::restart::changed;
 use super::{FenceReport, NodeReport, ResourceReport};
 use crate::causes;
 use crate::common::nodes::fencing_hold;
-use crate::common::resources::lineage;
 use crate::plan::Plan;
 
 /// The number of causes that fit into the first sentence. The rest become details.
 const MAX_CAUSES: usize = 3;
 
 /// The kind of a cause that compares the scores of nodes.
-const PLACEMENT: &str = "placement";
+pub(super) const PLACEMENT: &str = "placement";
 
 /// The next step if there is none.
 pub const NO_ACTION: &str = "No action is needed.";
@@ -28,6 +26,8 @@ pub const NO_ACTION: &str = "No action is needed.";
 pub struct Summary {
     /// One sentence that states what happens and why.
     pub answer: String,
+    /// The part of the answer that states what happens.
+    pub decision: String,
     /// Further causes, scores and dependencies. None repeats a cause of the answer.
     pub details: Vec<String>,
     /// What the administrator can do, in full sentences.
@@ -37,18 +37,31 @@ pub struct Summary {
 }
 
 /// What happens to a resource, and why.
-struct Verdict {
+pub(super) struct Verdict {
     /// The words that follow a phrase such as "web is running on n1 and" in the answer.
     outcome: String,
-    exclusions: ExclusionCauses,
+    pub(super) exclusions: ExclusionCauses,
+    pub(super) basis: Basis,
     /// The resource has a node, so the scores that chose it are of interest.
     is_assigned: bool,
 }
 
+/// Where the search for the root causes of a verdict continues.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Basis {
+    /// The main causes of the verdict.
+    Stated,
+    /// The resource's scores on the nodes.
+    Scores,
+    /// The choice of the instances to promote.
+    Promotion,
+}
+
 impl Verdict {
     fn new(outcome: impl Into<String>, cause: Cause) -> Self {
+        let basis = if cause.kind == PLACEMENT { Basis::Scores } else { Basis::Stated };
         let exclusions = ExclusionCauses { main: vec![cause], ..ExclusionCauses::default() };
-        Self { outcome: outcome.into(), exclusions, is_assigned: false }
+        Self { outcome: outcome.into(), exclusions, basis, is_assigned: false }
     }
 }
 
@@ -61,10 +74,12 @@ impl FenceReport {
         if task == "on" {
             // The causes are those of fencing the node, which may be scheduled as well.
             let reason = self.reason.as_deref().unwrap_or("a resource requires unfencing");
-            let answer = format!("Node {node} will be unfenced: {reason}.");
+            let decision = format!("Node {node} will be unfenced");
+            let answer = format!("{decision}: {reason}.");
             let causes = vec![Cause::new("unfencing", reason)];
             return Summary {
                 answer,
+                decision,
                 details: Vec::new(),
                 next_step: NO_ACTION.to_owned(),
                 causes,
@@ -81,8 +96,10 @@ impl FenceReport {
         if !active.is_empty() {
             details.push(format!("It may still be running {}", join_with_and(&active)));
         }
+        let decision = format!("Node {node} will be fenced ({task})");
         Summary {
-            answer: format!("Node {node} will be fenced ({task}): {}.", fencing_reason(&reason)),
+            answer: format!("{decision}: {}.", fencing_reason(&reason)),
+            decision,
             details,
             causes: self.causes.iter().take(1).map(|cause| Cause::clone(cause)).collect(),
             next_step: remedy.unwrap_or_else(|| {
@@ -96,16 +113,14 @@ impl Plan {
     /// Summarizes the report on a resource that has no children.
     pub fn summary(&self, report: &ResourceReport) -> Summary {
         let rsc = report.rsc;
-        // Bundle nodes are closed to all other resources, which is not worth mentioning.
-        let is_relevant = |node: NodeIdx| self.is_bundled(rsc) || !self.is_bundle_node(node);
-        let nodes: Vec<&NodeReport> =
-            report.nodes.iter().filter(|node| is_relevant(node.index)).collect();
-        let Verdict { outcome, exclusions, is_assigned } = self.verdict(report, &nodes);
+        let nodes = self.relevant_nodes(report);
+        let Verdict { outcome, exclusions, is_assigned, .. } = self.verdict(report, &nodes);
         let (stated, rest) = exclusions.main.split_at(exclusions.main.len().min(MAX_CAUSES));
         let clauses: Vec<&str> = stated.iter().map(|cause| cause.text.as_str()).collect();
         let more = if rest.is_empty() { "" } else { "; more causes follow" };
         let (id, state, clauses) = (&report.id, self.present_state(rsc), clauses.join("; "));
-        let answer = format!("{id} {state} and {outcome}: {clauses}{more}.");
+        let decision = format!("{id} {state} and {outcome}");
+        let answer = format!("{decision}: {clauses}{more}.");
 
         let further =
             rest.iter().chain(&exclusions.others).filter(|cause| !answer.contains(&cause.text));
@@ -147,7 +162,13 @@ impl Plan {
             causes.extend(self.preferences(rsc, &nodes));
         }
         causes.extend(self.awaited_unfencing(rsc));
-        Summary { answer, details, next_step, causes }
+        Summary { answer, decision, details, next_step, causes }
+    }
+
+    /// Bundle nodes are closed to all other resources, which is not worth mentioning.
+    pub(super) fn relevant_nodes<'a>(&self, report: &'a ResourceReport) -> Vec<&'a NodeReport> {
+        let is_bundled = self.is_bundled(report.rsc);
+        report.nodes.iter().filter(|node| is_bundled || !self.is_bundle_node(node.index)).collect()
     }
 
     /// What favours the chosen node over the others.
@@ -171,7 +192,9 @@ impl Plan {
         let resource = &self[rsc];
         let nodes = &resource.running_on;
         let state = if nodes.is_empty() {
-            return "is stopped".to_owned();
+            let state =
+                if self.is_isolated() { "is not active in this partition" } else { "is stopped" };
+            return state.to_owned();
         } else if nodes.iter().all(|node| !self[*node].online) {
             "was running"
         } else if resource.is(RscFlags::BLOCKED) {
@@ -180,6 +203,10 @@ impl Plan {
             "has failed"
         } else if self.is_starting(rsc) {
             "is starting"
+        } else if resource.pending_task == Some(Task::Stop) {
+            "is stopping"
+        } else if resource.pending_task == Some(Task::Promote) {
+            "is being promoted"
         } else if resource.role == Role::Promoted {
             "is promoted"
         } else {
@@ -188,7 +215,7 @@ impl Plan {
         format!("{state} on {}", self.node_list(nodes))
     }
 
-    fn verdict(&self, report: &ResourceReport, nodes: &[&NodeReport]) -> Verdict {
+    pub(super) fn verdict(&self, report: &ResourceReport, nodes: &[&NodeReport]) -> Verdict {
         let rsc = report.rsc;
         let resource = &self[rsc];
         let is_active = !resource.running_on.is_empty();
@@ -245,9 +272,13 @@ impl Plan {
             stops
         } else if is_active {
             "will be stopped because it cannot run on any node"
+        } else if self.is_isolated() {
+            "cannot start here"
         } else {
             "cannot start on any node"
         };
+        let basis =
+            if disabled.is_some() || refusal.is_some() { Basis::Stated } else { Basis::Scores };
         if let Some(cause) = disabled.or(refusal) {
             exclusions.main.append(&mut exclusions.others);
             exclusions.main.retain(|other| other.text != cause.text && other.kind != FOLLOWS);
@@ -258,16 +289,17 @@ impl Plan {
         if exclusions.main.is_empty() {
             exclusions.main.push(Cause::default());
         }
-        Verdict { outcome: outcome.to_owned(), exclusions, is_assigned: false }
+        Verdict { outcome: outcome.to_owned(), exclusions, basis, is_assigned: false }
     }
 
     /// Completes the text of a cause that keeps a resource off all nodes. A colocation is such a
     /// cause only if its primary has no instance to interleave the resource with.
     fn describe_refusal(&self, cause: &Cause) -> Cause {
         let Some(index) = cause.colocation else { return cause.clone() };
-        let primary = &self[self.constraints.colocations[index].primary].id;
-        let text = format!("{} leaves it no instance of {primary} to run with", cause.text);
-        Cause { text, ..cause.clone() }
+        let primary = self.constraints.colocations[index].primary;
+        let text =
+            format!("{} leaves it no instance of {} to run with", cause.text, self[primary].id);
+        Cause { text, depends_on: Some(primary), ..cause.clone() }
     }
 
     /// The verdict for a resource that is assigned to `to`.
@@ -310,7 +342,7 @@ impl Plan {
         if exclusions.main.is_empty() {
             return Verdict::new(outcome, self.choice_cause(rsc, to, nodes));
         }
-        Verdict { outcome, exclusions, is_assigned: true }
+        Verdict { outcome, exclusions, basis: Basis::Scores, is_assigned: true }
     }
 
     /// The verdict for a resource that is active on the node that it is assigned to.
@@ -338,7 +370,9 @@ impl Plan {
             return Verdict::new("will be reloaded", changed());
         }
         match self.promotion(rsc) {
-            Some((outcome, cause)) => Verdict::new(outcome, cause),
+            Some((outcome, cause)) => {
+                Verdict { basis: Basis::Promotion, ..Verdict::new(outcome, cause) }
+            }
             None => Verdict::new("will stay there", self.choice_cause(rsc, on, nodes)),
         }
     }
@@ -349,7 +383,7 @@ impl Plan {
         let moves = !resource.running_on.is_empty() && !resource.running_on.contains(&to);
         let rivals = nodes.iter().filter(|node| !node.chosen && node.ruled_out.is_empty());
         let text = match rivals.map(|node| self.final_score(rsc, node.index)).max() {
-            None => "no other node can run it".to_owned(),
+            None => self.sole_choice(rsc, nodes),
             Some(best) if best < self.final_score(rsc, to) => {
                 format!("{name} has the highest score")
             }
@@ -369,45 +403,24 @@ impl Plan {
         Cause { remedy, ..Cause::new(PLACEMENT, text) }
     }
 
-    /// Whether an instance of a promotable clone gets the promoted role, and why.
-    fn promotion(&self, rsc: RscIdx) -> Option<(&'static str, Cause)> {
-        let clone = self.uber_parent(rsc);
-        let clone_data = self[clone].as_clone().filter(|_| self[clone].is(RscFlags::PROMOTABLE))?;
-        let instance = lineage(self, rsc).find(|idx| self[*idx].parent == Some(clone))?;
-        let (resource, score) = (&self[rsc], self[instance].sort_index);
-        let (is_promoted, score_text) = (resource.role == Role::Promoted, readable_score(score));
-        let cause = |text: String| Cause::new("promotion", text);
-        if resource.next_role == Role::Promoted {
-            if let Some(promote) = self.unrunnable(rsc, &Task::Promote) {
-                return Some(("cannot be promoted", self.blocker(rsc, promote)));
+    /// Why only one node is left. A node that is ruled out only by the placement of other resources
+    /// could still take over.
+    fn sole_choice(&self, rsc: RscIdx, nodes: &[&NodeReport]) -> String {
+        let mut obstacles = self.obstacles(nodes);
+        obstacles.retain(|it| it.nodes.iter().any(|node| self.is_available(*node)));
+        let relative = obstacles.iter().find_map(|obstacle| {
+            let cause = obstacle.cause;
+            match cause.colocation.map(|index| &self.constraints.colocations[index]) {
+                Some(with) if with.score > 0 && self.is_dependent(rsc, with) => Some(format!(
+                    "it follows {} ({})",
+                    self[with.primary].id,
+                    self.colocation_name(with)
+                )),
+                None if !matches!(cause.kind, "instances" | "settling" | "capacity") => None,
+                _ => Some(self.describe_obstacle(rsc, obstacle).text),
             }
-            let rank = if clone_data.promoted_max > 1 { "among the best" } else { "the best" };
-            let outcome = if is_promoted { "will stay promoted" } else { "will be promoted" };
-            return Some((outcome, cause(format!("its promotion score ({score_text}) is {rank}"))));
-        }
-        let needs_quorum =
-            matches!(self.options.no_quorum, NoQuorumPolicy::Freeze | NoQuorumPolicy::Demote);
-        let has_promoted = self.state(clone, false) == Role::Promoted;
-        let reason = if let Some(limit) = causes::target_role(self, rsc, Role::Unpromoted) {
-            limit
-        } else if !self.quorate && needs_quorum {
-            causes::no_quorum()
-        } else if score >= 0 && has_promoted {
-            cause(format!(
-                "with a promotion score of {score_text}, it ranks behind another instance"
-            ))
-        } else {
-            let text = match score {
-                // The scheduler uses -1 for a score that the agent has not set.
-                -1 => "its agent has set no promotion score".to_owned(),
-                ..0 => format!("its promotion score is negative ({score_text})"),
-                _ => "promoted-max or promoted-node-max allows no promotion".to_owned(),
-            };
-            let remedy = "Check the promotion scores with `crm_mon -1 -A`, and the constraints \
-                          on the promoted role.";
-            Cause { remedy: (!has_promoted).then(|| remedy.to_owned()), ..cause(text) }
-        };
-        Some((if is_promoted { "will be demoted" } else { "will not be promoted" }, reason))
+        });
+        relative.unwrap_or_else(|| "no other node can run it".to_owned())
     }
 
     /// The scores on the available nodes, and each cause that went into them.
@@ -493,7 +506,7 @@ impl Plan {
     }
 
     /// A required action that cannot run although its node is online.
-    fn unrunnable(&self, rsc: RscIdx, task: &Task) -> Option<ActionIdx> {
+    pub(super) fn unrunnable(&self, rsc: RscIdx, task: &Task) -> Option<ActionIdx> {
         self.required(rsc, task).filter(|idx| {
             let action = &self.actions[*idx];
             !action.flags.intersects(ActionFlags::RUNNABLE | ActionFlags::PSEUDO)
@@ -517,7 +530,7 @@ fn contributions(node: &NodeReport) -> Vec<(&str, i32)> {
 }
 
 /// Rephrases a reason for fencing whose text in the log is not self-explanatory.
-fn fencing_reason(reason: &str) -> &str {
+pub(super) fn fencing_reason(reason: &str) -> &str {
     match reason {
         "deadman ticket was lost" => "a resource on it lost its ticket (loss-policy=fence)",
         other => other,
@@ -525,7 +538,7 @@ fn fencing_reason(reason: &str) -> &str {
 }
 
 /// The cause for nodes that an opt-in cluster does not allow.
-fn opt_in(nodes: &str) -> Cause {
+pub(super) fn opt_in(nodes: &str) -> Cause {
     let text = format!("no location constraint allows {nodes}, and symmetric-cluster is false");
     Cause::new("option", text)
         .with_remedy("Add a location constraint for each node that may run it.")

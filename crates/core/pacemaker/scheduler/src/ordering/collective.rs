@@ -201,6 +201,7 @@ impl Orderer<'_> {
             Cause::new("order", text)
                 .with_resource_origin(cluster, first_rsc)
                 .with_resource_origin(cluster, then_rsc)
+                .depending_on(Some(first_rsc))
         });
         self.cluster.reports.info("unassign_if_mandatory", || {
             format!(

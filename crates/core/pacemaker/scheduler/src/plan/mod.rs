@@ -4,6 +4,7 @@ mod constraints;
 mod dot;
 mod reach;
 
+use std::cell::OnceCell;
 use std::ops::{Deref, DerefMut};
 
 use cib_status::Hold;
@@ -42,6 +43,8 @@ pub(crate) struct Diagnostics {
     pub(crate) unpaired: Vec<BlockedAssignment>,
     /// The actions that were left out of the graph because one of their inputs is not in it.
     pub(crate) dropped: Vec<ActionIdx>,
+    /// Whether the graph has an ordering loop. Only an explanation computes this.
+    pub(crate) has_loop: OnceCell<bool>,
 }
 
 impl Deref for Plan {

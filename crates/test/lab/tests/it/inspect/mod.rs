@@ -35,8 +35,10 @@ fn why_and_the_timeline_explain_a_failover() {
         "No answer from n3",
     ];
     cluster.shows("systole timeline", &failover);
+    cluster.shows("systole why web --at now", &["web was running on n3", "n3 will be fenced"]);
+    cluster.shows("systole why", &["Node n3 is offline"]);
     cluster.shows(
-        "systole why web --at now",
+        "systole why web --at now --verbose",
         &["web was running on n3 and will move", "Cause for n3", "<node_state id=\"3\""],
     );
     cluster.shows(

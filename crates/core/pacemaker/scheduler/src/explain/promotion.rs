@@ -1,0 +1,184 @@
+//! Explains which instances of a promotable clone are promoted.
+
+use pcmk_types::Task;
+use pcmk_types::score::{INFINITY, parse_score, readable_score};
+use sched_model::reasons::Cause;
+use sched_model::role::NoQuorumPolicy;
+use sched_model::{NodeIdx, Role, RscFlags, RscIdx};
+
+use crate::causes;
+use crate::common::resources::lineage;
+use crate::constraints::Colocation;
+use crate::plan::Plan;
+
+const CHECK_SCORES: &str =
+    "Check the promotion scores with `crm_mon -1 -A`, and the constraints on the promoted role.";
+
+impl Plan {
+    /// Whether an instance of a promotable clone gets the promoted role, and why.
+    pub(super) fn promotion(&self, rsc: RscIdx) -> Option<(&'static str, Cause)> {
+        let clone = self.uber_parent(rsc);
+        let clone_data = self[clone].as_clone().filter(|_| self[clone].is(RscFlags::PROMOTABLE))?;
+        let (resource, score) = (&self[rsc], self[self.instance_of(rsc)].sort_index);
+        let (is_promoted, score_text) = (resource.role == Role::Promoted, readable_score(score));
+        let cause = |text: String| Cause::new("promotion", text);
+        if resource.next_role == Role::Promoted {
+            if let Some(promote) = self.unrunnable(rsc, &Task::Promote) {
+                return Some(("cannot be promoted", self.blocker(rsc, promote)));
+            }
+            let rank = if clone_data.promoted_max > 1 { "among the best" } else { "the best" };
+            let outcome = if is_promoted { "will stay promoted" } else { "will be promoted" };
+            return Some((outcome, cause(format!("its promotion score ({score_text}) is {rank}"))));
+        }
+        let reason = self.promotion_obstacles(rsc).into_iter().next().unwrap_or_else(|| {
+            if score < 0 {
+                cause(format!("its promotion score is negative ({score_text})"))
+                    .with_remedy(CHECK_SCORES)
+            } else if self.state(clone, false) == Role::Promoted {
+                cause(format!(
+                    "with a promotion score of {score_text}, it ranks behind another instance"
+                ))
+            } else {
+                cause("promoted-max or promoted-node-max allows no promotion".to_owned())
+                    .with_remedy(CHECK_SCORES)
+            }
+        });
+        Some((if is_promoted { "will be demoted" } else { "will not be promoted" }, reason))
+    }
+
+    /// Everything that forbids the promotion of an assigned instance, whatever its rivals score.
+    pub(super) fn promotion_obstacles(&self, rsc: RscIdx) -> Vec<Cause> {
+        let mut found = Vec::from_iter(causes::target_role(self, rsc, Role::Unpromoted));
+        let needs_quorum =
+            matches!(self.options.no_quorum, NoQuorumPolicy::Freeze | NoQuorumPolicy::Demote);
+        found.extend((!self.quorate && needs_quorum).then(causes::no_quorum));
+        let Some(node) = self[rsc].assigned_node() else { return found };
+        if self[self.instance_of(rsc)].sort_index >= 0 {
+            return found;
+        }
+        let terms = self.promotion_terms(rsc, node).into_iter();
+        found.extend(terms.filter(|(amount, _)| *amount < 0).map(|(_, cause)| cause));
+        let mut holds = self.verdict.holds.iter();
+        let hold = holds.find(|hold| hold.covers(&Task::Promote, &self[rsc].id));
+        found.extend(hold.map(|hold| causes::from_hold(self, hold)));
+        if found.is_empty() {
+            found.extend(self.last_failure_cause(rsc, node).cloned());
+        }
+        found
+    }
+
+    /// What goes into the promotion score of an instance on its node, each with its amount.
+    pub(super) fn promotion_terms(&self, rsc: RscIdx, node: NodeIdx) -> Vec<(i32, Cause)> {
+        let (clone, name) = (self.uber_parent(rsc), &self[node].name);
+        let scored = |amount: i32, cause: Cause| {
+            let (text, score) = (&cause.text, readable_score(amount));
+            let text = match cause.kind {
+                "location" | "rule" if amount <= -INFINITY => {
+                    format!("{text} forbids its promotion on {name}")
+                }
+                "location" | "rule" | "colocation" | "health" => {
+                    format!("{text} adds {score} to its promotion score on {name}")
+                }
+                _ => text.clone(),
+            };
+            (amount, Cause { text, ..cause })
+        };
+        let mut terms = Vec::new();
+        let locations = &self.constraints.locations;
+        for index in [self.instance_of(rsc), clone].iter().flat_map(|it| locations.of(*it)) {
+            let location = &locations[*index];
+            let entry = location.nodes.iter().rev().find(|(on, _)| *on == node);
+            if let Some((_, amount)) = entry.filter(|_| location.role == Role::Promoted) {
+                terms.push(scored(
+                    *amount,
+                    guarded(causes::location_cause(self, location), *amount),
+                ));
+            }
+        }
+        let colocations = &self.constraints.colocations;
+        for &index in lineage(self, rsc).flat_map(|it| colocations.with_dependent(it)) {
+            let cause = causes::colocation_cause(self, colocations, index);
+            let (amount, term) =
+                scored(self.role_colocation_score(&colocations[index], node), cause);
+            let primary = Some(colocations[index].primary).filter(|_| amount < 0);
+            terms.push((amount, term.depending_on(primary)));
+        }
+        let history = self.reasons.as_deref().and_then(|ledger| ledger.score_history(clone));
+        for step in history.iter().flat_map(|it| &it.steps).filter(|step| step.node == node) {
+            if !step.cause.is_derived
+                && !matches!(step.cause.kind, "promotion" | "node" | "bundle" | "default")
+            {
+                terms.push(scored(step.change.applied_to(0), Cause::clone(&step.cause)));
+            }
+        }
+        terms.retain(|(amount, _)| *amount != 0);
+        terms.push(self.agent_score(rsc, node));
+        terms
+    }
+
+    /// What a colocation of one role adds to the promotion score on a node.
+    fn role_colocation_score(&self, colocation: &Colocation, node: NodeIdx) -> i32 {
+        if colocation.dependent_role < Role::Unpromoted {
+            return 0;
+        }
+        let value = |node| self.node_attr(node, &colocation.attribute, Some("host"), true);
+        let is_partner = |other: &RscIdx| {
+            (colocation.primary_role <= Role::Started
+                || self[*other].next_role == colocation.primary_role)
+                && self[*other].assigned_node().is_some_and(|on| value(on) == value(node))
+        };
+        let members = self.members(colocation.primary);
+        let is_together = match self[colocation.primary].as_group() {
+            Some(_) if colocation.score >= INFINITY => members.iter().all(is_partner),
+            _ => members.iter().any(is_partner),
+        };
+        match is_together {
+            _ if colocation.dependent_role == Role::Unpromoted => {
+                -colocation.score * i32::from(is_together)
+            }
+            true => colocation.score,
+            false if colocation.score >= INFINITY => -INFINITY,
+            false => 0,
+        }
+    }
+
+    /// The promotion score that the agent has set. The scheduler counts a missing one as -1.
+    fn agent_score(&self, rsc: RscIdx, node: NodeIdx) -> (i32, Cause) {
+        let scores = self.members(self.instance_of(rsc)).into_iter().filter_map(|member| {
+            let member = &self[member];
+            let target = member.meta("container-attribute-target");
+            let names = [member.history_name.as_ref().unwrap_or(&member.id), &member.def.id];
+            let value = |id| self.node_attr(node, &format!("master-{id}"), target, true);
+            names.into_iter().find_map(value).and_then(parse_score)
+        });
+        let score = scores.reduce(i32::saturating_add);
+        let text = match score.map(readable_score) {
+            Some(score) => {
+                format!("its agent has set the promotion score {score} on {}", self[node].name)
+            }
+            None => "its agent has set no promotion score".to_owned(),
+        };
+        let lacks_promoted = self.state(self.uber_parent(rsc), false) != Role::Promoted;
+        let remedy = lacks_promoted.then(|| CHECK_SCORES.to_owned());
+        (score.unwrap_or(-1), Cause { remedy, ..Cause::new("promotion", text) })
+    }
+
+    /// The clone instance that is or contains `rsc`.
+    fn instance_of(&self, rsc: RscIdx) -> RscIdx {
+        let clone = self.uber_parent(rsc);
+        lineage(self, rsc).find(|idx| self[*idx].parent == Some(clone)).unwrap_or(rsc)
+    }
+}
+
+/// Replication tools ban the promotion of outdated data with such a constraint, so the remedy must
+/// not simply be to remove it.
+fn guarded(cause: Cause, amount: i32) -> Cause {
+    match cause.remedy.as_deref() {
+        Some(causes::LIFT_RESTRICTION) if amount < 0 => cause.with_remedy(
+            "Find out what set the constraint: a fence handler, such as DRBD's, sets one while the \
+             data is outdated. Remove it only if the data on that node is current.",
+        ),
+        Some(causes::LIFT_RESTRICTION) => Cause { remedy: None, ..cause },
+        _ => cause,
+    }
+}
