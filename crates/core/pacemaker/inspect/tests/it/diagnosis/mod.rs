@@ -2,15 +2,36 @@
 
 #![allow(clippy::disallowed_methods, reason = "the test reads its cases")]
 
+mod incidents;
+mod undo;
+
 use std::collections::BTreeSet;
 
 use ha_xml::Document;
 use inspect::diagnosis::{Cause, Diagnosis, Subject};
+use planner::simulation::SimulatedCib;
 use sched_model::UnpackOptions;
 use transition::ActionKind;
 
 /// The start of 2027, for the cases that have no date.
 const DEFAULT_DATE: i64 = 1_798_761_600;
+
+fn options_for(cib: &Document) -> UnpackOptions {
+    let now = cib.root().attr("execution-date").map_or(DEFAULT_DATE, |date| date.parse().unwrap());
+    UnpackOptions { now, patterns: Some(&sched_cases::PosixMatcher), ..UnpackOptions::default() }
+}
+
+fn diagnose(cib: &Document) -> Diagnosis {
+    Diagnosis::new(cib, options_for(cib)).unwrap()
+}
+
+/// The CIB after its transition has succeeded.
+fn executed(cib: &Document) -> Document {
+    let diagnosis = diagnose(cib);
+    let mut next = SimulatedCib::new(cib.snapshot(), diagnosis.plan().feature_set);
+    next.execute(diagnosis.plan(), &[], DEFAULT_DATE - 90, &mut |_| {}).unwrap();
+    next.into_document()
+}
 
 fn ends_in_the_cib(causes: &[Cause]) -> bool {
     causes.iter().all(|cause| cause.kind != "unknown")
@@ -23,14 +44,7 @@ fn golden_cases_end_in_a_cause() {
     let (mut faults, mut actions, mut stopped) = (Vec::new(), 0, 0);
     for file in testkit::scheduler_inputs() {
         let cib = Document::parse(&std::fs::read(&file).unwrap()).unwrap();
-        let now =
-            cib.root().attr("execution-date").map_or(DEFAULT_DATE, |date| date.parse().unwrap());
-        let view = UnpackOptions {
-            now,
-            patterns: Some(&sched_cases::PosixMatcher),
-            ..UnpackOptions::default()
-        };
-        let diagnosis = Diagnosis::new(&cib, view).unwrap();
+        let diagnosis = diagnose(&cib);
         let case = file.file_stem().unwrap().display();
 
         let graph = diagnosis.plan().graph().synapses.iter().flat_map(|synapse| &synapse.actions);

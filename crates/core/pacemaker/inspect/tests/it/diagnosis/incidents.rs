@@ -1,0 +1,380 @@
+//! The brief answers in staged incidents on two nodes.
+
+use cib_status::{Entry, set};
+use ha_xml::Document;
+use inspect::diagnosis::{Brief, Diagnosis, Membership, StartCounter};
+use planner::simulation::SimulatedCib;
+
+use super::{DEFAULT_DATE, diagnose, executed, options_for};
+
+struct Staged(Document);
+
+fn pairs(tag: &str, id: &str, settings: &str) -> String {
+    let pairs = settings.split_whitespace().filter_map(|it| it.split_once('='));
+    let pairs = pairs
+        .map(|(name, value)| format!("<nvpair id='{id}-{name}' name='{name}' value='{value}'/>"));
+    format!("<{tag} id='{id}-{tag}'>{}</{tag}>", pairs.collect::<String>())
+}
+
+fn primitive(id: &str, meta: &str) -> String {
+    format!(
+        "<primitive id='{id}' class='ocf' provider='pacemaker' type='Dummy'>{}{}<operations>\
+         <op id='{id}-monitor' name='monitor' interval='10s'/></operations></primitive>",
+        pairs("meta_attributes", id, meta),
+        pairs("instance_attributes", id, "port=80 password=hunter2"),
+    )
+}
+
+fn clone(id: &str, meta: &str) -> String {
+    let meta = pairs("meta_attributes", &format!("{id}-clone"), meta);
+    format!("<clone id='{id}-clone'>{meta}{}</clone>", primitive(id, ""))
+}
+
+fn group(last_meta: &str) -> String {
+    let members = [primitive("ip", ""), primitive("fs", ""), primitive("app", last_meta)];
+    format!("<group id='g'>{}</group>", members.concat())
+}
+
+fn location(rsc: &str, node: &str, score: &str) -> String {
+    format!("<rsc_location id='{rsc}-{node}' rsc='{rsc}' node='{node}' score='{score}'/>")
+}
+
+impl Staged {
+    /// A cluster that has started its resources. The agent of `db` prefers n1 for promotion.
+    fn running(resources: &str, constraints: &str) -> Self {
+        let node = |n: u32| {
+            let score =
+                pairs("instance_attributes", &format!("n{n}"), &format!("master-db={}", 10 / n));
+            format!("<node id='{n}' uname='n{n}'>{score}</node>")
+        };
+        let state = "in_ccm='true' crmd='online' join='member' expected='member'";
+        let text = format!(
+            "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' have-quorum='1' dc-uuid='1'>\
+             <configuration><crm_config>{}</crm_config><nodes>{}{}</nodes>\
+             <resources>{resources}</resources><constraints>{constraints}</constraints>\
+             </configuration><status><node_state id='1' uname='n1' {state}/>\
+             <node_state id='2' uname='n2' {state}/></status></cib>",
+            pairs("cluster_property_set", "o", "stonith-enabled=false"),
+            node(1),
+            node(2),
+        );
+        Self(Document::parse(text.as_bytes()).unwrap()).settled()
+    }
+
+    fn settled(self) -> Self {
+        Self(executed(&self.0))
+    }
+
+    /// Appends an element to the first one with this name or ID.
+    fn with(mut self, parent: &str, element: &str) -> Self {
+        let parent = self
+            .0
+            .root()
+            .descendants()
+            .find(|it| it.is(parent) || it.xml_id() == Some(parent))
+            .unwrap()
+            .id();
+        self.0
+            .insert_copy(parent, None, Document::parse(element.as_bytes()).unwrap().root())
+            .unwrap();
+        self
+    }
+
+    fn with_value(mut self, id: &str, value: &str) -> Self {
+        let pair = self.0.root().descendants().find(|it| it.xml_id() == Some(id)).unwrap().id();
+        set(&mut self.0, pair, "value", value);
+        self
+    }
+
+    fn failed(self, rsc: &str) -> Self {
+        let diagnosis = diagnose(&self.0);
+        let mut cib = SimulatedCib::new(self.0, diagnosis.plan().feature_set);
+        let spec = format!("{rsc}_monitor_10000@n1=7");
+        cib.inject_result(diagnosis.plan(), &spec, DEFAULT_DATE - 90, &mut |_| {}).unwrap();
+        Self(cib.into_document())
+    }
+
+    /// Sets attributes in the entry of a resource's start.
+    fn with_start(mut self, rsc: &str, attrs: &[(&str, &str)]) -> Self {
+        let key = format!("{rsc}_start_0");
+        let entry = self
+            .0
+            .root()
+            .descendants()
+            .filter_map(Entry::of)
+            .find(|it| it.key() == key)
+            .unwrap()
+            .0
+            .id();
+        attrs.iter().for_each(|(name, value)| set(&mut self.0, entry, name, value));
+        self
+    }
+
+    fn why(&self, name: &str) -> String {
+        text(&diagnose(&self.0), name)
+    }
+}
+
+fn text(diagnosis: &Diagnosis, name: &str) -> String {
+    let subjects = if name.is_empty() { diagnosis.problems() } else { diagnosis.subjects(name) };
+    let mut lines = Vec::new();
+    for topic in diagnosis.overview(&subjects, &[]).topics {
+        let Brief { headline, root_causes, notes, next_step, .. } = topic.brief;
+        lines.push(headline);
+        lines.extend(root_causes.into_iter().skip(1).map(|cause| cause.text).chain(notes));
+        lines.push(format!("{next_step} [{}]", topic.others.join(" ")));
+    }
+    let text = lines.join("\n");
+    assert!(!text.contains("hunter"), "{text}");
+    text
+}
+
+#[track_caller]
+fn assert_says(text: &str, present: &[&str], absent: &[&str]) {
+    assert!(
+        present.iter().all(|it| text.contains(it)) && !absent.iter().any(|it| text.contains(it)),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_healthy_group_has_one_answer_with_the_deciding_constraint() {
+    let staged = Staged::running(&group(""), &location("app", "n2", "50"));
+    assert_says(
+        &staged.why("g"),
+        &["app-n2 gives app 50 on n2", "No action is needed. [fs app]"],
+        &[],
+    );
+    let diagnosis = diagnose(&staged.0);
+    assert_says(
+        &diagnosis.explain(diagnosis.subjects("fs")[0]).answer,
+        &["it follows ip (group g)"],
+        &[],
+    );
+    assert_eq!(staged.why(""), "");
+}
+
+#[test]
+fn a_move_is_traced_to_the_dependent_that_failed() {
+    let with = "<rsc_colocation id='c' rsc='g' with-rsc='disk' score='INFINITY'/>";
+    let staged = Staged::running(&(group("migration-threshold=1") + &primitive("disk", "")), with)
+        .failed("app");
+    for name in ["disk", "ip", "fs"] {
+        assert_says(
+            &staged.why(name),
+            &["will move to n2: app's fail count on n1 reached", "--cleanup -r app"],
+            &[],
+        );
+    }
+    assert_says(&staged.settled().why("ip"), &["running on n2", "app's fail count on n1"], &[]);
+}
+
+#[test]
+fn stickiness_outweighs_a_preference() {
+    let staged = Staged::running(&primitive("web", "resource-stickiness=100"), "")
+        .with("constraints", &location("web", "n2", "50"));
+    assert_says(
+        &staged.why("web"),
+        &["resource-stickiness=100 keeps it on n1", "Outweighed: location constraint web-n2"],
+        &[],
+    );
+}
+
+#[test]
+fn what_forbids_a_promotion_is_named_for_its_dependents_too() {
+    let resources = clone("db", "promotable=true")
+        + &primitive("ip", "")
+        + &primitive("off", "target-role=Stopped");
+    let with = "<rsc_colocation id='c' rsc='ip' with-rsc='db-clone' with-rsc-role='Promoted' score='INFINITY'/>";
+    for (constraint, cause) in [
+        (
+            "<rsc_location id='stale' rsc='db-clone' role='Promoted' node='n1' score='-INFINITY'/>",
+            "stale forbids",
+        ),
+        (
+            "<rsc_location id='near' rsc='db-clone' role='Promoted' node='n2' score='100'/>",
+            "near adds 100",
+        ),
+        (
+            "<rsc_ticket id='t' rsc='db-clone' rsc-role='Promoted' ticket='site' loss-policy='demote'/>",
+            "needs ticket site",
+        ),
+        (
+            "<rsc_colocation id='d' rsc='db-clone' rsc-role='Promoted' with-rsc='off' score='INFINITY'/>",
+            "off's target-role",
+        ),
+    ] {
+        let staged = Staged::running(&resources, with).with("constraints", constraint);
+        for name in ["db", "ip"] {
+            assert_says(staged.why(name).lines().next().unwrap(), &[cause], &[]);
+        }
+    }
+}
+
+#[test]
+fn a_missing_interleave_is_blamed_only_on_the_other_nodes() {
+    let order = "<rsc_order id='o' first='dlm-clone' then='fs-clone'/>";
+    let staged =
+        |meta| Staged::running(&(clone("dlm", "") + &clone("fs", meta)), order).failed("dlm");
+    assert_says(
+        &staged("").why("fs:1"),
+        &["on n2 and will be restarted: fs-clone does not set interleave=true", "dlm:0's monitor"],
+        &[],
+    );
+    assert_says(&staged("").why("fs:0"), &["restarted: dlm:0's monitor"], &["interleave"]);
+    assert_says(
+        &staged("interleave=true").why("fs"),
+        &["restarted: dlm:0's monitor"],
+        &["interleave"],
+    );
+}
+
+#[test]
+fn a_changed_parameter_is_named_only_if_a_digest_proves_it() {
+    let running = || Staged::running(&group(""), "");
+    let added = running().with("ip-instance_attributes", "<nvpair id='x' name='nic' value='e0'/>");
+    assert_says(&added.why("app"), &["restarted: ip's parameter nic was added"], &[]);
+
+    let mut diagnosis = diagnose(&running().with_value("ip-password", "hunter3").0);
+    for (earlier, part) in [
+        (running().with_value("ip-port", "81"), "which parameter is unknown"),
+        (running(), "its parameter password changed"),
+    ] {
+        diagnosis
+            .find_changed_parameters([(earlier.0.snapshot(), options_for(&earlier.0))].into_iter());
+        assert_says(&text(&diagnosis, "ip"), &[part], &["port"]);
+    }
+
+    let digest = sched_model::digest::unfiltered_digest([("port", "80")].into_iter());
+    let lists = [
+        ("op-force-restart", " port "),
+        ("op-restart-digest", &digest),
+        ("op-secure-params", " password "),
+        ("op-secure-digest", &digest),
+    ];
+    for name in ["port", "password"] {
+        let staged =
+            running().with_start("ip", &lists).with_value(&format!("ip-{name}"), "hunter4");
+        assert_says(&staged.why("ip"), &[&format!("its parameter {name} changed")], &[]);
+    }
+}
+
+#[test]
+fn repeated_restarts_are_a_problem() {
+    let staged = Staged::running(&group(""), "").failed("fs").settled().failed("fs").settled();
+    assert_says(
+        &staged.why(""),
+        &["but it has failed 2 times on n1; without a migration-threshold", "--cleanup -r fs"],
+        &[],
+    );
+    assert_says(&staged.why("app"), &["but fs has failed 2 times"], &[]);
+    assert_says(&staged.why("ip"), &[], &["failed"]);
+}
+
+#[test]
+fn each_recent_start_is_counted_once() {
+    let running = || Staged::running(&group(""), "");
+    let diagnosis = diagnose(&running().0);
+    let mut counter = StartCounter::new(&diagnosis, &diagnosis.subjects("g"), 100);
+    for (key, time) in [("old", "99"), ("a", "100"), ("a", "100"), ("b", "101")] {
+        counter.add(
+            &running().with_start("fs", &[("transition-key", key), ("last-rc-change", time)]).0,
+        );
+    }
+    assert_eq!(counter.highest(), Some(("fs".to_owned(), 2)));
+}
+
+#[test]
+fn the_awaited_action_is_named() {
+    let resources =
+        primitive("web", "") + &primitive("slow", "") + &primitive("idle", "resource-stickiness=1");
+    let staged =
+        Staged::running(&resources, &(location("web", "n1", "9") + &location("slow", "n2", "9")))
+            .failed("web")
+            .with("resources", &primitive("next", ""))
+            .with("constraints", "<rsc_order id='o' first='slow' then='next'/>")
+            .with_start("slow", &[("call-id", "-1"), ("op-status", "-1"), ("rc-code", "193")]);
+    let pending = "the start of slow on n2 has been pending for 1m30s (timeout 20s)";
+    assert_says(&staged.why("slow"), &[pending], &[]);
+    assert_says(
+        &staged.why("web"),
+        &["its monitor on n1", pending, "the next transition waits"],
+        &[],
+    );
+    assert_says(&staged.why("next"), &["it waits for the start of slow on n2"], &[]);
+    assert_says(&staged.why("idle"), &[], &["slow"]);
+}
+
+#[test]
+fn a_move_that_is_not_live_has_a_reason() {
+    let vm = primitive("vm", "allow-migrate=true");
+    let moved =
+        |staged: Staged| staged.with("constraints", &location("vm", "n1", "-INFINITY")).why("vm");
+    let alone = || Staged::running(&vm, "");
+    assert_says(&moved(alone()), &["will move to n2"], &["not a live"]);
+    for (staged, reason) in [
+        (Staged::running(&primitive("vm", ""), ""), "allow-migrate is not set"),
+        (alone().failed("vm"), "its monitor on n1"),
+        (
+            Staged::running(&format!("<group id='g'>{}{vm}</group>", primitive("fs", "")), ""),
+            "it is ordered with fs",
+        ),
+    ] {
+        assert_says(&moved(staged), &[&format!("not a live migration: {reason}")], &[]);
+    }
+}
+
+#[test]
+fn an_isolated_node_knows_nothing_of_its_peer() {
+    for fencing in ["true", "false"] {
+        let resources = primitive("web", "") + "<primitive id='f' class='stonith' type='fence_x'/>";
+        let Staged(mut cib) = Staged::running(&resources, &location("web", "n2", "9"))
+            .with_value("o-stonith-enabled", fencing);
+        let (root, options) = (cib.root().id(), options_for(&cib));
+        set(&mut cib, root, "have-quorum", "0");
+        let membership = Membership {
+            members: vec![1],
+            missing: vec!["n2".into()],
+            votes: 1,
+            expected_votes: 2,
+            quorum_votes: 1,
+            is_waiting_for_all: true,
+            lacks_device_vote: false,
+        };
+        let diagnosis = Diagnosis::live(cib, options, Some(membership)).unwrap();
+        for name in ["n2", "web", ""] {
+            assert_says(
+                &text(&diagnosis, name),
+                &["unknown", "wait_for_all", "Run `systole why` on n2"],
+                &["power", "--confirm", "runs no", "is stopped", "is online"],
+            );
+        }
+    }
+}
+
+#[test]
+fn problems_are_folded_by_their_root_cause() {
+    let resources = group("") + &primitive("disk", "target-role=Stopped") + &primitive("fine", "");
+    let text = Staged::running(&resources, "<rsc_order id='o' first='disk' then='g'/>").why("");
+    assert_says(&text, &["disk's target-role is Stopped", "[fs app disk]"], &["fine"]);
+}
+
+#[test]
+fn a_held_promotion_names_the_member() {
+    let staged = Staged::running(&clone("db", "promotable=true target-role=Unpromoted"), "")
+        .with_value("db-clone-target-role", "Started")
+        .with("nodes", "<node id='3' uname='n3'/>")
+        .with("status", "<node_state id='3' uname='n3' in_ccm='true' crmd='offline' join='down'/>");
+    assert_says(&staged.why("db:0"), &["it may be promoted on n3", "Start Pacemaker on n3"], &[]);
+    assert_says(&staged.why("n3"), &["has not joined", "What it runs is unknown"], &[]);
+}
+
+#[test]
+fn a_promotion_follows_the_failure_of_a_dependent() {
+    let with = "<rsc_colocation id='c' rsc='g' with-rsc='db-clone' with-rsc-role='Promoted' score='INFINITY'/>";
+    let resources = clone("db", "promotable=true") + &group("migration-threshold=1");
+    let staged = Staged::running(&resources, with).failed("app");
+    for name in ["db:0", "db:1", "ip"] {
+        assert_says(staged.why(name).lines().next().unwrap(), &["app's fail count on n1"], &[]);
+    }
+}
