@@ -33,13 +33,13 @@ impl Diagnosis {
         for (about, cause) in roots {
             match *about {
                 _ if cause.text == "this partition has no quorum" => {
-                    cause.text = self.quorum_text()
+                    cause.text = self.quorum_text();
                 }
                 Subject::Resource(rsc) if cause.text == "its configuration changed" => {
                     cause.text = self.parameter_change(rsc);
                 }
                 Subject::Node(node) => {
-                    *cause = self.unjoined(node).unwrap_or_else(|| cause.clone())
+                    *cause = self.unjoined(node).unwrap_or_else(|| cause.clone());
                 }
                 Subject::Resource(_) => {}
             }

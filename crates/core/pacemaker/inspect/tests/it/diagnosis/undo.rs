@@ -168,7 +168,7 @@ fn undo_source(cib: &mut Document, source: &Source) {
                 cib.remove(constraint).unwrap();
             }
             Some("nvpair" | "rsc_location" | "rsc_colocation" | "rsc_order" | "rsc_ticket") => {
-                cib.remove(id).unwrap()
+                cib.remove(id).unwrap();
             }
             None => {
                 let history = Entry(cib.node(id)).history().unwrap();

@@ -188,7 +188,7 @@ impl Inquiry<'_> {
         let pull = colocation.filter(|it| it.score > 0 && !plan.is_dependent(rsc, it));
         match pull.zip(plan[loser].assigned_node()) {
             Some((pull, node)) if self.dependents(winner, pull, node, false) => {
-                self.link(rsc, cause.clone())
+                self.link(rsc, cause.clone());
             }
             _ => self.root(rsc, cause.clone()),
         }
