@@ -1,6 +1,7 @@
 //! `systole why`, `timeline` and `check` on real nodes.
 
 mod browser;
+mod check;
 mod fixture;
 mod web;
 

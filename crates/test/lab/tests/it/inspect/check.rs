@@ -1,0 +1,33 @@
+//! `systole check` on the running state of real nodes.
+
+use super::fixture::InspectedCluster;
+
+#[test]
+fn check_compares_the_files_with_both_kinds_of_corosync() {
+    let cluster = InspectedCluster::start("n1=ours,n2=ours,n3=ours,n2:corosync=reference", |it| {
+        it.sh(3, "echo PCMK_debug=no >> /etc/default/pacemaker");
+    });
+    let count = "echo \"<$(systole check | grep -c not-reloaded)>\"";
+    cluster.shows(count, &["<0>"]);
+    for node in 1..=3 {
+        cluster.sh(node, "sed -i 's/token: 3000/token: 4000/' /etc/corosync/corosync.conf");
+    }
+    cluster.shows("systole check", &["On n1, n2, n3, totem.token is 4000 in corosync.conf"]);
+    cluster.sh(1, "corosync-cfgtool -R");
+    cluster.until(count, "<0>");
+
+    cluster.sh(3, "sed -i s/PCMK_debug=no/PCMK_debug=yes/ /etc/default/pacemaker");
+    cluster.shows("systole check", &["On n3, Pacemaker was not started with the PCMK_debug"]);
+    cluster.sh(2, "crm_attribute -s systole-check -n systole-acknowledge -v not-reloaded");
+    cluster.until("systole check", "acknowledged warning [not-reloaded]");
+}
+
+#[test]
+fn check_reports_failed_fencing_until_it_is_cleared() {
+    let cluster = InspectedCluster::start("ours", |_| {});
+    cluster.sh(1, "crm_resource -r fencing -p pcmk_host_list -v n1,n2; crm_resource --wait");
+    cluster.sh(1, "! stonith_admin --fence n3 --timeout 5");
+    cluster.shows("systole check | head -1", &["[fencing-failed]: The last attempt to fence n3"]);
+    cluster.sh(1, "stonith_admin --cleanup --history n3");
+    cluster.until("echo \"<$(systole check | grep -c fencing-failed)>\"", "<0>");
+}
