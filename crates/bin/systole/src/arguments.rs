@@ -14,6 +14,8 @@ Usage: systole why [RESOURCE|NODE] [--verbose] [--at TIME] [--xml-file FILE]
        systole timeline [--since TIME] [--until TIME]
        systole check [--xml-file FILE] [--corosync-conf FILE]... [--sbd-config FILE]
                      [--acknowledge CODE[:SUBJECT]]...
+       systole plan [FILE] [--standby NODE]... [--fail NODE]... [--verbose]
+                    [--xml-file FILE [--corosync-conf FILE] [--sbd-config FILE]]
        systole metrics
        systole web [--listen ADDRESS] [--allow-host NAME]... [--user NAME]
        systole install [--root DIR] [--force] [--from DIR]
@@ -25,6 +27,9 @@ why        Explain why a resource runs where it does, is stopped or has moved, o
 timeline   Show the last failover, or a time range, from the logs of all nodes.
 check      Look for problems in the live cluster, or in the given files. The exit
            status is 1 for warnings, 2 for errors and 3 if the check cannot run.
+plan       Show what the cluster would do if the configuration in FILE were pushed,
+           or if nodes went into standby or failed. The exit status is 1 if a service
+           would be interrupted, 2 if one would stay down and 3 if plan cannot run.
 metrics    Print the current metrics in OpenMetrics format.
 web        Serve a read-only status page, and the metrics at /metrics.
 install    Install or upgrade the daemons, tools, units, agents, schemas and man
@@ -39,7 +44,7 @@ const INSPECT: &[Opt] = &[
     Opt::long_only("json", "Print JSON instead of text (also for metrics and web)"),
     Opt::new("xml-file", 'x', "Read a CIB or a saved scheduler input instead of the cluster")
         .takes("FILE"),
-    Opt::long_only("verbose", "Show every cause and score, not only the root cause"),
+    Opt::long_only("verbose", "Show every cause and score (why), or every action (plan)"),
     Opt::long_only("at", "Explain the last change at or before this time").takes("TIME"),
     Opt::long_only("since", "Begin the timeline at this time").takes("TIME"),
     Opt::long_only("until", "End the timeline at this time").takes("TIME"),
@@ -48,6 +53,8 @@ const INSPECT: &[Opt] = &[
     Opt::long_only("sbd-config", "Check this environment file of sbd").takes("FILE"),
     Opt::long_only("acknowledge", "Accept the findings with this CODE or CODE:SUBJECT")
         .takes("FINDING"),
+    Opt::long_only("standby", "Plan for this node going into standby").takes("NODE"),
+    Opt::long_only("fail", "Plan for a crash of this node").takes("NODE"),
     Opt::long_only("timeout", "How long to wait for the other nodes (default 15)").takes("SECONDS"),
 ];
 
@@ -79,6 +86,20 @@ const SUBCOMMANDS: &[(&str, Subcommand, &[&str])] = &[
         Subcommand::Check,
         &["json", "xml-file", "corosync-conf", "sbd-config", "acknowledge", "timeout"],
     ),
+    (
+        "plan",
+        Subcommand::Plan,
+        &[
+            "json",
+            "xml-file",
+            "corosync-conf",
+            "sbd-config",
+            "standby",
+            "fail",
+            "verbose",
+            "timeout",
+        ],
+    ),
     ("metrics", Subcommand::Metrics, &["json"]),
     ("web", Subcommand::Web, &["json", "listen", "allow-host", "user"]),
     ("install", Subcommand::Install, &["root", "force", "from"]),
@@ -94,6 +115,7 @@ pub(crate) enum Subcommand {
     Why,
     Timeline,
     Check,
+    Plan,
     Metrics,
     Web,
     Install,
@@ -118,6 +140,10 @@ pub(crate) struct Args {
     pub(crate) corosync_confs: Vec<PathBuf>,
     pub(crate) sbd_config: Option<PathBuf>,
     pub(crate) acknowledged: Vec<String>,
+    /// The file with the new configuration, for `plan`.
+    pub(crate) proposal: Option<PathBuf>,
+    pub(crate) standby: Vec<String>,
+    pub(crate) fail: Vec<String>,
     pub(crate) timeout: Option<Duration>,
     pub(crate) listen: Option<SocketAddr>,
     pub(crate) allowed_hosts: Vec<String>,
@@ -129,7 +155,7 @@ pub(crate) struct Args {
 
 pub(crate) fn help() -> String {
     let sections = [
-        ("Options for why, timeline and check", INSPECT),
+        ("Options for why, timeline, check and plan", INSPECT),
         ("Options for web", WEB),
         ("Options for install", INSTALL),
         ("General options", GENERAL),
@@ -179,6 +205,16 @@ pub(crate) fn parse(
             None => {}
         }
     }
+    if *command == Subcommand::Plan {
+        args.proposal = operands.next().map(PathBuf::from);
+        if args.proposal.as_ref().is_some_and(|path| path.as_os_str().is_empty()) {
+            return Err("the file name after plan is empty".into());
+        }
+        let has_settings = !args.corosync_confs.is_empty() || args.sbd_config.is_some();
+        if has_settings && args.xml_file.is_none() {
+            return Err("plan takes --corosync-conf and --sbd-config only with --xml-file".into());
+        }
+    }
     operands.next().map_or(Ok((*command, args)), |extra| Err(cli_help::unexpected(extra)))
 }
 
@@ -193,6 +229,8 @@ impl Args {
             "json" => self.json = true,
             "verbose" => self.verbose = true,
             "acknowledge" => self.acknowledged.push(value.string()?),
+            "standby" => self.standby.push(value.string()?),
+            "fail" => self.fail.push(value.string()?),
             "force" => self.force = true,
             "at" => self.at = time()?,
             "since" => self.since = time()?,

@@ -41,7 +41,7 @@ fn main() -> ExitCode {
     umask(Mode::from_bits_truncate(0o022));
     run(command, &args).unwrap_or_else(|error| {
         eprintln!("systole: {error}");
-        if command == Subcommand::Check {
+        if matches!(command, Subcommand::Check | Subcommand::Plan) {
             inspect::check::EXIT_NOT_RUN.into()
         } else {
             ExitCode::FAILURE
@@ -59,6 +59,7 @@ fn run(command: Subcommand, args: &Args) -> Result<ExitCode, Box<dyn std::error:
         Subcommand::Why => stack::run(|| inspect::why::run(args))?,
         Subcommand::Timeline => inspect::timeline::run(args)?,
         Subcommand::Check => return Ok(stack::run(|| inspect::check::run(args))?),
+        Subcommand::Plan => return Ok(stack::run(|| inspect::plan::run(args))?),
         Subcommand::Metrics => web::print_metrics(args)?,
         Subcommand::Web => web::run(args)?,
         Subcommand::MaskReport => {

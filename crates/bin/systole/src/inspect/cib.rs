@@ -45,8 +45,22 @@ pub(crate) fn query(client: &mut Client, options: CallOptions) -> Result<Documen
     reply.into_output().filter(|_| code.0 >= 0).ok_or(InspectError::CibRefused(code.modern()))
 }
 
-/// Reads a plain or compressed file, or standard input for `-`.
+/// Reads a whole CIB, and upgrades a schema that is too old for the scheduler.
 pub(crate) fn read(path: &Path) -> Result<Document, InspectError> {
+    let failed = |error: &dyn std::fmt::Display| InspectError::file(path, error);
+    let mut cib = read_xml(path)?;
+    if !cib.root().is("cib") || cib.root().child("configuration").is_none() {
+        return Err(failed(&"this is not a whole CIB; save one with `cibadmin --query`"));
+    }
+    let version = cib.root().attr("validate-with").and_then(schema::Version::from_name);
+    if version.is_some_and(|version| version < schema::Version::new(3, 0)) {
+        schema::upgrade(&mut cib, schema::Version::V3_10).map_err(|error| failed(&error))?;
+    }
+    Ok(cib)
+}
+
+/// Reads a plain or compressed file, or standard input for `-`.
+pub(super) fn read_xml(path: &Path) -> Result<Document, InspectError> {
     let failed = |error: &dyn std::fmt::Display| InspectError::file(path, error);
     if path.ends_with("cib.xml")
         && let Ok(journal) = path.with_extension("journal").canonicalize()
@@ -59,16 +73,7 @@ pub(crate) fn read(path: &Path) -> Result<Document, InspectError> {
     let options = ParseOptions::default();
     let content =
         read_at_most(if path == "-" { "/dev/stdin".as_ref() } else { path }, options.max_bytes)?;
-    let mut cib =
-        ha_xml::file::read_owned(content, options).map_err(|error| failed(&error))?.document;
-    if !cib.root().is("cib") || cib.root().child("configuration").is_none() {
-        return Err(failed(&"this is not a whole CIB; save one with `cibadmin --query`"));
-    }
-    let version = cib.root().attr("validate-with").and_then(schema::Version::from_name);
-    if version.is_some_and(|version| version < schema::Version::new(3, 0)) {
-        schema::upgrade(&mut cib, schema::Version::V3_10).map_err(|error| failed(&error))?;
-    }
-    Ok(cib)
+    Ok(ha_xml::file::read_owned(content, options).map_err(|error| failed(&error))?.document)
 }
 
 pub(crate) fn read_at_most(path: &Path, limit: usize) -> Result<Vec<u8>, InspectError> {

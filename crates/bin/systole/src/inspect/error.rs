@@ -15,6 +15,8 @@ pub(crate) enum InspectError {
     UnknownSubject(String),
     NoSavedInput { subject: String, time: String, unanswered: String },
     NotPrivileged,
+    NoDc,
+    Forecast(inspect::forecast::ForecastError),
     CorosyncFrozen,
     InvalidQuestion(serde_json::Error),
     CannotServe(String),
@@ -65,6 +67,10 @@ impl fmt::Display for InspectError {
                 "only root and hacluster may query the nodes, because no ACL applies to \
                  their logs and files",
             ),
+            Self::NoDc => f.write_str(
+                "the cluster has no DC, so its status may be outdated. Try again after the election",
+            ),
+            Self::Forecast(error) => error.fmt(f),
             Self::InvalidQuestion(error) => {
                 write!(f, "this node's release does not support the query ({error})")
             }
@@ -98,6 +104,12 @@ impl From<pcmk_client::cib::Error> for InspectError {
 impl From<sched_model::FeatureSetTooNew> for InspectError {
     fn from(error: sched_model::FeatureSetTooNew) -> Self {
         Self::CibTooNew(error)
+    }
+}
+
+impl From<inspect::forecast::ForecastError> for InspectError {
+    fn from(error: inspect::forecast::ForecastError) -> Self {
+        Self::Forecast(error)
     }
 }
 

@@ -8,6 +8,7 @@ mod facts;
 mod logs;
 pub(crate) mod output;
 mod peers;
+pub(crate) mod plan;
 pub(crate) mod questions;
 mod saved_inputs;
 mod settings;

@@ -26,7 +26,7 @@ fn a_long_group_does_not_overflow_the_stack() {
     let group = r#"seq -f '<primitive id="r%g" class="ocf" provider="heartbeat" type="Dummy"/>' 2000 > members
         sed -i -e '/<resources>/{s/$/<group id="g">/; r members' -e '}' -e 's|<primitive id="pdu"|</group>&|' cib.xml
         ulimit -s 256"#;
-    for command in ["why r2000", "check"] {
+    for command in ["why r2000", "check", "plan cib.xml"] {
         let (status, text) = run(&scratch, "", &format!("{group}; systole {command} -x cib.xml"));
         assert_eq!(status, 0, "{text}");
     }

@@ -4,6 +4,7 @@
 mod check;
 mod files;
 mod fixtures;
+mod plan;
 mod why;
 
 use std::fs;

@@ -1,10 +1,11 @@
-//! The analysis behind `systole why`, `timeline`, `check` and the status page.
+//! The analysis behind `systole why`, `timeline`, `check`, `plan` and the status page.
 //!
 //! | Module | Used by | Input | Result |
 //! |---|---|---|---|
 //! | [`diagnosis`] | `systole why` | A CIB | The causes of the scheduler's decisions about a resource or node |
 //! | [`failover`] | `systole timeline` | The logs of all nodes | The events of the last failover, with durations |
 //! | [`audit`] | `systole check` | A CIB, and facts about each node | A list of findings |
+//! | [`forecast`] | `systole plan`, and `check` for node failures | The same, and a change | What the cluster would do, and why |
 //! | [`dashboard`] | The status page and the metrics | Samples from the local daemons | The cluster's state, health and recent history |
 //!
 //! This crate has no I/O. The `systole` program collects the inputs and prints the results.
@@ -13,3 +14,4 @@ pub mod audit;
 pub mod dashboard;
 pub mod diagnosis;
 pub mod failover;
+pub mod forecast;

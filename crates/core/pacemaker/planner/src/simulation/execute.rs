@@ -51,7 +51,10 @@ pub fn deadlocked_resources(graph: &Graph) -> Option<BTreeSet<String>> {
 }
 
 /// Makes passes over the graph until one initiates no action, and returns its state.
-fn run_to_end(execution: &mut GraphExecution, executor: &mut impl Executor) -> PassStatus {
+pub(super) fn run_to_end(
+    execution: &mut GraphExecution,
+    executor: &mut impl Executor,
+) -> PassStatus {
     loop {
         let (pass, _) = execution.run_pass(executor);
         if pass != PassStatus::Active {

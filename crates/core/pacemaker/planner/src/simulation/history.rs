@@ -75,6 +75,23 @@ impl SimulatedCib {
         Ok(ResourceHistory { element, resets_call_id: true })
     }
 
+    /// As [`Self::resource_history`], but accepts any agent, and replaces the recorded one.
+    pub(super) fn history_with_agent(
+        &mut self,
+        state: NodeId,
+        name: &str,
+        agent: (&str, Option<&str>, &str),
+    ) -> Result<ResourceHistory, EditError> {
+        let lrm = self.child_or_new(state, "lrm", Some(&self.state_id(state)))?;
+        let resources = self.child_or_new(lrm, "lrm_resources", None)?;
+        let element = self.child_with_id_or_new(resources, "lrm_resource", name)?;
+        if agent.1.is_none() {
+            self.document.remove_attr(element, "provider");
+        }
+        self.set_agent(element, agent)?;
+        Ok(ResourceHistory { element, resets_call_id: false })
+    }
+
     fn find_history(&self, state: NodeId, name: &str) -> Option<ResourceHistory> {
         let is_on_node = |history: &NodeRef<'_>| {
             history.is("lrm_resource") && history.ancestors().any(|above| above.id() == state)
@@ -92,7 +109,7 @@ impl SimulatedCib {
     }
 
     /// Writes the class, provider and type of an agent to an `lrm_resource` element.
-    pub(super) fn set_agent(
+    fn set_agent(
         &mut self,
         history: NodeId,
         (class, provider, agent_type): (&str, Option<&str>, &str),

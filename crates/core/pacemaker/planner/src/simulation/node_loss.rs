@@ -1,69 +1,112 @@
-//! The CIB that the DC would have just after a node has failed, for `systole check`.
+//! The CIB that the DC would have just after a node has failed or was put in standby.
 //!
-//! These functions write what a real cluster shows. The events of `crm_simulate` follow upstream
+//! These methods write what a real cluster shows. The events of `crm_simulate` follow upstream
 //! instead, which leaves a failed node's controller online and accepts only some agent classes.
 
-use cib_status::{Record, Times};
-use ha_xml::{Document, NodeId};
-use pcmk_types::key::op_key;
-use pcmk_types::{ExecStatus, Task, ocf};
+use cib_status::History;
+use ha_xml::{EditError, NodeId};
+use pcmk_types::{Task, ocf};
+use sched_model::node::Node;
 use sched_model::{Cluster, NodeIdx, RscIdx};
 
 use super::cib::SimulatedCib;
+use super::error::SimulationError;
+use super::history::OpResult;
 
 const LOST: [(&str, &str); 3] = [("in_ccm", "false"), ("crmd", "offline"), ("join", "down")];
-const TRANSITION_KEY: &str = "1:1:0:00000000-0000-0000-0000-000000000000";
-/// Higher than any real call ID, so that the failure is the latest entry of its history.
-const LATEST_CALL_ID: i64 = 2_000_000_000;
 
-/// The CIB after a cluster node has left the membership without a clean shutdown. The state of a
-/// remote node stays the same, because it is not a member.
-pub fn with_lost_node(cluster: &Cluster, node: NodeIdx, keeps_quorum: bool) -> Document {
-    let mut cib = SimulatedCib::new(cluster.document.snapshot(), cluster.feature_set);
-    let root = cib.document().root().id();
-    // Only an element at the limit of 1,024 attributes can refuse these.
-    if let Some(state) = state_of(cluster, node).filter(|_| !cluster[node].is_remote()) {
-        let _ = cib.set_attrs(state, &LOST);
+impl SimulatedCib {
+    /// A cluster node leaves the membership without a clean shutdown.
+    ///
+    /// # Errors
+    /// The node has several states, or the document has reached a size limit.
+    pub fn lose_member(&mut self, node: &Node) -> Result<(), SimulationError> {
+        let state = self.node_state(&node.name, Some(&node.id))?;
+        if node.is_dc {
+            self.document.remove_attr(self.document.root().id(), "dc-uuid");
+        }
+        Ok(self.leave(state)?)
     }
-    let _ = cib.set_attrs(root, &[("have-quorum", if keeps_quorum { "1" } else { "0" })]);
-    cib.into_document()
-}
 
-/// The CIB after a recurring monitor has found a resource stopped on `node`. Returns `None` if
-/// the resource has no agent, the node has no state, or the document has reached a size limit.
-pub fn with_failed_monitor(
-    cluster: &Cluster,
-    rsc: RscIdx,
-    interval_ms: u32,
-    node: NodeIdx,
-) -> Option<Document> {
-    let (id, state) = (&*cluster[rsc].id, state_of(cluster, node)?);
-    let mut cib = SimulatedCib::new(cluster.document.snapshot(), cluster.feature_set);
-    let lrm = cib.child_with_id_or_new(state, "lrm", &cluster[node].id).ok()?;
-    let resources = cib.child_or_new(lrm, "lrm_resources", None).ok()?;
-    let history = cib.child_with_id_or_new(resources, "lrm_resource", id).ok()?;
-    cib.set_agent(history, cluster[rsc].def.agent()?).ok()?;
-    let key = op_key(id, &Task::Monitor, interval_ms);
-    let failure = Record {
-        interval_ms,
-        call_id: LATEST_CALL_ID,
-        rc: ocf::NOT_RUNNING,
-        status: ExecStatus::Done,
-        times: Some(Times::at(cluster.now)),
-        ..Record::pending("simulated-failure", &key, &Task::Monitor, TRANSITION_KEY)
-    };
-    failure.write(&mut cib.document, history);
-    // The scheduler adds up the fail counts of all operations, so this is one more failure.
-    let sets = cib.child_or_new(state, "transient_attributes", None).ok()?;
-    let set = cib.add_child(sets, "instance_attributes", &[("id", "simulated")]).ok()?;
-    for (prefix, value) in [("fail-count", "1"), ("last-failure", &cluster.now.to_string())] {
-        let name = format!("{prefix}-{id}#simulated_0");
-        cib.add_child(set, "nvpair", &[("id", prefix), ("name", &name), ("value", value)]).ok()?;
+    pub(super) fn leave(&mut self, state: NodeId) -> Result<(), EditError> {
+        self.set_attrs(state, &LOST)?;
+        self.remove_children(state, |it| it.is("transient_attributes"))
     }
-    Some(cib.into_document())
-}
 
-fn state_of(cluster: &Cluster, node: NodeIdx) -> Option<NodeId> {
-    let status = cluster.document.root().child("status")?;
-    Some(status.child_with_id("node_state", &cluster[node].id)?.id())
+    /// A recurring monitor of a primitive fails on `node`.
+    ///
+    /// # Errors
+    /// The node has several states, or the document has reached a size limit.
+    pub fn fail_monitor(
+        &mut self,
+        cluster: &mut Cluster,
+        rsc: RscIdx,
+        interval_ms: u32,
+        node: NodeIdx,
+    ) -> Result<(), SimulationError> {
+        let digest = cluster.calculate_digest(rsc, &Task::Monitor, interval_ms, node, None, false);
+        let resource = &cluster[rsc];
+        let failure = OpResult {
+            rsc: &resource.id,
+            task: &Task::Monitor,
+            interval_ms,
+            rc: if resource.is_remote_connection { ocf::UNKNOWN_ERROR } else { ocf::NOT_RUNNING },
+            expected_rc: ocf::OK,
+            exit_reason: "",
+            action: None,
+        };
+        let state = self.node_state(&cluster[node].name, Some(&cluster[node].id))?;
+        let agent = resource.def.agent().unwrap_or_default();
+        let history = self.history_with_agent(state, &resource.id, agent)?;
+        self.record_result(history, &failure, cluster.now)?;
+        // Without a digest, the scheduler would see a changed definition and clear the failure.
+        if let Some(entry) = History(self.document.node(history.element)).last_failure() {
+            let entry = entry.0.id();
+            self.set_attrs(entry, &[("op-digest", &digest.all)])?;
+            self.document.remove_attr(entry, "op-restart-digest");
+        }
+        let count_name = format!("fail-count-{}#monitor_{interval_ms}", resource.id);
+        let count = self.fail_count(state, &count_name).saturating_add(1);
+        self.replace_transient(state, &count_name, &count.to_string())?;
+        let time_name = count_name.replacen("fail-count", "last-failure", 1);
+        Ok(self.replace_transient(state, &time_name, &cluster.now.to_string())?)
+    }
+
+    /// Keeps the connection to a remote node from starting. A real cluster reaches that state after
+    /// one failed start on each node.
+    ///
+    /// # Errors
+    /// The document has reached a size limit.
+    pub fn ban_connection(&mut self, cluster: &Cluster, rsc: &str) -> Result<(), SimulationError> {
+        let constraints = self.section("constraints")?;
+        for host in cluster.nodes.iter().filter(|node| !node.is_remote()) {
+            let id = format!("{rsc}-is-unreachable-from-{}", host.name);
+            let ban = [("id", &*id), ("rsc", rsc), ("node", &host.name), ("score", "-INFINITY")];
+            self.add_child(constraints, "rsc_location", &ban)?;
+        }
+        Ok(())
+    }
+
+    /// Sets the permanent node attribute `standby`, as pcs and crmsh do.
+    ///
+    /// # Errors
+    /// The document has reached a size limit.
+    pub fn put_in_standby(&mut self, node: &Node) -> Result<(), SimulationError> {
+        let nodes = self.section("nodes")?;
+        let entry = self.child_with_id_or_new(nodes, "node", &node.id)?;
+        if node.is_remote() {
+            self.set_attrs(entry, &[("uname", &node.name), ("type", "remote")])?;
+        }
+        self.remove_pairs(entry, |name| name == "standby")?;
+        let id = format!("standby-{}", node.id);
+        let set = self.add_child(entry, "instance_attributes", &[("id", &id)])?;
+        let pair = [("id", &*format!("{id}-on")), ("name", "standby"), ("value", "on")];
+        self.add_child(set, "nvpair", &pair)?;
+        Ok(())
+    }
+
+    fn section(&mut self, name: &str) -> Result<NodeId, EditError> {
+        let configuration = self.child_or_new(self.document.root().id(), "configuration", None)?;
+        self.child_or_new(configuration, name, None)
+    }
 }

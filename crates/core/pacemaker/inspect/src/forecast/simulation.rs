@@ -1,0 +1,364 @@
+//! Runs the planner, the scheduler and the resulting transition in turn, until the cluster is idle.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use cib_status::Entry;
+use ha_xml::Document;
+use pcmk_types::Task;
+use planner::simulation::{SimulatedCib, SimulationError};
+use sched_model::role::NoQuorumPolicy;
+use sched_model::{ActionIdx, Cluster, NodeIdx, RscIdx, UnpackOptions};
+use scheduler::{Plan, ScoreLogOptions};
+use transition::{Action, ActionKind};
+
+use super::placement::Placement;
+use super::{Change, ChangeKind, ForecastError, Step, quorum};
+use crate::audit::Evidence;
+
+/// A cluster that is still busy after this many transitions is taken to be in a cycle.
+pub(super) const TRANSITIONS_MAX: usize = 20;
+/// The interval of the failed monitor of a connection that has none configured.
+const ASSUMED_MONITOR_MS: u32 = 60_000;
+
+/// A cluster on its way through events and transitions.
+#[derive(Clone)]
+pub(crate) struct Simulation<'a> {
+    evidence: &'a Evidence,
+    pub(super) cib: Document,
+    pub(super) options: UnpackOptions,
+    /// The time of the latest history entry. The scheduler compares the entries of different nodes
+    /// by their times, so each transition gets a later one.
+    recorded_s: i64,
+    pub(crate) placement: Placement,
+    pub(super) transitions: Vec<Transition>,
+    /// The nodes that cannot be fenced. If it is `None`, each transition's state decides that.
+    pub(crate) unfenceable: Option<BTreeSet<String>>,
+    /// The nodes that were unclean at the beginning, and whose fencing has failed.
+    failed_targets: BTreeSet<String>,
+    /// The cluster and remote nodes that have gone down. They do not return.
+    pub(super) down: BTreeSet<String>,
+    /// The nodes that reset themselves when quorum is lost, each with the reason.
+    pub(super) self_fenced: BTreeMap<String, &'static str>,
+    /// The nodes whose fencing the last transition waits for in vain.
+    pub(crate) unfenced: BTreeSet<String>,
+    /// The resources with a start, stop or role change that the last transition cannot complete.
+    pub(crate) stuck: BTreeSet<String>,
+    /// The nodes that were fenced in maintenance. Their resources wait for the next scheduler run.
+    pub(super) awaiting_recheck: Vec<String>,
+    /// The actions that were in flight at the beginning.
+    pub(super) in_flight: Vec<String>,
+    pub(super) is_settled: bool,
+}
+
+/// A transition that has changed the state of a resource or node.
+#[derive(Clone)]
+pub(super) struct Transition {
+    /// The CIB from which it was scheduled.
+    pub(super) input: Document,
+    /// The actions, each with the scheduler's index of its resource.
+    pub(super) steps: Vec<(Step, Option<RscIdx>)>,
+}
+
+impl<'a> Simulation<'a> {
+    /// Begins at the state in `cib`, with the actions in flight completed.
+    pub(crate) fn new(evidence: &'a Evidence, cib: &Document) -> Result<Self, ForecastError> {
+        let options = evidence.unpack_options;
+        let latest_s = Entry::all_in(cib.root()).filter_map(Entry::changed_s).max();
+        let mut new = Self {
+            evidence,
+            cib: cib.snapshot(),
+            options,
+            recorded_s: options.now.max(latest_s.unwrap_or(0)),
+            placement: Placement::default(),
+            transitions: Vec::new(),
+            unfenceable: None,
+            failed_targets: BTreeSet::new(),
+            down: BTreeSet::new(),
+            self_fenced: BTreeMap::new(),
+            unfenced: BTreeSet::new(),
+            stuck: BTreeSet::new(),
+            awaiting_recheck: Vec::new(),
+            in_flight: Vec::new(),
+            is_settled: true,
+        };
+        // The planner would take every later state for a saved input, and not renew its holds.
+        new.cib.remove_attr(cib.root().id(), "execution-date");
+        new.in_flight = new.edit(SimulatedCib::complete_pending)?;
+        let cluster = new.unpack()?;
+        let unclean = cluster.nodes.iter().filter(|it| it.unclean).map(|it| it.name.to_string());
+        new.failed_targets = unclean.filter(|it| evidence.has_failed_to_fence(it)).collect();
+        new.placement = Placement::of(&cluster);
+        Ok(new)
+    }
+
+    /// A simulation that begins where this one has ended.
+    pub(crate) fn continued(&self) -> Result<Self, ForecastError> {
+        Ok(Self { unfenceable: self.unfenceable.clone(), ..Self::new(self.evidence, &self.cib)? })
+    }
+
+    pub(crate) fn is_quorate(&self) -> bool {
+        pcmk_types::boolean::is_true(self.cib.root().attr("have-quorum"))
+    }
+
+    pub(super) fn put_in_standby(&mut self, names: &[String]) -> Result<(), ForecastError> {
+        let cluster = self.unpack()?;
+        for name in names {
+            let node = super::find_node(&cluster, name)?;
+            self.edit(|cib| cib.put_in_standby(&cluster[node]))?;
+        }
+        Ok(())
+    }
+
+    /// Lets nodes crash at the same moment.
+    pub(crate) fn fail(&mut self, names: &[String]) -> Result<(), ForecastError> {
+        let mut cluster = self.unpack()?;
+        for name in names {
+            let node = super::find_node(&cluster, name)?;
+            match cluster[node].connection {
+                Some(connection) => self.fail_remote(&mut cluster, node, connection)?,
+                None => self.edit(|cib| cib.lose_member(&cluster[node]))?,
+            }
+            self.placement.lose_container(name);
+            self.take_down(&cluster, node)?;
+        }
+        self.count_votes(&cluster)
+    }
+
+    /// Executes transitions until one has no effect on the next.
+    pub(crate) fn settle(&mut self) -> Result<(), ForecastError> {
+        let mut previous = Vec::new();
+        for _ in 0..TRANSITIONS_MAX {
+            let mut plan = self.schedule()?;
+            if !plan.nodes.iter().any(|node| node.online && !node.is_remote()) {
+                return Ok(());
+            }
+            self.unfenced = self.futile_targets(&mut plan);
+            if self.take_down_remote_targets(&plan)? {
+                continue;
+            }
+            let count = self.transitions.len();
+            let keys = self.execute(&plan)?;
+            if self.transitions.len() == count && (keys.is_empty() || keys == previous) {
+                return Ok(());
+            }
+            // Fencing ends the maintenance of a node's resources, but triggers no new transition.
+            let maintained = plan
+                .nodes
+                .iter()
+                .filter(|it| it.maintenance && it.unclean && !it.running.is_empty());
+            let is_fenced = |name: &String| {
+                let mut steps = self.transitions[count..].iter().flat_map(|it| &it.steps);
+                steps.any(|(step, _)| step.action == "fence" && step.node == *name)
+            };
+            self.awaiting_recheck =
+                maintained.map(|it| it.name.to_string()).filter(is_fenced).collect();
+            if !self.awaiting_recheck.is_empty() {
+                return Ok(());
+            }
+            previous = keys;
+        }
+        self.is_settled = false;
+        Ok(())
+    }
+
+    /// The changes of nodes and resources, compared with the beginning and with `baseline`.
+    pub(crate) fn changes(&self, baseline: &Self) -> Vec<Change> {
+        let steps = self.transitions.iter().flat_map(|it| &it.steps);
+        let of_nodes = steps.filter(|(step, _)| step.resource.is_none()).map(|(step, _)| {
+            let kind = if step.action == "fence" { ChangeKind::Fence } else { ChangeKind::Unfence };
+            (kind, &step.node)
+        });
+        let of_nodes: BTreeSet<_> =
+            of_nodes.chain(self.self_fenced.keys().map(|it| (ChangeKind::Fence, it))).collect();
+        let mut changes = self.placement.changes(&baseline.placement);
+        changes
+            .extend(of_nodes.into_iter().map(|(kind, node)| Change::new(kind, node, None, None)));
+        changes
+    }
+
+    pub(super) fn unpack(&self) -> Result<Cluster, ForecastError> {
+        let input = planner::predicted(&self.cib, self.options);
+        Ok(Cluster::unpack_with_options(&input, self.options)?)
+    }
+
+    fn schedule(&self) -> Result<Plan, ForecastError> {
+        Ok(Plan::make(self.unpack()?, ScoreLogOptions::default()))
+    }
+
+    /// The nodes that `plan` tries to fence in vain.
+    fn futile_targets(&self, plan: &mut Plan) -> BTreeSet<String> {
+        let actions = plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
+        let mut targets = BTreeSet::from_iter(actions.filter_map(fence_target).map(str::to_owned));
+        if !targets.is_empty() {
+            let all = self.unfenceable.clone().unwrap_or_else(|| self.evidence.unfenceable(plan));
+            targets.retain(|node| all.contains(node) || self.failed_targets.contains(node));
+        }
+        targets
+    }
+
+    /// A graph that fences a remote node also connects to it again, but a fenced node stays down.
+    /// Returns whether the transition must be scheduled again for that reason.
+    fn take_down_remote_targets(&mut self, plan: &Plan) -> Result<bool, ForecastError> {
+        let count = self.down.len();
+        let actions = plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
+        for node in actions.filter_map(fence_target).filter_map(|name| plan.node_named(name)) {
+            if plan.is_remote_node(node) && !self.unfenced.contains(&*plan[node].name) {
+                self.take_down(plan, node)?;
+            }
+        }
+        Ok(self.down.len() > count)
+    }
+
+    /// Executes one transition, and returns the keys of its probes and other one-time actions.
+    fn execute(&mut self, plan: &Plan) -> Result<Vec<String>, ForecastError> {
+        let actions = plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
+        let actions: BTreeMap<u32, &Action> = actions.map(|it| (it.header.id, it)).collect();
+
+        let (unfenced, down) = (self.unfenced.clone(), self.down.clone());
+        let can_succeed = |action: &Action| match (fence_target(action), &action.header.node) {
+            (Some(target), _) => !unfenced.contains(target),
+            (None, Some(node)) if action.header.kind == ActionKind::Resource => {
+                !down.contains(&*node.name)
+            }
+            (None, _) => true,
+        };
+        self.recorded_s = self.recorded_s.saturating_add(1);
+        let (input, now_s) = (self.cib.snapshot(), self.recorded_s);
+        let progress = self.edit(|cib| cib.run_transition(plan.graph(), now_s, &can_succeed))?;
+        let stuck = progress.stuck.iter().filter_map(|id| step(plan, actions[id])?.resource);
+        self.stuck = stuck.collect();
+        let (mut steps, mut keys) = (Vec::new(), Vec::new());
+        for action in progress.completed.iter().map(|id| actions[id]) {
+            self.follow(plan, action)?;
+            steps.extend(step(plan, action).map(|it| (it, resource_of(plan, action))));
+            if action.header.kind != ActionKind::Pseudo && action.interval_ms() == 0 {
+                keys.push(action.header.key.to_string());
+            }
+        }
+        self.transitions.extend((!steps.is_empty()).then_some(Transition { input, steps }));
+        self.count_votes(plan)?;
+        Ok(keys)
+    }
+
+    /// Applies a completed action to the placement.
+    fn follow(&mut self, plan: &Plan, action: &Action) -> Result<(), ForecastError> {
+        let header = &action.header;
+        let Some(node) = header.node.as_ref().and_then(|it| plan.node_named(&it.name)) else {
+            return Ok(());
+        };
+        match resource_of(plan, action) {
+            Some(rsc) if header.kind == ActionKind::Resource => {
+                self.placement.apply(plan, rsc, action, &plan[node].name);
+            }
+            None if is_fencing(action) => self.take_down(plan, node)?,
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Records the failed monitor that reveals the loss of a remote or guest node. For a guest,
+    /// that is the container's if it has one, so that its `on-fail` and `migration-threshold` apply.
+    fn fail_remote(
+        &mut self,
+        cluster: &mut Cluster,
+        node: NodeIdx,
+        connection: RscIdx,
+    ) -> Result<(), ForecastError> {
+        let (rsc, interval_ms) =
+            watching_monitor(cluster, node).unwrap_or((connection, ASSUMED_MONITOR_MS));
+        match cluster.current_node(rsc) {
+            Some(host) => self.edit(|cib| cib.fail_monitor(cluster, rsc, interval_ms, host)),
+            None => Ok(()),
+        }
+    }
+
+    /// Ends the resources of a node. Only a guest can return, because the cluster starts it.
+    fn take_down(&mut self, cluster: &Cluster, node: NodeIdx) -> Result<(), ForecastError> {
+        let name = &*cluster[node].name;
+        self.placement.lose_node(name);
+        let is_new = !cluster.is_guest(node) && self.down.insert(name.to_owned());
+        match cluster[node].connection.filter(|_| is_new) {
+            Some(rsc) => self.edit(|cib| cib.ban_connection(cluster, &cluster[rsc].id)),
+            None => Ok(()),
+        }
+    }
+
+    /// Ends the quorum if too many of the members of `cluster` have gone down since.
+    fn count_votes(&mut self, cluster: &Cluster) -> Result<(), ForecastError> {
+        let down: Vec<&str> = self.down.iter().map(String::as_str).collect();
+        if !cluster.quorate || quorum::is_kept(self.evidence.votes(), cluster, &down) {
+            return Ok(());
+        }
+        self.edit(|cib| cib.set_quorum("0"))?;
+        let mut sbd = self.evidence.nodes.values().filter_map(|facts| facts.sbd.as_ref());
+        let reason = match cluster.options.no_quorum {
+            NoQuorumPolicy::Ignore => return Ok(()),
+            NoQuorumPolicy::Fence => "no-quorum-policy fences the nodes that have lost quorum",
+            _ if sbd.any(|it| it.disks.is_empty() && !it.ignores_cluster) => {
+                "diskless sbd resets a node that has lost quorum"
+            }
+            _ => return Ok(()),
+        };
+        for &index in &cluster.node_order {
+            let node = &cluster[index];
+            if node.online && !node.is_remote() && !self.down.contains(&*node.name) {
+                self.edit(|cib| cib.lose_member(node))?;
+                self.take_down(cluster, index)?;
+                self.self_fenced.insert(node.name.to_string(), reason);
+            }
+        }
+        Ok(())
+    }
+
+    fn edit<T>(
+        &mut self,
+        change: impl FnOnce(&mut SimulatedCib) -> Result<T, SimulationError>,
+    ) -> Result<T, ForecastError> {
+        let mut cib =
+            SimulatedCib::new(self.cib.snapshot(), sched_model::feature_set_of(&self.cib)?);
+        let result = change(&mut cib)?;
+        self.cib = cib.into_document();
+        Ok(result)
+    }
+}
+
+/// The resource and the interval of the monitor that notices the loss of a remote or guest node.
+pub(super) fn watching_monitor(cluster: &Cluster, node: NodeIdx) -> Option<(RscIdx, u32)> {
+    cluster.guest_container(node).into_iter().chain(cluster[node].connection).find_map(|rsc| {
+        let mut ops = cluster[rsc].def.ops.iter().filter(|op| op.enabled && op.interval_ms > 0);
+        Some((rsc, ops.find(|op| op.name == Some(Task::Monitor))?.interval_ms))
+    })
+}
+
+/// Describes an action that changes the state of a resource or node.
+fn step(plan: &Plan, action: &Action) -> Option<Step> {
+    let header = &action.header;
+    let name = match &header.operation {
+        _ if header.kind == ActionKind::Pseudo => return None,
+        Task::Stonith if is_fencing(action) => "fence",
+        Task::Stonith => "unfence",
+        task @ (Task::Start | Task::Stop | Task::Promote | Task::Demote) => task.as_str(),
+        task if task.is_migration() || task.is_reload() => task.as_str(),
+        _ => return None,
+    };
+    Some(Step {
+        action: name.to_owned(),
+        resource: resource_of(plan, action).map(|rsc| plan[rsc].display_id().to_owned()),
+        node: header.node.as_ref()?.name.to_string(),
+    })
+}
+
+fn resource_of(plan: &Plan, action: &Action) -> Option<RscIdx> {
+    let index = usize::try_from(action.header.id).ok()?.checked_sub(1)?;
+    (index < plan.actions.len()).then(|| plan.actions[ActionIdx::new(index)].rsc)?
+}
+
+fn is_fencing(action: &Action) -> bool {
+    action.header.operation == Task::Stonith && action.meta("stonith_action") != Some("on")
+}
+
+/// The node for which an action needs a fence device. A guest is fenced by a pseudo-action.
+fn fence_target(action: &Action) -> Option<&str> {
+    let needs_device = is_fencing(action) && action.header.kind != ActionKind::Pseudo;
+    action.header.node.as_ref().filter(|_| needs_device).map(|node| &*node.name)
+}
