@@ -20,6 +20,7 @@ mod executor;
 mod fast_failover;
 mod faults;
 mod fenced;
+mod forecast;
 mod full;
 mod guides;
 mod host_mounts;
