@@ -237,8 +237,7 @@ impl PlannedCluster {
         }
         for seen in self.lab.observations().unwrap() {
             if let Event::Fenced { target, .. } = seen.event {
-                // The forecast says whether a node is fenced. The DC may fence a dead one again.
-                actions.insert(format!("node n{}", target.0), vec!["fence".to_owned()]);
+                actions.entry(format!("node n{}", target.0)).or_default().push("fence".to_owned());
             }
         }
         actions
