@@ -142,7 +142,8 @@ fn the_primitive_of_a_bundle_moves_with_it() {
     let scratch = Scratch::new("check-bundle");
     let bundle = r#"/<status/,/<.status/d; s|<resources>|&<bundle id="b"><podman image="i"/><network control-port="3121"/><primitive id="inner" class="ocf" provider="heartbeat" type="Dummy"/></bundle>|"#;
     let (_, text) = run(&scratch, bundle, "systole check -x cib.xml");
-    assert!(text.contains("inner would move.") && !text.contains("restart"), "{text}");
+    // Only web restarts, because it is ordered after db.
+    assert!(text.contains("b, db, inner would move; web would restart."), "{text}");
 }
 
 #[test]
