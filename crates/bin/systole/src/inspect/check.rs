@@ -54,9 +54,7 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode, InspectError> {
     let mut report =
         Evidence { cib, unpack_options, matches, nodes, is_live, unanswered, metadata }.check()?;
     for pattern in &args.acknowledged {
-        report
-            .acknowledge(pattern)
-            .map_err(|error| InspectError::file("--acknowledge".as_ref(), error))?;
+        report.acknowledge(pattern).map_err(InspectError::UnknownCode)?;
     }
     output::print(args.json, &report, text::lines)?;
     Ok(match report.verdict() {

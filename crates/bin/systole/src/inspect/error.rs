@@ -13,6 +13,7 @@ pub(crate) enum InspectError {
     CibRefused(ReturnCode),
     CibTooNew(sched_model::FeatureSetTooNew),
     UnknownSubject(String),
+    UnknownCode(inspect::audit::UnknownCode),
     NoSavedInput { subject: String, time: String, unanswered: String },
     NotPrivileged,
     NoDc,
@@ -53,6 +54,7 @@ impl fmt::Display for InspectError {
             Self::UnknownSubject(name) => {
                 write!(f, "there is no resource or node named {name:?}; `crm_mon -1 -r` lists them")
             }
+            Self::UnknownCode(error) => write!(f, "--acknowledge: {error}"),
             Self::NoSavedInput { subject, time, unanswered } => write!(
                 f,
                 "{unanswered}no saved scheduler input from {time} or earlier has a resource or \
