@@ -15,8 +15,10 @@ pub(super) const SITE: &str = "http://127.0.0.1:9665";
 
 const RESOURCES: &str = "<configuration><resources><group id='shop'>\
     <primitive id='db' class='ocf' provider='heartbeat' type='Dummy'><instance_attributes id='db-i'>\
-    <nvpair id='db-p' name='passwd' value='PASSWORD'/></instance_attributes></primitive>\
-    <primitive id='web' class='ocf' provider='heartbeat' type='Dummy'/></group></resources>\
+    <nvpair id='db-p' name='fake' value='password=PASSWORD'/></instance_attributes>\
+    <operations><op id='db-m' name='monitor' interval='10s'/></operations></primitive>\
+    <primitive id='web' class='ocf' provider='heartbeat' type='Dummy'>\
+    <operations><op id='web-m' name='monitor' interval='10s'/></operations></primitive></group></resources>\
     <constraints><rsc_location id='shop-on-n3' rsc='shop' node='n3' score='50'/></constraints></configuration>";
 
 pub(super) struct InspectedCluster {
