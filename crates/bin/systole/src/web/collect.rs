@@ -7,10 +7,12 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use corosync_client::CsError;
+use ha_xml::Document;
 use inspect::dashboard::{Dashboard, History, Overview, STALE_MS, SampleError, Sampled};
 use inspect::diagnosis::Diagnosis;
 use pcmk_proto::cib::{CallOptions, DIFF_NOTIFY};
 
+use super::checker;
 use crate::inspect::corosync::CorosyncClient;
 use crate::inspect::{CLIENT_NAME, InspectError, cib, stack, times};
 
@@ -22,7 +24,8 @@ const REFRESH: Duration = Duration::from_secs(60);
 const REST_FACTOR: u32 = 4;
 
 /// A collector returns only when its connection has failed.
-type Failure = Result<Infallible, Box<dyn std::error::Error + Send + Sync>>;
+type Failure = Result<Infallible, CollectorError>;
+pub(super) type CollectorError = Box<dyn std::error::Error + Send + Sync>;
 
 #[derive(Debug, thiserror::Error)]
 #[error("{0}. Check that it runs, and that this user's primary group is haclient")]
@@ -31,6 +34,7 @@ struct CorosyncUnavailable(CsError);
 pub(super) struct Collectors {
     dashboard: Mutex<Dashboard>,
     diagnosis: Mutex<Option<Diagnosis>>,
+    unchecked_cib: Mutex<Option<Document>>,
 }
 
 pub(super) fn monotonic_ms() -> u64 {
@@ -38,17 +42,20 @@ pub(super) fn monotonic_ms() -> u64 {
 }
 
 impl Collectors {
-    /// Starts the collector threads. Returns when each has its first result, or after half of
+    /// Starts the collector threads. Returns when each daemon has answered, or after half of
     /// [`STALE_MS`].
     pub(super) fn start(history: Option<History>) -> io::Result<Arc<Self>> {
         let dashboard = Mutex::new(Dashboard { history, ..Dashboard::default() });
-        let this = Arc::new(Self { dashboard, diagnosis: Mutex::default() });
+        let this = Arc::new(Self {
+            dashboard,
+            diagnosis: Mutex::default(),
+            unchecked_cib: Mutex::default(),
+        });
         this.spawn(Self::follow_cib, |dashboard| &mut dashboard.cib)?;
         this.spawn(Self::follow_corosync, |dashboard| &mut dashboard.ring)?;
         this.spawn(Self::follow_fencer, |dashboard| &mut dashboard.fencing)?;
         this.spawn(Self::follow_controller, |dashboard| &mut dashboard.controller)?;
-        let deadline_ms = monotonic_ms() + STALE_MS / 2;
-        let is_waiting = |it: &Dashboard| {
+        this.wait_while(STALE_MS / 2, |it| {
             [
                 it.cib.confirmed_ms,
                 it.ring.confirmed_ms,
@@ -56,11 +63,17 @@ impl Collectors {
                 it.controller.confirmed_ms,
             ]
             .contains(&0)
-        };
-        while is_waiting(&this.dashboard()) && monotonic_ms() < deadline_ms {
+        });
+        let collectors = Arc::clone(&this);
+        stack::builder().name("check".into()).spawn(move || checker::run(&collectors))?;
+        Ok(this)
+    }
+
+    pub(super) fn wait_while(&self, timeout_ms: u64, condition: impl Fn(&Dashboard) -> bool) {
+        let deadline_ms = monotonic_ms() + timeout_ms;
+        while condition(&self.dashboard()) && monotonic_ms() < deadline_ms {
             sleep(Duration::from_millis(2));
         }
-        Ok(this)
     }
 
     pub(super) fn dashboard(&self) -> MutexGuard<'_, Dashboard> {
@@ -69,6 +82,11 @@ impl Collectors {
 
     pub(super) fn diagnosis(&self) -> MutexGuard<'_, Option<Diagnosis>> {
         self.diagnosis.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The latest CIB, until the check takes it.
+    pub(super) fn unchecked_cib(&self) -> MutexGuard<'_, Option<Document>> {
+        self.unchecked_cib.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn spawn<T: 'static>(
@@ -124,7 +142,11 @@ impl Collectors {
         loop {
             let began = Instant::now();
             let document = cib::query(&mut client, CallOptions::SYNC_CALL)?;
-            self.publish(times::now_ms(), Diagnosis::new(&document, cib::unpack_options(None))?);
+            self.publish(
+                times::now_ms(),
+                Diagnosis::new(&document, cib::unpack_options(None))?,
+                document,
+            );
             let rest = (began.elapsed() * REST_FACTOR).min(2 * INTERVAL);
             self.await_change(&mut client, Instant::now() + rest)?;
         }
@@ -158,7 +180,7 @@ impl Collectors {
         Ok(())
     }
 
-    fn publish(&self, time_ms: i64, diagnosis: Diagnosis) {
+    fn publish(&self, time_ms: i64, diagnosis: Diagnosis, document: Document) {
         let overview = Overview::of(&diagnosis);
         let mut dashboard = self.dashboard();
         let Dashboard { cib, history, .. } = &mut *dashboard;
@@ -167,6 +189,7 @@ impl Collectors {
         }
         *cib = sampled(Ok(overview));
         *self.diagnosis() = Some(diagnosis);
+        *self.unchecked_cib() = Some(document);
     }
 }
 

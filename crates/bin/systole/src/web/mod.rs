@@ -1,5 +1,6 @@
 //! `systole web` and `systole metrics`
 
+mod checker;
 mod collect;
 mod routes;
 mod server;
@@ -19,6 +20,8 @@ use routes::Site;
 
 const DEFAULT_PORT: u16 = 9665;
 const SERVICE_USER: &str = "systole-web";
+/// How long `systole metrics` waits for the check.
+const CHECK_WAIT_MS: u64 = 10_000;
 
 pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
     let address = args.listen.unwrap_or(SocketAddr::from((Ipv4Addr::LOCALHOST, DEFAULT_PORT)));
@@ -42,6 +45,9 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
 /// sample.
 pub(crate) fn print_metrics(args: &Args) -> Result<(), InspectError> {
     let collectors = Collectors::start(None)?;
+    collectors.wait_while(CHECK_WAIT_MS, |it| {
+        it.check.is_none() && it.cib.result.is_ok() && it.ring.result.is_ok()
+    });
     let metrics = collectors.dashboard().metrics(collect::monotonic_ms());
     output::print(args.json, &metrics, |metrics| {
         metrics.to_text(MetricsFormat::OpenMetrics).lines().map(String::from).collect()

@@ -14,7 +14,8 @@ pub enum Health {
     NoQuorum,
     /// No member is the DC.
     NoDc,
-    /// A node, link or resource needs attention.
+    /// A node, link or resource needs attention, which includes failed fencing and the check's
+    /// errors.
     Degraded,
     /// No node, link or resource needs attention.
     Ok,
@@ -25,6 +26,7 @@ pub(crate) fn assess(
     cluster: &Overview,
     ring: &RingSample,
     has_controller: bool,
+    has_fencer: bool,
 ) -> (Health, String) {
     // Only a DC updates the quorum state in the CIB, so Corosync's is the one to trust.
     if !ring.quorate {
@@ -56,10 +58,15 @@ pub(crate) fn assess(
         .map(|(label, count)| format!("{label}: {count}"))
         .collect();
     problems.extend((!has_controller).then(|| "the local controller does not respond".into()));
+    problems.extend((!has_fencer).then(|| "the local fencer does not respond".into()));
     problems.extend(cluster.maintenance.then(|| "maintenance mode is on".into()));
     let message = format!("The cluster has quorum, and {dc} is the DC");
+    let standby = match cluster.resources.iter().any(|rsc| rsc.awaits_ticket) {
+        true => " Resources wait for a ticket that is not active at this site.",
+        false => "",
+    };
     match problems.is_empty() {
-        true => (Health::Ok, format!("{message}.")),
-        false => (Health::Degraded, format!("{message} ({}).", problems.join(", "))),
+        true => (Health::Ok, format!("{message}.{standby}")),
+        false => (Health::Degraded, format!("{message} ({}).{standby}", problems.join(", "))),
     }
 }

@@ -1,12 +1,16 @@
-//! Defines the metrics. A value that may be outdated is left out.
+//! Defines the metrics. A value that may be outdated is left out, apart from the findings.
 
 use std::collections::BTreeMap;
 
 use pcmk_proto::fencer::{HistoryEntry, HistoryState};
 use pcmk_types::key::clone_strip;
 
+use crate::audit::Severity;
 use crate::dashboard::exposition::seconds;
-use crate::dashboard::{Dashboard, History, Metrics, NodeRow, Overview, ResourceRow, RingSample};
+use crate::dashboard::{
+    CheckStatus, Dashboard, FencingFailure, History, Metrics, NodeRow, Overview, ResourceRow,
+    RingSample,
+};
 
 impl Dashboard {
     /// The metrics at `now_ms` on the monotonic clock.
@@ -19,6 +23,8 @@ impl Dashboard {
         let has_controller = self.controller.current(now_ms).is_ok();
         up.set(&[("daemon", "controld")], has_controller);
         let status = self.status(now_ms);
+        out.gauge("verdict", "The status page's verdict: 0 ok, 1 warning, 2 error, 3 unknown.")
+            .set(&[], status.verdict.number());
         let Some((cluster, ring)) = status.cluster.zip(status.corosync) else { return out };
         let has_dc = cluster.live_dc(ring, has_controller).is_some();
         membership(&mut out, cluster, ring, has_dc);
@@ -29,7 +35,11 @@ impl Dashboard {
         }
         if let Some(entries) = self.visible_fencing(now_ms) {
             fencing(&mut out, cluster, &entries);
+            failed_fencing(&mut out, cluster, &status.failed_fencing);
         }
+        out.gauge("check_current", "Whether the findings describe the present state.")
+            .set(&[], status.check.as_ref().is_some_and(|check| check.current));
+        status.check.iter().for_each(|check| findings(&mut out, check));
         out.gauge("cib_epoch", "The version of the configuration, which grows with each write.")
             .set(&[], cluster.epoch as f64);
         self.history.iter().for_each(|history| activity(&mut out, history));
@@ -148,6 +158,29 @@ fn fencing(out: &mut Metrics, cluster: &Overview, entries: &[&HistoryEntry]) {
     let times = out
         .gauge("fencing_last_timestamp_seconds", "When the latest of these operations completed.");
     labelled().for_each(|(labels, (_, latest))| times.set(&labels, *latest as f64));
+}
+
+fn failed_fencing(out: &mut Metrics, cluster: &Overview, failures: &[FencingFailure]) {
+    let family =
+        out.gauge("fencing_failed", "Whether the last fencing or unfencing of a node has failed.");
+    for node in &cluster.nodes {
+        family.set(&[("node", &node.name)], failures.iter().any(|it| it.node == node.name));
+    }
+}
+
+fn findings(out: &mut Metrics, check: &CheckStatus<'_>) {
+    let mut counts: BTreeMap<[&str; 3], u32> = BTreeMap::new();
+    for finding in check.open_findings() {
+        let severity = match finding.severity {
+            Severity::Warning => "warning",
+            Severity::Error => "error",
+        };
+        *counts.entry([severity, finding.code, &finding.subject]).or_default() += 1;
+    }
+    let family = out.gauge("check_findings", "The check's findings that are not acknowledged.");
+    for ([severity, code, subject], count) in counts {
+        family.set(&[("severity", severity), ("code", code), ("subject", subject)], count);
+    }
 }
 
 fn activity(out: &mut Metrics, history: &History) {

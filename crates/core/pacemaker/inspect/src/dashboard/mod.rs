@@ -1,23 +1,32 @@
 //! The data of the status page and the metrics.
 //!
-//! Collectors feed a [`Dashboard`] with samples from the CIB manager, Corosync and the fencer.
-//! Requests only read it, so no number of clients adds work for a cluster daemon.
+//! Collectors feed a [`Dashboard`] with samples from the CIB manager, Corosync, the fencer and the
+//! check. Requests only read it, so no number of clients adds work for a cluster daemon.
 
+mod check;
 mod exposition;
+mod fencing;
 mod health;
 mod history;
 mod metrics;
 mod overview;
+#[cfg(test)]
+mod tests;
+mod verdict;
 
 use std::sync::Arc;
 
 use pcmk_proto::fencer::HistoryEntry;
 use serde::Serialize;
 
+pub use check::{CheckSample, CheckStatus, CheckedState};
 pub use exposition::{Metrics, MetricsFormat};
+pub use fencing::FencingFailure;
 pub use health::Health;
 pub use history::{History, TimelineEvent, TransitionRecord};
 pub use overview::{NodeRow, Overview, ResourceRow};
+use verdict::Banner;
+pub use verdict::Verdict;
 
 /// A sample that has not been confirmed for this long is no longer shown.
 pub const STALE_MS: u64 = 5000;
@@ -116,18 +125,26 @@ pub struct Dashboard {
     pub fencing: Sampled<Vec<HistoryEntry>>,
     /// Whether the local controller responds.
     pub controller: Sampled<()>,
+    /// The latest run of the check.
+    pub check: Option<CheckSample>,
     /// What has changed since the collectors started. `None` for `systole metrics`, which takes a
     /// single sample.
     pub history: Option<History>,
 }
 
-/// The content of `/api/status`. It has no data that may be outdated.
+/// The content of `/api/status`. Only `check` may be outdated, and is marked if it is.
 #[derive(Debug, Serialize)]
 pub struct Status<'a> {
     /// The overall state.
     pub health: Health,
-    /// That state in a sentence.
+    /// The worst of that state, failed fencing and the check's verdict.
+    pub verdict: Verdict,
+    /// The state in words, the most urgent part first.
     pub message: String,
+    /// The nodes whose last fencing or unfencing has failed.
+    pub failed_fencing: Vec<FencingFailure>,
+    /// The latest report of the check.
+    pub check: Option<CheckStatus<'a>>,
     /// Nodes and resources.
     pub cluster: Option<&'a Overview>,
     /// Votes and token times.
@@ -147,20 +164,48 @@ impl Dashboard {
             .map_err(|error| format!("Corosync cannot be queried: {error}."));
         // Without Corosync, the local CIB is cut off from the cluster.
         match cib.and_then(|cluster| Ok((cluster, ring?))) {
-            Ok((cluster, ring)) => {
-                let (health, message) =
-                    health::assess(cluster, ring, self.controller.current(now_ms).is_ok());
-                let links =
-                    ring.links.iter().filter(|link| cluster.node(link.node_id).is_some()).collect();
-                Status { health, message, cluster: Some(cluster), corosync: Some(ring), links }
-            }
+            Ok((cluster, ring)) => self.known_status(cluster, ring, now_ms),
             Err(message) => Status {
                 health: Health::Unknown,
+                verdict: Verdict::Unknown,
                 message,
+                failed_fencing: Vec::new(),
+                check: None,
                 cluster: None,
                 corosync: None,
                 links: Vec::new(),
             },
+        }
+    }
+
+    fn known_status<'a>(
+        &'a self,
+        cluster: &'a Overview,
+        ring: &'a RingSample,
+        now_ms: u64,
+    ) -> Status<'a> {
+        let (history, check) = (self.fencing.current(now_ms), self.check_status(now_ms));
+        let has_controller = self.controller.current(now_ms).is_ok();
+        let (health, message) = health::assess(cluster, ring, has_controller, history.is_ok());
+        let mut failed_fencing =
+            history.map(|it| fencing::failures(cluster, ring.quorate, it)).unwrap_or_default();
+        if let Ok(check) = &check {
+            failed_fencing.retain(|it| {
+                it.blocks_recovery || !check.is_acknowledged("fencing-failed", &it.node)
+            });
+        }
+        let mut banner = Banner::new(health, message);
+        banner.add_fencing(cluster, &failed_fencing);
+        banner.add_check(cluster, check.as_ref());
+        Status {
+            health: banner.health,
+            verdict: banner.verdict,
+            message: banner.message,
+            failed_fencing,
+            check: check.ok(),
+            cluster: Some(cluster),
+            corosync: Some(ring),
+            links: ring.links.iter().filter(|link| cluster.node(link.node_id).is_some()).collect(),
         }
     }
 

@@ -2,13 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use crate::diagnosis::Diagnosis;
+use crate::diagnosis::{Diagnosis, Subject};
+use ha_xml::Form;
+use ha_xml::digest::{Hex, md5_hex};
 use pcmk_types::boolean::is_true;
 use pcmk_types::key::clone_strip;
-use pcmk_types::score::{add_scores, parse_score};
+use pcmk_types::score::{INFINITY, add_scores, parse_score};
 use sched_model::attributes::get_attr;
 use sched_model::node::Node;
-use sched_model::{Cluster, Role, RscFlags, RscIdx};
+use sched_model::{Cluster, ResourceKind, Role, RscFlags, RscIdx};
 use serde::Serialize;
 
 use crate::dashboard::RingSample;
@@ -20,6 +22,9 @@ pub struct Overview {
     pub name: String,
     /// The version of the configuration.
     pub epoch: u64,
+    /// Identifies the visible configuration even if an ACL hides the epoch.
+    #[serde(skip)]
+    pub(crate) configuration_digest: Option<Hex>,
     /// Whether fencing is enabled.
     pub fencing_enabled: bool,
     /// Whether maintenance-mode is set.
@@ -52,6 +57,8 @@ pub struct ResourceRow {
     pub id: String,
     /// The outermost group, clone or bundle that contains it.
     pub parent: Option<String>,
+    /// `group`, `clone` or `bundle`.
+    pub parent_kind: Option<&'static str>,
     /// The type of its agent.
     pub agent: String,
     /// Its role, which is `Unknown` while its node is lost.
@@ -68,6 +75,10 @@ pub struct ResourceRow {
     pub failed: bool,
     /// Whether it has failed, or should run and has no active or no promoted instance.
     pub needs_attention: bool,
+    /// Whether it is stopped or unpromoted because this site does not hold a ticket.
+    pub awaits_ticket: bool,
+    /// The fail count that bans it from a node, if a finite one is set.
+    pub migration_threshold: Option<i32>,
     /// Its last failure, with the exit reason.
     pub last_failure: Option<String>,
 }
@@ -77,17 +88,7 @@ impl Overview {
     pub fn of(diagnosis: &Diagnosis) -> Self {
         let cluster = diagnosis.plan().cluster();
         let option = |name| get_attr(&cluster.options.all, name);
-        let mut resources: Vec<ResourceRow> =
-            diagnosis.primitives().map(|rsc| ResourceRow::of(cluster, rsc)).collect();
-        // A clone has an instance for every node, including those that are not meant to run one.
-        let mut is_served: BTreeMap<String, bool> = BTreeMap::new();
-        for row in &resources {
-            *is_served.entry(clone_strip(&row.id).to_owned()).or_default() |=
-                row.is_active() && (!row.promotable || row.is_promoted());
-        }
-        for row in &mut resources {
-            row.needs_attention = row.failed || (row.enabled && !is_served[clone_strip(&row.id)]);
-        }
+        let configuration = cluster.document.root().child("configuration");
         Self {
             name: option("cluster-name").unwrap_or_default().to_owned(),
             epoch: cluster
@@ -96,11 +97,13 @@ impl Overview {
                 .attr("epoch")
                 .and_then(|it| it.parse().ok())
                 .unwrap_or(0),
+            configuration_digest: configuration
+                .map(|it| md5_hex(it.to_text(Form::FORMATTED).as_bytes())),
             fencing_enabled: cluster.options.fencing_enabled,
             maintenance: cluster.options.maintenance,
             restricted: is_true(option("enable-acl")) || option("dc-version").is_none(),
             nodes: cluster.node_order.iter().map(|node| NodeRow::of(&cluster[*node])).collect(),
-            resources,
+            resources: ResourceRow::all(diagnosis),
         }
     }
 
@@ -153,6 +156,33 @@ impl NodeRow {
 }
 
 impl ResourceRow {
+    fn all(diagnosis: &Diagnosis) -> Vec<Self> {
+        let cluster = diagnosis.plan().cluster();
+        let mut rows: Vec<Self> =
+            diagnosis.primitives().map(|rsc| Self::of(cluster, rsc)).collect();
+        // A clone has an instance for every node, including those that are not meant to run one.
+        let mut is_served: BTreeMap<String, bool> = BTreeMap::new();
+        for row in &rows {
+            *is_served.entry(clone_strip(&row.id).to_owned()).or_default() |=
+                row.is_active() && (!row.promotable || row.is_promoted());
+        }
+        let lacks_ticket = cluster.tickets.values().any(|it| !it.granted || it.standby);
+        // The first member that is down stands for its group or clone.
+        let mut awaits_ticket = BTreeMap::new();
+        for (row, rsc) in rows.iter_mut().zip(diagnosis.primitives()) {
+            let is_down = row.enabled && !is_served[clone_strip(&row.id)];
+            if is_down && lacks_ticket {
+                row.awaits_ticket =
+                    *awaits_ticket.entry(cluster.outermost(rsc)).or_insert_with(|| {
+                        let causes = diagnosis.explain(Subject::Resource(rsc)).causes;
+                        causes.iter().any(|cause| cause.kind == "ticket")
+                    });
+            }
+            row.needs_attention = row.failed || (is_down && !row.awaits_ticket);
+        }
+        rows
+    }
+
     fn of(cluster: &Cluster, rsc: RscIdx) -> Self {
         let resource = &cluster[rsc];
         let nodes = || resource.running_on.iter().map(|node| &cluster[*node]);
@@ -164,6 +194,12 @@ impl ResourceRow {
         Self {
             id: resource.id.to_string(),
             parent: resource.parent.map(|_| cluster[cluster.outermost(rsc)].id.to_string()),
+            parent_kind: match cluster[cluster.outermost(rsc)].kind() {
+                ResourceKind::Primitive => None,
+                ResourceKind::Group => Some("group"),
+                ResourceKind::Clone => Some("clone"),
+                ResourceKind::Bundle => Some("bundle"),
+            },
             agent: resource.def.attr("type").unwrap_or_default().to_owned(),
             role: role.text(),
             nodes: nodes().map(|node| node.name.to_string()).collect(),
@@ -172,6 +208,9 @@ impl ResourceRow {
             managed: resource.is(RscFlags::MANAGED),
             failed: resource.is(RscFlags::FAILED),
             needs_attention: false,
+            awaits_ticket: false,
+            migration_threshold: Some(resource.migration_threshold)
+                .filter(|it| (1..INFINITY).contains(it)),
             last_failure: cluster.latest_failure(rsc).map(|cause| cause.text),
         }
     }
