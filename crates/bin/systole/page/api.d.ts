@@ -2,19 +2,29 @@
 
 interface Status {
   health: string;
+  verdict: string;
   message: string;
+  failed_fencing: FencingFailure[];
+  check: Check | null;
   cluster: { name: string; restricted: boolean; nodes: NodeRow[]; resources: ResourceRow[] } | null;
   corosync: { votes: number; expected_votes: number; quorum_votes: number } | null;
   links: Link[];
 }
 
+interface FencingFailure { node: string; time_ms: number; message: string; next_step: string }
+
+interface Check { current: boolean; findings: Finding[]; not_checked: string[] }
+
+interface Finding { severity: string; code: string; subject: string; message: string; next_step: string; acknowledged: boolean }
+
 interface Link { node_id: number; link: number; up: boolean }
 
-interface NodeRow { name: string; id: number | null; state: string; dc: boolean }
+interface NodeRow { name: string; id: number | null; state: string; dc: boolean; fail_counts: Record<string, number> }
 
 interface ResourceRow {
   id: string;
   parent: string | null;
+  parent_kind: string | null;
   agent: string;
   role: string;
   nodes: string[];
@@ -22,6 +32,8 @@ interface ResourceRow {
   managed: boolean;
   failed: boolean;
   needs_attention: boolean;
+  awaits_ticket: boolean;
+  migration_threshold: number | null;
   last_failure: string | null;
 }
 
@@ -31,12 +43,15 @@ interface GraphAction { id: number; name: string; subject: string; after: number
 
 interface Transition { time_ms: number; action_count: number; actions: GraphAction[] }
 
+interface Cause { subject: string; text: string; sources: { text: string }[] }
+
 interface Answer {
   subject: string;
   answer: string;
   details: string[];
-  causes: { subject: string; text: string; sources: { text: string }[] }[];
+  causes: Cause[];
   next_step: string;
+  brief?: { headline: string; root_causes: Cause[]; notes: string[]; next_step: string } | null;
 }
 
 interface Why { warnings: string[]; answers: Answer[]; omitted: number; transitions: { time_ms: number; answers: Answer[] }[] }

@@ -1,15 +1,30 @@
 // Polls the server, and shows the status and the reasons.
 
 import { graph, latestActivity, timeline } from "./charts.js";
-import { byId, html, note, timeOfDay, update, valueOf, whyTarget } from "./dom.js";
+import { byId, html, note, onFold, timeOfDay, update, valueOf, whyLink } from "./dom.js";
+import { showFindings } from "./findings.js";
+import { reasons } from "./reasons.js";
+import { showFailCounts, showResources } from "./resources.js";
 
 const POLL_MS = 1000;
 const TIMEOUT_MS = 4000;
 /** @type {Record<string, string>} */
 const NODE_CLASSES = { online: "good", unclean: "bad", offline: "bad" };
+/** @type {Status} */
+const NO_ANSWER = {
+  health: "unknown",
+  verdict: "unknown",
+  message: "The status server does not answer, so the state of the cluster is unknown.",
+  failed_fencing: [],
+  check: null,
+  cluster: null,
+  corosync: null,
+  links: [],
+};
+const NO_NAME = "Click a resource or a node.";
 
-/** @type {{resources: ResourceRow[], events: TimelineEvent[], transitions: Transition[]}} */
-const shown = { resources: [], events: [], transitions: [] };
+/** @type {{status: Status, events: TimelineEvent[], transitions: Transition[], why: Why | string}} */
+const shown = { status: NO_ANSWER, events: [], transitions: [], why: NO_NAME };
 /** The time of the transition that the user has chosen. Empty means the latest one. */
 let chosenTransition = "";
 
@@ -27,28 +42,31 @@ async function load(path) {
 async function poll() {
   try {
     const [status, events, transitions] = await Promise.all(["status", "timeline", "transitions"].map(load));
-    Object.assign(shown, { events, transitions });
-    showStatus(status);
+    Object.assign(shown, { status, events, transitions });
+    showStatus();
     showCharts();
-    await showReasons();
+    await loadReasons();
   } catch (error) {
-    const message = "The status server does not answer, so the state of the cluster is unknown.";
-    showStatus({ health: "unknown", message, cluster: null, corosync: null, links: [] });
+    Object.assign(shown, { status: NO_ANSWER });
+    showStatus();
   }
   setTimeout(poll, POLL_MS);
 }
 
-/** @param {Status} status */
-function showStatus({ health, message, cluster, corosync, links }) {
-  document.title = `Systole: ${health.replace("_", " ")}`;
-  // A screen reader announces each assignment.
-  if (byId("health").textContent !== message) {
-    Object.assign(byId("health"), { className: health, textContent: message });
-  }
+function showStatus() {
+  const { health, verdict, message, cluster, corosync, failed_fencing } = shown.status;
+  const state = health.startsWith("no_") ? health.replace("_", " ") : verdict;
+  document.title = `Systole: ${failed_fencing.length > 0 ? "fencing failed" : state}`;
+  byId("health").className = health;
+  byId("health").dataset.verdict = verdict;
+  const end = message.indexOf(". ") + 1 || message.length;
+  update("health", [html("b", {}, message.slice(0, end)), html("span", {}, message.slice(end))]);
   Object.assign(byId("content"), { className: health, hidden: !cluster });
-  shown.resources = cluster ? cluster.resources : [];
-  update("nodes", cluster ? cluster.nodes.map((node) => nodeCard(node, links)) : []);
-  showResources();
+  const { nodes, resources } = cluster || { nodes: [], resources: [] };
+  update("nodes", nodes.map((node) => nodeCard(node, shown.status)));
+  showFindings(shown.status);
+  showFailCounts(nodes, resources);
+  showResources(resources);
   if (cluster && corosync) {
     byId("name").textContent = cluster.name;
     byId("restricted").hidden = !cluster.restricted;
@@ -56,39 +74,15 @@ function showStatus({ health, message, cluster, corosync, links }) {
   }
 }
 
-/** @type {(name: string) => Element} */
-const whyLink = (name) => html("a", whyTarget(name), name);
-
-/** @type {(node: NodeRow, links: Link[]) => Element} */
-function nodeCard(node, links) {
+/** @type {(node: NodeRow, status: Status) => Element} */
+function nodeCard(node, { links, failed_fencing }) {
   const lines = links
     .filter((link) => link.node_id === node.id)
     .map(({ link, up }) => html("small", { class: up ? "" : "bad" }, `link ${link} ${up ? "up" : "down"}`));
-  const state = ` ${node.state}${node.dc ? ", DC" : ""}${node.id === null ? ", remote" : ""}`;
-  return html("div", { class: NODE_CLASSES[node.state] || "warn" }, html("b", {}, whyLink(node.name)), state, ...lines);
-}
-
-/** @type {(row: ResourceRow) => string} */
-const roleOf = (row) =>
-  [row.role, row.failed && "failed", !row.enabled && "disabled", !row.managed && "unmanaged"].filter(Boolean).join(", ");
-
-function showResources() {
-  const words = valueOf("filter").toLowerCase().split(" ");
-  const rows = shown.resources.filter((row) => {
-    const text = [row.id, row.parent, row.agent, roleOf(row), ...row.nodes].join(" ").toLowerCase();
-    return words.every((word) => text.includes(word));
-  });
-  rows.sort((a, b) => Number(b.needs_attention) - Number(a.needs_attention));
-  byId("counts").textContent = `${rows.length} of ${shown.resources.length}`;
-  update("resources", rows.map(resourceRow));
-}
-
-/** @type {(row: ResourceRow) => Element} */
-function resourceRow(row) {
-  const isFine = row.managed && !["Stopped", "Unknown"].includes(row.role);
-  const role = html("span", { class: row.needs_attention ? "bad" : isFine ? "good" : "warn" }, roleOf(row));
-  const cells = [whyLink(row.id), row.parent && whyLink(row.parent), row.agent, role, row.nodes.join(", "), row.last_failure];
-  return html("tr", {}, ...cells.map((cell) => html("td", {}, cell || "")));
+  const hasFailed = failed_fencing.some((failure) => failure.node === node.name);
+  const state = [node.state, hasFailed && "fencing failed", node.dc && "DC", node.id === null && "remote"].filter(Boolean).join(", ");
+  const style = hasFailed ? "bad" : NODE_CLASSES[node.state] || "warn";
+  return html("div", { class: style }, html("b", {}, whyLink(node.name)), ` ${state}`, ...lines);
 }
 
 function showCharts() {
@@ -103,42 +97,31 @@ function showCharts() {
   update("graph", graph(chosen || shown.transitions[0]));
 }
 
-async function showReasons() {
+async function loadReasons() {
   const { hash } = location;
   const name = new URLSearchParams(hash.slice(1)).get("why");
-  const content = name
-    ? await load(`why?${new URLSearchParams({ name })}`).then(reasons, (error) => [note(error.message)])
-    : [note("Click a resource or a node.")];
+  const why = name ? await load(`why?${new URLSearchParams({ name })}`).catch((error) => error.message) : NO_NAME;
   // The user may have clicked another name meanwhile.
   if (hash === location.hash) {
-    update("why", content);
+    shown.why = why;
+    showReasons();
   }
 }
 
-/** @type {(why: Why) => Element[]} */
-function reasons({ warnings, answers, omitted, transitions }) {
-  return [
-    ...warnings.map((text) => html("p", { class: "bad" }, text)),
-    ...answers.flatMap((answer) => [explanation(answer), html("p", {}, `Next step: ${answer.next_step}`)]),
-    ...(omitted > 0 ? [note(`${omitted} more members are not shown.`)] : []),
-    ...transitions.flatMap((past) => [html("h3", {}, `At ${timeOfDay(past.time_ms)}`), ...past.answers.map(explanation)]),
-  ];
+function showReasons() {
+  byId("reasons").classList.toggle("empty", shown.why === NO_NAME);
+  update("why", typeof shown.why === "string" ? [note(shown.why)] : reasons(shown.why));
 }
 
-/** @type {(answer: Answer) => Element} */
-function explanation(answer) {
-  const causes = answer.causes.map(({ subject, text, sources }) => {
-    const about = subject === answer.subject ? [] : [whyLink(subject), ": "];
-    return html("li", {}, ...about, text, ...sources.map((source) => html("code", {}, source.text)));
-  });
-  return html("div", {}, html("p", {}, html("b", {}, answer.answer)), ...answer.details.map(note), html("ul", {}, ...causes));
-}
-
-byId("filter").addEventListener("input", showResources);
+onFold(() => {
+  showStatus();
+  showReasons();
+});
+byId("filter").addEventListener("input", showStatus);
 byId("range").addEventListener("change", showCharts);
 byId("transitions").addEventListener("change", () => {
   chosenTransition = valueOf("transitions");
   showCharts();
 });
-window.addEventListener("hashchange", showReasons);
+window.addEventListener("hashchange", loadReasons);
 poll();

@@ -36,10 +36,13 @@ export function timeline(all, available) {
   }
   const start = events[0].start_ms;
   const span = Math.max(100, ...events.map((event) => endOf(event) - start));
-  const left = 70 + widthOf(events.map((event) => event.text));
-  const plot = Math.max(240, available - left - 70);
-  const height = (events.length + 1) * ROW;
-  const ticks = [0, 0.25, 0.5, 0.75, 1].flatMap((share) => {
+  const labels = 70 + widthOf(events.map((event) => event.text));
+  // On a narrow screen, each bar is drawn below its label.
+  const drop = available < labels + 310 ? ROW - 4 : 0;
+  const left = drop ? 20 : labels;
+  const plot = Math.max(160, available - left - 70);
+  const height = ROW + events.length * (ROW + drop);
+  const ticks = (drop ? [0, 0.5, 1] : [0, 0.25, 0.5, 0.75, 1]).flatMap((share) => {
     const x = left + share * plot;
     return [
       svg("line", { x1: x, x2: x, y1: ROW - 4, y2: height }),
@@ -51,15 +54,15 @@ export function timeline(all, available) {
     const width = Math.max(4, (event.duration_ms / span) * plot);
     return svg(
       "g",
-      { transform: `translate(0 ${(index + 1) * ROW})` },
+      { transform: `translate(0 ${ROW + index * (ROW + drop)})` },
       svg("text", { y: 14 }, timeOfDay(event.start_ms)),
       svg("a", whyTarget(event.subject), svg("text", { x: 70, y: 14 }, event.text)),
-      svg("rect", { x, y: 3, width, height: 14, rx: 2, class: event.failed ? "bad" : "good" }),
-      svg("text", { x: x + width + 5, y: 14 }, event.duration_ms > 0 ? duration(event.duration_ms) : ""),
+      svg("rect", { x, y: drop + 3, width, height: 14, rx: 2, class: event.failed ? "bad" : "good" }),
+      svg("text", { x: x + width + 5, y: drop + 14 }, event.duration_ms > 0 ? duration(event.duration_ms) : ""),
     );
   });
   const part = events.length < all.length ? `The last ${events.length} of ${all.length} events, from` : "From";
-  return [svg("svg", { width: left + plot + 65, height }, ...ticks, ...rows), note(`${part} ${new Date(start).toDateString()}.`)];
+  return [svg("svg", { width: Math.max(labels, left + plot + 65), height }, ...ticks, ...rows), note(`${part} ${new Date(start).toDateString()}.`)];
 }
 
 /**

@@ -16,12 +16,15 @@ use serde_json::json;
 use super::collect::{Collectors, monotonic_ms};
 
 const SCRIPT: &str = "text/javascript; charset=utf-8";
-const ASSETS: [(&str, &str, &str); 5] = [
+const ASSETS: [(&str, &str, &str); 8] = [
     ("/", "text/html; charset=utf-8", include_str!("../../page/index.html")),
     ("/style.css", "text/css; charset=utf-8", include_str!("../../page/style.css")),
     ("/app.js", SCRIPT, include_str!("../../page/app.js")),
     ("/charts.js", SCRIPT, include_str!("../../page/charts.js")),
     ("/dom.js", SCRIPT, include_str!("../../page/dom.js")),
+    ("/findings.js", SCRIPT, include_str!("../../page/findings.js")),
+    ("/reasons.js", SCRIPT, include_str!("../../page/reasons.js")),
+    ("/resources.js", SCRIPT, include_str!("../../page/resources.js")),
 ];
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; \
                       base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
