@@ -21,6 +21,10 @@ tests:
       - {series: 'systole_fencing_enabled', values: '1+0x10 0+0x10'}
       - {series: 'systole_resource_promotable', values: '2+0x21'}
       - {series: 'systole_resource_role{node="n1", role="Promoted"}', values: '1+0x10 stale'}
+      - {series: 'systole_fencing_failed', values: '0+0x10 1+0x10'}
+      - {series: 'systole_check_findings{severity="error"}', values: '_x11 1+0x10'}
+      - {series: 'systole_check_findings{severity="warning"}', values: '1+0x21'}
+      - {series: 'systole_check_current', values: '1+0x10 0+0x10'}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 10m, exp_samples: []}
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -40,3 +44,6 @@ tests:
           - {labels: '{alertname="SystoleFencingFailed"}', value: 1}
           - {labels: '{alertname="SystoleFencingDisabled"}', value: 1}
           - {labels: '{alertname="SystoleResourceNotPromoted"}', value: 1}
+          - {labels: '{alertname="SystoleFencingUnresolved"}', value: 1}
+          - {labels: '{alertname="SystoleCheckError"}', value: 1}
+          - {labels: '{alertname="SystoleCheckOutdated"}', value: 1}

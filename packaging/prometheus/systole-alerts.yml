@@ -96,3 +96,24 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Fencing is disabled, so a resource can run twice when a node is lost.'
+
+      - alert: SystoleFencingUnresolved
+        expr: systole_fencing_failed == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'No fencing of {{ $labels.node }} has succeeded since the last failure.'
+
+      - alert: SystoleCheckError
+        expr: systole_check_findings{severity="error"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The check finds {{ $labels.code }} for {{ $labels.subject }}. Run "systole check".'
+
+      - alert: SystoleCheckOutdated
+        expr: systole_check_current == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The check on {{ $labels.instance }} fails, or the cluster keeps changing.'

@@ -25,7 +25,7 @@ impl<'a> Browser<'a> {
             "--no-sandbox",
             "--disable-gpu",
             "--disable-dev-shm-usage",
-            "--window-size=1300,860",
+            "--window-size=1300,1000",
         ];
         let session = browser.post(
             "",
@@ -51,9 +51,19 @@ impl<'a> Browser<'a> {
         self.evaluate(&format!("document.querySelector({selector:?}).click()"));
     }
 
-    /// Writes `target/tmp/status-page.png`, which is the source of the README's picture.
-    pub(super) fn save_screenshot(&self) {
-        let file = "status-page.png";
+    pub(super) fn is_visible(&self, selector: &str) -> bool {
+        self.evaluate(&format!("document.querySelector({selector:?}).offsetHeight > 0")) == true
+    }
+
+    /// Chromium's window cannot be this narrow, so the screen is emulated.
+    pub(super) fn emulate_phone(&self) {
+        let params = json!({"width": 360, "height": 740, "deviceScaleFactor": 1, "mobile": true});
+        let command = json!({"cmd": "Emulation.setDeviceMetricsOverride", "params": params});
+        self.post("/goog/cdp/execute", &command);
+    }
+
+    /// Writes a file in `target/tmp`. `status-page.png` is the source of the README's picture.
+    pub(super) fn save_screenshot(&self, file: &str) {
         self.cluster.sh(
             1,
             &format!(

@@ -1,13 +1,17 @@
 //! The status server, as seen by curl, Prometheus and Chromium.
 
+mod grafana;
+
+use grafana::GrafanaDashboard;
 use lab::NODE_SHARE;
 
 use super::browser::Browser;
-use super::fixture::{Background, InspectedCluster, SITE, get};
+use super::fixture::{Background, InspectedCluster, PASSWORD, SITE, get};
 
 const MARKUP: &str = "<img src=x onerror=document.body.remove()>";
 const ACL: &str = "<acls><acl_role id='viewer'><acl_permission id='all' kind='read' xpath='/cib'/>\
-    <acl_permission id='no-web' kind='deny' reference='web'/></acl_role>\
+    <acl_permission id='no-web' kind='deny' reference='web'/>\
+    <acl_permission id='no-ban' kind='deny' xpath='//constraints'/></acl_role>\
     <acl_target id='nobody'><role id='viewer'/></acl_target></acls>";
 
 #[test]
@@ -38,18 +42,25 @@ fn acls_hosts_and_frozen_daemons() {
     cluster.shows(&get("/api/status"), &[r#""health":"unknown""#, r#""cluster":null"#]);
     cluster.sh(1, "kill -CONT $(pidof pacemaker-based pacemaker-fenced pacemakerd)");
     cluster.until(&get("/api/status"), r#""health":"ok""#);
-    cluster.sh(1, "crm_resource --restart -r web");
+    cluster.sh(1, "crm_resource --restart -r web; crm_resource --ban -r web -N n2");
+    cluster.until(&get("/api/status"), "cli-ban-web-on-n2");
+    cluster.shows("systole metrics", &["systole_verdict 1", "leftover-constraint"]);
     cluster.until(&get("/api/timeline"), "start of web");
 
     let everything =
         ["/api/status", "/api/timeline", "/api/transitions", "/api/why?name=shop", "/metrics"]
             .map(get)
             .join("; ");
+    // `output` fails if the finding quotes the value.
+    cluster.sh(1, &format!("crm_resource -r db -p misspelt -v {PASSWORD}"));
+    cluster.until(&everything, "db has the parameter misspelt");
     cluster.sh(1, "crm_attribute -n enable-acl -v true");
     cluster.until(&get("/api/status"), "Permission denied");
     assert!(!cluster.output(&everything).contains("n3"));
     cluster.sh(1, &format!("cibadmin -C -o configuration -X \"{ACL}\""));
     cluster.until(&get("/api/status"), r#""id":"db""#);
+    assert!(!cluster.output(&everything).contains("web"));
+    cluster.until(&get("/api/status"), r#""current":true"#);
     assert!(!cluster.output(&everything).contains("web"));
 
     cluster.lab.request(&["kill", "2"]).unwrap();
@@ -65,9 +76,12 @@ fn prometheus_and_chromium_follow_a_failover() {
     let query =
         |expression: &str| format!("promtool query instant http://127.0.0.1:9090 '{expression}'");
     cluster.until(&query("systole_resource_role{resource=\"web\"}"), "node=\"n3\"");
-    assert_eq!(cluster.output(&query("ALERTS")).trim(), "");
+    let grafana = GrafanaDashboard::installed(&cluster);
+    grafana.until(&[("Verdict", "0"), ("Failed fencing", "0"), ("Quorum", "1"), ("DC", "1")]);
+    grafana.until(&[("Nodes down", "0"), ("Resources down", "0")]);
+    cluster.until(&query("absent(ALERTS)"), "=> 1");
     let browser = Browser::open(&cluster, SITE);
-    browser.until("#health.ok", "has quorum");
+    browser.until("#health.ok[data-verdict=ok]", "has quorum");
     browser.until("#nodes", "link 1 up");
 
     cluster.fail_n3();
@@ -78,9 +92,13 @@ fn prometheus_and_chromium_follow_a_failover() {
     browser.until("#timeline svg", "fencing of n3 (off): ok");
     browser.until("#timeline svg", "start of web");
     browser.until("#graph svg", "start of web");
+    browser.until("#findings", "If n1 failed");
+    assert!(!browser.is_visible("#resources a[href='#why=db']"));
+    browser.click("#resources button");
+    assert!(browser.is_visible("#resources a[href='#why=db']"));
     browser.click("#resources a[href='#why=db']");
     browser.until("#why", "db is running on");
-    browser.save_screenshot();
+    browser.save_screenshot("status-page.png");
 
     // Debian's symlink agent quotes its parameter in the exit reason.
     let link = format!("/run/{MARKUP}").replace('<', "&lt;");
@@ -93,6 +111,10 @@ fn prometheus_and_chromium_follow_a_failover() {
     browser.click("#resources a[href='#why=odd']");
     browser.until("#why", MARKUP);
     assert_eq!(browser.evaluate("document.images.length"), 0);
+    cluster.sh(1, "crm_resource --fail -r web -N $(crm_resource --locate -Q -r web)");
+    browser.until("#fail-counts", "web on n");
+    grafana.until(&[("Nodes down", "1"), ("Resources down", "1")]);
+    grafana.until_all_have_data();
     cluster.sh(
         1,
         &format!(
@@ -104,9 +126,43 @@ fn prometheus_and_chromium_follow_a_failover() {
 
     cluster.lab.request(&["kill", "2"]).unwrap();
     browser.until("#health.no_quorum", "no quorum");
+    grafana.until(&[("Verdict", "2"), ("Quorum", "0")]);
     cluster.sh(1, "kill $(pidof systole)");
+    grafana.until(&[("Verdict", "3")]);
     browser.until("#health.unknown", "does not answer");
     assert_eq!(browser.evaluate("document.querySelectorAll('#resources tr').length"), 0);
+}
+
+#[test]
+fn failed_fencing_is_red_and_first_on_a_phone() {
+    let cluster = InspectedCluster::start("ours", |_| {});
+    let _servers = (cluster.serve(), start_prometheus(&cluster));
+    let (browser, grafana) = (Browser::open(&cluster, SITE), GrafanaDashboard::installed(&cluster));
+    browser.emulate_phone();
+    cluster.sh(1, "crm_resource -r fencing -p pcmk_host_list -v n1,n2; crm_resource --wait");
+    browser.until("#health[data-verdict=error]", "No device can fence n3");
+    assert_eq!(
+        cluster.json(&get("/api/status"))["check"]["findings"],
+        cluster.json("systole check --json")["findings"]
+    );
+
+    cluster.lab.request(&["kill", "3"]).unwrap();
+    browser.until("#findings > :first-child", "stonith_admin --confirm n3");
+    browser.click("#findings a[href='#why=n3']");
+    browser.until("#why", "n3");
+    browser.save_screenshot("status-page-phone.png");
+    for condition in [
+        "document.getElementById('health').textContent.startsWith('Fencing of n3 has failed')",
+        "getComputedStyle(document.getElementById('health')).backgroundColor == 'rgb(189, 36, 48)'",
+        "document.documentElement.scrollWidth <= 360",
+        "document.getElementById('resources').getBoundingClientRect().right <= 360",
+        "document.getElementById('why').getBoundingClientRect().top < innerHeight",
+    ] {
+        assert_eq!(browser.evaluate(condition), true, "{condition}");
+    }
+    grafana.until(&[("Failed fencing", "1"), ("Verdict", "2")]);
+    cluster.sh(1, "stonith_admin --confirm n3");
+    grafana.until(&[("Failed fencing", "0")]);
 }
 
 fn start_prometheus(cluster: &InspectedCluster) -> Background {
