@@ -46,6 +46,7 @@ pub use offline::as_started;
 pub use primitives::{AgentDescription, AgentLookup, AgentSpec, agent_name, agents_in};
 pub use report::{FailureImpact, Finding, Report, Severity};
 pub use spelling::similar_name;
+pub(crate) use tickets::AwaitingTicket;
 
 /// Everything that is known about a cluster.
 pub struct Evidence {

@@ -90,7 +90,8 @@ fn check_listed(conf: &CorosyncFacts, plan: &Plan, report: &mut Report) {
 }
 
 fn check_resources(plan: &Plan, pinned: &PinnedMounts<'_>, report: &mut Report) {
-    let awaiting = AwaitingTicket::find(plan, report);
+    let awaiting = AwaitingTicket::find(plan);
+    report.not_checked.extend(awaiting.not_checked);
     let mut is_served: BTreeMap<&str, bool> = BTreeMap::new();
     for rsc in
         (0..plan.resources.len()).map(RscIdx::new).filter(|rsc| plan[*rsc].children.is_empty())

@@ -7,17 +7,19 @@ use scheduler::Plan;
 
 use crate::audit::dependencies::{Dependencies, references, resolve};
 use crate::audit::report::list;
-use crate::audit::{Report, section};
+use crate::audit::section;
 
 /// The top-level resources that need a ticket which this site does not hold.
 #[derive(Default)]
 pub(crate) struct AwaitingTicket {
     pub(crate) to_start: BTreeSet<RscIdx>,
     pub(crate) to_promote: BTreeSet<RscIdx>,
+    /// For each ticket constraint, what the check cannot know at this site.
+    pub(crate) not_checked: Vec<String>,
 }
 
 impl AwaitingTicket {
-    pub(crate) fn find(plan: &Plan, report: &mut Report) -> Self {
+    pub(crate) fn find(plan: &Plan) -> Self {
         let (mut found, dependencies) = (Self::default(), Dependencies::mandatory(plan));
         let is_held =
             |name: &str| plan.tickets.get(name).is_some_and(|it| it.granted && !it.standby);
@@ -36,7 +38,7 @@ impl AwaitingTicket {
                 let affected = dependencies.closure(rsc).into_iter();
                 found.to_start.extend(affected.filter(|it| *it != rsc || !only_promotion));
             }
-            report.not_checked.push(format!(
+            found.not_checked.push(format!(
                 "whether {} could take over: the ticket {ticket} is not active at this site",
                 list(&ids)
             ));

@@ -1,8 +1,7 @@
 //! The nodes and resources of one CIB, as plain rows.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::diagnosis::{Diagnosis, Subject};
 use ha_xml::Form;
 use ha_xml::digest::{Hex, md5_hex};
 use pcmk_types::boolean::is_true;
@@ -13,7 +12,9 @@ use sched_model::node::Node;
 use sched_model::{Cluster, ResourceKind, Role, RscFlags, RscIdx};
 use serde::Serialize;
 
+use crate::audit::AwaitingTicket;
 use crate::dashboard::RingSample;
+use crate::diagnosis::Diagnosis;
 
 /// The state of the cluster according to the CIB.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -166,18 +167,15 @@ impl ResourceRow {
             *is_served.entry(clone_strip(&row.id).to_owned()).or_default() |=
                 row.is_active() && (!row.promotable || row.is_promoted());
         }
-        let lacks_ticket = cluster.tickets.values().any(|it| !it.granted || it.standby);
-        // The first member that is down stands for its group or clone.
-        let mut awaits_ticket = BTreeMap::new();
+        let awaiting = AwaitingTicket::find(diagnosis.plan());
+        let active = diagnosis.primitives().filter(|rsc| !cluster[*rsc].running_on.is_empty());
+        let active_resources: BTreeSet<_> = active.map(|rsc| cluster.outermost(rsc)).collect();
         for (row, rsc) in rows.iter_mut().zip(diagnosis.primitives()) {
             let is_down = row.enabled && !is_served[clone_strip(&row.id)];
-            if is_down && lacks_ticket {
-                row.awaits_ticket =
-                    *awaits_ticket.entry(cluster.outermost(rsc)).or_insert_with(|| {
-                        let causes = diagnosis.explain(Subject::Resource(rsc)).causes;
-                        causes.iter().any(|cause| cause.kind == "ticket")
-                    });
-            }
+            let top = cluster.outermost(rsc);
+            let awaits_promotion =
+                awaiting.to_promote.contains(&top) && active_resources.contains(&top);
+            row.awaits_ticket = is_down && (awaiting.to_start.contains(&top) || awaits_promotion);
             row.needs_attention = row.failed || (is_down && !row.awaits_ticket);
         }
         rows
