@@ -3,7 +3,7 @@
 use crate::characters::UnusualCharacters;
 use crate::error::{ConfigError, ErrorKind};
 use crate::keys::Keys;
-use crate::totem::Transport;
+use crate::transport::Transport;
 
 /// A parsed configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 use crate::document::{Document, PluginService};
 use crate::grammar::{Statement, StatementKind};
 use crate::options::address_link;
-use crate::totem::Transport;
+use crate::transport::Transport;
 
 /// The settings that an old file implies, because the defaults of its version were different.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

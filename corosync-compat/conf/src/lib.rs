@@ -42,6 +42,7 @@ pub mod system;
 mod testing;
 pub mod timing;
 pub mod totem;
+mod transport;
 mod warnings;
 
 pub use characters::decode;

@@ -9,27 +9,7 @@ use crate::legacy::Legacy;
 use crate::options::{self, OptionValues};
 use crate::secrets::KeySource;
 use crate::timing::Timing;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Transport {
-    /// UDP multicast or broadcast.
-    Udp,
-    /// UDP unicast to each member.
-    Udpu,
-    /// Kronosnet.
-    Knet,
-}
-
-impl Transport {
-    /// The value of `totem.transport` that selects it.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Udp => "udp",
-            Self::Udpu => "udpu",
-            Self::Knet => "knet",
-        }
-    }
-}
+pub use crate::transport::Transport;
 
 /// The value of `crypto_cipher`. The members compare the discriminants when they vote on a reload,
 /// so the order of the variants must not change.
