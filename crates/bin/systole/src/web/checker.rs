@@ -1,5 +1,7 @@
 //! Repeats `systole check` on a thread of its own, because one run can take seconds.
 
+use std::io;
+use std::sync::Arc;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
@@ -11,6 +13,7 @@ use nix::time::{ClockId, clock_gettime};
 use super::collect::{CollectorError, Collectors, monotonic_ms};
 use crate::inspect::check::LocalChecker;
 use crate::inspect::corosync::CorosyncClient;
+use crate::inspect::stack;
 
 const POLL: Duration = Duration::from_millis(250);
 /// After a check, the thread rests this many times the CPU time that it has used. It therefore
@@ -20,7 +23,13 @@ const REST_FACTOR: u32 = 4;
 const IDLE_FACTOR: u32 = 100;
 const IDLE_MIN: Duration = Duration::from_secs(10);
 
-pub(super) fn run(collectors: &Collectors) -> ! {
+pub(super) fn start(collectors: &Arc<Collectors>) -> io::Result<()> {
+    let collectors = Arc::clone(collectors);
+    stack::builder().name("check".into()).spawn(move || run(&collectors))?;
+    Ok(())
+}
+
+fn run(collectors: &Collectors) -> ! {
     let (mut checker, mut cib, mut due) = (LocalChecker::default(), None, Instant::now());
     loop {
         let (cpu_before, began_ms) = (cpu_time(), monotonic_ms());

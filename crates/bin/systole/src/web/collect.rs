@@ -12,7 +12,6 @@ use inspect::dashboard::{Dashboard, History, Overview, STALE_MS, SampleError, Sa
 use inspect::diagnosis::Diagnosis;
 use pcmk_proto::cib::{CallOptions, DIFF_NOTIFY};
 
-use super::checker;
 use crate::inspect::corosync::CorosyncClient;
 use crate::inspect::{CLIENT_NAME, InspectError, cib, stack, times};
 
@@ -64,8 +63,6 @@ impl Collectors {
             ]
             .contains(&0)
         });
-        let collectors = Arc::clone(&this);
-        stack::builder().name("check".into()).spawn(move || checker::run(&collectors))?;
         Ok(this)
     }
 

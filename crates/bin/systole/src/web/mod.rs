@@ -30,6 +30,7 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
     let user = drop_privileges(args.user.as_deref())?;
     let url = format!("http://{}/", listener.local_addr()?);
     let collectors = Collectors::start(Some(History::default()))?;
+    checker::start(&collectors)?;
     output::print(args.json, &serde_json::json!({ "url": url, "user": user }), |_| {
         vec![format!("Listening on {url} as user {user}")]
     })?;
@@ -45,6 +46,7 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
 /// sample.
 pub(crate) fn print_metrics(args: &Args) -> Result<(), InspectError> {
     let collectors = Collectors::start(None)?;
+    checker::start(&collectors)?;
     collectors.wait_while(CHECK_WAIT_MS, |it| {
         it.check.is_none() && it.cib.result.is_ok() && it.ring.result.is_ok()
     });
