@@ -13,5 +13,7 @@
 pub mod audit;
 pub mod dashboard;
 pub mod diagnosis;
+mod facts;
 pub mod failover;
 pub mod forecast;
+mod offline;

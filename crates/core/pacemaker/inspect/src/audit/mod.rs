@@ -6,12 +6,10 @@ mod acknowledge;
 mod constraints;
 mod corosync;
 mod dependencies;
-mod facts;
 mod failures;
 mod fencing;
 mod history;
 mod nodes;
-mod offline;
 mod operations;
 mod options;
 mod parameters;
@@ -37,12 +35,13 @@ use ha_xml::{Document, NodeRef};
 use sched_model::{Cluster, FeatureSetTooNew, UnpackOptions};
 use scheduler::{Plan, ScoreLogOptions};
 
-pub use acknowledge::{CODES, UnknownCode};
-pub use facts::{
+pub use crate::facts::{
     CorosyncFacts, DiskFacts, FencingResult, HostsFacts, NodeFacts, SbdDisk, SbdFacts,
     UnloadedSetting,
 };
-pub use offline::as_started;
+use crate::offline;
+pub use crate::offline::as_started;
+pub use acknowledge::{CODES, UnknownCode};
 pub use primitives::{AgentDescription, AgentLookup, AgentSpec, agent_name, agents_in};
 pub use report::{FailureImpact, Finding, Report, Severity};
 pub use spelling::similar_name;

@@ -62,7 +62,7 @@ pub fn assumed_state(
     evidence: &Evidence,
     cib: &Document,
 ) -> Result<Option<Document>, ForecastError> {
-    let started = crate::audit::as_started(cib);
+    let started = crate::offline::as_started(cib);
     started.map(|cib| Ok(Request::default().simulate(evidence, &cib)?.cib)).transpose()
 }
 

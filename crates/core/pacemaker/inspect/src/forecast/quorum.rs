@@ -3,7 +3,7 @@
 use sched_model::Cluster;
 use sched_model::node::{Node, NodeKind};
 
-use crate::audit::CorosyncFacts;
+use crate::facts::CorosyncFacts;
 
 /// Whether the other nodes keep quorum if the nodes named in `leaving` leave at once. The votes are
 /// counted as votequorum does, and a quorum device is assumed to vote for the survivors.

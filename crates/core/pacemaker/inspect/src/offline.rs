@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ha_xml::{Document, NodeId, NodeRef};
 
-use crate::audit::CorosyncFacts;
+use crate::facts::CorosyncFacts;
 
 const ONLINE: [(&str, &str); 4] =
     [("in_ccm", "true"), ("crmd", "online"), ("join", "member"), ("expected", "member")];
