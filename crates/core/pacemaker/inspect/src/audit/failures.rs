@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use sched_model::{FeatureSetTooNew, NodeIdx, RscFlags};
+use sched_model::{FeatureSetTooNew, NodeIdx, RscFlags, UnpackOptions};
 use scheduler::Plan;
 
 use crate::audit::report::list;
 use crate::audit::{
-    CorosyncFacts, Evidence, FailureImpact, FencingResult, Report, fencing, history,
+    CorosyncFacts, Evidence, FailureImpact, FencingResult, Report, SbdFacts, fencing, history,
 };
-use crate::forecast::{ChangeKind, ForecastError, Impact, Simulation};
+use crate::forecast::{ChangeKind, Environment, ForecastError, Impact, Simulation};
 
 /// Simulates the failure of each online node, and warns about resources that would stop.
 pub(crate) fn check(
@@ -26,10 +26,16 @@ pub(crate) fn check(
     Ok(())
 }
 
-/// What a forecast needs to know from the checks.
-impl Evidence {
-    /// The names of the nodes that no online node can fence.
-    pub(crate) fn unfenceable(&self, plan: &mut Plan) -> BTreeSet<String> {
+impl Environment for Evidence {
+    fn unpack_options(&self) -> UnpackOptions {
+        self.unpack_options
+    }
+
+    fn sbd_settings(&self) -> Vec<&SbdFacts> {
+        self.nodes.values().filter_map(|facts| facts.sbd.as_ref()).collect()
+    }
+
+    fn unfenceable(&self, plan: &mut Plan) -> BTreeSet<String> {
         let mut unusable = history::check_resources(plan, &mut Report::default());
         for device in plan.resources.iter().filter(|rsc| rsc.is(RscFlags::FENCE_DEVICE)) {
             let offline = plan.nodes.iter().filter(|node| !node.online).map(|it| it.name.clone());
@@ -38,15 +44,13 @@ impl Evidence {
         names(plan, &fencing::check(self, plan, &unusable, &mut Report::default()))
     }
 
-    /// Whether the latest attempt to fence a node has failed.
-    pub(crate) fn has_failed_to_fence(&self, node: &str) -> bool {
+    fn has_failed_to_fence(&self, node: &str) -> bool {
         let results = self.nodes.values().flat_map(|facts| facts.fencing.iter().flatten());
         let mut latest = FencingResult::latest(results.cloned()).into_iter();
         latest.any(|it| it.target.eq_ignore_ascii_case(node) && !it.is_unfencing && !it.succeeded)
     }
 
-    /// The settings that decide quorum.
-    pub(crate) fn votes(&self) -> Option<&CorosyncFacts> {
+    fn votes(&self) -> Option<&CorosyncFacts> {
         self.corosync()
     }
 }

@@ -7,14 +7,14 @@ use sched_model::report::ReportKind;
 use sched_model::{Cluster, RscFlags};
 use scheduler::Plan;
 
+use super::environment::Environment;
 use super::reasons::ChangedParameters;
 use super::simulation::{Simulation, TRANSITIONS_MAX, watching_monitor};
 use super::{Request, list, primitives, section};
-use crate::audit::Evidence;
 
 /// A finished simulation, and the states at its two ends.
 pub(super) struct Caveats<'a> {
-    pub(super) evidence: &'a Evidence,
+    pub(super) environment: &'a dyn Environment,
     pub(super) request: &'a Request<'a>,
     pub(super) simulation: &'a Simulation<'a>,
     pub(super) parameters: &'a ChangedParameters,
@@ -50,7 +50,7 @@ impl Caveats<'_> {
                 all.push(format!(
                     "No device can fence {name}, so recovery would wait. `systole check` shows why."
                 ));
-            } else if simulation.down.contains(name) && self.evidence.has_failed_to_fence(name) {
+            } else if simulation.down.contains(name) && self.environment.has_failed_to_fence(name) {
                 all.push(format!(
                     "The last attempt to fence {name} failed. If it fails again, recovery waits."
                 ));
@@ -193,7 +193,7 @@ impl Caveats<'_> {
     fn assumed_votes(&self) -> Option<&'static str> {
         let mut members = self.end.nodes.iter().filter(|node| !node.is_remote());
         members.find(|node| self.simulation.down.contains(&*node.name))?;
-        match self.evidence.votes() {
+        match self.environment.votes() {
             None => Some(
                 "Each node has one vote, and two nodes use two_node: corosync.conf was not read.",
             ),

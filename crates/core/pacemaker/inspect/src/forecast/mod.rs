@@ -5,6 +5,7 @@
 
 mod caveats;
 mod edits;
+mod environment;
 mod placement;
 mod proposal;
 mod quorum;
@@ -22,11 +23,11 @@ use scheduler::{Plan, ScoreLogOptions};
 
 use self::caveats::Caveats;
 use self::edits::Edit;
+pub use self::environment::Environment;
 pub use self::proposal::{Proposal, ProposalError};
 use self::reasons::Explainer;
 pub use self::report::{Change, ChangeKind, Forecast, Impact, Step};
 pub(crate) use self::simulation::Simulation;
-use crate::audit::Evidence;
 
 /// Each edit needs a simulation of its own to find its effects. This limits the product of the
 /// numbers of edits, nodes and resources.
@@ -59,11 +60,11 @@ pub enum ForecastError {
 /// # Errors
 /// The CIB cannot be simulated.
 pub fn assumed_state(
-    evidence: &Evidence,
+    environment: &dyn Environment,
     cib: &Document,
 ) -> Result<Option<Document>, ForecastError> {
     let started = crate::offline::as_started(cib);
-    started.map(|cib| Ok(Request::default().simulate(evidence, &cib)?.cib)).transpose()
+    started.map(|cib| Ok(Request::default().simulate(environment, &cib)?.cib)).transpose()
 }
 
 /// Whether a DC keeps the status of a CIB up to date.
@@ -73,25 +74,24 @@ pub fn has_dc(cib: &Document) -> bool {
 }
 
 impl Request<'_> {
-    /// Predicts the effect on a cluster that has the CIB `present`. `evidence` supplies the time,
-    /// the votes and what is known about fencing.
+    /// Predicts the effect on a cluster that has the CIB `present`.
     ///
     /// # Errors
     /// A node is unknown, or a CIB cannot be simulated.
     pub fn forecast(
         &self,
-        evidence: &Evidence,
+        environment: &dyn Environment,
         present: &Document,
     ) -> Result<Forecast, ForecastError> {
         let cib = self.proposal.map_or(present, |proposal| &proposal.cib);
-        let mut baseline = Simulation::new(evidence, present)?;
-        let (mut old, mut new) = (baseline.unpack()?, Simulation::new(evidence, cib)?.unpack()?);
+        let mut baseline = Simulation::new(environment, present)?;
+        let (mut old, mut new) = (baseline.unpack()?, Simulation::new(environment, cib)?.unpack()?);
         if !old.nodes.iter().any(|node| node.online) {
             return Err(ForecastError::NoMember);
         }
         let request = self.with_names_of(&new)?;
         baseline.settle()?;
-        let simulation = request.simulate(evidence, cib)?;
+        let simulation = request.simulate(environment, cib)?;
         let parameters = reasons::changed_parameters(&mut old, &mut new);
         let explainer = Explainer::new(&simulation, &request.fail, &parameters)?;
 
@@ -106,11 +106,11 @@ impl Request<'_> {
         let mut old = Plan::make(old, ScoreLogOptions::default());
         let exposed = self.proposal.map(|_| {
             let mut new = Plan::make(new, ScoreLogOptions::default());
-            &evidence.unfenceable(&mut new) - &evidence.unfenceable(&mut old)
+            &environment.unfenceable(&mut new) - &environment.unfenceable(&mut old)
         });
         let caveats = Caveats {
             exposed: exposed.unwrap_or_default(),
-            evidence,
+            environment,
             request: &request,
             simulation: &simulation,
             parameters: &parameters,
@@ -126,8 +126,9 @@ impl Request<'_> {
             let effects = simulation.changes(&baseline);
             for edit in &edits {
                 // Without the edit, a node of the request may not exist.
-                let without =
-                    edit.undone(present, cib).and_then(|it| request.simulate(evidence, &it).ok());
+                let without = edit
+                    .undone(present, cib)
+                    .and_then(|it| request.simulate(environment, &it).ok());
                 if let Some(without) = without {
                     attribute(edit, &effects, &without.changes(&baseline), &mut forecast.changes);
                 }
@@ -157,10 +158,10 @@ impl Request<'_> {
 
     fn simulate<'a>(
         &self,
-        evidence: &'a Evidence,
+        environment: &'a dyn Environment,
         cib: &Document,
     ) -> Result<Simulation<'a>, ForecastError> {
-        let mut simulation = Simulation::new(evidence, cib)?;
+        let mut simulation = Simulation::new(environment, cib)?;
         if !self.standby.is_empty() {
             simulation.put_in_standby(&self.standby)?;
         }

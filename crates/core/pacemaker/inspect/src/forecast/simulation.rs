@@ -11,9 +11,9 @@ use sched_model::{ActionIdx, Cluster, NodeIdx, RscIdx, UnpackOptions};
 use scheduler::{Plan, ScoreLogOptions};
 use transition::{Action, ActionKind};
 
+use super::environment::Environment;
 use super::placement::Placement;
 use super::{Change, ChangeKind, ForecastError, Step, quorum};
-use crate::audit::Evidence;
 
 /// A cluster that is still busy after this many transitions is taken to be in a cycle.
 pub(super) const TRANSITIONS_MAX: usize = 20;
@@ -23,7 +23,7 @@ const ASSUMED_MONITOR_MS: u32 = 60_000;
 /// A cluster on its way through events and transitions.
 #[derive(Clone)]
 pub(crate) struct Simulation<'a> {
-    evidence: &'a Evidence,
+    environment: &'a dyn Environment,
     pub(super) cib: Document,
     pub(super) options: UnpackOptions,
     /// The time of the latest history entry. The scheduler compares the entries of different nodes
@@ -61,11 +61,14 @@ pub(super) struct Transition {
 
 impl<'a> Simulation<'a> {
     /// Begins at the state in `cib`, with the actions in flight completed.
-    pub(crate) fn new(evidence: &'a Evidence, cib: &Document) -> Result<Self, ForecastError> {
-        let options = evidence.unpack_options;
+    pub(crate) fn new(
+        environment: &'a dyn Environment,
+        cib: &Document,
+    ) -> Result<Self, ForecastError> {
+        let options = environment.unpack_options();
         let latest_s = Entry::all_in(cib.root()).filter_map(Entry::changed_s).max();
         let mut new = Self {
-            evidence,
+            environment,
             cib: cib.snapshot(),
             options,
             recorded_s: options.now.max(latest_s.unwrap_or(0)),
@@ -86,14 +89,17 @@ impl<'a> Simulation<'a> {
         new.in_flight = new.edit(SimulatedCib::complete_pending)?;
         let cluster = new.unpack()?;
         let unclean = cluster.nodes.iter().filter(|it| it.unclean).map(|it| it.name.to_string());
-        new.failed_targets = unclean.filter(|it| evidence.has_failed_to_fence(it)).collect();
+        new.failed_targets = unclean.filter(|it| environment.has_failed_to_fence(it)).collect();
         new.placement = Placement::of(&cluster);
         Ok(new)
     }
 
     /// A simulation that begins where this one has ended.
     pub(crate) fn continued(&self) -> Result<Self, ForecastError> {
-        Ok(Self { unfenceable: self.unfenceable.clone(), ..Self::new(self.evidence, &self.cib)? })
+        Ok(Self {
+            unfenceable: self.unfenceable.clone(),
+            ..Self::new(self.environment, &self.cib)?
+        })
     }
 
     pub(crate) fn is_quorate(&self) -> bool {
@@ -190,7 +196,8 @@ impl<'a> Simulation<'a> {
         let actions = plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
         let mut targets = BTreeSet::from_iter(actions.filter_map(fence_target).map(str::to_owned));
         if !targets.is_empty() {
-            let all = self.unfenceable.clone().unwrap_or_else(|| self.evidence.unfenceable(plan));
+            let all =
+                self.unfenceable.clone().unwrap_or_else(|| self.environment.unfenceable(plan));
             targets.retain(|node| all.contains(node) || self.failed_targets.contains(node));
         }
         targets
@@ -286,11 +293,11 @@ impl<'a> Simulation<'a> {
     /// Ends the quorum if too many of the members of `cluster` have gone down since.
     fn count_votes(&mut self, cluster: &Cluster) -> Result<(), ForecastError> {
         let down: Vec<&str> = self.down.iter().map(String::as_str).collect();
-        if !cluster.quorate || quorum::is_kept(self.evidence.votes(), cluster, &down) {
+        if !cluster.quorate || quorum::is_kept(self.environment.votes(), cluster, &down) {
             return Ok(());
         }
         self.edit(|cib| cib.set_quorum("0"))?;
-        let mut sbd = self.evidence.nodes.values().filter_map(|facts| facts.sbd.as_ref());
+        let mut sbd = self.environment.sbd_settings().into_iter();
         let reason = match cluster.options.no_quorum {
             NoQuorumPolicy::Ignore => return Ok(()),
             NoQuorumPolicy::Fence => "no-quorum-policy fences the nodes that have lost quorum",
