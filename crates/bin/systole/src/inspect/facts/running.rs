@@ -89,7 +89,7 @@ pub(super) fn hosts(keys: &Keys) -> Option<HostsFacts> {
     Some(facts)
 }
 
-/// The installed versions. sbd does not print one, so the digest of its program stands in.
+/// The installed versions. sbd does not print one, so the digest of its program is used.
 pub(super) fn versions() -> BTreeMap<String, String> {
     let first_line =
         |program, option| Some(output_of(program, &[option])?.lines().next()?.to_owned());
