@@ -18,7 +18,7 @@ const FROM_ABSENCE: [&str; 18] = [
 pub(crate) fn restrict(evidence: &Evidence, cib: &Document, report: &mut Report) {
     let user = evidence.nodes.values().find_map(|facts| facts.unprivileged_user.as_deref());
     let Some(user) = user.filter(|user| !sees_everything(cib, user)) else { return };
-    let has_status = super::offline::has_status(cib);
+    let has_status = crate::offline::has_status(cib);
     report.findings.retain(|it| match it.code {
         "no-dc" | "unclean-node" => has_status,
         // With a node as its subject, this finding is about corosync.conf.
