@@ -123,7 +123,11 @@ impl Caveats<'_> {
                     .into(),
             );
         } else if !unmanaged.is_empty() {
-            all.push(format!("The cluster would not apply the configuration to what is unmanaged or blocked: {}.", list(unmanaged)));
+            all.push(format!(
+                "The cluster would not apply the configuration to what is unmanaged or blocked: \
+                 {}.",
+                list(unmanaged)
+            ));
         }
     }
 
