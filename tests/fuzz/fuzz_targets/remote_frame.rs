@@ -2,7 +2,7 @@
 //! how the stream is split into reads.
 #![no_main]
 
-use remote_frame::{Decoder, FrameError, MAX_BYTES, Message};
+use pcmk_types::remote_frame::{Decoder, FrameError, MAX_BYTES, Message};
 
 fn decode_all(bytes: &[u8], step: usize) -> Result<Vec<Message>, FrameError> {
     let mut decoder = Decoder::new(MAX_BYTES);

@@ -22,6 +22,7 @@ pub mod key;
 pub mod number;
 pub mod ocf;
 pub mod options;
+pub mod remote_frame;
 pub mod score;
 pub mod secret;
 mod task;

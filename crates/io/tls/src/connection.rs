@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use remote_frame::{Decoder, MAX_BYTES, MAX_UNAUTHENTICATED_BYTES, Message};
+use pcmk_types::remote_frame::{self, Decoder, MAX_BYTES, MAX_UNAUTHENTICATED_BYTES, Message};
 
 use crate::credentials::{Method, read_user_key, read_user_keys};
 use crate::gnutls::Session;

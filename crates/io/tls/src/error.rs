@@ -3,7 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 
-use remote_frame::FrameError;
+use pcmk_types::remote_frame::FrameError;
 use sansio::edge::DialError;
 
 /// Why a stream could not be established or has ended.

@@ -20,6 +20,6 @@ mod tests;
 pub use client::Client;
 pub use connection::{Connection, HANDSHAKE_TIMEOUT, READ_BYTES, Role};
 pub use error::Error;
-pub use remote_frame::{FrameError, Message};
+pub use pcmk_types::remote_frame::{FrameError, Message};
 pub use sansio::edge::Security;
 pub use settings::{Certificates, Settings};

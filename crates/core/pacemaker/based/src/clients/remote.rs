@@ -7,6 +7,7 @@ use std::time::Duration;
 use cib::{CallOptions, Operation};
 use ha_xml::Element;
 use messaging::ipc::{IpcError, Users};
+use pcmk_types::remote_frame;
 use sansio::edge::{Conn, Credentials, Frame, Level};
 use sansio::{Mono, Now};
 

@@ -278,7 +278,7 @@ fn a_backlog_is_tolerated_only_while_it_is_read() {
     }
     kit.pass(Duration::from_secs(30));
     assert_eq!((kit.received(slow), kit.received(stuck)), (vec![], vec![ClientMessage::Closed]));
-    let too_long = "x".repeat(remote_frame::MAX_BYTES);
+    let too_long = "x".repeat(pcmk_types::remote_frame::MAX_BYTES);
     assert!(!kit.based.clients.notify_remote(slow, &too_long, &mut kit.based.out));
     kit.input(Input::Reload);
     assert_eq!(kit.received(slow), [ClientMessage::Closed]);

@@ -4,7 +4,7 @@ use super::*;
 
 macro_rules! corpus {
     ($name:literal) => {
-        include_bytes!(concat!("../../../../tests/fuzz/corpus/remote_frame/", $name)).as_slice()
+        include_bytes!(concat!("../../../../../tests/fuzz/corpus/remote_frame/", $name)).as_slice()
     };
 }
 
