@@ -1,5 +1,5 @@
-//! Plants are deliberate violations. They show that each checker detects its violation on real
-//! nodes.
+//! Injects deliberate safety violations ("plants") into a lab cluster, such as starting a resource
+//! twice. They show that each scenario checker detects its violation on real nodes.
 
 use std::fs;
 
@@ -8,7 +8,9 @@ use scenario::Plant;
 use crate::cluster::LabCluster;
 use crate::{NODE_SHARE, agents};
 
-/// A directory in the share with a file for each node whose probe must report something false.
+/// A subdirectory of the directory that the lab shares with its nodes. It has a file for each node
+/// whose probe must report something false. This probe is the lab's process that records the state
+/// of a node's cluster services, not Pacemaker's probe operation.
 pub(crate) const MISREPORT_DIR: &str = "misreport";
 
 /// Plants a violation on one node.
@@ -47,7 +49,7 @@ fn ignore_stops(cluster: &LabCluster, node: u32) -> Result<(), String> {
     write_control_file(cluster, agents::IGNORE_STOPS_DIR, node, "")
 }
 
-/// Makes the probe falsify one report. It checks for the file before each report.
+/// Makes the node's probe process falsify one report. It checks for the file before each report.
 fn misreport(cluster: &LabCluster, plant: Plant, node: u32) -> Result<(), String> {
     write_control_file(cluster, MISREPORT_DIR, node, &plant.to_string())
 }

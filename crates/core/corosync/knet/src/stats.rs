@@ -1,4 +1,4 @@
-//! What `corosync-cfgtool` and the statistics map show.
+//! The link states and counters that `corosync-cfgtool` and cmap's statistics map show.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -11,12 +11,12 @@ pub struct LinkStatus {
     pub address: SocketAddr,
     /// Whether the peer answers pings.
     pub is_connected: bool,
-    /// The payload of one packet, computed as libknet does.
+    /// The largest payload of one packet in bytes, computed as libknet does.
     pub data_mtu: usize,
     pub stats: LinkStats,
 }
 
-/// The counters of one link to one peer. Lengths are those of clear packets.
+/// The counters of one link to one peer. Byte counts are those of unencrypted packets.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LinkStats {
     /// Messages and their fragments, also those that are relayed.
@@ -81,6 +81,6 @@ pub struct CompressionStats {
     pub compressed: PacketCounts,
     /// The same messages with their original lengths.
     pub original: PacketCounts,
-    /// The messages sent uncompressed although a model is configured.
+    /// The messages sent uncompressed although `knet_compression_model` is set.
     pub tx_uncompressed: u64,
 }

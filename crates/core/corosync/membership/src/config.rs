@@ -1,4 +1,5 @@
-//! The inputs from which the daemon starts, and their encoding in a recording.
+//! The inputs from which the daemon starts, and their encoding in a flight recording, which
+//! `systole-replay` uses to repeat the daemon's run.
 
 use sansio::cluster::Node;
 use sansio::wire::{Malformed, Reader, Writer};
@@ -16,13 +17,16 @@ pub struct Setup {
     pub stored_ring_id: Option<Vec<u8>>,
     /// The contents of [`services::votequorum::TRACKING_FILE`], if it exists.
     pub stored_votes: Option<Vec<u8>>,
-    /// Whether Pacemaker has not run on this node since it booted.
+    /// Whether Pacemaker has certainly not run on this node since it booted, so that it cannot have
+    /// left resources active (VQ-17).
     pub has_run_no_resource_manager: bool,
-    /// Whether this node votes on reloads (CONF-22). Earlier releases and their recordings do not.
+    /// Whether this node takes part in the members' vote on applying a reloaded corosync.conf
+    /// (CONF-22). The daemon always does; this is false when an older recording is replayed.
     pub votes_on_reload: bool,
     /// The user ID of `hacluster`, if that user exists.
     pub cluster_uid: Option<u32>,
-    /// The largest number of bytes that protection adds to a udp or udpu datagram.
+    /// The largest number of bytes that encryption and authentication add to a udp or udpu
+    /// datagram.
     pub datagram_overhead: u32,
     /// The seed for random delays and sequence numbers.
     pub seed: u64,

@@ -23,7 +23,8 @@ pub enum Input {
     Closed(Conn),
     /// Totem's send queue has become full, or has space again.
     RingFull(bool),
-    /// The oldest pending `Persist` output has succeeded or failed.
+    /// The oldest pending write of votequorum's state file (a `Persist` output) has succeeded or
+    /// failed.
     Persisted { written: bool },
     /// The reload that a client requested has completed.
     Reloaded { requester: Conn, status: Status },

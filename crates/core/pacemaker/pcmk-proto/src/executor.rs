@@ -1,4 +1,4 @@
-//! The client of the executor.
+//! The messages that a client exchanges with the executor, `pacemaker-execd`.
 //!
 //! A client sends a [`registration`] and then [`Request`]s. Each has one [`Reply`], in order.
 //! The result of an action arrives later as an event, an [`ActionResult`].
@@ -23,7 +23,8 @@ pub const PROTOCOL: &str = "1.2";
 pub const WANTS_CLAIMS: &str = "lrmd_wants_claims";
 /// In the reply to such a registration: whether [`Request::Claims`] has something to return.
 pub const HAS_CLAIMS: &str = "lrmd_has_claims";
-/// In a remote node's shutdown request: the node has failed the check of its watchdog.
+/// An attribute of a remote node's shutdown request. It is set if the node has failed the check of
+/// its watchdog.
 pub const LACKS_WATCHDOG: &str = "lrmd_lacks_watchdog";
 /// The attribute that turns `lrmd_rsc_unregister` into [`Request::Refresh`], which keeps the
 /// resource's claim. Upstream's executor ignores it, and simply unregisters the resource.

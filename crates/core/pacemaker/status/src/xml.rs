@@ -1,4 +1,4 @@
-//! [STATUS-6] Formats resources as XML, for API version 2.25 or 2.38.
+//! [STATUS-6] Formats resources as XML, for API version 2.25, 2.38 or 2.42.
 
 use sched_model::definition::ResourceKind;
 use sched_model::{Cluster, Resource, RscFlags, RscIdx};
@@ -162,7 +162,8 @@ fn bundle_xml(
     (!replicas.is_empty()).then(|| element.with_children(inside))
 }
 
-/// The value of `removed`, which XML API 2.42 has beside the older `orphan` and `orphaned`.
+/// The value of the `removed` attribute, or `None` before API version 2.42. That version prints it
+/// in addition to the older `orphan` and `orphaned`.
 pub(crate) fn removed(cluster: &Cluster, is_removed: bool) -> Option<String> {
     cluster.feature_set.has_fencing_names().then(|| is_removed.to_string())
 }

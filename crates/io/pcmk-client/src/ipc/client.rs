@@ -31,6 +31,7 @@ pub enum Error {
 pub struct Client {
     connection: BlockingClient,
     codec: Codec,
+    /// Splits and joins messages that span several frames, as in Pacemaker 3.0.1 and later.
     parts: MultipartCodec,
     last_request_id: i32,
 }
@@ -45,7 +46,8 @@ impl Client {
     }
 
     /// Connects with a buffer of at least this size. A server waits about 2 ms each time that the
-    /// buffer is full, so a larger one speeds up long replies. Requests must still fit the server's.
+    /// buffer is full, so a larger one speeds up long replies. Requests must still fit the buffer
+    /// size that the server uses.
     ///
     /// # Errors
     /// As [`Client::connect`], or there is not enough shared memory.

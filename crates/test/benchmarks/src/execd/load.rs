@@ -61,7 +61,7 @@ impl Measured {
     }
 }
 
-/// Formats both executors' values and the ratio of Systole's to the reference's.
+/// Formats both executors' values and the ratio of Systole's to Pacemaker's.
 pub(super) fn table(reference: &Measured, ours: &Measured) -> String {
     let mut text = "| measured | Pacemaker's | ours | ratio |\n|---|---:|---:|---:|\n".to_owned();
     for ((name, theirs), (_, own)) in reference.values.iter().zip(&ours.values) {
@@ -74,7 +74,8 @@ pub(super) fn table(reference: &Measured, ours: &Measured) -> String {
 /// Runs all loads, each on a newly started executor.
 pub(super) fn run(execd: &str, seconds: u64) -> Measured {
     let mut results = Measured::default();
-    // Pacemaker's Dummy costs the same under either executor, so also measure each stack's own.
+    // Pacemaker's Dummy agent costs the same under either executor, so also measure each executor
+    // with the Dummy that it ships with. Systole's is installed as `ocf:testing:Dummy`.
     let own = if execd == sandbox::REFERENCE { "ocf:pacemaker:Dummy" } else { "ocf:testing:Dummy" };
     for (agent, count, name) in [
         ("ocf:testing:noop", 4000, "actions a second, compiled agent"),
@@ -99,8 +100,8 @@ pub(super) fn run(execd: &str, seconds: u64) -> Measured {
     results
 }
 
-/// Measures a thousand recurring monitors. The data comes from the agent's file and from /proc,
-/// because an overloaded executor does not answer requests.
+/// Measures a thousand recurring monitors. The data comes from the start times that the agent
+/// writes to a file and from /proc, because an overloaded executor does not answer requests.
 fn monitors(results: &mut Measured, execd: &str, interval_ms: u32, time: Duration) {
     let name = format!("1,000 monitors every {} s", interval_ms / 1000);
     let mut bench = Bench::start(execd);

@@ -1,6 +1,6 @@
 //! Checks that a node which is reported as fenced really lost power.
 //!
-//! A success is true if the target is off when it is reported, or lost power at most
+//! A report of successful fencing is correct if the target is off, or lost power at most
 //! [`Settings::fence_window_ns`] earlier. The window allows for a reboot.
 
 use std::collections::BTreeMap;
@@ -20,6 +20,7 @@ pub(crate) struct FencingTruth {
 struct Power {
     on: bool,
     lost_at: u64,
+    /// The position of that power loss in the observation stream, which a finding cites.
     index: usize,
 }
 

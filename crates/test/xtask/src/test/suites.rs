@@ -1,4 +1,5 @@
-//! The tiers that consist of Rust tests: unit, interop and lab.
+//! Runs the tiers of `xtask test` that consist of Rust tests: unit (tests inside the crates), lab
+//! (tests that each run a real cluster, called labs) and interop (all other integration tests).
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -10,12 +11,13 @@ use crate::dist::{self, Profile};
 use crate::lab::DIST_VARIABLE;
 use crate::run::{Failure, run as run_program};
 
-/// The lab tests of the default run. All other lab tests are long.
+/// The file that lists the lab tests of the default run. The others count as long (`--long`).
 const QUICK_LABS: &str = "crates/test/xtask/quick-labs.txt";
 
+/// The reason that is reported for skipping a lab test that the list does not have.
 const LONG_LAB: &str = "long: runs real clusters";
 
-/// Lets labs share the machine; the nextest profile limits how many run at once.
+/// The environment variable that lets labs run concurrently. The nextest profile limits how many.
 const LABS_SHARE: &str = "SYSTOLE_LABS_SHARE";
 
 pub(super) fn unit(context: &Context<'_>, results: &mut Results) -> Result<(), Failure> {

@@ -17,14 +17,16 @@ pub(super) enum CibadminError {
     NoInput,
     #[error("Please supply XML to process with -X, -x or -p")]
     NoDigestInput,
-    /// The exit status depends on the release that the tool follows.
+    /// The input could not be read or parsed. `code` is `DATAERR` if the tool behaves as that of
+    /// Pacemaker 3.0.2 or later, and `CONFIG` otherwise.
     #[error("Couldn't parse input from {}.", input_name(.input))]
     Unreadable { input: XmlSource, cause: InputError, code: ExitCode },
     #[error("Could not connect to the CIB: {}", .0.text())]
     Connect(LegacyCode),
     #[error(transparent)]
     Edit(#[from] EditError),
-    /// `--show-access` was run by a user who cannot see the whole CIB.
+    /// `--show-access` was run without `--force` by a user whose own ACLs could hide part of the
+    /// CIB.
     #[error(
         "The supplied command can provide skewed result since it is run under user that also gets \
          guarded per ACLs in their own right. To accept the risk of such a possible distortion \

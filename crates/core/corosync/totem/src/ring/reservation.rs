@@ -1,10 +1,14 @@
 //! [TOTEM-3] Reserves ring sequences on disk before they are used, so that no ring ID repeats after
 //! a crash and no membership change waits for the disk.
 //!
-//! The file holds the end of the reservation instead of the last sequence used, and a restarted
-//! node continues above that end. This jump takes its peers beyond their own reservations. They do
-//! not wait for their disks: a representative then picks an *overdraft* sequence, from a residue
-//! class that no other incarnation of the same node can use. `docs/spec/totem.md` has the proof.
+//! A ring ID consists of the representative's node ID and a sequence number. The ring ID file holds
+//! the end of the reservation instead of the last sequence used, and a restarted node continues
+//! above that end. This jump can take its peers beyond their own reservations.
+//!
+//! A representative in that position does not wait for its disk. It picks an *overdraft* sequence:
+//! one that is 3 modulo 4, which ordinary sequences never are. Its *class* is its remainder modulo
+//! `STEP`. The stored end selects the class, so no other incarnation of the same node can use that
+//! sequence. `docs/spec/totem.md` has the proof.
 
 use sansio::cluster::Node;
 use sansio::edge::PersistId;
@@ -15,8 +19,9 @@ const AHEAD: u64 = 1024;
 const LOW_WATERMARK: u64 = AHEAD / 2;
 /// The number of classes of overdraft sequences. The end of the reservation selects one.
 const CLASSES: u64 = 128;
-/// The distance between two sequences of one class. Nodes of release d29b48d always reserve this
-/// much beyond the highest sequence that they have seen, so they accept such a step at once.
+/// The distance between two sequences of one class. Nodes of the earlier Systole release d29b48d
+/// always reserve this much beyond the highest sequence that they have seen, so they accept such a
+/// step at once during a rolling upgrade.
 pub(crate) const STEP: u64 = 4 * CLASSES;
 /// How far a node may go beyond its reservation before the classes repeat.
 const OVERDRAFT: u64 = (CLASSES - 1) * AHEAD;
@@ -29,8 +34,10 @@ pub(crate) struct ReservationWrite {
     pub(crate) bytes: Vec<u8>,
 }
 
+/// The ring sequences that this node has reserved, and the write that extends them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Reservation {
+    /// The name of the ring ID file.
     name: String,
     /// The end of the reservation that is on disk, or 0 before the first write has completed.
     durable_end: u64,

@@ -1,4 +1,8 @@
 //! Faults on remote and guest nodes, and on the cluster nodes that host their connections.
+//!
+//! To "draw" a fault is to choose it at random and add it to the run's schedule. The "host" is the
+//! cluster node that runs the remote node's connection resource. Times are in nanoseconds, except
+//! the range given to `later`, which is in milliseconds. The argument of `chance` is per mille.
 
 use sansio::observe::Node;
 use scenario::PowerMode;
@@ -9,7 +13,7 @@ use crate::stacks::whole::campaign::faults::{self, HEALTHY_AGENT_NS, SECOND};
 use crate::stacks::whole::remotes::{container, service};
 use crate::stacks::whole::{CONTROLLER, REMOTED, Shape};
 
-/// Draws one fault, with its end, for a remote or guest node and a time.
+/// Schedules one fault for a remote or guest node at the given time, and its repair if it has one.
 pub(super) type RemoteDraw = fn(&mut FaultGenerator, Node, u64);
 
 /// What administrators do to a healthy cluster.
@@ -99,14 +103,15 @@ fn place_in_partitions(maker: &mut FaultGenerator, remotes: &[Node]) {
     }
 }
 
-/// The end of a fault, which may or may not outlast the monitor of a connection.
+/// A random time at which to repair a fault that begins at `at`. The range includes faults that are
+/// too short for the connection's monitor to notice.
 fn end_of(maker: &mut FaultGenerator, at: u64) -> u64 {
     let max_ms = maker.rng.pick(&[3_000, 15_000, 45_000]).copied().unwrap_or(3_000);
     maker.later(at, 50, max_ms)
 }
 
-/// A fault and its end. Half of the time the resources of the remote node are moving, so that the
-/// fault meets actions in flight.
+/// Schedules `faults`, and later the repairs in `ends`. In half of the cases the remote node first
+/// enters and leaves standby with slow agents, so that the faults strike while actions are pending.
 fn add_with_repair(
     maker: &mut FaultGenerator,
     remote: Node,
@@ -132,7 +137,7 @@ pub(super) fn kill(maker: &mut FaultGenerator, remote: Node, at: u64) {
     add_with_repair(maker, remote, at, vec![Fault::Kill(remote)], vec![Fault::Boot(remote)]);
 }
 
-/// The node is back before the monitor of its connection can time out.
+/// Power-cycles the node, which is back before the monitor of its connection can time out.
 pub(super) fn reboot(maker: &mut FaultGenerator, remote: Node, at: u64) {
     maker.add(at, Fault::Kill(remote));
     let back = maker.later(at, 10, 1_000);
@@ -162,13 +167,14 @@ fn cut_off(maker: &mut FaultGenerator, remote: Node, at: u64) {
     add_with_repair(maker, remote, at, cuts, vec![Fault::HealNetwork]);
 }
 
-/// Another cluster node can take the connection over, and the old host's data arrives late.
+/// Cuts the network between the remote node and its host only. Another cluster node can take the
+/// connection over, and the old host's data arrives late.
 fn cut_from_host(maker: &mut FaultGenerator, remote: Node, at: u64) {
     let cut = Fault::OnHost(remote, HostFault::CutFromRemote);
     add_with_repair(maker, remote, at, vec![cut], vec![Fault::HealNetwork]);
 }
 
-/// The node is lost while its power switch does not work.
+/// Kills or isolates the node while its power switch, the fence device, fails or hangs.
 fn switch_fails(maker: &mut FaultGenerator, remote: Node, at: u64) {
     let mode = if maker.rng.chance(500) { PowerMode::Fail } else { PowerMode::Hang };
     maker.add(at, Fault::Switch(remote, mode));
@@ -233,13 +239,14 @@ pub(super) fn leave(maker: &mut FaultGenerator, remote: Node, at: u64) {
     maker.add(end, Fault::Start(remote));
 }
 
-/// Bans the connection from its host. That of a guest node moves only with its container.
+/// Bans the connection resource from its host. For a guest node it bans the container instead,
+/// because the connection moves only with it.
 fn move_connection(maker: &mut FaultGenerator, remote: Node, at: u64) {
     let rsc = container(remote).unwrap_or_else(|| remote.to_string());
     maker.add(at, Fault::OnHost(remote, HostFault::Order(format!("move {rsc}"))));
 }
 
-/// The host goes into standby, so that its connections and containers move with all else.
+/// The host goes into standby, so that its connections and containers move away.
 fn host_in_standby(maker: &mut FaultGenerator, remote: Node, at: u64) {
     maker.add(at, Fault::OnHost(remote, HostFault::Order("standby on".into())));
     let end = maker.later(at, 1_000, 15_000);
@@ -248,7 +255,8 @@ fn host_in_standby(maker: &mut FaultGenerator, remote: Node, at: u64) {
     }
 }
 
-/// The administrator of the remote node changes the CIB through the proxy.
+/// A client on the remote node puts it in standby and back, which changes the CIB through the
+/// IPC proxy of `pacemaker-remoted`.
 fn standby(maker: &mut FaultGenerator, remote: Node, at: u64) {
     maker.add(at, Fault::Order(remote, "standby on".into()));
     let end = maker.later(at, 1_000, 15_000);
