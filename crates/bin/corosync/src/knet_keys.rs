@@ -121,6 +121,13 @@ impl KnetProtection {
             ),
         };
         host::log::emit("KNET", Level::Warning, &text);
+        if let Some(node) = node {
+            host::journal::record(&event_journal::Event::PacketsRejected {
+                address: from.to_string(),
+                node_id: Some(node.0),
+                reason: format!("authentication failed: {}", self.likely_cause(datagram)),
+            });
+        }
     }
 
     fn likely_cause(&self, datagram: &[u8]) -> &'static str {

@@ -159,6 +159,8 @@ fn run(
     process.recorder = recording();
     process.request_filter = Some(Box::new(zero_copy::ZeroCopy::new()));
     process.state_dir = Some(state.clone());
+    process.journal =
+        Some(host::journal::JournalConfig { state_dir: state.clone(), is_public: true });
     let (file, totem) = (file.to_owned(), config.totem.clone());
     process.read_config =
         Some(Arc::new(move |logs| Ok(read_for_reload(&file, &totem, &keys, logs)?)));

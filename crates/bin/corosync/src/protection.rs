@@ -154,6 +154,11 @@ impl host::Protection for UdpProtection {
             let (from, reason) = (from.ip(), refusal.reason);
             let text = format!("Dropped {count} datagram(s) from {from}: {reason}");
             host::log::emit("TOTEM", Level::Warning, &text);
+            host::journal::record(&event_journal::Event::PacketsRejected {
+                address: from.to_string(),
+                node_id: None,
+                reason: reason.to_string(),
+            });
         }
         None
     }

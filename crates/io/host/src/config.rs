@@ -8,6 +8,7 @@ use sansio::edge::Level;
 
 use crate::framing::Framing;
 use crate::ipc::{RequestFilter, Service};
+use crate::journal::JournalConfig;
 use crate::log::{self, Logs, SinkConfig};
 use crate::net::{BindLink, Network};
 use crate::privileges::Privileges;
@@ -39,6 +40,8 @@ pub struct Config {
     pub on_reload: Option<OnReload>,
     /// The file to which `Output::Observe` appends.
     pub observations: Option<PathBuf>,
+    /// Where `Output::Journal` is written. With `None`, events are discarded.
+    pub journal: Option<JournalConfig>,
     pub recorder: Option<recorder::Config>,
     /// The daemon locks this file, which prevents a second instance.
     pub pid_file: Option<PathBuf>,
@@ -133,6 +136,7 @@ impl Config {
             allowed: qb_ipc::UidGidTable::default(),
             on_reload: None,
             observations: None,
+            journal: None,
             recorder: None,
             pid_file: None,
             privileges: None,

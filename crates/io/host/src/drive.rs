@@ -9,7 +9,6 @@
 //! limit, the loop also wakes four times within that limit, so that it detects a pause as soon as
 //! it ends and not at the next input.
 
-use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
@@ -27,6 +26,7 @@ use crate::files::Lanes;
 use crate::framing::Framer;
 use crate::ipc::{Ipc, IpcEvent};
 use crate::jobs::Jobs;
+use crate::journal;
 use crate::log::{self, Logs};
 use crate::machine::{self, WatchdogDevice};
 use crate::net::Links;
@@ -102,8 +102,9 @@ pub(crate) struct InputSources<R> {
 }
 
 impl<D: Daemon> EventLoop<D> {
-    /// Runs until the core exits, or until a second stop signal forces an exit.
-    pub(crate) async fn run(mut self, started_at: Now) -> ExitCode {
+    /// Runs until the core exits, or until a second stop signal forces an exit. Returns the exit
+    /// status.
+    pub(crate) async fn run(mut self, started_at: Now) -> u8 {
         if let Some(recorder) = &mut self.recorder {
             recorder.process_start(started_at, &self.core);
         }
@@ -345,6 +346,7 @@ impl<D: Daemon> EventLoop<D> {
             Output::Watchdog(command) => self.watchdog.apply(&command),
             Output::Reset(how) => {
                 self.logs.flush(RESET_FLUSH_TIMEOUT);
+                journal::flush(RESET_FLUSH_TIMEOUT);
                 machine::reset(how);
             }
             Output::SyncDisks => {
@@ -361,6 +363,7 @@ impl<D: Daemon> EventLoop<D> {
             Output::SetLogs(settings) => self.set_logs(&settings),
             Output::DumpRecording => self.dump_recording(),
             Output::Log { part, level, text } => log::emit(part, level, &text),
+            Output::Journal(event) => journal::append(now.wall, &event),
             Output::Observe(event) => self.observe(now, event),
             Output::Ready => {
                 tracing::info!("Ready");
@@ -452,7 +455,7 @@ impl<D: Daemon> EventLoop<D> {
 
     /// Sends and writes what is still queued, with a timeout for each step. A forced exit skips the
     /// connections and files.
-    async fn shut_down(mut self) -> ExitCode {
+    async fn shut_down(mut self) -> u8 {
         let code = self.state.exit.unwrap_or(0);
         self.notifier.notify(ServiceState::Stopping);
         self.jobs.cancel_all();
@@ -473,7 +476,7 @@ impl<D: Daemon> EventLoop<D> {
         }
         tracing::info!("Exiting with status {code}");
         self.logs.flush(EXIT_FLUSH_TIMEOUT);
-        ExitCode::from(code)
+        code
     }
 }
 

@@ -23,6 +23,7 @@ pub mod files;
 mod framing;
 mod ipc;
 mod jobs;
+pub mod journal;
 mod launch;
 mod leftovers;
 pub mod log;

@@ -36,7 +36,7 @@ use crate::process::Processes;
 use crate::realtime::RealtimeError;
 use crate::streams::Streams;
 use crate::wakeups::{Signals, Timer};
-use crate::{BoxError, secret, sys};
+use crate::{BoxError, journal, secret, sys};
 
 /// The subsystem that this module's log lines name.
 const LOG_TARGET: &str = "host";
@@ -243,7 +243,9 @@ impl DaemonProcess {
                 held: None,
             },
         };
-        Ok(runtime.block_on(event_loop.run(now)))
+        // The services are open now, so no other instance of this daemon is writing the journal.
+        config.journal.take().map(|it| journal::start(it, &config.daemon, now.wall)).transpose()?;
+        Ok(finish_journal(&config.daemon, runtime.block_on(event_loop.run(now))))
     }
 
     fn start_recorder(
@@ -267,6 +269,12 @@ impl DaemonProcess {
         };
         Recorder::start(recording, header, secret::is_private, self.handle.recorder_lost.clone())
     }
+}
+
+fn finish_journal(daemon: &str, status: u8) -> ExitCode {
+    journal::record(&event_journal::Event::DaemonStopped { daemon: daemon.to_owned(), status });
+    journal::flush(LOG_FLUSH_TIMEOUT);
+    ExitCode::from(status)
 }
 
 /// Raises the limit of open files to its hard limit. The limits for IPC clients are far above the

@@ -38,6 +38,12 @@ pub fn prepare_process(
     }
     let mut config = Config::new(daemon);
     config.logs = logs;
+    let has_events = !matches!(role, Role::Attrd | Role::Remoted);
+    config.journal = has_events.then(|| host::journal::JournalConfig {
+        state_dir: event_journal::PACEMAKER_STATE_DIR.into(),
+        // No ACL applies to the events.
+        is_public: false,
+    });
     config.framing = Some(Box::new(MultipartFraming::new()));
     config.streams = stream_settings(environment);
     let privileges = role.privileges();

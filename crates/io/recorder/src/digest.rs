@@ -26,6 +26,10 @@ impl Default for Digest {
 impl Digest {
     /// Adds an output of `core`, or the summary that the core gives in its place.
     pub fn add_from<D: Daemon>(&mut self, core: &D, output: &D::Output) {
+        // Journal events have no effect on the cluster, and older releases emitted none.
+        if matches!(output, Output::Journal(_)) {
+            return;
+        }
         let Some(summary) = core.summarize(output) else { return self.add(output) };
         self.count += 1;
         self.bytes(summary.as_bytes());

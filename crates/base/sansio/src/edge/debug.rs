@@ -72,6 +72,7 @@ impl<J: Debug> Debug for Output<J> {
             Self::Log { part, level, text } => {
                 named(f, "Log", &[("part", part), ("level", level), ("text", text)])
             }
+            Self::Journal(value) => tuple(f, "Journal", value),
             Self::Observe(value) => tuple(f, "Observe", value),
             Self::Ready => f.write_str("Ready"),
             Self::Exit { code } => named(f, "Exit", &[("code", code)]),

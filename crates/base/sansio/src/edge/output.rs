@@ -134,6 +134,9 @@ pub enum Output<J> {
         /// Should state what happened and why, and what the administrator can do about it.
         text: String,
     },
+    /// Append an encoded `event_journal::Event` to the node's event journal. The driver adds the
+    /// time, and drops the event instead of waiting for the disk.
+    Journal(String),
     /// Report a fact to the test checkers. It also appears in the trace log.
     Observe(crate::observe::Event),
     /// The daemon is ready for clients. The driver notifies the service manager, which may then

@@ -21,6 +21,8 @@ pub enum Output {
     Log { level: Level, text: String },
     /// A link has come up or gone down, or has another MTU.
     StatusChanged,
+    /// The heartbeats of a link have begun or stopped to be answered.
+    LinkChanged { node: NodeId, link: u8, up: bool },
     /// Messages can now reach this peer.
     Reachable(NodeId),
     /// Recent messages may have been lost, and sending them again is likely to succeed. The owner

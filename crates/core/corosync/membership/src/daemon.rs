@@ -29,6 +29,7 @@ use crate::config::Setup;
 use crate::fast_failover::FastFailover;
 use crate::foreign::{DatagramWarnings, Fault};
 use crate::interface::InterfaceMonitor;
+use crate::journal::RingJournal;
 use crate::kronosnet::NOZZLE_LINK;
 use crate::outbox::Outbox;
 use crate::persistence::{PendingWrites, Requester};
@@ -64,6 +65,7 @@ pub struct Membership {
     datagram_warnings: DatagramWarnings,
     totem: Totem,
     ring_status: RingStatus,
+    journal: RingJournal,
     fast_failover: FastFailover,
     services: Services,
     /// The watchdog service, and the resources that it monitors.
@@ -120,6 +122,7 @@ impl Membership {
             datagram_warnings: DatagramWarnings::default(),
             totem,
             ring_status: RingStatus::default(),
+            journal: RingJournal::default(),
             fast_failover: FastFailover::new(me),
             services,
             resources: ResourceWatchdog::new(now, cmap.store_mut()),
@@ -226,6 +229,7 @@ impl Membership {
     /// Reports the interface's state to totem. While the interface is down the node forms a ring of
     /// its own, and when it comes up the node looks for peers.
     fn on_interface_change(&mut self, now: Now, up: bool, reason: &str) {
+        self.out.journal(&event_journal::Event::Interface { up });
         if up {
             self.interface.on_up(self.config.local.address, &mut self.out);
         } else {
@@ -300,6 +304,7 @@ impl Membership {
     /// The process has not run for `ms` milliseconds.
     fn on_pause(&mut self, now: Now, ms: u64) {
         self.statistics.record_pause(now, ms);
+        self.out.journal(&event_journal::Event::Paused { ms });
         log_lines::scheduling_pause(now, ms, self.pause_limit().unwrap_or_default(), &mut self.out);
         self.totem.handle(now, totem::Input::Paused { ms });
         // `Input::Paused` makes votequorum give up quorum until the next ring. After a pause

@@ -112,14 +112,21 @@ impl DatagramWarnings {
         config: &Config,
         out: &mut Outbox,
     ) {
-        let is_listed = listed_members(config).any(|member| member.address == from);
-        if self.is_due(now, from, fault, is_listed) {
+        let listed = listed_members(config).find(|member| member.address == from);
+        if self.is_due(now, from, fault, listed.is_some()) {
             let text = format!(
                 "Message received from {from} {}. Ignoring such messages; check that all nodes \
                  have the same corosync.conf",
                 fault.describe(datagram)
             );
             out.log("TOTEM", Level::Warning, text);
+            if let Some(member) = listed {
+                out.journal(&event_journal::Event::PacketsRejected {
+                    address: from.to_string(),
+                    node_id: Some(member.node.0),
+                    reason: format!("a packet {}", fault.describe(datagram)),
+                });
+            }
         }
     }
 

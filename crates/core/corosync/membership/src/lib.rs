@@ -36,6 +36,7 @@ mod daemon;
 mod fast_failover;
 mod foreign;
 mod interface;
+mod journal;
 mod kronosnet;
 mod log_lines;
 mod log_settings;

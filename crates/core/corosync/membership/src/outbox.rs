@@ -24,6 +24,10 @@ impl Outbox {
         self.push(Output::Log { part: subsystem, level, text: text.into() });
     }
 
+    pub(crate) fn journal(&mut self, event: &event_journal::Event) {
+        self.push(event.to_output());
+    }
+
     /// Queues an output of the watchdog service. All of them are for the driver.
     pub(crate) fn push_watchdog(&mut self, output: watchdog::Output) {
         match output {

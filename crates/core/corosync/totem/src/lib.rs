@@ -23,7 +23,7 @@ mod stats;
 mod timing;
 
 pub use group::{Delivery, Group, MessageClass, QueueLevel, SubmitError, reported_mtu};
-pub use ring::{Config, Destination, ExitReason, Input, Output, Timer, Totem};
+pub use ring::{Config, Destination, ExitReason, Input, Output, RingEnd, Timer, Totem};
 pub use stats::{Stats, TokenAverages};
 pub use timing::Timing;
 

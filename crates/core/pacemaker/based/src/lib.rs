@@ -37,6 +37,7 @@ mod audit;
 mod clients;
 mod config;
 mod daemon;
+mod journal;
 mod level;
 mod local_cib;
 pub mod login_check;

@@ -30,6 +30,7 @@ use crate::election::DcElection;
 use crate::executors::{ExecutorContext, Executors, Step};
 use crate::fsm::{Fsm, Signal};
 use crate::join::JoinState;
+use crate::journal::ServiceSnapshots;
 use crate::links::attrd::AttrdLink;
 use crate::links::cib::CibLink;
 use crate::links::fencer::FencerLink;
@@ -80,6 +81,7 @@ pub struct Controller {
     throttle: Throttle,
     crash_report: CrashReport,
     planner: Planner,
+    snapshots: ServiceSnapshots,
     feature_set_raise: FeatureSetRaise,
 
     last_timer: Option<&'static str>,
@@ -122,6 +124,7 @@ impl Controller {
             watchdog: WatchdogCheck::new(config.sbd_timeout.as_deref()),
             shutdown: Shutdown::default(),
             round: JoinRound::default(),
+            snapshots: ServiceSnapshots::default(),
             transition: Transition::new(config.uuid),
             throttle: Throttle::new(config.action_limit),
             crash_report: CrashReport::default(),

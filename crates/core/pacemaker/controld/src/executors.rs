@@ -371,6 +371,7 @@ impl Executors {
                 attrd.clear_failures(rt, &node, &rsc, action, is_remote);
             }
             Output::Failed { why } => rt.fail(Level::Error, why),
+            Output::Journal(event) => rt.journal(&event),
             Output::Log { level, text } => rt.log(level, text),
         }
         Step::Performed

@@ -13,12 +13,16 @@
 
 use std::collections::VecDeque;
 
+use event_journal::Event;
 use ha_xml::Document;
 use pcmk_types::FeatureSet;
 use sansio::Mono;
 use sansio::edge::Level;
 
 use crate::runtime::Runtime;
+
+/// The cause of a calculation that only the recheck timer has requested.
+pub(crate) const RECHECK: &str = "Cluster Recheck Timer";
 
 /// The state, the role of this node, and the signals that are not handled yet.
 #[derive(Debug)]
@@ -76,6 +80,12 @@ impl Fsm {
             || matches!(previous, State::Election | State::Starting);
         let level = if is_notable { Level::Notice } else { Level::Info };
         rt.log(level, format!("State transition {from} -> {to} | input={cause}"));
+        match (&previous, &self.state) {
+            (State::Election, State::Integration) => rt.journal(&Event::DcElected),
+            (_, State::Idle) => rt.journal(&Event::DcIdle),
+            (State::Idle, _) => rt.journal(&Event::DcBusy { is_recheck: cause == RECHECK }),
+            _ => {}
+        }
         true
     }
 

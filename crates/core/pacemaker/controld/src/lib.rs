@@ -13,6 +13,7 @@
 //! | `local_resources` | executes actions through an executor, and records their results |
 //! | `remote` | connections to remote nodes, their states, and the IPC proxy |
 //! | `links` | connections to the CIB manager, fencer, attribute manager and scheduler |
+//! | `journal` | derives events for the event journal from the CIB |
 //! | `runtime`, `fsm`, `message` | time, timers and outputs; states and signals; the wire format |
 //!
 //! A part keeps its fields private and never sees the [`Controller`]. A part that acts on others
@@ -31,6 +32,7 @@ mod election;
 mod executors;
 mod fsm;
 mod join;
+mod journal;
 mod links;
 mod local_resources;
 mod membership;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use event_journal::Event;
 use messaging::cluster::{ChangeReason, MemberChange, MembershipState, Peer, Processes};
 use sansio::edge::Level;
 use sansio::mutant;
@@ -41,6 +42,8 @@ pub(crate) struct Membership<'a> {
 impl Membership<'_> {
     /// Handles a new ring or a change of quorum. `id` is the ring's sequence number.
     pub(crate) fn on_view(&mut self, is_quorate: bool, id: u64) {
+        let members = self.nodes.iter().filter(|it| it.state == Some(MembershipState::Member));
+        self.rt.journal(&Event::Quorum { quorate: is_quorate, members: members.count() });
         self.on_quorum(is_quorate);
         self.nodes.set_membership_id(id);
         for peer in self.nodes.peers().iter().filter(|peer| !peer.is_active()) {
@@ -60,8 +63,16 @@ impl Membership<'_> {
     /// [CTRL-34] A controller that requested a shutdown and then leaves the group cleanly runs no
     /// resources any more. One that is lost before it leaves may still run some.
     pub(crate) fn on_left_group(&mut self, leaving: &MemberChange) {
-        let (node, roster) = (leaving.member.node.0, self.nodes.roster_mut());
-        let is_node_down = leaving.reason == ChangeReason::NodeDown;
+        let (node, is_node_down) =
+            (leaving.member.node.0, leaving.reason == ChangeReason::NodeDown);
+        let is_failure = !is_node_down && !self.nodes.roster().get(node).is_leaving_or_down();
+        if let Some(name) =
+            self.nodes.name_of(node).filter(|it| is_failure && !self.nodes.is_local(it))
+        {
+            let (daemon, reason) = ("pacemaker-controld".into(), "left the cluster".into());
+            self.rt.journal(&Event::DaemonFailed { node: Some(name), daemon, reason });
+        }
+        let roster = self.nodes.roster_mut();
         roster.mark_left_group(node, is_node_down);
         let is_clean = leaving.reason == ChangeReason::Leave || mutant::active("CTRL-34/weaken");
         match roster.get(node).expected {
@@ -86,11 +97,15 @@ impl Membership<'_> {
         let kind = if peer.remote { "Remote" } else { "Cluster" };
         let (state, was) = (state_name(peer.state), state_name(previous));
         self.rt.log(Level::Info, format!("{kind} node {name} is now {state} (was {was})"));
+        let is_member = peer.state == Some(MembershipState::Member);
+        if is_member || previous == Some(MembershipState::Member) {
+            let id = peer.node.map(|node| node.0);
+            self.rt.journal(&Event::NodeState { node: name.to_owned(), id, is_member });
+        }
         if peer.remote {
             return self.update_remote_as_dc(name, peer.state);
         }
         let Some(node) = peer.node.map(|node| node.0) else { return };
-        let is_member = peer.state == Some(MembershipState::Member);
         if is_member {
             self.nodes.roster_mut().mark_member(node);
         } else {
@@ -112,6 +127,7 @@ impl Membership<'_> {
         let text = format!("Node {name} is {word} a peer | DC={}", dc.unwrap_or("<none>"));
         self.rt.log(Level::Info, text);
         if let Some(node) = peer.node.filter(|_| is_online) {
+            self.rt.journal(&Event::ControllerJoined { node: name.to_owned() });
             self.nodes.roster_mut().mark_controller_started(node.0, self.rt.now().mono);
         }
         if is_online && !self.fsm.is_dc() {
@@ -128,6 +144,7 @@ impl Membership<'_> {
         let has_active_dc = self.fsm.dc().is_some_and(|dc| self.nodes.is_active_named(dc));
         if !self.fsm.is_dc() && !peer.is_active() && self.fsm.dc_is(name) {
             self.rt.log(Level::Notice, format!("Our peer on the DC ({name}) is dead"));
+            self.rt.journal(&Event::DcLost { node: name.to_owned() });
             self.fsm.raise(Signal::Elect(format!("the controller on DC {name} is gone")));
             self.clean_attributes(peer, name);
         } else if self.fsm.is_dc() || !has_active_dc {

@@ -105,6 +105,7 @@ pub(crate) struct Runtime {
     connections: BTreeMap<Conn, LinkId>,
     last_conn: u64,
     last_reference: u32,
+    journal_count: u64,
     has_exited: bool,
     /// A respawn would fail in the same way until an administrator intervenes.
     must_stay_down: bool,
@@ -120,6 +121,7 @@ impl Runtime {
             connections: BTreeMap::new(),
             last_conn: FIRST_CONN,
             last_reference: 0,
+            journal_count: 0,
             has_exited: false,
             must_stay_down: false,
         }
@@ -163,6 +165,18 @@ impl Runtime {
         if !self.outputs.is_half_full() {
             self.push(Output::Log { part: "controld", level, text: text.into() });
         }
+    }
+
+    /// Records an event in the event journal. Like a log line, it never displaces work.
+    pub(crate) fn journal(&mut self, event: &event_journal::Event) {
+        if !self.outputs.is_half_full() {
+            self.journal_count += 1;
+            self.push(event.to_output());
+        }
+    }
+
+    pub(crate) fn journal_count(&self) -> u64 {
+        self.journal_count
     }
 
     pub(crate) fn arm(&mut self, timer: Timer, delay: Duration) {

@@ -158,7 +158,10 @@ impl Fencer {
             }
             EngineOutput::Spawn(spawn) => self.out.push(Output::Spawn(spawn)),
             EngineOutput::Log { level, text } => self.log(level, text),
+            EngineOutput::Journal(event) => self.out.push(event.to_output()),
             EngineOutput::Panic => {
+                let reason = "watchdog fencing".to_owned();
+                self.out.push(event_journal::Event::Reset { reason }.to_output());
                 if self.config.flush {
                     self.out.push(Output::SyncDisks);
                 }

@@ -1,22 +1,22 @@
 //! One scheduler run: turns a request into the reply, the input to save and the log lines.
 
+use event_journal::{Decision, Event};
 use ha_xml::{Document, EditError, NodeRef, digest};
 use pcmk_types::FeatureSet;
 use sansio::edge::Level;
 use sched_model::report::{Report, ReportKind, Reports};
-use sched_model::{Cluster, NodeIdx, RegexMatcher, RscFlags, UnpackOptions};
+use sched_model::{Cluster, RegexMatcher, RscFlags, UnpackOptions};
 use scheduler::{Plan, ScoreLogOptions};
 use schema::Version;
-use status::{PlannedChange, ShowOptions};
+use status::ShowOptions;
 
+use crate::changes::describe_changes;
 use crate::reply::{Reply, ReplySummary};
 use crate::request::request_cib;
 use crate::{InputEncoder, Series, compression};
 
 /// A CIB with an older schema is upgraded before it is used.
 const OLDEST_USABLE_SCHEMA: Version = Version::new(3, 0);
-/// The limit on the resource changes that are logged for one transition.
-const MAX_LOGGED_CHANGES: usize = 10_000;
 
 /// A `pe_calc` request, with the daemon's state at the time when its calculation starts.
 #[derive(Clone, Debug)]
@@ -66,6 +66,8 @@ pub struct CalculationResult {
     pub warned_once: u32,
     /// The lines to log, in order.
     pub log: Vec<(Level, String)>,
+    /// The decision for the event journal in its encoded form, unless nothing is to change.
+    pub event: Option<String>,
 }
 
 /// The latest usable input. [SCHEDD-4] An identical input is not saved again.
@@ -95,6 +97,7 @@ struct SchedulerRun {
     max_files: [i32; 3],
     /// The log lines about the scheduled actions.
     actions: Vec<String>,
+    decision: Decision,
     has_run: bool,
 }
 
@@ -165,6 +168,8 @@ impl Calculation {
             _ => Some(digest),
         };
         Ok(CalculationResult {
+            event: (run.decision != Decision::default())
+                .then(|| Event::Decision(run.decision).to_json()),
             last_input: digest.map(|digest| LastInput { digest, path: summary.file.clone() }),
             reply: Some(run.reply.finish(&summary)?),
             has_run: run.has_run,
@@ -250,7 +255,7 @@ impl Calculation {
         cluster.feature_set = feature_set;
         log_resources(&cluster);
         let mut plan = Plan::make(cluster, ScoreLogOptions::default());
-        let actions = action_lines(&mut plan);
+        let (actions, decision) = describe_changes(&mut plan);
         let (document, parent) = reply.graph_parent();
         plan.graph().write_into(document, parent)?;
         let graph = document.node(parent).child("transition_graph").map(NodeRef::id);
@@ -268,6 +273,7 @@ impl Calculation {
             warned_once,
             max_files,
             actions,
+            decision,
             has_run: true,
         })
     }
@@ -282,6 +288,7 @@ fn empty_run(mut reply: Reply, reports: &Reports) -> Result<SchedulerRun, EditEr
         warned_once: reports.warned_once(),
         max_files: Series::ALL.map(Series::default_max),
         actions: Vec::new(),
+        decision: Decision::default(),
         has_run: false,
     })
 }
@@ -360,42 +367,6 @@ fn log_resources(cluster: &Cluster) {
             cluster.reports.info("log_resource_details", || line.to_owned());
         }
     }
-}
-
-/// The log lines about the scheduled changes of nodes and resources.
-fn action_lines(plan: &mut Plan) -> Vec<String> {
-    let mut lines: Vec<String> = plan
-        .node_changes()
-        .into_iter()
-        .map(|change| match change.reason {
-            Some(reason) => format!(" * {} {} '{reason}'", change.task, change.node),
-            None => format!(" * {} {}", change.task, change.node),
-        })
-        .collect();
-    let changes = plan.changes();
-    let cluster = plan.cluster();
-    let name = |node: Option<NodeIdx>| node.map(|node| &*cluster[node].name);
-    let planned: Vec<PlannedChange<'_>> = changes
-        .iter()
-        .take(MAX_LOGGED_CHANGES)
-        .map(|change| PlannedChange {
-            change: change.kind.as_str(),
-            resource: &cluster[change.rsc].id,
-            role: cluster[change.rsc].role,
-            next_role: cluster[change.rsc].next_role,
-            from: name(change.from),
-            to: name(change.to),
-            reason: change.reason.as_deref(),
-            blocked: change.blocked,
-        })
-        .collect();
-    lines.extend(status::planned_change_list(&planned).into_iter().filter_map(
-        |entry| match entry {
-            status::OutputItem::Item { text, .. } => Some(format!("Actions: {text}")),
-            _ => None,
-        },
-    ));
-    lines
 }
 
 /// The scheduler's reports and the scheduled actions, with their log levels.

@@ -259,7 +259,11 @@ impl Schedulerd {
             return;
         }
         let Some((QueuedRequest { conn, request }, date)) = self.current.take() else { return };
-        let CalculationResult { reply, has_run, last_input, to_save, warned_once, log } = outcome;
+        let CalculationResult { reply, has_run, last_input, to_save, warned_once, log, event } =
+            outcome;
+        if let Some(event) = event {
+            self.out.push(Output::Journal(event));
+        }
         for (level, text) in log.into_iter().take(MAX_LOG_LINES) {
             self.log(level, text);
         }

@@ -20,6 +20,7 @@
 //! Debian's daemon as observed (`crates/bin/pacemaker-daemons/tests/schedulerd`).
 
 mod calculation;
+mod changes;
 mod compression;
 mod config;
 mod daemon;

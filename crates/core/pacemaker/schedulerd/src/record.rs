@@ -81,6 +81,9 @@ fn read_result(bytes: &[u8]) -> Result<JobResult, Malformed> {
     }
 }
 
+/// Shares a byte with `has_run`. Recordings of releases without an event journal never set it.
+const HAS_EVENT: u8 = 2;
+
 fn write_outcome(outcome: &CalculationResult) -> Vec<u8> {
     let mut w = Writer::new();
     let blob = |w: &mut Writer, bytes: Option<&[u8]>| match bytes {
@@ -92,7 +95,8 @@ fn write_outcome(outcome: &CalculationResult) -> Vec<u8> {
         }
     };
     blob(&mut w, outcome.reply.as_deref());
-    w.u8(u8::from(outcome.has_run)).u32(outcome.warned_once);
+    let has_event = if outcome.event.is_some() { HAS_EVENT } else { 0 };
+    w.u8(u8::from(outcome.has_run) | has_event).u32(outcome.warned_once);
     blob(&mut w, outcome.last_input.as_ref().map(|last| last.digest.as_bytes()));
     let file = outcome.last_input.as_ref().and_then(|last| last.path.as_deref());
     blob(&mut w, file.map(str::as_bytes));
@@ -108,13 +112,16 @@ fn write_outcome(outcome: &CalculationResult) -> Vec<u8> {
         let code = (0..).zip(LEVELS).find(|(_, known)| known == level);
         w.u8(code.map_or(0, |(code, _)| code)).text(text);
     }
+    if let Some(event) = &outcome.event {
+        w.text(event);
+    }
     w.finish()
 }
 
 fn read_outcome(bytes: &[u8]) -> Result<CalculationResult, Malformed> {
     let mut r = Reader::new(bytes);
     let reply = optional_bytes(&mut r)?;
-    let (has_run, warned_once) = (r.u8("a flag")? != 0, r.u32("the set of logged warnings")?);
+    let (flags, warned_once) = (r.u8("a flag")?, r.u32("the set of logged warnings")?);
     let (digest, file) = (optional_text(&mut r)?, optional_text(&mut r)?);
     let to_save = match r.u8("a series")? {
         0 => None,
@@ -133,9 +140,13 @@ fn read_outcome(bytes: &[u8]) -> Result<CalculationResult, Malformed> {
         let level = level.ok_or_else(|| r.refuse("a level"))?;
         log.push((level, r.text(MAX_FIELD_BYTES, "a line")?.to_owned()));
     }
+    let event =
+        (flags & HAS_EVENT != 0).then(|| r.text(MAX_FIELD_BYTES, "an event")).transpose()?;
+    let event = event.map(str::to_owned);
     r.end()?;
+    let has_run = flags & !HAS_EVENT != 0;
     let last_input = digest.map(|digest| LastInput { digest, path: file });
-    Ok(CalculationResult { reply, has_run, last_input, to_save, warned_once, log })
+    Ok(CalculationResult { reply, has_run, last_input, to_save, warned_once, log, event })
 }
 
 fn optional_bytes(r: &mut Reader<'_>) -> Result<Option<Vec<u8>>, Malformed> {
@@ -169,6 +180,7 @@ mod tests {
     fn outcomes_come_back_as_they_were() {
         let outcome = CalculationResult {
             reply: Some(b"<a/>".to_vec()),
+            event: Some("{}".into()),
             has_run: true,
             last_input: Some(LastInput { digest: "d".into(), path: Some("/f".into()) }),
             to_save: Some(InputToSave {

@@ -36,6 +36,7 @@ impl PanicAction {
 /// Brings the node down. If sbd is running, it is killed instead, so that the watchdog resets the
 /// node even if something else hangs.
 pub(crate) fn panic_node(rt: &mut Runtime, sbd: &Sbd, action: PanicAction, cause: &str) {
+    rt.push(event_journal::Event::Reset { reason: cause.to_owned() }.to_output());
     if let Some((process, pid)) = sbd.running() {
         rt.log(Level::Critical, format!("Signaling sbd[{pid}] to panic the system: {cause}"));
         rt.signal(process, SIGKILL);

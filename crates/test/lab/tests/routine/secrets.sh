@@ -64,7 +64,7 @@ search)
     find_in() { grep -aoH --label="$1" 'canary-[a-z-]*' || true; }
     crm_report -S -d -f '10 minutes ago' --dest /tmp/report >/dev/null
     test -s /tmp/report/n1/cib.xml
-    find /var/log /tmp/recordings /tmp/report -type f | while read -r file; do
+    find /var/log /var/lib/pacemaker/events /var/lib/corosync/events /tmp/recordings /tmp/report -type f | while read -r file; do
         case $file in *.bz2) bzcat "$file" ;; *) cat "$file" ;; esac | find_in "$file"
     done
     for command in 'crm_mon -1 -rfo' 'systole why app' 'systole why device' 'systole check' \

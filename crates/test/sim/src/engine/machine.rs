@@ -282,6 +282,7 @@ fn without_job_type<J>(output: Output<J>) -> Output<&'static str> {
         Output::CheckLinks => Output::CheckLinks,
         Output::Network(order) => Output::Network(order),
         Output::Log { part, level, text } => Output::Log { part, level, text },
+        Output::Journal(event) => Output::Journal(event),
         Output::Observe(event) => Output::Observe(event),
         Output::Ready => Output::Ready,
         Output::Exit { code } => Output::Exit { code },

@@ -91,6 +91,7 @@ impl Knet {
 
     fn on_link_down(&mut self, node: NodeId, number: u8) {
         self.log(Level::Notice, format!("link: host: {node} link: {number} is down"));
+        self.out.push_back(Output::LinkChanged { node, link: number, up: false });
         self.on_link_change(node);
         let Some(peer) = self.peers.get_mut(&node) else { return };
         if peer.links_up() > 0 {
@@ -127,6 +128,7 @@ impl Knet {
         let is_in_use = peer.link_mut(number).is_some_and(|link| !link.is_on_standby());
         if peer.links_up() > links_up {
             self.log(Level::Notice, format!("rx: host: {node} link: {number} is up"));
+            self.out.push_back(Output::LinkChanged { node, link: number, up: true });
             self.on_link_change(node);
             if links_up == 0 {
                 self.pacing.cap_size(now, SIZE_CAP_WITH_NEW_PEER);

@@ -118,7 +118,10 @@ impl Pair {
                     self.sent.push(sent);
                 }
                 Output::Log { text, .. } => self.logs.push(text),
-                Output::StatusChanged | Output::Reachable(_) | Output::Resend => {}
+                Output::StatusChanged
+                | Output::LinkChanged { .. }
+                | Output::Reachable(_)
+                | Output::Resend => {}
             }
         }
     }

@@ -19,7 +19,7 @@ use crate::kronosnet::KnetTransport;
 use crate::persistence::Requester;
 use crate::plugin::PacemakerPlugin;
 use crate::shutdown::{self, EXIT_KILLED, EXIT_RING_ID_NOT_STORED};
-use crate::{log_lines, log_settings};
+use crate::{journal, log_lines, log_settings};
 
 impl Membership {
     /// Routes outputs until no component has one. Totem comes last, so that each message has had
@@ -59,6 +59,10 @@ impl Membership {
             }
             knet::Output::Log { level, text } => self.out.log("KNET", level, text),
             knet::Output::StatusChanged => self.publish_transport_status(),
+            knet::Output::LinkChanged { node, link, up } => {
+                let peer = journal::member(&self.config, Node(node.into()));
+                self.out.journal(&event_journal::Event::Link { peer, link, up });
+            }
             knet::Output::Reachable(node) => self.totem.announce_to(now, Node(node.into())),
             knet::Output::Resend => self.totem.retransmit_now(now),
         }
@@ -119,6 +123,8 @@ impl Membership {
     /// Totem has installed a transitional or a regular membership.
     fn on_membership(&mut self, now: Now, configuration: Configuration) {
         self.interface.on_ring(self.config.local.address, &mut self.out);
+        let end = self.totem.previous_ring_end();
+        self.journal.on_configuration(now.mono, &configuration, end, &self.config, &mut self.out);
         if configuration.kind == ConfigurationKind::Regular {
             let (ring, members) = (configuration.ring, configuration.members.clone());
             if let Some(udp) = self.transport.udp() {
@@ -152,6 +158,9 @@ impl Membership {
             }
             ServiceOutput::Quorate(_) => {
                 self.ring_status.report_quorum(self.services.is_quorate(), &mut self.out);
+                if !self.services.is_synchronizing() {
+                    self.journal.on_quorum(self.services.is_quorate(), &mut self.out);
+                }
             }
             ServiceOutput::Step { step, .. } => self.on_cmap_sync_step(now, step),
             ServiceOutput::Deliver { from, bytes, .. } => {
@@ -189,6 +198,7 @@ impl Membership {
 
     fn on_synchronized(&mut self, now: Now) {
         self.ring_status.report_quorum(self.services.is_quorate(), &mut self.out);
+        self.journal.on_quorum(self.services.is_quorate(), &mut self.out);
         self.totem.handle(now, totem::Input::SyncDone);
         if self.ring_status.on_synchronized(&mut self.out) {
             if !self.shutdown.is_leaving() {

@@ -171,6 +171,7 @@ impl TokenCirculation {
         let last_aru = std::mem::replace(&mut self.last_aru, token.aru);
         let backlog = source.backlog(ctx);
         ctx.stats.token_received(now, backlog);
+        ctx.ring_end.on_token(now);
         // Retransmissions count against flow control, and take precedence over new messages.
         let mut allowed = self.flow_control_limit(ctx, &token, backlog);
         let retransmitted = self.retransmit_requested(ctx, now, &mut token, sort_queue, allowed);

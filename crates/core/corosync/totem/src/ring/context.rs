@@ -12,6 +12,7 @@ use sansio::{Mono, Outbox, Rng, TimerTable};
 
 use super::exclusion::MergeBackoff;
 use super::reservation::{Reservation, ReservationWrite, STEP};
+use super::ring_end::RingEndTracker;
 use super::{Config, Destination, ExitReason, Output, Timer};
 use crate::group::{Assembler, Delivery, Group, SendQueues, frame_capacity};
 use crate::message::Mcast;
@@ -62,6 +63,7 @@ pub(crate) struct NodeContext {
     pub(crate) assembler: Assembler,
     pub(crate) timers: TimerTable<Timer>,
     pub(crate) stats: Stats,
+    pub(crate) ring_end: RingEndTracker,
     pub(crate) out: Outbox<Output>,
     /// Datagrams that this node has sent to itself. The `Loopback` timer processes them.
     pub(crate) loopback: VecDeque<Bytes>,
@@ -104,6 +106,7 @@ impl NodeContext {
             assembler: Assembler::syncing(),
             timers: TimerTable::new(),
             stats: Stats::default(),
+            ring_end: RingEndTracker::default(),
             out: Outbox::with_bound(MAX_OUTPUTS),
             loopback: VecDeque::new(),
             deferred: VecDeque::new(),

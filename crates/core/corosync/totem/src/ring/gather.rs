@@ -105,6 +105,7 @@ impl Gather {
         mut lists: MembershipLists,
         cause: GatherCause,
     ) -> Phase {
+        ctx.ring_end.on_gather(now);
         lists.proc_list.insert(ctx.me);
         for timer in Timer::TOKEN_TIMERS {
             ctx.timers.disarm(*timer);

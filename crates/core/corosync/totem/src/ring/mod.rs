@@ -25,6 +25,7 @@ mod operational;
 mod phase;
 mod recovery;
 mod reservation;
+mod ring_end;
 mod sort_queue;
 mod streak;
 mod transport_hints;
@@ -41,6 +42,7 @@ use crate::message::{Join, Message};
 use crate::stats::Stats;
 use crate::timing::Timing;
 pub use edge::{Config, Destination, ExitReason, Input, Output, Timer};
+pub use ring_end::RingEnd;
 
 use context::NodeContext;
 use exclusion::MergeBackoff;
@@ -112,6 +114,10 @@ impl Totem {
     /// so its caller logs the warning.
     pub fn malformed_datagrams(&self) -> u64 {
         self.malformed_datagrams
+    }
+
+    pub fn previous_ring_end(&self) -> &RingEnd {
+        self.ctx.ring_end.previous()
     }
 
     /// Sets every counter to zero (`stats.clear.totem`).

@@ -295,7 +295,9 @@ impl Recovery {
             left: BTreeSet::new(),
             joined: joined.clone(),
         }));
-        log_new_membership(ctx, &joined, &left);
+        let failed = left.difference(&std::mem::take(&mut ctx.leave_list)).copied().collect();
+        log_new_membership(ctx, &joined, &left, &failed);
+        ctx.ring_end.on_install(failed);
 
         circulation.last_aru = install_seq;
         let new_ring = RingState::after_recovery(ctx.ring_id, members, sort_queue, install_seq);
@@ -356,7 +358,12 @@ fn decapsulate_into(
 }
 
 /// Logs the new membership in upstream's format, and the nodes that left without a leave message.
-fn log_new_membership(ctx: &mut NodeContext, joined: &BTreeSet<Node>, left: &BTreeSet<Node>) {
+fn log_new_membership(
+    ctx: &mut NodeContext,
+    joined: &BTreeSet<Node>,
+    left: &BTreeSet<Node>,
+    failed: &BTreeSet<Node>,
+) {
     let list = |label: &str, nodes: &BTreeSet<Node>| {
         let ids: String = nodes.iter().map(|node| format!(" {}", node.0)).collect();
         if ids.is_empty() { ids } else { format!(" {label}:{ids}") }
@@ -366,8 +373,7 @@ fn log_new_membership(ctx: &mut NodeContext, joined: &BTreeSet<Node>, left: &BTr
     let text =
         format!("A new membership ({:x}.{seq:x}) was formed. Members{joined}{left_ids}", rep.0);
     ctx.log(Level::Notice, text);
-    let leave_list = std::mem::take(&mut ctx.leave_list);
-    let failed = list("failed", &left.difference(&leave_list).copied().collect());
+    let failed = list("failed", failed);
     if !failed.is_empty() {
         ctx.log(Level::Notice, format!("Failed to receive the leave message.{failed}"));
     }

@@ -11,7 +11,7 @@ use super::Based;
 use crate::notify::{self, DiffNotification};
 use crate::reply::{Reply, Timing};
 use crate::request::Request;
-use crate::{audit, rc, sync, upgrade};
+use crate::{audit, journal, rc, sync, upgrade};
 
 impl Based {
     pub(super) fn execute(&mut self, now: Now, request: &Request, operation: Operation) -> Reply {
@@ -108,9 +108,15 @@ impl Based {
         if outcome.changed && !request.is_for_status() {
             self.warnings.update(self.cib.document(), self.remote.ports(), &mut self.out);
         }
+        // A replacement brings results that may be old.
+        let is_update = matches!(operation, Operation::Modify | Operation::CommitTransaction);
+        if let Some(patch) = outcome.patch.as_ref().filter(|_| is_update) {
+            let copies = journal::action_copies(patch.root(), self.peers.local_name());
+            copies.take(journal::MAX_COPIES).for_each(|event| self.out.push(event.to_output()));
+        }
         let timing = reply_timing(request, &outcome);
         if timing == Timing::AfterSave {
-            self.log_and_save(now, before, outcome.patch);
+            self.log_and_save(now, request, before, outcome.patch);
         }
         reply.with_timing(timing)
     }
@@ -156,8 +162,17 @@ impl Based {
     }
 
     /// Logs a configuration change as a diff [BASED-21], and passes it to the store.
-    fn log_and_save(&mut self, now: Now, before: Document, patch: Option<Document>) {
+    fn log_and_save(
+        &mut self,
+        now: Now,
+        request: &Request,
+        before: Document,
+        patch: Option<Document>,
+    ) {
         if let Some(patch) = &patch {
+            if let Some(event) = journal::config_changed(request, patch.root()) {
+                self.out.push(event.to_output());
+            }
             for line in audit::diff_lines(patch.root(), self.is_private_parameter) {
                 self.out.log(Level::Info, line);
             }

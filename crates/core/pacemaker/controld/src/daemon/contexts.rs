@@ -45,6 +45,7 @@ impl Controller {
             fencing,
             watchdog,
             absences,
+            snapshots,
             ..
         } = self;
         Scheduler {
@@ -59,6 +60,7 @@ impl Controller {
             fencing,
             watchdog,
             absences,
+            snapshots,
         }
     }
 

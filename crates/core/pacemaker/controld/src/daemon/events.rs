@@ -43,6 +43,8 @@ impl Controller {
             }
             ClusterEvent::Lost { why } if !self.rt.has_exited() && !self.fsm.is_stopping() => {
                 self.rt.log(Level::Critical, format!("Lost connection to cluster layer: {why}"));
+                let (daemon, reason) = ("corosync".into(), "closed its connections".into());
+                self.rt.journal(&event_journal::Event::DaemonFailed { node: None, daemon, reason });
                 self.rt.exit_or_stay_down(Exit::Disconnect);
             }
             ClusterEvent::Left | ClusterEvent::Lost { .. } => shutdown::finish(&mut self.rt),
@@ -54,6 +56,7 @@ impl Controller {
         self.election = DcElection::new(&self.rt, &local, self.options.election_timeout);
         self.executors.add_local(&self.rt, &local);
         self.nodes.set_local(local);
+        self.rt.journal(&event_journal::Event::Named { node: self.nodes.local_name().into() });
         self.rt.log(Level::Info, "Connected to the cluster");
         write_nodes(&mut self.rt, &mut self.cib, &self.nodes, &self.fsm, Fields::NONE);
         self.executors.connect_local(&mut self.rt);
@@ -216,6 +219,9 @@ impl Controller {
             self.fsm.raise(Signal::Elect("the CIB was replaced".into()));
         }
         if let Some(changes) = &diff.changes {
+            if self.fsm.is_dc() {
+                crate::journal::on_patch(&mut self.rt, &self.nodes, changes);
+            }
             self.results().on_patch(changes);
         }
         if let Some(raised) = diff.feature_set {

@@ -227,6 +227,7 @@ impl Controller {
     fn on_shutdown_request(&mut self, request: NodeRef<'_>) {
         let Some((node, name)) = self.nodes.sender(request) else { return };
         self.nodes.roster_mut().expect(node, Expected::Leaving);
+        self.rt.journal(&event_journal::Event::ShutdownRequested { node: name.to_owned() });
         if self.fsm.is_dc() {
             let state = self.fsm.state().name();
             self.rt

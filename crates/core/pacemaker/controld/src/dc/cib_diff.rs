@@ -135,6 +135,15 @@ impl<'a> Change<'a> {
         self.steps.id_of("lrm_resource")
     }
 
+    /// The ID of the `<nvpair>` that the change concerns.
+    pub(crate) fn pair_id(&self) -> Option<&'a str> {
+        self.steps.id_of("nvpair")
+    }
+
+    pub(crate) fn element(&self) -> Option<NodeRef<'a>> {
+        self.element
+    }
+
     pub(crate) fn is_deletion(&self) -> bool {
         self.operation == "delete"
     }

@@ -13,7 +13,8 @@ use super::fencing::FencingState;
 use super::sched_input::{self, DcView};
 use super::transition::Transition;
 use crate::dc::remote_watch::Absences;
-use crate::fsm::{Fsm, Scheduling, Signal, State};
+use crate::fsm::{Fsm, RECHECK, Scheduling, Signal, State};
+use crate::journal::ServiceSnapshots;
 use crate::links::cib::{CibLink, CibReply, CibRequest, Purpose};
 use crate::links::scheduler::{SchedulerEvent, SchedulerLink};
 use crate::message::{CrmMessage, Header, system};
@@ -50,6 +51,7 @@ pub(crate) struct Scheduler<'a> {
     pub(crate) fencing: &'a mut FencingState,
     pub(crate) watchdog: &'a mut WatchdogCheck,
     pub(crate) absences: &'a mut Absences,
+    pub(crate) snapshots: &'a mut ServiceSnapshots,
 }
 
 impl Scheduler<'_> {
@@ -95,6 +97,7 @@ impl Scheduler<'_> {
                 format!("Could not retrieve the Cluster Information Base: {}", reply.error());
             return self.rt.fail(Level::Error, text);
         };
+        self.snapshots.on_input(self.rt, self.nodes.membership_id(), cib);
         let configured = configured_nodes(cib);
         self.nodes.with_cache(|peers| peers.set_configured(&configured));
         self.nodes
@@ -254,7 +257,7 @@ pub(crate) fn has_clock_stepped(rt: &Runtime, transition: &Transition, period: D
 pub(crate) fn recheck(rt: &mut Runtime, fsm: &mut Fsm, cib: &mut CibLink) {
     rt.log(Level::Info, "Cluster Recheck Timer just popped");
     Options::query(rt, cib);
-    fsm.raise(Signal::Calculate("Cluster Recheck Timer"));
+    fsm.raise(Signal::Calculate(RECHECK));
 }
 
 /// The nodes in the configuration, which includes those that were never seen.

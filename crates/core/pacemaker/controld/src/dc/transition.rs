@@ -415,8 +415,7 @@ impl Transition {
             rt.log(Level::Notice, line);
         }
         for hold in self.doubts.holds().iter().filter(|_| pass.state == PassStatus::Terminated) {
-            let (task, reason, remedy) = (hold.held.task(), &hold.reason, &hold.remedy);
-            rt.log(Level::Warning, format!("A {task} action is held because {reason}. {remedy}"));
+            crate::journal::report_hold(rt, hold.held.task(), &hold.reason, &hold.remedy);
         }
         self.log_refusals(rt);
         let (next, reason) = self.execution()?.next_step();

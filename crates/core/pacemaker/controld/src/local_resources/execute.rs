@@ -72,6 +72,7 @@ impl LocalResources {
             self.query_metadata(agent);
         }
         let second_probe = self.choose_probe_parameters(&mut op, agent);
+        self.journal_start(&op, agent);
         self.announce_wait(now, &op);
         self.record_pending(now, &op, agent);
         self.update_claim(&Op { started_s: seconds(now), ..op.clone() }, agent);

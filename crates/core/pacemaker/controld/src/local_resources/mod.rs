@@ -41,6 +41,7 @@ mod entry;
 mod execute;
 mod history;
 mod invoke;
+mod journal;
 mod link;
 mod metadata;
 mod op;

@@ -75,6 +75,8 @@ pub(crate) enum Output {
     /// The local executor has rejected a request, so the controller must fail (upstream's
     /// `I_FAIL`).
     Failed { why: String },
+    /// Record an event in the event journal.
+    Journal(Box<event_journal::Event>),
     /// Write a line to the log.
     Log { level: Level, text: String },
 }

@@ -74,6 +74,7 @@ impl LocalResources {
             active.has_result = true;
         }
         self.log_result(op, active.is_some() && is_over);
+        self.journal_result(op);
         self.alert_result(now, op);
         self.complete_waiting_deletions(now, op);
         if let Some(agent) = agent.filter(|_| !op.is_deleted) {

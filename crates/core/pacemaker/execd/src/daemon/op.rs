@@ -58,6 +58,8 @@ pub(super) struct Op {
     /// Whether this is a recurring action that has completed at least once. As upstream, its later
     /// runs are not timed.
     pub(super) has_run: bool,
+    /// When the previous run of a recurring action began, and its result.
+    pub(super) previous_run: Option<(Mono, (pcmk_types::ExecStatus, i32))>,
     /// The index of the agent's current candidate path.
     pub(super) program_index: usize,
     /// A secret could not be loaded, so this stop runs with the placeholders in place of the
@@ -97,6 +99,7 @@ impl Op {
             running: false,
             cancelled: false,
             has_run: false,
+            previous_run: None,
             program_index: 0,
             without_secrets: false,
             unit: None,

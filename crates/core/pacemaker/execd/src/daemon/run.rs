@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use agents::standard::{self, ActionContext, Outcome, Standard};
+use event_journal::Event;
 use pcmk_types::key::op_key;
 use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::edge::{ChildEvent, Level, Output, Spawn, SpawnOptions};
@@ -354,6 +355,9 @@ impl Executor {
             self.remove_from_queues(&name, id);
         }
         let deleted = !self.resources.contains_key(&name);
+        if repeats {
+            self.journal_change(now, &mut op);
+        }
         self.notify_result(now, &mut op, deleted);
         if repeats {
             op.has_run = true;
@@ -362,6 +366,17 @@ impl Executor {
             self.ops.insert(id, op);
         }
         self.start_next_op(now, &name);
+    }
+
+    /// Records when a monitor last had another result, which bounds the time of a failure.
+    fn journal_change(&mut self, now: Now, op: &mut Op) {
+        let result = (op.outcome.status, op.outcome.exit);
+        let previous = op.previous_run.replace((op.started_at.unwrap_or(now.mono), result));
+        if let Some((began, _)) = previous.filter(|(_, previous)| *previous != result) {
+            let previous_run_ms = u64::try_from(now.mono.since(began).as_millis()).unwrap_or(0);
+            let event = Event::MonitorChanged { resource: op.rsc.clone(), previous_run_ms };
+            self.out.push(event.to_output());
+        }
     }
 
     pub(super) fn remove_from_queues(&mut self, name: &str, id: OpId) {

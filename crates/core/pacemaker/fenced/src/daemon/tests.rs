@@ -164,5 +164,6 @@ fn self_fencing_follows_the_panic_action() {
     fencer.on_engine_output(NOW, EngineOutput::Panic);
     let outputs: Vec<_> = std::iter::from_fn(|| fencer.poll_output()).collect();
     let exit = Output::Exit { code: exit::PANIC };
-    assert_eq!(outputs, [Output::SyncDisks, Output::Reset(Reset::CrashNow), exit]);
+    let event = event_journal::Event::Reset { reason: "watchdog fencing".into() }.to_output();
+    assert_eq!(outputs, [event, Output::SyncDisks, Output::Reset(Reset::CrashNow), exit]);
 }

@@ -127,6 +127,7 @@ pub enum EngineOutput {
     Spawn(Spawn),
     /// Reset this node at once, because it is the target of watchdog fencing.
     Panic,
+    Journal(Box<event_journal::Event>),
     Log {
         level: LogLevel,
         text: String,
@@ -303,6 +304,10 @@ impl Engine {
 
     fn log(&mut self, level: LogLevel, text: impl Into<String>) {
         self.out.push(EngineOutput::Log { level, text: text.into() });
+    }
+
+    fn journal(&mut self, event: event_journal::Event) {
+        self.out.push(EngineOutput::Journal(Box::new(event)));
     }
 
     fn next_id(&mut self) -> u64 {

@@ -121,7 +121,7 @@ impl Bench {
                 );
             }
             EngineOutput::Log { text, .. } => self.log.push(text),
-            EngineOutput::Notify { .. } | EngineOutput::Panic => {}
+            EngineOutput::Notify { .. } | EngineOutput::Journal(_) | EngineOutput::Panic => {}
         }
     }
 

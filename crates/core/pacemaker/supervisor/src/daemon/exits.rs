@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use event_journal::Event;
 use pcmk_types::codes::ExitCode;
 use sansio::edge::{Level, ProcessId};
 use sansio::{Now, mutant};
@@ -20,6 +21,9 @@ impl Supervisor {
     /// down, so all subdaemons and then Corosync are stopped. With 101, it requests a panic.
     pub(super) fn on_exited(&mut self, now: Now, process: ProcessId, code: i32) {
         let Some((index, label)) = self.mark_down(process) else { return };
+        if code != 0 {
+            self.record_failure(index, format!("exited with status {code}"));
+        }
         match ExitCode(code) {
             ExitCode::OK => self.rt.log(Level::Info, format!("{label} exited with status 0 (OK)")),
             ExitCode::FATAL if !mutant::active("PCMKD-2/remove") => {
@@ -44,6 +48,7 @@ impl Supervisor {
         let level = if signal == SIGKILL { Level::Warning } else { Level::Error };
         let core = if dumped { " and dumped core" } else { "" };
         let name = signal_name(signal);
+        self.record_failure(index, format!("was terminated by signal {signal} ({name})"));
         self.rt.log(level, format!("{label} terminated with signal {signal} ({name}){core}"));
         self.after_exit(now, index);
     }
@@ -53,6 +58,9 @@ impl Supervisor {
         let Some((index, label)) = self.mark_down(process) else { return };
         let level = if self.phase.is_shutting_down() { Level::Notice } else { Level::Error };
         self.rt.log(level, format!("{label} terminated"));
+        if !self.phase.is_shutting_down() {
+            self.record_failure(index, "terminated".into());
+        }
         self.after_exit(now, index);
     }
 
@@ -67,6 +75,11 @@ impl Supervisor {
         self.rt.log(Level::Critical, text);
         self.begin_fatal_shutdown(now, index);
         self.after_exit(now, index);
+    }
+
+    fn record_failure(&mut self, index: usize, reason: String) {
+        let daemon = SUBDAEMONS[index].name.to_owned();
+        self.rt.push(Event::DaemonFailed { node: None, daemon, reason }.to_output());
     }
 
     /// Marks the subdaemon of a process as down. Returns its index, and `name[pid]` for the log.

@@ -99,6 +99,8 @@ pub struct World {
     rng: RngStreams,
     trace: Trace,
     observations: Vec<Observation>,
+    /// The encoded events that the daemons have recorded, each with its time and node.
+    pub(crate) journal: Vec<(u64, Node, String)>,
     pub network: Network,
     pub agents: AgentWeather,
     pub processes: ProcessWeather,
@@ -205,6 +207,7 @@ impl World {
             rng,
             trace: Trace::new(config.keep),
             observations: Vec::new(),
+            journal: Vec::new(),
             network: Network::default(),
             agents: AgentWeather::default(),
             processes: ProcessWeather::default(),

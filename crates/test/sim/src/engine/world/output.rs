@@ -71,6 +71,7 @@ impl World {
             | Output::Reset(_)
             | Output::SyncDisks
             | Output::CheckLinks => {}
+            Output::Journal(event) => self.record_event(pid, event),
             Output::Observe(event) => self.observe(pid.node, event),
             Output::Ready => {
                 if let Some(slot) = self.slot(pid) {
@@ -83,6 +84,11 @@ impl World {
 
     fn log(&mut self, pid: Pid, level: Level, text: &str) {
         self.keyed_line(pid, (level as u32, text), format_args!("{level:?}: {text}"));
+    }
+
+    fn record_event(&mut self, pid: Pid, event: String) {
+        self.keyed_line(pid, &event, format_args!("records {event}"));
+        self.journal.push((self.now, pid.node, event));
     }
 
     fn local_delay(&mut self, node: Node) -> u64 {

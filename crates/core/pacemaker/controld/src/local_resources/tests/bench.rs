@@ -150,7 +150,7 @@ impl Bench {
                 format!("tell {}@{host} {data}", answer.system)
             }
             Output::Log { level, text } if level <= Level::Warning => format!("log {text}"),
-            Output::Log { .. } => return,
+            Output::Log { .. } | Output::Journal(_) => return,
             Output::TriggerScheduler => "refresh".to_owned(),
             other => format!("{other:?}"),
         };

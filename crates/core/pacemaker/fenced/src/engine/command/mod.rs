@@ -340,6 +340,7 @@ impl Engine {
         }
         let agent = program.rsplit('/').next().unwrap_or_default();
         self.log_agent_output(agent, event, !result.is_ok());
+        self.journal_agent_failure(id, event, &result);
         let has_time_left = now.mono.since(run.started) * 10 < duration_s(timeout_s) * 7;
         let timed_out = result.status == Some(ExecStatus::Timeout);
         // The program is unknown, and there is no retry, if the device was removed or given a new

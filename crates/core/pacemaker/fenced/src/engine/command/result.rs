@@ -1,12 +1,15 @@
 //! Handles the result of a command on one device: continues with the next device, replies to the
 //! requester, and shares a success with identical commands.
 
+use agents::standard::output_of;
+use event_journal::{Event, last_lines, single_line};
 use pcmk_proto::fencer::ActionResult;
 use pcmk_types::ExecStatus;
-use sansio::edge::Level;
+use sansio::edge::{ChildEvent, Level};
 use sansio::{Now, mutant};
 
 use super::{Command, CommandPurpose, Run};
+use crate::engine::device::is_fencing;
 use crate::engine::ids::{CommandId, SearchId};
 use crate::engine::requester::Requester;
 use crate::engine::{Engine, Timer, pluralize, targeting};
@@ -154,6 +157,33 @@ impl Engine {
         if let Some(device) = &done.device {
             self.start_ready_commands(now, &device.clone());
         }
+    }
+
+    /// Records a failed attempt to fence a node, with the agent's last lines.
+    pub(super) fn journal_agent_failure(
+        &mut self,
+        id: CommandId,
+        event: &ChildEvent,
+        result: &ActionResult,
+    ) {
+        let command = self.commands.get(&id).filter(|it| !result.is_ok() && is_fencing(&it.action));
+        let Some(Command { device: Some(device), target: Some(target), .. }) = command else {
+            return;
+        };
+        let output = output_of(event).map(|output| {
+            let stream = if output.stderr.is_empty() { &output.stdout } else { &output.stderr };
+            last_lines(&String::from_utf8_lossy(stream))
+        });
+        let result = match result.status {
+            Some(ExecStatus::Done) => format!("exit status {}", result.exit),
+            _ => format!("{}{}", result.status_text(), result.reason_suffix()),
+        };
+        self.journal(Event::FenceAgentFailed {
+            device: single_line(device),
+            target: single_line(target),
+            result: single_line(&result),
+            output: output.unwrap_or_default(),
+        });
     }
 
     fn log_result(

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use event_journal::{Event, Fencing, single_line};
 use pcmk_proto::fencer::{AGE, ActionResult, Message};
 use pcmk_types::ExecStatus;
 use pcmk_types::codes::ExitCode;
@@ -260,6 +261,16 @@ impl Engine {
             operation.short_id()
         );
         self.log(level, text);
+        let (exit, status) = (ExitCode(result.exit).text(), result.status_text());
+        self.journal(Event::FencingFinished(Fencing {
+            id: single_line(operation.short_id()),
+            target: single_line(operation.target.as_deref().unwrap_or_default()),
+            action: single_line(&operation.action),
+            is_ok: result.is_ok(),
+            result: single_line(&format!("{exit} ({status}{})", result.reason_suffix())),
+            client: single_line(operation.requester.label()),
+            origin: single_line(&operation.originator),
+        }));
         let mut reply = operation.requester.reply(result);
         reply.set_opt("st_delegate", operation.delegate.as_deref());
         let wrapper = reply.add_element(reply.root(), "st_calldata");

@@ -1,5 +1,6 @@
 //! Handles fencing requests, in the roles of originator, relaying target and delegate.
 
+use event_journal::{Event, single_line};
 use pcmk_proto::fencer::{ActionResult, Message, options, parse_int};
 use pcmk_types::codes::ExitCode;
 use sansio::Now;
@@ -50,6 +51,11 @@ impl Engine {
         let text =
             format!("Client {} wants to fence ({action}) {target} using any device", client.name);
         self.log(LogLevel::Notice, text);
+        self.journal(Event::FencingRequested {
+            target: single_line(&target),
+            action: single_line(action),
+            client: single_line(&client.name),
+        });
         let tolerance_s = node.attr("st_tolerance").and_then(parse_int).unwrap_or(0);
         if self.was_fenced_recently(now, &target, action, tolerance_s.into()) {
             return Response::Now(ActionResult::ok());

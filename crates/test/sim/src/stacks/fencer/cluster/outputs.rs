@@ -41,6 +41,7 @@ impl FencerCluster {
                     self.notifications.push(format!("{name} {}", notice.name()));
                 }
                 EngineOutput::Spawn(spawn) => self.run_agent(name, &spawn),
+                EngineOutput::Journal(_) => {}
                 EngineOutput::Panic
                     if self.behaviours.get("panic") == Some(&DeviceBehaviour::Hangs) => {}
                 EngineOutput::Panic => {

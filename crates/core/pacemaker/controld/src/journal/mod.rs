@@ -1,0 +1,57 @@
+//! Derives events for the event journal from the CIB. Nothing here affects a decision.
+
+mod services;
+
+use std::fmt::Display;
+
+use event_journal::{Event, single_line};
+use sansio::edge::Level;
+
+use crate::dc::cib_diff::{Change, ChangeKind};
+use crate::nodes::Nodes;
+use crate::runtime::Runtime;
+pub(crate) use services::ServiceSnapshots;
+
+/// Logs and records that the DC withholds an action.
+pub(crate) fn report_hold(rt: &mut Runtime, task: impl Display, reason: &str, remedy: &str) {
+    rt.log(Level::Warning, format!("A {task} action is held because {reason}. {remedy}"));
+    let (task, reason, remedy) = (task.to_string(), single_line(reason), remedy.to_owned());
+    rt.journal(&Event::Hold { task, reason, remedy });
+}
+
+/// Records the first change in a patchset that may make the DC move resources.
+pub(crate) fn on_patch(rt: &mut Runtime, nodes: &Nodes, changes: &[Change<'_>]) {
+    if let Some(description) = changes.iter().find_map(|it| describe_status_change(it, nodes)) {
+        rt.journal(&Event::StatusChanged { description });
+    }
+}
+
+/// Describes a change of the status section that can move resources, without its value. Fail counts
+/// and shutdown requests are left out, because they follow from other events.
+fn describe_status_change(change: &Change<'_>, nodes: &Nodes) -> Option<String> {
+    let on = || {
+        let id = change.node_id()?;
+        Some(id.parse().ok().and_then(|id| nodes.name_of(id)).unwrap_or_else(|| id.to_owned()))
+    };
+    let name = || {
+        change.element().and_then(|element| {
+            std::iter::once(element).chain(element.descendants()).find_map(|it| it.attr("name"))
+        })
+    };
+    let text = match change.kind() {
+        ChangeKind::Tickets => "Ticket change".to_owned(),
+        ChangeKind::HistoryDeleted => {
+            format!("History of {} deleted on {}", change.resource_id()?, on()?)
+        }
+        ChangeKind::TransientAttributes => {
+            let name = name().or_else(|| change.pair_id())?;
+            let is_consequence = ["fail-count-", "last-failure-", "shutdown", "#"];
+            if is_consequence.iter().any(|part| name.contains(part)) {
+                return None;
+            }
+            format!("Transient attribute change: {name} on {}", on()?)
+        }
+        _ => return None,
+    };
+    Some(single_line(&text))
+}
