@@ -57,3 +57,5 @@ interface Answer {
 interface Why { warnings: string[]; answers: Answer[]; omitted: number; transitions: { time_ms: number; answers: Answer[] }[] }
 
 type Builder = (tag: string, attributes: Record<string, string | number>, ...children: (Node | string)[]) => Element;
+interface Incident { began_ms: number; outcome: string; summary: string }
+interface Incidents { time_ms: number; incomplete: boolean; incidents: Incident[] }

@@ -3,6 +3,7 @@
 import { graph, latestActivity, timeline } from "./charts.js";
 import { byId, html, note, onFold, timeOfDay, update, valueOf, whyLink } from "./dom.js";
 import { showFindings } from "./findings.js";
+import { showIncidents } from "./incidents.js";
 import { reasons } from "./reasons.js";
 import { showFailCounts, showResources } from "./resources.js";
 
@@ -23,8 +24,8 @@ const NO_ANSWER = {
 };
 const NO_NAME = "Click a resource or a node.";
 
-/** @type {{status: Status, events: TimelineEvent[], transitions: Transition[], why: Why | string}} */
-const shown = { status: NO_ANSWER, events: [], transitions: [], why: NO_NAME };
+/** @type {{status: Status, events: TimelineEvent[], transitions: Transition[], incidents: Incidents | null, why: Why | string}} */
+const shown = { status: NO_ANSWER, events: [], transitions: [], incidents: null, why: NO_NAME };
 /** The time of the transition that the user has chosen. Empty means the latest one. */
 let chosenTransition = "";
 
@@ -41,8 +42,8 @@ async function load(path) {
 
 async function poll() {
   try {
-    const [status, events, transitions] = await Promise.all(["status", "timeline", "transitions"].map(load));
-    Object.assign(shown, { status, events, transitions });
+    const [status, events, transitions, incidents] = await Promise.all(["status", "timeline", "transitions", "incidents"].map(load));
+    Object.assign(shown, { status, events, transitions, incidents });
     showStatus();
     showCharts();
     await loadReasons();
@@ -65,6 +66,7 @@ function showStatus() {
   const { nodes, resources } = cluster || { nodes: [], resources: [] };
   update("nodes", nodes.map((node) => nodeCard(node, shown.status)));
   showFindings(shown.status);
+  showIncidents(shown.incidents);
   showFailCounts(nodes, resources);
   showResources(resources);
   if (cluster && corosync) {

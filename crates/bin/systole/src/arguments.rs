@@ -11,7 +11,7 @@ use crate::inspect::times;
 
 const USAGE: &str = "\
 Usage: systole why [RESOURCE|NODE] [--verbose] [--at TIME] [--xml-file FILE]
-       systole timeline [--since TIME] [--until TIME]
+       systole timeline [--list] [--since TIME] [--until TIME]
        systole check [--xml-file FILE] [--corosync-conf FILE]... [--sbd-config FILE]
                      [--acknowledge CODE[:SUBJECT]]...
        systole plan [FILE] [--standby NODE]... [--fail NODE]... [--verbose]
@@ -24,7 +24,8 @@ Usage: systole why [RESOURCE|NODE] [--verbose] [--at TIME] [--xml-file FILE]
 why        Explain why a resource runs where it does, is stopped or has moved, or
            why a node is unavailable or was fenced. Without a name, explain
            everything that is wrong.
-timeline   Show the last failover, or a time range, from the logs of all nodes.
+timeline   Show the last failover with its cause, outcome and downtimes, list all
+           incidents, or show all events of a time range.
 check      Look for problems in the live cluster, or in the given files. The exit
            status is 1 for warnings, 2 for errors and 3 if the check cannot run.
 plan       Show what the cluster would do if the configuration in FILE were pushed,
@@ -46,6 +47,7 @@ const INSPECT: &[Opt] = &[
         .takes("FILE"),
     Opt::long_only("verbose", "Show every cause and score (why), or every action (plan)"),
     Opt::long_only("at", "Explain the last change at or before this time").takes("TIME"),
+    Opt::long_only("list", "List the incidents instead of the events"),
     Opt::long_only("since", "Begin the timeline at this time").takes("TIME"),
     Opt::long_only("until", "End the timeline at this time").takes("TIME"),
     Opt::long_only("corosync-conf", "Check this corosync.conf; repeat it to compare nodes")
@@ -80,7 +82,7 @@ const GENERAL: &[Opt] = &[
 /// Each subcommand with the options that apply to it.
 const SUBCOMMANDS: &[(&str, Subcommand, &[&str])] = &[
     ("why", Subcommand::Why, &["json", "xml-file", "verbose", "at", "timeout"]),
-    ("timeline", Subcommand::Timeline, &["json", "since", "until", "timeout"]),
+    ("timeline", Subcommand::Timeline, &["json", "list", "since", "until", "timeout"]),
     (
         "check",
         Subcommand::Check,
@@ -105,6 +107,7 @@ const SUBCOMMANDS: &[(&str, Subcommand, &[&str])] = &[
     ("install", Subcommand::Install, &["root", "force", "from"]),
     ("uninstall", Subcommand::Uninstall, &["root"]),
     (messaging::peer_query::ANSWER_COMMAND, Subcommand::AnswerPeer, &[]),
+    (crate::web::incidents::CHILD_COMMAND, Subcommand::ServeIncidents, &[]),
     ("mask-report", Subcommand::MaskReport, &["root"]),
 ];
 
@@ -122,6 +125,8 @@ pub(crate) enum Subcommand {
     Uninstall,
     /// Run by pacemakerd.
     AnswerPeer,
+    /// Run by `systole web`.
+    ServeIncidents,
     /// Run by crm_report, with the patterns of its `-p` on standard input.
     MaskReport,
 }
@@ -133,6 +138,7 @@ pub(crate) struct Args {
     pub(crate) subject: String,
     pub(crate) verbose: bool,
     pub(crate) json: bool,
+    pub(crate) list: bool,
     pub(crate) xml_file: Option<PathBuf>,
     pub(crate) at: Option<i64>,
     pub(crate) since: Option<i64>,
@@ -227,6 +233,7 @@ impl Args {
         };
         match name {
             "json" => self.json = true,
+            "list" => self.list = true,
             "verbose" => self.verbose = true,
             "acknowledge" => self.acknowledged.push(value.string()?),
             "standby" => self.standby.push(value.string()?),

@@ -62,6 +62,7 @@ fn run(command: Subcommand, args: &Args) -> Result<ExitCode, Box<dyn std::error:
         Subcommand::Plan => return Ok(stack::run(|| inspect::plan::run(args))?),
         Subcommand::Metrics => web::print_metrics(args)?,
         Subcommand::Web => web::run(args)?,
+        Subcommand::ServeIncidents => web::incidents::serve()?,
         Subcommand::MaskReport => {
             let directory = args.root.as_deref().ok_or("mask-report needs --root")?;
             mask_report::run(directory, &std::io::read_to_string(std::io::stdin())?)?;

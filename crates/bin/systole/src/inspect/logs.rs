@@ -5,6 +5,7 @@ use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use event_journal::Record;
 use inspect::failover::{ClusterEvent, LogTime};
 use serde::{Deserialize, Serialize};
 
@@ -22,6 +23,9 @@ pub(super) struct LoggedEvents {
     pub(super) events: Vec<(i64, ClusterEvent)>,
     /// Warnings about logs or events that are missing from `events`.
     pub(super) gaps: Vec<String>,
+    /// The records of the event journal. `events` then covers only the time without them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) records: Vec<Record>,
 }
 
 /// Extracts the events between `since` and `until` from the logs of Pacemaker and Corosync. Without
@@ -37,11 +41,7 @@ pub(super) fn events(since: Option<i64>, until: Option<i64>) -> Result<LoggedEve
         ));
     }
     found.add(&pacemaker, since, until).map_err(|error| InspectError::file(&pacemaker, error))?;
-    let conf = settings::corosync_conf(settings::COROSYNC_CONF.as_ref()).ok();
-    let corosync = conf.as_ref().and_then(|conf| conf.keys.text("logging.logfile")).map(Path::new);
-    if corosync.is_none_or(|path| path != pacemaker && found.add(path, since, until).is_err()) {
-        found.gaps.push("Corosync has no readable log file, so its events are missing".into());
-    }
+    found.add_corosync(since, until, &pacemaker);
     found.events.sort();
     if let Some((last, _)) =
         found.events.drain(..found.events.len().saturating_sub(EVENTS_MAX)).next_back()
@@ -54,7 +54,23 @@ pub(super) fn events(since: Option<i64>, until: Option<i64>) -> Result<LoggedEve
     Ok(found)
 }
 
+/// The events in Corosync's own log file, for a node that runs upstream's Corosync.
+pub(super) fn corosync_events(since: Option<i64>, until: Option<i64>) -> LoggedEvents {
+    let mut found = LoggedEvents::default();
+    found.add_corosync(since, until, Path::new(""));
+    found
+}
+
 impl LoggedEvents {
+    /// Adds the events in Corosync's log file, unless that is the file `done`.
+    fn add_corosync(&mut self, since: Option<i64>, until: Option<i64>, done: &Path) {
+        let conf = settings::corosync_conf(settings::COROSYNC_CONF.as_ref()).ok();
+        let log = conf.as_ref().and_then(|conf| conf.keys.text("logging.logfile")).map(Path::new);
+        if log.is_none_or(|path| path != done && self.add(path, since, until).is_err()) {
+            self.gaps.push("Corosync has no readable log file, so its events are missing".into());
+        }
+    }
+
     fn add(&mut self, log: &Path, since: Option<i64>, until: Option<i64>) -> io::Result<()> {
         let wanted = since.unwrap_or(0)..=until.unwrap_or(i64::MAX);
         let (mut budget, first_index) = (BYTES_MAX, self.events.len());

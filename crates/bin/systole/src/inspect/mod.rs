@@ -5,6 +5,7 @@ pub(crate) mod cib;
 pub(crate) mod corosync;
 mod error;
 mod facts;
+mod journal;
 mod logs;
 pub(crate) mod output;
 mod peers;

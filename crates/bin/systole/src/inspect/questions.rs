@@ -4,10 +4,11 @@ use std::io::{self, Read, Write};
 
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
+use messaging::peer_query::ANSWER_MAX;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::{InspectError, facts, logs, saved_inputs};
+use super::{InspectError, facts, journal, logs, saved_inputs};
 
 const DECODED_MAX: u64 = 16 << 20;
 
@@ -16,9 +17,21 @@ const DECODED_MAX: u64 = 16 << 20;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "question", rename_all = "snake_case")]
 pub(super) enum Question {
-    Decisions { subject: String, at: Option<i64> },
-    Events { since: Option<i64>, until: Option<i64> },
-    Facts { salt: u64 },
+    Decisions {
+        subject: String,
+        at: Option<i64>,
+    },
+    Events {
+        since: Option<i64>,
+        until: Option<i64>,
+        /// Whether the answer may have records of the event journal. An older release neither sets
+        /// nor reads this, and exchanges only the events in the logs.
+        #[serde(default)]
+        journal: bool,
+    },
+    Facts {
+        salt: u64,
+    },
 }
 
 pub(crate) fn answer_stdin() -> Result<(), InspectError> {
@@ -39,7 +52,18 @@ pub(super) fn require_privilege() -> Result<(), InspectError> {
 pub(super) fn answer(question: &Question) -> Result<Vec<u8>, InspectError> {
     Ok(match question {
         Question::Decisions { subject, at } => encode(&saved_inputs::search(subject, *at)?),
-        Question::Events { since, until } => encode(&logs::events(*since, *until)?),
+        Question::Events { since, until, journal: false } => encode(&logs::events(*since, *until)?),
+        Question::Events { since, until, journal: true } => {
+            let mut found = journal::events(*since, *until)?;
+            loop {
+                match encode(&found)? {
+                    bytes if bytes.len() <= ANSWER_MAX || !found.drop_older_half() => {
+                        break Ok(bytes);
+                    }
+                    _ => {}
+                }
+            }
+        }
         Question::Facts { salt } => encode(&facts::of_this_node(*salt)),
     }?)
 }

@@ -1,8 +1,9 @@
 //! `systole timeline`
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use inspect::failover::{ClusterEvent, EventTimeline, LogEntry, LogTime};
+use inspect::incidents::{self, Entry, Fact, Incident, Step};
 use serde::Serialize;
 
 use super::logs::LoggedEvents;
@@ -13,33 +14,78 @@ use crate::arguments::Args;
 /// Only a larger clock offset is corrected. A smaller one may not have applied at the time of the
 /// events.
 const CORRECTED_FROM_MS: i64 = 100;
+/// How many services a headline names, and how many later incidents follow a failover.
+const MAX_NAMED: usize = 3;
 
-#[derive(Debug, Serialize)]
+/// The entries of all nodes that have answered.
+pub(crate) struct ClusterEntries {
+    pub(crate) entries: Vec<Entry>,
+    pub(crate) warnings: Vec<String>,
+    pub(crate) unanswered: BTreeMap<String, String>,
+}
+
+#[derive(Debug, Default, Serialize)]
 struct Timeline {
-    /// The event that began the last failover. `None` if a time range was requested.
+    /// The event that began the last failover. `None` if a time range or a list was requested.
     cause: Option<String>,
     /// The time from the first event to the last result.
     duration_ms: u64,
     unfinished: bool,
-    events: Vec<Event>,
+    /// The last failover.
+    incident: Option<Described>,
+    /// The incidents of the list or the range, or those after the last failover.
+    incidents: Vec<Described>,
+    events: Vec<Step>,
     warnings: Vec<String>,
     unanswered: BTreeMap<String, String>,
 }
 
 #[derive(Debug, Serialize)]
-struct Event {
-    time_ms: i64,
-    elapsed_ms: u64,
-    /// The node that logged it first.
-    node: String,
-    kind: &'static str,
-    text: String,
-    duration_ms: Option<u64>,
+pub(crate) struct Described {
+    summary: String,
+    #[serde(flatten)]
+    incident: Incident,
+}
+
+impl From<Incident> for Described {
+    fn from(incident: Incident) -> Self {
+        Self { summary: incident.summary(), incident }
+    }
 }
 
 pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
-    let question = Question::Events { since: args.since, until: args.until };
-    let replies = peers::ask::<LoggedEvents>(&question, args.timeout)?;
+    let ClusterEntries { mut entries, warnings, unanswered } =
+        collect(args.since, args.until, args.timeout)?;
+    let now_ms = args.until.map_or(i64::MAX, |until| until * 1000 + 999).min(times::now_ms());
+    let since_ms = args.since.map_or(i64::MIN, |since| since * 1000);
+    let mut all = incidents::incidents(entries.clone(), now_ms);
+    all.retain(|it| it.began_ms.saturating_add_unsigned(it.duration_ms) >= since_ms);
+    let mut timeline = Timeline { warnings, unanswered, ..Timeline::default() };
+    if args.since.is_some() && !args.list {
+        entries.retain(|entry| entry.time_ms >= since_ms);
+        timeline.events = incidents::all_steps(entries);
+        let last = timeline.events.iter().rfind(|step| step.kind.ends_with("_result"));
+        timeline.duration_ms = last.or(timeline.events.last()).map_or(0, |step| step.elapsed_ms);
+    } else if let Some(index) = incidents::last_failover(&all).filter(|_| !args.list) {
+        let mut incident = all.drain(..=index).next_back().expect("the index is in range");
+        timeline.cause = Some(incident.cause.to_string());
+        timeline.duration_ms = incident.duration_ms;
+        timeline.unfinished = incident.outcome == incidents::Outcome::Pending;
+        timeline.events = std::mem::take(&mut incident.steps);
+        timeline.incident = Some(incident.into());
+    }
+    timeline.incidents = all.into_iter().map(Described::from).collect();
+    output::print(args.json, &timeline, |timeline| timeline.lines(args))
+}
+
+/// Asks all nodes for their journals, or for their logs if they have none.
+pub(crate) fn collect(
+    since: Option<i64>,
+    until: Option<i64>,
+    timeout: Option<Duration>,
+) -> Result<ClusterEntries, InspectError> {
+    let question = Question::Events { since, until, journal: true };
+    let replies = peers::ask::<LoggedEvents>(&question, timeout)?;
     let (mut entries, mut warnings) = (Vec::new(), Vec::new());
     for (node, (found, clock)) in replies.answers {
         let ahead_ms = if clock.exceeds(CORRECTED_FROM_MS) { clock.ahead_ms } else { 0 };
@@ -47,97 +93,79 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
             format!("The clock of {node} differs by {ahead_ms:+} ms; its times are corrected.")
         }));
         warnings.extend(found.gaps.iter().map(|gap| format!("On {node}, {gap}.")));
-        entries.extend(found.events.into_iter().filter_map(|(time_ms, event)| {
-            Some(LogEntry {
-                time: LogTime(time_ms.checked_sub(ahead_ms)?.try_into().ok()?),
-                logged_by: node.clone(),
-                event,
-            })
+        // The analysis subtracts times, so an absurd one from a peer must not overflow.
+        let corrected = |time_ms: i64| time_ms.saturating_sub(ahead_ms).clamp(0, 1 << 52);
+        for (time_ms, event) in found.events {
+            entries.extend(incidents::from_log(corrected(time_ms), &node, event));
+        }
+        let node = recorded_name(&found.records).unwrap_or(node);
+        entries.extend(found.records.into_iter().map(|record| Entry {
+            time_ms: corrected(record.time_ms),
+            node: node.clone(),
+            fact: Fact::Event(record.event),
         }));
     }
-    let is_range = args.since.is_some();
-    let merged = if is_range {
-        inspect::failover::full_timeline(entries)
-    } else {
-        inspect::failover::last_failover(entries)
-    };
-    let events = merged.as_ref().map(events).unwrap_or_default();
-    let cluster_events = || merged.iter().flat_map(|merged| &merged.steps).map(|step| &step.event);
-    let cause = cluster_events().find(|event| event.is_root_cause()).or(cluster_events().next());
-    let end = events.iter().rfind(|event| event.kind.ends_with("_result")).or(events.last());
-    let timeline = Timeline {
-        cause: cause
-            .filter(|_| !is_range)
-            .map(|event| event.to_string().trim_end_matches('.').to_owned()),
-        unfinished: merged.as_ref().is_some_and(|merged| merged.is_unfinished),
-        duration_ms: end.map_or(0, |event| event.elapsed_ms),
-        events,
-        warnings,
-        unanswered: replies.unanswered,
-    };
-    output::print(args.json, &timeline, |timeline| timeline.lines(is_range))
+    Ok(ClusterEntries { entries, warnings, unanswered: replies.unanswered })
 }
 
-fn events(merged: &EventTimeline) -> Vec<Event> {
-    let events = merged.steps.iter().map(|step| Event {
-        time_ms: (merged.began.0 + step.elapsed_ms).cast_signed(),
-        elapsed_ms: step.elapsed_ms,
-        node: step.logged_by.clone(),
-        kind: kind(&step.event),
-        text: step.event.to_string(),
-        duration_ms: step.duration_ms,
-    });
-    events.collect()
-}
-
-fn kind(event: &ClusterEvent) -> &'static str {
-    match event {
-        ClusterEvent::TokenLost { .. } => "token_lost",
-        ClusterEvent::MembersLeft { .. } => "membership",
-        ClusterEvent::NodeLost { .. } => "node_lost",
-        ClusterEvent::ShuttingDown { .. } => "shutdown",
-        ClusterEvent::NodeRejoined { .. } => "node_joined",
-        ClusterEvent::MonitorFailed { .. } => "monitor_failed",
-        ClusterEvent::QuorumChanged { .. } => "quorum",
-        ClusterEvent::DcLost { .. } | ClusterEvent::DcElected { .. } => "election",
-        ClusterEvent::CibChanged { .. } => "change",
-        ClusterEvent::FencingReason { .. } | ClusterEvent::ActionScheduled { .. } => "decision",
-        ClusterEvent::FencingRequested { .. } => "fencing",
-        ClusterEvent::FencingResult { .. } => "fencing_result",
-        ClusterEvent::ActionInitiated { .. } => "action",
-        ClusterEvent::ActionResult { .. } => "action_result",
-        ClusterEvent::Idle => "idle",
-    }
+/// A node's name in the cluster, according to its own journal. Without Corosync or a `name` in the
+/// nodelist, an answer has only a host name or an address.
+fn recorded_name(records: &[event_journal::Record]) -> Option<String> {
+    records.iter().rev().find_map(|record| match &record.event {
+        event_journal::Event::Named { node } => Some(node.clone()),
+        _ => None,
+    })
 }
 
 impl Timeline {
-    fn lines(&self, is_range: bool) -> Vec<String> {
+    fn lines(&self, args: &Args) -> Vec<String> {
+        let mut lines = Vec::new();
+        if let Some(Described { incident, .. }) = &self.incident {
+            let subject = if incident.is_failover { "failover" } else { "interruption" };
+            lines.push(incident.headline(&format!("The last {subject}")));
+            let further = incident.services.iter().skip(MAX_NAMED);
+            lines.extend(further.map(|service| format!("  {}.", service.sentence())));
+            lines.extend(self.event_table());
+            let later = &self.incidents[self.incidents.len().saturating_sub(MAX_NAMED)..];
+            lines.extend((!later.is_empty()).then(|| "Later interruptions:".to_owned()));
+            lines.extend(later.iter().map(Described::line));
+        } else if args.list {
+            lines.extend(self.incidents.iter().map(Described::line));
+            lines
+                .extend(lines.is_empty().then(|| "The available records show no incident.".into()));
+        } else if args.since.is_none() {
+            lines.push("The available records show no failover. --since shows all events.".into());
+        } else if self.events.is_empty() {
+            lines.push("The available records have no events in this range.".into());
+        } else {
+            lines.extend(self.event_table());
+        }
+        lines.extend(self.warnings.iter().cloned());
+        lines.extend(peers::unanswered_lines(&self.unanswered));
+        lines
+    }
+
+    fn event_table(&self) -> Vec<String> {
         let seconds = |ms: u64| format!("{}.{:03} s", ms / 1000, ms % 1000);
         let width =
-            self.events.iter().map(|event| event.node.len()).fold("Log of".len(), usize::max);
-        let outcome = match self.unfinished {
-            true => "has not finished".to_owned(),
-            false => format!("took {}", seconds(self.duration_ms)),
-        };
-        let headline = |cause| format!("The last failover {outcome}. Cause: {cause}.");
-        let mut lines = Vec::from_iter(self.cause.iter().map(headline));
-        lines.push(match (self.events.is_empty(), is_range) {
-            (true, true) => "The logs have no events in this range.".into(),
-            (true, false) => {
-                "The available logs show no failover. --since shows all events.".into()
-            }
-            (false, _) => format!("{:23}  {:>10}  {:width$}  Event", "Time", "Elapsed", "Log of"),
-        });
-        for Event { time_ms, elapsed_ms, node, text, duration_ms, .. } in &self.events {
+            self.events.iter().map(|step| step.node.len()).fold("Seen by".len(), usize::max);
+        let mut lines =
+            vec![format!("{:23}  {:>10}  {:width$}  Event", "Time", "Elapsed", "Seen by")];
+        for Step { time_ms, elapsed_ms, node, text, duration_ms, output, .. } in &self.events {
             let (time, elapsed) = (times::show(time_ms / 1000), seconds(*elapsed_ms));
             let took = duration_ms.map(|ms| format!(", took {}", seconds(ms))).unwrap_or_default();
-            lines.push(format!(
-                "{time}.{:03}  {elapsed:>10}  {node:width$}  {text}{took}",
-                time_ms % 1000
-            ));
+            let start =
+                format!("{time}.{:03}  {elapsed:>10}  {node:width$}", time_ms.rem_euclid(1000));
+            lines.push(format!("{start}  {text}{took}"));
+            lines.extend(output.iter().map(|line| format!("{start}    | {line}")));
         }
         lines
-            .extend(self.warnings.iter().cloned().chain(peers::unanswered_lines(&self.unanswered)));
-        lines
+    }
+}
+
+impl Described {
+    fn line(&self) -> String {
+        let (began, outcome) = (times::show(self.incident.began_ms / 1000), self.incident.outcome);
+        format!("{began}  {:9}  {}", outcome.name().replace('_', " "), self.summary)
     }
 }

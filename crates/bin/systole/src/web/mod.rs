@@ -2,6 +2,7 @@
 
 mod checker;
 mod collect;
+pub(crate) mod incidents;
 mod routes;
 mod server;
 
@@ -27,10 +28,12 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
     let address = args.listen.unwrap_or(SocketAddr::from((Ipv4Addr::LOCALHOST, DEFAULT_PORT)));
     let listener = TcpListener::bind(address)
         .map_err(|reason| InspectError::CannotServe(format!("{address}: {reason}")))?;
+    let child = incidents::spawn_child()?;
     let user = drop_privileges(args.user.as_deref())?;
     let url = format!("http://{}/", listener.local_addr()?);
     let collectors = Collectors::start(Some(History::default()))?;
     checker::start(&collectors)?;
+    child.map(|child| incidents::follow(&collectors, child)).transpose()?;
     output::print(args.json, &serde_json::json!({ "url": url, "user": user }), |_| {
         vec![format!("Listening on {url} as user {user}")]
     })?;

@@ -14,15 +14,17 @@ use pcmk_types::key::clone_strip;
 use serde_json::json;
 
 use super::collect::{Collectors, monotonic_ms};
+use crate::inspect::timeline::Described;
 
 const SCRIPT: &str = "text/javascript; charset=utf-8";
-const ASSETS: [(&str, &str, &str); 8] = [
+const ASSETS: [(&str, &str, &str); 9] = [
     ("/", "text/html; charset=utf-8", include_str!("../../page/index.html")),
     ("/style.css", "text/css; charset=utf-8", include_str!("../../page/style.css")),
     ("/app.js", SCRIPT, include_str!("../../page/app.js")),
     ("/charts.js", SCRIPT, include_str!("../../page/charts.js")),
     ("/dom.js", SCRIPT, include_str!("../../page/dom.js")),
     ("/findings.js", SCRIPT, include_str!("../../page/findings.js")),
+    ("/incidents.js", SCRIPT, include_str!("../../page/incidents.js")),
     ("/reasons.js", SCRIPT, include_str!("../../page/reasons.js")),
     ("/resources.js", SCRIPT, include_str!("../../page/resources.js")),
 ];
@@ -73,6 +75,7 @@ impl Site {
             }
             "/api/status" => json_reply(&dashboard.status(now_ms)),
             "/api/timeline" => json_reply(&dashboard.timeline(now_ms)),
+            "/api/incidents" => json_reply(&incidents(&dashboard, now_ms)),
             "/api/transitions" => json_reply(&transitions(&dashboard, now_ms).collect::<Vec<_>>()),
             "/api/why" => self.why(&dashboard, now_ms, request.uri().query().unwrap_or_default()),
             _ => refusal(StatusCode::NOT_FOUND, "There is no such page."),
@@ -128,6 +131,16 @@ impl Site {
             &json!({ "warnings": diagnosis.warnings(), "answers": answers, "omitted": omitted, "transitions": past }),
         )
     }
+}
+
+/// The incidents with their summaries, newest first.
+fn incidents(dashboard: &Dashboard, now_ms: u64) -> Option<serde_json::Value> {
+    let sample = dashboard.incidents(now_ms)?;
+    let incidents: Vec<Described> =
+        sample.incidents.into_iter().rev().map(Described::from).collect();
+    Some(
+        json!({ "time_ms": sample.time_ms, "incomplete": sample.is_incomplete, "incidents": incidents }),
+    )
 }
 
 /// The recorded transitions, newest first. There are none while the CIB cannot be read.

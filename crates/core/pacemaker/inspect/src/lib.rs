@@ -3,7 +3,8 @@
 //! | Module | Used by | Input | Result |
 //! |---|---|---|---|
 //! | [`diagnosis`] | `systole why` | A CIB | The causes of the scheduler's decisions about a resource or node |
-//! | [`failover`] | `systole timeline` | The logs of all nodes | The events of the last failover, with durations |
+//! | [`incidents`] | `systole timeline`, the status page | The event journals or logs of all nodes | Each incident's cause, outcome and downtimes |
+//! | [`failover`] | `incidents`, `systole-replay` | Log files | Their events, and those of the last failover |
 //! | [`audit`] | `systole check` | A CIB, and facts about each node | A list of findings |
 //! | [`forecast`] | `systole plan`, and `check` for node failures | The same, and a change | What the cluster would do, and why |
 //! | [`dashboard`] | The status page and the metrics | Samples from the local daemons | The cluster's state, health and recent history |
@@ -16,4 +17,5 @@ pub mod diagnosis;
 mod facts;
 pub mod failover;
 pub mod forecast;
+pub mod incidents;
 mod offline;

@@ -42,6 +42,7 @@ impl Dashboard {
         status.check.iter().for_each(|check| findings(&mut out, check));
         out.gauge("cib_epoch", "The version of the configuration, which grows with each write.")
             .set(&[], cluster.epoch as f64);
+        self.incidents(now_ms).iter().for_each(|it| super::incidents::add_metrics(&mut out, it));
         self.history.iter().for_each(|history| activity(&mut out, history));
         out
     }

@@ -8,6 +8,7 @@ mod exposition;
 mod fencing;
 mod health;
 mod history;
+mod incidents;
 mod metrics;
 mod overview;
 #[cfg(test)]
@@ -24,6 +25,7 @@ pub use exposition::{Metrics, MetricsFormat};
 pub use fencing::FencingFailure;
 pub use health::Health;
 pub use history::{History, TimelineEvent, TransitionRecord};
+pub use incidents::IncidentSample;
 pub use overview::{NodeRow, Overview, ResourceRow};
 use verdict::Banner;
 pub use verdict::Verdict;
@@ -127,6 +129,8 @@ pub struct Dashboard {
     pub controller: Sampled<()>,
     /// The latest run of the check.
     pub check: Option<CheckSample>,
+    /// The incidents of all nodes, without regard to ACLs. `None` if they cannot be queried.
+    pub incidents: Option<IncidentSample>,
     /// What has changed since the collectors started. `None` for `systole metrics`, which takes a
     /// single sample.
     pub history: Option<History>,

@@ -1,3 +1,4 @@
 //! Integration tests of `inspect`.
 
 mod diagnosis;
+mod incidents;

@@ -62,6 +62,22 @@ fn why_and_the_timeline_explain_a_failover() {
         &["is the DC", "Configuration change", "Node n3 is lost"],
     );
 
+    // The journal needs no log, and a damaged record costs only itself.
+    let journal = "/var/lib/pacemaker/events/pacemaker-controld.events";
+    cluster
+        .sh(1, &format!("printf '####' | dd of={journal} bs=1 seek=30 conv=notrunc status=none"));
+    for node in [1, 2] {
+        cluster.sh(node, "rm /var/log/pacemaker/pacemaker.log.1.gz");
+    }
+    cluster.shows(
+        "systole timeline --list",
+        &[
+            "Cause: Node n3 is lost. n3 was fenced",
+            "web was down for",
+            "controld.events is damaged",
+        ],
+    );
+
     cluster.sh(2, "kill -STOP $(pidof pacemakerd)");
     cluster.shows("systole timeline --timeout 3", &["No answer from n2: the query timed out"]);
     for command in ["timeline", "check", "why db --at now"] {

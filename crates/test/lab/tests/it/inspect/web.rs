@@ -46,11 +46,18 @@ fn acls_hosts_and_frozen_daemons() {
     cluster.until(&get("/api/status"), "cli-ban-web-on-n2");
     cluster.shows("systole metrics", &["systole_verdict 1", "leftover-constraint"]);
     cluster.until(&get("/api/timeline"), "start of web");
+    cluster.until(&get("/api/incidents"), "web was down for");
 
-    let everything =
-        ["/api/status", "/api/timeline", "/api/transitions", "/api/why?name=shop", "/metrics"]
-            .map(get)
-            .join("; ");
+    let everything = [
+        "/api/status",
+        "/api/timeline",
+        "/api/transitions",
+        "/api/incidents",
+        "/api/why?name=shop",
+        "/metrics",
+    ]
+    .map(get)
+    .join("; ");
     // `output` fails if the finding quotes the value.
     cluster.sh(1, &format!("crm_resource -r db -p misspelt -v {PASSWORD}"));
     cluster.until(&everything, "db has the parameter misspelt");
@@ -89,6 +96,8 @@ fn prometheus_and_chromium_follow_a_failover() {
     cluster.until(&query("systole_resource_role{resource=\"web\", node=~\"n1|n2\"}"), "Started");
     cluster.until(&query("systole_transition_duration_seconds_count > 0"), "=>");
     browser.until("#nodes", "n3 offline");
+    browser.until("#incidents", "Cause: Node n3 is lost. n3 was fenced");
+    cluster.until(&query("systole_last_incident_downtime_seconds{bound=\"max\"} > 0"), "web");
     browser.until("#timeline svg", "fencing of n3 (off): ok");
     browser.until("#timeline svg", "start of web");
     browser.until("#graph svg", "start of web");

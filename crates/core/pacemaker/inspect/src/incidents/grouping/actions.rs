@@ -1,0 +1,75 @@
+//! Assigns resource actions, their failures and the outages that they begin.
+
+use event_journal::{Action, ActionResult};
+use pcmk_types::key::clone_strip;
+use pcmk_types::ocf;
+
+use super::Grouper;
+use crate::incidents::cause::Cause;
+use crate::incidents::draft::Draft;
+use crate::incidents::merge::{is_failure, is_probe};
+
+impl Grouper {
+    /// Returns the incident of an action that has not failed, and assigns any outage that it begins.
+    pub(super) fn assign_action(&mut self, now: i64, action: &Action) -> Option<usize> {
+        let is_new = self.owners.len() < self.services.outage_count();
+        let owner = self.owner_of(&action.resource);
+        let absent = self.absent.get(&action.node).copied();
+        if !is_new {
+            return owner.or(absent);
+        }
+        let resource = clone_strip(&action.resource);
+        let draft = absent.or(owner.filter(|it| self.drafts[*it].is_open));
+        let draft = draft.or_else(|| self.drafts.explain_stop(now, resource));
+        let draft = draft.unwrap_or_else(|| self.add(now, Cause::Unknown));
+        self.assign_outages(draft);
+        Some(draft)
+    }
+
+    pub(super) fn on_result(
+        &mut self,
+        now: i64,
+        action: &Action,
+        result: &ActionResult,
+    ) -> Option<usize> {
+        let has_vanished = is_probe(action)
+            && result.exit == Some(ocf::NOT_RUNNING)
+            && self.services.is_serving(action);
+        let owner = self.owner_of(&action.resource);
+        self.services.on_action_finished(now, action, result);
+        if !is_failure(action, result) && !has_vanished {
+            let assigned = self.assign_action(now, action);
+            return if self.services.outages_of(&action.resource).is_empty() {
+                owner
+            } else {
+                assigned
+            };
+        }
+        let (resource, node) = (clone_strip(&action.resource), action.node.as_str());
+        let failure = Cause::ActionFailed {
+            resource: resource.to_owned(),
+            task: if is_probe(action) { "probe".into() } else { action.task.clone() },
+            node: node.to_owned(),
+            result: result.text.clone(),
+        };
+        let is_related = |draft: &Draft| match &draft.cause {
+            Cause::ActionFailed { resource: other, node: on, .. } => {
+                other == resource && on == node
+            }
+            Cause::DaemonFailed { node: on, .. } => on == node && result.exit.is_none(),
+            _ => false,
+        };
+        let draft = (self.absent.get(node).copied().filter(|_| self.services.is_lost(node)))
+            .or(owner.filter(|owner| self.drafts[*owner].is_open))
+            .or_else(|| self.drafts.find_open(is_related))
+            .unwrap_or_else(|| self.add(now, failure.clone()));
+        self.drafts[draft].add_failure(failure);
+        self.assign_outages(draft);
+        // A service that was already down stays down for this reason too.
+        for outage in self.services.outages_of(resource) {
+            self.owners[outage] = draft;
+            self.drafts[draft].outages.insert(outage);
+        }
+        Some(draft)
+    }
+}

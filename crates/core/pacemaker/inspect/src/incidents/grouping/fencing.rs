@@ -1,0 +1,69 @@
+//! Assigns fencing to the incident that has made it necessary.
+
+use event_journal::Fencing;
+
+use super::Grouper;
+use crate::incidents::cause::Cause;
+use crate::incidents::draft::FencingState;
+use crate::incidents::entry::{Entry, is_controller};
+use crate::incidents::services::Healthy;
+
+impl Grouper {
+    /// The incident that the fencing of a node belongs to.
+    pub(super) fn fencing_of(&mut self, now: i64, node: &str, reason: &str) -> usize {
+        let draft = (self.absent.get(node).copied())
+            .or_else(|| self.drafts.find_open(|draft| draft.has_fault_on(node)))
+            .unwrap_or_else(|| {
+                self.add(now, Cause::Fencing { node: node.to_owned(), reason: reason.to_owned() })
+            });
+        self.absent.insert(node.to_owned(), draft);
+        draft
+    }
+
+    pub(super) fn on_fencing_request(
+        &mut self,
+        entry: &Entry,
+        target: &str,
+        client: &str,
+    ) -> usize {
+        let reason = format!("requested by {client} on {}", entry.node);
+        let draft = if is_controller(client) || self.absent.contains_key(target) {
+            self.fencing_of(entry.time_ms, target, &reason)
+        } else {
+            self.add(entry.time_ms, Cause::Fencing { node: target.to_owned(), reason })
+        };
+        self.absent.insert(target.to_owned(), draft);
+        self.fencing_since.entry(target.to_owned()).or_insert(entry.time_ms);
+        self.drafts[draft].fencing.entry(target.to_owned()).or_insert(FencingState::Pending);
+        self.fenced_for.insert(target.to_owned(), draft);
+        draft
+    }
+
+    pub(super) fn on_fenced(&mut self, now: i64, fencing: &Fencing) -> Option<usize> {
+        let Fencing { target, client, origin, .. } = fencing;
+        // A slow fence agent may return after its target has booted and joined.
+        let late = self.fenced_for.get(target).copied().filter(|draft| {
+            !self.absent.contains_key(target)
+                && self.drafts[*draft].fencing.get(target) == Some(&FencingState::Abandoned)
+        });
+        let draft = late.unwrap_or_else(|| {
+            self.fencing_of(now, target, &format!("requested by {client} on {origin}"))
+        });
+        let state =
+            self.drafts[draft].fencing.entry(target.clone()).or_insert(FencingState::Pending);
+        if fencing.is_ok {
+            *state = FencingState::Done;
+            self.drafts.reopen(draft, now);
+        } else if late.is_none() && *state != FencingState::Done {
+            *state = FencingState::Failed(fencing.result.clone());
+        }
+        if fencing.is_ok && late.is_none() {
+            let since_ms = self.fencing_since.remove(target);
+            let healthy =
+                Healthy { time_ms: since_ms.unwrap_or(now), is_certain: since_ms.is_some() };
+            self.services.on_node_reset(now, target, healthy);
+            self.assign_outages(draft);
+        }
+        Some(draft)
+    }
+}

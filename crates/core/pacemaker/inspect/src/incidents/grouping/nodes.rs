@@ -1,0 +1,174 @@
+//! Assigns the loss and the return of nodes, and the failures of their daemons.
+
+use super::{Grouper, OVERTAKEN_MS};
+use crate::incidents::cause::Cause;
+use crate::incidents::draft::{FencingState, REACTION_MS};
+use crate::incidents::entry::{CONTROLLER, COROSYNC, Entry};
+use crate::incidents::losses::{Loss, LossKind};
+use crate::incidents::services::Healthy;
+
+impl Grouper {
+    pub(super) fn on_daemon_start(&mut self, entry: &Entry, daemon: &str, boot: &str) {
+        let (now, node) = (entry.time_ms, &entry.node);
+        if daemon == CONTROLLER {
+            self.on_controller_gone(node);
+        }
+        // What a restarted node records counts again, even if no other node is running.
+        if daemon == COROSYNC && self.missed_ms.get(node).is_some_and(|at| *at <= now) {
+            self.services.on_node_back(node);
+            self.quorate.insert(node.clone(), false);
+        }
+        let (previous, last_entry_ms) = self.boots.entry(node.clone()).or_default();
+        let (previous, healthy) = (std::mem::replace(previous, boot.into()), *last_entry_ms);
+        if previous.is_empty() || boot.is_empty() || previous == boot {
+            return;
+        }
+        self.services.on_node_reset(now, node, Healthy::at(healthy));
+        if self.owners.len() < self.services.outage_count() {
+            let draft = self.absent.get(node).copied();
+            let draft =
+                draft.unwrap_or_else(|| self.add(now, Cause::NodeRebooted { node: node.clone() }));
+            self.assign_outages(draft);
+        }
+    }
+
+    pub(super) fn on_daemon_failure(
+        &mut self,
+        entry: &Entry,
+        node: Option<&str>,
+        daemon: &str,
+        reason: &str,
+    ) -> Option<usize> {
+        let (now, is_own, node) = (entry.time_ms, node.is_none(), node.unwrap_or(&entry.node));
+        // Daemons exit when their node has left the membership.
+        if self.services.is_lost(node) || self.services.is_lost(&entry.node) {
+            return self.absent.get(node).or(self.absent.get(&entry.node)).copied();
+        }
+        let failure =
+            Cause::DaemonFailed { node: node.into(), daemon: daemon.into(), reason: reason.into() };
+        let earlier = self.drafts.find_open(|draft| {
+            matches!(&draft.cause, Cause::DaemonFailed { node: other, .. } if other == node)
+                && now - draft.noticed_ms <= REACTION_MS
+        });
+        let Some(index) = earlier else { return Some(self.add(now, failure)) };
+        // The peers see only that the controller has left. The node itself knows why.
+        let draft = &mut self.drafts[index];
+        let is_from_peer = matches!(&draft.cause, Cause::DaemonFailed { reason, .. } if reason == "left the cluster");
+        if is_own && (is_from_peer || daemon == COROSYNC) {
+            draft.cause = failure;
+        } else if is_own {
+            draft.add_failure(failure);
+        }
+        Some(index)
+    }
+
+    pub(super) fn on_loss(&mut self, loss: &Loss) {
+        let now = loss.began_ms();
+        let healthy = Healthy { time_ms: now, is_certain: loss.last_heard_ms.is_some() };
+        for node in &loss.nodes {
+            // A lost node cannot tell which side has survived.
+            let is_hearsay = self.services.is_lost(&loss.observer) && *node != loss.observer;
+            if is_hearsay {
+                continue;
+            }
+            let has_crashed_during_shutdown = self.is_shutting_down(node)
+                && loss.kind != LossKind::Left
+                && self.services.is_used(node);
+            let known = self.absent.get(node).copied().filter(|_| !has_crashed_during_shutdown);
+            let draft = known.unwrap_or_else(|| self.incident_for_loss(loss, node));
+            self.drafts.reopen(draft, loss.noticed_ms);
+            if loss.kind != LossKind::Split {
+                self.absent.insert(node.clone(), draft);
+                self.missed_ms.entry(node.clone()).or_insert(loss.noticed_ms);
+                self.on_controller_gone(node);
+                self.services.on_node_lost(now, node, healthy);
+                self.assign_outages(draft);
+            }
+        }
+    }
+
+    fn incident_for_loss(&mut self, loss: &Loss, node: &str) -> usize {
+        let (began_ms, name) = (loss.began_ms(), node.to_owned());
+        self.close_if_quiet(began_ms);
+        let (observer, others) = (loss.observer.clone(), loss.nodes.clone());
+        let cause = match loss.kind {
+            LossKind::Failed => Cause::NodeLost { nodes: vec![name.clone()] },
+            LossKind::Left => Cause::Shutdown { node: name.clone() },
+            LossKind::Isolated => Cause::Isolated { node: observer, others },
+            LossKind::Split => Cause::Split { node: observer, others },
+        };
+        // Nodes that fail before the first of them is missed are one incident.
+        let same = self.drafts.find_open(|draft| {
+            let is_same_kind = draft.cause.kind() == cause.kind() && loss.kind != LossKind::Left;
+            is_same_kind && began_ms <= draft.noticed_ms + OVERTAKEN_MS
+        });
+        let Some(index) = same else { return self.drafts.add(cause, began_ms, loss.noticed_ms) };
+        if let Cause::NodeLost { nodes } = &mut self.drafts[index].cause
+            && !nodes.contains(&name)
+        {
+            nodes.push(name);
+            nodes.sort();
+        }
+        index
+    }
+
+    pub(super) fn on_remote_lost(&mut self, now: i64, node: &str) {
+        if self.services.is_lost(node) || !self.services.is_used(node) {
+            return;
+        }
+        let draft = (self.absent.get(node).copied())
+            .or(self.owner_of(node))
+            .or_else(|| self.drafts.explain_stop(now, node))
+            .unwrap_or_else(|| self.add(now, Cause::NodeLost { nodes: vec![node.to_owned()] }));
+        self.absent.insert(node.to_owned(), draft);
+        let is_certain = matches!(self.drafts[draft].cause, Cause::ActionFailed { .. });
+        let healthy = Healthy { time_ms: self.drafts[draft].began_ms, is_certain };
+        self.services.on_node_lost(now, node, healthy);
+        self.assign_outages(draft);
+    }
+
+    /// A node has joined the membership of the entry's node, which may also be new itself.
+    pub(super) fn on_member_back(&mut self, entry: &Entry, node: &str) {
+        let is_fenced =
+            |draft: &usize| self.drafts[*draft].fencing.get(node) == Some(&FencingState::Done);
+        let was_away = self.services.is_lost(node)
+            || self.missed_ms.contains_key(node)
+            || self.absent.get(node).is_some_and(is_fenced);
+        if was_away {
+            self.on_return(entry, node);
+        }
+    }
+
+    pub(super) fn on_return(&mut self, entry: &Entry, node: &str) {
+        let Some(&draft) = self.absent.get(node) else { return };
+        let due = self.drafts[draft].fencing.get_mut(node).filter(|it| **it != FencingState::Done);
+        // A node that has restarted on its own is still fenced, unless the others see it.
+        let is_early = self.missed_ms.get(node).is_some_and(|at| entry.time_ms < *at);
+        if is_early || due.is_some() && entry.node == node {
+            return;
+        }
+        due.into_iter().for_each(|state| *state = FencingState::Abandoned);
+        self.absent.remove(node);
+        self.missed_ms.remove(node);
+        self.fencing_since.remove(node);
+        self.services.on_node_back(node);
+    }
+
+    pub(super) fn on_controller_gone(&mut self, node: &str) {
+        self.busy.remove(node);
+        self.pending.retain(|(on, _)| on != node);
+        self.controllers.remove(node);
+        self.quorate.remove(node);
+    }
+
+    pub(super) fn is_shutting_down(&self, node: &str) -> bool {
+        let draft = self.absent.get(node);
+        draft.is_some_and(|draft| matches!(self.drafts[*draft].cause, Cause::Shutdown { .. }))
+    }
+
+    /// Whether a node has no quorum while another one has.
+    pub(super) fn is_in_minority(&self, node: &str) -> bool {
+        self.quorate.get(node) == Some(&false)
+            && self.quorate.iter().any(|(other, has)| *has && !self.services.is_lost(other))
+    }
+}

@@ -1,0 +1,50 @@
+//! Groups the events of all nodes into incidents, each with its cause, outcome and downtimes.
+//!
+//! | Step | Module | Result |
+//! |---|---|---|
+//! | 1 | `logs` | Entries for the nodes that have only a log |
+//! | 2 | `merge` | One sequence without the copies that several nodes have recorded |
+//! | 3 | `losses` | Which side of each split was lost, and when it was last heard |
+//! | 4 | `grouping`, `services`, `coverage` | The outages, and the cause that each of them belongs to |
+//! | 5 | `summary`, `steps` | The headline and the list of events |
+//!
+//! docs/spec/event-journal.md has the rules.
+
+mod cause;
+mod coverage;
+mod draft;
+mod entry;
+mod grouping;
+mod logs;
+mod losses;
+mod merge;
+mod services;
+mod steps;
+mod summary;
+
+pub use cause::Cause;
+pub use entry::{Entry, Fact};
+pub use logs::from_log;
+pub use merge::drop_routine_probes;
+pub use services::{Downtime, ServiceState};
+pub use steps::Step;
+pub use summary::{Incident, Outcome};
+
+/// The incidents in the entries of all nodes, which may be in any order. The oldest comes first.
+/// `now_ms` is the end of the period that the entries cover.
+pub fn incidents(entries: Vec<Entry>, now_ms: i64) -> Vec<Incident> {
+    let entries = merge::merge(entries);
+    let (drafts, services) = grouping::group(&entries, now_ms);
+    let incidents = drafts.into_iter().filter(draft::Draft::is_incident);
+    incidents.map(|draft| Incident::new(draft, &entries, &services, now_ms)).collect()
+}
+
+/// All events as one list.
+pub fn all_steps(entries: Vec<Entry>) -> Vec<Step> {
+    steps::steps(merge::merge(entries).iter())
+}
+
+/// The last incident that involves a failure or a shutdown, or else the last one.
+pub fn last_failover(incidents: &[Incident]) -> Option<usize> {
+    incidents.iter().rposition(|it| it.is_failover).or(incidents.len().checked_sub(1))
+}

@@ -1,0 +1,394 @@
+//! Follows where each service runs, and bounds the time for which it runs nowhere.
+//!
+//! The instants at which a service fails or begins to work are rarely known. An outage therefore has
+//! two lengths: from the last sign of health to the next, and the time in which no node can have had
+//! the service [JOURNAL-5].
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use event_journal::{Action, ActionResult, Event, NodeServices};
+use pcmk_types::key::clone_strip;
+use pcmk_types::{Task, ocf};
+use serde::{Deserialize, Serialize};
+
+use super::coverage::Coverage;
+use super::entry::{Entry, UNKNOWN_INTERVAL, before, span_ms};
+use super::merge::{is_failure, is_probe};
+
+/// One outage of a service. A clone is down only while none of its instances runs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Downtime {
+    pub resource: String,
+    /// Whether the service is the resource's promoted role.
+    pub promoted: bool,
+    pub state: ServiceState,
+    /// The node that had the service last, and the one that has it since.
+    pub from: String,
+    pub to: Option<String>,
+    /// The last time at which the service is known to have worked.
+    pub began_ms: i64,
+    /// The first time at which it is known to have worked again.
+    pub ended_ms: Option<i64>,
+    pub min_ms: u64,
+    /// `None` if no record shows how long the fault went unnoticed.
+    pub max_ms: Option<u64>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ServiceState {
+    Recovered,
+    /// The service is stopped everywhere.
+    Down,
+    /// It has failed or an action on it is pending, and it has not been stopped.
+    NotRecovered,
+    /// It may be running on a node that is not fenced, or whose records are missing.
+    Unknown,
+}
+
+/// A resource without an instance number, and whether its promoted role is meant.
+type ServiceId = (String, bool);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Presence {
+    Serving {
+        since_ms: i64,
+    },
+    /// The service has failed, or is starting or stopping.
+    Uncertain,
+    /// It was serving when its node was lost.
+    Unreachable,
+}
+
+#[derive(Default)]
+struct Service {
+    /// By node, and by the resource's ID with its instance number.
+    holders: BTreeMap<(String, String), Presence>,
+    last_healthy: Option<Healthy>,
+    outage: Option<usize>,
+}
+
+/// A time at which a service is known to have worked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Healthy {
+    pub(super) time_ms: i64,
+    /// If this is not set, the service may have failed earlier.
+    pub(super) is_certain: bool,
+}
+
+impl Healthy {
+    pub(super) fn at(time_ms: i64) -> Self {
+        Self { time_ms, is_certain: true }
+    }
+}
+
+struct Outage {
+    service: ServiceId,
+    from: String,
+    began: Healthy,
+    /// The completed periods without a holder, and the beginning of the current one.
+    empty: Vec<(i64, i64)>,
+    empty_since_ms: Option<i64>,
+    end: Option<(i64, String)>,
+}
+
+#[derive(Default)]
+pub(super) struct Services {
+    services: BTreeMap<ServiceId, Service>,
+    outages: Vec<Outage>,
+    fence_devices: BTreeSet<String>,
+    lost_nodes: BTreeSet<String>,
+    coverage: Coverage,
+    /// When a DC last listed the active resources.
+    snapshot_ms: i64,
+    /// By node and resource, when a monitor that is about to report last had another result.
+    previous_runs: BTreeMap<(String, String), i64>,
+}
+
+impl Services {
+    /// The state before the first entry. An instance whose first record shows it active, and is
+    /// not its start, has been active from the beginning.
+    pub(super) fn before(entries: &[Entry]) -> Self {
+        let mut first: BTreeMap<(ServiceId, &str, &str), bool> = BTreeMap::new();
+        let (mut this, mut departed) =
+            (Self { coverage: Coverage::of(entries), ..Self::default() }, BTreeSet::new());
+        let mut note = |id, is_promoted, node, was_active| {
+            let service = (clone_strip(id).to_owned(), is_promoted);
+            first.entry((service, node, id)).or_insert(was_active);
+        };
+        for event in entries.iter().filter_map(Entry::event) {
+            match event {
+                Event::NodeState { node, is_member: false, .. } => _ = departed.insert(node),
+                Event::Services { nodes, fence_devices } => {
+                    this.fence_devices.extend(fence_devices.iter().cloned());
+                    for it in nodes.iter().filter(|it| it.is_online || departed.contains(&it.node))
+                    {
+                        it.started.iter().for_each(|id| note(id, false, &it.node, true));
+                        it.promoted.iter().for_each(|id| note(id, true, &it.node, true));
+                    }
+                }
+                Event::ActionStarted(action) | Event::ActionFinished(action, _) => {
+                    let task = Task::from(action.task.as_str());
+                    let arrives =
+                        is_probe(action) || matches!(task, Task::Start | Task::MigrateFrom);
+                    note(&action.resource, false, &action.node, !arrives);
+                    if arrives || matches!(task, Task::Promote | Task::Demote) {
+                        note(&action.resource, true, &action.node, task == Task::Demote);
+                    }
+                }
+                _ => {}
+            }
+        }
+        for ((service, node, id), _) in first.into_iter().filter(|(_, was_active)| *was_active) {
+            let holders = &mut this.services.entry(service).or_default().holders;
+            holders.insert((node.into(), id.into()), Presence::Serving { since_ms: i64::MIN });
+        }
+        this
+    }
+
+    /// The number of outages so far. An outage is identified by its position.
+    pub(super) fn outage_count(&self) -> usize {
+        self.outages.len()
+    }
+
+    pub(super) fn began_ms(&self, outage: usize) -> i64 {
+        self.outages[outage].began.time_ms
+    }
+
+    /// The current outages of a resource and of its promoted role.
+    pub(super) fn outages_of(&self, id: &str) -> Vec<usize> {
+        let outage =
+            |is_promoted| self.services.get(&(clone_strip(id).into(), is_promoted))?.outage;
+        [false, true].into_iter().filter_map(outage).collect()
+    }
+
+    pub(super) fn is_lost(&self, node: &str) -> bool {
+        self.lost_nodes.contains(node)
+    }
+
+    /// Whether a node may have any service.
+    pub(super) fn is_used(&self, node: &str) -> bool {
+        self.services.values().any(|it| it.holders.keys().any(|(name, _)| name == node))
+    }
+
+    pub(super) fn is_serving(&self, action: &Action) -> bool {
+        matches!(self.presence(action, false), Some(Presence::Serving { .. }))
+    }
+
+    pub(super) fn on_node_lost(&mut self, now: i64, node: &str, healthy: Healthy) {
+        self.lost_nodes.insert(node.to_owned());
+        for (service, id, presence) in self.held_by(node) {
+            if presence != Presence::Uncertain {
+                self.set(now, &service, (node, &id), Some(Presence::Unreachable), healthy);
+            }
+        }
+    }
+
+    pub(super) fn on_node_back(&mut self, node: &str) {
+        self.lost_nodes.remove(node);
+    }
+
+    /// The node has been fenced or has booted, so it has no services.
+    pub(super) fn on_node_reset(&mut self, now: i64, node: &str, healthy: Healthy) {
+        for (service, id, _) in self.held_by(node) {
+            self.set(now, &service, (node, &id), None, healthy);
+        }
+    }
+
+    /// A node that has returned without a reset may still have its services. A node without records
+    /// may also have started some while no other node was watching.
+    pub(super) fn on_snapshot(&mut self, now: i64, snapshot: &NodeServices) {
+        let node = &snapshot.node;
+        if !snapshot.is_online || self.is_lost(node) {
+            return;
+        }
+        self.snapshot_ms = now;
+        if self.coverage.is_silent(node) {
+            let promoted = snapshot.promoted.iter().map(|id| (id, true));
+            for (id, is_promoted) in snapshot.started.iter().map(|id| (id, false)).chain(promoted) {
+                let service =
+                    self.services.entry((clone_strip(id).into(), is_promoted)).or_default();
+                service.holders.entry((node.clone(), id.clone())).or_insert(Presence::Unreachable);
+            }
+        }
+        for (service, id, presence) in self.held_by(node) {
+            let listed = if service.1 { &snapshot.promoted } else { &snapshot.started };
+            if presence == Presence::Unreachable && listed.contains(&id) {
+                let serving = Some(Presence::Serving { since_ms: now });
+                self.set(now, &service, (node, &id), serving, Healthy::at(now));
+            }
+        }
+    }
+
+    pub(super) fn on_action_started(&mut self, now: i64, action: &Action) {
+        let (uncertain, healthy) = (Some(Presence::Uncertain), Healthy::at(now));
+        for is_promoted in [true, false] {
+            let is_serving =
+                matches!(self.presence(action, is_promoted), Some(Presence::Serving { .. }));
+            let applies = match Task::from(action.task.as_str()) {
+                Task::Start | Task::MigrateFrom => !is_promoted && !is_serving,
+                Task::Promote => is_promoted && !is_serving,
+                Task::Demote => is_promoted && self.presence(action, true).is_some(),
+                Task::Stop => self.presence(action, is_promoted).is_some(),
+                _ => false,
+            };
+            if applies {
+                self.set_role(now, action, is_promoted, uncertain, healthy);
+            }
+        }
+    }
+
+    pub(super) fn on_action_finished(&mut self, now: i64, action: &Action, result: &ActionResult) {
+        let began_ms = before(now, result.duration_ms);
+        // The record of the action's beginning may be missing.
+        self.on_action_started(began_ms, action);
+        let healthy = self.last_check(began_ms, action);
+        let (task, has_failed) = (Task::from(action.task.as_str()), is_failure(action, result));
+        let serving = match self.is_lost(&action.node) {
+            true => Some(Presence::Unreachable),
+            false => Some(Presence::Serving { since_ms: now }),
+        };
+        let promoted = self.presence(action, true);
+        let (started, promoted) = match (&task, result.exit) {
+            (Task::Monitor, Some(ocf::OK)) => (serving, None),
+            (Task::Monitor, Some(ocf::PROMOTED)) => (serving, serving),
+            (Task::Monitor, Some(ocf::NOT_RUNNING)) => (None, None),
+            _ if has_failed => (Some(Presence::Uncertain), promoted.and(Some(Presence::Uncertain))),
+            (Task::Monitor | Task::Stop, _) => (None, None),
+            (Task::Start | Task::MigrateFrom, _) => (serving, promoted),
+            (Task::Promote, _) => (serving, serving),
+            (Task::Demote, _) => (self.presence(action, false), None),
+            _ => return,
+        };
+        self.set_role(now, action, true, promoted, healthy);
+        self.set_role(now, action, false, started, healthy);
+        if has_failed && matches!(task, Task::Start | Task::Promote) {
+            // A service that has never run is down from its first failed start.
+            let service = (clone_strip(&action.resource).to_owned(), task == Task::Promote);
+            self.begin_outage(&service, &action.node, Healthy::at(began_ms));
+        }
+    }
+
+    pub(super) fn downtime(&self, index: usize, now_ms: i64) -> Downtime {
+        let outage = &self.outages[index];
+        let holders = &self.services[&outage.service].holders;
+        let end_ms = outage.end.as_ref().map_or(now_ms, |(time_ms, _)| *time_ms);
+        let max_ms = span_ms(outage.began.time_ms, end_ms);
+        let blind_ms = self.coverage.blind_from(outage.began.time_ms);
+        let empty =
+            outage.empty.iter().copied().chain(outage.empty_since_ms.map(|it| (it, end_ms)));
+        let min_ms: u64 = empty.map(|(from, to)| span_ms(from, to.min(blind_ms))).sum();
+        let is_unseen =
+            self.coverage.blind_from(outage.began.time_ms.max(self.snapshot_ms)) < now_ms;
+        Downtime {
+            resource: outage.service.0.clone(),
+            promoted: outage.service.1,
+            state: match &outage.end {
+                Some(_) => ServiceState::Recovered,
+                None if is_unseen => ServiceState::Unknown,
+                None if holders.is_empty() => ServiceState::Down,
+                None if holders.values().any(|it| *it == Presence::Uncertain) => {
+                    ServiceState::NotRecovered
+                }
+                None => ServiceState::Unknown,
+            },
+            from: outage.from.clone(),
+            to: outage.end.as_ref().map(|(_, node)| node.clone()),
+            began_ms: outage.began.time_ms,
+            ended_ms: outage.end.as_ref().map(|(time_ms, _)| *time_ms),
+            min_ms: min_ms.min(max_ms),
+            max_ms: outage.began.is_certain.then_some(max_ms),
+        }
+    }
+
+    pub(super) fn on_monitor_changed(&mut self, node: &str, resource: &str, previous_run_ms: i64) {
+        self.previous_runs.insert((node.to_owned(), resource.to_owned()), previous_run_ms);
+    }
+
+    /// When an instance last passed a check, if the action that began at this time finds it failed.
+    fn last_check(&mut self, began_ms: i64, action: &Action) -> Healthy {
+        if action.interval_ms == 0 {
+            return Healthy { time_ms: began_ms, is_certain: !is_probe(action) };
+        }
+        let previous = self.previous_runs.remove(&(action.node.clone(), action.resource.clone()));
+        let interval_ms = Some(action.interval_ms).filter(|it| *it != UNKNOWN_INTERVAL);
+        let estimate_ms = before(began_ms, interval_ms.unwrap_or(0));
+        // Without the executor's record, the failed run may have taken any time. If it was the
+        // first run, the caller's last sign of health is later than this estimate.
+        previous.map_or(Healthy { time_ms: estimate_ms, is_certain: false }, Healthy::at)
+    }
+
+    fn presence(&self, action: &Action, is_promoted: bool) -> Option<Presence> {
+        let service = self.services.get(&(clone_strip(&action.resource).into(), is_promoted))?;
+        service.holders.get(&(action.node.clone(), action.resource.clone())).copied()
+    }
+
+    fn held_by(&self, node: &str) -> Vec<(ServiceId, String, Presence)> {
+        let holders = self.services.iter().flat_map(|(service, it)| {
+            let here = it.holders.iter().filter(move |((name, _), _)| name == node);
+            here.map(move |((_, id), presence)| (service.clone(), id.clone(), *presence))
+        });
+        holders.collect()
+    }
+
+    fn set_role(
+        &mut self,
+        now: i64,
+        action: &Action,
+        is_promoted: bool,
+        presence: Option<Presence>,
+        healthy: Healthy,
+    ) {
+        let service = (clone_strip(&action.resource).to_owned(), is_promoted);
+        self.set(now, &service, (&action.node, &action.resource), presence, healthy);
+    }
+
+    /// Changes the presence of one instance. If it was serving, it did so at least until `healthy`.
+    fn set(
+        &mut self,
+        now: i64,
+        id: &ServiceId,
+        (node, instance): (&str, &str),
+        presence: Option<Presence>,
+        healthy: Healthy,
+    ) {
+        let service = self.services.entry(id.clone()).or_default();
+        let key = (node.to_owned(), instance.to_owned());
+        let previous = match presence {
+            Some(presence) => service.holders.insert(key, presence),
+            None => service.holders.remove(&key),
+        };
+        let is_serving = matches!(presence, Some(Presence::Serving { .. }));
+        if let (Some(Presence::Serving { since_ms }), false) = (previous, is_serving) {
+            let healthy = healthy.max(Healthy::at(since_ms));
+            service.last_healthy = service.last_healthy.max(Some(healthy));
+            let began = service.last_healthy.unwrap_or(healthy);
+            self.begin_outage(id, node, began);
+        }
+        let service = self.services.entry(id.clone()).or_default();
+        let Some(outage) = service.outage.map(|index| &mut self.outages[index]) else { return };
+        if service.holders.is_empty() {
+            outage.empty_since_ms.get_or_insert(now);
+        } else if let Some(since_ms) = outage.empty_since_ms.take() {
+            // A service that is found running may have been started at any time.
+            outage.empty.extend((!is_serving).then_some((since_ms, now)));
+        }
+        if is_serving {
+            (outage.end, service.outage) = (Some((now, node.to_owned())), None);
+        }
+    }
+
+    /// Begins an outage, unless there is one or an instance is still serving.
+    fn begin_outage(&mut self, id: &ServiceId, node: &str, began: Healthy) {
+        let service = self.services.entry(id.clone()).or_default();
+        let is_serving = service.holders.values().any(|it| matches!(it, Presence::Serving { .. }));
+        if is_serving || service.outage.is_some() || self.fence_devices.contains(&id.0) {
+            return;
+        }
+        service.outage = Some(self.outages.len());
+        let (service, from) = (id.clone(), node.to_owned());
+        let outage =
+            Outage { service, from, began, empty: Vec::new(), empty_since_ms: None, end: None };
+        self.outages.push(outage);
+    }
+}

@@ -1,0 +1,166 @@
+//! Incidents from staged journals and logs. The simulator's stack `incidents` covers random faults.
+
+use event_journal::{Action, ActionResult, Event, Fencing, RingChange, RingMember};
+use inspect::failover::parse_log;
+use inspect::incidents::{self, Entry, Fact, Incident, Outcome};
+use pcmk_types::{ExecStatus, ocf};
+
+#[derive(Default)]
+struct Journals(Vec<Entry>);
+
+impl Journals {
+    /// A cluster in which `web` has been running on n2 since second 1.
+    fn with_web_on_n2() -> Self {
+        let mut this = Self::default();
+        this.action(0, "n2", "start", ocf::OK);
+        this
+    }
+
+    fn add(&mut self, time_s: i64, node: &str, event: Event) {
+        self.0.push(Entry { time_ms: time_s * 1000, node: node.into(), fact: Fact::Event(event) });
+    }
+
+    /// An action on `web` that takes one second.
+    fn action(&mut self, time_s: i64, node: &str, task: &str, exit: i32) {
+        let action = Action {
+            resource: "web".into(),
+            task: task.into(),
+            node: node.into(),
+            key: time_s.try_into().unwrap(),
+            ..Action::default()
+        };
+        let result = ActionResult {
+            duration_ms: 1000,
+            ..ActionResult::new(ExecStatus::Done, exit, ocf::OK)
+        };
+        self.add(time_s, node, Event::ActionStarted(action.clone()));
+        self.add(time_s + 1, node, Event::ActionFinished(action, result));
+    }
+
+    /// `node` loses `other`, which it has last heard at second 100.
+    fn loses(&mut self, time_s: i64, node: &str, other: &str, quorate: bool) {
+        let change = RingChange {
+            joined: Vec::new(),
+            left: Vec::new(),
+            failed: vec![RingMember { id: 9, name: Some(other.into()) }],
+            last_rotation_ms: u64::try_from(time_s - 100).unwrap() * 1000,
+            suspected_ms: 1000,
+        };
+        self.add(time_s, node, Event::Membership(change));
+        self.add(time_s, node, Event::Quorum { quorate, members: 1 });
+        self.add(
+            time_s,
+            node,
+            Event::NodeState { node: other.into(), id: Some(9), is_member: false },
+        );
+    }
+
+    fn fences(&mut self, time_s: i64, target: &str, is_ok: bool) {
+        let (target, client) = (target.to_owned(), "pacemaker-controld.1".to_owned());
+        let request =
+            Event::FencingRequested { target: target.clone(), action: "off".into(), client };
+        self.add(time_s, "n1", request);
+        let result = if is_ok { "OK" } else { "No such device" }.into();
+        let fencing = Fencing { target, is_ok, result, ..Fencing::default() };
+        self.add(time_s + 1, "n1", Event::FencingFinished(fencing));
+    }
+
+    fn incidents(self) -> Vec<Incident> {
+        incidents::incidents(self.0, 200_000)
+    }
+
+    fn only_incident(self) -> Incident {
+        let mut all = self.incidents();
+        assert_eq!(all.len(), 1, "{all:#?}");
+        all.remove(0)
+    }
+}
+
+#[test]
+fn the_side_without_quorum_is_lost_even_if_it_reports_first() {
+    let mut journals = Journals::with_web_on_n2();
+    journals.loses(105, "n2", "n1", false);
+    journals.loses(110, "n1", "n2", true);
+    journals.fences(110, "n2", true);
+    journals.action(113, "n1", "start", ocf::OK);
+    assert_eq!(
+        journals.only_incident().headline("It"),
+        "It took 14.000 s. Cause: Node n2 is lost (n2 kept running, but lost contact with the \
+         others). n2 was fenced. web was down for 2.000 s to 14.000 s, and was recovered on n1."
+    );
+}
+
+#[test]
+fn a_paused_node_is_lost_although_both_sides_have_quorum() {
+    let mut journals = Journals::with_web_on_n2();
+    journals.loses(105, "n1", "n2", true);
+    journals.add(120, "n2", Event::Paused { ms: 19_500 });
+    journals.loses(121, "n2", "n1", true);
+    let summary = journals.only_incident().summary();
+    assert!(summary.starts_with("Cause: Node n2 is lost (Corosync on n2 was paused"), "{summary}");
+}
+
+#[test]
+fn an_isolated_node_blames_no_other_and_does_not_know_the_outcome() {
+    let mut journals = Journals::with_web_on_n2();
+    journals.loses(105, "n2", "n1", false);
+    journals.action(106, "n2", "stop", ocf::OK);
+    let incident = journals.only_incident();
+    assert_eq!(incident.cause.to_string(), "n2 lost contact with n1 and had no quorum");
+    assert_eq!((incident.outcome, incident.services[0].min_ms), (Outcome::Unknown, 0));
+}
+
+#[test]
+fn failed_fencing_is_named_first_and_keeps_the_incident_pending() {
+    let mut journals = Journals::with_web_on_n2();
+    journals.loses(105, "n1", "n2", true);
+    journals.fences(106, "n2", false);
+    let headline = journals.only_incident().headline("It");
+    let expected = "It has not finished. Cause: Node n2 is lost. Fencing of n2 has failed: No such";
+    assert!(headline.starts_with(expected), "{headline}");
+}
+
+#[test]
+fn the_loss_of_a_node_after_a_failed_stop_is_not_a_second_incident() {
+    let mut journals = Journals::with_web_on_n2();
+    journals.add(95, "n1", Event::DcBusy { is_recheck: false });
+    let changes = vec!["created rsc_location cli-ban-web-on-n2".into()];
+    let (user, client, origin) = (Some("ann".into()), "crm_resource".into(), "n1".into());
+    journals.add(95, "n1", Event::ConfigChanged { user, client, origin, changes });
+    journals.action(96, "n2", "stop", ocf::UNKNOWN_ERROR);
+    journals.fences(99, "n2", true);
+    journals.loses(105, "n1", "n2", true);
+    journals.action(106, "n1", "start", ocf::UNKNOWN_ERROR);
+    journals.action(108, "n1", "stop", ocf::OK);
+    journals.add(110, "n1", Event::DcIdle);
+    assert_eq!(
+        journals.only_incident().headline("It"),
+        "It has left a service down. Cause: Configuration change by ann (crm_resource on n1): \
+         created rsc_location cli-ban-web-on-n2. Stop of web on n2 failed: error. Start of web on \
+         n1 failed: error. n2 was fenced. web is still down, so far for 97.000 s to 104.000 s."
+    );
+}
+
+#[test]
+fn logs_alone_give_an_incident_with_its_detection_time() {
+    let controller =
+        |time, text| format!("Jan  1 {time} n1 pacemaker-controld [1] (f) \tnotice: {text}\n");
+    let log = [
+        "Jan  1 00:00:10.000 [2] n1 corosync notice  [TOTEM ] A processor failed, forming new \
+         configuration: token timed out (4000ms), waiting 4800ms for consensus.\n"
+            .to_owned(),
+        controller("00:00:15.000", "Node n2 state is now lost | nodeid=2 previous=member"),
+        "Jan  1 00:00:15.100 n1 pacemaker-schedulerd[3] (f) \tnotice: Actions: Move web ( n2 -> n1 )\n"
+            .to_owned(),
+        controller("00:00:16.000", "Initiating start operation web_start_0 locally on n1"),
+        controller("00:00:17.000", "Result of start operation for web on n1: ok"),
+        controller("00:00:17.100", "State transition S_TRANSITION_ENGINE -> S_IDLE"),
+    ];
+    let entries = parse_log(&log.concat())
+        .into_iter()
+        .flat_map(|it| incidents::from_log(it.time.0.cast_signed(), &it.logged_by, it.event));
+    assert_eq!(
+        Journals(entries.collect()).only_incident().summary(),
+        "Cause: Node n2 is lost. web was down for up to 12.000 s, and was recovered on n1."
+    );
+}
