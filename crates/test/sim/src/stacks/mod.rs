@@ -29,6 +29,7 @@ pub const STACKS: &[&dyn Subject] = &[
     &FailoverCampaign::Usual,
     &Generated::Random,
     &Generated::Sweep,
+    &Generated::Incidents,
 ];
 
 /// Looks up a stack in [`STACKS`].

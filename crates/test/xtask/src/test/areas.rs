@@ -10,7 +10,7 @@ const AREAS: &[(&str, &[&str])] = &[
     ("executor", &["exec", "agent", "host ", "recorder ", "units::"]),
     ("fencing", &["fenc", "power::"]),
     ("harness", &["cleanup::", "faults::", "host_mounts::", "mix::", "scenarios::", "miniature"]),
-    ("inspection", &["inspect::", "diagnosis", "forecast::", "queries::"]),
+    ("inspection", &["inspect::", "diagnosis", "forecast::", "incidents", "queries::"]),
     ("libvirt", &["libvirt::"]),
     ("routine", &["routine::", "secrets::"]),
     (

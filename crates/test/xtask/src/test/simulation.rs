@@ -26,6 +26,7 @@ const CAMPAIGNS: &[(&str, Option<&str>)] = &[
     ("--stack whole --seeds 40", None),
     ("--stack whole-ideal --seeds 10", None),
     ("--stack sweep --seeds 30", None),
+    ("--stack incidents --seeds 20", None),
     ("--stack remote --seeds 10", None),
     ("--stack miniature --mutants", None),
     ("--stack fencer --mutants", None),
@@ -38,6 +39,7 @@ const CAMPAIGNS: &[(&str, Option<&str>)] = &[
     ("--stack cib --seeds 200", LONG),
     ("--stack whole --seeds 300", LONG),
     ("--stack remote --seeds 300", LONG),
+    ("--stack incidents --seeds 150", LONG),
     ("--stack whole --mutants", LONG),
     ("--stack remote --mutants", LONG),
 ];

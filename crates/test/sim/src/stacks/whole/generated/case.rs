@@ -46,6 +46,8 @@ pub(super) enum Trait {
     RacingAgents,
     /// Agents write a node attribute during each change of role, as database agents do.
     AgentsSetAttributes,
+    /// The incidents in the event journals are compared with the truth.
+    Timeline,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

@@ -12,6 +12,7 @@ mod client;
 mod config;
 mod draw;
 mod driver;
+mod incidents;
 mod mutants;
 mod service;
 mod shrink;
@@ -43,6 +44,8 @@ pub enum Generated {
     Random,
     /// A seed selects one fault at one action of a standard operation.
     Sweep,
+    /// A seed draws faults, and the incidents that the journals show are checked too.
+    Incidents,
 }
 
 impl Generated {
@@ -50,6 +53,7 @@ impl Generated {
         match self {
             Self::Random => draw::case(plan.seed, plan.nodes),
             Self::Sweep => sweep::case(plan.seed),
+            Self::Incidents => incidents::case(plan.seed, plan.nodes),
         }
     }
 }
@@ -89,11 +93,16 @@ impl Subject for Generated {
         match self {
             Self::Random => "generated",
             Self::Sweep => "sweep",
+            Self::Incidents => "incidents",
         }
     }
 
     fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
-        let subject = if *self == Self::Random { &Self::Random } else { &Self::Sweep };
+        let subject = match self {
+            Self::Random => &Self::Random,
+            Self::Sweep => &Self::Sweep,
+            Self::Incidents => &Self::Incidents,
+        };
         let nodes = nodes.unwrap_or_else(|| draw::node_count(seed));
         Plan {
             seed,
@@ -111,6 +120,7 @@ impl Subject for Generated {
         Runner::Own(match self {
             Self::Random => |plan, keep| run(&Self::Random.case(plan), keep),
             Self::Sweep => |plan, keep| run(&Self::Sweep.case(plan), keep),
+            Self::Incidents => |plan, keep| run(&Self::Incidents.case(plan), keep),
         })
     }
 
@@ -149,7 +159,12 @@ impl Subject for Generated {
     }
 
     fn faults(&self) -> &'static [&'static str] {
-        &["checked: fencing result", "checked: settled cluster", "fault: service died"]
+        match self {
+            Self::Incidents => {
+                &["checked: fencing result", "fault: service died", incidents::NAMED]
+            }
+            _ => &["checked: fencing result", "checked: settled cluster", "fault: service died"],
+        }
     }
 
     fn mutants(&self) -> Vec<&'static str> {

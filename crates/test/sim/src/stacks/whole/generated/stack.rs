@@ -36,8 +36,9 @@ pub(super) const KILLABLE: [&str; 7] =
 /// `SBD_WATCHDOG_TIMEOUT`.
 pub(super) const SBD_TIMEOUT_MS: u64 = 5_000;
 
-/// The state that the driver shares with the stack inside the world.
+/// The state that the `Driver`, which plays the agents and faults, shares with the simulated daemons.
 pub(super) struct Shared {
+    /// What the daemons have done since the driver last looked, as their `Tap`s report it.
     pub events: VecDeque<(Process, Tapped)>,
     pub ring: CorosyncStack,
     pub corosync_only: BTreeSet<Node>,

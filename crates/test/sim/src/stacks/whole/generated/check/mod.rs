@@ -50,6 +50,7 @@ pub(super) enum Checker {
     Membership,
     Shutdown,
     Convergence,
+    Incident,
 }
 
 #[derive(Clone, Debug)]

@@ -8,6 +8,7 @@ mod faults;
 mod fence_devices;
 mod nodes;
 mod settling;
+mod timeline;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -20,6 +21,7 @@ use sansio::observe::Node;
 use super::case::{Action, Case, Site, Software, Trait, Trigger};
 use super::check::{self, Checker, Violation};
 use super::config::{Config, MILLI, Verb};
+use super::incidents::History;
 use super::service::{Call, InstanceId};
 use super::stack::{GeneratedStack, Shared};
 use super::tap::{Process, Tapped};
@@ -53,6 +55,7 @@ pub(super) struct Driver {
     edited_at: u64,
     wait: Wait,
     violation: Option<Violation>,
+    history: Option<History>,
 }
 
 /// The wait for the next step.
@@ -140,6 +143,7 @@ impl Driver {
             edited_at: 0,
             wait: Wait::default(),
             violation: None,
+            history: case.site.has(Trait::Timeline).then(History::default),
         }
     }
 
@@ -148,13 +152,18 @@ impl Driver {
         self.set_up_site();
         for step in &case.steps {
             self.wait_for(step.0)?;
+            if step.0 == Trigger::Settled {
+                self.check_incidents(false)?;
+            }
             if matches!(step.1, Action::Edit(_)) {
                 self.await_previous_edit()?;
             }
             self.narrate(Node(0), format!("step: {step}"));
+            self.note_step(&step.1);
             self.apply(&step.1);
         }
-        self.wait_for(Trigger::Settled)
+        self.wait_for(Trigger::Settled)?;
+        self.check_incidents(true)
     }
 
     /// Each edit replaces the configuration, so two in flight could be applied in either order.
@@ -195,6 +204,9 @@ impl Driver {
         let mut poll_at = now;
         loop {
             self.take_events();
+            if let Some(history) = &mut self.history {
+                history.sample(&self.truth, &self.world);
+            }
             if let Some(violation) = self.violation.take() {
                 return Err(violation);
             }
@@ -230,6 +242,11 @@ impl Driver {
             let Some((process, event)) = self.shared.borrow_mut().events.pop_front() else {
                 return;
             };
+            match (&event, &mut self.history) {
+                (Tapped::Started, Some(it)) => it.on_start(&mut self.world, &self.truth, process),
+                (Tapped::Exited(status), Some(it)) => it.on_exit(&mut self.world, process, *status),
+                _ => {}
+            }
             match event {
                 Tapped::Started => self.on_daemon_start(process),
                 Tapped::Exited(status) => self.on_daemon_exit(process, status),

@@ -1,4 +1,7 @@
 //! Decides when the cluster has settled, and reports what is still wrong when its time is up.
+//!
+//! An episode is the time between two settled states. A prediction is what the scheduler would do
+//! with the current CIB; in a settled cluster that must be nothing.
 
 use super::{Driver, Timer, Work};
 use crate::stacks::whole::generated::check::{self, Checker, Status, Violation, bounds};
@@ -56,7 +59,8 @@ impl Driver {
         false
     }
 
-    /// Whether an agent is working, or a fault is about to end.
+    /// Whether something outside the daemons will still happen: an agent will exit, a fault will end,
+    /// a fencing will be answered or a watchdog will fire.
     fn is_world_busy(&self) -> bool {
         let works = |work: &Work| !matches!(work, Work::Agent(run) if !run.hangs);
         let is_fault = |it: &Timer| !matches!(it, Timer::ChildExits(_) | Timer::ChildTimesOut(_));

@@ -1,0 +1,143 @@
+//! When each service was really down, and what was done to the cluster. Times are in milliseconds.
+
+use std::collections::BTreeMap;
+
+use event_journal::Event;
+use sansio::observe::Node;
+
+use crate::World;
+use crate::stacks::corosync::DAEMON as COROSYNC;
+use crate::stacks::whole::generated::config::{MILLI, Role};
+use crate::stacks::whole::generated::service::Health;
+use crate::stacks::whole::generated::tap::Process;
+use crate::stacks::whole::generated::truth::Truth;
+
+#[derive(Default)]
+pub(in super::super) struct History {
+    /// For each primitive and whether its promoted role is meant, when no instance worked.
+    pub(super) outages: BTreeMap<(String, bool), Vec<Period>>,
+    /// When each node was off, frozen, cut off or without Corosync.
+    pub(super) absences: BTreeMap<Node, Vec<Period>>,
+    pub(super) facts: Vec<(i64, Fact)>,
+    /// When each primitive had a failed instance that no monitor had reported yet.
+    pub(super) unnoticed: BTreeMap<String, Vec<Period>>,
+    /// The failures in `Truth` that `facts` has.
+    failures_seen: usize,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Period {
+    pub(super) from: i64,
+    /// `i64::MAX` until it ends.
+    pub(super) to: i64,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(in super::super) enum Fact {
+    // What a step has injected.
+    NodeFault(Node),
+    DaemonKilled(Node),
+    ServiceFault(String),
+    Shutdown(Node),
+    ManualFencing(Node),
+    Edit,
+    Repair,
+    // What has followed.
+    AgentFailed(String, Node),
+    DaemonExited(Node),
+    DaemonStarted(Node),
+}
+
+impl Period {
+    pub(super) fn overlap(self, from: i64, to: i64) -> Option<i64> {
+        Some(self.to.min(to) - self.from.max(from)).filter(|length| *length >= 0)
+    }
+}
+
+pub(super) fn millis(time_ns: u64) -> i64 {
+    (time_ns / MILLI).cast_signed()
+}
+
+fn update(periods: &mut Vec<Period>, now: i64, applies: bool) {
+    match periods.last_mut().filter(|it| it.to == i64::MAX) {
+        Some(current) if !applies => current.to = now,
+        None if applies => periods.push(Period { from: now, to: i64::MAX }),
+        _ => {}
+    }
+}
+
+impl History {
+    pub(in super::super) fn note(&mut self, world: &World, fact: Fact) {
+        self.facts.push((millis(world.now()), fact));
+    }
+
+    /// Call this whenever the truth may have changed.
+    pub(in super::super) fn sample(&mut self, truth: &Truth, world: &World) {
+        let now = millis(world.now());
+        for member in truth.config().members() {
+            let instances = || truth.instances_of(member.id()).map(|(_, it)| it);
+            for role in [Role::Started, Role::Promoted] {
+                let periods = self.outages.entry((member.id().into(), role == Role::Promoted));
+                update(periods.or_default(), now, !instances().any(|it| it.serves(role)));
+            }
+            let is_unnoticed = instances().any(|it| {
+                matches!(it.health, Health::Failed(_))
+                    && it.reported.is_none()
+                    && it.role > Role::Stopped
+            });
+            update(self.unnoticed.entry(member.id().into()).or_default(), now, is_unnoticed);
+        }
+        for (id, node) in &truth.nodes {
+            let is_absent = !node.daemons.contains(COROSYNC)
+                || world.is_frozen(*id)
+                || truth.isolated == Some(*id);
+            update(self.absences.entry(*id).or_default(), now, is_absent);
+        }
+        for failure in truth.failures.iter().skip(self.failures_seen) {
+            self.facts.push((now, Fact::AgentFailed(failure.rsc.clone(), failure.node)));
+        }
+        self.failures_seen = truth.failures.len();
+    }
+
+    /// Records what the driver of a real daemon adds to its journal when it starts.
+    pub(in super::super) fn on_start(
+        &mut self,
+        world: &mut World,
+        truth: &Truth,
+        process: Process,
+    ) {
+        self.note(world, Fact::DaemonStarted(process.node));
+        let boot = format!("{:?}", truth.nodes[&process.node].booted_at);
+        record(world, process.node, &Event::DaemonStarted { daemon: process.daemon.into(), boot });
+    }
+
+    /// Records what the daemon's driver and pacemakerd add to their journals when it exits.
+    pub(in super::super) fn on_exit(
+        &mut self,
+        world: &mut World,
+        process: Process,
+        status: Option<u8>,
+    ) {
+        let (node, daemon) = (process.node, process.daemon.to_owned());
+        if !world.has_power(node) {
+            // The writer syncs once a second.
+            let synced = world.now().saturating_sub(process.epoch % 2 * 1000 * MILLI);
+            return world.journal.retain(|(at, recorder, _)| *recorder != node || *at <= synced);
+        }
+        self.note(world, Fact::DaemonExited(node));
+        if let Some(status) = status {
+            record(world, node, &Event::DaemonStopped { daemon: daemon.clone(), status });
+        }
+        if status != Some(0) && daemon.starts_with("pacemaker") {
+            record(
+                world,
+                node,
+                &Event::DaemonFailed { node: None, daemon, reason: "exited".into() },
+            );
+        }
+    }
+}
+
+fn record(world: &mut World, node: Node, event: &Event) {
+    world.journal.push((world.now(), node, event.to_json()));
+}

@@ -1,0 +1,9 @@
+//! Checks the incidents that `systole timeline` would report against what has really happened.
+
+mod draw;
+mod history;
+mod oracle;
+
+pub(super) use draw::case;
+pub(super) use history::{Fact, History};
+pub(super) use oracle::{NAMED, check};
