@@ -43,6 +43,9 @@ pub(super) fn events(since: Option<i64>, until: Option<i64>) -> Result<LoggedEve
         found.records.extend(read(pacemaker, daemon, &mut gaps));
     }
     found.gaps.extend(gaps);
+    found
+        .gaps
+        .extend([pacemaker, &corosync_state_dir()].into_iter().filter_map(describe_full_disk));
     found.records.retain(|record| until.is_none_or(|until| record.time_ms / 1000 <= until));
     found.records.sort_by_key(|record| record.time_ms);
     inspect::incidents::drop_routine_probes(&mut found.records);
@@ -97,6 +100,15 @@ impl LoggedEvents {
                 .push(format!("the records up to {} {TEXT}", times::show(last.time_ms / 1000)));
         }
     }
+}
+
+/// A daemon can record the number of dropped events only when there is space again.
+fn describe_full_disk(state_dir: &Path) -> Option<String> {
+    let directory = state_dir.join(DIRECTORY);
+    let space = nix::sys::statvfs::statvfs(&directory).ok()?;
+    let is_full = space.blocks() > 0 && space.blocks_available() == 0;
+    is_full
+        .then(|| format!("the disk of {} is full, so events may be missing", directory.display()))
 }
 
 fn corosync_state_dir() -> PathBuf {

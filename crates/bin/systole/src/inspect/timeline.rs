@@ -14,8 +14,10 @@ use crate::arguments::Args;
 /// Only a larger clock offset is corrected. A smaller one may not have applied at the time of the
 /// events.
 const CORRECTED_FROM_MS: i64 = 100;
-/// How many services a headline names, and how many later incidents follow a failover.
+/// How many services a headline names.
 const MAX_NAMED: usize = 3;
+/// How many other incidents follow the last failover.
+const MAX_OTHERS: usize = 5;
 
 /// The entries of all nodes that have answered.
 pub(crate) struct ClusterEntries {
@@ -33,7 +35,8 @@ struct Timeline {
     unfinished: bool,
     /// The last failover.
     incident: Option<Described>,
-    /// The incidents of the list or the range, or those after the last failover.
+    /// The incidents of the list or the range, or those that are later than the last failover or
+    /// have left a service down.
     incidents: Vec<Described>,
     events: Vec<Step>,
     warnings: Vec<String>,
@@ -54,20 +57,23 @@ impl From<Incident> for Described {
 }
 
 pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
-    let ClusterEntries { mut entries, warnings, unanswered } =
+    let ClusterEntries { entries, warnings, unanswered } =
         collect(args.since, args.until, args.timeout)?;
     let now_ms = args.until.map_or(i64::MAX, |until| until * 1000 + 999).min(times::now_ms());
     let since_ms = args.since.map_or(i64::MIN, |since| since * 1000);
-    let mut all = incidents::incidents(entries.clone(), now_ms);
+    let mut all = incidents::incidents(entries.clone(), now_ms, !unanswered.is_empty());
     all.retain(|it| it.began_ms.saturating_add_unsigned(it.duration_ms) >= since_ms);
     let mut timeline = Timeline { warnings, unanswered, ..Timeline::default() };
     if args.since.is_some() && !args.list {
-        entries.retain(|entry| entry.time_ms >= since_ms);
-        timeline.events = incidents::all_steps(entries);
+        timeline.events = incidents::all_steps(entries, since_ms);
         let last = timeline.events.iter().rfind(|step| step.kind.ends_with("_result"));
         timeline.duration_ms = last.or(timeline.events.last()).map_or(0, |step| step.elapsed_ms);
     } else if let Some(index) = incidents::last_failover(&all).filter(|_| !args.list) {
-        let mut incident = all.drain(..=index).next_back().expect("the index is in range");
+        let later = all.split_off(index + 1);
+        let mut incident = all.remove(index);
+        // An earlier failover still matters while one of its services has not been recovered.
+        all.retain(|it| it.is_failover && it.services.iter().any(|it| it.ended_ms.is_none()));
+        all.extend(later);
         timeline.cause = Some(incident.cause.to_string());
         timeline.duration_ms = incident.duration_ms;
         timeline.unfinished = incident.outcome == incidents::Outcome::Pending;
@@ -124,11 +130,12 @@ impl Timeline {
             let subject = if incident.is_failover { "failover" } else { "interruption" };
             lines.push(incident.headline(&format!("The last {subject}")));
             let further = incident.services.iter().skip(MAX_NAMED);
-            lines.extend(further.map(|service| format!("  {}.", service.sentence())));
+            lines.extend(further.map(|service| format!("  {}.", incident.describe(service))));
             lines.extend(self.event_table());
-            let later = &self.incidents[self.incidents.len().saturating_sub(MAX_NAMED)..];
-            lines.extend((!later.is_empty()).then(|| "Later interruptions:".to_owned()));
-            lines.extend(later.iter().map(Described::line));
+            let others = &self.incidents[self.incidents.len().saturating_sub(MAX_OTHERS)..];
+            lines
+                .extend((!others.is_empty()).then(|| "Unresolved and later incidents:".to_owned()));
+            lines.extend(others.iter().map(Described::line));
         } else if args.list {
             lines.extend(self.incidents.iter().map(Described::line));
             lines

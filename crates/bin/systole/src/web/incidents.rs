@@ -43,7 +43,8 @@ pub(crate) fn serve() -> Result<(), InspectError> {
         request?;
         let sample = timeline::collect(None, None, Some(TIMEOUT)).ok().map(|found| {
             let time_ms = times::now_ms();
-            let mut incidents = inspect::incidents::incidents(found.entries, time_ms);
+            let mut incidents =
+                inspect::incidents::incidents(found.entries, time_ms, !found.unanswered.is_empty());
             incidents.drain(..incidents.len().saturating_sub(MAX_INCIDENTS));
             let is_incomplete = !found.warnings.is_empty() || !found.unanswered.is_empty();
             IncidentSample { time_ms, incidents, is_incomplete }

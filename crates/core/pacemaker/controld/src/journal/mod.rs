@@ -21,9 +21,22 @@ pub(crate) fn report_hold(rt: &mut Runtime, task: impl Display, reason: &str, re
 
 /// Records the first change in a patchset that may make the DC move resources.
 pub(crate) fn on_patch(rt: &mut Runtime, nodes: &Nodes, changes: &[Change<'_>]) {
+    for node in changes.iter().filter_map(remote_shutdown) {
+        rt.journal(&Event::ShutdownRequested { node: node.to_owned() });
+    }
     if let Some(description) = changes.iter().find_map(|it| describe_status_change(it, nodes)) {
         rt.journal(&Event::StatusChanged { description });
     }
+}
+
+/// The remote node whose `shutdown` attribute a change sets. A remote node's ID is its name.
+fn remote_shutdown<'a>(change: &Change<'a>) -> Option<&'a str> {
+    let node = change.node_id().filter(|id| id.parse::<u32>().is_err())?;
+    let element =
+        change.element().filter(|_| matches!(change.kind(), ChangeKind::TransientAttributes))?;
+    let mut pairs = std::iter::once(element).chain(element.descendants());
+    let request = pairs.find(|pair| pair.attr("name") == Some("shutdown"))?;
+    request.attr("value").is_some_and(|value| value != "0").then_some(node)
 }
 
 /// Describes a change of the status section that can move resources, without its value. Fail counts

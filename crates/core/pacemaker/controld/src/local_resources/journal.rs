@@ -9,7 +9,10 @@ use crate::local_resources::resources::LocalResources;
 
 impl LocalResources {
     pub(super) fn journal_start(&mut self, op: &Op, agent: &Agent) {
-        if op.action == Task::Start && agent.class.eq_ignore_ascii_case("stonith") {
+        // Every node probes a device, so each journal can tell it from a service.
+        if (op.action == Task::Start || op.is_probe())
+            && agent.class.eq_ignore_ascii_case("stonith")
+        {
             let event = Event::Services { nodes: Vec::new(), fence_devices: vec![op.rsc.clone()] };
             self.out.push_back(Output::Journal(Box::new(event)));
         }

@@ -113,7 +113,7 @@ impl fmt::Display for Cause {
                 write!(f, "{node} lost contact with {} and had no quorum", others.join(", "))
             }
             Self::Split { node, others } => {
-                write!(f, "The cluster split between {node} and {}", others.join(", "))
+                write!(f, "The cluster split, and {node} lost contact with {}", others.join(", "))
             }
             Self::NodeRebooted { node } => write!(f, "Node {node} rebooted without a shutdown"),
             Self::Shutdown { node } => write!(f, "Node {node} is shutting down"),

@@ -4,14 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use event_journal::Event;
 
-use super::entry::{CONTROLLER, Entry};
+use super::entry::{CONTROLLER, Entry, Fact};
 
-/// A node whose own records are missing is seen only by the controllers of its partition. While no
-/// answering node has a controller with quorum, the entries are blind to what it does [JOURNAL-7].
+/// A node whose own records are missing is seen only in the journals of its partition. While no
+/// answering node has a journal, a controller and quorum, the entries are blind to what it does
+/// [JOURNAL-7].
 #[derive(Default)]
 pub(super) struct Coverage {
     /// The cluster nodes without records of their own.
     silent: BTreeSet<String>,
+    /// Whether any node has not answered, even one that no entry names.
+    is_partial: bool,
     /// The periods in which an answering node had a controller with quorum, by their beginning.
     watched: Vec<(i64, i64)>,
 }
@@ -26,7 +29,7 @@ struct Watcher {
 }
 
 impl Coverage {
-    pub(super) fn of(entries: &[Entry]) -> Self {
+    pub(super) fn of(entries: &[Entry], is_partial: bool) -> Self {
         let (mut this, mut watchers) = (Self::default(), BTreeMap::<&str, Watcher>::new());
         for entry in entries {
             let watcher = watchers.entry(&entry.node).or_default();
@@ -34,11 +37,14 @@ impl Coverage {
             if let Event::NodeState { node, id: Some(_), .. } = event {
                 this.silent.insert(node.clone());
             }
-            this.watched.extend(watcher.apply(entry.time_ms, event));
+            if matches!(entry.fact, Fact::Event(_)) {
+                this.watched.extend(watcher.apply(entry.time_ms, event));
+            }
         }
         this.silent.retain(|node| !watchers.contains_key(node.as_str()));
         this.watched.extend(watchers.values().filter_map(|it| Some((it.since_ms?, i64::MAX))));
         this.watched.sort_unstable();
+        this.is_partial = is_partial || !this.silent.is_empty();
         this
     }
 
@@ -48,7 +54,7 @@ impl Coverage {
 
     /// The first time from `time_ms` on at which the entries are blind, or `i64::MAX`.
     pub(super) fn blind_from(&self, time_ms: i64) -> i64 {
-        if self.silent.is_empty() {
+        if !self.is_partial {
             return i64::MAX;
         }
         let extend =

@@ -18,7 +18,8 @@ pub(super) struct Draft {
     active_ms: i64,
     /// Positions in the merged entries.
     pub(super) entries: BTreeSet<usize>,
-    pub(super) outages: BTreeSet<usize>,
+    /// The outages by position, each with the time from which it counts for this incident.
+    pub(super) outages: BTreeMap<usize, i64>,
     pub(super) fencing: BTreeMap<String, FencingState>,
     /// The actions and daemons that have failed after the cause.
     pub(super) failures: Vec<Cause>,
@@ -68,7 +69,7 @@ impl Drafts {
             noticed_ms,
             active_ms: noticed_ms,
             entries: BTreeSet::new(),
-            outages: BTreeSet::new(),
+            outages: BTreeMap::new(),
             fencing: BTreeMap::new(),
             failures: Vec::new(),
             is_open: true,
@@ -96,6 +97,11 @@ impl Drafts {
             self.all[*index].is_open = self.all[*index].active_ms > time_ms;
             self.all[*index].is_open
         });
+    }
+
+    pub(super) fn close(&mut self, index: usize) {
+        self.all[index].is_open = false;
+        self.open.remove(&index);
     }
 
     /// The open drafts that have needed a reaction after this time.

@@ -16,6 +16,8 @@ pub struct Entry {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fact {
     Event(Event),
+    /// A log line in the form of an event. A log shows only the results of its own node.
+    Converted(Event),
     /// A log line for which the journal has no equivalent.
     Logged(ClusterEvent),
 }
@@ -23,7 +25,7 @@ pub enum Fact {
 impl Entry {
     pub(super) fn event(&self) -> Option<&Event> {
         match &self.fact {
-            Fact::Event(event) => Some(event),
+            Fact::Event(event) | Fact::Converted(event) => Some(event),
             Fact::Logged(_) => None,
         }
     }

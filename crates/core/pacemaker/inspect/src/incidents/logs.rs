@@ -10,7 +10,7 @@ use crate::failover::ClusterEvent;
 /// The entries for an event that `node` has logged.
 pub fn from_log(time_ms: i64, node: &str, logged: ClusterEvent) -> Vec<Entry> {
     let facts = match convert(time_ms, node, &logged) {
-        Some(events) => events.into_iter().map(Fact::Event).collect(),
+        Some(events) => events.into_iter().map(Fact::Converted).collect(),
         None => vec![Fact::Logged(logged)],
     };
     facts.into_iter().map(|fact| Entry { time_ms, node: node.to_owned(), fact }).collect()

@@ -147,7 +147,7 @@ impl Observer {
     fn apply(&mut self, entry: &Entry) {
         let now = entry.time_ms;
         let event = match &entry.fact {
-            Fact::Event(event) => event,
+            Fact::Event(event) | Fact::Converted(event) => event,
             Fact::Logged(ClusterEvent::TokenLost { reason }) => {
                 let timeout_ms = logged_timeout_ms(reason);
                 let silence_ms = timeout_ms.map(|ms| ms + ms * LOGGED_ROTATION_PERCENT / 100);

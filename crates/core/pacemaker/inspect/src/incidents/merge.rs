@@ -9,7 +9,9 @@ use super::entry::{Entry, Fact};
 
 /// Sorts the entries, names the members of rings, and keeps one record of each action and fencing.
 pub(super) fn merge(mut entries: Vec<Entry>) -> Vec<Entry> {
-    entries.sort_by_key(|entry| entry.time_ms);
+    // The executor's record of a monitor precedes its result, often by less than a millisecond.
+    let is_later = |entry: &Entry| !matches!(entry.event(), Some(Event::MonitorChanged { .. }));
+    entries.sort_by_key(|entry| (entry.time_ms, is_later(entry)));
     name_ring_members(&mut entries);
     // The record of the node that executed an action is the most exact, and has the agent's output.
     let mut sources: BTreeMap<ActionId, (bool, String)> = BTreeMap::new();

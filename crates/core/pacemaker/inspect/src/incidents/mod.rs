@@ -31,17 +31,22 @@ pub use steps::Step;
 pub use summary::{Incident, Outcome};
 
 /// The incidents in the entries of all nodes, which may be in any order. The oldest comes first.
-/// `now_ms` is the end of the period that the entries cover.
-pub fn incidents(entries: Vec<Entry>, now_ms: i64) -> Vec<Incident> {
+/// `now_ms` is the end of the period that the entries cover, and `is_partial` means that a node has not
+/// answered.
+pub fn incidents(entries: Vec<Entry>, now_ms: i64, is_partial: bool) -> Vec<Incident> {
     let entries = merge::merge(entries);
-    let (drafts, services) = grouping::group(&entries, now_ms);
+    let (drafts, services) = grouping::group(&entries, now_ms, is_partial);
     let incidents = drafts.into_iter().filter(draft::Draft::is_incident);
     incidents.map(|draft| Incident::new(draft, &entries, &services, now_ms)).collect()
 }
 
-/// All events as one list.
-pub fn all_steps(entries: Vec<Entry>) -> Vec<Step> {
-    steps::steps(merge::merge(entries).iter())
+/// All events from `since_ms` on as one list.
+pub fn all_steps(entries: Vec<Entry>, since_ms: i64) -> Vec<Step> {
+    let mut steps = steps::steps(merge::merge(entries).iter());
+    steps.retain(|step| step.time_ms >= since_ms);
+    let first_ms = steps.first().map_or(0, |step| step.elapsed_ms);
+    steps.iter_mut().for_each(|step| step.elapsed_ms -= first_ms);
+    steps
 }
 
 /// The last incident that involves a failure or a shutdown, or else the last one.

@@ -29,6 +29,8 @@ pub struct Downtime {
     pub began_ms: i64,
     /// The first time at which it is known to have worked again.
     pub ended_ms: Option<i64>,
+    /// If this is not set, the service may have been working all the time on a node that was lost.
+    pub is_confirmed: bool,
     pub min_ms: u64,
     /// `None` if no record shows how long the fault went unnoticed.
     pub max_ms: Option<u64>,
@@ -89,6 +91,8 @@ struct Outage {
     /// The completed periods without a holder, and the beginning of the current one.
     empty: Vec<(i64, i64)>,
     empty_since_ms: Option<i64>,
+    /// Whether the service has failed, or has been stopped or started.
+    is_confirmed: bool,
     end: Option<(i64, String)>,
 }
 
@@ -108,10 +112,12 @@ pub(super) struct Services {
 impl Services {
     /// The state before the first entry. An instance whose first record shows it active, and is
     /// not its start, has been active from the beginning.
-    pub(super) fn before(entries: &[Entry]) -> Self {
+    pub(super) fn before(entries: &[Entry], is_partial: bool) -> Self {
         let mut first: BTreeMap<(ServiceId, &str, &str), bool> = BTreeMap::new();
-        let (mut this, mut departed) =
-            (Self { coverage: Coverage::of(entries), ..Self::default() }, BTreeSet::new());
+        let (mut this, mut departed) = (
+            Self { coverage: Coverage::of(entries, is_partial), ..Self::default() },
+            BTreeSet::new(),
+        );
         let mut note = |id, is_promoted, node, was_active| {
             let service = (clone_strip(id).to_owned(), is_promoted);
             first.entry((service, node, id)).or_insert(was_active);
@@ -182,6 +188,11 @@ impl Services {
                 self.set(now, &service, (node, &id), Some(Presence::Unreachable), healthy);
             }
         }
+    }
+
+    /// The node has left cleanly. Its unmanaged services keep running.
+    pub(super) fn on_node_left(&mut self, node: &str) {
+        self.lost_nodes.insert(node.to_owned());
     }
 
     pub(super) fn on_node_back(&mut self, node: &str) {
@@ -269,15 +280,32 @@ impl Services {
         }
     }
 
-    pub(super) fn downtime(&self, index: usize, now_ms: i64) -> Downtime {
+    pub(super) fn has_ended(&self, outage: usize) -> bool {
+        self.outages[outage].end.is_some()
+    }
+
+    pub(super) fn has_outage_at(&self, time_ms: i64) -> bool {
+        let ends_later = |it: &Outage| it.end.as_ref().is_none_or(|(end_ms, _)| *end_ms > time_ms);
+        self.outages.iter().any(|it| it.began.time_ms <= time_ms && ends_later(it))
+    }
+
+    /// Whether an outage in this period may have left no record.
+    pub(super) fn is_blind(&self, from_ms: i64, to_ms: i64) -> bool {
+        self.coverage.blind_from(from_ms) <= to_ms
+    }
+
+    /// The part of an outage from `since_ms` on.
+    pub(super) fn downtime(&self, index: usize, since_ms: i64, now_ms: i64) -> Downtime {
         let outage = &self.outages[index];
+        let began = outage.began.max(Healthy::at(since_ms));
         let holders = &self.services[&outage.service].holders;
         let end_ms = outage.end.as_ref().map_or(now_ms, |(time_ms, _)| *time_ms);
-        let max_ms = span_ms(outage.began.time_ms, end_ms);
+        let max_ms = span_ms(began.time_ms, end_ms);
         let blind_ms = self.coverage.blind_from(outage.began.time_ms);
         let empty =
             outage.empty.iter().copied().chain(outage.empty_since_ms.map(|it| (it, end_ms)));
-        let min_ms: u64 = empty.map(|(from, to)| span_ms(from, to.min(blind_ms))).sum();
+        let min_ms: u64 =
+            empty.map(|(from, to)| span_ms(from.max(since_ms), to.min(blind_ms))).sum();
         let is_unseen =
             self.coverage.blind_from(outage.began.time_ms.max(self.snapshot_ms)) < now_ms;
         Downtime {
@@ -294,10 +322,11 @@ impl Services {
             },
             from: outage.from.clone(),
             to: outage.end.as_ref().map(|(_, node)| node.clone()),
-            began_ms: outage.began.time_ms,
+            began_ms: began.time_ms,
+            is_confirmed: outage.is_confirmed,
             ended_ms: outage.end.as_ref().map(|(time_ms, _)| *time_ms),
             min_ms: min_ms.min(max_ms),
-            max_ms: outage.began.is_certain.then_some(max_ms),
+            max_ms: began.is_certain.then_some(max_ms),
         }
     }
 
@@ -367,6 +396,7 @@ impl Services {
         }
         let service = self.services.entry(id.clone()).or_default();
         let Some(outage) = service.outage.map(|index| &mut self.outages[index]) else { return };
+        outage.is_confirmed |= matches!(presence, None | Some(Presence::Uncertain));
         if service.holders.is_empty() {
             outage.empty_since_ms.get_or_insert(now);
         } else if let Some(since_ms) = outage.empty_since_ms.take() {
@@ -387,8 +417,15 @@ impl Services {
         }
         service.outage = Some(self.outages.len());
         let (service, from) = (id.clone(), node.to_owned());
-        let outage =
-            Outage { service, from, began, empty: Vec::new(), empty_since_ms: None, end: None };
+        let outage = Outage {
+            service,
+            from,
+            began,
+            empty: Vec::new(),
+            empty_since_ms: None,
+            is_confirmed: false,
+            end: None,
+        };
         self.outages.push(outage);
     }
 }

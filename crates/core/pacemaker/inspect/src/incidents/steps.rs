@@ -1,6 +1,6 @@
 //! Describes the entries one by one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use event_journal::{Action, ActionResult, Decision, Event, RingChange, RingMember};
@@ -50,18 +50,31 @@ pub(super) fn steps<'a>(entries: impl Iterator<Item = &'a Entry>) -> Vec<Step> {
     steps
 }
 
+/// Adds a first step for the last sign of health, if that is earlier than all events.
+pub(super) fn begin_at(steps: &mut Vec<Step>, began_ms: i64) {
+    let Some(first) = steps.first().filter(|first| first.time_ms > began_ms) else { return };
+    let (kind, text) = ("last_contact".to_owned(), "Last sign of health".to_owned());
+    let (node, output) = (first.node.clone(), Vec::new());
+    let step =
+        Step { time_ms: began_ms, elapsed_ms: 0, node, kind, text, duration_ms: None, output };
+    steps.insert(0, step);
+    steps.iter_mut().for_each(|step| step.elapsed_ms = span_ms(began_ms, step.time_ms));
+}
+
 #[derive(Default)]
 struct Builder<'a> {
     steps: Vec<Step>,
     /// When each pending action and fencing was initiated, by its description.
     pending: BTreeMap<String, i64>,
     quorate: BTreeMap<&'a str, bool>,
+    /// The monitors whose last result was a failure.
+    failed: BTreeSet<Action>,
 }
 
 impl<'a> Builder<'a> {
     fn add(&mut self, entry: &'a Entry) {
         let event = match &entry.fact {
-            Fact::Event(event) => event,
+            Fact::Event(event) | Fact::Converted(event) => event,
             Fact::Logged(logged) => {
                 self.push(entry, logged_kind(logged), logged);
                 return;
@@ -153,6 +166,7 @@ impl<'a> Builder<'a> {
             step.duration_ms = since_ms.map(|since_ms| span_ms(since_ms, entry.time_ms));
             step
         } else if is_failure(action, result) {
+            self.failed.insert(action.clone());
             let task = if is_probe(action) { "Probe" } else { "Monitor" };
             let text =
                 format!("{task} of {} on {} failed: {outcome}", action.resource, action.node);
@@ -160,6 +174,8 @@ impl<'a> Builder<'a> {
         } else if is_probe(action) {
             let text = format!("Probe of {} on {}: {outcome}", action.resource, action.node);
             self.push(entry, "probe", text)
+        } else if self.failed.remove(action) {
+            self.push(entry, "action_result", format_args!("Result of {name}: {outcome}"))
         } else {
             return;
         };
@@ -235,7 +251,10 @@ fn describe_simple(recorder: &str, event: &Event) -> Option<(&'static str, Strin
             ("election", ClusterEvent::DcLost { node: node.clone() }.to_string())
         }
         Event::DcElected => ("election", format!("Node {recorder} is the DC")),
-        Event::ConfigChanged { .. } => ("change", describe_config_change(event)?),
+        // The controllers only update their own options, and copy the CIB to a node that joins.
+        Event::ConfigChanged { client, .. } if !is_controller(client) => {
+            ("change", describe_config_change(event)?)
+        }
         Event::StatusChanged { description } => ("change", description.clone()),
         Event::Hold { task, reason, remedy } => {
             ("hold", format!("A {task} action is held because {reason}. {remedy}"))

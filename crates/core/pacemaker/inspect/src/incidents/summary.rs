@@ -20,6 +20,8 @@ pub struct Incident {
     pub outcome: Outcome,
     /// Whether it involves a failure or a shutdown. Other incidents are planned interruptions.
     pub is_failover: bool,
+    /// Whether a service was already down for another reason.
+    pub has_earlier_outage: bool,
     /// The earliest time at which the cause can have occurred.
     pub began_ms: i64,
     /// The time from `began_ms` to the last result of an action or of fencing.
@@ -70,12 +72,16 @@ impl Outcome {
 
 impl Incident {
     pub(super) fn new(draft: Draft, entries: &[Entry], tracker: &Services, now_ms: i64) -> Self {
-        let mut services: Vec<Downtime> =
-            draft.outages.iter().map(|outage| tracker.downtime(*outage, now_ms)).collect();
+        let mut services: Vec<Downtime> = draft
+            .outages
+            .iter()
+            .map(|(it, since_ms)| tracker.downtime(*it, *since_ms, now_ms))
+            .collect();
         services.sort_by_key(|it| {
             (it.state == ServiceState::Recovered, std::cmp::Reverse(it.max_ms.unwrap_or(it.min_ms)))
         });
-        let steps = steps::steps(draft.entries.iter().map(|index| &entries[*index]));
+        let mut steps = steps::steps(draft.entries.iter().map(|index| &entries[*index]));
+        steps::begin_at(&mut steps, draft.began_ms);
         let last = steps.iter().rfind(|step| step.kind.ends_with("_result")).or(steps.last());
         let (mut fenced, mut unfenced) = (Vec::new(), Vec::new());
         for (node, state) in draft.fencing.clone() {
@@ -93,9 +99,13 @@ impl Incident {
             details: lost.iter().flat_map(explain).collect(),
             outcome: match outcome(&draft, &services) {
                 _ if !unfenced.is_empty() => Outcome::Pending,
+                Outcome::NoOutage if tracker.is_blind(draft.began_ms, draft.noticed_ms + 1000) => {
+                    Outcome::Unknown
+                }
                 outcome => outcome,
             },
             is_failover: !draft.cause.is_routine() || !draft.failures.is_empty(),
+            has_earlier_outage: tracker.has_outage_at(draft.began_ms - 1),
             began_ms: draft.began_ms,
             duration_ms: last.map_or(0, |step| span_ms(draft.began_ms, step.time_ms)),
             cause: draft.cause,
@@ -120,15 +130,25 @@ impl Incident {
         }));
         sentences.extend(self.failures.iter().take(MAX_NAMED).map(Cause::to_string));
         sentences.extend(self.fenced.iter().map(|node| format!("{node} was fenced")));
-        sentences.extend(self.services.iter().take(MAX_NAMED).map(Downtime::sentence));
-        match self.services.len() {
-            0 if self.outcome == Outcome::NoOutage => {
-                sentences.push("No outage was recorded".into());
-            }
-            0..=MAX_NAMED => {}
-            count => sentences.push(format!("In all, there were {count} outages")),
-        }
+        sentences.extend(self.services.iter().take(MAX_NAMED).map(|it| self.describe(it)));
+        sentences.extend(match (self.services.len(), self.outcome) {
+            (0, Outcome::Unknown) => Some("The records that show its effect are missing".into()),
+            (0, _) if self.has_earlier_outage => Some("An earlier outage continued".into()),
+            (0, Outcome::NoOutage) => Some("No outage was recorded".into()),
+            (0..=MAX_NAMED, _) => None,
+            (count, _) => Some(format!("In all, there were {count} outages")),
+        });
         sentences.iter().map(|it| it.trim_end_matches('.')).collect::<Vec<_>>().join(". ") + "."
+    }
+
+    /// A sentence about one of [`Incident::services`].
+    pub fn describe(&self, service: &Downtime) -> String {
+        match (self.outcome, service.state) {
+            (Outcome::Stopped, ServiceState::Down) => {
+                format!("{} was stopped, and has not been started since", service.name())
+            }
+            _ => service.sentence(),
+        }
     }
 
     /// The summary, after a sentence about `subject`, such as "The last failover".
@@ -185,6 +205,9 @@ impl Downtime {
     pub fn sentence(&self) -> String {
         let (name, length, from) = (self.name(), self.length(), &self.from);
         match (self.state, &self.to) {
+            (_, Some(to)) if !self.is_confirmed => {
+                format!("{name} stayed on {to}, where it may have been unavailable for {length}")
+            }
             (_, Some(to)) => format!("{name} was down for {length}, and was recovered on {to}"),
             (ServiceState::Down, _) => format!("{name} is still down, so far for {length}"),
             (ServiceState::Unknown, _) => {

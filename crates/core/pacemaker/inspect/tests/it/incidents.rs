@@ -66,7 +66,7 @@ impl Journals {
     }
 
     fn incidents(self) -> Vec<Incident> {
-        incidents::incidents(self.0, 200_000)
+        incidents::incidents(self.0, 200_000, false)
     }
 
     fn only_incident(self) -> Incident {
@@ -163,4 +163,39 @@ fn logs_alone_give_an_incident_with_its_detection_time() {
         Journals(entries.collect()).only_incident().summary(),
         "Cause: Node n2 is lost. web was down for up to 12.000 s, and was recovered on n1."
     );
+}
+
+#[test]
+fn a_planned_stop_is_not_charged_to_a_later_failed_start() {
+    let mut journals = Journals::with_web_on_n2();
+    journals.action(10, "n2", "stop", ocf::OK);
+    journals.add(12, "n1", Event::DcIdle);
+    journals.action(100, "n2", "start", ocf::UNKNOWN_ERROR);
+    journals.action(102, "n1", "start", ocf::OK);
+    let lengths: Vec<_> = journals.incidents().iter().map(|it| it.services[0].max_ms).collect();
+    assert_eq!(lengths, [Some(93_000), Some(3000)]);
+}
+
+#[test]
+fn a_monitor_failure_begins_at_the_previous_run_even_in_the_same_millisecond() {
+    let mut journals = Journals::with_web_on_n2();
+    let (resource, task, node) = ("web".into(), "monitor".into(), "n2".into());
+    let monitor = Action { resource, task, node, interval_ms: 10_000, ..Action::default() };
+    let result = ActionResult::new(ExecStatus::Done, ocf::NOT_RUNNING, ocf::OK);
+    journals.add(50, "n2", Event::ActionFinished(monitor, result));
+    let changed = Event::MonitorChanged { resource: "web".into(), previous_run_ms: 12_000 };
+    journals.add(50, "n2", changed);
+    journals.action(51, "n2", "start", ocf::OK);
+    let service = journals.only_incident().services.remove(0);
+    assert_eq!((service.min_ms, service.max_ms), (1000, Some(14_000)));
+}
+
+#[test]
+fn one_log_does_not_show_whether_a_stopped_service_runs_elsewhere() {
+    let line = "Jan  1 00:00:17.000 n1 pacemaker-controld [1] (f) \tnotice: Result of stop \
+                operation for web on n1: ok";
+    let logged = parse_log(line).remove(0);
+    let entries = incidents::from_log(17_000, "n1", logged.event);
+    let outcome = |is_partial| incidents::incidents(entries.clone(), 60_000, is_partial)[0].outcome;
+    assert_eq!((outcome(false), outcome(true)), (Outcome::Stopped, Outcome::Unknown));
 }

@@ -7,6 +7,7 @@ use pcmk_types::ocf;
 use super::Grouper;
 use crate::incidents::cause::Cause;
 use crate::incidents::draft::Draft;
+use crate::incidents::entry::before;
 use crate::incidents::merge::{is_failure, is_probe};
 
 impl Grouper {
@@ -32,9 +33,8 @@ impl Grouper {
         action: &Action,
         result: &ActionResult,
     ) -> Option<usize> {
-        let has_vanished = is_probe(action)
-            && result.exit == Some(ocf::NOT_RUNNING)
-            && self.services.is_serving(action);
+        let was_serving = self.services.is_serving(action);
+        let has_vanished = is_probe(action) && result.exit == Some(ocf::NOT_RUNNING) && was_serving;
         let owner = self.owner_of(&action.resource);
         self.services.on_action_finished(now, action, result);
         if !is_failure(action, result) && !has_vanished {
@@ -52,24 +52,22 @@ impl Grouper {
             node: node.to_owned(),
             result: result.text.clone(),
         };
-        let is_related = |draft: &Draft| match &draft.cause {
-            Cause::ActionFailed { resource: other, node: on, .. } => {
-                other == resource && on == node
-            }
-            Cause::DaemonFailed { node: on, .. } => on == node && result.exit.is_none(),
-            _ => false,
+        let is_same_failure = |draft: &Draft| {
+            matches!(&draft.cause, Cause::ActionFailed { resource: other, node: on, .. }
+                if other == resource && on == node && !was_serving)
+        };
+        let has_aborted_it = |draft: &Draft| {
+            matches!(&draft.cause, Cause::DaemonFailed { node: on, .. } if on == node)
+                && result.exit.is_none()
         };
         let draft = (self.absent.get(node).copied().filter(|_| self.services.is_lost(node)))
+            .or_else(|| self.drafts.find_open(has_aborted_it))
             .or(owner.filter(|owner| self.drafts[*owner].is_open))
-            .or_else(|| self.drafts.find_open(is_related))
+            .or_else(|| self.drafts.find_open(is_same_failure))
             .unwrap_or_else(|| self.add(now, failure.clone()));
         self.drafts[draft].add_failure(failure);
         self.assign_outages(draft);
-        // A service that was already down stays down for this reason too.
-        for outage in self.services.outages_of(resource) {
-            self.owners[outage] = draft;
-            self.drafts[draft].outages.insert(outage);
-        }
+        self.prolong_outages(draft, resource, before(now, result.duration_ms));
         Some(draft)
     }
 }

@@ -18,8 +18,9 @@ use super::losses::losses;
 use super::services::Services;
 use super::steps::describe_config_change;
 
-pub(super) fn group(entries: &[Entry], now_ms: i64) -> (Vec<Draft>, Services) {
-    let mut grouper = Grouper { services: Services::before(entries), ..Grouper::default() };
+pub(super) fn group(entries: &[Entry], now_ms: i64, is_partial: bool) -> (Vec<Draft>, Services) {
+    let mut grouper =
+        Grouper { services: Services::before(entries, is_partial), ..Grouper::default() };
     let mut losses = losses(entries).into_iter().peekable();
     for (index, entry) in entries.iter().enumerate() {
         // A loss takes effect when the nodes were last heard, long before it was noticed.
@@ -96,6 +97,9 @@ impl Grouper {
             Event::DaemonStarted { daemon, boot } => self.on_daemon_start(entry, daemon, boot),
             Event::DaemonStopped { daemon, .. } if daemon == CONTROLLER => {
                 self.on_controller_gone(recorder);
+                if self.is_shutting_down(recorder) {
+                    self.close_if_done(self.absent[recorder]);
+                }
             }
             Event::Quorum { quorate, .. } => _ = self.quorate.insert(recorder.into(), *quorate),
             Event::DaemonFailed { node, daemon, reason } => {
@@ -127,6 +131,9 @@ impl Grouper {
                 joined.for_each(|node| self.on_member_back(entry, &node));
             }
             Event::NodeState { node, id: None, is_member: false } => self.on_remote_lost(now, node),
+            Event::NodeState { node, id: None, is_member: true } if self.is_shutting_down(node) => {
+                self.on_return(entry, node);
+            }
             Event::NodeState { node, id: None, is_member: true } => {
                 self.on_member_back(entry, node);
             }
@@ -212,8 +219,23 @@ impl Grouper {
         for outage in self.owners.len()..self.services.outage_count() {
             self.owners.push(draft);
             let draft = &mut self.drafts[draft];
-            draft.outages.insert(outage);
+            draft.outages.insert(outage, i64::MIN);
             draft.began_ms = draft.began_ms.min(self.services.began_ms(outage));
+        }
+    }
+
+    /// A resource that was already down stays down for this incident too, from `since_ms` on.
+    fn prolong_outages(&mut self, draft: usize, resource: &str, since_ms: i64) {
+        for outage in self.services.outages_of(resource) {
+            self.owners[outage] = draft;
+            self.drafts[draft].outages.entry(outage).or_insert(since_ms);
+        }
+    }
+
+    /// Closes an incident that needs nothing more, without waiting for a DC whose records are missing.
+    fn close_if_done(&mut self, draft: usize) {
+        if self.busy.is_empty() && self.pending.is_empty() {
+            self.drafts.close(draft);
         }
     }
 

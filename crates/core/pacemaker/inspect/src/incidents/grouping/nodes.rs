@@ -25,9 +25,14 @@ impl Grouper {
         }
         self.services.on_node_reset(now, node, Healthy::at(healthy));
         if self.owners.len() < self.services.outage_count() {
-            let draft = self.absent.get(node).copied();
-            let draft =
-                draft.unwrap_or_else(|| self.add(now, Cause::NodeRebooted { node: node.clone() }));
+            let cause = Cause::NodeRebooted { node: node.clone() };
+            let draft = self.absent.get(node).copied().unwrap_or_else(|| {
+                // After a power failure, all nodes boot at about the same time.
+                let other = self.drafts.find_open(|draft| draft.cause.kind() == cause.kind());
+                let draft = other.unwrap_or_else(|| self.add(now, cause.clone()));
+                self.drafts[draft].add_failure(cause);
+                draft
+            });
             self.assign_outages(draft);
         }
     }
@@ -50,7 +55,16 @@ impl Grouper {
             matches!(&draft.cause, Cause::DaemonFailed { node: other, .. } if other == node)
                 && now - draft.noticed_ms <= REACTION_MS
         });
-        let Some(index) = earlier else { return Some(self.add(now, failure)) };
+        let Some(index) = earlier else {
+            let draft = self.add(now, failure);
+            // These two daemons take their pending actions with them.
+            let aborts = [CONTROLLER, "pacemaker-execd"].contains(&daemon);
+            let pending = self.pending.iter().filter(|(on, _)| aborts && on == node);
+            for (_, resource) in pending.cloned().collect::<Vec<_>>() {
+                self.prolong_outages(draft, &resource, now);
+            }
+            return Some(draft);
+        };
         // The peers see only that the controller has left. The node itself knows why.
         let draft = &mut self.drafts[index];
         let is_from_peer = matches!(&draft.cause, Cause::DaemonFailed { reason, .. } if reason == "left the cluster");
@@ -81,7 +95,10 @@ impl Grouper {
                 self.absent.insert(node.clone(), draft);
                 self.missed_ms.entry(node.clone()).or_insert(loss.noticed_ms);
                 self.on_controller_gone(node);
-                self.services.on_node_lost(now, node, healthy);
+                match loss.kind {
+                    LossKind::Left => self.services.on_node_left(node),
+                    _ => self.services.on_node_lost(now, node, healthy),
+                }
                 self.assign_outages(draft);
             }
         }
@@ -152,6 +169,10 @@ impl Grouper {
         self.missed_ms.remove(node);
         self.fencing_since.remove(node);
         self.services.on_node_back(node);
+        // What the DC moves from now on is the failback.
+        if self.drafts[draft].outages.keys().all(|outage| self.services.has_ended(*outage)) {
+            self.close_if_done(draft);
+        }
     }
 
     pub(super) fn on_controller_gone(&mut self, node: &str) {

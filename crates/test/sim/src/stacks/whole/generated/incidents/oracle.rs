@@ -41,7 +41,11 @@ pub(in super::super) fn check(
         fact: incidents::Fact::Event(Event::from_json(json).expect("a daemon has encoded it")),
     });
     let oracle = Oracle { history, truth, now: millis(world.now()) };
-    let reported = incidents::incidents(entries.collect(), oracle.now);
+    let reported = incidents::incidents(
+        entries.collect(),
+        oracle.now,
+        truth.nodes[&dc].ring.len() < truth.nodes.len(),
+    );
     let report = |problem: String| {
         let lines = reported.iter().map(|it| format!("\n  {} {}", it.began_ms, it.headline("It")));
         format!("{problem}. {dc} reports:{}", lines.collect::<String>())
