@@ -94,6 +94,8 @@ struct Outage {
     /// Whether the service has failed, or has been stopped or started.
     is_confirmed: bool,
     end: Option<(i64, String)>,
+    /// A live migration, whose stop on the source was recorded before the copy of its result.
+    is_migration: bool,
 }
 
 #[derive(Default)]
@@ -271,6 +273,12 @@ impl Services {
             (Task::Demote, _) => (self.presence(action, false), None),
             _ => return,
         };
+        if task == Task::MigrateFrom && !has_failed {
+            for outage in self.outages_of(&action.resource) {
+                let outage = &mut self.outages[outage];
+                outage.is_migration = outage.began.time_ms >= began_ms;
+            }
+        }
         self.set_role(now, action, true, promoted, healthy);
         self.set_role(now, action, false, started, healthy);
         if has_failed && matches!(task, Task::Start | Task::Promote) {
@@ -278,6 +286,10 @@ impl Services {
             let service = (clone_strip(&action.resource).to_owned(), task == Task::Promote);
             self.begin_outage(&service, &action.node, Healthy::at(began_ms));
         }
+    }
+
+    pub(super) fn is_migration(&self, outage: usize) -> bool {
+        self.outages[outage].is_migration
     }
 
     pub(super) fn has_ended(&self, outage: usize) -> bool {
@@ -425,6 +437,7 @@ impl Services {
             empty_since_ms: None,
             is_confirmed: false,
             end: None,
+            is_migration: false,
         };
         self.outages.push(outage);
     }

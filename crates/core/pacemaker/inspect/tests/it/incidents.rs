@@ -199,3 +199,12 @@ fn one_log_does_not_show_whether_a_stopped_service_runs_elsewhere() {
     let outcome = |is_partial| incidents::incidents(entries.clone(), 60_000, is_partial)[0].outcome;
     assert_eq!((outcome(false), outcome(true)), (Outcome::Stopped, Outcome::Unknown));
 }
+
+#[test]
+fn a_live_migration_is_no_outage_even_if_its_result_is_recorded_late() {
+    let mut journals = Journals::with_web_on_n2();
+    journals.action(10, "n2", "migrate_to", ocf::OK);
+    journals.action(12, "n2", "stop", ocf::OK);
+    journals.action(12, "n1", "migrate_from", ocf::OK);
+    assert_eq!(journals.incidents(), []);
+}

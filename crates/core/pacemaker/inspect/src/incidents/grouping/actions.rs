@@ -39,6 +39,12 @@ impl Grouper {
         self.services.on_action_finished(now, action, result);
         if !is_failure(action, result) && !has_vanished {
             let assigned = self.assign_action(now, action);
+            // Without the DC's records, a later stop cannot be shown to have the same cause.
+            let is_failure_of_resource =
+                |draft: &usize| matches!(self.drafts[*draft].cause, Cause::ActionFailed { .. });
+            if let Some(draft) = owner.filter(is_failure_of_resource) {
+                self.close_if_recovered(draft);
+            }
             return if self.services.outages_of(&action.resource).is_empty() {
                 owner
             } else {
@@ -46,6 +52,9 @@ impl Grouper {
             };
         }
         let (resource, node) = (clone_strip(&action.resource), action.node.as_str());
+        if result.exit.is_none() {
+            self.aborted.insert((action.node.clone(), action.resource.clone()), now);
+        }
         let failure = Cause::ActionFailed {
             resource: resource.to_owned(),
             task: if is_probe(action) { "probe".into() } else { action.task.clone() },

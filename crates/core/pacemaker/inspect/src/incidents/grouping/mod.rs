@@ -30,7 +30,11 @@ pub(super) fn group(entries: &[Entry], now_ms: i64, is_partial: bool) -> (Vec<Dr
         grouper.on_entry(index, entry);
     }
     grouper.close_if_quiet(now_ms);
-    (grouper.drafts.into_vec(), grouper.services)
+    let (mut drafts, services) = (grouper.drafts.into_vec(), grouper.services);
+    for draft in &mut drafts {
+        draft.outages.retain(|outage, _| !services.is_migration(*outage));
+    }
+    (drafts, services)
 }
 
 #[derive(Default)]
@@ -47,6 +51,9 @@ struct Grouper {
     /// the cluster is busy even if the records of its DC are missing.
     pending: BTreeSet<(String, String)>,
     last_result_ms: i64,
+    /// When an action last ended without an exit status, by node and resource. The controller may
+    /// record that before pacemakerd records the executor's exit.
+    aborted: BTreeMap<(String, String), i64>,
     /// When the DC became idle, and the causes just before that, which it may not have seen yet.
     overtaken: (i64, Vec<usize>),
     /// When the fencing of each node was requested, unless the node has returned since.
@@ -131,11 +138,12 @@ impl Grouper {
                 joined.for_each(|node| self.on_member_back(entry, &node));
             }
             Event::NodeState { node, id: None, is_member: false } => self.on_remote_lost(now, node),
-            Event::NodeState { node, id: None, is_member: true } if self.is_shutting_down(node) => {
-                self.on_return(entry, node);
-            }
             Event::NodeState { node, id: None, is_member: true } => {
-                self.on_member_back(entry, node);
+                match self.is_shutting_down(node) {
+                    true => self.on_return(entry, node),
+                    false => self.on_member_back(entry, node),
+                }
+                self.add_once(now, Cause::NodeJoined { node: node.clone() });
             }
             // A controller that starts also records the ones that were there before it.
             Event::ControllerJoined { node } | Event::Named { node }
@@ -236,6 +244,12 @@ impl Grouper {
     fn close_if_done(&mut self, draft: usize) {
         if self.busy.is_empty() && self.pending.is_empty() {
             self.drafts.close(draft);
+        }
+    }
+
+    fn close_if_recovered(&mut self, draft: usize) {
+        if self.drafts[draft].outages.keys().all(|outage| self.services.has_ended(*outage)) {
+            self.close_if_done(draft);
         }
     }
 

@@ -59,7 +59,12 @@ impl Grouper {
             let draft = self.add(now, failure);
             // These two daemons take their pending actions with them.
             let aborts = [CONTROLLER, "pacemaker-execd"].contains(&daemon);
-            let pending = self.pending.iter().filter(|(on, _)| aborts && on == node);
+            let recent = self.aborted.iter().filter(|(_, at)| now - **at <= OVERTAKEN_MS);
+            let pending = self
+                .pending
+                .iter()
+                .chain(recent.map(|(action, _)| action))
+                .filter(|(on, _)| aborts && on == node);
             for (_, resource) in pending.cloned().collect::<Vec<_>>() {
                 self.prolong_outages(draft, &resource, now);
             }
@@ -170,9 +175,7 @@ impl Grouper {
         self.fencing_since.remove(node);
         self.services.on_node_back(node);
         // What the DC moves from now on is the failback.
-        if self.drafts[draft].outages.keys().all(|outage| self.services.has_ended(*outage)) {
-            self.close_if_done(draft);
-        }
+        self.close_if_recovered(draft);
     }
 
     pub(super) fn on_controller_gone(&mut self, node: &str) {
