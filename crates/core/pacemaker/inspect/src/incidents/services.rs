@@ -31,6 +31,8 @@ pub struct Downtime {
     pub ended_ms: Option<i64>,
     /// If this is not set, the service may have been working all the time on a node that was lost.
     pub is_confirmed: bool,
+    /// The service was already down at `began_ms`, and an earlier incident has the whole outage.
+    pub is_continued: bool,
     pub min_ms: u64,
     /// `None` if no record shows how long the fault went unnoticed.
     pub max_ms: Option<u64>,
@@ -181,6 +183,7 @@ impl Services {
 
     pub(super) fn is_serving(&self, action: &Action) -> bool {
         matches!(self.presence(action, false), Some(Presence::Serving { .. }))
+            && !self.fence_devices.contains(&action.resource)
     }
 
     pub(super) fn on_node_lost(&mut self, now: i64, node: &str, healthy: Healthy) {
@@ -336,6 +339,7 @@ impl Services {
             to: outage.end.as_ref().map(|(_, node)| node.clone()),
             began_ms: began.time_ms,
             is_confirmed: outage.is_confirmed,
+            is_continued: began != outage.began,
             ended_ms: outage.end.as_ref().map(|(time_ms, _)| *time_ms),
             min_ms: min_ms.min(max_ms),
             max_ms: began.is_certain.then_some(max_ms),

@@ -205,10 +205,18 @@ impl Downtime {
     pub fn sentence(&self) -> String {
         let (name, length, from) = (self.name(), self.length(), &self.from);
         match (self.state, &self.to) {
+            (_, Some(to)) if self.is_continued => {
+                format!(
+                    "{name} was already down, and stayed down for {length} until it was recovered on {to}"
+                )
+            }
             (_, Some(to)) if !self.is_confirmed => {
                 format!("{name} stayed on {to}, where it may have been unavailable for {length}")
             }
             (_, Some(to)) => format!("{name} was down for {length}, and was recovered on {to}"),
+            (ServiceState::Down, _) if self.is_continued => {
+                format!("{name} was already down, and has stayed down for {length} since")
+            }
             (ServiceState::Down, _) => format!("{name} is still down, so far for {length}"),
             (ServiceState::Unknown, _) => {
                 format!("{name} was last seen on {from}, and its present state is unknown")

@@ -56,6 +56,13 @@ pub(in super::super) fn check(
             world.counters.count(oracle.classify(incident));
         }
     }
+    let services = || reported.iter().flat_map(|it| &it.services);
+    for part in services().filter(|it| it.is_continued) {
+        let id = |it: &Downtime| (it.resource.clone(), it.promoted, it.ended_ms);
+        if !services().any(|whole| !whole.is_continued && id(whole) == id(part)) {
+            return Err(report(format!("no incident has the whole outage: {}", part.sentence())));
+        }
+    }
     oracle.missing_outage(&reported).filter(|_| is_final).map(report).map_or(Ok(()), Err)
 }
 
@@ -202,7 +209,7 @@ impl Oracle<'_> {
         let covers = |it: &Period, at: i64| it.from < at - tolerance && it.to > at;
         let is_recovered = service.state == ServiceState::Recovered;
         for period in all.iter().filter(is_known) {
-            if service.max_ms.is_some() && covers(period, from) {
+            if service.max_ms.is_some() && !service.is_continued && covers(period, from) {
                 return Err(format!("the service was down from {}, not {from}", period.from));
             }
             if is_recovered && covers(period, to) && period.to > to + tolerance {
