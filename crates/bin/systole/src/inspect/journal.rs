@@ -28,7 +28,7 @@ pub(super) fn events(since: Option<i64>, until: Option<i64>) -> Result<LoggedEve
     let (mut gaps, pacemaker) = (Vec::new(), Path::new(PACEMAKER_STATE_DIR));
     let controller = read(pacemaker, "pacemaker-controld", &mut gaps);
     let corosync = read(&corosync_state_dir(), "corosync", &mut gaps);
-    let (has_corosync, covered) = (!corosync.is_empty(), Coverage::of(&controller));
+    let (has_corosync, covered) = (!corosync.is_empty(), JournalSpan::of(&controller));
     let mut found = match covered {
         Some(it) if it.includes(since, until) && has_corosync => LoggedEvents::default(),
         Some(it) if it.includes(since, until) => logs::corosync_events(since, until),
@@ -55,13 +55,13 @@ pub(super) fn events(since: Option<i64>, until: Option<i64>) -> Result<LoggedEve
 
 /// The period in which the controller has kept its journal, in milliseconds since the epoch.
 #[derive(Clone, Copy)]
-struct Coverage {
+struct JournalSpan {
     from_ms: i64,
     /// The controller's exit. After it, the node may have been rolled back to a stack with only logs.
     to_ms: Option<i64>,
 }
 
-impl Coverage {
+impl JournalSpan {
     fn of(records: &[Record]) -> Option<Self> {
         let last = records.last().filter(|it| matches!(it.event, Event::DaemonStopped { .. }));
         Some(Self { from_ms: records.first()?.time_ms, to_ms: last.map(|it| it.time_ms) })

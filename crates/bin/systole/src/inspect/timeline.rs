@@ -14,8 +14,6 @@ use crate::arguments::Args;
 /// Only a larger clock offset is corrected. A smaller one may not have applied at the time of the
 /// events.
 const CORRECTED_FROM_MS: i64 = 100;
-/// How many services a headline names.
-const MAX_NAMED: usize = 3;
 /// How many other incidents follow the last failover.
 const MAX_OTHERS: usize = 5;
 
@@ -129,7 +127,7 @@ impl Timeline {
         if let Some(Described { incident, .. }) = &self.incident {
             let subject = if incident.is_failover { "failover" } else { "interruption" };
             lines.push(incident.headline(&format!("The last {subject}")));
-            let further = incident.services.iter().skip(MAX_NAMED);
+            let further = incident.further_services().iter();
             lines.extend(further.map(|service| format!("  {}.", incident.describe(service))));
             lines.extend(self.event_table());
             let others = &self.incidents[self.incidents.len().saturating_sub(MAX_OTHERS)..];

@@ -94,6 +94,7 @@ impl Cause {
     /// Whether the cause is a fault of this node, or of the connection to this remote node.
     pub(super) fn is_fault_on(&self, name: &str) -> bool {
         match self {
+            Self::NodeLost { nodes } => nodes.iter().any(|node| node == name),
             Self::DaemonFailed { node, .. } | Self::NodeRebooted { node } => node == name,
             Self::ActionFailed { node, resource, .. } => node == name || resource == name,
             Self::Isolated { node, others } | Self::Split { node, others } => {

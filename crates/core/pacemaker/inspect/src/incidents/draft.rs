@@ -25,6 +25,10 @@ pub(super) struct Draft {
     pub(super) failures: Vec<Cause>,
     /// Whether the cluster is still reacting to the cause.
     pub(super) is_open: bool,
+    /// Whether its services have recovered or its node has left, so that it explains no later stop.
+    is_finished: bool,
+    /// Whether only other nodes have reported the cause.
+    pub(super) is_from_peer: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,6 +49,12 @@ impl Draft {
         if self.cause != failure && !self.failures.contains(&failure) {
             self.failures.push(failure);
         }
+    }
+
+    pub(super) fn has_failed_stop_on(&self, name: &str) -> bool {
+        self.failures.iter().chain([&self.cause]).any(|cause| {
+            matches!(cause, Cause::ActionFailed { task, node, .. } if task == "stop" && node == name)
+        })
     }
 
     /// Whether the cause or a later failure is a fault of this node.
@@ -73,6 +83,8 @@ impl Drafts {
             fencing: BTreeMap::new(),
             failures: Vec::new(),
             is_open: true,
+            is_finished: false,
+            is_from_peer: false,
         });
         self.all.len() - 1
     }
@@ -91,17 +103,21 @@ impl Drafts {
         self.open.iter().for_each(|index| _ = self.all[*index].entries.insert(entry));
     }
 
-    /// Closes the drafts that have needed no reaction after this time.
+    /// Closes the drafts that are finished, or have needed no reaction after this time.
     pub(super) fn close_until(&mut self, time_ms: i64) {
         self.open.retain(|index| {
-            self.all[*index].is_open = self.all[*index].active_ms > time_ms;
-            self.all[*index].is_open
+            let draft = &mut self.all[*index];
+            draft.is_open = draft.active_ms > time_ms && !draft.is_finished;
+            draft.is_open
         });
     }
 
-    pub(super) fn close(&mut self, index: usize) {
-        self.all[index].is_open = false;
-        self.open.remove(&index);
+    pub(super) fn finish(&mut self, index: usize) {
+        self.all[index].is_finished = true;
+    }
+
+    pub(super) fn unfinished(&self) -> Vec<usize> {
+        self.open.iter().copied().filter(|index| !self.all[*index].is_finished).collect()
     }
 
     /// The open drafts that have needed a reaction after this time.
@@ -112,7 +128,7 @@ impl Drafts {
     /// Keeps a draft open until the DC has become idle after this time.
     pub(super) fn reopen(&mut self, index: usize, time_ms: i64) {
         self.all[index].active_ms = self.all[index].active_ms.max(time_ms);
-        self.all[index].is_open = true;
+        (self.all[index].is_open, self.all[index].is_finished) = (true, false);
         self.open.insert(index);
     }
 

@@ -133,6 +133,8 @@ struct Observer {
     /// The last rotation of the token according to its log, until the nodes' loss is logged.
     logged_rotation_ms: Option<i64>,
     quorum: Option<(i64, (bool, usize))>,
+    /// When each node last joined its ring.
+    joined_ms: BTreeMap<String, i64>,
 }
 
 fn departures(entries: &[Entry]) -> Vec<Departure> {
@@ -188,15 +190,22 @@ impl Observer {
     fn on_ring_change(&mut self, entry: &Entry, change: &RingChange) {
         self.has_ring_events = true;
         let last_rotation_ms = before(entry.time_ms, change.last_rotation_ms);
+        let joined: BTreeSet<String> = change.joined.iter().map(name_of).collect();
         for (kind, members, last_heard_ms) in [
             (LossKind::Left, &change.left, before(entry.time_ms, change.suspected_ms)),
             (LossKind::Failed, &change.failed, last_rotation_ms),
         ] {
-            if !members.is_empty() {
-                self.add(entry, kind, members.iter().map(name_of).collect(), Some(last_heard_ms));
+            // [JOURNAL-4] While rings merge, a new member can leave and join in the same change.
+            let is_merging = |node: &String| {
+                let since_ms = self.joined_ms.get(node).filter(|_| joined.contains(node));
+                since_ms.is_some_and(|it| entry.time_ms - it <= SAME_CHANGE_MS)
+            };
+            let nodes = Vec::from_iter(members.iter().map(name_of).filter(|it| !is_merging(it)));
+            if !nodes.is_empty() {
+                self.add(entry, kind, nodes, Some(last_heard_ms));
             }
         }
-        let joined: BTreeSet<String> = change.joined.iter().map(name_of).collect();
+        self.joined_ms.extend(joined.iter().map(|node| (node.clone(), entry.time_ms)));
         self.on_return(entry.time_ms, |name| joined.contains(name));
     }
 

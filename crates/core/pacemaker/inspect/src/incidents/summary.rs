@@ -24,6 +24,8 @@ pub struct Incident {
     pub has_earlier_outage: bool,
     /// The earliest time at which the cause can have occurred.
     pub began_ms: i64,
+    /// When the cluster learned of the cause.
+    pub noticed_ms: i64,
     /// The time from `began_ms` to the last result of an action or of fencing.
     pub duration_ms: u64,
     /// The services that have not recovered come first, and then the longest outages.
@@ -54,9 +56,6 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    pub const ALL: [Self; 6] =
-        [Self::NoOutage, Self::Recovered, Self::Pending, Self::Down, Self::Stopped, Self::Unknown];
-
     /// The name in JSON, which is also a label of the metrics.
     pub fn name(self) -> &'static str {
         match self {
@@ -107,6 +106,7 @@ impl Incident {
             is_failover: !draft.cause.is_routine() || !draft.failures.is_empty(),
             has_earlier_outage: tracker.has_outage_at(draft.began_ms - 1),
             began_ms: draft.began_ms,
+            noticed_ms: draft.noticed_ms,
             duration_ms: last.map_or(0, |step| span_ms(draft.began_ms, step.time_ms)),
             cause: draft.cause,
             failures: draft.failures,
@@ -139,6 +139,11 @@ impl Incident {
             (count, _) => Some(format!("In all, there were {count} outages")),
         });
         sentences.iter().map(|it| it.trim_end_matches('.')).collect::<Vec<_>>().join(". ") + "."
+    }
+
+    /// The outages that [`Incident::summary`] leaves out.
+    pub fn further_services(&self) -> &[Downtime] {
+        self.services.get(MAX_NAMED..).unwrap_or_default()
     }
 
     /// A sentence about one of [`Incident::services`].

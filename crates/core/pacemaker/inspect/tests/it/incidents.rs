@@ -208,3 +208,28 @@ fn a_live_migration_is_no_outage_even_if_its_result_is_recorded_late() {
     journals.action(12, "n1", "migrate_from", ocf::OK);
     assert_eq!(journals.incidents(), []);
 }
+
+#[test]
+fn a_node_that_leaves_and_joins_while_the_first_rings_merge_is_not_lost() {
+    let lost_nodes = |second_change_s| {
+        let (mut journals, n2) =
+            (Journals::default(), RingMember { id: 2, name: Some("n2".into()) });
+        for (time_s, failed) in [(10, Vec::new()), (second_change_s, vec![n2.clone()])] {
+            let (joined, left) = (vec![n2.clone()], Vec::new());
+            let change = RingChange { joined, left, failed, last_rotation_ms: 5, suspected_ms: 4 };
+            journals.add(time_s, "n1", Event::Membership(change));
+        }
+        journals.incidents().len()
+    };
+    assert_eq!([lost_nodes(10), lost_nodes(60)], [0, 1]);
+}
+
+#[test]
+fn a_dc_that_is_fenced_for_a_failed_stop_is_not_a_second_incident() {
+    let mut journals = Journals::with_web_on_n2();
+    journals.action(98, "n2", "stop", ocf::UNKNOWN_ERROR);
+    journals.loses(105, "n1", "n2", true);
+    journals.fences(106, "n2", true);
+    let summary = journals.only_incident().summary();
+    assert!(summary.contains("Stop of web on n2 failed: error. n2 was fenced"), "{summary}");
+}

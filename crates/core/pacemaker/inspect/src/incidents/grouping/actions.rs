@@ -43,7 +43,7 @@ impl Grouper {
             let is_failure_of_resource =
                 |draft: &usize| matches!(self.drafts[*draft].cause, Cause::ActionFailed { .. });
             if let Some(draft) = owner.filter(is_failure_of_resource) {
-                self.close_if_recovered(draft);
+                self.finish_if_recovered(draft);
             }
             return if self.services.outages_of(&action.resource).is_empty() {
                 owner
@@ -66,7 +66,8 @@ impl Grouper {
                 if other == resource && on == node && !was_serving)
         };
         let has_aborted_it = |draft: &Draft| {
-            matches!(&draft.cause, Cause::DaemonFailed { node: on, .. } if on == node)
+            matches!(draft.cause, Cause::DaemonFailed { .. } | Cause::NodeLost { .. })
+                && draft.cause.is_fault_on(node)
                 && result.exit.is_none()
         };
         let draft = (self.absent.get(node).copied().filter(|_| self.services.is_lost(node)))

@@ -56,6 +56,8 @@ struct Grouper {
     aborted: BTreeMap<(String, String), i64>,
     /// When the DC became idle, and the causes just before that, which it may not have seen yet.
     overtaken: (i64, Vec<usize>),
+    /// The causes to which the DC had reacted when it became idle.
+    completed: Vec<usize>,
     /// When the fencing of each node was requested, unless the node has returned since.
     fencing_since: BTreeMap<String, i64>,
     /// The incident for which the fencing of each node was last requested.
@@ -66,15 +68,25 @@ struct Grouper {
     controllers: BTreeSet<String>,
     /// Whether each running node has quorum.
     quorate: BTreeMap<String, bool>,
-    /// Each node's boot ID, and the time of its latest entry.
-    boots: BTreeMap<String, (String, i64)>,
+    boots: BTreeMap<String, Boot>,
+}
+
+/// A node's run since its last boot.
+#[derive(Default)]
+struct Boot {
+    id: String,
+    last_entry_ms: i64,
+    /// The fault that the cluster was reacting to at that time.
+    open_fault: Option<usize>,
 }
 
 impl Grouper {
     fn on_entry(&mut self, index: usize, entry: &Entry) {
         self.close_if_quiet(entry.time_ms);
         let owner = entry.event().and_then(|event| self.on_event(entry, event));
-        self.boots.entry(entry.node.clone()).or_default().1 = entry.time_ms;
+        let boot = self.boots.entry(entry.node.clone()).or_default();
+        boot.last_entry_ms = entry.time_ms;
+        boot.open_fault = self.drafts.find_open(|draft| !draft.cause.is_routine());
         match owner {
             Some(draft) => _ = self.drafts[draft].entries.insert(index),
             None => self.drafts.add_to_open(index),
@@ -105,7 +117,7 @@ impl Grouper {
             Event::DaemonStopped { daemon, .. } if daemon == CONTROLLER => {
                 self.on_controller_gone(recorder);
                 if self.is_shutting_down(recorder) {
-                    self.close_if_done(self.absent[recorder]);
+                    self.drafts.finish(self.absent[recorder]);
                 }
             }
             Event::Quorum { quorate, .. } => _ = self.quorate.insert(recorder.into(), *quorate),
@@ -135,7 +147,15 @@ impl Grouper {
         match event {
             Event::Membership(change) => {
                 let joined = change.joined.iter().map(name_of).filter(|node| node != recorder);
-                joined.for_each(|node| self.on_member_back(entry, &node));
+                for node in joined {
+                    // If two partitions merge, the one without quorum joins the other.
+                    let has_merged =
+                        [recorder, &node].iter().all(|it| self.controllers.contains(*it));
+                    self.on_member_back(entry, &node);
+                    if has_merged && !self.is_in_minority(recorder) {
+                        self.add_once(now, Cause::NodeJoined { node });
+                    }
+                }
             }
             Event::NodeState { node, id: None, is_member: false } => self.on_remote_lost(now, node),
             Event::NodeState { node, id: None, is_member: true } => {
@@ -163,6 +183,10 @@ impl Grouper {
                 self.add_once(now, Cause::ConfigChanged { description });
             }
             Event::StatusChanged { description } => {
+                // The attribute that an agent has set may arrive after the agent's result.
+                if now - self.overtaken.0 <= OVERTAKEN_MS {
+                    self.completed.drain(..).for_each(|draft| self.drafts.reopen(draft, i64::MIN));
+                }
                 let description = description.clone();
                 self.add_once(now, Cause::StatusChanged { description });
             }
@@ -185,8 +209,8 @@ impl Grouper {
             }
             Event::DcBusy { .. } | Event::DcElected => {
                 self.busy.insert(recorder.to_owned());
-                let (idle_ms, overtaken) = std::mem::take(&mut self.overtaken);
-                if now - idle_ms <= OVERTAKEN_MS {
+                let overtaken = std::mem::take(&mut self.overtaken.1);
+                if now - self.overtaken.0 <= OVERTAKEN_MS {
                     overtaken.into_iter().for_each(|draft| self.drafts.reopen(draft, i64::MIN));
                 }
             }
@@ -200,16 +224,15 @@ impl Grouper {
         self.busy.clear();
         (self.pending, self.last_result_ms) = Default::default();
         self.overtaken = (now, self.drafts.active_since(now - OVERTAKEN_MS));
+        self.completed = self.drafts.unfinished();
         self.drafts.close_until(now);
     }
 
-    /// Closes the causes that the DC has not reacted to.
+    /// [JOURNAL-6] Closes causes without the DC's word, because it has not reacted or has no records.
     fn close_if_quiet(&mut self, now: i64) {
-        if self.busy.is_empty()
-            && self.pending.is_empty()
-            && now - self.last_result_ms > REACTION_MS
-        {
-            self.drafts.close_until(now - REACTION_MS);
+        if self.busy.is_empty() && self.pending.is_empty() {
+            let may_react = now - self.last_result_ms <= REACTION_MS;
+            self.drafts.close_until(if may_react { i64::MIN } else { now - REACTION_MS });
         }
     }
 
@@ -240,16 +263,9 @@ impl Grouper {
         }
     }
 
-    /// Closes an incident that needs nothing more, without waiting for a DC whose records are missing.
-    fn close_if_done(&mut self, draft: usize) {
-        if self.busy.is_empty() && self.pending.is_empty() {
-            self.drafts.close(draft);
-        }
-    }
-
-    fn close_if_recovered(&mut self, draft: usize) {
+    fn finish_if_recovered(&mut self, draft: usize) {
         if self.drafts[draft].outages.keys().all(|outage| self.services.has_ended(*outage)) {
-            self.close_if_done(draft);
+            self.drafts.finish(draft);
         }
     }
 

@@ -1,6 +1,6 @@
 //! Assigns the loss and the return of nodes, and the failures of their daemons.
 
-use super::{Grouper, OVERTAKEN_MS};
+use super::{Boot, Grouper, OVERTAKEN_MS};
 use crate::incidents::cause::Cause;
 use crate::incidents::draft::{FencingState, REACTION_MS};
 use crate::incidents::entry::{CONTROLLER, COROSYNC, Entry};
@@ -18,8 +18,9 @@ impl Grouper {
             self.services.on_node_back(node);
             self.quorate.insert(node.clone(), false);
         }
-        let (previous, last_entry_ms) = self.boots.entry(node.clone()).or_default();
-        let (previous, healthy) = (std::mem::replace(previous, boot.into()), *last_entry_ms);
+        let Boot { id, last_entry_ms, open_fault } = self.boots.entry(node.clone()).or_default();
+        let (previous, healthy) = (std::mem::replace(id, boot.into()), *last_entry_ms);
+        let open_fault = *open_fault;
         if previous.is_empty() || boot.is_empty() || previous == boot {
             return;
         }
@@ -29,7 +30,8 @@ impl Grouper {
             let draft = self.absent.get(node).copied().unwrap_or_else(|| {
                 // After a power failure, all nodes boot at about the same time.
                 let other = self.drafts.find_open(|draft| draft.cause.kind() == cause.kind());
-                let draft = other.unwrap_or_else(|| self.add(now, cause.clone()));
+                let draft = open_fault.or(other).unwrap_or_else(|| self.add(now, cause.clone()));
+                self.drafts.reopen(draft, now);
                 self.drafts[draft].add_failure(cause);
                 draft
             });
@@ -57,6 +59,7 @@ impl Grouper {
         });
         let Some(index) = earlier else {
             let draft = self.add(now, failure);
+            self.drafts[draft].is_from_peer = !is_own;
             // These two daemons take their pending actions with them.
             let aborts = [CONTROLLER, "pacemaker-execd"].contains(&daemon);
             let recent = self.aborted.iter().filter(|(_, at)| now - **at <= OVERTAKEN_MS);
@@ -72,9 +75,8 @@ impl Grouper {
         };
         // The peers see only that the controller has left. The node itself knows why.
         let draft = &mut self.drafts[index];
-        let is_from_peer = matches!(&draft.cause, Cause::DaemonFailed { reason, .. } if reason == "left the cluster");
-        if is_own && (is_from_peer || daemon == COROSYNC) {
-            draft.cause = failure;
+        if is_own && (draft.is_from_peer || daemon == COROSYNC) {
+            (draft.cause, draft.is_from_peer) = (failure, false);
         } else if is_own {
             draft.add_failure(failure);
         }
@@ -94,7 +96,10 @@ impl Grouper {
                 && loss.kind != LossKind::Left
                 && self.services.is_used(node);
             let known = self.absent.get(node).copied().filter(|_| !has_crashed_during_shutdown);
-            let draft = known.unwrap_or_else(|| self.incident_for_loss(loss, node));
+            // The request to fence a node may be missing, if that node was the DC.
+            let draft = known
+                .or_else(|| self.drafts.find_open(|draft| draft.has_failed_stop_on(node)))
+                .unwrap_or_else(|| self.incident_for_loss(loss, node));
             self.drafts.reopen(draft, loss.noticed_ms);
             if loss.kind != LossKind::Split {
                 self.absent.insert(node.clone(), draft);
@@ -175,7 +180,7 @@ impl Grouper {
         self.fencing_since.remove(node);
         self.services.on_node_back(node);
         // What the DC moves from now on is the failback.
-        self.close_if_recovered(draft);
+        self.finish_if_recovered(draft);
     }
 
     pub(super) fn on_controller_gone(&mut self, node: &str) {

@@ -11,6 +11,7 @@ use super::Driver;
 use crate::stacks::whole::generated::check::Status;
 use crate::stacks::whole::generated::client;
 use crate::stacks::whole::generated::config::{Role, Verb};
+use crate::stacks::whole::generated::incidents::Fact;
 use crate::stacks::whole::generated::truth::{Failure, Truth};
 use crate::stacks::whole::remotes::is_remote;
 use crate::stacks::whole::shape::TICKET;
@@ -49,6 +50,7 @@ impl Driver {
     }
 
     pub(super) fn set_attribute(&mut self, node: Node, name: &str, value: Option<&str>) {
+        self.note(Fact::AttributeSet(node, name.to_owned()));
         let update = Update { name, value, is_remote: is_remote(node), ..Update::default() };
         self.call_attrd(node, attrd::Request::Update(update));
     }

@@ -21,12 +21,20 @@ impl Driver {
             Action::Repair | Action::Cleanup => Some(Fact::Repair),
             _ => None,
         };
-        if let Some((history, fact)) = self.history.as_mut().zip(fact) {
+        fact.into_iter().for_each(|fact| self.note(fact));
+        if matches!(action, Action::Isolate(_)) {
+            self.note(Fact::Cut);
+        }
+    }
+
+    pub(super) fn note(&mut self, fact: Fact) {
+        if let Some(history) = &mut self.history {
             history.note(&self.world, fact);
         }
     }
 
     pub(super) fn check_incidents(&mut self, is_final: bool) -> Result<(), Violation> {
+        self.note(Fact::Settled);
         let Some((history, dc)) = self.history.as_ref().zip(self.dc()) else { return Ok(()) };
         incidents::check(history, &self.truth, &mut self.world, dc, is_final)
             .map_err(|text| Violation::new(Checker::Incident, text))

@@ -41,11 +41,29 @@ pub(in super::super) enum Fact {
     Shutdown(Node),
     ManualFencing(Node),
     Edit,
+    /// The preceding `NodeFault` has cut the network.
+    Cut,
     Repair,
     // What has followed.
+    Settled,
+    AttributeSet(Node, String),
     AgentFailed(String, Node),
     DaemonExited(Node),
     DaemonStarted(Node),
+}
+
+impl Fact {
+    pub(super) fn is_fault(&self) -> bool {
+        matches!(
+            self,
+            Self::NodeFault(_)
+                | Self::DaemonKilled(_)
+                | Self::ServiceFault(_)
+                | Self::Shutdown(_)
+                | Self::ManualFencing(_)
+                | Self::Edit
+        )
+    }
 }
 
 impl Period {
@@ -69,6 +87,24 @@ fn update(periods: &mut Vec<Period>, now: i64, applies: bool) {
 impl History {
     pub(in super::super) fn note(&mut self, world: &World, fact: Fact) {
         self.facts.push((millis(world.now()), fact));
+    }
+
+    /// When the cluster last settled before this time.
+    pub(super) fn episode_start(&self, time_ms: i64) -> i64 {
+        let mut earlier = self.facts.iter().rev().filter(|(at, _)| *at <= time_ms);
+        earlier.find(|(_, fact)| *fact == Fact::Settled).map_or(0, |(at, _)| *at)
+    }
+
+    /// Whether an instance had failed at this time, and no monitor ever reported that. No record can
+    /// show such a failure.
+    pub(super) fn has_unnoticed_failure(&self, resource: &str, at: i64) -> bool {
+        let mut periods = self.unnoticed.get(resource).into_iter().flatten();
+        periods.any(|period| {
+            let is_reported = self.facts.iter().any(|(time, fact)| {
+                *time == period.to && matches!(fact, Fact::AgentFailed(id, _) if id == resource)
+            });
+            period.overlap(at, at).is_some() && !is_reported
+        })
     }
 
     /// Call this whenever the truth may have changed.
