@@ -29,6 +29,11 @@ impl CorosyncClient {
         self.cfg.local_node()
     }
 
+    pub(super) fn expected_votes(&mut self) -> Result<u32, CsError> {
+        let local = self.local_node()?;
+        Ok(self.votes.info(local)?.highest_expected)
+    }
+
     /// The node list's names by node ID.
     pub(crate) fn node_names(&mut self) -> BTreeMap<u32, String> {
         let entry = |index: u32| {

@@ -106,6 +106,7 @@ fn public_facts(conf: Option<&corosync_conf::Document>, salt: u64) -> NodeFacts 
     NodeFacts {
         corosync: conf.map(|conf| corosync(conf, salt)),
         disks: disks(),
+        expected_votes: client.as_mut().and_then(|it| it.expected_votes().ok()),
         links_down: client.as_mut().and_then(links_down).unwrap_or_default(),
         unloaded_corosync: client
             .as_mut()

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::ExitCode;
 
-use ha_xml::Document;
+use ha_xml::{Document, NodeRef};
 use inspect::audit::{Evidence, NodeFacts, agent_name, agents_in};
 use inspect::forecast::{self, Change, Forecast, Impact, Proposal, Request, Step};
 use pcmk_client::local_agents::{InstalledAgents, NoUnits};
@@ -49,7 +49,7 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode, InspectError> {
     let mut forecast = request.forecast(&evidence, &cib)?;
     forecast.assumptions.extend(assumptions);
     if let Some(proposal) = proposal.as_ref().filter(|_| evidence.is_live) {
-        forecast.warnings.extend(missing_agents(&cib, proposal));
+        note_missing_agents(&mut forecast, &cib, proposal);
     }
     output::print(args.json, &forecast, |forecast| lines(forecast, args))?;
     Ok(match forecast.impact {
@@ -123,19 +123,28 @@ fn evidence(nodes: BTreeMap<String, NodeFacts>, time: Option<i64>) -> Evidence {
     }
 }
 
-/// Warns of the new OCF and fence agents that this node lacks.
-fn missing_agents(present: &Document, proposal: &Proposal) -> Vec<String> {
+/// A new OCF or fence agent that this node lacks is taken to be missing on all nodes.
+fn note_missing_agents(forecast: &mut Forecast, present: &Document, proposal: &Proposal) {
     let new = &agents_in(proposal.cib()) - &agents_in(present);
     let missing = new.into_iter().filter(|&(class, provider, name)| {
         ["ocf", "stonith"].contains(&class)
             && !InstalledAgents { units: &NoUnits }.exists(class, provider, name)
     });
-    let warning = |name| {
-        format!(
-            "{name} is not installed on this node. Where it is missing, its resources and those that need them will not start."
-        )
-    };
-    missing.map(agent_name).map(warning).collect()
+    for agent @ (class, provider, kind) in missing {
+        let name = agent_name(agent);
+        forecast.warnings.push(format!(
+            "{name} is not installed on this node. Where it is missing, its resources and those \
+             that need them will not start."
+        ));
+        let users = proposal.cib().root().descendants().filter(|it| {
+            it.is("primitive")
+                && class == "ocf"
+                && [it.attr("provider"), it.attr("type")] == [provider, Some(kind)]
+        });
+        for id in users.filter_map(NodeRef::xml_id) {
+            forecast.prevent_restart(id, &format!("{name} is not installed on this node"));
+        }
+    }
 }
 
 fn lines(forecast: &Forecast, args: &Args) -> Vec<String> {
@@ -170,7 +179,10 @@ fn lines(forecast: &Forecast, args: &Args) -> Vec<String> {
 }
 
 fn headline(forecast: &Forecast) -> String {
-    let mut sentences = Vec::new();
+    let twice = Some(forecast.may_run_twice.join(", ")).filter(|it| !it.is_empty());
+    let mut sentences = Vec::from_iter(
+        twice.map(|names| format!("Could run twice, because a lost node is not fenced: {names}.")),
+    );
     for (impact, title) in
         [(Impact::Outage, "Would stay down"), (Impact::Interruption, "Would be interrupted")]
     {

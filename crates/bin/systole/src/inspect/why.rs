@@ -125,9 +125,13 @@ impl WhyReport {
         }
         let nodes = subjects.iter().filter(|subject| matches!(subject, Subject::Node(_)));
         let fenced = nodes.filter_map(|node| last_fencing(&history, diagnosis.name(*node)));
+        let (recorded, is_certain) = diagnosis.last_change(&subjects).unzip();
+        if is_certain == Some(false) {
+            return if reads_past { self.add_past(None, Some(timeout)).map(drop) } else { Ok(()) };
+        }
         let changes = fenced
             .map(|entry| (entry.into(), entry.client.starts_with("pacemaker-controld")))
-            .chain(diagnosis.last_change(&subjects).map(|change| (change, true)));
+            .chain(recorded.map(|change| (change, true)));
         let Some((change, is_scheduled)) = changes.max_by_key(|(change, _)| change.time) else {
             return Ok(());
         };

@@ -180,7 +180,11 @@ fn unfencing_and_a_new_agent_take_effect_once() {
     {
         let command = format!("sed '{edit}' cib.xml | systole plan - -x cib.xml --verbose");
         let (_, text) = run(&scratch, STARTED, &command);
-        assert!(text.contains(part) && !text.contains("Transition 2"), "{text}");
+        assert!(text.contains(part) && text.matches("start db on").count() == 1, "{text}");
+        assert!(
+            text.matches("unfence n1").count() <= 1 && !text.contains("Transition 3"),
+            "{text}"
+        );
     }
 }
 
@@ -194,4 +198,20 @@ fn work_that_would_remain_undone_is_named() {
     assert_plan(&scratch, [unjoined, "", ""], 0, &["The DC would hold", "web", "n2"]);
     let cycle = r#"s|<constraints>|&<rsc_order id="back" first="web" then="db"/>|"#;
     assert_plan(&scratch, ["", cycle, "new.xml"], 2, &["ordering loop"]);
+}
+
+#[test]
+fn disabling_fencing_while_a_node_is_lost_may_start_a_service_twice() {
+    let lost = r#"s/dc-uuid="1"/dc-uuid="2"/; /node_state id="1"/s/"true" crmd="online"/"false" crmd="offline"/"#;
+    let unfenced = r#"/id="fencing"/s/true/false/"#;
+    let parts = ["Could run twice, because a lost node is not fenced: db."];
+    assert_plan(&Scratch::new("plan-twice"), [lost, unfenced, "new.xml"], 2, &parts);
+}
+
+#[test]
+fn numbering_the_instances_of_a_clone_restarts_them() {
+    let cloned = r#"s|<primitive id="web".*|<clone id="c"><meta_attributes id="m"><nvpair id="u" name="globally-unique" value="false"/></meta_attributes>&</clone>|"#;
+    let (present, unique) = (format!("{STARTED}; {cloned}"), r#"/id="u"/s/false/true/"#);
+    let parts = ["Would be interrupted: web."];
+    assert_plan(&Scratch::new("plan-unique"), [&present, unique, "new.xml"], 1, &parts);
 }

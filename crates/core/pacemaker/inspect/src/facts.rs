@@ -39,6 +39,8 @@ pub struct NodeFacts {
     pub versions: Option<BTreeMap<String, String>>,
     /// The latest results in the fencer's history.
     pub fencing: Option<Vec<FencingResult>>,
+    /// The votes that the running Corosync expects. `corosync-quorumtool -e` can change them.
+    pub expected_votes: Option<u32>,
     /// The user that collected the facts and read the CIB, if it had no privileges. Absent facts
     /// then prove nothing.
     #[serde(skip)]
@@ -130,6 +132,23 @@ pub struct SbdDisk {
     /// How long fencing waits for the target to read its message. `None` if the disk's header could
     /// not be read.
     pub msgwait_ms: Option<u32>,
+}
+
+impl NodeFacts {
+    /// The settings that are in effect, which may differ from those in corosync.conf.
+    pub(crate) fn running_corosync(&self) -> Option<CorosyncFacts> {
+        let mut conf = self.corosync.clone()?;
+        for UnloadedSetting { key, running, .. } in self.unloaded_corosync.iter().flatten() {
+            match running {
+                Some(value) => conf.settings.insert(key.clone(), value.clone()),
+                None => conf.settings.remove(key),
+            };
+        }
+        let expected =
+            self.expected_votes.map(|it| ("quorum.expected_votes".into(), it.to_string()));
+        conf.settings.extend(expected);
+        Some(conf)
+    }
 }
 
 impl FencingResult {

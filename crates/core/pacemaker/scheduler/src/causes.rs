@@ -230,7 +230,18 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
         };
         (state, Some(format!("Make sure that Pacemaker runs on {name}.")))
     } else if details.maintenance {
-        ("in maintenance", run(format!("crm_attribute -N {name} --name maintenance --delete")))
+        let mut states = cib_status::nodes(cluster.document.root());
+        let is_transient = states.find(|it| *it.id() == *details.id).is_some_and(|state| {
+            state
+                .0
+                .descendants()
+                .any(|it| it.is("nvpair") && it.attr("name") == Some("maintenance"))
+        });
+        let lifetime = if is_transient { " --lifetime reboot" } else { "" };
+        (
+            "in maintenance",
+            run(format!("crm_attribute -N {name}{lifetime} --name maintenance --delete")),
+        )
     } else if details.standby_onfail {
         ("in standby after a failure", run(format!("crm_resource --cleanup -N {name}")))
     } else if details.standby {

@@ -15,12 +15,12 @@ pub const CODES: &[&str] = &[
     "disk-full", "dlm-quorum-policy", "duplicate-parameter", "fail-count", "fence-device-failed",
     "fence-race", "fencing-disabled", "fencing-failed", "fencing-level", "invalid-configuration",
     "invalid-operation", "key-differs", "key-exposed", "leftover-constraint", "link-down",
-    "maintenance", "missing-monitor", "missing-parameter", "name-resolution", "no-answer", "no-dc",
-    "no-quorum", "node-failure", "not-reloaded", "operation-timeout", "ordering-loop",
-    "qdevice-timeout", "quorum-votes", "resource-down", "sbd-no-reset", "sbd-not-running",
-    "sbd-setting", "sbd-timeout", "shared-plug", "single-link", "unclean-node", "unfenceable-node",
-    "unknown-agent", "unknown-node", "unknown-option", "unknown-parameter", "unlisted-node",
-    "unreadable", "version-differs",
+    "maintenance", "missing-monitor", "missing-parameter", "multiple-active", "name-resolution",
+    "no-answer", "no-dc", "no-quorum", "node-failure", "not-reloaded", "operation-timeout",
+    "ordering-loop", "qdevice-timeout", "quorum-votes", "resource-down", "sbd-no-reset",
+    "sbd-not-running", "sbd-setting", "sbd-timeout", "shared-plug", "single-link", "unclean-node",
+    "unfenceable-node", "unknown-agent", "unknown-node", "unknown-option", "unknown-parameter",
+    "unlisted-node", "unreadable", "version-differs",
 ];
 
 /// An acknowledgement names a code that is not in [`CODES`].

@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use sched_model::role::NoQuorumPolicy;
 use sched_model::{FeatureSetTooNew, NodeIdx, RscFlags, UnpackOptions};
 use scheduler::Plan;
 
 use crate::audit::report::list;
 use crate::audit::{
-    CorosyncFacts, Evidence, FailureImpact, FencingResult, Report, SbdFacts, fencing, history,
+    CorosyncFacts, Evidence, FailureImpact, FencingResult, NodeFacts, Report, SbdFacts, fencing,
+    history,
 };
 use crate::forecast::{ChangeKind, Environment, ForecastError, Impact, Simulation};
 
@@ -50,8 +52,8 @@ impl Environment for Evidence {
         latest.any(|it| it.target.eq_ignore_ascii_case(node) && !it.is_unfencing && !it.succeeded)
     }
 
-    fn votes(&self) -> Option<&CorosyncFacts> {
-        self.corosync()
+    fn votes(&self) -> Option<CorosyncFacts> {
+        self.nodes.values().find_map(NodeFacts::running_corosync)
     }
 }
 
@@ -86,7 +88,7 @@ fn fail_each_node(
         let is_blocked = unfenceable.contains(&node) || !recovery.unfenced.is_empty();
         let waits_in_loop = |id| has_loop && !is_blocked && recovery.stuck.contains(id);
         if !impact.stops.iter().all(waits_in_loop) {
-            let (reason, next_step) = obstacle(plan, &impact, is_blocked);
+            let (reason, next_step) = obstacle(evidence, plan, &impact, is_blocked);
             report.warn(
                 "node-failure",
                 name,
@@ -149,14 +151,28 @@ fn summarize(
 }
 
 /// Why the resources would not be recovered, and what to do about it.
-fn obstacle(plan: &Plan, impact: &FailureImpact, is_blocked: bool) -> (&'static str, &'static str) {
+fn obstacle(
+    evidence: &Evidence,
+    plan: &Plan,
+    impact: &FailureImpact,
+    is_blocked: bool,
+) -> (&'static str, &'static str) {
     let is_unmanaged =
         |id: &String| plan.find(id).is_some_and(|rsc| !plan[rsc].is(RscFlags::MANAGED));
-    if !impact.keeps_quorum {
+    let is_stuck = |id: &String| {
+        plan.find(id).is_some_and(|rsc| plan[rsc].is(RscFlags::BLOCKED) || plan.is_removed(rsc))
+    };
+    if !impact.keeps_quorum && plan.options.no_quorum != NoQuorumPolicy::Ignore {
         (
             "the other nodes would have no quorum",
             "Add a node or a quorum device, or start the nodes that are down.",
         )
+    } else if impact.stops.iter().any(is_stuck) {
+        ("the cluster recovers nothing that is blocked or deleted", "Run `systole why`.")
+    } else if plan.nodes.iter().any(|it| it.unclean && evidence.has_failed_to_fence(&it.name))
+        && is_blocked
+    {
+        ("recovery already waits for fencing that has failed", "Run `systole why`.")
     } else if impact.stops.iter().all(is_unmanaged)
         // The other resources may stop only because they depend on an unmanaged one.
         || (!is_blocked && impact.stops.iter().any(is_unmanaged))
@@ -166,7 +182,10 @@ fn obstacle(plan: &Plan, impact: &FailureImpact, is_blocked: bool) -> (&'static 
             "End the maintenance, or set is-managed=true.",
         )
     } else if is_blocked {
-        ("recovery would wait for fencing that cannot succeed", "Add a fence device for the node.")
+        (
+            "recovery would wait for fencing that cannot succeed",
+            "Add a fence device for the node, or repair the one that it has.",
+        )
     } else {
         (
             "no other node could take over",

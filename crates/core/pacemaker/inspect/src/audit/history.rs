@@ -31,14 +31,14 @@ pub(crate) fn check_resources(plan: &mut Plan, report: &mut Report) -> FailedDev
             "Run `systole why {id}`. After the repair, run `crm_resource --cleanup -r {id}`."
         );
         let nodes = failed_nodes(plan, &id, &instances, !counts.is_empty());
-        if !nodes.is_empty() {
+        if !nodes.is_empty() && !instances.iter().any(|rsc| is_running(plan, *rsc)) {
             let message = format!("The fence device {id} has failed, and runs on no node.");
             report.warn("fence-device-failed", &id, message, &step);
-            failed.insert(id, nodes);
         } else if !counts.is_empty() {
             let message = format!("{id} has a fail count of {}.", list(&counts));
             report.warn("fail-count", &id, message, &step);
         }
+        failed.extend((!nodes.is_empty()).then_some((id, nodes)));
     }
     failed
 }
@@ -60,30 +60,38 @@ fn fail_counts(plan: &mut Plan, instances: &[RscIdx]) -> Vec<String> {
 }
 
 /// The nodes that cannot rely on a fence device. The fencer would still try it, but a failed start
-/// shows that the agent could not reach the hardware. An instance that runs disproves this.
+/// shows that the agent could not reach the hardware. An instance that runs disproves this
+/// only for its own node.
 fn failed_nodes(
     plan: &Plan,
     id: &str,
     instances: &[RscIdx],
     has_count: bool,
 ) -> BTreeSet<Arc<str>> {
-    let runs = |rsc: &RscIdx| !plan[*rsc].running_on.is_empty() && !plan[*rsc].is(RscFlags::FAILED);
+    let running = instances.iter().filter(|rsc| is_running(plan, **rsc));
+    let proven =
+        BTreeSet::from_iter(running.flat_map(|it| &plan[*it].running_on).map(|it| &plan[*it].name));
     let is_device =
         plan[instances[0]].is(RscFlags::FENCE_DEVICE) && !plan.is_disabled(instances[0]);
-    if !is_device || instances.iter().any(runs) {
+    if !is_device {
         return BTreeSet::new();
     }
     let failures = || plan.failed_ops.iter().filter(|op| clone_strip(&op.rsc) == id);
     let is_given_up = plan.quorate
+        && proven.is_empty()
         && !plan.options.stop_all
         && instances.iter().all(|rsc| plan.final_node(*rsc).is_none());
     if is_given_up && (has_count || failures().next().is_some()) {
         return plan.nodes.iter().map(|node| Arc::clone(&node.name)).collect();
     }
     failures()
-        .filter(|op| op.entry.task == Some(Task::Start))
+        .filter(|op| op.entry.task == Some(Task::Start) && !proven.contains(&op.node))
         .map(|op| Arc::clone(&op.node))
         .collect()
+}
+
+fn is_running(plan: &Plan, rsc: RscIdx) -> bool {
+    !plan[rsc].running_on.is_empty() && !plan[rsc].is(RscFlags::FAILED)
 }
 
 /// Reports each node whose latest fencing or unfencing has failed.
@@ -105,7 +113,7 @@ pub(crate) fn check_fencing(evidence: &Evidence, plan: &Plan, report: &mut Repor
         };
         let message = format!("The last attempt to {verb} {name} failed.");
         report.error("fencing-failed", name, message, &step);
-        if plan[node].online && !result.is_unfencing {
+        if plan[node].online && !plan[node].unclean && !result.is_unfencing {
             report.not_checked.push(format!(
                 "whether {name} can be fenced now: the simulation of its failure assumes so"
             ));

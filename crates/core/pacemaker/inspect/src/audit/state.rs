@@ -97,6 +97,14 @@ fn check_resources(plan: &Plan, pinned: &PinnedMounts<'_>, report: &mut Report) 
         (0..plan.resources.len()).map(RscIdx::new).filter(|rsc| plan[*rsc].children.is_empty())
     {
         let resource = &plan[rsc];
+        let hosts = resource.running_on.iter().filter(|node| plan[**node].online);
+        let hosts = Vec::from_iter(hosts.map(|node| &*plan[*node].name));
+        if hosts.len() > 1 && resource.is(RscFlags::BLOCKED) {
+            let (id, nodes) = (&resource.def.id, list(&hosts));
+            let step =
+                format!("Stop it on all but one node, and run `crm_resource --refresh -r {id}`.");
+            report.error("multiple-active", id, format!("{id} is active on {nodes}."), &step);
+        }
         let top = plan.outermost(rsc);
         let home = pinned.get(&*resource.def.id).and_then(|name| plan.node_named(name));
         let is_on_standby =

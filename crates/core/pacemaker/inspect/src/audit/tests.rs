@@ -11,9 +11,13 @@ const CIB: &str = "<cib crm_feature_set='3.16.1' have-quorum='1' dc-uuid='1'><co
     <constraints/><acls><acl_role id='r'><acl_permission id='p' kind='read' xpath='/cib'/></acl_role>\
     <acl_target id='web'><role id='r'/></acl_target></acls></configuration></cib>";
 
-fn check(cib: &str, [n1, n2]: [NodeFacts; 2]) -> (String, String) {
+fn check(cib: &str, facts: [NodeFacts; 2]) -> (String, String) {
+    check_document(as_started(&Document::parse(cib.as_bytes()).unwrap()), facts)
+}
+
+fn check_document(cib: Option<Document>, [n1, n2]: [NodeFacts; 2]) -> (String, String) {
     let evidence = Evidence {
-        cib: as_started(&Document::parse(cib.as_bytes()).unwrap()),
+        cib,
         unpack_options: UnpackOptions { now: 1_772_373_930, ..UnpackOptions::default() },
         matches: |_, _| None,
         nodes: [("n1".into(), n1), ("n2".into(), n2)].into(),
@@ -81,4 +85,70 @@ fn a_similar_name_differs_by_a_typing_error() {
     ] {
         assert_eq!(similar_name(name, ["monitor", "target-role"]), expected);
     }
+}
+
+/// [`CIB`] with a resource, after the nodes have reported these results.
+fn with_history(meta: &str, results: [&[(&str, &str, u8)]; 2]) -> Document {
+    let state = |(index, results): (usize, &&[(&str, &str, u8)])| {
+        let histories = results.iter().map(|(rsc, task, rc)| {
+            let agent = match *rsc {
+                "f" => "class='stonith' type='fence_x'",
+                _ => "class='ocf' provider='heartbeat' type='Dummy'",
+            };
+            format!(
+                "<lrm_resource id='{rsc}' {agent}><lrm_rsc_op id='{rsc}_last_0' operation='{task}' \
+                 call-id='1' rc-code='{rc}' op-status='0' interval='0' transition-key='1:1:0:{:036}'/>\
+                 </lrm_resource>",
+                0
+            )
+        });
+        format!(
+            "<node_state id='{0}' uname='n{0}' in_ccm='true' crmd='online' join='member' \
+             expected='member'><lrm id='{0}'><lrm_resources>{1}</lrm_resources></lrm></node_state>",
+            index + 1,
+            String::from_iter(histories)
+        )
+    };
+    let status = String::from_iter(results.iter().enumerate().map(state));
+    let web = format!(
+        "<primitive id='web' class='ocf' provider='heartbeat' type='Dummy'>\
+         <meta_attributes id='m'>{meta}</meta_attributes></primitive></resources>"
+    );
+    let text = CIB
+        .replace("</resources>", &web)
+        .replace("</cib>", &format!("<status>{status}</status></cib>"));
+    Document::parse(text.as_bytes()).unwrap()
+}
+
+#[test]
+fn a_device_that_runs_only_on_its_target_cannot_fence_it() {
+    let cib = with_history("", [&[("f", "start", 1)], &[("f", "start", 0)]]);
+    let found = check_document(Some(cib), Default::default()).0;
+    assert!(found.contains("unfenceable-node:n2") && !found.contains(":n1"), "{found}");
+}
+
+#[test]
+fn a_resource_that_is_left_active_on_two_nodes_is_an_error() {
+    let block = "<nvpair id='b' name='multiple-active' value='block'/>";
+    let cib = with_history(block, [&[("web", "start", 0)], &[("web", "start", 0)]]);
+    assert!(check_document(Some(cib), Default::default()).0.starts_with("multiple-active:web"));
+}
+
+#[test]
+fn a_failure_is_predicted_with_the_votes_of_the_running_corosync() {
+    let stops = |unloaded, expected_votes| {
+        let settings = [("nodelist.node.0.nodeid", "1"), ("nodelist.node.1.nodeid", "2")];
+        let settings = settings.map(|(key, value)| (key.into(), value.into())).into();
+        let corosync = Some(CorosyncFacts { settings, ..CorosyncFacts::default() });
+        let unloaded_corosync = Some(unloaded);
+        let facts =
+            NodeFacts { corosync, unloaded_corosync, expected_votes, ..NodeFacts::default() };
+        let cib = with_history("", [&[("web", "start", 0)], &[]]);
+        check_document(Some(cib), [facts.clone(), facts]).0.contains("node-failure")
+    };
+    let (key, running) = ("quorum.two_node".into(), Some("1".into()));
+    let two_node = vec![UnloadedSetting { key, in_file: None, running }];
+    assert!(stops(Vec::new(), None));
+    assert!(!stops(two_node.clone(), Some(2)));
+    assert!(stops(two_node, Some(3)));
 }

@@ -31,12 +31,14 @@ pub(crate) fn assess(
     // Only a DC updates the quorum state in the CIB, so Corosync's is the one to trust.
     if !ring.quorate {
         let (votes, needed) = (ring.votes, ring.quorum_votes);
-        return (
-            Health::NoQuorum,
-            format!(
-                "This partition has no quorum: it has {votes} of the {needed} votes that it needs."
+        let reason = match votes < needed {
+            true => format!("it has {votes} of the {needed} votes that it needs"),
+            false => format!(
+                "it has {votes} of {} votes, and wait_for_all or a tie-breaker requires more",
+                ring.expected_votes
             ),
-        );
+        };
+        return (Health::NoQuorum, format!("This partition has no quorum: {reason}."));
     }
     let Some(dc) = cluster.live_dc(ring, has_controller) else {
         return (

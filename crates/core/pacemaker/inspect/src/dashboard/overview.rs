@@ -74,7 +74,7 @@ pub struct ResourceRow {
     pub managed: bool,
     /// Whether it has failed and is not recovered yet.
     pub failed: bool,
-    /// Whether it has failed, or should run and has no active or no promoted instance.
+    /// Whether it has failed, is blocked, or should run and has no active or no promoted instance.
     pub needs_attention: bool,
     /// Whether it is stopped or unpromoted because this site does not hold a ticket.
     pub awaits_ticket: bool,
@@ -176,7 +176,8 @@ impl ResourceRow {
             let awaits_promotion =
                 awaiting.to_promote.contains(&top) && active_resources.contains(&top);
             row.awaits_ticket = is_down && (awaiting.to_start.contains(&top) || awaits_promotion);
-            row.needs_attention = row.failed || (is_down && !row.awaits_ticket);
+            let is_blocked = cluster[rsc].is(RscFlags::BLOCKED);
+            row.needs_attention = row.failed || is_blocked || (is_down && !row.awaits_ticket);
         }
         rows
     }

@@ -43,6 +43,12 @@ impl Answer {
             return;
         };
         brief.headline += &self.answer[length..];
+        if self.causes.len() > causes {
+            // The DC gives up after stonith-max-attempts.
+            for text in [&mut brief.headline, &mut self.answer] {
+                *text = text.replace("will be fenced", "must be fenced");
+            }
+        }
         brief.root_causes.splice(..0, self.causes[causes..].iter().cloned());
         // Without quorum, the target may be the healthy side, so nothing may suggest fencing it.
         if brief.isolated {

@@ -29,7 +29,13 @@ pub struct Topic {
     pub others: Vec<String>,
     #[serde(flatten)]
     pub brief: Brief,
+    #[serde(skip)]
+    outlook: Option<Outlook>,
 }
+
+/// Whether a resource is active on an online node, and whether it has a node afterwards. The headline
+/// of one resource stands only for those with the same outlook.
+type Outlook = (bool, bool);
 
 /// The state of a subject, the most urgent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -82,12 +88,18 @@ impl Diagnosis {
             if *count <= EXPLAINED_MAX {
                 let mut answer = self.explain(set[0]);
                 answer.note_failed_fencing(fencing);
-                overview.add(&answer, names.skip(1).collect());
+                overview.add(&answer, names.skip(1).collect(), self.outlook(set[0]));
             } else {
                 overview.omitted.extend(names);
             }
         }
         overview
+    }
+
+    fn outlook(&self, subject: Subject) -> Option<Outlook> {
+        let (plan, Subject::Resource(rsc)) = (&self.plan, subject) else { return None };
+        let is_active = plan[rsc].running_on.iter().any(|node| plan[*node].online);
+        Some((is_active, plan.final_node(rsc).is_some()))
     }
 
     /// A key that is equal for the members of a group or clone for which one answer can stand.
@@ -174,11 +186,11 @@ impl Overview {
     /// Folds answers that were computed elsewhere, such as those about a past transition.
     pub fn of(answers: &[Answer]) -> Self {
         let mut overview = Self::default();
-        answers.iter().for_each(|answer| overview.add(answer, Vec::new()));
+        answers.iter().for_each(|answer| overview.add(answer, Vec::new(), None));
         overview
     }
 
-    fn add(&mut self, answer: &Answer, others: Vec<String>) {
+    fn add(&mut self, answer: &Answer, others: Vec<String>, outlook: Option<Outlook>) {
         let brief = answer.brief.clone().unwrap_or_else(|| Brief {
             headline: answer.answer.clone(),
             root_causes: answer.causes.clone(),
@@ -195,13 +207,14 @@ impl Overview {
                     .iter()
                     .any(|it| it.text == cause.text && (is_shared || it.subject == cause.subject))
             };
-            brief.root_causes.iter().all(is_known)
+            topic.outlook.is_none_or(|it| Some(it) == outlook)
+                && brief.root_causes.iter().all(is_known)
                 && brief.notes.iter().all(|it| known.notes.contains(it))
         };
         let subject = answer.subject.clone();
         match self.topics.iter_mut().find(covers) {
             Some(topic) => topic.others.extend([subject].into_iter().chain(others)),
-            None => self.topics.push(Topic { subject, others, brief }),
+            None => self.topics.push(Topic { subject, others, brief, outlook }),
         }
     }
 }

@@ -190,6 +190,16 @@ impl Diagnosis {
         &'a self,
         resources: &[RscIdx],
     ) -> impl Iterator<Item = NodeRef<'a>> + use<'a> {
+        self.one_time_entries(resources).filter(|entry| {
+            Entry(*entry).task() != Task::Monitor || entry.attr("rc-code") != Some("7")
+        })
+    }
+
+    /// The history entries of these resources, without those of recurring operations.
+    pub(crate) fn one_time_entries<'a>(
+        &'a self,
+        resources: &[RscIdx],
+    ) -> impl Iterator<Item = NodeRef<'a>> + use<'a> {
         let ids: BTreeSet<&str> =
             resources.iter().map(|rsc| clone_strip(&self.plan[*rsc].id)).collect();
         let states =
@@ -198,11 +208,8 @@ impl Diagnosis {
         let histories = lists
             .flat_map(NodeRef::elements)
             .filter(move |it| it.xml_id().is_some_and(|id| ids.contains(clone_strip(id))));
-        histories.flat_map(NodeRef::elements).filter(|entry| {
-            let found_nothing =
-                Entry(*entry).task() == Task::Monitor && entry.attr("rc-code") == Some("7");
-            entry.attr("interval").is_none_or(|interval| interval == "0") && !found_nothing
-        })
+        let entries = histories.flat_map(NodeRef::elements);
+        entries.filter(|entry| entry.attr("interval").is_none_or(|interval| interval == "0"))
     }
 
     /// The nodes that a cause cites.

@@ -18,7 +18,14 @@ impl Diagnosis {
         let is_within =
             |rsc: &RscIdx| std::iter::successors(Some(*rsc), |rsc| plan[*rsc].parent).any(is_named);
         let node = plan.node_named(name).map(Subject::Node);
-        node.into_iter().chain(self.primitives().filter(is_within).map(Subject::Resource)).collect()
+        let mut found = Vec::from_iter(self.primitives().filter(is_within));
+        if found.is_empty() {
+            // With clone-max=0, the only instance is a surplus one.
+            let mut all = (0..plan.resources.len()).map(RscIdx::new).filter(is_within);
+            found
+                .extend(all.find(|it| plan[*it].children.is_empty() && plan[*it].parent.is_some()));
+        }
+        node.into_iter().chain(found.into_iter().map(Subject::Resource)).collect()
     }
 
     /// The resources that contain no others, in the order of the configuration. A resource that was
@@ -68,19 +75,25 @@ impl Diagnosis {
         }
     }
 
-    /// The latest recorded start, stop, migration, promotion or demotion of these resources.
-    pub fn last_change(&self, subjects: &[Subject]) -> Option<Source> {
+    /// The latest recorded start, stop, migration, promotion or demotion of these resources, and
+    /// whether it is certain that no later one is missing. A refresh or a reboot replaces a node's
+    /// records with a probe.
+    pub fn last_change(&self, subjects: &[Subject]) -> Option<(Source, bool)> {
         let resources = subjects.iter().filter_map(|subject| match subject {
             Subject::Resource(rsc) => Some(*rsc),
             Subject::Node(_) => None,
         });
-        let entries = self
-            .role_changes(&resources.collect::<Vec<_>>())
-            .filter(|entry| cib_status::Entry(*entry).task() != Task::Monitor);
+        let resources = Vec::from_iter(resources);
+        let (probes, changes): (Vec<_>, Vec<_>) = (self.one_time_entries(&resources))
+            .map(cib_status::Entry)
+            .partition(|entry| entry.task() == Task::Monitor);
         // The stop and the start of a move are often in the same second.
-        let sources = entries
-            .map(|entry| (self.source(entry), cib_status::Entry(entry).task() != Task::Stop));
-        sources.max_by_key(|(source, is_later)| (source.time, *is_later)).map(|(source, _)| source)
+        let last =
+            changes.into_iter().max_by_key(|it| (it.changed_s(), it.task() != Task::Stop))?;
+        let is_running =
+            last.task() != Task::Stop && subjects.iter().any(|it| !self.is_stopped(*it));
+        let is_certain = is_running || probes.iter().all(|it| it.changed_s() <= last.changed_s());
+        Some((self.source(last.0), is_certain))
     }
 
     /// Whether the subject is a resource that is stopped at present.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ha_xml::NodeRef;
 use sched_model::report::ReportKind;
-use sched_model::{Cluster, RscFlags};
+use sched_model::{Cluster, Resource, RscFlags};
 use scheduler::Plan;
 
 use super::environment::Environment;
@@ -37,6 +37,22 @@ impl Caveats<'_> {
         all
     }
 
+    /// The resources that would start although an unclean node, which would no longer be fenced, may
+    /// still run them.
+    pub(super) fn may_run_twice(&self) -> Vec<String> {
+        let Self { simulation, present, end, .. } = *self;
+        let steps = simulation.transitions.iter().flat_map(|it| &it.steps).map(|it| &it.0);
+        let activated = steps.filter(|it| it.action == "start" || it.action == "promote");
+        let activated = BTreeSet::from_iter(activated.filter_map(|it| it.resource.as_deref()));
+        let stranded = primitives(present).map(|rsc| &present[rsc]).filter(|rsc| {
+            !rsc.is(RscFlags::FENCE_DEVICE)
+                && rsc.running_on.iter().any(|it| present[*it].unclean && !present[*it].online)
+        });
+        let names = stranded.map(Resource::display_id).filter(|it| activated.contains(it));
+        let names = BTreeSet::from_iter(names.filter(|_| !end.options.fencing_enabled));
+        names.into_iter().map(str::to_owned).collect()
+    }
+
     fn warn_of_nodes(&self, all: &mut Vec<String>) {
         let Self { request, simulation, present, end, .. } = *self;
         if !present.quorate {
@@ -46,7 +62,11 @@ impl Caveats<'_> {
         }
         for &node in &end.node_order {
             let name = &*end[node].name;
-            if simulation.unfenced.contains(name) {
+            if simulation.unfenced.contains(name) && self.environment.has_failed_to_fence(name) {
+                all.push(format!(
+                    "The last attempt to fence {name} failed, so recovery would wait."
+                ));
+            } else if simulation.unfenced.contains(name) {
                 all.push(format!(
                     "No device can fence {name}, so recovery would wait. `systole check` shows why."
                 ));
@@ -184,6 +204,13 @@ impl Caveats<'_> {
         }
         if !busy.is_empty() {
             all.push("Every action succeeds. A failed stop would fence its node or block.".into());
+        }
+        if steps().any(|it| it.action == "start" || it.action == "migrate_to") {
+            all.push(
+                "No attribute change aborts a transition. The DC would then place stopped resources \
+                 again, and restart those that have not begun to migrate."
+                    .into(),
+            );
         }
         if let Some(due_s) = end.graph().settings.recheck_by.filter(|it| *it > end.now) {
             let wait_s = due_s - end.now;

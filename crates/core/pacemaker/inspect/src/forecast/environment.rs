@@ -18,7 +18,7 @@ pub trait Environment {
     fn has_failed_to_fence(&self, node: &str) -> bool;
 
     /// The settings that decide quorum, if they are known.
-    fn votes(&self) -> Option<&CorosyncFacts>;
+    fn votes(&self) -> Option<CorosyncFacts>;
 
     /// The sbd settings of each node that has any.
     fn sbd_settings(&self) -> Vec<&SbdFacts>;

@@ -118,6 +118,7 @@ impl Request<'_> {
             end: explainer.end.plan(),
         };
         (forecast.warnings, forecast.assumptions) = (caveats.warnings(), caveats.assumptions());
+        forecast.set_may_run_twice(caveats.may_run_twice());
         let edits = edits::between(present, cib);
         if !forecast.changes.is_empty()
             && edits.len() * caveats.end.nodes.len() * caveats.end.resources.len()

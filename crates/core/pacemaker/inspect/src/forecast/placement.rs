@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::Task;
+use pcmk_types::key::clone_strip;
 use sched_model::{Cluster, Role, RscFlags, RscIdx};
 
 use super::{Change, ChangeKind, Impact};
@@ -171,6 +172,17 @@ impl Placement {
             for mut change in changes {
                 if let Some(service) = &tracked.service {
                     change.impact = impact(change.kind, &instances[service.as_str()]);
+                    // A change of globally-unique adds or removes the instance numbers.
+                    let is_renamed = |other: &str| {
+                        other != service
+                            && (clone_strip(other) == service || other == clone_strip(service))
+                    };
+                    if change.impact == Impact::Outage
+                        && change.kind == ChangeKind::Stop
+                        && instances.iter().any(|(other, all)| is_renamed(other) && !all.is_empty())
+                    {
+                        change.impact = Impact::Interruption;
+                    }
                 }
                 all.push(self.as_move_of_replica(&change).unwrap_or(change));
             }

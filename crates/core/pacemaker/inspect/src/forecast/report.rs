@@ -2,13 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use pcmk_types::key::clone_strip;
 use serde::Serialize;
 
 /// What the cluster would do.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Forecast {
-    /// The worst impact of `changes`.
+    /// The worst impact of `changes`, or [`Impact::Outage`] if a resource may run twice.
     pub impact: Impact,
+    /// The resources that would start while a node that is not fenced may still run them.
+    pub may_run_twice: Vec<String>,
     /// How the new configuration differs from the present one. No value is quoted.
     pub edits: Vec<String>,
     /// What the request would cause. For an empty request, what the cluster is about to do.
@@ -86,6 +89,26 @@ pub struct Step {
 }
 
 impl Forecast {
+    pub(super) fn set_may_run_twice(&mut self, resources: Vec<String>) {
+        if !resources.is_empty() {
+            self.impact = Impact::Outage;
+        }
+        self.may_run_twice = resources;
+    }
+
+    /// Corrects the forecast for a resource that would be stopped, but could not start again.
+    pub fn prevent_restart(&mut self, resource: &str, reason: &str) {
+        let restarts = |it: &&mut Change| {
+            clone_strip(&it.subject) == resource
+                && matches!(it.kind, ChangeKind::Restart | ChangeKind::Move)
+        };
+        for change in self.changes.iter_mut().filter(restarts) {
+            (change.kind, change.to, change.impact) = (ChangeKind::Stop, None, Impact::Outage);
+            change.reasons.push(reason.to_owned());
+            self.impact = Impact::Outage;
+        }
+    }
+
     /// The services, promoted roles and nodes on which the request has this impact.
     pub fn affected(&self, impact: Impact) -> Vec<String> {
         let names = self.changes.iter().filter(|it| it.impact == impact).map(|it| match it.kind {

@@ -7,9 +7,9 @@ use ha_xml::Document;
 use pcmk_types::Task;
 use planner::simulation::{SimulatedCib, SimulationError};
 use sched_model::role::NoQuorumPolicy;
-use sched_model::{ActionIdx, Cluster, NodeIdx, RscIdx, UnpackOptions};
+use sched_model::{ActionIdx, Cluster, NodeIdx, RscFlags, RscIdx, UnpackOptions};
 use scheduler::{Plan, ScoreLogOptions};
-use transition::{Action, ActionKind};
+use transition::{Action, ActionKind, SynapseInput};
 
 use super::environment::Environment;
 use super::placement::Placement;
@@ -135,7 +135,7 @@ impl<'a> Simulation<'a> {
         let mut previous = Vec::new();
         for _ in 0..TRANSITIONS_MAX {
             let mut plan = self.schedule()?;
-            if !plan.nodes.iter().any(|node| node.online && !node.is_remote()) {
+            if !plan.nodes.iter().any(|node| node.online && !node.pending && !node.is_remote()) {
                 return Ok(());
             }
             self.unfenced = self.futile_targets(&mut plan);
@@ -222,7 +222,12 @@ impl<'a> Simulation<'a> {
         let actions: BTreeMap<u32, &Action> = actions.map(|it| (it.header.id, it)).collect();
 
         let (unfenced, down) = (self.unfenced.clone(), self.down.clone());
+        let aborted = aborted_actions(plan, &actions);
+        // A watchdog cannot unfence a node.
+        let can_unfence = plan.resources.iter().any(|rsc| rsc.is(RscFlags::FENCE_DEVICE));
         let can_succeed = |action: &Action| match (fence_target(action), &action.header.node) {
+            _ if aborted.contains(&action.header.id) => false,
+            _ if is_unfencing(action) => can_unfence,
             (Some(target), _) => !unfenced.contains(target),
             (None, Some(node)) if action.header.kind == ActionKind::Resource => {
                 !down.contains(&*node.name)
@@ -293,7 +298,10 @@ impl<'a> Simulation<'a> {
     /// Ends the quorum if too many of the members of `cluster` have gone down since.
     fn count_votes(&mut self, cluster: &Cluster) -> Result<(), ForecastError> {
         let down: Vec<&str> = self.down.iter().map(String::as_str).collect();
-        if !cluster.quorate || quorum::is_kept(self.environment.votes(), cluster, &down) {
+        if down.is_empty()
+            || !cluster.quorate
+            || quorum::is_kept(self.environment.votes().as_ref(), cluster, &down)
+        {
             return Ok(());
         }
         self.edit(|cib| cib.set_quorum("0"))?;
@@ -337,6 +345,23 @@ pub(super) fn watching_monitor(cluster: &Cluster, node: NodeIdx) -> Option<(RscI
     })
 }
 
+/// The actions that wait for an unfencing or for a new remote connection. Either makes the DC abort
+/// the transition, and the next one may decide differently.
+fn aborted_actions(plan: &Plan, actions: &BTreeMap<u32, &Action>) -> BTreeSet<u32> {
+    let connects = |action: &Action| {
+        (action.header.kind, &action.header.operation) == (ActionKind::Resource, &Task::Start)
+            && resource_of(plan, action).is_some_and(|rsc| plan[rsc].is_remote_connection)
+    };
+    let aborts = |input: &SynapseInput| match input {
+        SynapseInput::Action(id) => {
+            actions.get(id).is_some_and(|it| is_unfencing(it) || connects(it))
+        }
+        SynapseInput::Inline(_) => false,
+    };
+    let waiting = plan.graph().synapses.iter().filter(|it| it.inputs.iter().any(aborts));
+    waiting.flat_map(|it| &it.actions).map(|it| it.header.id).collect()
+}
+
 /// Describes an action that changes the state of a resource or node.
 fn step(plan: &Plan, action: &Action) -> Option<Step> {
     let header = &action.header;
@@ -362,6 +387,10 @@ fn resource_of(plan: &Plan, action: &Action) -> Option<RscIdx> {
 
 fn is_fencing(action: &Action) -> bool {
     action.header.operation == Task::Stonith && action.meta("stonith_action") != Some("on")
+}
+
+fn is_unfencing(action: &Action) -> bool {
+    action.header.operation == Task::Stonith && !is_fencing(action)
 }
 
 /// The node for which an action needs a fence device. A guest is fenced by a pseudo-action.

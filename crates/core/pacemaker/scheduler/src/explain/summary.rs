@@ -224,8 +224,10 @@ impl Plan {
             return Verdict::new(format!("will not be {outcome}"), causes::unmanaged(self, rsc));
         }
         let mut hosts = resource.running_on.iter().copied();
+        let is_stranded =
+            resource.is(RscFlags::NEEDS_FENCING) || resource.assigned_node().is_none();
         let unfenced = hosts.find(|node| self[*node].unclean && !self.can_fence(*node));
-        if let Some(node) = unfenced.filter(|_| resource.is(RscFlags::NEEDS_FENCING)) {
+        if let Some(node) = unfenced.filter(|_| is_stranded) {
             return Verdict::new("cannot be recovered", causes::unavailable(self, node));
         }
         if let Some(hold) = resource
