@@ -45,6 +45,7 @@ usage: cargo xtask sim [--stack NAME] [--seeds N | --for TIME] [--from SEED] [--
                      generated    all daemons with a random configuration
                      sweep        each fault at each action of five operations
                      incidents    faults whose reported causes and downtimes are checked
+                     forecasts    edits and crashes whose predicted effects are checked
                    A campaign of whole also runs a campaign of generated.
 
   --seeds N        Run N seeds (default: 300, unless the stack sets its own count)

@@ -30,6 +30,7 @@ pub const STACKS: &[&dyn Subject] = &[
     &Generated::Random,
     &Generated::Sweep,
     &Generated::Incidents,
+    &Generated::Forecasts,
 ];
 
 /// Looks up a stack in [`STACKS`].

@@ -27,6 +27,7 @@ const CAMPAIGNS: &[(&str, Option<&str>)] = &[
     ("--stack whole-ideal --seeds 10", None),
     ("--stack sweep --seeds 30", None),
     ("--stack incidents --seeds 20", None),
+    ("--stack forecasts --seeds 30", None),
     ("--stack remote --seeds 10", None),
     ("--stack miniature --mutants", None),
     ("--stack fencer --mutants", None),
@@ -40,6 +41,7 @@ const CAMPAIGNS: &[(&str, Option<&str>)] = &[
     ("--stack whole --seeds 300", LONG),
     ("--stack remote --seeds 300", LONG),
     ("--stack incidents --seeds 150", LONG),
+    ("--stack forecasts --seeds 300", LONG),
     ("--stack whole --mutants", LONG),
     ("--stack remote --mutants", LONG),
 ];

@@ -48,6 +48,9 @@ pub(super) enum Trait {
     AgentsSetAttributes,
     /// The incidents in the event journals are compared with the truth.
     Timeline,
+    /// The forecast of each edit and crash is compared with the truth. As a forecast assumes,
+    /// promotion scores are constant, and a fenced node stays down.
+    Forecast,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

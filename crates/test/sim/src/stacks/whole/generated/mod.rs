@@ -12,6 +12,7 @@ mod client;
 mod config;
 mod draw;
 mod driver;
+mod forecasts;
 mod incidents;
 mod mutants;
 mod service;
@@ -46,6 +47,8 @@ pub enum Generated {
     Sweep,
     /// A seed draws faults, and the incidents that the journals show are checked too.
     Incidents,
+    /// A seed draws the configuration, and each edit and crash is compared with its forecast.
+    Forecasts,
 }
 
 impl Generated {
@@ -54,6 +57,7 @@ impl Generated {
             Self::Random => draw::case(plan.seed, plan.nodes),
             Self::Sweep => sweep::case(plan.seed),
             Self::Incidents => incidents::case(plan.seed, plan.nodes),
+            Self::Forecasts => draw::forecast_case(plan.seed, plan.nodes),
         }
     }
 }
@@ -94,6 +98,7 @@ impl Subject for Generated {
             Self::Random => "generated",
             Self::Sweep => "sweep",
             Self::Incidents => "incidents",
+            Self::Forecasts => "forecasts",
         }
     }
 
@@ -102,6 +107,7 @@ impl Subject for Generated {
             Self::Random => &Self::Random,
             Self::Sweep => &Self::Sweep,
             Self::Incidents => &Self::Incidents,
+            Self::Forecasts => &Self::Forecasts,
         };
         let nodes = nodes.unwrap_or_else(|| draw::node_count(seed));
         Plan {
@@ -121,6 +127,7 @@ impl Subject for Generated {
             Self::Random => |plan, keep| run(&Self::Random.case(plan), keep),
             Self::Sweep => |plan, keep| run(&Self::Sweep.case(plan), keep),
             Self::Incidents => |plan, keep| run(&Self::Incidents.case(plan), keep),
+            Self::Forecasts => |plan, keep| run(&Self::Forecasts.case(plan), keep),
         })
     }
 
@@ -163,6 +170,7 @@ impl Subject for Generated {
             Self::Incidents => {
                 &["checked: fencing result", "fault: service died", incidents::NAMED]
             }
+            Self::Forecasts => &["checked: fencing result", forecasts::COMPARED],
             _ => &["checked: fencing result", "checked: settled cluster", "fault: service died"],
         }
     }

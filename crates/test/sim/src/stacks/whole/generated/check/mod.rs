@@ -51,6 +51,7 @@ pub(super) enum Checker {
     Shutdown,
     Convergence,
     Incident,
+    Forecast,
 }
 
 #[derive(Clone, Debug)]

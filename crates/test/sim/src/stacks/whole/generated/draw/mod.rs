@@ -29,16 +29,18 @@ struct Generator {
 }
 
 pub(super) fn case(seed: u64, nodes: u32) -> Case {
-    let mut rng = Rng::new(seed).fork(2);
-    let focus = usize::try_from(rng.below(1 << 16)).expect("it is small");
-    let mut generator = Generator { rng, config: Config::default(), site: Site::default(), focus };
-    generator.nodes(nodes);
-    generator.properties();
-    generator.fencing();
-    generator.site();
-    generator.resources();
-    generator.constraints();
+    let mut generator = Generator::with_cluster(seed, nodes);
     let steps = generator.steps();
+    Case { seed, config: generator.config, site: generator.site, steps }
+}
+
+/// The same cluster as in [`case`], with steps that have a forecast.
+pub(super) fn forecast_case(seed: u64, nodes: u32) -> Case {
+    let mut generator = Generator::with_cluster(seed, nodes);
+    let steps = generator.predictable_steps();
+    let traits = &mut generator.site.traits;
+    traits.retain(|it| !matches!(it, Trait::BootsInto(_) | Trait::UpstreamPeer(_)));
+    traits.insert(Trait::Forecast);
     Case { seed, config: generator.config, site: generator.site, steps }
 }
 
@@ -50,6 +52,19 @@ pub(super) fn node_count(seed: u64) -> u32 {
 }
 
 impl Generator {
+    fn with_cluster(seed: u64, nodes: u32) -> Self {
+        let mut rng = Rng::new(seed).fork(2);
+        let focus = usize::try_from(rng.below(1 << 16)).expect("it is small");
+        let mut generator = Self { rng, config: Config::default(), site: Site::default(), focus };
+        generator.nodes(nodes);
+        generator.properties();
+        generator.fencing();
+        generator.site();
+        generator.resources();
+        generator.constraints();
+        generator
+    }
+
     fn pick<T: Clone>(&mut self, items: &[T]) -> T {
         self.rng.pick(items).expect("the list is not empty").clone()
     }

@@ -74,6 +74,20 @@ impl Generator {
         steps
     }
 
+    /// Edits and crashes, each of which meets a settled cluster.
+    pub(super) fn predictable_steps(&mut self) -> Vec<Step> {
+        let has_ticket = self.config.members().any(|member| member.ticket().is_some());
+        let mut actions = Vec::from_iter(has_ticket.then_some(Action::GrantTicket(true)));
+        for _ in 0..self.rng.range(3, 5) {
+            match self.rng.below(4) {
+                0 => actions.extend([Action::PowerOff(self.target()), Action::Repair]),
+                1 => actions.push(self.move_resource(None)),
+                _ => actions.push(Action::Edit(self.edit())),
+            }
+        }
+        actions.into_iter().map(|action| Step(Trigger::Settled, action)).collect()
+    }
+
     /// The steps without which a feature of the configuration would have no effect.
     fn kinds_for_features(&mut self) -> Vec<Draw> {
         let mut kinds: Vec<Draw> = Vec::new();

@@ -61,6 +61,9 @@ impl Driver {
                 self.agents.acting = Some((call.rsc.clone(), call.id.node));
             }
             self.count_interruption(&call);
+            if let Some(prediction) = &mut self.prediction {
+                prediction.on_action(&self.truth, &call);
+            }
             self.report(check::before_action(&self.truth, &call));
         }
         self.begin_effect(&call);
@@ -128,6 +131,7 @@ impl Driver {
             (instance.pending, instance.is_arriving) = (Some(call.verb), false);
             if self.site.has(Trait::AgentsSetAttributes) {
                 let name = format!("{}-state", call.rsc);
+                self.prediction.iter_mut().for_each(|it| it.has_abort = true);
                 self.set_attribute(call.id.node, &name, Some(call.verb.name()));
             }
         }
@@ -274,10 +278,12 @@ impl Driver {
             Role::Promoted => "10",
             _ => "5",
         });
+        let score = if self.site.has(Trait::Forecast) { Some("5") } else { score };
         let name = format!("master-{}", call.history_id);
         let status = Status::on(&self.world, node).or_else(|| Status::on(&self.world, self.dc()?));
         if status.is_none_or(|status| status.attribute(node, &name) != score) {
             self.truth.episode.affected.insert(call.rsc.clone());
+            self.prediction.iter_mut().for_each(|it| it.has_score_change = true);
             self.set_attribute(node, &name, score);
         }
     }

@@ -16,6 +16,7 @@ use crate::stacks::whole::generated::config::{
     Config, Constraint, Fencing, Location, NodeConfig, NodeKind, Options, Primitive, Resource,
     Role, SECOND,
 };
+use crate::stacks::whole::generated::forecasts::Disturbance;
 use crate::stacks::whole::generated::xml;
 use crate::stacks::whole::tools::{hello, request};
 
@@ -122,6 +123,7 @@ impl Driver {
         let kept = properties.filter(|it| !it.xml_id().is_some_and(|id| id.starts_with("option-")));
         let kept: String = kept.map(|it| it.to_text(Form::UNFORMATTED)).collect();
         let data = xml::configuration(&config, self.truth.versions.len(), &kept);
+        self.predict(&Disturbance::Configuration(&data));
         let call = Call {
             section: Some("configuration"),
             data: Some(&data),

@@ -8,6 +8,7 @@ use super::{Driver, Timer};
 use crate::stacks::whole::REMOTED;
 use crate::stacks::whole::generated::case::{Action, Software, Target, Which};
 use crate::stacks::whole::generated::config::{MILLI, Role, SECOND};
+use crate::stacks::whole::generated::forecasts::Disturbance;
 use crate::stacks::whole::generated::xml::CONNECTION_TIMES_S;
 use crate::stacks::whole::remotes::is_remote;
 
@@ -20,7 +21,11 @@ impl Driver {
     /// Returns `None` if the step's node or resource does not exist now.
     fn try_apply(&mut self, action: &Action) -> Option<()> {
         match action {
-            Action::PowerOff(target) => self.world.power_off(self.node(target)?, PowerCause::Fault),
+            Action::PowerOff(target) => {
+                let node = self.node(target)?;
+                self.predict(&Disturbance::Crash(node));
+                self.world.power_off(node, PowerCause::Fault);
+            }
             Action::PowerOffWithHost(remote) => {
                 self.world.power_off(self.host_of(*remote)?, PowerCause::Fault);
                 self.world.power_off(*remote, PowerCause::Fault);

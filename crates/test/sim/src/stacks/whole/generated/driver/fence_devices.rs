@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use inspect::audit::FencingResult;
 use sansio::edge::Spawn;
 use sansio::observe::{Node, PowerCause};
 use scenario::PowerMode;
@@ -21,6 +22,8 @@ pub(super) struct Devices {
     requested_at: BTreeMap<Node, u64>,
     pub latest_request: BTreeMap<Node, u64>,
     reported: BTreeSet<(String, bool)>,
+    /// The fencers' history.
+    pub results: Vec<FencingResult>,
 }
 
 pub(super) struct Command {
@@ -148,8 +151,15 @@ impl Driver {
             format_args!("the fencer reports that the fencing of {name} {result}"),
         );
         self.devices.unanswered.remove(&target);
+        self.devices.results.push(FencingResult {
+            target: name.to_owned(),
+            is_unfencing: false,
+            succeeded: is_ok,
+            completed: ((self.truth.now / SECOND).cast_signed(), 0),
+        });
         self.wait.progress_at = self.truth.now;
         if is_ok {
+            self.prediction.iter_mut().for_each(|it| it.on_fenced(name));
             self.truth.unconfirmed.retain(|id, _| id.node != target);
             self.world.counters.count("checked: fencing result");
             let requested_at = self.devices.requested_at.get(&target).copied();

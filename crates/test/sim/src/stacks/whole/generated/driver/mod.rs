@@ -6,6 +6,7 @@ mod agents;
 mod edits;
 mod faults;
 mod fence_devices;
+mod forecast;
 mod nodes;
 mod settling;
 mod timeline;
@@ -21,6 +22,7 @@ use sansio::observe::Node;
 use super::case::{Action, Case, Site, Software, Trait, Trigger};
 use super::check::{self, Checker, Violation};
 use super::config::{Config, MILLI, Verb};
+use super::forecasts::Prediction;
 use super::incidents::History;
 use super::service::{Call, InstanceId};
 use super::stack::{GeneratedStack, Shared};
@@ -56,6 +58,7 @@ pub(super) struct Driver {
     wait: Wait,
     violation: Option<Violation>,
     history: Option<History>,
+    prediction: Option<Prediction>,
 }
 
 /// The wait for the next step.
@@ -89,6 +92,8 @@ enum Timer {
     Thaw(Node),
     Resume(Node, &'static str),
     RepairFencing,
+    /// The monitor of its connection has had the time to notice the loss of a remote node.
+    RemoteMissed,
     /// The node list has been reloaded, and the administrator can continue with this node.
     Purge(Node, Option<String>),
     Start(Node),
@@ -144,6 +149,7 @@ impl Driver {
             wait: Wait::default(),
             violation: None,
             history: case.site.has(Trait::Timeline).then(History::default),
+            prediction: None,
         }
     }
 
@@ -153,6 +159,7 @@ impl Driver {
         for step in &case.steps {
             self.wait_for(step.0)?;
             if step.0 == Trigger::Settled {
+                self.check_prediction()?;
                 self.check_incidents(false)?;
             }
             if matches!(step.1, Action::Edit(_)) {
@@ -163,6 +170,7 @@ impl Driver {
             self.apply(&step.1);
         }
         self.wait_for(Trigger::Settled)?;
+        self.check_prediction()?;
         self.check_incidents(true)
     }
 
@@ -206,6 +214,9 @@ impl Driver {
             self.take_events();
             if let Some(history) = &mut self.history {
                 history.sample(&self.truth, &self.world);
+            }
+            if let Some(prediction) = &mut self.prediction {
+                prediction.sample(&self.truth);
             }
             if let Some(violation) = self.violation.take() {
                 return Err(violation);
@@ -281,6 +292,7 @@ impl Driver {
             Timer::Thaw(node) => self.world.thaw(node),
             Timer::Resume(node, daemon) => self.resume(node, daemon),
             Timer::RepairFencing => self.repair_fencing(),
+            Timer::RemoteMissed => {}
             Timer::Purge(node, new_name) => self.purge_node(node, new_name),
             Timer::Start(node) => self.set_software(node, Software::Everything),
         }

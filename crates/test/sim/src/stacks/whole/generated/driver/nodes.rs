@@ -193,7 +193,8 @@ impl Driver {
         let fences_back = self.truth.config().property(&NO_QUORUM_POLICY) == "ignore"
             && self.world.nodes().iter().any(|other| !self.world.reaches(node, *other));
         let mut software = self.truth.node(node).software;
-        if fences_back || self.site.has(Trait::BootsInto(Software::Nothing)) {
+        let stays_down = [Trait::BootsInto(Software::Nothing), Trait::Forecast];
+        if fences_back || stays_down.into_iter().any(|it| self.site.has(it)) {
             software = Software::Nothing;
         } else if self.site.has(Trait::BootsInto(Software::Corosync)) {
             software = software.min(Software::Corosync);

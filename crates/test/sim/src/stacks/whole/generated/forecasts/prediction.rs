@@ -1,0 +1,159 @@
+//! One forecast, and the record of what has happened since it was made.
+
+use std::collections::BTreeSet;
+
+use ha_xml::Document;
+use inspect::audit::{Evidence, FailureImpact};
+use inspect::forecast::{Forecast, Impact, Proposal, Request};
+use sansio::observe::Node;
+
+use crate::stacks::whole::generated::config::{Role, Verb};
+use crate::stacks::whole::generated::service::Call;
+use crate::stacks::whole::generated::truth::Truth;
+
+/// The counter of the forecasts that were compared with the truth.
+pub(in super::super) const COMPARED: &str = "checked: forecast";
+
+/// What the administrator asks about.
+pub(in super::super) enum Disturbance<'a> {
+    Configuration(&'a str),
+    Crash(Node),
+}
+
+/// A primitive and the role in which its users need it.
+type Service = (String, Role);
+
+pub(in super::super) struct Prediction {
+    plan: Forecast,
+    /// What `check` lists for the node that crashes.
+    failure: Option<FailureImpact>,
+    working: BTreeSet<Service>,
+    interrupted: BTreeSet<Service>,
+    executed: BTreeSet<String>,
+    /// A forecast assumes that the agents leave their promotion scores alone.
+    pub has_score_change: bool,
+    /// It also assumes that no attribute change aborts a transition.
+    pub has_abort: bool,
+}
+
+impl Prediction {
+    /// Call this before the disturbance has reached the cluster.
+    pub(in super::super) fn new(
+        evidence: &Evidence,
+        truth: &Truth,
+        disturbance: &Disturbance<'_>,
+    ) -> Result<Self, String> {
+        let present = evidence.cib.as_ref().expect("it was collected");
+        let (mut proposal, mut fail, mut failure) = (None, Vec::new(), None);
+        match disturbance {
+            Disturbance::Configuration(text) => {
+                let file = Document::parse(text.as_bytes()).map_err(|it| it.to_string())?;
+                proposal = Some(Proposal::new(present, &file).map_err(|it| it.to_string())?);
+            }
+            Disturbance::Crash(node) => {
+                let name = &truth.config().nodes[node].name;
+                let report = evidence.check().map_err(|it| it.to_string())?;
+                failure = report.node_failures.into_iter().find(|it| it.node == *name);
+                fail.push(name.clone());
+            }
+        }
+        let request = Request { proposal: proposal.as_ref(), standby: Vec::new(), fail };
+        Ok(Self {
+            plan: request.forecast(evidence, present).map_err(|it| it.to_string())?,
+            failure,
+            working: working(truth),
+            interrupted: BTreeSet::new(),
+            executed: BTreeSet::new(),
+            has_score_change: false,
+            has_abort: false,
+        })
+    }
+
+    /// Call this whenever the truth may have changed.
+    pub(in super::super) fn sample(&mut self, truth: &Truth) {
+        let is_down =
+            |(rsc, role): &&Service| !truth.instances_of(rsc).any(|it| it.1.serves(*role));
+        self.interrupted.extend(self.working.iter().filter(is_down).cloned());
+    }
+
+    pub(in super::super) fn on_action(&mut self, truth: &Truth, call: &Call) {
+        if !matches!(call.verb, Verb::Monitor | Verb::Notify) {
+            let node = &truth.config().nodes[&call.id.node].name;
+            self.executed.insert(format!("{} {} on {node}", call.verb.name(), call.rsc));
+        }
+    }
+
+    pub(in super::super) fn on_fenced(&mut self, node: &str) {
+        self.executed.insert(format!("fence {node}"));
+    }
+
+    /// Call this when the cluster has settled again.
+    pub(in super::super) fn compare(&self, truth: &Truth) -> Result<(), String> {
+        let predicted = self.predicted_actions(truth);
+        if predicted != self.executed {
+            let (needless, missing) = (&predicted - &self.executed, &self.executed - &predicted);
+            return Err(format!("plan wrongly lists {needless:?}, and omits {missing:?}"));
+        }
+        let lost = &self.working - &working(truth);
+        let impact = match (lost.first(), self.interrupted.first()) {
+            (Some(service), _) => Some((Impact::Outage, service)),
+            (None, service) => service.map(|it| (Impact::Interruption, it)),
+        };
+        if let Some((impact, service)) = impact.filter(|(impact, _)| *impact > self.plan.impact) {
+            return Err(format!(
+                "{service:?} has an {impact:?}, but plan has {:?}",
+                self.plan.impact
+            ));
+        }
+        self.failure.as_ref().map_or(Ok(()), |failure| self.compare_failure(truth, failure, &lost))
+    }
+
+    /// Fence devices and remote connections have no resource agent, and a guest no fence device.
+    fn predicted_actions(&self, truth: &Truth) -> BTreeSet<String> {
+        let is_service = |id: &str| truth.versions.iter().any(|it| it.member(id).is_some());
+        let steps = self.plan.transitions.iter().flatten();
+        let texts = steps.filter_map(|step| match step.resource.as_deref().map(primitive_of) {
+            Some(rsc) => is_service(rsc).then(|| format!("{} {rsc} on {}", step.action, step.node)),
+            None => (step.action == "fence").then(|| format!("fence {}", step.node)),
+        });
+        texts.collect()
+    }
+
+    fn compare_failure(
+        &self,
+        truth: &Truth,
+        failure: &FailureImpact,
+        lost: &BTreeSet<Service>,
+    ) -> Result<(), String> {
+        let stops: BTreeSet<Service> = failure.stops.iter().map(|it| service_of(it)).collect();
+        let recovered = failure.moves.iter().chain(&failure.restarts).map(|it| service_of(it));
+        let listed: BTreeSet<Service> = recovered.chain(stops.iter().cloned()).collect();
+        // A globally unique clone also stops if only one of its instances does.
+        let is_single = |(rsc, _): &&Service| {
+            truth.config().member(rsc).is_some_and(|it| !it.is_clone_with("globally-unique"))
+        };
+        let wrong = (lost.difference(&stops).chain(stops.difference(lost).filter(is_single)))
+            .chain(self.interrupted.difference(&listed));
+        match Vec::from_iter(wrong)[..] {
+            [] => Ok(()),
+            ref wrong => Err(format!("check is wrong about {wrong:?}: {failure:?}")),
+        }
+    }
+}
+
+fn working(truth: &Truth) -> BTreeSet<Service> {
+    let roles = truth.instances.values().flat_map(|it| [(it, Role::Started), (it, Role::Promoted)]);
+    roles.filter(|(it, role)| it.serves(*role)).map(|(it, role)| (it.rsc.clone(), role)).collect()
+}
+
+fn primitive_of(instance: &str) -> &str {
+    instance.split_once(':').map_or(instance, |(primitive, _)| primitive)
+}
+
+/// Parses an entry of [`FailureImpact`], such as `db (promoted)`.
+fn service_of(text: &str) -> Service {
+    match text.strip_suffix(" (promoted)") {
+        Some(name) => (primitive_of(name).to_owned(), Role::Promoted),
+        None => (primitive_of(text).to_owned(), Role::Started),
+    }
+}
