@@ -8,6 +8,7 @@ use sansio::observe::{Event, Node};
 use super::acknowledgements::find_two_primaries;
 use super::database::{Database, Topology};
 use super::fixture::{DatabaseLab, expect_equal, wait_until};
+use super::incidents::Timeline;
 use super::status::ClusterStatus;
 use super::writer::Writer;
 
@@ -52,6 +53,10 @@ impl<'a> Checker<'a> {
             assert_eq!(find_two_primaries(&writes), None);
         }
         self.check_fencing().unwrap();
+        let timeline = Timeline::query(self.lab, members[0]);
+        let lost = Vec::from_iter(self.expected_fencing.iter().map(|node| format!("n{node}")));
+        assert_eq!(timeline.lost_nodes(), lost);
+        timeline.assert_resolved();
         for failure in ClusterStatus::query(self.lab, members[0]).unwrap().failures {
             eprintln!("  failed action: {}: {}", failure.summary, failure.exit_reason);
             assert!(self.database.is_routine_failure(&failure.exit_reason), "{failure:?}");
@@ -64,6 +69,15 @@ impl<'a> Checker<'a> {
             rows.len()
         );
         status
+    }
+
+    /// Also checks the reported downtime, after a primary was lost no later than `fault`.
+    pub(super) fn verify_failover(&mut self, step: &str, members: &[u32], fault: SystemTime) {
+        let primary = self.verify(step, members).promoted[0];
+        if self.database.topology() == Topology::SinglePrimary {
+            let writes = self.writer.acknowledgements();
+            Timeline::query(self.lab, primary).assert_failover(fault, &writes, primary);
+        }
     }
 
     /// Checks that the cluster is idle, and that its status and the servers show a healthy database.

@@ -1,6 +1,7 @@
 //! The steps that every database goes through. Each step begins and ends with three healthy nodes.
 
 use std::fs;
+use std::time::SystemTime;
 
 use sansio::observe::{Event, Node, PowerCause};
 
@@ -61,9 +62,10 @@ impl<'a> Course<'a> {
     fn lose_primary(&mut self) {
         let victim = self.status().promoted[0];
         self.lab.order(&["kill", &victim.to_string()]);
+        let fault = SystemTime::now();
         self.checker.expect_fencing(victim);
         assert_eq!(self.last_power_loss(), (victim, PowerCause::Fault));
-        self.checker.verify("the loss of a primary", &all_except(victim));
+        self.checker.verify_failover("the loss of a primary", &all_except(victim), fault);
         self.rejoin(victim);
     }
 
@@ -72,9 +74,10 @@ impl<'a> Course<'a> {
         let victim = *self.status().promoted.last().unwrap();
         let others = all_except(victim);
         self.lab.order(&["cut", &victim.to_string(), &format!("{},{}", others[0], others[1])]);
+        let fault = SystemTime::now();
         self.checker.expect_fencing(victim);
         assert_eq!(self.last_power_loss(), (victim, PowerCause::Fence));
-        self.checker.verify("the partition", &others);
+        self.checker.verify_failover("the partition", &others, fault);
         self.lab.order(&["heal"]);
         self.rejoin(victim);
     }

@@ -6,6 +6,7 @@ mod course;
 mod database;
 mod fixture;
 mod galera;
+mod incidents;
 mod postgresql;
 mod redis;
 mod status;

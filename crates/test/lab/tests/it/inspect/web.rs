@@ -174,6 +174,39 @@ fn failed_fencing_is_red_and_first_on_a_phone() {
     grafana.until(&[("Failed fencing", "0")]);
 }
 
+#[test]
+fn a_failure_among_300_resources_is_listed_first() {
+    let cluster = InspectedCluster::start("ours", |_| {});
+    let member = |group: u32, index: u32| {
+        format!(
+            "<primitive id='app{group}-{index}' class='ocf' provider='heartbeat' type='Dummy'>\
+             <operations><op id='m{group}-{index}' name='monitor' interval='1h'/></operations></primitive>"
+        )
+    };
+    let group = |id| {
+        format!(
+            "<group id='app{id}'>{}</group>",
+            String::from_iter((0..5).map(|it| member(id, it)))
+        )
+    };
+    let resources = format!("<resources>{}</resources>", String::from_iter((0..60).map(group)));
+    std::fs::write(cluster.lab.dir().share().join("many.xml"), resources).unwrap();
+    cluster.sh(1, &format!("cibadmin -M -c -o resources -x {NODE_SHARE}/many.xml"));
+    cluster.until("crm_resource --wait && crm_resource --locate -r app59-4", "is running on");
+    let _server = cluster.serve();
+    let browser = Browser::open(&cluster, SITE);
+    cluster.sh(1, "crm_resource -r app42-3 --meta -p is-managed -v false; crm_resource --wait");
+    cluster.sh(1, "crm_resource --fail -r app42-3 -N $(crm_resource --locate -Q -r app42-3)");
+    browser.until("#fail-counts", "app42-3 on n");
+    browser.until("#resources tr:nth-child(-n+2) button", "app42");
+    browser.save_screenshot("status-page-300.png");
+    browser.emulate_phone();
+    browser.evaluate("document.getElementById('resources').scrollIntoView()");
+    browser.save_screenshot("status-page-300-phone.png");
+    assert_eq!(browser.evaluate("document.documentElement.scrollWidth <= 360"), true);
+    assert!(!browser.is_visible("#resources a[href='#why=app7-0']"));
+}
+
 fn start_prometheus(cluster: &InspectedCluster) -> Background {
     let share = cluster.lab.dir().share();
     for name in ["systole-alerts.yml", "alerts-test.yml"] {
