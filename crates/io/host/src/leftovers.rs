@@ -17,7 +17,7 @@
 use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
 use std::io;
-use std::os::fd::{AsFd, AsRawFd, RawFd};
+use std::os::fd::{AsRawFd, RawFd};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 use std::sync::Mutex;
@@ -28,7 +28,8 @@ use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use sansio::mutant;
 
-use crate::sys;
+use crate::process_handle::ProcessHandle;
+use crate::procfs::ProcStat;
 
 const SLOT_LEN: usize = 128;
 const HEADER_LEN: usize = 16;
@@ -262,12 +263,12 @@ impl RegisteredGroup {
 
 /// Signals the process that has this pid and start time, and no other that has reused the pid.
 fn signal_process(pid: i32, started: u64, signal: Signal) {
-    let Ok(process) = u32::try_from(pid).map_err(io::Error::other).and_then(sys::pidfd_open) else {
+    let Ok(process) = u32::try_from(pid).map_err(io::Error::other).and_then(ProcessHandle::open)
+    else {
         return; // It is gone.
     };
     if ProcStat::of(pid).is_some_and(|stat| stat.started == started)
-        && let Err(error) = sys::pidfd_signal(process.as_fd(), signal as i32)
-        && error.raw_os_error() != Some(libc::ESRCH)
+        && let Err(error) = process.signal(signal as i32)
     {
         tracing::error!("Cannot signal process {pid}: {error}");
     }
@@ -278,37 +279,6 @@ fn processes() -> BTreeMap<i32, ProcStat> {
     let Ok(directory) = std::fs::read_dir("/proc") else { return BTreeMap::new() };
     let numbers = directory.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok());
     numbers.filter_map(|pid| Some((pid, ProcStat::of(pid)?))).collect()
-}
-
-/// The fields of `/proc/PID/stat` that are needed here.
-struct ProcStat {
-    state: u8,
-    parent: i32,
-    group: i32,
-    session: i32,
-    started: u64,
-}
-
-impl ProcStat {
-    fn of(pid: i32) -> Option<Self> {
-        let text = std::fs::read(format!("/proc/{pid}/stat")).ok()?;
-        // The name may contain any character, including spaces and parentheses.
-        let end = text.iter().rposition(|byte| *byte == b')')?;
-        let text = String::from_utf8_lossy(&text[end + 1..]).into_owned();
-        let fields: Vec<&str> = text.split_ascii_whitespace().collect();
-        Some(Self {
-            state: *fields.first()?.as_bytes().first()?,
-            parent: fields.get(1)?.parse().ok()?,
-            group: fields.get(2)?.parse().ok()?,
-            session: fields.get(3)?.parse().ok()?,
-            started: fields.get(19)?.parse().ok()?,
-        })
-    }
-
-    /// Whether this is the process that started at `started`, and it is not a zombie.
-    fn is_alive_since(&self, started: u64) -> bool {
-        self.started == started && !matches!(self.state, b'Z' | b'X')
-    }
 }
 
 #[cfg(test)]

@@ -36,6 +36,7 @@ mod persist;
 mod pidfile;
 pub mod privileges;
 mod process;
+mod process_handle;
 pub mod procfs;
 mod protection;
 pub mod realtime;

@@ -1,7 +1,7 @@
 //! Supervised daemons, which the core starts in their own sessions or adopts, and which outlive
 //! this process.
 //!
-//! Each is tracked by a pidfd from the start. Its exit is therefore detected even if it is not a
+//! Each is tracked by a [`ProcessHandle`] from the start. Its exit is therefore detected even if it is not a
 //! child, and a signal cannot reach another process that has reused its pid. The exit status of an
 //! adopted process is available only from Linux 6.15 on.
 //!
@@ -10,7 +10,6 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::{Command, ExitStatus, Stdio};
@@ -21,27 +20,27 @@ use sansio::edge::{Input, Launch, ProcessCommand, ProcessEvent, ProcessId};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::launch::{self, Baseline};
-use crate::sys;
+use crate::process_handle::ProcessHandle;
 
-/// The pidfd of each running process.
-type Pidfds = Arc<Mutex<BTreeMap<ProcessId, OwnedFd>>>;
+/// The handle of each running process.
+type Handles = Arc<Mutex<BTreeMap<ProcessId, Arc<ProcessHandle>>>>;
 
 pub(crate) struct Processes<R> {
-    pidfds: Pidfds,
+    handles: Handles,
     inbox: mpsc::UnboundedSender<Input<R>>,
     baseline: &'static Baseline,
 }
 
 impl<R> Clone for Processes<R> {
     fn clone(&self) -> Self {
-        let (pidfds, inbox) = (self.pidfds.clone(), self.inbox.clone());
-        Self { pidfds, inbox, baseline: self.baseline }
+        let (handles, inbox) = (self.handles.clone(), self.inbox.clone());
+        Self { handles, inbox, baseline: self.baseline }
     }
 }
 
 impl<R: Send + 'static> Processes<R> {
     pub(crate) fn new(inbox: mpsc::UnboundedSender<Input<R>>, baseline: &'static Baseline) -> Self {
-        Self { pidfds: Pidfds::default(), inbox, baseline }
+        Self { handles: Handles::default(), inbox, baseline }
     }
 
     /// Executes a command. Its results arrive in the inbox.
@@ -73,13 +72,10 @@ impl<R: Send + 'static> Processes<R> {
     }
 
     fn signal(&self, process: ProcessId, signal: i32) {
-        let pidfds = self.pidfds.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some(pidfd) = pidfds.get(&process) else { return };
-        match sys::pidfd_signal(pidfd.as_fd(), signal) {
-            Err(error) if error.raw_os_error() != Some(libc::ESRCH) => {
-                tracing::error!("Cannot send signal {signal}: {error}");
-            }
-            _ => {}
+        let handles = self.handles.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(handle) = handles.get(&process) else { return };
+        if let Err(error) = handle.signal(signal) {
+            tracing::error!("Cannot send signal {signal}: {error}");
         }
     }
 
@@ -97,10 +93,10 @@ impl<R: Send + 'static> Processes<R> {
             }),
             Err(error) => Err(error),
         };
-        let opened = started.and_then(|child| Ok((sys::pidfd_open(child.id())?, child)));
+        let opened = started.and_then(|child| Ok((ProcessHandle::open(child.id())?, child)));
         match opened {
-            Ok((pidfd, mut child)) => {
-                self.watch(process, child.id(), pidfd).await;
+            Ok((handle, mut child)) => {
+                self.watch(process, child.id(), Arc::new(handle)).await;
                 self.report(exit_event(process, child.wait().ok()));
             }
             Err(error) => {
@@ -111,25 +107,21 @@ impl<R: Send + 'static> Processes<R> {
     }
 
     async fn adopt(self, process: ProcessId, pid: u32) {
-        let Ok(pidfd) = sys::pidfd_open(pid) else {
+        let Ok(handle) = ProcessHandle::open(pid).map(Arc::new) else {
             return self.report(ProcessEvent::Gone { process });
         };
-        let status = pidfd.try_clone();
-        self.watch(process, pid, pidfd).await;
-        let status = match status {
-            Ok(pidfd) => adopted_exit_status(pidfd).await,
-            Err(_) => None,
-        };
+        self.watch(process, pid, Arc::clone(&handle)).await;
+        let status = adopted_exit_status(&handle).await;
         self.report(status.map_or(ProcessEvent::Gone { process }, |status| {
             exit_event(process, Some(ExitStatus::from_raw(status)))
         }));
     }
 
     /// Reports `Running`, and returns when the process has exited.
-    async fn watch(&self, process: ProcessId, pid: u32, pidfd: OwnedFd) {
-        let pidfds = || self.pidfds.lock().unwrap_or_else(PoisonError::into_inner);
-        let watched = pidfd.try_clone().and_then(sys::watch);
-        pidfds().insert(process, pidfd);
+    async fn watch(&self, process: ProcessId, pid: u32, handle: Arc<ProcessHandle>) {
+        let handles = || self.handles.lock().unwrap_or_else(PoisonError::into_inner);
+        let watched = handle.watch_exit();
+        handles().insert(process, handle);
         self.report(ProcessEvent::Running { process, pid });
         match watched {
             Ok(watched) => {
@@ -137,15 +129,15 @@ impl<R: Send + 'static> Processes<R> {
             }
             Err(error) => tracing::error!("Cannot watch for the exit of process {pid}: {error}"),
         }
-        pidfds().remove(&process);
+        handles().remove(&process);
     }
 }
 
 /// The wait status of a process that is not a child. It is available only after the parent has
 /// reaped the process, so this retries briefly. Returns `None` on kernels that do not provide it.
-async fn adopted_exit_status(process: OwnedFd) -> Option<i32> {
+async fn adopted_exit_status(process: &ProcessHandle) -> Option<i32> {
     for _ in 0..STATUS_ATTEMPTS {
-        if let Some(status) = sys::pidfd_status(process.as_fd()) {
+        if let Some(status) = process.reaped_status() {
             return Some(status);
         }
         tokio::time::sleep(STATUS_RETRY_INTERVAL).await;

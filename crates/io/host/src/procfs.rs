@@ -88,6 +88,37 @@ impl ProcessInfo {
     }
 }
 
+/// The fields of `/proc/PID/stat` that are needed here.
+pub(crate) struct ProcStat {
+    state: u8,
+    pub(crate) parent: i32,
+    pub(crate) group: i32,
+    pub(crate) session: i32,
+    pub(crate) started: u64,
+}
+
+impl ProcStat {
+    pub(crate) fn of(pid: i32) -> Option<Self> {
+        let text = std::fs::read(format!("/proc/{pid}/stat")).ok()?;
+        // The name may contain any character, including spaces and parentheses.
+        let end = text.iter().rposition(|byte| *byte == b')')?;
+        let text = String::from_utf8_lossy(&text[end + 1..]).into_owned();
+        let fields: Vec<&str> = text.split_ascii_whitespace().collect();
+        Some(Self {
+            state: *fields.first()?.as_bytes().first()?,
+            parent: fields.get(1)?.parse().ok()?,
+            group: fields.get(2)?.parse().ok()?,
+            session: fields.get(3)?.parse().ok()?,
+            started: fields.get(19)?.parse().ok()?,
+        })
+    }
+
+    /// Whether this is the process that started at `started`, and it is not a zombie.
+    pub(crate) fn is_alive_since(&self, started: u64) -> bool {
+        self.started == started && !matches!(self.state, b'Z' | b'X')
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::symlink;

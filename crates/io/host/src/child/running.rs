@@ -1,16 +1,15 @@
 //! Watches a running child: feeds its stdin, captures its output, and enforces its timeout.
 //!
-//! The exit is detected through a pidfd, without reaping the child. Its process group can then
+//! The exit is detected without reaping the child. Its process group can then
 //! still be killed safely, because the group's ID cannot have been reused.
 
 use std::io;
-use std::os::fd::{AsFd, OwnedFd};
+use std::os::fd::OwnedFd;
 use std::os::unix::process::ExitStatusExt;
 use std::pin::pin;
 use std::process::ExitStatus;
 use std::time::Duration;
 
-use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use sansio::edge::{ChildEvent, ChildOutput, Spawn};
@@ -22,8 +21,8 @@ use tokio::time::{Instant, sleep_until};
 use super::pipes::{Capture, write_stdin};
 use crate::launch::ChildProcess;
 use crate::leftovers::Slot;
+use crate::process_handle::ProcessHandle;
 use crate::secret::Masker;
-use crate::sys;
 
 /// A child that has executed its program.
 pub(super) struct StartedChild {
@@ -67,7 +66,7 @@ pub(super) struct RunningChild {
     process: ChildProcess,
     /// Held until the child has been reaped.
     slot: Option<Slot>,
-    pidfd: AsyncFd<OwnedFd>,
+    exit: AsyncFd<OwnedFd>,
     stdin: Option<(pipe::Sender, Vec<u8>)>,
     stdout: Capture,
     stderr: Capture,
@@ -90,10 +89,10 @@ impl RunningChild {
         options: WatchOptions,
     ) -> io::Result<Self> {
         match Self::open(&mut started.process, &options) {
-            Ok((pidfd, sender, stdout, stderr)) => {
+            Ok((exit, sender, stdout, stderr)) => {
                 let StartedChild { process, slot, secrets, masker } = started;
                 let stdin = sender.map(|sender| (sender, [stdin, secrets].concat()));
-                Ok(Self { process, slot, pidfd, stdin, stdout, stderr, options, masker })
+                Ok(Self { process, slot, exit, stdin, stdout, stderr, options, masker })
             }
             Err(error) => {
                 kill_and_reap(started);
@@ -106,11 +105,11 @@ impl RunningChild {
         process: &mut ChildProcess,
         options: &WatchOptions,
     ) -> io::Result<(AsyncFd<OwnedFd>, Option<pipe::Sender>, Capture, Capture)> {
-        let pidfd = sys::watch(sys::pidfd_open(process.id())?)?;
+        let exit = ProcessHandle::open(process.id())?.watch_exit()?;
         let stdin = process.stdin.take().map(pipe::Sender::from_owned_fd);
         let stdout = Capture::new(process.stdout.take(), options.stdout_max)?;
         let stderr = Capture::new(process.stderr.take(), options.stderr_max)?;
-        Ok((pidfd, stdin.transpose()?, stdout, stderr))
+        Ok((exit, stdin.transpose()?, stdout, stderr))
     }
 
     pub(super) async fn watch(
@@ -124,7 +123,7 @@ impl RunningChild {
         let mut is_stdin_written = false;
         loop {
             tokio::select! {
-                ready = self.pidfd.readable() => {
+                ready = self.exit.readable() => {
                     drop(ready);
                     break;
                 }
@@ -160,11 +159,10 @@ impl RunningChild {
         self.finish(kill_state)
     }
 
-    /// Whether the child has exited. This polls the pidfd directly, because a daemon that was
+    /// Whether the child has exited. This asks the kernel directly, because a daemon that was
     /// paused can see the timeout first although the child exited in time.
     fn has_exited(&self) -> bool {
-        let mut pidfd = [PollFd::new(self.pidfd.as_fd(), PollFlags::POLLIN)];
-        poll(&mut pidfd, PollTimeout::ZERO).is_ok_and(|ready| ready > 0)
+        ProcessHandle::open(self.process.id()).is_ok_and(|it| it.has_exited())
     }
 
     fn signal(&self, signal: Signal) {
