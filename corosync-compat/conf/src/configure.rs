@@ -56,6 +56,7 @@ pub fn configure(document: Document, host: &Host) -> Result<Config, ConfigError>
         block_unlisted_ips: values.is_yes(&options::BLOCK_UNLISTED_IPS),
         fast_failover: values.is_yes(&options::FAST_FAILOVER),
         net_mtu: totem::net_mtu(&document, transport),
+        ip_dscp: values.u8(&options::IP_DSCP),
         clear_node_high_bit: builder.clear_high_bit,
         nodeid: values.optional_u32(&options::NODEID),
     };

@@ -37,6 +37,23 @@ pub(crate) fn range(value_type: Type) -> (i128, i128) {
     }
 }
 
+/// Parses the name of a differentiated services code point, or its number in C's notation.
+pub(crate) fn parse_dscp(text: &[u8]) -> Option<u8> {
+    let number =
+        |digits: &[u8], radix| u8::from_str_radix(str::from_utf8(digits).ok()?, radix).ok();
+    let value = match text {
+        b"ef" => 46,
+        [b'c', b's', class @ b'0'..=b'7'] => (class - b'0') * 8,
+        [b'a', b'f', class @ b'1'..=b'4', drop @ b'1'..=b'3'] => {
+            (class - b'0') * 8 + (drop - b'0') * 2
+        }
+        [b'0', b'x' | b'X', digits @ ..] => number(digits, 16)?,
+        [b'0', ..] => number(text, 8)?,
+        _ => number(text, 10)?,
+    };
+    (value < 64).then_some(value)
+}
+
 /// Parses a decimal `u64`. As with C's `strtoull`, a negative number wraps around.
 fn parse_u64(text: &[u8]) -> Option<u64> {
     let text = skip_space(text)?;
@@ -55,6 +72,18 @@ fn skip_space(text: &[u8]) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_code_point_is_a_name_or_a_number_of_six_bits() {
+        for (text, value) in
+            [("cs6", 48), ("af41", 34), ("ef", 46), ("0x2e", 46), ("056", 46), ("0", 0)]
+        {
+            assert_eq!(parse_dscp(text.as_bytes()), Some(value), "{text}");
+        }
+        for text in ["", "64", "-1", "cs8", "af44", "EF", "0x", "08"] {
+            assert_eq!(parse_dscp(text.as_bytes()), None, "{text}");
+        }
+    }
 
     #[test]
     fn numbers_are_decimal_and_in_range() {

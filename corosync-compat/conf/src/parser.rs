@@ -354,6 +354,11 @@ fn parse_value(option: &OptionSpec, path: &str, text: &[u8]) -> Result<Value, Sy
             let text = String::from_utf8_lossy(text).into_owned();
             SyntaxError::InvalidInteger { key: path.to_owned(), min, max, text }
         }),
+        ValueType::Dscp => {
+            number::parse_dscp(text).map(Value::U8).ok_or(SyntaxError::InvalidKeyword(
+                "Invalid ip_dscp. Should be a number from 0 to 63, cs0 to cs7, af11 to af43, or ef",
+            ))
+        }
         ValueType::Keyword { allowed, error }
             if !allowed.iter().any(|it| it.as_bytes() == text) =>
         {

@@ -66,6 +66,8 @@ pub struct Totem {
     pub fast_failover: bool,
     /// The size of the largest datagram, in bytes.
     pub net_mtu: u32,
+    /// The differentiated services code point of the datagrams, or 0 for the transport's default.
+    pub ip_dscp: u8,
     /// Whether node IDs that are derived from addresses have their highest bit cleared.
     pub clear_node_high_bit: bool,
     /// The local node's ID in a file without a nodelist.

@@ -55,6 +55,8 @@ pub(crate) enum Section {
 pub(crate) enum ValueType {
     /// A decimal integer within the range of this cmap type.
     Integer(Type),
+    /// A differentiated services code point, by its name or number. It is stored as a `u8`.
+    Dscp,
     /// Any text. The code that uses the option may reject it later.
     Text,
     /// Any text is stored, but only `yes` and `no` have an effect.
@@ -244,6 +246,7 @@ impl OptionSpec {
                 let is_zero = number::typed(0, integer).as_ref() == Some(value);
                 value.value_type() == integer && !(self.zero_is_unset && is_zero)
             }
+            ValueType::Dscp => matches!(value, Value::U8(0..64)),
             ValueType::YesNo => matches!(value.as_text(), Some("yes" | "no")),
             ValueType::Text | ValueType::Keyword { .. } => value.as_text().is_some(),
         }
@@ -353,6 +356,9 @@ impl<'a> OptionValues<'a> {
         match (option.default, option.value_type) {
             (DefaultValue::Number(default), ValueType::Integer(integer)) => {
                 number::typed(default.into(), integer)
+            }
+            (DefaultValue::Number(default), ValueType::Dscp) => {
+                number::typed(default.into(), Type::U8)
             }
             (DefaultValue::Derived(derive), _) => Some(Value::U32(derive(self))),
             (DefaultValue::Text(text), _) => Some(Value::text(text)),

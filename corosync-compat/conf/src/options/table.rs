@@ -62,6 +62,7 @@ options! {
             &["ipv4", "ipv6", "ipv6-4", "ipv4-6"],
             "Invalid ip_version type",
         )).reload(Fixed);
+        IP_DSCP = ("ip_dscp", ValueType::Dscp).default(0).reload(Fixed);
         BLOCK_UNLISTED_IPS = ("block_unlisted_ips", YES_NO).default_flag(true).runtime_key();
         FAST_FAILOVER = ("fast_failover", YES_NO).default_flag(false);
 

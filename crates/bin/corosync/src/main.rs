@@ -199,7 +199,9 @@ fn set_up_network(
 ) -> Result<u32, ProtectionError> {
     process.network = Some(sockets::network(config));
     if config.totem.transport == Transport::Knet {
-        process.bind_link = Some(|address| Ok(sockets::bind_knet_link(address)?));
+        let dscp = config.totem.ip_dscp;
+        process.bind_link =
+            Some(Box::new(move |address| Ok(sockets::bind_knet_link(address, dscp)?)));
         process.protection = Some(Box::new(KnetProtection::new(keys.clone())));
         return Ok(0);
     }

@@ -20,6 +20,8 @@ const BUFFER_BYTES: usize = 8 * 65_536;
 const KNET_BUFFER_BYTES: usize = 8 << 20;
 /// `IPTOS_LOWDELAY`, which libknet sets too.
 const LOW_DELAY: u32 = 0x10;
+/// The code point is the upper six bits of the traffic class.
+const DSCP_SHIFT: u32 = 2;
 /// `TC_PRIO_INTERACTIVE`: the token passes bulk traffic in the interface's queue, as upstream's
 /// does.
 const TRAFFIC_PRIORITY: i32 = 6;
@@ -104,15 +106,21 @@ fn bind(config: &Config) -> Result<Vec<UdpSocket>, NetworkError> {
     let link = config.links.first().ok_or(NetworkError::NoLink)?;
     let address = config.local.address;
     let token = scoped(address, link.port, address);
+    let mark = |socket: &Socket| match config.totem.ip_dscp {
+        0 => Ok(()),
+        dscp => set_traffic_class(socket, address, u32::from(dscp) << DSCP_SHIFT),
+    };
     match config.totem.transport {
         Transport::Knet => check_knet_links(config).map(|()| Vec::new()),
-        Transport::Udpu => Ok(vec![bind_socket(token, |_| Ok(()))?]),
+        Transport::Udpu => Ok(vec![bind_socket(token, mark)?]),
         Transport::Udp => {
             let group = link.multicast.ok_or(NetworkError::NoMulticastAddress)?;
             let from = scoped(address, link.port.wrapping_sub(1), address);
             Ok(vec![
-                bind_socket(token, |_| Ok(()))?,
-                bind_socket(from, |socket| prepare_sending(socket, address, link))?,
+                bind_socket(token, mark)?,
+                bind_socket(from, |socket| {
+                    mark(socket).and_then(|()| prepare_sending(socket, address, link))
+                })?,
                 bind_socket(scoped(group, link.port, address), |socket| {
                     join_group(socket, group, address, link)
                 })?,
@@ -135,7 +143,7 @@ fn check_knet_links(config: &Config) -> Result<(), NetworkError> {
 
 /// The socket of a knet link. It can be bound while its interface is down, and it never fragments
 /// a packet, because knet finds the MTU itself.
-pub(crate) fn bind_knet_link(address: SocketAddr) -> Result<UdpSocket, NetworkError> {
+pub(crate) fn bind_knet_link(address: SocketAddr, dscp: u8) -> Result<UdpSocket, NetworkError> {
     bind_socket(scoped(address.ip(), address.port(), address.ip()), |socket| {
         // Without CAP_NET_ADMIN, the system's limits apply.
         setsockopt(socket, sockopt::RcvBufForce, &KNET_BUFFER_BYTES)
@@ -144,13 +152,17 @@ pub(crate) fn bind_knet_link(address: SocketAddr) -> Result<UdpSocket, NetworkEr
             .or_else(|_| setsockopt(socket, sockopt::SndBuf, &KNET_BUFFER_BYTES))?;
         if address.is_ipv6() {
             socket.set_freebind_v6(true)?;
-            socket.set_tclass_v6(LOW_DELAY)?;
         } else {
             socket.set_freebind_v4(true)?;
-            socket.set_tos_v4(LOW_DELAY)?;
         }
+        let class = if dscp == 0 { LOW_DELAY } else { u32::from(dscp) << DSCP_SHIFT };
+        set_traffic_class(socket, address.ip(), class)?;
         host::forbid_fragmentation(socket.as_fd(), address.is_ipv6())
     })
+}
+
+fn set_traffic_class(socket: &Socket, local: IpAddr, class: u32) -> std::io::Result<()> {
+    if local.is_ipv6() { socket.set_tclass_v6(class) } else { socket.set_tos_v4(class) }
 }
 
 fn bind_socket(
@@ -164,9 +176,10 @@ fn bind_socket(
         }
         socket.set_recv_buffer_size(BUFFER_BYTES)?;
         socket.set_send_buffer_size(BUFFER_BYTES)?;
-        // Some sandboxes lack this option, and the ring works without it.
-        let _ = setsockopt(&socket, sockopt::Priority, &TRAFFIC_PRIORITY);
         prepare(&socket)?;
+        // This comes last, because setting the type of service resets the priority. Some sandboxes
+        // lack the option, and the ring works without it.
+        let _ = setsockopt(&socket, sockopt::Priority, &TRAFFIC_PRIORITY);
         socket.bind(&address.into())?;
         Ok(UdpSocket::from(socket))
     };

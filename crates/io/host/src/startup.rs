@@ -323,7 +323,7 @@ fn log_panics(logs: Logs) {
 fn open_links(config: &mut Config) -> Result<Links, StartError> {
     let bound = std::mem::take(&mut config.links);
     match Links::open(bound, config.network.take(), config.protection.take()) {
-        Ok(links) => Ok(links.with_binder(config.bind_link)),
+        Ok(links) => Ok(links.with_binder(config.bind_link.take())),
         Err(OpenLinksError::System(error)) => Err(StartError::System(error)),
         Err(OpenLinksError::Bind(error)) => Err(StartError::BindNetwork(error)),
     }

@@ -50,7 +50,7 @@ pub struct Network {
 }
 
 /// Creates a UDP socket with this address. It runs on the event loop.
-pub type BindLink = fn(SocketAddr) -> Result<UdpSocket, BoxError>;
+pub type BindLink = Box<dyn Fn(SocketAddr) -> Result<UdpSocket, BoxError> + Send>;
 
 /// A received datagram, in clear text.
 pub(crate) struct Datagram {
@@ -151,7 +151,8 @@ impl Links {
     }
 
     fn bind(&mut self, link: Link, address: SocketAddr) {
-        let bound = self.binder.ok_or_else(|| BoxError::from("This daemon binds no links"));
+        let bound =
+            self.binder.as_ref().ok_or_else(|| BoxError::from("This daemon binds no links"));
         let bound = bound.and_then(|bind| bind(address));
         let is_retry = self.unbound.remove(&link).is_some();
         match bound.and_then(|udp| Socket::new(udp, true).map_err(BoxError::from)) {

@@ -14,7 +14,7 @@ const READ_ONLY_PREFIXES: [&str; 7] = [
     "uidgid.config.",
 ];
 
-const READ_ONLY_KEYS: [&str; 17] = [
+const READ_ONLY_KEYS: [&str; 18] = [
     "config.reload_in_progress",
     "config.totemconfig_reload_in_progress",
     "totem.clear_node_high_bit",
@@ -22,6 +22,7 @@ const READ_ONLY_KEYS: [&str; 17] = [
     "totem.crypto_cipher",
     "totem.crypto_hash",
     "totem.crypto_model",
+    "totem.ip_dscp",
     "totem.ip_version",
     "totem.key",
     "totem.keyfile",
