@@ -131,6 +131,8 @@ gates! {
     /// Copying an element into the configuration raises the epoch. Pacemaker 2.1.5 raises only
     /// `num_updates`, as `cibadmin --modify --allow-create` of a new element shows.
     counts_copies: (3, 19, 6),
+    /// `fence-remote-without-quorum` exists, as it does from Pacemaker 2.1.10 on.
+    has_inquorate_remote_option: (3, 19, 6),
 
     /// Every node has schema 4.0, and readers convert an older CIB to it in memory.
     has_schema_4_0: (3, 20, 0),
@@ -159,7 +161,7 @@ gates! {
     /// Tools have the defaults, messages and exit statuses of Pacemaker 3.0.0.
     has_tools_of_3_0_0: (3, 20, 0),
 
-    /// `fence-remote-without-quorum` exists, and is false by default.
+    /// `fence-remote-without-quorum` is false by default.
     protects_inquorate_remotes: (3, 20, 1),
     /// The parents of an unmanaged resource count as active on its node even if that is offline.
     has_active_unmanaged_parents: (3, 20, 1),

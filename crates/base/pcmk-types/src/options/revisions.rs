@@ -29,10 +29,11 @@ impl OptionSpec {
     /// The option as a cluster with this feature set has it, or `None` if it does not exist there.
     pub fn at(&self, feature_set: FeatureSet) -> Option<Self> {
         let is = |other: &Self| self.name == other.name;
-        if is(&cluster::FENCE_REMOTE_WITHOUT_QUORUM) && !feature_set.protects_inquorate_remotes() {
-            return None;
-        }
         let mut option = *self;
+        if is(&cluster::FENCE_REMOTE_WITHOUT_QUORUM) && !feature_set.protects_inquorate_remotes() {
+            option.default = Some("true");
+            return feature_set.has_inquorate_remote_option().then_some(option);
+        }
         if feature_set.has_schema_4_0() {
             // The upgrade to schema 4.0 replaces the `crmd-*` names.
             option.former_name = None;
@@ -121,7 +122,7 @@ pub fn resolve_names<V>(
     }
     let remote = cluster::FENCE_REMOTE_WITHOUT_QUORUM;
     if get(remote.name).is_some() && remote.at(feature_set).is_none() {
-        ignored.push(ignore(remote.name, None, FeatureSet::new(3, 20, 1)));
+        ignored.push(ignore(remote.name, None, FeatureSet::DEFAULT));
     }
     (values, ignored)
 }
