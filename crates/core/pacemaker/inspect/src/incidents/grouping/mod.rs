@@ -147,15 +147,7 @@ impl Grouper {
         match event {
             Event::Membership(change) => {
                 let joined = change.joined.iter().map(name_of).filter(|node| node != recorder);
-                for node in joined {
-                    // If two partitions merge, the one without quorum joins the other.
-                    let has_merged =
-                        [recorder, &node].iter().all(|it| self.controllers.contains(*it));
-                    self.on_member_back(entry, &node);
-                    if has_merged && !self.is_in_minority(recorder) {
-                        self.add_once(now, Cause::NodeJoined { node });
-                    }
-                }
+                joined.for_each(|node| self.on_ring_join(entry, node));
             }
             Event::NodeState { node, id: None, is_member: false } => self.on_remote_lost(now, node),
             Event::NodeState { node, id: None, is_member: true } => {

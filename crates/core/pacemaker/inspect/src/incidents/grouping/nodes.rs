@@ -154,6 +154,15 @@ impl Grouper {
         self.assign_outages(draft);
     }
 
+    pub(super) fn on_ring_join(&mut self, entry: &Entry, node: String) {
+        let has_merged = [&entry.node, &node].iter().all(|it| self.controllers.contains(*it));
+        self.on_member_back(entry, &node);
+        // If two partitions merge, the one without quorum joins the other.
+        if has_merged && !self.is_in_minority(&entry.node) {
+            self.add_once(entry.time_ms, Cause::NodeJoined { node });
+        }
+    }
+
     /// A node has joined the membership of the entry's node, which may also be new itself.
     pub(super) fn on_member_back(&mut self, entry: &Entry, node: &str) {
         let is_fenced =

@@ -43,6 +43,7 @@ impl<'a> Episode<'a> {
             false => Err(format!("the cause was {fault:?}, not \"{}\"", incident.cause)),
         };
         match self.faults()[..] {
+            _ if self.is_unexplained_reboot() => Ok(()),
             [(_, sole)] if !self.is_return() => is_explained(sole),
             // A later fault may hit a service that an earlier one has left failing.
             [(at, first), ..] if self.has_outage_from(*at) => is_explained(first),
@@ -78,6 +79,12 @@ impl<'a> Episode<'a> {
                 && (service.began_ms..service.ended_ms.unwrap_or(i64::MAX)).contains(&time_ms)
                 && !self.history.has_unnoticed_failure(&service.resource, time_ms)
         })
+    }
+
+    /// A node that is fenced within a second of a split may have no record of that split.
+    fn is_unexplained_reboot(&self) -> bool {
+        matches!(&self.incident.cause, Cause::NodeRebooted { node }
+            if self.has(&Fact::RecordsLost(self.node(node))))
     }
 
     fn is_return(&self) -> bool {

@@ -46,6 +46,8 @@ pub(in super::super) enum Fact {
     Repair,
     // What has followed.
     Settled,
+    /// A power loss has discarded the node's last records.
+    RecordsLost(Node),
     AttributeSet(Node, String),
     AgentFailed(String, Node),
     DaemonExited(Node),
@@ -126,7 +128,7 @@ impl History {
         for (id, node) in &truth.nodes {
             let is_absent = !node.daemons.contains(COROSYNC)
                 || world.is_frozen(*id)
-                || truth.isolated == Some(*id);
+                || truth.isolated.is_some_and(|it| it == *id || truth.nodes.len() == 2);
             update(self.absences.entry(*id).or_default(), now, is_absent);
         }
         for failure in truth.failures.iter().skip(self.failures_seen) {
@@ -158,7 +160,12 @@ impl History {
         if !world.has_power(node) {
             // The writer syncs once a second.
             let synced = world.now().saturating_sub(process.epoch % 2 * 1000 * MILLI);
-            return world.journal.retain(|(at, recorder, _)| *recorder != node || *at <= synced);
+            let count = world.journal.len();
+            world.journal.retain(|(at, recorder, _)| *recorder != node || *at <= synced);
+            if world.journal.len() < count {
+                self.note(world, Fact::RecordsLost(node));
+            }
+            return;
         }
         self.note(world, Fact::DaemonExited(node));
         if let Some(status) = status {
