@@ -14,6 +14,7 @@ Usage: systole why [RESOURCE|NODE] [--verbose] [--at TIME] [--xml-file FILE]
        systole timeline [--list] [--since TIME] [--until TIME]
        systole check [--xml-file FILE] [--corosync-conf FILE]... [--sbd-config FILE]
                      [--acknowledge CODE[:SUBJECT]]...
+       systole check --migration [--xml-file FILE] [--corosync-conf FILE]
        systole plan [FILE] [--standby NODE]... [--fail NODE]... [--verbose]
                     [--xml-file FILE [--corosync-conf FILE] [--sbd-config FILE]]
        systole metrics
@@ -28,6 +29,7 @@ timeline   Show the last failover with its cause, outcome and downtimes, list al
            incidents, or show all events of a time range.
 check      Look for problems in the live cluster, or in the given files. The exit
            status is 1 for warnings, 2 for errors and 3 if the check cannot run.
+           With --migration, report whether the cluster can switch to Systole and back.
 plan       Show what the cluster would do if the configuration in FILE were pushed,
            or if nodes went into standby or failed. The exit status is 1 if a service
            would be interrupted, 2 if one would stay down and 3 if plan cannot run.
@@ -55,6 +57,7 @@ const INSPECT: &[Opt] = &[
     Opt::long_only("sbd-config", "Check this environment file of sbd").takes("FILE"),
     Opt::long_only("acknowledge", "Accept the findings with this CODE or CODE:SUBJECT")
         .takes("FINDING"),
+    Opt::long_only("migration", "Check whether the cluster can switch to Systole and back"),
     Opt::long_only("standby", "Plan for this node going into standby").takes("NODE"),
     Opt::long_only("fail", "Plan for a crash of this node").takes("NODE"),
     Opt::long_only("timeout", "How long to wait for the other nodes (default 15)").takes("SECONDS"),
@@ -86,7 +89,7 @@ const SUBCOMMANDS: &[(&str, Subcommand, &[&str])] = &[
     (
         "check",
         Subcommand::Check,
-        &["json", "xml-file", "corosync-conf", "sbd-config", "acknowledge", "timeout"],
+        &["json", "xml-file", "corosync-conf", "sbd-config", "acknowledge", "migration", "timeout"],
     ),
     (
         "plan",
@@ -139,6 +142,7 @@ pub(crate) struct Args {
     pub(crate) verbose: bool,
     pub(crate) json: bool,
     pub(crate) list: bool,
+    pub(crate) migration: bool,
     pub(crate) xml_file: Option<PathBuf>,
     pub(crate) at: Option<i64>,
     pub(crate) since: Option<i64>,
@@ -203,6 +207,9 @@ pub(crate) fn parse(
     if args.since.zip(args.until).is_some_and(|(since, until)| since > until) {
         return Err("--since is later than --until".into());
     }
+    if args.migration && (args.sbd_config.is_some() || args.corosync_confs.len() > 1) {
+        return Err("--migration takes one --corosync-conf, and no --sbd-config".into());
+    }
     if *command == Subcommand::Why {
         match operands.next() {
             Some(name) if name.is_empty() => return Err("the name after why is empty".into()),
@@ -233,6 +240,7 @@ impl Args {
         };
         match name {
             "json" => self.json = true,
+            "migration" => self.migration = true,
             "list" => self.list = true,
             "verbose" => self.verbose = true,
             "acknowledge" => self.acknowledged.push(value.string()?),

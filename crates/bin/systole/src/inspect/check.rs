@@ -1,6 +1,7 @@
 //! `systole check`
 
 mod metadata;
+mod migration;
 mod text;
 
 use std::collections::BTreeMap;
@@ -27,6 +28,12 @@ const METADATA_LIFETIME: Duration = Duration::from_secs(600);
 const SAMPLE_WAIT: Duration = Duration::from_secs(8);
 
 pub(crate) fn run(args: &Args) -> Result<ExitCode, InspectError> {
+    if args.migration {
+        let mut result = migration::check(args)?;
+        acknowledge(&mut result.report, args)?;
+        output::print(args.json, &result, migration::lines)?;
+        return Ok(exit_code(&result.report));
+    }
     let (file, salt) = (cib::chosen_file(args), peers::random());
     let is_live = file.is_none() && args.corosync_confs.is_empty() && args.sbd_config.is_none();
     let cib =
@@ -53,15 +60,22 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode, InspectError> {
     let matches = pcmk_daemon::patterns::matches;
     let mut report =
         Evidence { cib, unpack_options, matches, nodes, is_live, unanswered, metadata }.check()?;
-    for pattern in &args.acknowledged {
-        report.acknowledge(pattern).map_err(InspectError::UnknownCode)?;
-    }
+    acknowledge(&mut report, args)?;
     output::print(args.json, &report, text::lines)?;
-    Ok(match report.verdict() {
+    Ok(exit_code(&report))
+}
+
+fn acknowledge(report: &mut Report, args: &Args) -> Result<(), InspectError> {
+    let mut patterns = args.acknowledged.iter();
+    patterns.try_for_each(|pattern| report.acknowledge(pattern)).map_err(InspectError::UnknownCode)
+}
+
+fn exit_code(report: &Report) -> ExitCode {
+    match report.verdict() {
         None => ExitCode::SUCCESS,
         Some(Severity::Warning) => EXIT_WARNINGS.into(),
         Some(Severity::Error) => EXIT_ERRORS.into(),
-    })
+    }
 }
 
 /// Checks the live cluster with the evidence that an unprivileged user has on this node.

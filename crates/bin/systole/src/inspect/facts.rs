@@ -199,7 +199,7 @@ pub(super) fn sbd(file: Option<&Path>) -> Result<SbdFacts, InspectError> {
 }
 
 /// The standard output of a program, if it succeeds.
-fn output_of(program: &str, args: &[&str]) -> Option<String> {
+pub(super) fn output_of(program: &str, args: &[&str]) -> Option<String> {
     let invocation = pcmk_client::local_agents::ProgramInvocation {
         program: program.into(),
         args: args.iter().map(|arg| (*arg).to_owned()).collect(),

@@ -183,7 +183,7 @@ fn read_some(
 
 /// The saved inputs with their modification times, newest first. The numbers in their names cannot
 /// give the order, because they wrap around and run in three series.
-fn newest_first(directory: &Path) -> Result<Vec<(i64, PathBuf)>, InspectError> {
+pub(super) fn newest_first(directory: &Path) -> Result<Vec<(i64, PathBuf)>, InspectError> {
     let entries = directory.read_dir().map_err(|error| InspectError::file(directory, error))?;
     let files = entries.flatten().filter_map(|entry| {
         let number: u32 =

@@ -1,5 +1,6 @@
 //! `systole check` on the cluster in `tests/files`.
 
+mod migration;
 mod resources;
 mod shells;
 

@@ -9,6 +9,7 @@ mod dependencies;
 mod failures;
 mod fencing;
 mod history;
+mod migration;
 mod nodes;
 mod operations;
 mod options;
@@ -42,6 +43,7 @@ pub use crate::facts::{
 use crate::offline;
 pub use crate::offline::as_started;
 pub use acknowledge::{CODES, UnknownCode};
+pub use migration::{MigrationEvidence, MigrationReport, Replay, ReplayError};
 pub use primitives::{AgentDescription, AgentLookup, AgentSpec, agent_name, agents_in};
 pub use report::{FailureImpact, Finding, Report, Severity};
 pub use spelling::similar_name;

@@ -13,7 +13,7 @@ const STEP: &str = "Correct the CIB; `crm_verify -V` shows the details.";
 /// unclean nodes have a finding of their own.
 const IGNORED: [&str; 3] = ["deprecated", "is unclean", "data integrity cannot be guaranteed"];
 
-pub(crate) fn check(cib: &Document, plan: &Plan, report: &mut Report) {
+pub(crate) fn check_schema(cib: &Document, report: &mut Report) {
     let version = cib.root().attr("validate-with").and_then(schema::Version::from_name);
     let version = version.filter(|it| schema::VERSIONS.contains(it));
     if version.is_some_and(|version| schema::Validator::new(version).validate(cib).is_err()) {
@@ -21,6 +21,10 @@ pub(crate) fn check(cib: &Document, plan: &Plan, report: &mut Report) {
         let message = "The CIB does not conform to its schema.".into();
         report.error("invalid-configuration", "cib", message, STEP);
     }
+}
+
+pub(crate) fn check(cib: &Document, plan: &Plan, report: &mut Report) {
+    check_schema(cib, report);
     let elements = cib.root().child("configuration").into_iter().flat_map(NodeRef::descendants);
     let ids =
         elements.filter(|it| !it.is("nvpair")).filter_map(|it| it.attr("uname").or(it.xml_id()));

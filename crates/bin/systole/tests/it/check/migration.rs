@@ -1,0 +1,39 @@
+//! `systole check --migration` on files, beside the Pacemaker that Debian has installed.
+
+use crate::Scratch;
+use crate::files::run;
+
+const CHECK: &str = "systole check --migration -x cib.xml --corosync-conf corosync.conf";
+
+#[test]
+fn a_migration_is_judged_by_settings_versions_and_decisions() {
+    let scratch = Scratch::new("check-migration");
+    // Pacemaker 2.1.5 does not know this policy, and stops the resources instead.
+    let self_fencing = r#"s/have-quorum="1"/have-quorum="0" no-quorum-panic="1"/; s|<nvpair id="fencing"|<nvpair id="q" name="no-quorum-policy" value="fence"/>&|"#;
+    for (edit, status, parts) in [
+        ("", 0, &["compared: 1. With a different decision: 0", "and can roll back"][..]),
+        (
+            r#"/id="web"/s/"ocf" provider="heartbeat"/"upstart"/"#,
+            2,
+            &["web uses upstart:Dummy", "cannot switch"],
+        ),
+        ("s/3.16.1/3.0.14/", 2, &["feature set 3.0.14", "cannot switch"]),
+        ("s/3.16.1/3.19.6/", 2, &["the installed Pacemaker has 3.16.1", "but cannot roll back"]),
+        (
+            "s/^totem {/&\\n interface {\\n knet_transport: sctp\\n }/",
+            2,
+            &["sctp is not supported", "cannot switch"],
+        ),
+        ("s/^totem {/&\\n colour: red/", 1, &["would ignore totem.colour", "and can roll back"]),
+        (
+            self_fencing,
+            1,
+            &["For n1 in cib.xml, the installed Pacemaker plans nothing. Systole plans fencing."],
+        ),
+    ] {
+        let (actual, text) = run(&scratch, edit, CHECK);
+        let rest =
+            parts.iter().try_fold(text.as_str(), |rest, part| Some(rest.split_once(part)?.1));
+        assert!(actual == status && rest.is_some(), "{edit}: {actual}\n{text}");
+    }
+}
