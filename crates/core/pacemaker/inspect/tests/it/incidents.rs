@@ -233,3 +233,48 @@ fn a_dc_that_is_fenced_for_a_failed_stop_is_not_a_second_incident() {
     let summary = journals.only_incident().summary();
     assert!(summary.contains("Stop of web on n2 failed: error. n2 was fenced"), "{summary}");
 }
+
+/// The files have the journals of all daemons of three real nodes, in version 1 of the format.
+#[test]
+fn stored_journals_keep_their_meaning() {
+    let mut entries = Vec::new();
+    for (node, bytes) in [
+        ("n1", &include_bytes!("../journals/n1.events")[..]),
+        ("n2", include_bytes!("../journals/n2.events")),
+        ("n3", include_bytes!("../journals/n3.events")),
+    ] {
+        let contents = event_journal::read(bytes);
+        assert_eq!((contents.damaged, contents.unknown), (Vec::new(), 0), "{node}");
+        entries.extend(contents.records.into_iter().map(|it| Entry {
+            time_ms: it.time_ms,
+            node: node.into(),
+            fact: Fact::Event(it.event),
+        }));
+    }
+    let now_ms = entries.iter().map(|it| it.time_ms).max().unwrap();
+    let all = incidents::incidents(entries, now_ms, false);
+    let causes = Vec::from_iter(all.iter().map(|it| it.cause.to_string()));
+    let returns =
+        ["n1", "n3", "n2"].map(|it| [format!("Node {it} is lost"), format!("Node {it} joined")]);
+    assert_eq!(causes[..6], returns.concat());
+    assert_eq!(all[6].failures[0].to_string(), "Stop of w2 on n2 failed: error");
+}
+
+#[test]
+fn a_transition_continues_after_notifications_that_leave_no_record() {
+    let count = |is_idle_between: bool| {
+        let mut journals = Journals::with_web_on_n2();
+        journals.action(50, "n2", "stop", ocf::OK);
+        if is_idle_between {
+            journals.add(52, "n1", Event::DcIdle);
+        }
+        let (resource, task, node) = ("ip".into(), "stop".into(), "n2".into());
+        journals.add(
+            60,
+            "n2",
+            Event::ActionStarted(Action { resource, task, node, ..Action::default() }),
+        );
+        journals.incidents().len()
+    };
+    assert_eq!([count(false), count(true)], [1, 2]);
+}

@@ -10,6 +10,9 @@ use crate::incidents::draft::Draft;
 use crate::incidents::entry::before;
 use crate::incidents::merge::{is_failure, is_probe};
 
+/// The default timeout of an action.
+const NOTIFICATION_MS: i64 = 20_000;
+
 impl Grouper {
     /// Returns the incident of an action that has not failed, and assigns any outage that it begins.
     pub(super) fn assign_action(&mut self, now: i64, action: &Action) -> Option<usize> {
@@ -22,8 +25,20 @@ impl Grouper {
         let resource = clone_strip(&action.resource);
         let draft = absent.or(owner.filter(|it| self.drafts[*it].is_open));
         let draft = draft.or_else(|| self.drafts.explain_stop(now, resource));
+        let draft = draft.or_else(|| self.resume_transition(now));
         let draft = draft.unwrap_or_else(|| self.add(now, Cause::Unknown));
         self.assign_outages(draft);
+        Some(draft)
+    }
+
+    /// [JOURNAL-6] Reopens the incident of the latest outage, if no DC has recorded the end of its
+    /// transition. Notifications leave no record, so they look like a pause.
+    fn resume_transition(&mut self, now: i64) -> Option<usize> {
+        let outage = self.owners.len().checked_sub(1)?;
+        let is_resumed =
+            now - self.last_result_ms <= NOTIFICATION_MS && !self.services.has_ended(outage);
+        let draft = Some(self.owners[outage]).filter(|_| is_resumed)?;
+        self.drafts.reopen(draft, i64::MIN);
         Some(draft)
     }
 
