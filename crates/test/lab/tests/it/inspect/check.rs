@@ -1,6 +1,7 @@
 //! `systole check` on the running state of real nodes.
 
 use super::fixture::InspectedCluster;
+use crate::support::tree_in_nodes;
 
 #[test]
 fn check_compares_the_files_with_both_kinds_of_corosync() {
@@ -30,4 +31,23 @@ fn check_reports_failed_fencing_until_it_is_cleared() {
     cluster.shows("systole check | head -1", &["[fencing-failed]: The last attempt to fence n3"]);
     cluster.sh(1, "stonith_admin --cleanup --history n3");
     cluster.until("echo \"<$(systole check | grep -c fencing-failed)>\"", "<0>");
+}
+
+#[test]
+fn a_copy_of_systole_checks_the_migration_of_debians_cluster() {
+    let cluster = InspectedCluster::start("reference", |_| {});
+    cluster.fail_n3();
+    cluster.sh(1, "crm_resource --wait");
+    let copy = format!("cp {}/usr/sbin/systole /run/systole", tree_in_nodes(&cluster.lab));
+    let files = "find /etc /var/lib/pacemaker /tmp -type f -printf '%p %T@\\n' | sort";
+    let mut compared = 0;
+    for node in [1, 2] {
+        let before = cluster.sh(node, files);
+        let text = cluster.sh(node, &format!("{copy}; /run/systole check --migration --json"));
+        let report: serde_json::Value = serde_json::from_str(&text).unwrap();
+        assert!(report["can_switch"] == true && report["can_roll_back"] == true, "{text}");
+        assert_eq!(cluster.sh(node, files), before);
+        compared += report["inputs_compared"].as_u64().unwrap();
+    }
+    assert!(compared >= 3, "{compared}");
 }

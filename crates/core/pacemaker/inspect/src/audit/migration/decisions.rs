@@ -51,6 +51,8 @@ impl Replay {
         graph: &Document,
     ) -> Result<(), ReplayError> {
         let installed = decisions(&Graph::read(graph.root())?);
+        // crm_simulate assumes that the private parameters in a file have been masked.
+        let options = UnpackOptions { sanitized: true, ..options };
         // The planner would take a dated input for one that it has already corrected.
         let mut cib = input.snapshot();
         cib.remove_attr(input.root().id(), "execution-date");
