@@ -29,7 +29,8 @@ pub struct Downtime {
     pub began_ms: i64,
     /// The first time at which it is known to have worked again.
     pub ended_ms: Option<i64>,
-    /// If this is not set, the service may have been working all the time on a node that was lost.
+    /// If this is not set, the service may have been working all the time, on a node that was lost
+    /// or until an instance failed.
     pub is_confirmed: bool,
     /// The service was already down at `began_ms`, and an earlier incident has the whole outage.
     pub is_continued: bool,
@@ -282,12 +283,27 @@ impl Services {
                 outage.is_migration = outage.began.time_ms >= began_ms;
             }
         }
+        if task == Task::Monitor && has_failed {
+            self.backdate_outages(action, healthy);
+        }
         self.set_role(now, action, true, promoted, healthy);
         self.set_role(now, action, false, started, healthy);
         if has_failed && matches!(task, Task::Start | Task::Promote) {
             // A service that has never run is down from its first failed start.
             let service = (clone_strip(&action.resource).to_owned(), task == Task::Promote);
-            self.begin_outage(&service, &action.node, Healthy::at(began_ms));
+            if !self.has_serving_instance(&service) {
+                self.begin_outage(&service, &action.node, Healthy::at(began_ms));
+            }
+        }
+    }
+
+    /// A service that became unreachable with its node turns out to have failed before that.
+    fn backdate_outages(&mut self, action: &Action, healthy: Healthy) {
+        if self.presence(action, false) == Some(Presence::Unreachable) {
+            for outage in self.outages_of(&action.resource) {
+                let began = &mut self.outages[outage].began;
+                *began = healthy.min(*began);
+            }
         }
     }
 
@@ -307,6 +323,15 @@ impl Services {
     /// Whether an outage in this period may have left no record.
     pub(super) fn is_blind(&self, from_ms: i64, to_ms: i64) -> bool {
         self.coverage.blind_from(from_ms) <= to_ms
+    }
+
+    /// Whether a node may have acted before this time without leaving a record.
+    pub(super) fn has_missed_node(&self, node: &str, time_ms: i64) -> bool {
+        let since = |(_, _, presence)| match presence {
+            Presence::Serving { since_ms } => Some(since_ms),
+            _ => None,
+        };
+        self.held_by(node).into_iter().filter_map(since).any(|it| self.is_blind(it, time_ms))
     }
 
     /// The part of an outage from `since_ms` on.
@@ -368,6 +393,11 @@ impl Services {
         service.holders.get(&(action.node.clone(), action.resource.clone())).copied()
     }
 
+    fn has_serving_instance(&self, id: &ServiceId) -> bool {
+        let mut holders = self.services.get(id).into_iter().flat_map(|it| it.holders.values());
+        holders.any(|it| matches!(it, Presence::Serving { .. }))
+    }
+
     fn held_by(&self, node: &str) -> Vec<(ServiceId, String, Presence)> {
         let holders = self.services.iter().flat_map(|(service, it)| {
             let here = it.holders.iter().filter(move |((name, _), _)| name == node);
@@ -424,25 +454,29 @@ impl Services {
         }
     }
 
-    /// Begins an outage, unless there is one or an instance is still serving.
+    /// Begins an outage, unless there is one or another instance has been serving since `began`.
     fn begin_outage(&mut self, id: &ServiceId, node: &str, began: Healthy) {
         let service = self.services.entry(id.clone()).or_default();
-        let is_serving = service.holders.values().any(|it| matches!(it, Presence::Serving { .. }));
-        if is_serving || service.outage.is_some() || self.fence_devices.contains(&id.0) {
+        let serving = service.holders.iter().filter_map(|((node, _), presence)| match presence {
+            Presence::Serving { since_ms } => Some((*since_ms, node.clone())),
+            _ => None,
+        });
+        // If that instance has started later, the outage is over by the time that it is noticed.
+        let end = serving.min();
+        let is_covered = end.as_ref().is_some_and(|(since_ms, _)| *since_ms <= began.time_ms);
+        if is_covered || service.outage.is_some() || self.fence_devices.contains(&id.0) {
             return;
         }
-        service.outage = Some(self.outages.len());
-        let (service, from) = (id.clone(), node.to_owned());
-        let outage = Outage {
-            service,
-            from,
+        service.outage = end.is_none().then_some(self.outages.len());
+        self.outages.push(Outage {
+            service: id.clone(),
+            from: node.to_owned(),
             began,
             empty: Vec::new(),
             empty_since_ms: None,
             is_confirmed: false,
-            end: None,
+            end,
             is_migration: false,
-        };
-        self.outages.push(outage);
+        });
     }
 }

@@ -215,6 +215,9 @@ impl Downtime {
                     "{name} was already down, and stayed down for {length} until it was recovered on {to}"
                 )
             }
+            (_, Some(to)) if !self.is_confirmed && to != from => {
+                format!("{name} may have been down for {length}, until it was running on {to}")
+            }
             (_, Some(to)) if !self.is_confirmed => {
                 format!("{name} stayed on {to}, where it may have been unavailable for {length}")
             }

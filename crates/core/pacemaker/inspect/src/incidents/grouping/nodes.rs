@@ -188,8 +188,10 @@ impl Grouper {
         self.missed_ms.remove(node);
         self.fencing_since.remove(node);
         self.services.on_node_back(node);
-        // What the DC moves from now on is the failback.
-        self.finish_if_recovered(draft);
+        // What the DC moves from now on is the failback, unless it has not even seen the loss yet.
+        if entry.time_ms - self.drafts[draft].noticed_ms > OVERTAKEN_MS {
+            self.finish_if_recovered(draft);
+        }
     }
 
     pub(super) fn on_controller_gone(&mut self, node: &str) {
