@@ -225,7 +225,7 @@ impl Plan {
         }
         let mut hosts = resource.running_on.iter().copied();
         let is_stranded =
-            resource.is(RscFlags::NEEDS_FENCING) || resource.assigned_node().is_none();
+            resource.is(RscFlags::NEEDS_FENCING) || self.is_isolated();
         let unfenced = hosts.find(|node| self[*node].unclean && !self.can_fence(*node));
         if let Some(node) = unfenced.filter(|_| is_stranded) {
             return Verdict::new("cannot be recovered", causes::unavailable(self, node));

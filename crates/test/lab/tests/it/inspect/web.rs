@@ -175,7 +175,7 @@ fn failed_fencing_is_red_and_first_on_a_phone() {
 }
 
 #[test]
-fn a_failure_among_300_resources_is_listed_first() {
+fn a_stopped_group_among_300_resources_is_listed_first() {
     let cluster = InspectedCluster::start("ours", |_| {});
     let member = |group: u32, index: u32| {
         format!(
@@ -195,10 +195,9 @@ fn a_failure_among_300_resources_is_listed_first() {
     cluster.until("crm_resource --wait && crm_resource --locate -r app59-4", "is running on");
     let _server = cluster.serve();
     let browser = Browser::open(&cluster, SITE);
-    cluster.sh(1, "crm_resource -r app42-3 --meta -p is-managed -v false; crm_resource --wait");
-    cluster.sh(1, "crm_resource --fail -r app42-3 -N $(crm_resource --locate -Q -r app42-3)");
-    browser.until("#fail-counts", "app42-3 on n");
-    browser.until("#resources tr:nth-child(-n+2) button", "app42");
+    cluster.sh(1, "for node in n1 n2 n3; do crm_resource --ban -r app42-3 -N $node; done");
+    browser.until("#findings", "app42-3 is blocked, or cannot start");
+    browser.until("#resources tr:first-child", "app42");
     browser.save_screenshot("status-page-300.png");
     browser.emulate_phone();
     browser.evaluate("document.getElementById('resources').scrollIntoView()");

@@ -38,7 +38,7 @@ impl Driver {
         }
         let counter = match prediction.compare(&self.truth) {
             Ok(()) => COMPARED,
-            Err(_) if prediction.has_abort => "exempt: wrong forecast after an aborted transition",
+            Err(_) if prediction.has_abort => "exempt: wrong forecast after an attribute change",
             // Each failed attempt to reconnect then fences a cluster node, which no forecast shows.
             Err(_) if self.has_fenced_for_connection() => {
                 "exempt: wrong forecast with on-fail=fence"

@@ -32,7 +32,7 @@ pub(in super::super) struct Prediction {
     executed: BTreeSet<String>,
     /// A forecast assumes that the agents leave their promotion scores alone.
     pub has_score_change: bool,
-    /// It also assumes that no attribute change aborts a transition.
+    /// It also assumes that no attribute change aborts or triggers a transition.
     pub has_abort: bool,
 }
 
