@@ -32,12 +32,16 @@ pub fn v1_sorted(node: NodeRef<'_>, escaping: Escaping) -> Hex {
 ///
 /// As in Pacemaker, a name that is not valid XML is digested unchanged. A value that XML cannot
 /// hold is digested as empty.
-pub fn v1_of_attributes<'a>(element: &str, attrs: impl Iterator<Item = (&'a str, &'a str)>) -> Hex {
+pub fn v1_of_attributes<'a>(
+    element: &str,
+    attrs: impl Iterator<Item = (&'a str, &'a str)>,
+    escaping: Escaping,
+) -> Hex {
     let mut text = format!(" <{element}");
     for (name, value) in attrs {
         text.extend([" ", name, "=\""]);
         if first_bad_char(value).is_none() {
-            push_value(&mut text, value, Escaping::default());
+            push_value(&mut text, value, escaping);
         }
         text.push('"');
     }

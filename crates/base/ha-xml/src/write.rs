@@ -6,7 +6,7 @@ use crate::chars::is_plain;
 use crate::document::{AttrRecord, Document, NodeRef};
 use crate::names::Name;
 
-/// How values are escaped, which also affects digests. Both variants write printable ASCII other
+/// How values are escaped, which also affects digests. All variants write printable ASCII other
 /// than `<>&"'` unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Escaping {
@@ -19,12 +19,19 @@ pub enum Escaping {
     /// anything after a value's first non-ASCII character**. The output may therefore be malformed,
     /// but those peers compute their digests over it.
     Legacy,
+    /// Pacemaker up to 2.1.2. This is [`Self::Legacy`], except that the whole value is escaped, and
+    /// each byte of a non-ASCII character becomes an octal escape, sign-extended as on x86.
+    Octal,
 }
 
 impl Escaping {
     /// The escaping that nodes with this feature set use.
     pub fn of(feature_set: FeatureSet) -> Self {
-        if feature_set.has_current_escaping() { Self::Current } else { Self::Legacy }
+        match feature_set.in_effect() {
+            it if it.has_current_escaping() => Self::Current,
+            it if it.has_utf8_values() => Self::Legacy,
+            _ => Self::Octal,
+        }
     }
 }
 
@@ -221,14 +228,19 @@ pub(crate) fn push_value(into: &mut String, value: &str, escaping: Escaping) {
             ('>', _) => into.push_str("&gt;"),
             ('&', _) => into.push_str("&amp;"),
             ('"', _) => into.push_str("&quot;"),
-            ('\'', Escaping::Legacy) => into.push_str("&apos;"),
-            ('\t', Escaping::Legacy) => into.push_str("    "),
-            ('\n', Escaping::Legacy) => into.push_str("\\n"),
-            ('\r', Escaping::Legacy) => into.push_str("\\r"),
-            (c, Escaping::Legacy) if c.is_ascii_control() => {
+            ('\'', Escaping::Legacy | Escaping::Octal) => into.push_str("&apos;"),
+            ('\t', Escaping::Legacy | Escaping::Octal) => into.push_str("    "),
+            ('\n', Escaping::Legacy | Escaping::Octal) => into.push_str("\\n"),
+            ('\r', Escaping::Legacy | Escaping::Octal) => into.push_str("\\r"),
+            (c, Escaping::Legacy | Escaping::Octal) if c.is_ascii_control() => {
                 into.push_str(&format!("\\{:03o}", u32::from(c)));
             }
             (c, Escaping::Legacy) if !c.is_ascii() => return into.push_str(rest),
+            (c, Escaping::Octal) if !c.is_ascii() => {
+                for byte in rest[..c.len_utf8()].bytes() {
+                    into.push_str(&format!("\\{:o}", i32::from(byte.cast_signed())));
+                }
+            }
             (c, Escaping::Current) if c.is_ascii_control() => {
                 into.push_str(&format!("&#x{:02X};", u32::from(c)));
             }
@@ -241,7 +253,7 @@ pub(crate) fn push_value(into: &mut String, value: &str, escaping: Escaping) {
 
 /// Appends character data, which only the current escaping escapes.
 fn push_text(into: &mut String, text: &str, escaping: Escaping) {
-    if escaping == Escaping::Legacy {
+    if escaping != Escaping::Current {
         return into.push_str(text);
     }
     let mut rest = text;

@@ -15,10 +15,12 @@ pub struct FeatureSet {
 }
 
 impl FeatureSet {
-    /// The lowest feature set of a cluster that Systole can join: that of Pacemaker 2.1.5.
-    pub const LOWEST: Self = Self::new(3, 16, 1);
-    /// [`Self::LOWEST`] for messages and documents.
-    pub const LOWEST_TEXT: &'static str = "3.16.1";
+    /// The lowest feature set of a cluster that Systole can join: that of Pacemaker 2.0.5.
+    pub const LOWEST: Self = Self::new(3, 6, 1);
+    /// The feature set of Pacemaker 2.1.5, which Debian 12 has.
+    pub const PACEMAKER_2_1_5: Self = Self::new(3, 16, 1);
+    /// [`Self::PACEMAKER_2_1_5`] for messages and documents.
+    pub const PACEMAKER_2_1_5_TEXT: &'static str = "3.16.1";
     /// The feature set of Pacemaker 2.1.9. It applies where a CIB or a request names none.
     pub const DEFAULT: Self = Self::new(3, 19, 6);
     /// [`Self::DEFAULT`] for messages and documents.
@@ -61,6 +63,14 @@ impl FeatureSet {
         } else {
             Err(UnsupportedFeatureSet(text.to_owned()))
         }
+    }
+
+    /// The feature set whose rules apply to a document that states this one. No cluster runs below
+    /// [`Self::LOWEST`], so such a document is a backup or a saved input, and is treated as
+    /// Pacemaker 2.1.5 treats it.
+    #[must_use]
+    pub fn in_effect(self) -> Self {
+        if self < Self::LOWEST { Self::PACEMAKER_2_1_5 } else { self }
     }
 
     /// Whether the CIB is edited as in Pacemaker 2.1.7 and earlier.
@@ -111,9 +121,24 @@ gates! {
     has_operation_fail_counts: (3, 0, 13),
     /// A DC understands the execution statuses `NotConnected` and `Invalid`.
     has_not_connected_status: (3, 2, 0),
+    /// Roles are called `Promoted` and `Unpromoted` instead of `Master` and `Slave`.
+    has_promoted_role_names: (3, 9, 0),
+    /// Controllers know the action `reload-agent`. Older ones know only `reload`.
+    has_reload_agent: (3, 10, 0),
+    /// Every node has schema 3.7.
+    has_schema_3_7: (3, 10, 0),
+    /// A DC understands the execution statuses `NoFenceDevice` and `NoSecrets`.
+    has_no_secrets_status: (3, 11, 0),
+    /// Non-ASCII characters in XML values are written as UTF-8 instead of as octal escapes, which
+    /// changes digests.
+    has_utf8_values: (3, 15, 0),
+    /// Every node has schema 3.8.
+    has_schema_3_8: (3, 15, 0),
     /// The secure digest covers all parameters that are not private, instead of only those that
     /// the agent's metadata lists.
     has_full_secure_digest: (3, 16, 0),
+    /// Every node has schema 3.9.
+    has_schema_3_9: (3, 16, 1),
     /// A node that the DC rejects can handle a join nack.
     has_join_nack: (3, 17, 0),
     /// `in_ccm` and `crmd` in `node_state` are timestamps instead of words.
@@ -212,7 +237,7 @@ mod tests {
 
     #[test]
     fn the_texts_match_the_numbers() {
-        assert_eq!(FeatureSet::LOWEST.to_string(), FeatureSet::LOWEST_TEXT);
+        assert_eq!(FeatureSet::PACEMAKER_2_1_5.to_string(), FeatureSet::PACEMAKER_2_1_5_TEXT);
         assert_eq!(FeatureSet::DEFAULT.to_string(), FeatureSet::DEFAULT_TEXT);
     }
 
@@ -236,6 +261,8 @@ mod tests {
             ("3.16.1", "3.19.6", true),
             ("3.19.6", "3.16.1", false),
             ("3.16.2", "3.16.1", true),
+            ("3.6.1", "3.16.1", true),
+            ("3.11.0", "3.6.1", false),
             ("3.16.1", "4.16.1", false),
             ("3.16.1", "", false),
             ("3.16.1", "x.y", false),
@@ -254,6 +281,10 @@ mod tests {
         check(FeatureSet::has_digest_v2, "3.0.4", "3.0.5");
         check(FeatureSet::has_operation_fail_counts, "3.0.12", "3.0.13");
         check(FeatureSet::has_not_connected_status, "3.1.0", "3.2.0");
+        check(FeatureSet::has_promoted_role_names, "3.6.1", "3.9.0");
+        check(FeatureSet::has_reload_agent, "3.9.0", "3.10.0");
+        check(FeatureSet::has_no_secrets_status, "3.10.2", "3.11.0");
+        check(FeatureSet::has_utf8_values, "3.11.0", "3.15.0");
         check(FeatureSet::has_full_secure_digest, "3.15.0", "3.16.0");
         check(FeatureSet::has_join_nack, "3.16.2", "3.17.0");
         check(FeatureSet::has_node_state_timestamps, "3.17.4", "3.18.0");
@@ -270,9 +301,9 @@ mod tests {
     #[test]
     fn an_administrator_must_name_a_supported_feature_set() {
         assert_eq!(FeatureSet::parse_supported("3.20.0"), Ok(FeatureSet::PACEMAKER_3));
-        for text in ["", "3.20", "3.20.0x", "3.20.0.1", "3.0.2", "3.20.6", " 3.20.0"] {
+        for text in ["", "3.20", "3.20.0x", "3.20.0.1", "3.6.0", "3.20.6", " 3.20.0"] {
             let refusal = FeatureSet::parse_supported(text).unwrap_err().to_string();
-            assert!(refusal.ends_with("from 3.16.1 to 3.20.5"), "{refusal}");
+            assert!(refusal.ends_with("from 3.6.1 to 3.20.5"), "{refusal}");
         }
     }
 }

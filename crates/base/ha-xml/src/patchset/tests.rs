@@ -233,7 +233,9 @@ fn the_feature_set_selects_the_escaping() {
         (Some("3.16.1"), Escaping::Legacy),
         (Some("3.19.10"), Escaping::Current),
         (Some("3.19.6x"), Escaping::Current),
-        (Some("3.9.5"), Escaping::Legacy),
+        (Some("3.9.5"), Escaping::Octal),
+        (Some("3.15.0"), Escaping::Legacy),
+        (Some("3.0.14"), Escaping::Legacy),
         (Some("nonsense"), Escaping::Legacy),
     ] {
         assert_eq!(Escaping::of(FeatureSet::parse_or_zero(text)), expected, "{text:?}");

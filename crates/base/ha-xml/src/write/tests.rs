@@ -14,6 +14,7 @@ fn values_are_escaped_as_either_pacemaker_does() {
     assert_eq!(value(text, Escaping::Legacy), "&lt;&gt;&amp;&quot;&apos;    \\n\\r\\177 x");
     assert_eq!(value("<\u{e9}<", Escaping::Current), "&lt;\u{e9}&lt;");
     assert_eq!(value("<\u{e9}<", Escaping::Legacy), "&lt;\u{e9}<");
+    assert_eq!(value("'\u{e9}<", Escaping::Octal), "&apos;\\37777777703\\37777777651&lt;");
 }
 
 #[test]

@@ -21,7 +21,7 @@ pub(super) fn request(from: &str, task: &str, to: Option<&str>) -> String {
         &[
             ("origin", Some("pcmk-tools")),
             ("t", Some("crmd")),
-            ("version", Some(FeatureSet::LOWEST_TEXT)),
+            ("version", Some(FeatureSet::PACEMAKER_2_1_5_TEXT)),
             ("subt", Some("request")),
             ("reference", Some(&reference)),
             ("crm_task", Some(task)),

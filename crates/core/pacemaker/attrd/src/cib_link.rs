@@ -103,7 +103,8 @@ impl CibLink {
         let root = reply.and_then(|reply| Incoming(reply.root()).output());
         match root.and_then(|root| root.attr("crm_feature_set")).map(FeatureSet::parse) {
             Some(feature_set) => {
-                self.feature_set = feature_set.min(self.feature_limit).max(FeatureSet::LOWEST);
+                self.feature_set =
+                    feature_set.in_effect().min(self.feature_limit).max(FeatureSet::LOWEST);
             }
             None => {
                 let text = format!("Could not read the feature set from the CIB | rc={rc}");

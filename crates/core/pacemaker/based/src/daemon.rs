@@ -180,7 +180,7 @@ impl Based {
     /// Continues the startup once the CIB has been read from disk.
     fn on_loaded(&mut self, now: Now, document: Document) {
         let result = self.cib.load(document, &mut self.out);
-        if result == LoadResult::TooNew {
+        if result == LoadResult::Unsupported {
             // The files stay unchanged, because the store writes nothing before the validation.
             // pacemakerd does not respawn a daemon that exits with this status.
             return self.out.push(Output::Exit { code: ExitCode::FATAL.status() });

@@ -41,8 +41,8 @@ pub(crate) enum LoadResult {
     Valid,
     /// The daemon runs, but refuses every request.
     Invalid,
-    /// The CIB is from a later release, and was not loaded.
-    TooNew,
+    /// The CIB is from a release that is too new or too old, and was not loaded.
+    Unsupported,
 }
 
 /// The owned values that a [`Call`] borrows.
@@ -55,7 +55,7 @@ impl LocalCib {
     /// The CIB is empty until [`LocalCib::load`] is called.
     pub(crate) fn new(config: &Config, users: Arc<dyn Users>) -> Self {
         Self {
-            cib: Cib::empty(FeatureSet::LOWEST, config.newest_schema, 0),
+            cib: Cib::empty(FeatureSet::PACEMAKER_2_1_5, config.newest_schema, 0),
             users,
             feature_limit: config.feature_limit,
             newest_installed_schema: config.newest_schema,
@@ -71,7 +71,11 @@ impl LocalCib {
         if let Some(reason) = cib::too_new(cib.document().root()) {
             let advice = "Its files are unchanged. Install a newer release on this node";
             out.log(Level::Critical, format!("{reason}. {advice}"));
-            return LoadResult::TooNew;
+            return LoadResult::Unsupported;
+        }
+        if let Some(feature_set) = cib.level().filter(|it| *it < FeatureSet::LOWEST) {
+            out.log(Level::Critical, level::too_old_text(feature_set));
+            return LoadResult::Unsupported;
         }
         let newest = cib::usable_schema(self.newest_installed_schema, cib.document().root());
         let validation = cib.validate(newest);

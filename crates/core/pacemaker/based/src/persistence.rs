@@ -14,7 +14,6 @@ use ha_xml::{Document, Form};
 use pcmk_types::codes::{ExitCode, LegacyCode};
 use sansio::edge::{Conn, FilesId, Input, Level};
 use sansio::{Core, Mono, Now, mutant};
-use schema::Version;
 
 use crate::clients::{ClientRequest, Clients};
 use crate::config::{Config, StorageConfig};
@@ -74,7 +73,7 @@ impl Persistence {
     /// Creates the store, which requests its files immediately; see [`Persistence::poll_event`].
     pub(crate) fn new(config: &Config) -> Self {
         let feature_set = level::of_new_cib(config.newest_schema, config.feature_limit);
-        let newest = if feature_set.has_schema_4_0() { Version::V4_0 } else { Version::V3_10 };
+        let newest = cib::newest_schema(feature_set);
         let empty_cib = Cib::empty(feature_set, config.newest_schema.min(newest), 0);
         let StorageConfig { directory, writes, keep_status, random } = config.files.clone();
         let store = Store::new(cib_store::Config {

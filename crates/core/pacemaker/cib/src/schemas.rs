@@ -6,12 +6,13 @@ use schema::Version;
 
 /// The newest schema that every node with this feature set has.
 pub fn newest_schema(feature_set: FeatureSet) -> Version {
-    if feature_set.has_schema_4_0() {
-        Version::V4_0
-    } else if feature_set.has_schema_3_10() {
-        Version::V3_10
-    } else {
-        Version::new(3, 9)
+    match feature_set.in_effect() {
+        it if it.has_schema_4_0() => Version::V4_0,
+        it if it.has_schema_3_10() => Version::V3_10,
+        it if it.has_schema_3_9() => Version::new(3, 9),
+        it if it.has_schema_3_8() => Version::new(3, 8),
+        it if it.has_schema_3_7() => Version::new(3, 7),
+        _ => Version::new(3, 5),
     }
 }
 
@@ -55,7 +56,12 @@ mod tests {
 
     #[test]
     fn schemas_of_feature_sets() {
-        assert_eq!(newest_schema(FeatureSet::LOWEST), Version::new(3, 9));
+        for (text, minor) in
+            [("3.6.1", 5), ("3.10.0", 7), ("3.11.0", 7), ("3.15.0", 8), ("3.0.1", 9)]
+        {
+            assert_eq!(newest_schema(FeatureSet::parse(text)), Version::new(3, minor), "{text}");
+        }
+        assert_eq!(newest_schema(FeatureSet::PACEMAKER_2_1_5), Version::new(3, 9));
         assert_eq!(newest_schema(FeatureSet::parse("3.19.0")), Version::new(3, 9));
         assert_eq!(newest_schema(FeatureSet::parse("3.19.5")), Version::new(3, 10));
         assert_eq!(newest_schema(FeatureSet::parse("3.19.7")), Version::V3_10);

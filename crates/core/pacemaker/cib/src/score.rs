@@ -30,7 +30,7 @@ pub(crate) fn expand(
 /// Returns `None` if `value` is not an increment. Pacemaker 2.1.7 and earlier do this for every
 /// value that they find in the CIB.
 pub fn increment_from_zero(name: &str, value: &str) -> Option<String> {
-    expand(FeatureSet::LOWEST, name, value, Some("0"))
+    expand(FeatureSet::PACEMAKER_2_1_5, name, value, Some("0"))
 }
 
 #[cfg(test)]
@@ -54,7 +54,10 @@ mod tests {
             assert_eq!(at(new, literal, Some("5")), None, "{literal}");
         }
         assert_eq!(at(new, "x++", None), None);
-        assert_eq!(at(FeatureSet::LOWEST, "x+=-5", Some("-INFINITY")).as_deref(), Some("-1000005"));
+        assert_eq!(
+            at(FeatureSet::PACEMAKER_2_1_5, "x+=-5", Some("-INFINITY")).as_deref(),
+            Some("-1000005")
+        );
         assert_eq!(increment_from_zero("x", "x+=7").as_deref(), Some("7"));
     }
 }

@@ -175,7 +175,8 @@ impl Fsm {
 
     /// Adopts the cluster's feature set, as far as this node supports it.
     pub(crate) fn set_feature_set(&mut self, feature_set: FeatureSet) {
-        self.feature_set = feature_set.clamp(FeatureSet::LOWEST, self.max_feature_set);
+        self.feature_set =
+            feature_set.in_effect().min(self.max_feature_set).max(FeatureSet::LOWEST);
     }
 
     pub(crate) fn settled_feature_set(&self) -> FeatureSet {

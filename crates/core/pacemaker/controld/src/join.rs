@@ -111,6 +111,18 @@ impl MemberJoin<'_> {
             self.rt.log(Level::Error, text);
             return self.rt.exit(Exit::Fatal);
         }
+        // [FL-8] An offer of an old release states the feature set only as the message's version.
+        let stated = offer.attr("crm_feature_set").or(offer.attr("version")).map(FeatureSet::parse);
+        if let Some(stated) = stated.filter(|stated| *stated < FeatureSet::LOWEST) {
+            let text = format!(
+                "The DC has feature set {stated}, but Systole can join only clusters with {} \
+                 (Pacemaker 2.0.5) or later. Upgrade Pacemaker on the other nodes first, or stop \
+                 the cluster on all nodes and migrate them together",
+                FeatureSet::LOWEST
+            );
+            self.rt.log(Level::Error, text);
+            return self.rt.exit(Exit::Fatal);
+        }
         if !self.fsm.is_dc() {
             self.fsm.set_feature_set(dc_feature_set);
         }

@@ -142,14 +142,15 @@ mod tests {
     #[test]
     fn a_response_is_addressed_to_the_sender_of_the_request() {
         let header = Header { task: "ping", to: system::DC, from: "client", host: None };
-        let request = CrmMessage::with_reference("ping-client-0-1", FeatureSet::LOWEST, header);
+        let request =
+            CrmMessage::with_reference("ping-client-0-1", FeatureSet::PACEMAKER_2_1_5, header);
         assert_eq!(
             request.text(),
             r#"<create_request_adv origin="controller" t="crmd" version="3.16.1" subt="request" reference="ping-client-0-1" crm_task="ping" crm_sys_to="dc" crm_sys_from="client"/>"#
         );
         let pong = element("ping_response", &[("result", "ok")]);
         let request = request.with("src", "n1").into_document();
-        let response = CrmMessage::response(request.root(), FeatureSet::LOWEST, &pong);
+        let response = CrmMessage::response(request.root(), FeatureSet::PACEMAKER_2_1_5, &pong);
         let response = response.into_document();
         let attr = |name| response.root().attr(name);
         assert_eq!((attr("crm_sys_to"), attr("crm_host_to")), (Some("client"), Some("n1")));

@@ -7,8 +7,8 @@ use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ha_xml::Document;
 use ha_xml::digest::v1_of_attributes;
+use ha_xml::{Document, Escaping};
 
 use crate::attributes::{Attrs, set_attr};
 use crate::ids::RscIdx;
@@ -100,26 +100,48 @@ fn filter<T: Borrow<str> + Ord>(parameters: &mut BTreeMap<T, T>) {
 }
 
 fn digest_of(parameters: &Parameters) -> String {
-    v1_of_attributes("parameters", parameters.iter().map(|(name, value)| (&**name, &**value)))
+    escaped_digest_of(parameters, Escaping::Current)
+}
+
+fn escaped_digest_of(parameters: &Parameters, escaping: Escaping) -> String {
+    let pairs = parameters.iter().map(|(name, value)| (&**name, &**value));
+    v1_of_attributes("parameters", pairs, escaping)
 }
 
 /// The `op-digest` of an operation with these parameters, after [`filter_parameters`].
 pub fn operation_digest<'a>(parameters: impl Iterator<Item = (&'a str, &'a str)>) -> String {
-    let mut all = Parameters::new();
-    for (name, value) in parameters {
-        add(&mut all, name, value);
-    }
+    escaped_operation_digest(parameters, Escaping::Current)
+}
+
+/// [`operation_digest`] as the releases with this escaping calculate it.
+pub fn escaped_operation_digest<'a>(
+    parameters: impl Iterator<Item = (&'a str, &'a str)>,
+    escaping: Escaping,
+) -> String {
+    let mut all = collect(parameters);
     filter(&mut all);
-    digest_of(&all)
+    escaped_digest_of(&all, escaping)
 }
 
 /// The digest of exactly these parameters, for `op-restart-digest` and `op-secure-digest`.
 pub fn unfiltered_digest<'a>(parameters: impl Iterator<Item = (&'a str, &'a str)>) -> String {
+    escaped_unfiltered_digest(parameters, Escaping::Current)
+}
+
+/// [`unfiltered_digest`] as the releases with this escaping calculate it.
+pub fn escaped_unfiltered_digest<'a>(
+    parameters: impl Iterator<Item = (&'a str, &'a str)>,
+    escaping: Escaping,
+) -> String {
+    escaped_digest_of(&collect(parameters), escaping)
+}
+
+fn collect<'a>(parameters: impl Iterator<Item = (&'a str, &'a str)>) -> Parameters {
     let mut all = Parameters::new();
     for (name, value) in parameters {
         add(&mut all, name, value);
     }
-    digest_of(&all)
+    all
 }
 
 /// Removes the parameters that digests ignore.

@@ -1,7 +1,7 @@
 //! One scheduler run: turns a request into the reply, the input to save and the log lines.
 
 use event_journal::{Decision, Event};
-use ha_xml::{Document, EditError, NodeRef, digest};
+use ha_xml::{Document, EditError, NodeId, NodeRef, digest};
 use pcmk_types::FeatureSet;
 use sansio::edge::Level;
 use sched_model::report::{Report, ReportKind, Reports};
@@ -261,6 +261,9 @@ impl Calculation {
         let graph = document.node(parent).child("transition_graph").map(NodeRef::id);
         if let Some(graph) = graph {
             document.set_attr(graph, "transition_id", &self.number(feature_set).to_string())?;
+            if !feature_set.has_reload_agent() {
+                rename_reloads(document, graph)?;
+            }
         }
         let cluster = plan.cluster();
         all_reports.extend(cluster.reports.list());
@@ -277,6 +280,25 @@ impl Calculation {
             has_run: true,
         })
     }
+}
+
+/// Gives each `reload-agent` action its older name. A controller before Pacemaker 2.1.0 would pass
+/// the newer name to the agent, and record the result as a failure.
+fn rename_reloads(document: &mut Document, graph: NodeId) -> Result<(), EditError> {
+    let mut renamed = Vec::new();
+    for action in document.node(graph).descendants() {
+        if action.is("rsc_op") && action.attr("operation") == Some("reload-agent") {
+            renamed.push((action.id(), "operation", "reload".to_owned()));
+            for name in ["operation_key", "internal_operation_key"] {
+                let rsc = action.attr(name).and_then(|key| key.strip_suffix("_reload-agent_0"));
+                renamed.extend(rsc.map(|rsc| (action.id(), name, format!("{rsc}_reload_0"))));
+            }
+        }
+    }
+    for (action, name, value) in renamed {
+        document.set_attr(action, name, &value)?;
+    }
+    Ok(())
 }
 
 /// [SCHEDD-7] The result for an unusable CIB: an empty graph.
@@ -296,7 +318,7 @@ fn empty_run(mut reply: Reply, reports: &Reports) -> Result<SchedulerRun, EditEr
 /// [SCHEDD-6] The CIB's feature set, limited to the supported range.
 fn feature_set_of(cib: NodeRef<'_>) -> FeatureSet {
     let stated = cib.attr("crm_feature_set").map(FeatureSet::parse);
-    stated.unwrap_or_default().clamp(FeatureSet::LOWEST, FeatureSet::HIGHEST)
+    stated.unwrap_or_default().in_effect().min(FeatureSet::HIGHEST)
 }
 
 /// Upgrades the CIB in memory if its schema is too old. Returns whether the CIB is usable.

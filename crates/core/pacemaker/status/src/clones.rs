@@ -121,7 +121,9 @@ impl<'a> CloneLines<'a> {
         if !self.show.clone_detail {
             let promoted = std::mem::take(&mut self.promoted);
             let started = std::mem::take(&mut self.started);
-            let active = self.add_nodes("Promoted", &promoted);
+            let role =
+                if self.show.has_legacy_roles(self.cluster) { "Masters" } else { "Promoted" };
+            let active = self.add_nodes(role, &promoted);
             let role = self.started_text();
             let active = active + self.add_nodes(role, &started);
             if self.show.inactive {
@@ -133,11 +135,14 @@ impl<'a> CloneLines<'a> {
 
     fn started_text(&self) -> &'static str {
         if !self.is(RscFlags::PROMOTABLE) {
-            "Started"
-        } else if self.configured_role() == Role::Unpromoted {
-            "Unpromoted (target-role)"
-        } else {
-            "Unpromoted"
+            return "Started";
+        }
+        let is_target_role = self.configured_role() == Role::Unpromoted;
+        match (self.show.has_legacy_roles(self.cluster), is_target_role) {
+            (true, true) => "Slaves (target-role)",
+            (true, false) => "Slaves",
+            (false, true) => "Unpromoted (target-role)",
+            (false, false) => "Unpromoted",
         }
     }
 

@@ -116,7 +116,7 @@ fn state_words(cluster: &Cluster, rsc: RscIdx, show: ShowOptions) -> Vec<&'stati
     if resource.is(RscFlags::FAILED) {
         words.push("FAILED");
         if role > Role::Unpromoted {
-            words.push(role.text());
+            words.push(show.role_text(cluster, role));
         }
     } else {
         words.push(shown_state(cluster, rsc, show));
@@ -135,7 +135,9 @@ pub(crate) fn shown_state(cluster: &Cluster, rsc: RscIdx, show: ShowOptions) -> 
         Task::Demote => Some("Demoting"),
         _ => None,
     };
-    pending_state.filter(|_| show.pending).unwrap_or_else(|| shown_role(cluster, rsc).text())
+    pending_state
+        .filter(|_| show.pending)
+        .unwrap_or_else(|| show.role_text(cluster, shown_role(cluster, rsc)))
 }
 
 /// `Monitoring`, if a monitor is pending and pending operations are shown.

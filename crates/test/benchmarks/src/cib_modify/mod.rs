@@ -71,8 +71,8 @@ fn change(cib: &mut Cib, section: &str, input: &str, round: usize) -> Duration {
         input: Some(input.root()),
         origin: Some("node01"),
         stamp: "Sat Nov 28 12:00:00 2026",
-        level: FeatureSet::LOWEST,
-        max_feature_set: Some(FeatureSet::LOWEST),
+        level: FeatureSet::PACEMAKER_2_1_5,
+        max_feature_set: Some(FeatureSet::PACEMAKER_2_1_5),
         newest_schema: NEWEST,
         ..Call::new(Operation::Modify)
     };

@@ -76,6 +76,7 @@ impl Settings {
                 inactive: args.show.inactive || format.is_xml(),
                 pending: true,
                 newer_api: format.is_xml() && crate::output::has_newer_api_schema(),
+                is_live: !context.reads_file,
                 ..args.show
             },
             timing: args.timing || format.is_xml(),

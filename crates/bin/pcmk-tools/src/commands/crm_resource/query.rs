@@ -4,10 +4,12 @@ use std::sync::Arc;
 
 use ha_xml::Element;
 use sched_model::{Cluster, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
+use status::ShowOptions;
 
 use super::args::{Args, AttributeKind};
 use super::error::CommandError;
 use super::session::Session;
+use crate::cib_source::CibLocation;
 use crate::output::Output;
 
 /// `--locate`: prints the nodes on which the resource is active.
@@ -23,9 +25,13 @@ pub(super) fn locate(
     if nodes.is_empty() && !args.quiet && !output.is_xml() {
         output.error(&format!("resource {name} is NOT running"));
     }
+    let is_live =
+        args.xml_file.is_none() && matches!(CibLocation::from_environment(), CibLocation::Live);
+    let show = ShowOptions { is_live, ..ShowOptions::default() };
+    let promoted = if show.has_legacy_roles(cluster) { " Master" } else { " Promoted" };
     for (node, is_promoted) in &nodes {
         let node = &cluster[*node].name;
-        let role = if *is_promoted { " Promoted" } else { "" };
+        let role = if *is_promoted { promoted } else { "" };
         output.line(&match args.quiet {
             true => node.to_string(),
             false => format!("resource {name} is running on: {node}{role}"),

@@ -89,6 +89,12 @@ impl Based {
         let Some(mut message) = self.peers.decode(message, &mut self.out) else { return };
         let PeerMessage { request, operation, sender } = &mut message;
         let Self { sync, cib, peers, clients, out, .. } = self;
+        if let Some(feature_set) = crate::level::too_old_in(request, *operation) {
+            let name = operation.name();
+            let text =
+                format!("Ignoring {name} from {sender}: feature set {feature_set} is too old");
+            return out.log(Level::Warning, text);
+        }
         match route::peer_message(*operation, request, peers.local_name(), sync.is_primary()) {
             PeerRoute::Ignore => {}
             PeerRoute::PingReply => sync.on_ping_reply(now, request, cib, peers, out),

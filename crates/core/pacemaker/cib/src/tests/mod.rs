@@ -70,7 +70,7 @@ fn code(outcome: &Outcome) -> i32 {
 fn a_lower_version_is_refused_before_it_is_incremented() {
     let input = "<cib epoch='4'><configuration><nodes><node id='1' uname='anna'/></nodes>\
                  </configuration></cib>";
-    for level in [FeatureSet::LOWEST, FeatureSet::HIGHEST] {
+    for level in [FeatureSet::PACEMAKER_2_1_5, FeatureSet::HIGHEST] {
         let mut cib = cib();
         let outcome = run_with(&mut cib, input, |call| Call { level, ..call });
         assert_eq!(code(&outcome), -205, "{level}");
@@ -96,7 +96,9 @@ fn the_configuration_raises_the_epoch_and_the_status_the_updates() {
 #[test]
 fn a_copy_raises_the_epoch_from_2_1_9_on() {
     let input = "<node id='3' uname='carol'/>";
-    for (level, version) in [(FeatureSet::LOWEST, [1, 5, 8]), (FeatureSet::HIGHEST, [1, 6, 0])] {
+    for (level, version) in
+        [(FeatureSet::PACEMAKER_2_1_5, [1, 5, 8]), (FeatureSet::HIGHEST, [1, 6, 0])]
+    {
         let mut cib = cib();
         let outcome = run_with(&mut cib, input, |call| Call {
             section: Some("nodes"),
@@ -116,7 +118,7 @@ fn the_same_section_again_counts_from_2_1_9_on() {
     let old = run_with(&mut cib, nodes, |call| Call {
         operation: Operation::Replace,
         section: Some("nodes"),
-        level: FeatureSet::LOWEST,
+        level: FeatureSet::PACEMAKER_2_1_5,
         ..call
     });
     assert!(old.is_ok() && !old.changed);
@@ -327,7 +329,7 @@ fn increments_are_executed_when_asked_for_and_always_below_3_19_5() {
     for (level, options, join, x) in [
         (FeatureSet::HIGHEST, CallOptions::NONE, "join+=3", "x++"),
         (FeatureSet::HIGHEST, CallOptions::SCORE_UPDATE, "5", "x++"),
-        (FeatureSet::LOWEST, CallOptions::NONE, "5", "1"),
+        (FeatureSet::PACEMAKER_2_1_5, CallOptions::NONE, "5", "1"),
     ] {
         let mut cib = cib();
         let status = |call| Call { section: Some("status"), level, options, ..call };
@@ -438,7 +440,7 @@ fn an_identically_recreated_part_is_not_reported() {
             operation: Operation::Replace,
             section: Some("//node_state"),
             options: CallOptions::XPATH,
-            level: FeatureSet::LOWEST,
+            level: FeatureSet::PACEMAKER_2_1_5,
             ..call
         });
         (code(&outcome), outcome.refresh)

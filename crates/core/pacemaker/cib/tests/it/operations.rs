@@ -95,8 +95,8 @@ fn perform(cib: &mut Cib, request: &Request, written: &str) -> Answer {
     let call = Call {
         section: request.section.as_deref(),
         options: request.options.union(CallOptions::NO_MTIME),
-        level: FeatureSet::LOWEST,
-        max_feature_set: Some(FeatureSet::LOWEST),
+        level: FeatureSet::PACEMAKER_2_1_5,
+        max_feature_set: Some(FeatureSet::PACEMAKER_2_1_5),
         newest_schema: NEWEST,
         ..Call::new(request.operation)
     };

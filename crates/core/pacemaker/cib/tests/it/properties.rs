@@ -25,7 +25,7 @@ fn check_requests(documents: &[String]) {
     for seed in 0..120 {
         let mut rng = Rng::new(seed);
         let text = rng.pick(documents).unwrap();
-        let level = if rng.chance(500) { FeatureSet::LOWEST } else { FeatureSet::HIGHEST };
+        let level = if rng.chance(500) { FeatureSet::PACEMAKER_2_1_5 } else { FeatureSet::HIGHEST };
         let mut cib = Cib::parse(text.as_bytes()).unwrap();
         if cib.validate(NEWEST).is_err() {
             continue;

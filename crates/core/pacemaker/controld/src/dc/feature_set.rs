@@ -146,6 +146,10 @@ pub(crate) fn adopt_raised(
     raised: FeatureSet,
 ) -> bool {
     let previous = fsm.feature_set();
+    if raised < FeatureSet::LOWEST && fsm.is_dc() {
+        // [FL-7] An old backup was restored. No node could start again with that CIB.
+        cib.update(rt, CibRequest::modify("cib", &root_with(previous)), "Feature update");
+    }
     if raised <= previous || raised > fsm.max_feature_set() {
         return false;
     }

@@ -2,13 +2,15 @@
 
 use agents::{Metadata, Parameter, Uniqueness};
 use cib_status::{Record, Times};
-use ha_xml::NodeId;
+use ha_xml::{Escaping, NodeId};
 use pcmk_proto::xml::XmlBuilder;
 use pcmk_types::key::{
     last_entry_id, last_failure_id, notify_key, op_key, unplanned_transition_key,
 };
 use pcmk_types::{ExecStatus, FeatureSet, Task, ocf};
-use sched_model::digest::{filter_parameters, operation_digest, unfiltered_digest};
+use sched_model::digest::{
+    escaped_operation_digest, escaped_unfiltered_digest, filter_parameters, unfiltered_digest,
+};
 
 use crate::local_resources::op::{Op, Parameters};
 
@@ -76,8 +78,6 @@ impl EntryWriter<'_> {
         task: &Task,
         reason: Option<&str>,
     ) -> NodeId {
-        let feature_set =
-            op.parameters.get("crm_feature_set").map_or(FeatureSet::DEFAULT_TEXT, String::as_str);
         let key = op
             .transition_key
             .clone()
@@ -97,16 +97,27 @@ impl EntryWriter<'_> {
             rc: op.exit,
             status: op.status.unwrap_or(ExecStatus::Pending),
             origin: Some(self.origin),
-            feature_set: Some(feature_set),
+            feature_set: Some(feature_set_of(op)),
             reason: Some(reason.unwrap_or_default()),
             on_node: Some(self.node),
             times: (times != Times::default() || op.changed_s != 0).then_some(times),
             migration: ["migrate_source", "migrate_target"]
                 .map(|end| op.meta(end).filter(|_| migrates)),
-            digest: Some(&operation_digest(all)),
+            digest: Some(&escaped_operation_digest(all, escaping_of(op))),
         };
         record.write(xml.document_mut(), history)
     }
+}
+
+/// The feature set of the DC that requested an action.
+fn feature_set_of(op: &Op) -> &str {
+    op.parameters.get("crm_feature_set").map_or(FeatureSet::DEFAULT_TEXT, String::as_str)
+}
+
+/// The escaping with which that DC calculates digests. With another one, it would restart a
+/// resource again and again if a parameter contains a character such as the apostrophe.
+fn escaping_of(op: &Op) -> Escaping {
+    Escaping::of(FeatureSet::parse(feature_set_of(op)))
 }
 
 /// Notifications cannot fail, so a completed one is recorded as a success.
@@ -165,7 +176,8 @@ fn digests(op: &Op, metadata: &Metadata, dc_feature_set: &str) -> Vec<(&'static 
             matching_parameters(metadata, |parameter| needs_restart(metadata, parameter));
         let values =
             chosen.iter().filter_map(|parameter| op.parameters.get_key_value(&parameter.name));
-        let digest = unfiltered_digest(values.map(|(name, value)| (name.as_str(), value.as_str())));
+        let values = values.map(|(name, value)| (name.as_str(), value.as_str()));
+        let digest = escaped_unfiltered_digest(values, escaping_of(op));
         all.push(("op-force-restart", name_list(&chosen)));
         all.push(("op-restart-digest", digest));
     }

@@ -84,9 +84,16 @@ impl LocalResources {
 
     /// Adapts a result's statuses to what the DC's scheduler expects.
     fn translate_status(&self, op: &mut Op) {
-        let feature_set = self.controller_state.dc_feature_set.as_str();
-        let is_old = !FeatureSet::parse(feature_set).has_not_connected_status();
+        let feature_set = FeatureSet::parse(&self.controller_state.dc_feature_set);
+        let is_old = !feature_set.has_not_connected_status();
         let exit = match op.status {
+            // An older scheduler would skip the entry. Newer ones treat these as hard errors.
+            Some(ExecStatus::NoFenceDevice | ExecStatus::NoSecrets)
+                if !feature_set.has_no_secrets_status() =>
+            {
+                op.status = Some(ExecStatus::ErrorHard);
+                return;
+            }
             Some(ExecStatus::NotConnected) if is_old => CONNECTION_DIED,
             Some(ExecStatus::Invalid) if is_old => NOT_ATTEMPTED,
             // The scheduler decides whether this state is a failure.

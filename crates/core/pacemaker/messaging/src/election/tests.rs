@@ -16,7 +16,7 @@ impl CpuTime for FixedCpuTime {
     }
 }
 
-const LEVEL: FeatureSet = FeatureSet::LOWEST;
+const LEVEL: FeatureSet = FeatureSet::PACEMAKER_2_1_5;
 
 fn at(ms: u64) -> Now {
     Now {

@@ -3,10 +3,12 @@
 
 use std::sync::Arc;
 
+use ha_xml::Escaping;
 use pcmk_types::{FeatureSet, Task};
 
 use super::{
-    DigestComparison, OpDigests, Parameters, add, digest_of, filter, is_parameter_name, meta_name,
+    DigestComparison, OpDigests, Parameters, add, digest_of, escaped_digest_of, filter,
+    is_parameter_name, meta_name,
 };
 use crate::attributes::{Attrs, get_attr};
 use crate::cluster::Cluster;
@@ -34,10 +36,35 @@ impl Cluster {
             self.digest_cache.digest_of(first_instance, &selected)
         });
         let restart = entry.and_then(|entry| self.restart_parameters(entry, &all));
-        let restart =
-            restart.map(|selected| self.digest_cache.digest_of(first_instance, &selected));
-        let all = self.digest_cache.digest_of(first_instance, &all);
+        let restart = restart.map(|selected| self.digest_as_recorded(rsc, entry, &selected));
+        let all = self.digest_as_recorded(rsc, entry, &all);
         OpDigests { comparison, all, secure, restart }
+    }
+
+    /// The digest of these parameters, in the escaping with which the entry has recorded them.
+    ///
+    /// Older releases escape characters such as the apostrophe differently. An entry states the
+    /// DC's feature set and not its node's, so each escaping of that time or later is tried.
+    fn digest_as_recorded(
+        &mut self,
+        rsc: RscIdx,
+        entry: Option<EntryId>,
+        parameters: &Parameters,
+    ) -> Arc<str> {
+        let current = self.digest_cache.digest_of(self[rsc].first_instance, parameters);
+        let Some(entry) = entry.map(|entry| &self.histories[entry]) else { return current };
+        let is_recorded =
+            |digest: &str| [entry.digest(), entry.restart_digest()].contains(&Some(digest));
+        if is_recorded(&current)
+            || FeatureSet::parse_or_zero(entry.feature_set()).has_current_escaping()
+        {
+            return current;
+        }
+        [Escaping::Legacy, Escaping::Octal]
+            .into_iter()
+            .map(|escaping| escaped_digest_of(parameters, escaping))
+            .find(|digest| is_recorded(digest))
+            .map_or(current, Arc::from)
     }
 
     /// Returns each digest together with its parameters, after applying `overrides`. The order is:

@@ -6,6 +6,7 @@ use sansio::edge::{FileStep, FilesFailed, User};
 use super::*;
 
 mod large_inputs;
+mod older_clusters;
 
 const ROOT: Credentials = Credentials { pid: 9, uid: 0, gid: 0 };
 const MEMBER: Credentials = Credentials { pid: 9, uid: 1000, gid: 190 };

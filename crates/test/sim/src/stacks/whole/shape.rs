@@ -67,7 +67,7 @@ const NO_QUORUM_POLICIES: [&str; 6] = ["stop", "stop", "stop", "freeze", "demote
 impl Shape {
     pub(crate) fn draw(rng: &mut Rng, nodes: u32) -> Self {
         let levels = [
-            FeatureSet::LOWEST,
+            FeatureSet::PACEMAKER_2_1_5,
             FeatureSet::new(3, 17, 4),
             FeatureSet::new(3, 19, 0),
             FeatureSet::DEFAULT,

@@ -85,7 +85,7 @@ pub(super) struct World {
 impl World {
     /// A cluster with one partition, in which all startup activity is over.
     pub(super) fn new(nodes: u32) -> Self {
-        Self::at(FeatureSet::LOWEST, nodes)
+        Self::at(FeatureSet::PACEMAKER_2_1_5, nodes)
     }
 
     pub(super) fn at(feature_set: FeatureSet, nodes: u32) -> Self {

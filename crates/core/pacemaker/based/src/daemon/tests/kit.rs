@@ -87,7 +87,7 @@ impl Kit {
     }
 
     pub(super) fn with(change: impl FnOnce(&mut Config)) -> Self {
-        Self::on(Cib::empty(FeatureSet::LOWEST, Version::new(3, 9), 1).document(), change)
+        Self::on(Cib::empty(FeatureSet::PACEMAKER_2_1_5, Version::new(3, 9), 1).document(), change)
     }
 
     /// A daemon with disk writes enabled.

@@ -50,6 +50,23 @@ fn a_whole_cib_is_taken_if_it_is_not_older_and_its_digest_fits() {
     assert_eq!(kit.version(), "0.7.4");
 }
 
+/// [FL-8]
+#[test]
+fn the_cib_and_the_feature_set_of_a_dc_that_is_too_old_are_ignored() {
+    for (feature_set, is_taken) in [("3.2.0", false), ("3.6.1", true)] {
+        let stated = format!("crm_feature_set=\"{feature_set}\"");
+        let whole = Kit::new().cib().replace("crm_feature_set=\"3.16.1\"", &stated);
+        let sync = format!("cib_update=\"true\" original_cib_op=\"cib_sync\" {stated}");
+        let takeover = request("cib_modify", 0, "", &format!("<cib {stated}/>"));
+        let takeover = takeover.replace("cib_callid", "cib_clientname=\"crmd\" cib_callid");
+        for message in [request("cib_replace", 0, &sync, &whole), takeover] {
+            let mut kit = Kit::new();
+            kit.message("n2", &message);
+            assert_eq!(kit.cib().contains(&stated), is_taken, "{message}");
+        }
+    }
+}
+
 #[test]
 fn a_whole_cib_that_a_change_has_overtaken_is_sent_again() {
     let mut kit = Kit::new();

@@ -10,7 +10,7 @@ fn the_feature_set_is_raised_when_all_nodes_can_follow() {
     let refused = |kit: &Kit, why: &str| kit.count("peer", &["raise_feature_set", "refused=", why]);
 
     let mut kit = Kit::idle_dc();
-    kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::LOWEST);
+    kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::PACEMAKER_2_1_5);
     let writes = kit.count("cib_shm", &written);
     kit.lose_node(3);
     kit.receive(2, &wish);
@@ -19,7 +19,10 @@ fn the_feature_set_is_raised_when_all_nodes_can_follow() {
     kit.add_node(3);
     kit.receive(3, &message("join_announce", "crm_sys_to=\"dc\" crm_sys_from=\"crmd\"", ""));
     assert_eq!(kit.join_of(3), JoinPhase::Confirmed);
-    kit.core.nodes.roster_mut().set_max_feature_set(3, Some(pcmk_types::FeatureSet::LOWEST));
+    kit.core
+        .nodes
+        .roster_mut()
+        .set_max_feature_set(3, Some(pcmk_types::FeatureSet::PACEMAKER_2_1_5));
     kit.receive(2, &wish);
     assert_eq!(refused(&kit, "n3 supports only feature set 3.16.1"), 1);
     assert_eq!(kit.count("cib_shm", &written), writes);
@@ -51,7 +54,7 @@ fn all_follow_the_cib_to_a_higher_feature_set() {
         let offers = kit.count("peer", &["join_offer"]);
         kit.event("cib_shm", diff);
         assert_eq!(kit.count("peer", &["join_offer"]), offers, "nothing is new");
-        kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::LOWEST);
+        kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::PACEMAKER_2_1_5);
         kit.event("cib_shm", diff);
         assert_eq!(kit.core.fsm.feature_set(), pcmk_types::FeatureSet::DEFAULT);
         let asked = if kit.core.fsm.is_dc() { 3 } else { 0 };
@@ -59,10 +62,13 @@ fn all_follow_the_cib_to_a_higher_feature_set() {
     }
     // An administrator has raised it manually, which would lock out one node.
     let mut kit = Kit::idle_dc();
-    kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::LOWEST);
-    kit.core.nodes.roster_mut().set_max_feature_set(3, Some(pcmk_types::FeatureSet::LOWEST));
+    kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::PACEMAKER_2_1_5);
+    kit.core
+        .nodes
+        .roster_mut()
+        .set_max_feature_set(3, Some(pcmk_types::FeatureSet::PACEMAKER_2_1_5));
     kit.event("cib_shm", diff);
-    assert_eq!(kit.core.fsm.feature_set(), pcmk_types::FeatureSet::LOWEST);
+    assert_eq!(kit.core.fsm.feature_set(), pcmk_types::FeatureSet::PACEMAKER_2_1_5);
     assert_eq!(kit.count("cib_shm", &["cib_modify", "crm_feature_set=\"3.16.1\""]), 1);
 }
 
@@ -87,4 +93,25 @@ fn a_named_feature_set_must_be_supported_by_every_node() {
     }
     raise(&mut kit, "3.20.0");
     assert_eq!(kit.count("cib_shm", &["cib_modify", "crm_feature_set=\"3.20.0\""]), 1);
+}
+
+/// [FL-8]
+#[test]
+fn a_dc_is_joined_from_pacemaker_2_0_5_on() {
+    let offer = |feature_set: &str| {
+        let head =
+            "crm_sys_to=\"crmd\" crm_sys_from=\"dc\" join_id=\"7\" crm_feature_set=\"3.19.6\"";
+        message("join_offer", head, "").replace("3.19.6", feature_set)
+    };
+    let mut kit = Kit::new();
+    kit.receive(2, &offer("3.6.1"));
+    assert_eq!(kit.count("peer", &["join_request", "crm_feature_set=\"3.6.1\""]), 1);
+    assert_eq!((kit.core.fsm.feature_set(), kit.exit), (pcmk_types::FeatureSet::LOWEST, None));
+
+    for offer in [offer("3.2.0"), offer("3.0.14").replace("crm_feature_set", "unknown")] {
+        let mut kit = Kit::new();
+        kit.receive(2, &offer);
+        assert_eq!(kit.count("log", &["Upgrade Pacemaker on the other nodes"]), 1, "{offer}");
+        assert_eq!((kit.count("peer", &["join_request"]), kit.exit), (0, Some(100)));
+    }
 }

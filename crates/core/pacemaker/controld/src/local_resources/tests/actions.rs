@@ -370,3 +370,19 @@ fn a_stop_does_not_get_the_parameters_that_a_start_rejected() {
         assert!(bench.agents[0].env.contains(&wanted), "the start returned {code}");
     }
 }
+
+#[test]
+fn a_status_that_the_dc_does_not_know_is_recorded_as_a_hard_error() {
+    let no_secrets = "<lrmd_notify lrmd_op='lrmd_rsc_exec' lrmd_rsc_id='web' lrmd_callid='90' \
+        lrmd_rsc_action='start' lrmd_exec_rc='1' lrmd_exec_op_status='11' lrmd_rsc_interval='0' \
+        lrmd_timeout='5' lrmd_rsc_userdata_str='4:2:0:dc'><attributes/></lrmd_notify>";
+    for (feature_set, recorded) in [("3.6.1", "start 5:1"), ("3.11.0", "start 11:1")] {
+        let mut bench = Bench::new().running();
+        bench.set_state(|state| state.dc_feature_set = feature_set.into());
+        bench.resources.on_notification(bench.now, no_secrets.as_bytes());
+        bench.settle();
+        bench.complete_metadata(AGENT);
+        let outputs = bench.outputs();
+        assert!(outputs.iter().any(|line| line.contains(recorded)), "{feature_set}: {outputs:?}");
+    }
+}

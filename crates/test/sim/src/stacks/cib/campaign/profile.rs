@@ -51,14 +51,14 @@ impl Profile {
 
     pub(super) fn shape(self, rng: &mut Rng, nodes: u32) -> Shape {
         let levels = [
-            FeatureSet::LOWEST,
-            FeatureSet::LOWEST,
+            FeatureSet::PACEMAKER_2_1_5,
+            FeatureSet::PACEMAKER_2_1_5,
             FeatureSet::new(3, 17, 4),
             FeatureSet::new(3, 19, 0),
             FeatureSet::new(3, 19, 5),
             FeatureSet::HIGHEST,
         ];
-        let level = rng.pick(&levels).copied().unwrap_or(FeatureSet::LOWEST);
+        let level = rng.pick(&levels).copied().unwrap_or(FeatureSet::PACEMAKER_2_1_5);
         let above: Vec<FeatureSet> = levels.into_iter().filter(|above| *above >= level).collect();
         let empty = rng.chance(100);
         let limit = |rng: &mut Rng| rng.pick(&above).copied().unwrap_or(FeatureSet::HIGHEST);

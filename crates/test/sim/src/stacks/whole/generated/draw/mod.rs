@@ -182,9 +182,10 @@ impl Generator {
             }
         }
         if self.site.has(peer) {
-            self.site.feature_set = Some(FeatureSet::LOWEST);
+            self.site.feature_set = Some(FeatureSet::PACEMAKER_2_1_5);
         } else if self.percent(30) {
-            let sets = [FeatureSet::LOWEST, FeatureSet::new(3, 17, 4), FeatureSet::HIGHEST];
+            let sets =
+                [FeatureSet::PACEMAKER_2_1_5, FeatureSet::new(3, 17, 4), FeatureSet::HIGHEST];
             self.site.feature_set = Some(self.pick(&sets));
         }
         if self.percent(8) {
