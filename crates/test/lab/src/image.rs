@@ -154,6 +154,11 @@ fn codename() -> Result<String, String> {
         .ok_or_else(|| "no VERSION_CODENAME in os-release".into())
 }
 
+/// The URL of this machine's Debian mirror.
+pub(crate) fn mirror() -> Result<String, String> {
+    Ok(AptSources::find()?.mirror)
+}
+
 /// This machine's apt sources for its own release.
 #[derive(Debug)]
 struct AptSources {

@@ -26,6 +26,7 @@ pub mod cli;
 mod client;
 mod cluster;
 mod config;
+pub mod debian11;
 pub mod demo;
 pub mod diagnosis;
 pub mod elf;

@@ -13,6 +13,7 @@ mod companions;
 mod console;
 mod databases;
 mod days;
+mod debian11;
 mod debian13;
 mod disks;
 mod dlm;

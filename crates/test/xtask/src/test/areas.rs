@@ -36,7 +36,7 @@ const AREAS: &[(&str, &[&str])] = &[
     ("scheduler", &["sched", "transition", "claim model"]),
     ("supervisor", &["supervisor", "pacemakerd"]),
     ("tools", &["tools", "beside", "status ", "pcs", "console::", "days::", "live::", "monitor::"]),
-    ("upgrade", &["upgrade::", "released::", "swap::"]),
+    ("upgrade", &["upgrade::", "released::", "swap::", "debian11::"]),
 ];
 
 pub(super) fn names() -> Vec<&'static str> {
