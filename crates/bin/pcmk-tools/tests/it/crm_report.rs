@@ -117,6 +117,9 @@ fn the_history_of_crmsh_finds_the_transitions_in_it() {
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(text.contains("12:30:01 12:30:02  pe-input-5"), "{text}{output:?}");
     assert!(text.contains("Initiating start operation f_start_0"), "{text}");
+    // Later versions of crmsh search for the current name.
+    let log = std::fs::read_to_string(directory.path().join("result/n1/ha-log.txt"));
+    assert!(log.expect("the log").contains("12:30:01 n1 pacemaker-controld"));
 }
 
 #[test]
