@@ -33,6 +33,20 @@
 //! resumes the access. The code that made the access then finds the mark and closes that
 //! connection. Any other fault goes to the previously installed handler.
 //!
+//! **Memory ordering.** x86-64 hides a missing barrier and aarch64 does not, so keep these rules:
+//! - A writer stores the payload, its length and `write_pt`, then the chunk's state with `Release`,
+//!   and then posts the semaphore with `Release`. A reader takes the semaphore and loads the state
+//!   with `Acquire` before it reads anything else. It never relies on `write_pt`.
+//! - A reader copies and clears a chunk before it stores `read_pt` with `Release`. A writer loads
+//!   that with `Acquire` before it reuses the space. libqb's reader stores `read_pt` without a
+//!   barrier, so this guarantee does not cover a nearly full ring buffer that libqb reads.
+//! - The semaphore's value and its waiters share one word, so a post cannot miss a waiter. No
+//!   wake-up depends on a store to one shared word being visible before a load of another.
+//! - A notification is sent after the post, and the socket orders the two.
+//!
+//! The shared structures have the same layout on x86-64 and aarch64, including glibc's `sem_t`. The
+//! size of a data file is a multiple of the run-time page size, as in libqb.
+//!
 //! Sources: the behaviour of libqb 2.0.6 to 2.0.10 as observed with its own clients and servers,
 //! its public headers (`qb/qbipcc.h`, `qb/qbipcs.h`, `qb/qbrb.h`), and its source code where these
 //! are silent.

@@ -204,10 +204,10 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "of 4096")]
+    #[should_panic(expected = "+4 of ")]
     fn an_out_of_bounds_offset_panics() {
         let a = file(4096);
         let (region, _) = MappedRegion::map(&[(a.as_fd(), 4096)]).unwrap();
-        region.u32(4096);
+        region.u32(page_size());
     }
 }

@@ -13,7 +13,7 @@
 use std::io;
 use std::mem::MaybeUninit;
 use std::ptr;
-use std::sync::atomic::{AtomicBool, AtomicPtr, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicPtr, AtomicUsize, Ordering, compiler_fence};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 const SLOTS_PER_BLOCK: usize = 128;
@@ -55,6 +55,9 @@ impl SigbusGuard {
 
     /// Whether an access to the range has faulted.
     pub(crate) fn is_truncated(&self) -> bool {
+        // The handler runs during the access that faults. An acquire load alone would allow the
+        // compiler to move that access after this check.
+        compiler_fence(Ordering::SeqCst);
         self.slot.is_truncated.load(Ordering::Acquire)
     }
 }
