@@ -1,5 +1,42 @@
 # `cargo xtask package rpm` builds the programs, puts each package's files into stage/PACKAGE with
-# a list in stage/PACKAGE.files, and defines systole_version, systole_stage and systole_daemon_dir.
+# a list in stage/PACKAGE.files, and defines these macros:
+#   systole_version, systole_stage, systole_daemon_dir
+#   systole_dist                the layout's distribution: el8, el9, el10 or suse
+#   systole_pacemaker_version   the version of Pacemaker that the programs report
+#   systole_native              1 for packages under the distribution's names, 0 for systole-*
+
+%global corosync_version 3.1.7
+
+%if "%{systole_dist}" == "suse"
+%global hacluster_id 90
+%global dbus_package dbus-1
+%global procps_package procps
+%else
+%global hacluster_id 189
+%global dbus_package dbus
+%global procps_package procps-ng
+%endif
+
+# `identity NAME VERSION` gives the tags by which a package takes the place of NAME.
+%if %{systole_native}
+%global corosync_name corosync
+%global pacemaker_name pacemaker
+%global cli_name pacemaker-cli
+%global remote_name pacemaker-remote
+# With the epoch, no update of the distribution's package is newer than this one.
+%global cli_version 1:%{systole_pacemaker_version}-%{systole_version}.systole.%{systole_dist}
+%define identity() Epoch: 1\
+Version: %2\
+Release: %{systole_version}.systole.%{systole_dist}
+%else
+%global corosync_name systole-corosync
+%global pacemaker_name systole-pacemaker
+%global cli_name systole-cli
+%global remote_name systole-remote
+%global cli_version %{systole_version}-1.%{systole_dist}
+%define identity() Provides: %1 = %2\
+Conflicts: %1
+%endif
 
 # The programs have no debug information. Their symbol tables stay, for backtraces.
 %global debug_package %{nil}
@@ -20,6 +57,35 @@ for daemon in %*; do \
 done \
 %{nil}
 
+# rpm skips only the package whose script fails. To leave no mixture behind, every package refuses
+# the switch while any of these daemons runs.
+%global all_daemons corosync pacemakerd pacemaker-based pacemaker-controld pacemaker-remoted
+
+# Fails if a running node is upgraded from the distribution's package, which would restart its
+# service. Only Systole's packages have this directory.
+%define refuse_live_switch() \
+if [ "$1" != 1 ] && [ ! -d /usr/share/licenses/systole-%1 ]; then \
+%{require_stopped %{all_daemons}} \
+fi \
+%{nil}
+
+%define warn_if_running() \
+for pid in $(pidof %1); do \
+    [ "$(readlink "/proc/$pid/ns/pid")" = "$(readlink /proc/self/ns/pid)" ] || continue \
+    echo "systole: %1 is still running (pid $pid). Put this node in standby and restart the cluster on it." >&2 \
+    exit 0 \
+done \
+%{nil}
+
+# Upstream's CIB manager reads only cib.xml. If it has already replaced this package's program,
+# the journal was written to cib.xml when pacemaker.service stopped.
+%define settle_cib() \
+based=%{systole_daemon_dir}/pacemaker-based \
+if [ -e /var/lib/pacemaker/cib/cib.journal ] && "$based" --help | grep -q -e --settle; then \
+    "$based" --settle \
+fi \
+%{nil}
+
 # The distribution's package disables its unit when it is erased, which happens after this
 # package is installed. These two macros carry the unit's state over the transaction.
 %define remember_unit() \
@@ -32,7 +98,7 @@ if [ -e /run/systole-enable-%1 ]; then systemctl --quiet enable %1 && rm /run/sy
 
 Name: systole
 Version: %{systole_version}
-Release: 1%{?dist}
+Release: 1.%{systole_dist}
 Summary: High-availability cluster stack
 License: GPL-3.0-or-later
 
@@ -47,39 +113,38 @@ Summary: High-availability cluster stack: additional commands
 
 This package contains the systole and systole-replay commands.
 
-%package corosync
+%package -n %{corosync_name}
 Summary: High-availability cluster stack: membership and quorum
 Requires(pre,preun): /usr/bin/pidof, coreutils, systemd
-Provides: corosync = 3.1.7
-Conflicts: corosync
+%{identity corosync %{corosync_version}}
 
-%description corosync
+%description -n %{corosync_name}
 %{about}
 
 This package contains the corosync daemon and its tools.
 
-%package pacemaker
+%package -n %{pacemaker_name}
 Summary: High-availability cluster stack: resource manager
-Requires: systole-cli = %{version}-%{release}, corosync >= 3, dbus
+Requires: %{cli_name} = %{cli_version}, corosync >= 3, %{dbus_package}
 Requires(pre,preun): /usr/bin/pidof, coreutils, systemd
 Recommends: gnutls
-Provides: pacemaker = 2.1.9, pcmk-cluster-manager = 2.1.9
-Conflicts: pacemaker
+Provides: pcmk-cluster-manager = %{systole_pacemaker_version}, pacemaker-ticket-support = 2.0
+%{identity pacemaker %{systole_pacemaker_version}}
 
-%description pacemaker
+%description -n %{pacemaker_name}
 %{about}
 
 This package contains the resource manager of a cluster node.
 
-%package cli
+%package -n %{cli_name}
 Summary: High-availability cluster stack: command-line tools
-Requires: bzip2, pacemaker-schemas, procps-ng, resource-agents, tar
-Recommends: systole-admin
-Requires(pre,post): coreutils, systemd
-Provides: pacemaker-cli = 2.1.9
-Conflicts: pacemaker-cli
+Requires: bzip2, pacemaker-schemas, %{procps_package}, resource-agents, tar
+# crm_report masks secrets with the systole command.
+Requires: systole-admin
+Requires(pre,post): /usr/bin/pidof, /usr/sbin/useradd, coreutils, systemd
+%{identity pacemaker-cli %{systole_pacemaker_version}}
 
-%description cli
+%description -n %{cli_name}
 %{about}
 
 This package contains crm_mon, cibadmin and the other tools, and the
@@ -88,7 +153,7 @@ ocf:pacemaker resource agents.
 %package schemas
 Summary: High-availability cluster stack: CIB schemas
 BuildArch: noarch
-Provides: pacemaker-schemas = 2.1.9
+Provides: pacemaker-schemas = %{systole_pacemaker_version}
 Conflicts: pacemaker-schemas
 
 %description schemas
@@ -97,14 +162,14 @@ Conflicts: pacemaker-schemas
 This package contains the schemas. Leave it out on a node that keeps
 pacemaker-libs, which requires the distribution's own pacemaker-schemas.
 
-%package remote
+%package -n %{remote_name}
 Summary: High-availability cluster stack: remote node
-Requires: systole-cli = %{version}-%{release}, dbus, gnutls
+Requires: %{cli_name} = %{cli_version}, %{dbus_package}, gnutls
 Requires(pre,preun): /usr/bin/pidof, coreutils, systemd
-Provides: pacemaker-remote = 2.1.9, pcmk-cluster-manager = 2.1.9
-Conflicts: pacemaker-remote
+Provides: pcmk-cluster-manager = %{systole_pacemaker_version}
+%{identity pacemaker-remote %{systole_pacemaker_version}}
 
-%description remote
+%description -n %{remote_name}
 %{about}
 
 This package contains pacemaker-remoted, which runs resources on a node
@@ -113,74 +178,90 @@ outside the membership.
 %install
 for files in %{systole_stage}/*/; do cp -aT "$files" %{buildroot}; done
 
-%pre corosync
+%pre -n %{corosync_name}
+%refuse_live_switch corosync
 if [ "$1" = 1 ]; then
 %require_stopped corosync
 %remember_unit corosync.service
 fi
 
-%preun corosync
+%preun -n %{corosync_name}
 if [ "$1" = 0 ]; then
 %require_stopped corosync
 fi
 
-%posttrans corosync
+%posttrans -n %{corosync_name}
 %restore_unit corosync.service
 
-%pre pacemaker
+%pre -n %{pacemaker_name}
+%refuse_live_switch pacemaker
 if [ "$1" = 1 ]; then
 %require_stopped pacemakerd pacemaker-based pacemaker-controld
 %remember_unit pacemaker.service
 fi
 
-%preun pacemaker
+%preun -n %{pacemaker_name}
 if [ "$1" = 0 ]; then
 %require_stopped pacemakerd pacemaker-based pacemaker-controld
-# Upstream's CIB manager reads only cib.xml. If it has already replaced this package's program,
-# the journal was written to cib.xml when pacemaker.service stopped.
-based=%{systole_daemon_dir}/pacemaker-based
-if [ -e /var/lib/pacemaker/cib/cib.journal ] && "$based" --help | grep -q -e --settle; then
-    "$based" --settle
-fi
+%settle_cib
 fi
 
-%posttrans pacemaker
+%posttrans -n %{pacemaker_name}
 %restore_unit pacemaker.service
 
-%pre cli
+%pre -n %{cli_name}
+%refuse_live_switch cli
 if [ "$1" = 1 ]; then
 %remember_unit crm_mon.service
 fi
 
-%post cli
-# The RHEL family uses ID 189, also in the container images of bundles, which read the host's
+%post -n %{cli_name}
+# The distribution uses a fixed ID, also in the container images of bundles, which read the host's
 # authkey. An existing account is kept, and a free ID is chosen if this one is taken.
-systemd-sysusers --inline 'g haclient 189' \
-    'u hacluster 189:haclient "Cluster resource manager" /var/lib/pacemaker' \
-    'u systole-web -:haclient "Cluster status page"'
+id=%{hacluster_id}
+getent group haclient >/dev/null || groupadd -r -g $id haclient || groupadd -r haclient
+set -- -r -g haclient -s /sbin/nologin -d /var/lib/pacemaker -c "Cluster resource manager" hacluster
+getent passwd hacluster >/dev/null || useradd -u $id "$@" || useradd "$@"
+getent passwd systole-web >/dev/null ||
+    useradd -r -g haclient -s /sbin/nologin -d / -c "Cluster status page" systole-web
 
-%posttrans cli
+%posttrans -n %{cli_name}
 # Erasing the distribution's packages removes those of these directories that are empty.
 systemd-tmpfiles --create pacemaker.conf
 %restore_unit crm_mon.service
 
-%pre remote
+%pre -n %{remote_name}
+%refuse_live_switch remote
 if [ "$1" = 1 ]; then
 %require_stopped pacemaker-remoted
 %remember_unit pacemaker_remote.service
 fi
 
-%preun remote
+%preun -n %{remote_name}
 if [ "$1" = 0 ]; then
 %require_stopped pacemaker-remoted
 fi
 
-%posttrans remote
+%posttrans -n %{remote_name}
 %restore_unit pacemaker_remote.service
 
+%if %{systole_native}
+# These run before a downgrade installs the distribution's package. rpm ignores their exit status,
+# so they cannot refuse it.
+%triggerprein -n corosync -- corosync < 1:0
+%warn_if_running corosync
+
+%triggerprein -n pacemaker -- pacemaker < 1:0
+%warn_if_running pacemaker-based
+%settle_cib
+
+%triggerprein -n pacemaker-remote -- pacemaker-remote < 1:0
+%warn_if_running pacemaker-remoted
+%endif
+
 %files admin -f %{systole_stage}/systole-admin.files
-%files corosync -f %{systole_stage}/systole-corosync.files
-%files pacemaker -f %{systole_stage}/systole-pacemaker.files
-%files cli -f %{systole_stage}/systole-cli.files
+%files -n %{corosync_name} -f %{systole_stage}/systole-corosync.files
+%files -n %{pacemaker_name} -f %{systole_stage}/systole-pacemaker.files
+%files -n %{cli_name} -f %{systole_stage}/systole-cli.files
 %files schemas -f %{systole_stage}/systole-schemas.files
-%files remote -f %{systole_stage}/systole-remote.files
+%files -n %{remote_name} -f %{systole_stage}/systole-remote.files

@@ -21,6 +21,11 @@ const VARIABLES: &[&str] = &[
     "SYSTOLE_SYSCONFIG_DIR",
     "SYSTOLE_COROSYNC_LOG_DIR",
     "SYSTOLE_QB_SOCKET_DIR",
+    "SYSTOLE_CONCURRENT_FENCING",
+    "SYSTOLE_RESOURCE_STICKINESS",
+    "SYSTOLE_SBD_SYNC",
+    "SYSTOLE_TLS_PRIORITIES",
+    "SYSTOLE_SYSROOT",
 ];
 
 /// What the tree is built from, relative to the workspace.
@@ -53,9 +58,7 @@ fn build_tree(directory: &Path, target: &Path) -> Result<(), Box<dyn Error>> {
     for source in SOURCES {
         println!("cargo::rerun-if-changed={}", root.join(source).display());
     }
-    // Without a name, xtask chooses among the Debian layouts.
-    let rhel = Path::new("/etc/redhat-release").exists().then(|| "rhel".to_owned());
-    let layout = env::var("SYSTOLE_LAYOUT").ok().or(rhel);
+    let layout = env::var("SYSTOLE_LAYOUT").ok().or_else(|| native_layout().map(str::to_owned));
     let mut cargo = Command::new(env::var("CARGO")?);
     cargo.current_dir(root).args(["run", "--locked", "--package", "xtask", "--", "dist"]);
     cargo.args(layout.iter().flat_map(|name| ["--layout", name]));
@@ -69,4 +72,13 @@ fn build_tree(directory: &Path, target: &Path) -> Result<(), Box<dyn Error>> {
         return Err(format!("`cargo xtask dist` failed ({status})").into());
     }
     Ok(())
+}
+
+/// The layout of this machine's distribution. Without one, xtask chooses among Debian's.
+fn native_layout() -> Option<&'static str> {
+    if Path::new("/etc/redhat-release").exists() {
+        return Some("rhel");
+    }
+    let release = fs::read_to_string("/etc/os-release").ok()?;
+    release.lines().any(|line| line.starts_with("ID") && line.contains("suse")).then_some("suse")
 }

@@ -14,6 +14,7 @@
 //! ```
 
 pub mod boolean;
+pub mod build_defaults;
 pub mod codes;
 mod exec_status;
 mod feature_set;

@@ -99,6 +99,7 @@ pub(crate) fn empty_cib(epoch: u32, schema: Option<&str>) -> Result<Document, Ed
     for section in ["crm_config", "nodes", "resources", "constraints"] {
         cib.add_element(configuration, section)?;
     }
+    cib::add_build_defaults(&mut cib, configuration)?;
     cib.add_element(root, "status")?;
     Ok(cib)
 }

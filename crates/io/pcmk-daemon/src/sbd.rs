@@ -23,8 +23,10 @@ pub fn configured_timeout_ms() -> Option<u64> {
     watchdog_timeout().as_deref().and_then(interval_ms).map(u64::from)
 }
 
-/// `SBD_SYNC_RESOURCE_STARTUP`, or `None` if it is missing or invalid. sbd then uses the default
-/// that it was built with.
+/// `SBD_SYNC_RESOURCE_STARTUP`. If it is missing or invalid, sbd uses the default that it was built
+/// with. The result is then `None`, unless this build is for a distribution whose sbd synchronizes.
 pub fn syncs_startup() -> Option<bool> {
-    pcmk_types::boolean::parse_boolean(&std::env::var("SBD_SYNC_RESOURCE_STARTUP").ok()?)
+    let setting = std::env::var("SBD_SYNC_RESOURCE_STARTUP").ok();
+    let default = pcmk_types::build_defaults::SBD_SYNC.then_some(true);
+    setting.as_deref().and_then(pcmk_types::boolean::parse_boolean).or(default)
 }

@@ -22,6 +22,12 @@ pub struct Certificates {
     pub revoked: Option<PathBuf>,
 }
 
+/// The priority string if `PCMK_tls_priorities` is not set. The RHEL layouts use `@SYSTEM`.
+const DEFAULT_PRIORITIES: &str = match option_env!("SYSTOLE_TLS_PRIORITIES") {
+    Some(priorities) => priorities,
+    None => "NORMAL",
+};
+
 /// Where the key is and which algorithms may be used.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
@@ -75,7 +81,7 @@ impl Settings {
             user_keys_file: USER_KEYS_FILE.into(),
             user_key: None,
             key_files: configured.iter().cloned().chain(fallbacks).collect(),
-            priorities: option("tls_priorities").unwrap_or_else(|| "NORMAL".into()),
+            priorities: option("tls_priorities").unwrap_or_else(|| DEFAULT_PRIORITIES.into()),
             dh_min_bits: bits("dh_min_bits"),
             dh_max_bits: bits("dh_max_bits"),
         }

@@ -179,7 +179,8 @@ cluster_options! {
          transition. The value must be positive.")
         .within(Range::Positive),
     CONCURRENT_FENCING: Scheduler =
-        OptionSpec::new("concurrent-fencing", Boolean, Some("false"),
+        OptionSpec::new("concurrent-fencing", Boolean,
+        Some(if crate::build_defaults::CONCURRENT_FENCING { "true" } else { "false" }),
         "Whether several nodes may be fenced at the same time",
         "If false, the fencing actions of a transition run one after another."),
     STARTUP_FENCING: Scheduler =

@@ -55,6 +55,7 @@ pub use ha_xml::patchset::Version;
 pub use outcome::{ChangedSections, Outcome};
 pub use schemas::{initial_feature_set, newest_schema, too_new, usable_schema};
 pub use score::increment_from_zero;
+pub use skeleton::add_build_defaults;
 
 #[cfg(test)]
 mod tests;

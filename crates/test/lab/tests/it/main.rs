@@ -34,6 +34,7 @@ mod live;
 mod membership;
 mod mix;
 mod monitor;
+mod node_packages;
 mod ours;
 mod pacemakerd;
 mod packages;

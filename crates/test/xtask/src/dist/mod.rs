@@ -8,6 +8,7 @@
 mod elf;
 mod layout;
 mod manual;
+mod sysroot;
 mod table;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,6 +21,7 @@ use crate::run::{Failure, run as run_program};
 use crate::setup::is_root;
 use crate::workspace::Workspace;
 pub(crate) use layout::Layout;
+use sysroot::Sysroot;
 use table::{Entry, Source, TABLE};
 
 /// The package of the programs that generate files for the tree.
@@ -102,7 +104,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
             Ok(())
         }
         _ => Err(Failure::new(
-            "usage: cargo xtask dist [--debug] [--layout debian|debian13|rhel] DIR | cargo xtask dist --check DIR",
+            "usage: cargo xtask dist [--debug] [--layout NAME] DIR | cargo xtask dist --check DIR",
         )),
     }
 }
@@ -139,6 +141,7 @@ pub(crate) fn build_for(
     layout: &Layout,
     extra_packages: &[&str],
 ) -> Result<(), Failure> {
+    let sysroot = Sysroot::from_environment()?;
     let all = packages(&TABLE);
     let all = all.iter().chain(&[GENERATORS]).chain(extra_packages).copied();
     let (small, others): (Vec<_>, Vec<_>) = all.partition(|package| profile.is_small(package));
@@ -150,6 +153,9 @@ pub(crate) fn build_for(
                 Some(value) => cargo.env(variable, value),
                 None => cargo.env_remove(variable),
             };
+        }
+        if let Some(sysroot) = &sysroot {
+            sysroot.configure(&mut cargo);
         }
         if profile == Profile::Release {
             // The tree's own `systole` does not contain another tree.
@@ -236,6 +242,7 @@ fn strip(workspace: &Workspace, profile: Profile, stripped: &Path) -> Result<(),
         Source::Program { binary, .. } => Some(binary),
         Source::Directory | Source::File(_) | Source::Schema(_) | Source::Manual(_) => None,
     };
+    let sysroot = Sysroot::from_environment()?;
     for binary in TABLE.iter().filter_map(name).collect::<BTreeSet<_>>() {
         let built = if profile.is_small(binary) {
             workspace.target().join(SMALL_PROFILE)
@@ -245,6 +252,9 @@ fn strip(workspace: &Workspace, profile: Profile, stripped: &Path) -> Result<(),
         let mut strip = Command::new("strip");
         strip.args(["--strip-debug", "-o"]).arg(stripped.join(binary)).arg(built.join(binary));
         run_program(&mut strip)?;
+        if let Some(sysroot) = &sysroot {
+            sysroot.check(&stripped.join(binary))?;
+        }
     }
     Ok(())
 }

@@ -121,7 +121,7 @@ fn build_for(
     let job = Job { workspace, profile, layout, work, tree, version, timestamp };
     match format {
         Format::Deb => deb::pack(&job)?,
-        Format::Rpm => rpm::pack(&job)?,
+        Format::Rpm => rpm::pack(&job).and_then(|()| rpm::copy_native(&job, destination))?,
     }
     // Otherwise `apt install ./*.deb` would find two versions.
     packages_in(destination, format)?.iter().try_for_each(fs::remove_file)?;

@@ -8,7 +8,11 @@ use super::{Job, split};
 use crate::dist::{Profile, within};
 use crate::run::{Failure, capture};
 
-/// Writes the packages into the job's work directory.
+/// The subdirectory for the packages that have the distribution's names.
+const NATIVE: &str = "native";
+
+/// Writes the `systole-*` packages into the job's work directory, and the set under the
+/// distribution's names into [`NATIVE`] there.
 pub(super) fn pack(job: &Job<'_>) -> Result<(), Failure> {
     let stage = job.work.join("stage");
     for (package, paths) in split::stage(job, |package, path| (package, path.to_owned()))? {
@@ -19,12 +23,43 @@ pub(super) fn pack(job: &Job<'_>) -> Result<(), Failure> {
         let list = format!("%license {licence}\n{}", file_list(&root, &paths));
         fs::write(stage.join(format!("{package}.files")), list)?;
     }
+    build(job, &stage, false)?;
+    build(job, &stage, true)
+}
+
+/// Replaces the packages under the distribution's names in `destination` with those of the job.
+pub(super) fn copy_native(job: &Job<'_>, destination: &Path) -> Result<(), Failure> {
+    let destination = destination.join(NATIVE);
+    fs::create_dir_all(&destination)?;
+    for entry in fs::read_dir(&destination)? {
+        let entry = entry?;
+        let name = entry.file_name().to_string_lossy().into_owned();
+        if name.contains("systole") && entry.path().extension().is_some_and(|it| it == "rpm") {
+            fs::remove_file(entry.path())?;
+        }
+    }
+    for entry in fs::read_dir(job.work.join(NATIVE))? {
+        let entry = entry?;
+        // pacemaker-libs requires the distribution's own schemas, so these stay installed.
+        if !entry.file_name().to_string_lossy().starts_with(split::SCHEMAS) {
+            fs::copy(entry.path(), destination.join(entry.file_name()))?;
+        }
+    }
+    Ok(())
+}
+
+fn build(job: &Job<'_>, stage: &Path, is_native: bool) -> Result<(), Failure> {
+    let output = if is_native { job.work.join(NATIVE) } else { job.work.clone() };
+    let pacemaker = if job.layout.is_for_pacemaker_3() { "3.0.0" } else { "2.1.9" };
     let mut definitions = vec![
         format!("systole_version {}", job.version),
         format!("systole_stage {}", stage.display()),
         format!("systole_daemon_dir {}", job.layout.daemon_directory()),
+        format!("systole_dist {}", job.layout.distribution()),
+        format!("systole_pacemaker_version {pacemaker}"),
+        format!("systole_native {}", u8::from(is_native)),
         format!("_topdir {}", job.work.join("rpmbuild").display()),
-        format!("_rpmdir {}", job.work.display()),
+        format!("_rpmdir {}", output.display()),
         "_build_name_fmt %%{NAME}-%%{VERSION}-%%{RELEASE}.%%{ARCH}.rpm".to_owned(),
     ];
     if job.profile == Profile::Dev {

@@ -4,13 +4,23 @@ use std::process::ExitCode;
 
 use ha_xml::{Document, EditError, Form};
 use pcmk_daemon::initial_feature_set;
+use pcmk_types::build_defaults;
 
 use crate::arguments::{Format, OutputOptions};
 
 /// The version of the schema for the XML output of tools.
 const API_VERSION: &str = "2.25";
-/// The build features, under upstream's names.
-const FEATURES: &[&str] = &["cibsecrets", "corosync-ge-2", "monotonic", "ncurses", "systemd"];
+/// The build features, under upstream's names, and whether this build has them.
+const FEATURES: &[(&str, bool)] = &[
+    ("cibsecrets", true),
+    ("corosync-ge-2", true),
+    ("default-concurrent-fencing", build_defaults::CONCURRENT_FENCING),
+    ("default-resource-stickiness", build_defaults::RESOURCE_STICKINESS.is_some()),
+    ("default-sbd-sync", build_defaults::SBD_SYNC),
+    ("monotonic", true),
+    ("ncurses", true),
+    ("systemd", true),
+];
 
 const EXIT_CANNOT_CREATE: u8 = 73;
 
@@ -46,8 +56,12 @@ fn emit(output: &OutputOptions, text: &str) -> ExitCode {
     }
 }
 
+fn features() -> impl Iterator<Item = &'static str> {
+    FEATURES.iter().filter_map(|(name, is_present)| is_present.then_some(*name))
+}
+
 fn text() -> String {
-    let features = FEATURES.join(" ");
+    let features = features().collect::<Vec<_>>().join(" ");
     let feature_set = initial_feature_set();
     let version = feature_set.release();
     format!("Pacemaker {version} (Build: {})\n Supporting v{feature_set}: {features}\n", build())
@@ -61,8 +75,8 @@ fn xml(request: &str) -> Result<String, EditError> {
     start_tag.set_attr(root, "request", request)?;
     let start_tag = start_tag.to_text(Form::default());
     let start_tag = start_tag.strip_suffix("/>").unwrap_or(&start_tag);
-    let line = |feature: &&str| format!("      <feature>{feature}</feature>\n");
-    let features: String = FEATURES.iter().map(line).collect();
+    let line = |feature: &str| format!("      <feature>{feature}</feature>\n");
+    let features: String = features().map(line).collect();
     let (build, feature_set) = (build(), initial_feature_set());
     let version = feature_set.release();
     Ok(format!(
