@@ -21,7 +21,7 @@ for version in 1.2 1.3; do
     printf '[priorities]\nSYSTEM = NORMAL:-VERS-ALL:+VERS-TLS%s\n' $version >/etc/gnutls/config
     pacemaker-remoted &
     wait_for is_listening
-    session=$(gnutls-cli --port 3121 127.0.0.1 --priority NORMAL:+DHE-PSK:+PSK --pskusername lrmd \
+    session=$(gnutls-cli --port 3121 127.0.0.1 --priority NORMAL:-KX-ALL:+DHE-PSK:+PSK --pskusername lrmd \
         --pskkey "$(printf %s $key | od -An -v -tx1 | tr -d ' \n')" </dev/null 2>&1 || true)
     assert_has "$session" "Description: .TLS$version"
     assert_has "$session" 'Handshake was completed'
