@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# The functions of the maintainer scripts and of the apt hook.
+# The functions of the maintainer scripts and of the hooks.
 
 # Fails if a cluster daemon runs on this node. $1 says what is refused.
 require_stopped() {
@@ -32,10 +32,10 @@ replaced_packages() {
     esac
 }
 
-# Prints the configuration files that this package inherits from them.
+# Prints the configuration files that this package inherits from them, except corosync.conf.
 inherited_files() {
     case $DPKG_MAINTSCRIPT_PACKAGE in
-    systole-corosync) echo /etc/corosync/corosync.conf /etc/default/corosync /etc/logrotate.d/corosync ;;
+    systole-corosync) echo /etc/default/corosync /etc/logrotate.d/corosync ;;
     systole-cli) echo /etc/default/pacemaker /etc/default/crm_mon /etc/logrotate.d/pacemaker ;;
     esac
 }
@@ -54,7 +54,21 @@ guard_against_purge() {
     done
 }
 
+# A diversion hides a file from "dpkg --verify corosync", and some automation destroys the cluster
+# unless that command lists corosync.conf. dpkg-hook therefore diverts this file only during a purge.
+divert_corosync_conf() {
+    dpkg-divert --quiet --package systole-corosync --no-rename \
+        --divert /etc/corosync/corosync.conf.debian "$1" /etc/corosync/corosync.conf
+}
+
+release_corosync_conf() {
+    if [ "$(dpkg-divert --listpackage /etc/corosync/corosync.conf)" = systole-corosync ]; then
+        divert_corosync_conf --remove
+    fi
+}
+
 release_inherited_files() {
+    [ "$DPKG_MAINTSCRIPT_PACKAGE" != systole-corosync ] || release_corosync_conf
     for file in $(inherited_files); do
         dpkg-divert --quiet --package "$DPKG_MAINTSCRIPT_PACKAGE" --no-rename \
             --divert "$file.debian" --remove "$file"
@@ -106,6 +120,25 @@ remove_stat_overrides() {
             dpkg-statoverride --remove "$directory"
         fi
     done
+}
+
+is_systole_version() {
+    case $1 in
+    *+systole*) return 0 ;;
+    *) return 1 ;;
+    esac
+}
+
+# Debian's CIB manager reads only cib.xml, so it would lose changes that are in the journal.
+settle_cib() {
+    if [ -e /var/lib/pacemaker/cib/cib.journal ]; then
+        /usr/lib/pacemaker/pacemaker-based --settle
+    fi
+}
+
+create_users_and_directories() {
+    systemd-sysusers pacemaker.conf
+    systemd-tmpfiles --create pacemaker.conf
 }
 
 reload_units() {

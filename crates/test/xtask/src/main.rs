@@ -113,6 +113,12 @@ const COMMANDS: &[Command] = &[
         help: "Build Debian or RPM packages in DIR",
         run: package::run,
     },
+    Command {
+        name: "repository",
+        arguments: package::repository::ARGUMENTS,
+        help: "Build a signed apt or dnf repository in DIR, with the distribution's package names",
+        run: package::repository::run,
+    },
 ];
 
 fn main() -> ExitCode {

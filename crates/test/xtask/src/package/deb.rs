@@ -3,37 +3,44 @@
 use std::fs;
 use std::process::Command;
 
-use super::{Job, split};
-use crate::dist::Profile;
+use super::{Job, Names, split};
+use crate::dist::{Profile, within};
 use crate::run::{Failure, capture, run as run_program};
 
 /// Writes the packages into the job's work directory.
 pub(super) fn pack(job: &Job<'_>) -> Result<(), Failure> {
     let is_debian_13 = job.layout.is_for_pacemaker_3();
-    let contents = split::stage(job, |package, path| debian_location(package, path, is_debian_13))?;
+    let contents =
+        split::stage(job, |package, path| location(package, path, job.names, is_debian_13))?;
+    if job.names == Names::Distribution {
+        copy_crm_node(job, &contents)?;
+    }
     let source = job.work.join("source");
     fs::create_dir(&source)?;
     fs::rename(job.work.join("stage"), source.join("stage"))?;
     let debian = source.join("debian");
     let mut copy = job.workspace.program("cp".as_ref());
     run_program(copy.args(["-R", "packaging/debian"]).arg(&debian))?;
+    let scripts = if job.names == Names::Systole { "replacement" } else { "debian-names" };
     for package in contents.keys().filter(|package| **package != split::ADMIN) {
         for script in ["preinst", "postinst", "prerm", "postrm"] {
-            let shared = debian.join(format!("replacement.{script}"));
+            let shared = debian.join(format!("{scripts}.{script}"));
             fs::copy(shared, debian.join(format!("{package}.{script}")))?;
         }
     }
     if is_debian_13 {
         // These are the versions of the packages that Systole's replace.
-        let control = fs::read_to_string(debian.join("control"))?;
-        fs::write(
-            debian.join("control"),
-            control.replace("2.1.9", "3.0.0").replace("3.1.7", "3.1.9"),
-        )?;
+        for file in ["control", "rules"].map(|name| debian.join(name)) {
+            let text = fs::read_to_string(&file)?;
+            fs::write(file, text.replace("2.1.9", "3.0.0").replace("3.1.7", "3.1.9"))?;
+        }
     }
     fs::write(debian.join("changelog"), changelog(job)?)?;
     let mut build = Command::new("dpkg-buildpackage");
     build.current_dir(&source).args(["--build=binary", "--no-sign", "--no-check-builddeps"]);
+    if job.names == Names::Distribution {
+        build.arg("--build-profiles=pkg.systole.debian-names");
+    }
     if job.profile == Profile::Dev {
         // Tests build these packages often, and xz would take most of the time.
         build.env("DPKG_DEB_COMPRESSOR_TYPE", "none");
@@ -42,15 +49,20 @@ pub(super) fn pack(job: &Job<'_>) -> Result<(), Failure> {
 }
 
 /// Maps a file to its Debian package and path, where these differ from the table.
-fn debian_location(
+fn location(
     package: &'static str,
     path: &str,
+    names: Names,
     is_debian_13: bool,
 ) -> (&'static str, String) {
-    let package = if package == split::SCHEMAS { split::CLI } else { package };
+    let package = match names {
+        Names::Systole if package == split::SCHEMAS => split::CLI,
+        Names::Systole => package,
+        Names::Distribution => debians_package(package, path),
+    };
     let path = if path.ends_with(".example") {
         format!("/usr/share/doc/{package}/examples/corosync.conf")
-    } else if path.starts_with("/etc/") && !path.ends_with(".d") {
+    } else if names == Names::Systole && path.starts_with("/etc/") && !path.ends_with(".d") {
         // postinst copies these templates.
         format!("/usr/share/systole{path}")
     } else if path.starts_with("/usr/lib/systemd/") && !is_debian_13 {
@@ -60,6 +72,42 @@ fn debian_location(
         path.to_owned()
     };
     (package, path)
+}
+
+/// The package that has this file in Debian 12 and 13. A downgrade to Debian's packages fails if a
+/// file is in another.
+fn debians_package(package: &'static str, path: &str) -> &'static str {
+    let name = path.rsplit('/').next().unwrap_or(path);
+    let agent = name.strip_prefix("ocf_pacemaker_").or(path.contains("/ocf/").then_some(name));
+    let is_tool = ["/sbin/", "/man8/", "/completions/", "/crm_mon"];
+    match (package, agent.and_then(|agent| agent.split('.').next())) {
+        ("systole-corosync", _) => "corosync",
+        ("systole-remote", _) => "pacemaker-remote",
+        (split::ADMIN, _) => split::ADMIN,
+        ("systole-pacemaker", _) | (_, Some("controld" | "remote")) => "pacemaker",
+        (_, Some(_)) => "pacemaker-resource-agents",
+        _ if name.starts_with("crm_node") => "pacemaker",
+        _ if is_tool.iter().any(|part| path.contains(part)) => "pacemaker-cli-utils",
+        _ => "pacemaker-common",
+    }
+}
+
+/// Agents on a remote node call `crm_node`, which Debian has in `pacemaker`. Both packages can
+/// contain it, because they conflict.
+fn copy_crm_node(job: &Job<'_>, contents: &split::Contents) -> Result<(), Failure> {
+    let staged = |package: &str, path: &str| within(&job.work.join("stage").join(package), path);
+    // The tools are hard links to one program, and these cannot span packages.
+    let program = staged("pacemaker", "/usr/sbin/crm_node");
+    fs::remove_file(&program)?;
+    std::os::unix::fs::symlink("crm_mon", program)?;
+    let paths = contents.get("pacemaker").into_iter().flatten();
+    for path in paths.filter(|path| path.contains("/crm_node")) {
+        let mut copy = Command::new("cp");
+        run_program(
+            copy.arg("-a").args(["pacemaker", "pacemaker-remote"].map(|p| staged(p, path))),
+        )?;
+    }
+    Ok(())
 }
 
 fn changelog(job: &Job<'_>) -> Result<String, Failure> {
@@ -73,4 +121,26 @@ fn changelog(job: &Job<'_>) -> Result<String, Failure> {
         "systole ({}{suffix}) unstable; urgency=medium\n\n  * Build from source.\n\n -- {maintainer}  {date}",
         job.version
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_are_in_the_same_packages_as_debians() {
+        for (path, package) in [
+            ("/usr/sbin/crm_node", "pacemaker"),
+            ("/usr/lib/ocf/resource.d/pacemaker/controld", "pacemaker"),
+            ("/usr/share/man/man7/ocf_pacemaker_remote.7", "pacemaker"),
+            ("/usr/lib/ocf/resource.d/pacemaker/ping", "pacemaker-resource-agents"),
+            ("/etc/default/crm_mon", "pacemaker-cli-utils"),
+            ("/etc/default/pacemaker", "pacemaker-common"),
+        ] {
+            assert_eq!(
+                location(split::CLI, path, Names::Distribution, false),
+                (package, path.into())
+            );
+        }
+    }
 }

@@ -4,6 +4,7 @@
 //! these. Their input is in `packaging/debian` and `packaging/rpm`.
 
 mod deb;
+pub(crate) mod repository;
 mod rpm;
 mod split;
 
@@ -33,11 +34,21 @@ impl Format {
     }
 }
 
+/// The names of a set of packages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Names {
+    /// `systole-corosync` and so on, which conflict with the distribution's packages.
+    Systole,
+    /// `corosync` and so on, which are later versions of the distribution's packages.
+    Distribution,
+}
+
 /// What both formats are built from.
 struct Job<'a> {
     workspace: &'a Workspace,
     profile: Profile,
     layout: Layout,
+    names: Names,
     /// An empty directory for intermediate files.
     work: PathBuf,
     /// The installation tree, which is still in Debian's layout.
@@ -55,17 +66,23 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
     let usage = || Failure(format!("usage: cargo xtask package {ARGUMENTS}"));
     let mut args = args.to_vec();
     let layout = Layout::take_name(&mut args);
-    let (format, profile, directory) = match args.as_slice() {
-        [format, flag, directory] if flag == "--debug" => (format, Profile::Dev, directory),
-        [format, directory] if !directory.starts_with('-') => (format, Profile::Release, directory),
-        _ => return Err(usage()),
-    };
-    let format = [Format::Deb, Format::Rpm].into_iter().find(|known| known.extension() == format);
-    let format = format.ok_or_else(usage)?;
-    for file in build_for(workspace, format, profile, layout.as_deref(), Path::new(directory))? {
+    let (format, profile, directory) = parse(&args).ok_or_else(usage)?;
+    for file in build_for(workspace, format, profile, layout.as_deref(), Names::Systole, directory)?
+    {
         println!("{}", file.display());
     }
     Ok(())
+}
+
+/// Parses `deb|rpm [--debug] DIR`.
+fn parse(args: &[String]) -> Option<(Format, Profile, &Path)> {
+    let (format, profile, directory) = match args {
+        [format, flag, directory] if flag == "--debug" => (format, Profile::Dev, directory),
+        [format, directory] if !directory.starts_with('-') => (format, Profile::Release, directory),
+        _ => return None,
+    };
+    let format = [Format::Deb, Format::Rpm].into_iter().find(|known| known.extension() == format);
+    Some((format?, profile, Path::new(directory)))
 }
 
 /// Builds packages with the dev profile, and returns their directory.
@@ -78,7 +95,7 @@ pub(crate) fn build_for_tests(workspace: &Workspace, format: Format) -> Result<P
 /// Like [`build_for_tests`], for Debian 13.
 pub(crate) fn build_debian_13_for_tests(workspace: &Workspace) -> Result<PathBuf, Failure> {
     let directory = workspace.target().join("debs13-dev");
-    build_for(workspace, Format::Deb, Profile::Dev, Some("debian13"), &directory)?;
+    build_for(workspace, Format::Deb, Profile::Dev, Some("debian13"), Names::Systole, &directory)?;
     Ok(directory)
 }
 
@@ -92,15 +109,25 @@ pub(crate) fn build(
     profile: Profile,
     destination: &Path,
 ) -> Result<Vec<PathBuf>, Failure> {
-    build_for(workspace, format, profile, None, destination)
+    build_for(workspace, format, profile, None, Names::Systole, destination)
 }
 
-/// [`build`], with another layout than the format's usual one.
+/// [`build`], for the Debian packages that have Debian's own names.
+pub(crate) fn build_with_debians_names(
+    workspace: &Workspace,
+    profile: Profile,
+    destination: &Path,
+) -> Result<Vec<PathBuf>, Failure> {
+    build_for(workspace, Format::Deb, profile, None, Names::Distribution, destination)
+}
+
+/// [`build`], with other names, or another layout than the format's usual one.
 fn build_for(
     workspace: &Workspace,
     format: Format,
     profile: Profile,
     layout: Option<&str>,
+    names: Names,
     destination: &Path,
 ) -> Result<Vec<PathBuf>, Failure> {
     let (tool, package, usual_layout) = match format {
@@ -118,7 +145,7 @@ fn build_for(
     dist::build_for(workspace, profile, &layout, &[])?;
     dist::lay_out(workspace, profile, &tree)?;
     let (version, timestamp) = version(workspace);
-    let job = Job { workspace, profile, layout, work, tree, version, timestamp };
+    let job = Job { workspace, profile, layout, names, work, tree, version, timestamp };
     match format {
         Format::Deb => deb::pack(&job)?,
         Format::Rpm => rpm::pack(&job)?,
@@ -137,7 +164,8 @@ fn packages_in(directory: &Path, format: Format) -> Result<Vec<PathBuf>, Failure
     let mut found = Vec::new();
     for entry in fs::read_dir(directory)? {
         let name = entry?.file_name().to_string_lossy().into_owned();
-        if name.starts_with("systole-") && name.ends_with(&format!(".{}", format.extension())) {
+        // A package with the distribution's name has this word in its version.
+        if name.contains("systole") && name.ends_with(&format!(".{}", format.extension())) {
             found.push(directory.join(name));
         }
     }

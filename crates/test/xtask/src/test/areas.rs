@@ -31,7 +31,10 @@ const AREAS: &[(&str, &[&str])] = &[
             "storm::",
         ],
     ),
-    ("packaging", &["dist ", "full::", "guides::", "packages::", "companions::", "rustdoc"]),
+    (
+        "packaging",
+        &["dist ", "full::", "guides::", "packages::", "repository::", "companions::", "rustdoc"],
+    ),
     ("remote", &["remote"]),
     ("scheduler", &["sched", "transition", "claim model"]),
     ("supervisor", &["supervisor", "pacemakerd"]),

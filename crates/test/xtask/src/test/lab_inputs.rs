@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::catalog::TestCase;
 use super::released;
 use super::report::Results;
-use crate::package::{Format, build_debian_13_for_tests, build_for_tests};
+use crate::package::{Format, build_debian_13_for_tests, build_for_tests, repository};
 use crate::run::{Failure, capture, run as run_program};
 use crate::workspace::Workspace;
 
@@ -22,10 +22,16 @@ const INPUTS: &[(&str, &[&str], Builder)] = &[
     }),
     ("SYSTOLE_INSTALLER", &["packages::full_nodes_install_from"], installer),
     ("SYSTOLE_RPMS", &["_rpms_"], |workspace| build_for_tests(workspace, Format::Rpm)),
-    ("SYSTOLE_PACKAGES", &["guides::", "debs_", "libvirt::"], |workspace| {
+    ("SYSTOLE_PACKAGES", &["debs_", "libvirt::"], |workspace| {
         build_for_tests(workspace, Format::Deb)
     }),
     ("SYSTOLE_DEBIAN13_PACKAGES", &["debian13::packages_"], build_debian_13_for_tests),
+    ("SYSTOLE_REPOSITORY", &["guides::", "repository::"], |workspace| {
+        repository::build_for_tests(workspace, Format::Deb, "debian")
+    }),
+    ("SYSTOLE_DEBIAN13_REPOSITORY", &["debian13::packages_"], |workspace| {
+        repository::build_for_tests(workspace, Format::Deb, "debian13")
+    }),
 ];
 
 /// Builds what the tests need and returns the variables. A test whose input does not build

@@ -20,6 +20,11 @@ const CHECKS: &[(&str, Option<&str>, Check)] = &[
     ("dist manual", None, |workspace| dist::check_manual(workspace, Profile::Dev)),
     ("dist release_fails_over", RELEASE, release_fails_over),
     ("dist debs_pass_lintian", RELEASE, debs_pass_lintian),
+    (
+        "dist dnf_verifies_the_repository",
+        Some("long: builds RPM packages"),
+        dnf_verifies_repository,
+    ),
     ("dist release_is_reproducible", RELEASE, release_is_reproducible),
 ];
 
@@ -43,9 +48,19 @@ fn release_fails_over(workspace: &Workspace) -> Result<(), Failure> {
 
 fn debs_pass_lintian(workspace: &Workspace) -> Result<(), Failure> {
     let directory = workspace.target().join("debs");
-    let packages = package::build(workspace, Format::Deb, Profile::Release, &directory)?;
+    let mut packages = package::build(workspace, Format::Deb, Profile::Release, &directory)?;
+    let directory = directory.join("debian-names");
+    packages.extend(package::build_with_debians_names(workspace, Profile::Release, &directory)?);
     let mut lintian = workspace.program(Path::new("lintian"));
     run_program(lintian.args(["--allow-root", "--fail-on", "error,warning"]).args(packages))
+}
+
+/// dnf accepts the signatures of the index and of every package, and refuses a changed index.
+fn dnf_verifies_repository(workspace: &Workspace) -> Result<(), Failure> {
+    // With Debian's directories, the programs need not be compiled again.
+    let repository = package::repository::build_for_tests(workspace, Format::Rpm, "debian")?;
+    let mut shell = workspace.program(Path::new("sh"));
+    run_program(shell.args(["-c", include_str!("dnf-repository.sh"), "sh"]).arg(repository))
 }
 
 /// Two independent builds of one source give the same bytes.
