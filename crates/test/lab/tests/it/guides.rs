@@ -1,10 +1,11 @@
-//! The commands of `docs/INSTALL.md` and `docs/MIGRATION.md`, run as written on nodes with
-//! systemd that have Debian's packages alone.
+//! The commands of `docs/INSTALL.md`, `docs/MIGRATION.md` and `docs/PROXMOX.md`, run as written on
+//! nodes with systemd that have Debian's packages alone.
 //!
 //! Each test runs every `sh` block of its page, and waits where the page tells the reader to.
 
 pub(crate) mod cluster;
-mod page;
+pub(crate) mod page;
+mod proxmox;
 
 use std::path::{Path, PathBuf};
 
@@ -21,8 +22,8 @@ fn full_nodes_follow_the_install_guide() {
     for node in NODES {
         cluster.remove_debians_stack(node);
     }
-    let mut page = Page::read("INSTALL.md");
-    cluster.follow(&mut page, "Build", 1);
+    let mut page = cluster.add_repository();
+    page.skip("Two nodes");
     cluster.follow(&mut page, "Install", 1);
     cluster.follow(&mut page, "Create the cluster", 1);
     cluster.follow(&mut page, "Create the cluster", 1);
@@ -56,6 +57,31 @@ fn full_nodes_follow_the_install_guide() {
 }
 
 #[test]
+#[ignore = "long: installs on two nodes with systemd and builds a cluster with pcs"]
+fn full_nodes_follow_the_two_node_recipe() {
+    let cluster = Cluster::boot(Spec::new(2));
+    for node in cluster.nodes() {
+        cluster.remove_debians_stack(node);
+        cluster.run(node, &format!("ip address add 10.{NET}.1.{node}/24 dev eth0"));
+    }
+    let mut page = cluster.add_repository();
+    cluster.follow(&mut page, "Install", 1);
+    cluster.follow(&mut page, "Create the cluster", 1);
+    // The block ends with `systole check`, which fails on any finding.
+    cluster.follow(&mut page, "Two nodes", 1);
+    cluster.run(2, "systole check");
+
+    cluster.run(1, "pcs resource move web-ip n2; crm_resource --wait");
+    assert_eq!(cluster.nodes_with_address(100), [2]);
+    cluster.run(2, "nft 'add table ip cut; add chain ip cut in { type filter hook input priority 0; policy drop; }
+                    add chain ip cut out { type filter hook output priority 0; policy drop; }'");
+    let has_booted = format!("test ! -e {BOOT_MARK}");
+    wait_for("n2 to be reset", TIMEOUT, || cluster.try_run(2, &has_booted).is_ok());
+    wait_for("the failover", TIMEOUT, || cluster.nodes_with_address(100) == [1]);
+    cluster.run(1, &format!("test -e {BOOT_MARK}"));
+}
+
+#[test]
 #[ignore = "long: migrates three nodes with systemd, rolls them back and migrates them again"]
 fn full_nodes_follow_the_migration_guide() {
     let mut spec = with_a_service(3);
@@ -66,12 +92,13 @@ fn full_nodes_follow_the_migration_guide() {
     cluster.run(1, "crm_attribute --type rsc_defaults --name resource-stickiness --update 100");
     wait_for("the service", TIMEOUT, || cluster.nodes_with_address(100).len() == 1);
     cluster.run(1, "crm_resource --wait");
-    cluster.follow(&mut Page::read("INSTALL.md"), "Build", 1);
+    cluster.add_repository();
 
     let mut page = Page::read("MIGRATION.md");
     cluster.follow(&mut page, "Check the cluster", 1);
     cluster.follow(&mut page, "Check the cluster", 1);
-    let refused = cluster.try_run(1, "apt-get install -y ./systole/*.deb").unwrap_err();
+    let refused =
+        cluster.try_run(1, "apt-get install -y -t systole corosync pacemaker").unwrap_err();
     assert!(refused.contains("while pacemakerd is running"), "{refused}");
     switch_to_knet(&cluster, &mut page);
 
@@ -88,7 +115,6 @@ fn full_nodes_follow_the_migration_guide() {
                   \"/cib[@crm_feature_set='3.19.6'][@validate-with='pacemaker-3.10']\"";
     wait_for("the new feature set and schema", TIMEOUT, || cluster.try_run(2, raised).is_ok());
     cluster.wait_for_status(1, "Online: [ n1 n2 n3 ]");
-    cluster.follow(&mut page, "Remove Debian's leftovers", 1);
     cluster.assert_service_is_healthy();
     assert_eq!(NODES.map(|node| cluster.stops_on(node)), stops);
     page.assert_finished();
@@ -130,7 +156,7 @@ pub(crate) fn migrate_cluster_made_by_pcs(
          pcs resource create vip {ADDRESS_AGENT} ip=10.{NET}.0.100 cidr_netmask=24 --wait=120"
     );
     cluster.run(1, &setup);
-    cluster.follow(&mut Page::read("INSTALL.md"), "Build", 1);
+    cluster.add_repository();
 
     let mut page = Page::read("MIGRATION.md");
     cluster.follow(&mut page, "Check the cluster", 1);

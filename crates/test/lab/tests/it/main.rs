@@ -44,6 +44,7 @@ mod released;
 mod remote;
 mod remote_cib;
 mod replay;
+mod repository;
 mod routine;
 mod scenarios;
 mod schedulerd;

@@ -1,5 +1,5 @@
-//! The Debian packages, the RPM packages and `systole install` on real nodes. `guides` tests
-//! the migration of a cluster with apt.
+//! The `systole-*` Debian packages, the RPM packages and `systole install` on real nodes.
+//! `repository` and `guides` test the packages that have Debian's names.
 
 use lab::{Kind, NET, NODE_SHARE, Spec};
 
@@ -10,13 +10,13 @@ use crate::guides::cluster::{
 use crate::support::{tree_in_nodes, wait_for};
 
 /// Prints the configuration, the keys, the CIB, the ring ID and the enabled units.
-const STATE: &str = "
+pub(crate) const STATE: &str = "
     find /etc/corosync /etc/pacemaker /etc/default/corosync /etc/default/pacemaker \
         /etc/logrotate.d/corosync /var/lib/corosync /var/lib/pacemaker/cib -type f \
         -printf '%m %u ' -exec md5sum {} ';' | sort -k 4
     find /etc/systemd/system -name corosync.service -o -name pacemaker.service | sort";
 
-const DAEMON_PIDS: &str = "pidof corosync pacemakerd pacemaker-based pacemaker-controld";
+pub(crate) const DAEMON_PIDS: &str = "pidof corosync pacemakerd pacemaker-based pacemaker-controld";
 
 #[test]
 fn debs_replace_a_stopped_stack_and_survive_its_purge() {
@@ -36,6 +36,7 @@ fn debs_replace_a_stopped_stack_and_survive_its_purge() {
     assert!(state.contains("/ringid_1\n") && state.contains("/cib.xml\n"), "{state}");
     node.run(1, &install);
     node.assert_installed(1, "pcs crmsh");
+    assert_lists_corosync_conf(&node);
     node.run(1, &format!("apt-get purge -y {DEBIAN_PACKAGES}"));
     assert_eq!(node.run(1, STATE), state);
 
@@ -124,9 +125,16 @@ fn apt_refuses_debs_and_purges_while_a_source_install_exists() {
     node.run(1, &format!("systole uninstall; {install}"));
 }
 
+/// Some automation destroys the cluster unless dpkg reports the file as edited.
+#[track_caller]
+pub(crate) fn assert_lists_corosync_conf(node: &Cluster) {
+    let listed = node.run(1, "dpkg --verify corosync");
+    assert!(listed.contains("??5?????? c /etc/corosync/corosync.conf\n"), "{listed}");
+}
+
 /// The command fails with advice, and the daemons keep running.
 #[track_caller]
-fn assert_is_refused(node: &Cluster, command: &str) {
+pub(crate) fn assert_is_refused(node: &Cluster, command: &str) {
     let pids = node.run(1, DAEMON_PIDS);
     let refusal = node.try_run(1, command).unwrap_err();
     assert!(refusal.contains("Put this node in standby"), "{refusal}");

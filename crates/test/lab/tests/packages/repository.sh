@@ -23,3 +23,12 @@ packages=$({
 # shellcheck disable=SC2086
 apt_get -qq -o Acquire::Retries=3 -o APT::Sandbox::User=root download $packages
 dpkg-scanpackages . >Packages
+# A rollback selects these packages by the name of the release.
+cat >Release <<END
+Origin: Debian
+Label: Debian
+Codename: $(sed -n 's/^VERSION_CODENAME=//p' "$image/usr/lib/os-release")
+Date: $(date --utc --rfc-email)
+SHA256:
+ $(sha256sum <Packages | cut -d ' ' -f 1) $(wc -c <Packages) Packages
+END

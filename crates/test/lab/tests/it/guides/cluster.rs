@@ -59,16 +59,29 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Boots the nodes. n1 is also the build host, and its `/root` the source directory.
     pub(crate) fn boot(spec: Spec) -> Self {
-        let variable =
-            if spec.suites.is_empty() { "SYSTOLE_PACKAGES" } else { "SYSTOLE_DEBIAN13_PACKAGES" };
+        Self::boot_offering(spec, "")
+    }
+
+    /// Like [`Self::boot`], with further packages of Debian's in the nodes' apt source.
+    pub(crate) fn boot_offering(spec: Spec, packages: &str) -> Self {
+        let variable = if spec.suites.is_empty() {
+            "SYSTOLE_REPOSITORY"
+        } else {
+            "SYSTOLE_DEBIAN13_REPOSITORY"
+        };
         let mut cluster = Self::boot_as(Kind::Full, spec);
-        let packages = share_built(&cluster.lab, variable);
-        cluster.offer_packages(&format!("{DEBIAN_PACKAGES} crmsh"));
+        let repository = share_built(&cluster.lab, variable);
+        cluster.offer_packages(format!("{DEBIAN_PACKAGES} crmsh {packages}").trim_end());
+        let names: Vec<String> = cluster.nodes().map(|node| format!("n{node}")).collect();
         // These are the only differences from the pages.
         cluster.substitutions = vec![
-            // The packages are built already.
-            ("apt-get install -y debhelper", "true".into()),
-            ("cargo xtask package deb", format!("mkdir -p target && cp -aT {packages}")),
+            // The repository is built already.
+            ("apt-get install -y debhelper gnupg", "true".into()),
+            (
+                "cargo xtask repository deb --key you@example.org",
+                format!("mkdir -p target && ln -sT {repository}"),
+            ),
+            ("for node in n1 n2 n3", format!("for node in {}", names.join(" "))),
             // There is no terminal to type the password on.
             ("passwd hacluster", "yes lab-password | passwd hacluster".into()),
             ("-u hacluster", "-u hacluster -p lab-password".into()),
@@ -78,6 +91,7 @@ impl Cluster {
                 "fence_lab".into(),
             ),
             ("192.0.2.", format!("10.{NET}.0.")),
+            ("198.51.100.", format!("10.{NET}.1.")),
         ];
         cluster
     }
@@ -117,6 +131,14 @@ impl Cluster {
         self.nodes().for_each(|node| drop(self.run(node, &script)));
     }
 
+    /// Copies Systole's repository to the nodes and adds it to their sources, as INSTALL.md does.
+    pub(crate) fn add_repository(&self) -> Page {
+        let mut page = Page::read("INSTALL.md");
+        self.follow(&mut page, "Build", 1);
+        self.follow(&mut page, "Add the repository", 1);
+        page
+    }
+
     /// Leaves the node as if no cluster package had ever been installed.
     pub(crate) fn remove_debians_stack(&self, node: u32) {
         self.run(node, &format!("apt-get purge -y {DEBIAN_PACKAGES}"));
@@ -125,7 +147,7 @@ impl Cluster {
 
     /// Runs the next block of a section on every node if its first line says so, else on `node`.
     #[track_caller]
-    pub(super) fn follow(&self, page: &mut Page, section: &str, node: u32) {
+    pub(crate) fn follow(&self, page: &mut Page, section: &str, node: u32) {
         let mut script = page.next_block(section);
         for (written, replacement) in &self.substitutions {
             script = script.replace(written, replacement);
@@ -186,18 +208,30 @@ impl Cluster {
     /// Every running daemon is an intact file of Systole's packages.
     #[track_caller]
     pub(crate) fn assert_runs_systole(&self, node: u32) {
+        let packages = self.systoles_packages(node);
         for name in DAEMONS.iter().map(|daemon| daemon.name) {
             let owner =
                 self.run(node, &format!("dpkg -S $(readlink /proc/$(pidof -s {name})/exe)"));
-            assert!(owner.starts_with("systole-"), "{owner}");
+            let is_owner = |package: &String| owner.starts_with(&format!("{package}: "));
+            assert!(packages.iter().any(is_owner), "{owner}");
         }
-        self.assert_intact(node, "systole-corosync systole-pacemaker systole-cli");
+        self.assert_intact(node, &packages.join(" "));
+    }
+
+    /// The installed packages that were built from Systole's source, whatever their names.
+    pub(crate) fn systoles_packages(&self, node: u32) -> Vec<String> {
+        let format = "${db:Status-Status} ${source:Package} ${Package}\\n";
+        let listed = self.run(node, &format!("dpkg-query -W -f '{format}'"));
+        let names = listed.lines().filter_map(|line| line.strip_prefix("installed systole "));
+        names.map(str::to_owned).collect()
     }
 
     #[track_caller]
     pub(crate) fn assert_has_debians_files(&self, node: u32) {
         self.assert_installed(node, &format!("{DEBIAN_PACKAGES} pcs crmsh"));
         self.assert_intact(node, DEBIAN_PACKAGES);
+        let left = self.systoles_packages(node);
+        assert!(left.iter().all(|package| package.starts_with("systole-")), "{left:?}");
         assert!(!self.run(node, "dpkg-divert --list").contains("systole"));
     }
 

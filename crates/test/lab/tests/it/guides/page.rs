@@ -7,12 +7,12 @@ struct Block {
     has_run: bool,
 }
 
-pub(super) struct Page {
+pub(crate) struct Page {
     blocks: Vec<Block>,
 }
 
 impl Page {
-    pub(super) fn read(name: &str) -> Self {
+    pub(crate) fn read(name: &str) -> Self {
         let text = std::fs::read_to_string(super::repository().join("docs").join(name)).unwrap();
         let mut lines = text.lines();
         let (mut blocks, mut section) = (Vec::new(), "");
@@ -35,7 +35,7 @@ impl Page {
 
     /// Returns the first block of a section that has not run yet.
     #[track_caller]
-    pub(super) fn next_block(&mut self, section: &str) -> String {
+    pub(crate) fn next_block(&mut self, section: &str) -> String {
         let next = self.blocks.iter_mut().find(|block| block.section == section && !block.has_run);
         let block = next.unwrap_or_else(|| panic!("\"{section}\" has no further block"));
         block.has_run = true;
@@ -43,10 +43,15 @@ impl Page {
     }
 
     /// Starts a section from its first block, for the next node.
-    pub(super) fn repeat(&mut self, section: &str) {
+    pub(crate) fn repeat(&mut self, section: &str) {
         for block in self.blocks.iter_mut().filter(|block| block.section == section) {
             block.has_run = false;
         }
+    }
+
+    /// Leaves a section to another test.
+    pub(super) fn skip(&mut self, section: &str) {
+        self.blocks.retain(|block| block.section != section);
     }
 
     #[track_caller]
