@@ -40,6 +40,7 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("fence-agents", Tests, "lab: fencing library and agents"),
     ("galera-4", LongTests, "lab: agent galera"),
     ("gcc", Demo, "interop: C peers for libqb; linking"),
+    ("gnupg", LongTests, "lab: signs the repositories"),
     ("gnutls-bin", Tests, "interop: TLS peers for Pacemaker Remote"),
     ("groff-base", Tests, "dist: formats the man pages"),
     ("iproute2", Demo, "lab: interfaces of nodes"),
