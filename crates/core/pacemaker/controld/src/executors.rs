@@ -290,6 +290,7 @@ impl Executors {
             is_shutting_down: fsm.is_shutting_down(),
             has_no_primary: matches!(state, State::Election | State::Pending),
             has_shutdown_lock: options.shutdown_lock,
+            has_early_systole_dc: options.has_early_systole_dc,
             dc_feature_set: fsm.dc_feature_set().to_string(),
         };
         if controller_state != self.controller_state {

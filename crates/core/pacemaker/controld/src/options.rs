@@ -54,6 +54,8 @@ pub(crate) struct Options {
     pub(crate) load_threshold: f64,
     pub(crate) node_action_limit: u32,
     pub(crate) has_cluster_name: bool,
+    /// `dc-version` is that of a Systole up to release 549456fe.
+    pub(crate) has_early_systole_dc: bool,
     /// `stonith-watchdog-timeout`, as it was written.
     pub(crate) watchdog_timeout: Option<String>,
     /// A warning for each invalid value of an option or an alert.
@@ -97,6 +99,7 @@ impl Options {
             load_threshold: read.fraction(&spec::LOAD_THRESHOLD),
             node_action_limit: read.limit(&spec::NODE_ACTION_LIMIT),
             has_cluster_name: values.contains_key("cluster-name"),
+            has_early_systole_dc: values.get("dc-version").is_some_and(|it| it == "2.1.9-0.1.0"),
             watchdog_timeout: read.watchdog_timeout(),
             invalid: read.into_warnings(),
             nvpair_ids,

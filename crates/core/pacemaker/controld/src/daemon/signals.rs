@@ -18,7 +18,7 @@ use crate::runtime::{Exit, Timer};
 use crate::shutdown;
 
 /// The value of `dc-version`.
-const BUILD: &str = env!("CARGO_PKG_VERSION");
+const BUILD: &str = concat!("systole", env!("CARGO_PKG_VERSION"));
 
 impl Controller {
     pub(super) fn on_signal(&mut self, signal: Signal) {

@@ -89,6 +89,7 @@ impl LocalResources {
             origin,
             metadata: metadata.flatten(),
             dc_feature_set: &self.controller_state.dc_feature_set,
+            has_early_systole_dc: self.controller_state.has_early_systole_dc,
         }
     }
 
@@ -111,6 +112,7 @@ impl LocalResources {
             origin: DIRECT_REPLY_ORIGIN,
             metadata: None,
             dc_feature_set: &self.controller_state.dc_feature_set,
+            has_early_systole_dc: self.controller_state.has_early_systole_dc,
         };
         let writer = agent
             .map_or(without_metadata, |agent| self.entry_writer(agent, op, DIRECT_REPLY_ORIGIN));

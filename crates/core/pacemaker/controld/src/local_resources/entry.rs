@@ -25,6 +25,8 @@ pub(crate) struct EntryWriter<'a> {
     pub(crate) metadata: Option<&'a Metadata>,
     /// The feature set of the DC.
     pub(crate) dc_feature_set: &'a str,
+    /// The DC is a Systole up to release 549456fe, which uses one escaping at every feature set.
+    pub(crate) has_early_systole_dc: bool,
 }
 
 impl EntryWriter<'_> {
@@ -63,7 +65,7 @@ impl EntryWriter<'_> {
         }
         // If there are two entries, only the second gets the digests.
         if let Some((entry, metadata)) = entry.zip(self.metadata) {
-            for (name, value) in digests(op, metadata, self.dc_feature_set) {
+            for (name, value) in digests(op, metadata, self.dc_feature_set, self.escaping(op)) {
                 xml.set_on(entry, name, &value);
             }
         }
@@ -103,21 +105,24 @@ impl EntryWriter<'_> {
             times: (times != Times::default() || op.changed_s != 0).then_some(times),
             migration: ["migrate_source", "migrate_target"]
                 .map(|end| op.meta(end).filter(|_| migrates)),
-            digest: Some(&escaped_operation_digest(all, escaping_of(op))),
+            digest: Some(&escaped_operation_digest(all, self.escaping(op))),
         };
         record.write(xml.document_mut(), history)
+    }
+
+    /// The escaping with which the DC calculates digests. With another one, it would restart a
+    /// resource again and again if a parameter contains a character such as the apostrophe.
+    fn escaping(self, op: &Op) -> Escaping {
+        match self.has_early_systole_dc {
+            true => Escaping::Current,
+            false => Escaping::of(FeatureSet::parse(feature_set_of(op))),
+        }
     }
 }
 
 /// The feature set of the DC that requested an action.
 fn feature_set_of(op: &Op) -> &str {
     op.parameters.get("crm_feature_set").map_or(FeatureSet::DEFAULT_TEXT, String::as_str)
-}
-
-/// The escaping with which that DC calculates digests. With another one, it would restart a
-/// resource again and again if a parameter contains a character such as the apostrophe.
-fn escaping_of(op: &Op) -> Escaping {
-    Escaping::of(FeatureSet::parse(feature_set_of(op)))
 }
 
 /// Notifications cannot fail, so a completed one is recorded as a success.
@@ -168,7 +173,12 @@ pub(crate) fn entry_ids(op: &Op) -> Vec<String> {
 /// - the names of the private parameters, and the digest of all others
 ///
 /// Fence agents get them too.
-fn digests(op: &Op, metadata: &Metadata, dc_feature_set: &str) -> Vec<(&'static str, String)> {
+fn digests(
+    op: &Op,
+    metadata: &Metadata,
+    dc_feature_set: &str,
+    escaping: Escaping,
+) -> Vec<(&'static str, String)> {
     let mut all = Vec::new();
     let can_reload = metadata.supports_reload_agent() || metadata.supports_legacy_reload();
     if op.interval_ms == 0 && can_reload {
@@ -177,7 +187,7 @@ fn digests(op: &Op, metadata: &Metadata, dc_feature_set: &str) -> Vec<(&'static 
         let values =
             chosen.iter().filter_map(|parameter| op.parameters.get_key_value(&parameter.name));
         let values = values.map(|(name, value)| (name.as_str(), value.as_str()));
-        let digest = escaped_unfiltered_digest(values, escaping_of(op));
+        let digest = escaped_unfiltered_digest(values, escaping);
         all.push(("op-force-restart", name_list(&chosen)));
         all.push(("op-restart-digest", digest));
     }

@@ -47,6 +47,8 @@ pub(crate) struct ControllerState {
     pub(crate) has_no_primary: bool,
     /// The cluster option `shutdown-lock`.
     pub(crate) has_shutdown_lock: bool,
+    /// The DC is a Systole up to release 549456fe.
+    pub(crate) has_early_systole_dc: bool,
     /// The DC's feature set, or an empty string if it is unknown.
     pub(crate) dc_feature_set: String,
 }

@@ -224,8 +224,7 @@ impl Plan {
             return Verdict::new(format!("will not be {outcome}"), causes::unmanaged(self, rsc));
         }
         let mut hosts = resource.running_on.iter().copied();
-        let is_stranded =
-            resource.is(RscFlags::NEEDS_FENCING) || self.is_isolated();
+        let is_stranded = resource.is(RscFlags::NEEDS_FENCING) || self.is_isolated();
         let unfenced = hosts.find(|node| self[*node].unclean && !self.can_fence(*node));
         if let Some(node) = unfenced.filter(|_| is_stranded) {
             return Verdict::new("cannot be recovered", causes::unavailable(self, node));
