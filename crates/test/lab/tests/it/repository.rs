@@ -107,7 +107,7 @@ fn full_node_with_debs_named_systole_moves_to_the_repository() {
 #[ignore = "long: switches a remote node with systemd and rolls it back"]
 fn full_remote_node_switches_and_rolls_back_and_a_changed_index_is_refused() {
     let node = Cluster::boot_offering(with_a_service(1), "pacemaker-remote");
-    node.run(1, "apt-get install -y pacemaker-remote; systemctl stop pacemaker_remote");
+    node.run(1, "apt-get install -y pacemaker-remote corosync-; systemctl stop pacemaker_remote");
     node.add_repository();
     let switch = apt_command("Replace the nodes").replace("corosync pacemaker", "pacemaker-remote");
     node.run(1, &format!("{switch}\nsystemctl start pacemaker_remote"));
