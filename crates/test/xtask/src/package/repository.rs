@@ -162,6 +162,9 @@ fn index_for_apt(repository: &Path, signer: &Signer) -> Result<&'static str, Fai
 fn index_for_dnf(repository: &Path, signer: &Signer) -> Result<&'static str, Failure> {
     let mut sign = signer.command("rpmsign");
     sign.args(["--addsign", "--define", &format!("_gpg_name {}", signer.key)]);
+    // Debian's rpm looks for gpg2, which the package gnupg does not have.
+    let gpg = find_program("gpg").unwrap_or_default();
+    sign.args(["--define", &format!("__gpg {}", gpg.display())]);
     run_program(sign.args(packages_in(&repository.join(POOL), Format::Rpm)?))?;
     run_program(Command::new("createrepo_c").arg("--quiet").arg(repository))?;
     let index = repository.join("repodata/repomd.xml");
