@@ -88,9 +88,12 @@ fn build(
     let Request { format, profile, layout } = request;
     build_for(workspace, format, profile, layout, Names::Distribution, &built)?;
     fs::create_dir(&staged)?;
-    // The RPM packages with the distribution's names are built beside the others, in this directory.
-    let native = built.join("native");
-    fs::rename(if native.is_dir() { native } else { built }, staged.join(POOL))?;
+    let packages = match format {
+        Format::Deb => built,
+        // The RPM packages with the distribution's names are built beside the others.
+        Format::Rpm => built.join("native"),
+    };
+    fs::rename(packages, staged.join(POOL))?;
     fs::write(staged.join(PUBLIC_KEY), public_key)?;
     let index = match format {
         Format::Deb => index_for_apt(&staged, signer)?,

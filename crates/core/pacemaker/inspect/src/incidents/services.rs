@@ -110,6 +110,8 @@ pub(super) struct Services {
     coverage: Coverage,
     /// When a DC last listed the active resources.
     snapshot_ms: i64,
+    /// The same for each node that was online then.
+    listed_ms: BTreeMap<String, i64>,
     /// By node and resource, when a monitor that is about to report last had another result.
     previous_runs: BTreeMap<(String, String), i64>,
 }
@@ -220,6 +222,7 @@ impl Services {
             return;
         }
         self.snapshot_ms = now;
+        self.listed_ms.insert(node.clone(), now);
         if self.coverage.is_silent(node) {
             let promoted = snapshot.promoted.iter().map(|id| (id, true));
             for (id, is_promoted) in snapshot.started.iter().map(|id| (id, false)).chain(promoted) {
@@ -325,15 +328,6 @@ impl Services {
         self.coverage.blind_from(from_ms) <= to_ms
     }
 
-    /// Whether a node may have acted before this time without leaving a record.
-    pub(super) fn has_missed_node(&self, node: &str, time_ms: i64) -> bool {
-        let since = |(_, _, presence)| match presence {
-            Presence::Serving { since_ms } => Some(since_ms),
-            _ => None,
-        };
-        self.held_by(node).into_iter().filter_map(since).any(|it| self.is_blind(it, time_ms))
-    }
-
     /// The part of an outage from `since_ms` on.
     pub(super) fn downtime(&self, index: usize, since_ms: i64, now_ms: i64) -> Downtime {
         let outage = &self.outages[index];
@@ -435,7 +429,11 @@ impl Services {
         };
         let is_serving = matches!(presence, Some(Presence::Serving { .. }));
         if let (Some(Presence::Serving { since_ms }), false) = (previous, is_serving) {
-            let healthy = healthy.max(Healthy::at(since_ms));
+            let mut healthy = healthy.max(Healthy::at(since_ms));
+            // A node without records may have lost the service while no other node was watching.
+            let seen_ms = self.listed_ms.get(node).map_or(since_ms, |it| since_ms.max(*it));
+            healthy.is_certain &= !self.coverage.is_silent(node)
+                || self.coverage.blind_from(seen_ms) >= healthy.time_ms;
             service.last_healthy = service.last_healthy.max(Some(healthy));
             let began = service.last_healthy.unwrap_or(healthy);
             self.begin_outage(id, node, began);

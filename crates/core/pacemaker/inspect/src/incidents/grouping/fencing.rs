@@ -59,8 +59,7 @@ impl Grouper {
         }
         if fencing.is_ok && late.is_none() {
             let since_ms = self.fencing_since.remove(target);
-            // The target may have stopped its services while no available node was watching.
-            let is_certain = since_ms.is_some_and(|it| !self.services.has_missed_node(target, it));
+            let is_certain = since_ms.is_some();
             let healthy = Healthy { time_ms: since_ms.unwrap_or(now), is_certain };
             self.services.on_node_reset(now, target, healthy);
             self.assign_outages(draft);
