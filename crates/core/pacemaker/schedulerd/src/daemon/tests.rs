@@ -17,6 +17,7 @@ struct Kit {
     core: Schedulerd,
     codec: Codec,
     number: i32,
+    now: Now,
 }
 
 impl Kit {
@@ -24,7 +25,8 @@ impl Kit {
         let user = Some(User { uid: 189, gid: 190 });
         let config = Config { buffer: 1 << 17, cluster_user: user, seed: 1 };
         let core = Schedulerd::new(config, &sched_cases::PosixMatcher);
-        let mut kit = Self { core, codec: Codec { buffer: 1 << 17 }, number: 0 };
+        let mut kit =
+            Self { core, codec: Codec { buffer: 1 << 17 }, number: 0, now: Now::default() };
         let outputs = kit.drain();
         assert!(matches!(&outputs[..], [Output::Files { id: READ_NUMBERS, .. }]));
         kit
@@ -43,7 +45,7 @@ impl Kit {
     }
 
     fn input(&mut self, input: Input<JobResult>) -> Vec<Output<SchedulerJob>> {
-        self.core.handle(Now::default(), input);
+        self.core.handle(self.now, input);
         self.drain()
     }
 

@@ -1,4 +1,4 @@
-//! `docs/PROXMOX.md`, on Debian nodes that have only Corosync. `tests/c/replica.c` stands in for
+//! `docs/PROXMOX.md`, on Debian nodes that have only Corosync. `tests/c/replica.c` imitates
 //! pmxcfs, and uses Debian's libcpg.
 
 use std::collections::BTreeMap;

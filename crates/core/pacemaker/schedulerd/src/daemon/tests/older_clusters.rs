@@ -25,6 +25,8 @@ fn graph(feature_set: &str, recorded: &str) -> String {
          </lrm_resource></lrm_resources></lrm></node_state></status></cib></crm_xml>"
     );
     let mut kit = Kit::started(["", "", ""]);
+    // The scheduler finds no changed parameter in the first second of 1970.
+    kit.now.wall = sansio::Wall(1_700_000_000_000_000_000);
     kit.connect(CLIENT, ROOT);
     let (_, outputs) = kit.send(CLIENT, &request("pe_calc", &cib));
     let frame = kit.run_job(&outputs).into_iter().find_map(|output| match output {
