@@ -3,11 +3,12 @@
 use crate::cli::{assert_exit_status, metadata};
 use crate::schedulerd::sandbox::{OURS, REFERENCE};
 
-/// The options and values that 2.1.9 adds to those of 2.1.5 are excluded.
+/// The options and values that 2.1.10 adds to those of 2.1.5 are excluded.
 #[test]
 fn metadata_names_the_same_options() {
     let mut ours = metadata(OURS);
-    ours.retain(|(name, ..)| name != "node-pending-timeout");
+    let added = ["node-pending-timeout", "fence-remote-without-quorum"];
+    ours.retain(|(name, ..)| !added.contains(&name.as_str()));
     for (name, _, _, values) in &mut ours {
         if name == "no-quorum-policy" {
             values.retain(|value| value != "fence");
