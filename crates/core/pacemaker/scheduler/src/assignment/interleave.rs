@@ -133,16 +133,16 @@ impl Assigner<'_> {
 }
 
 /// The clones that an interleaved clone's task needs on the same node, each with the role that it
-/// must have. [SCHED-51] An asymmetric ordering counts only for a new promotion: it can prevent
-/// one, but does not affect an instance that is already promoted.
+/// must have. [SCHED-51] An asymmetric ordering counts only for a new start or promotion: it can
+/// prevent one, but does not affect an instance that has the role already.
 fn partners(
     cluster: &Cluster,
     orderings: &Orderings,
     clone: RscIdx,
     task: &Task,
-    is_promoted: bool,
+    has_role: bool,
 ) -> impl Iterator<Item = (RscIdx, Role)> {
-    let counts_one_way = cluster.verdict.is_planned && *task == Task::Promote && !is_promoted;
+    let counts_one_way = cluster.verdict.is_planned && !has_role;
     let is_interleaved = is_true(cluster[clone].meta("interleave"));
     let orders = if is_interleaved { orderings.as_slice() } else { &[] };
     orders.iter().filter_map(move |order| {
@@ -172,11 +172,11 @@ pub(crate) fn missing_partner(
     task: &Task,
     node: NodeIdx,
 ) -> Option<(RscIdx, Role)> {
-    let is_promoted = cluster[clone].children.iter().any(|instance| {
+    let has_role = cluster[clone].children.iter().any(|instance| {
         cluster[*instance].running_on.contains(&node)
-            && cluster.state(*instance, true) == Role::Promoted
+            && (*task != Task::Promote || cluster.state(*instance, true) == Role::Promoted)
     });
-    partners(cluster, orderings, clone, task, is_promoted).find(|&(first, role)| {
+    partners(cluster, orderings, clone, task, has_role).find(|&(first, role)| {
         let serves = |instance: &RscIdx| {
             cluster.location(*instance, LocationKind::Assigned) == Some(node)
                 && (role != Role::Promoted || cluster.state(*instance, false) == role)

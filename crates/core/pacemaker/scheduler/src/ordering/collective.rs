@@ -146,6 +146,12 @@ impl Orderer<'_> {
                     OrderingFlags::UNRUNNABLE_FIRST_BLOCKS | OrderingFlags::FIRST_IMPLIES_THEN;
                 if !current && relation.intersects(mandatory) {
                     changed.then |= self.stop_unpaired(then_instance, first_rsc, then_rsc);
+                } else if relation.contains(OrderingFlags::ASYMMETRIC)
+                    && matches!(first_task, Task::Start | Task::Promote)
+                    && matches!(then_task, Task::Start | Task::Promote)
+                    && self.cluster.verdict.is_planned
+                {
+                    changed.then |= self.block_unpaired(first, then_instance, &then_task);
                 }
                 continue;
             };
@@ -178,6 +184,27 @@ impl Orderer<'_> {
             ));
         }
         changed
+    }
+
+    /// [SCHED-51] Blocks a task of an instance that has no partner to complete `first` on its node.
+    /// Returns whether that has changed an action.
+    fn block_unpaired(&mut self, first: ActionIdx, instance: RscIdx, task: &Task) -> bool {
+        let mut has_changed = false;
+        for member in self.cluster[instance].children.clone() {
+            has_changed |= self.block_unpaired(first, member, task);
+        }
+        let then = self.instance_action(instance, task, None, *task == Task::Promote);
+        let Some(then) = then.filter(|_| self.cluster[instance].children.is_empty()) else {
+            return has_changed;
+        };
+        let flags = self.cluster.actions[then].flags;
+        self.block_unless_reached(first, then);
+        if flags == self.cluster.actions[then].flags {
+            return false;
+        }
+        self.update_for_orderings(then);
+        self.update_all_after(then);
+        true
     }
 
     /// Takes an instance of `then_rsc` off its node because `first_rsc` has no instance there.

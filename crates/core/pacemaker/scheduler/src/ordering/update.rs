@@ -482,13 +482,17 @@ impl Orderer<'_> {
     /// Applies an asymmetric ordering: an unrunnable `first` blocks `then`, unless the resource is
     /// already in the state that `then` leads to.
     fn update_asymmetric(&mut self, first: ActionIdx, then: ActionIdx) {
-        let action = &self.cluster.actions[then];
-        let Some(rsc) = action.rsc.filter(|_| !self.cluster.actions[first].is(RUNNABLE)) else {
-            return;
-        };
-        if is_already_satisfied(self.cluster, first, then) {
-            return;
+        if !self.cluster.actions[first].is(RUNNABLE)
+            && !is_already_satisfied(self.cluster, first, then)
+        {
+            self.block_unless_reached(first, then);
         }
+    }
+
+    /// Blocks `then` because of `first`, unless its resource is in the state that it leads to.
+    pub(super) fn block_unless_reached(&mut self, first: ActionIdx, then: ActionIdx) {
+        let action = &self.cluster.actions[then];
+        let Some(rsc) = action.rsc else { return };
         if action.is(OPTIONAL) {
             let role = self.cluster.state(rsc, true);
             let only_there = action.node.is_some_and(|node| self.cluster[rsc].running_on == [node]);

@@ -406,6 +406,28 @@ fn a_one_way_order_decides_where_an_instance_is_promoted() {
     assert_eq!(small("promote").actions(), ["db_monitor_9000 two"]);
 }
 
+/// [SCHED-51]
+#[test]
+fn a_one_way_order_blocks_an_instance_without_a_partner() {
+    let alone = primitive("db", &[], "");
+    let group = collective("group", "pair", &[], &(alone.clone() + &primitive("app", &[], "")));
+    for (instance, starts) in [(alone, 1), (group, 2)] {
+        let small = without_probes(2)
+            .resource(&collective("clone", "bases", &[], &primitive("base", &[], "")))
+            .resource(&collective("clone", "dbs", &[("interleave", "true")], &instance))
+            .constraint(&location("bases", "two", "-INFINITY"))
+            .constraint("<rsc_order id='o' first='bases' then='dbs' symmetrical='false'/>")
+            .ran(0, "base", "start", 0)
+            .status(PLANNED);
+        let planned = changes(&small);
+        assert_eq!(planned.len(), starts, "{planned:?}");
+        assert!(planned.iter().all(|it| it.ends_with("_start_0 one")), "{planned:?}");
+        let running =
+            ["db", "app"][..starts].iter().fold(small, |it, id| it.ran(1, id, "start", 0));
+        assert!(changes(&running).iter().all(|it| it.ends_with("_start_0 one")));
+    }
+}
+
 /// [SCHED-56]
 #[test]
 fn the_post_start_waits_for_a_group_that_starts_in_part() {
