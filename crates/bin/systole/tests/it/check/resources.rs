@@ -56,6 +56,20 @@ fn storage() {
 }
 
 #[test]
+fn a_remote_start_that_fences() {
+    let remote = &resource("pacemaker", "remote", "");
+    let default = r#"s|</configuration>|<op_defaults><meta_attributes id="od"><nvpair id="of" name="on-fail" value="fence"/></meta_attributes></op_defaults>&|"#;
+    let own = r#"s/id="x-start"/& on-fail="restart"/"#;
+    let scratch = Scratch::new("check-remote");
+    let is_found = |edits: &[&str]| {
+        let (_, text) = run(&scratch, &edits.join("; "), CHECK);
+        findings(&text).iter().any(|it| *it == "remote-start-fences:x")
+    };
+    assert!(is_found(&[remote, default]));
+    assert!(!is_found(&[remote, default, own]) && !is_found(&[remote]));
+}
+
+#[test]
 fn monitors_and_orders() {
     let stateful = &resource("pacemaker", "Stateful", "");
     let promotable = r#"s|<clone id="xs">|&<meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/></meta_attributes>|"#;

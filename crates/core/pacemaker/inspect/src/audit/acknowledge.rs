@@ -18,8 +18,8 @@ pub const CODES: &[&str] = &[
     "leftover-constraint", "link-down", "maintenance", "missing-monitor", "missing-parameter",
     "multiple-active", "name-resolution", "no-answer", "no-dc", "no-quorum", "no-rollback",
     "node-failure", "not-reloaded", "operation-timeout", "ordering-loop", "qdevice-timeout",
-    "quorum-votes", "resource-down", "sbd-no-reset", "sbd-not-running", "sbd-setting",
-    "sbd-timeout", "shared-plug", "single-link", "unclean-node", "unfenceable-node",
+    "quorum-votes", "remote-start-fences", "resource-down", "sbd-no-reset", "sbd-not-running",
+    "sbd-setting", "sbd-timeout", "shared-plug", "single-link", "unclean-node", "unfenceable-node",
     "unknown-agent", "unknown-node", "unknown-option", "unknown-parameter", "unlisted-node",
     "unreadable", "unsupported", "version-differs",
 ];

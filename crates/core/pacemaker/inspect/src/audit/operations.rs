@@ -21,6 +21,7 @@ const UNMONITORED: [&str; 2] = ["Dummy", "SAPStartSrv"];
 pub(crate) fn check(plan: &mut Plan, primitive: &Primitive<'_>, report: &mut Report) {
     check_intervals(primitive, report);
     check_monitors(plan, primitive, report);
+    check_remote_start(plan, primitive, report);
     let Some(metadata) = primitive.description.map(|it| &it.metadata) else { return };
     let (id, agent) = (&primitive.def.id, &primitive.agent);
     let actions = || metadata.actions.iter().map(|it| it.name.as_str());
@@ -48,6 +49,23 @@ pub(crate) fn check(plan: &mut Plan, primitive: &Primitive<'_>, report: &mut Rep
             format!("Operation timeouts of {id} are below the advice of {agent}: {short}.");
         let step = "Raise them. A stop that times out gets its node fenced.";
         report.warn("operation-timeout", id, message, step);
+    }
+}
+
+fn check_remote_start(plan: &mut Plan, primitive: &Primitive<'_>, report: &mut Report) {
+    let (rsc, id) = (primitive.rsc, &primitive.def.id);
+    if !plan[rsc].is_remote_connection || plan[rsc].container.is_some() {
+        return;
+    }
+    let def = Arc::clone(&plan[rsc].def);
+    let start = def.ops.iter().find(|op| op.enabled && op.name == Some(Task::Start));
+    let meta = plan.op_meta(rsc, None, &Task::Start, 0, start);
+    if plan.options.fencing_enabled && get_attr(&meta, "on-fail") == Some("fence") {
+        let message = format!(
+            "The start of the connection to {id} has on-fail=fence. While {id} is down, each cluster \
+             node that tries to connect is fenced."
+        );
+        report.warn("remote-start-fences", id, message, "Give its start on-fail=restart.");
     }
 }
 

@@ -45,7 +45,9 @@ impl Answer {
         brief.headline += &self.answer[length..];
         if self.causes.len() > causes {
             // The DC gives up after stonith-max-attempts.
-            for text in [&mut brief.headline, &mut self.answer] {
+            let causes = brief.root_causes.iter_mut().chain(&mut brief.dependencies);
+            let texts = causes.chain(&mut self.causes).map(|cause| &mut cause.text);
+            for text in texts.chain([&mut brief.headline, &mut self.answer]) {
                 *text = text.replace("will be fenced", "must be fenced");
             }
         }

@@ -60,7 +60,8 @@ impl Diagnosis {
             None => format!("{action} {state}, and the next transition waits for the result"),
         };
         let remedy = format!(
-            "Wait until {action} completes or times out, or find out on {node} why the agent is slow."
+            "Wait until {action} completes or times out, or find out on {node} whether the agent is slow \
+             or a daemon is stuck."
         );
         Some(Cause::new("pending", text).with_history_origin(node, entry.id()?).with_remedy(remedy))
     }

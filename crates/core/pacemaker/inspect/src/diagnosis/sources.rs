@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use cib_status::Entry;
 use ha_xml::NodeRef;
+use pcmk_types::interval::interval_ms;
 use pcmk_types::key::clone_strip;
 use pcmk_types::ocf::agent_status_text;
 use pcmk_types::{ExecStatus, Task};
@@ -23,6 +24,7 @@ impl Diagnosis {
     pub(crate) fn cite(&self, subject: Subject, cause: &reasons::Cause) -> Cause {
         let mut found = self.settings(subject, cause);
         found.extend(cause.origins.iter().flat_map(|origin| self.resolve(origin)));
+        found.extend(Vec::from_iter(found.iter().filter_map(|it| self.failure_policy(*it))));
         found.extend(self.implied(subject, cause));
         // A resource's own definition is worth citing only if nothing more exact is known.
         if found.iter().any(|element| !RESOURCES.contains(&element.name())) {
@@ -56,6 +58,12 @@ impl Diagnosis {
         let nodes = self.nodes_of(cause);
         let mut scopes: Vec<NodeRef<'_>> =
             nodes.flat_map(|node| self.attribute_sets(node)).collect();
+        // `clone-min` belongs to the clone that the subject is ordered after.
+        let first = cause.depends_on.filter(|_| cause.kind == "order");
+        let sets =
+            first.into_iter().flat_map(|it| self.definitions(it)).flat_map(NodeRef::elements);
+        let minimum =
+            sets.flat_map(NodeRef::elements).find(|it| it.attr("name") == Some("clone-min"));
         if let Subject::Resource(rsc) = subject {
             let template = self.plan[rsc].def.template.as_ref().and_then(|id| self.configured(id));
             let holders = self.definitions(rsc).chain(template).chain(self.section("rsc_defaults"));
@@ -77,7 +85,25 @@ impl Diagnosis {
             let rule = pair.parent().and_then(|set| set.child("rule"));
             std::iter::once(pair).chain(rule.into_iter().flat_map(NodeRef::descendants))
         });
-        with_rules.filter(|node| node.is_element()).collect()
+        with_rules.filter(|node| node.is_element()).chain(minimum).collect()
+    }
+
+    /// The operation or default that sets `on-fail` for a failed history entry.
+    fn failure_policy(&self, element: NodeRef<'_>) -> Option<NodeRef<'_>> {
+        let entry =
+            Entry::of(element).filter(|it| !it.is_pending() && it.rc() != it.expected_rc())?;
+        let definition = self.configured(clone_strip(entry.history()?.id()))?;
+        let interval = |it: NodeRef<'_>| it.attr("interval").and_then(interval_ms);
+        let recorded_ms = element.attr("interval").map_or(Some(0), |it| it.parse().ok());
+        let operation = definition.descendants().find(|it| {
+            it.is("op")
+                && it.attr("name") == Some(entry.task().as_str())
+                && interval(*it).or(Some(0)) == recorded_ms
+        });
+        let scopes = operation.into_iter().chain(self.section("op_defaults"));
+        scopes
+            .flat_map(|it| std::iter::once(it).chain(it.descendants()))
+            .find(|it| it.attr("on-fail").is_some() || it.attr("name") == Some("on-fail"))
     }
 
     fn resolve(&self, origin: &Origin) -> Vec<NodeRef<'_>> {

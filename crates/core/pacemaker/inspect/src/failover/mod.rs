@@ -22,4 +22,5 @@ mod wire;
 pub use event::{ClusterEvent, LogEntry};
 pub use log_time::LogTime;
 pub use parse::parse_log;
+pub(crate) use timeline::seconds;
 pub use timeline::{EventTimeline, TimelineStep, full_timeline, last_failover};

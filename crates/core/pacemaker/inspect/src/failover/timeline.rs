@@ -144,6 +144,6 @@ fn is_successful_start(event: &ClusterEvent) -> bool {
     result == "ok" && action.starts_with("start")
 }
 
-fn seconds(ms: u64) -> String {
+pub(crate) fn seconds(ms: u64) -> String {
     format!("{}.{:03} s", ms / 1000, ms % 1000)
 }

@@ -98,6 +98,12 @@ impl Caveats<'_> {
                 ));
             }
         }
+        all.extend(simulation.fatal_connections.iter().map(|name| {
+            format!(
+                "Each cluster node that tries to connect to {name} would be fenced, because the \
+                 start of the connection has on-fail=fence."
+            )
+        }));
         if !self.exposed.is_empty() {
             all.push(format!(
                 "With this configuration, no device could fence {}.",

@@ -119,6 +119,9 @@ impl Request<'_> {
         };
         (forecast.warnings, forecast.assumptions) = (caveats.warnings(), caveats.assumptions());
         forecast.set_may_run_twice(caveats.may_run_twice());
+        if !simulation.fatal_connections.is_subset(&baseline.fatal_connections) {
+            forecast.impact = Impact::Outage;
+        }
         let edits = edits::between(present, cib);
         if !forecast.changes.is_empty()
             && edits.len() * caveats.end.nodes.len() * caveats.end.resources.len()

@@ -37,6 +37,8 @@ pub(crate) struct Simulation<'a> {
     failed_targets: BTreeSet<String>,
     /// The cluster and remote nodes that have gone down. They do not return.
     pub(super) down: BTreeSet<String>,
+    /// The dead remote nodes for which a failed attempt to connect fences the cluster node.
+    pub(super) fatal_connections: BTreeSet<String>,
     /// The nodes that reset themselves when quorum is lost, each with the reason.
     pub(super) self_fenced: BTreeMap<String, &'static str>,
     /// The nodes whose fencing the last transition waits for in vain.
@@ -77,6 +79,7 @@ impl<'a> Simulation<'a> {
             unfenceable: None,
             failed_targets: BTreeSet::new(),
             down: BTreeSet::new(),
+            fatal_connections: BTreeSet::new(),
             self_fenced: BTreeMap::new(),
             unfenced: BTreeSet::new(),
             stuck: BTreeSet::new(),
@@ -125,7 +128,7 @@ impl<'a> Simulation<'a> {
                 None => self.edit(|cib| cib.lose_member(&cluster[node]))?,
             }
             self.placement.lose_container(name);
-            self.take_down(&cluster, node)?;
+            self.take_down(&cluster, node);
         }
         self.count_votes(&cluster)
     }
@@ -139,12 +142,14 @@ impl<'a> Simulation<'a> {
                 return Ok(());
             }
             self.unfenced = self.futile_targets(&mut plan);
-            if self.take_down_remote_targets(&plan)? {
-                continue;
-            }
+            self.take_down_remote_targets(&plan);
             let count = self.transitions.len();
             let keys = self.execute(&plan)?;
-            if self.transitions.len() == count && (keys.is_empty() || keys == previous) {
+            let has_banned = self.ban_failed_connections(&plan)?;
+            if !has_banned
+                && self.transitions.len() == count
+                && (keys.is_empty() || keys == previous)
+            {
                 return Ok(());
             }
             // Fencing ends the maintenance of a node's resources, but triggers no new transition.
@@ -204,16 +209,28 @@ impl<'a> Simulation<'a> {
     }
 
     /// A graph that fences a remote node also connects to it again, but a fenced node stays down.
-    /// Returns whether the transition must be scheduled again for that reason.
-    fn take_down_remote_targets(&mut self, plan: &Plan) -> Result<bool, ForecastError> {
-        let count = self.down.len();
+    fn take_down_remote_targets(&mut self, plan: &Plan) {
         let actions = plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
         for node in actions.filter_map(fence_target).filter_map(|name| plan.node_named(name)) {
             if plan.is_remote_node(node) && !self.unfenced.contains(&*plan[node].name) {
-                self.take_down(plan, node)?;
+                self.take_down(plan, node);
             }
         }
-        Ok(self.down.len() > count)
+    }
+
+    /// Gives up the connections to dead remote nodes that `plan` has tried to start. Until then, they
+    /// count in the load of their hosts. Returns whether there was one.
+    fn ban_failed_connections(&mut self, plan: &Plan) -> Result<bool, ForecastError> {
+        let actions = plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
+        let starts = actions.filter_map(|it| Some((started_connection(plan, it)?, it)));
+        let failed = Vec::from_iter(starts.filter(|(id, _)| self.down.contains(*id)));
+        for &(id, start) in &failed {
+            if plan.options.fencing_enabled && start.meta("on_fail") == Some("fence") {
+                self.fatal_connections.insert(id.to_owned());
+            }
+            self.edit(|cib| cib.ban_connection(plan, id))?;
+        }
+        Ok(!failed.is_empty())
     }
 
     /// Executes one transition, and returns the keys of its probes and other one-time actions.
@@ -227,6 +244,7 @@ impl<'a> Simulation<'a> {
         let can_unfence = plan.resources.iter().any(|rsc| rsc.is(RscFlags::FENCE_DEVICE));
         let can_succeed = |action: &Action| match (fence_target(action), &action.header.node) {
             _ if aborted.contains(&action.header.id) => false,
+            _ if started_connection(plan, action).is_some_and(|id| down.contains(id)) => false,
             _ if is_unfencing(action) => can_unfence,
             (Some(target), _) => !unfenced.contains(target),
             (None, Some(node)) if action.header.kind == ActionKind::Resource => {
@@ -241,7 +259,7 @@ impl<'a> Simulation<'a> {
         self.stuck = stuck.collect();
         let (mut steps, mut keys) = (Vec::new(), Vec::new());
         for action in progress.completed.iter().map(|id| actions[id]) {
-            self.follow(plan, action)?;
+            self.follow(plan, action);
             steps.extend(step(plan, action).map(|it| (it, resource_of(plan, action))));
             if action.header.kind != ActionKind::Pseudo && action.interval_ms() == 0 {
                 keys.push(action.header.key.to_string());
@@ -253,19 +271,18 @@ impl<'a> Simulation<'a> {
     }
 
     /// Applies a completed action to the placement.
-    fn follow(&mut self, plan: &Plan, action: &Action) -> Result<(), ForecastError> {
+    fn follow(&mut self, plan: &Plan, action: &Action) {
         let header = &action.header;
         let Some(node) = header.node.as_ref().and_then(|it| plan.node_named(&it.name)) else {
-            return Ok(());
+            return;
         };
         match resource_of(plan, action) {
             Some(rsc) if header.kind == ActionKind::Resource => {
                 self.placement.apply(plan, rsc, action, &plan[node].name);
             }
-            None if is_fencing(action) => self.take_down(plan, node)?,
+            None if is_fencing(action) => self.take_down(plan, node),
             _ => {}
         }
-        Ok(())
     }
 
     /// Records the failed monitor that reveals the loss of a remote or guest node. For a guest,
@@ -285,14 +302,10 @@ impl<'a> Simulation<'a> {
     }
 
     /// Ends the resources of a node. Only a guest can return, because the cluster starts it.
-    fn take_down(&mut self, cluster: &Cluster, node: NodeIdx) -> Result<(), ForecastError> {
+    fn take_down(&mut self, cluster: &Cluster, node: NodeIdx) {
         let name = &*cluster[node].name;
         self.placement.lose_node(name);
-        let is_new = !cluster.is_guest(node) && self.down.insert(name.to_owned());
-        match cluster[node].connection.filter(|_| is_new) {
-            Some(rsc) => self.edit(|cib| cib.ban_connection(cluster, &cluster[rsc].id)),
-            None => Ok(()),
-        }
+        self.down.extend((!cluster.is_guest(node)).then(|| name.to_owned()));
     }
 
     /// Ends the quorum if too many of the members of `cluster` have gone down since.
@@ -318,7 +331,7 @@ impl<'a> Simulation<'a> {
             let node = &cluster[index];
             if node.online && !node.is_remote() && !self.down.contains(&*node.name) {
                 self.edit(|cib| cib.lose_member(node))?;
-                self.take_down(cluster, index)?;
+                self.take_down(cluster, index);
                 self.self_fenced.insert(node.name.to_string(), reason);
             }
         }
@@ -348,10 +361,7 @@ pub(super) fn watching_monitor(cluster: &Cluster, node: NodeIdx) -> Option<(RscI
 /// The actions that wait for an unfencing or for a new remote connection. Either makes the DC abort
 /// the transition, and the next one may decide differently.
 fn aborted_actions(plan: &Plan, actions: &BTreeMap<u32, &Action>) -> BTreeSet<u32> {
-    let connects = |action: &Action| {
-        (action.header.kind, &action.header.operation) == (ActionKind::Resource, &Task::Start)
-            && resource_of(plan, action).is_some_and(|rsc| plan[rsc].is_remote_connection)
-    };
+    let connects = |action: &Action| started_connection(plan, action).is_some();
     let aborts = |input: &SynapseInput| match input {
         SynapseInput::Action(id) => {
             actions.get(id).is_some_and(|it| is_unfencing(it) || connects(it))
@@ -360,6 +370,14 @@ fn aborted_actions(plan: &Plan, actions: &BTreeMap<u32, &Action>) -> BTreeSet<u3
     };
     let waiting = plan.graph().synapses.iter().filter(|it| it.inputs.iter().any(aborts));
     waiting.flat_map(|it| &it.actions).map(|it| it.header.id).collect()
+}
+
+/// The ID of the remote connection that an action starts, which is also the name of its node.
+fn started_connection<'a>(plan: &'a Plan, action: &Action) -> Option<&'a str> {
+    let header = &action.header;
+    let is_start = (header.kind, &header.operation) == (ActionKind::Resource, &Task::Start);
+    let rsc = &plan[resource_of(plan, action).filter(|_| is_start)?];
+    rsc.is_remote_connection.then_some(&*rsc.id)
 }
 
 /// Describes an action that changes the state of a resource or node.

@@ -3,6 +3,7 @@
 use event_journal::{Event, RingMember};
 
 use crate::failover::ClusterEvent;
+pub(super) use crate::failover::seconds;
 
 /// What one node has recorded at one time.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,10 +44,6 @@ pub(super) fn name_of(member: &RingMember) -> String {
 /// Whether a client of the fencer or the CIB manager is a controller.
 pub(super) fn is_controller(client: &str) -> bool {
     client.starts_with(CONTROLLER) || client.starts_with("crmd")
-}
-
-pub(super) fn seconds(ms: u64) -> String {
-    format!("{}.{:03} s", ms / 1000, ms % 1000)
 }
 
 /// The time from one instant to another, or 0 if the clocks of two nodes have reversed them.

@@ -118,18 +118,20 @@ pub(super) struct Services {
 
 impl Services {
     /// The state before the first entry. An instance whose first record shows it active, and is
-    /// not its start, has been active from the beginning.
+    /// not its start, has been active from the beginning. A DC's list of a node's services is the
+    /// first record of the instances that it leaves out, too.
     pub(super) fn before(entries: &[Entry], is_partial: bool) -> Self {
         let mut first: BTreeMap<(ServiceId, &str, &str), bool> = BTreeMap::new();
         let (mut this, mut departed) = (
             Self { coverage: Coverage::of(entries, is_partial), ..Self::default() },
             BTreeSet::new(),
         );
-        let mut note = |id, is_promoted, node, was_active| {
-            let service = (clone_strip(id).to_owned(), is_promoted);
-            first.entry((service, node, id)).or_insert(was_active);
-        };
+        let mut listed: BTreeSet<&str> = BTreeSet::new();
         for event in entries.iter().filter_map(Entry::event) {
+            let mut note = |id, is_promoted, node, was_active| {
+                let service = (clone_strip(id).to_owned(), is_promoted);
+                first.entry((service, node, id)).or_insert(was_active && !listed.contains(node));
+            };
             match event {
                 Event::NodeState { node, is_member: false, .. } => _ = departed.insert(node),
                 Event::Services { nodes, fence_devices } => {
@@ -139,6 +141,7 @@ impl Services {
                         it.started.iter().for_each(|id| note(id, false, &it.node, true));
                         it.promoted.iter().for_each(|id| note(id, true, &it.node, true));
                     }
+                    listed.extend(nodes.iter().filter(|it| it.is_online).map(|it| &*it.node));
                 }
                 Event::ActionStarted(action) | Event::ActionFinished(action, _) => {
                     let task = Task::from(action.task.as_str());

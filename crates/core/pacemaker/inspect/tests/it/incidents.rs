@@ -121,6 +121,36 @@ fn failed_fencing_is_named_first_and_keeps_the_incident_pending() {
 }
 
 #[test]
+fn a_node_that_returns_and_is_fenced_anyway_is_one_incident() {
+    let mut journals = Journals::with_web_on_n2();
+    journals.loses(101, "n1", "n2", true);
+    journals.add(101, "n1", Event::DcBusy { is_recheck: false });
+    let (target, client) = ("n2".to_owned(), "pacemaker-controld.1".to_owned());
+    let request = Event::FencingRequested { target: target.clone(), action: "off".into(), client };
+    journals.add(101, "n1", request);
+    let n2 = vec![RingMember { id: 9, name: Some("n2".into()) }];
+    let change = |joined, failed| {
+        let left = Vec::new();
+        Event::Membership(RingChange {
+            joined,
+            left,
+            failed,
+            last_rotation_ms: 1000,
+            suspected_ms: 0,
+        })
+    };
+    journals.add(103, "n1", change(n2.clone(), Vec::new()));
+    journals.add(107, "n1", change(Vec::new(), n2));
+    journals.add(
+        107,
+        "n1",
+        Event::FencingFinished(Fencing { target, is_ok: true, ..Fencing::default() }),
+    );
+    journals.action(108, "n1", "start", ocf::OK);
+    assert_eq!(journals.only_incident().fenced, ["n2"]);
+}
+
+#[test]
 fn the_loss_of_a_node_after_a_failed_stop_is_not_a_second_incident() {
     let mut journals = Journals::with_web_on_n2();
     journals.add(95, "n1", Event::DcBusy { is_recheck: false });

@@ -42,6 +42,15 @@ impl Grouper {
         Some(draft)
     }
 
+    /// [JOURNAL-6] An outage may have begun earlier than `noticed_ms`, for the reason of `draft`.
+    /// Its previous incident keeps the part from that time on.
+    fn take_over_outage(&mut self, draft: usize, outage: usize, noticed_ms: i64) {
+        let previous = std::mem::replace(&mut self.owners[outage], draft);
+        self.drafts[previous].outages.insert(outage, noticed_ms);
+        self.drafts[draft].outages.insert(outage, i64::MIN);
+        self.drafts[draft].began_ms = self.services.began_ms(outage);
+    }
+
     pub(super) fn on_result(
         &mut self,
         now: i64,
@@ -51,7 +60,10 @@ impl Grouper {
         let was_serving = self.services.is_serving(action);
         let has_vanished = is_probe(action) && result.exit == Some(ocf::NOT_RUNNING) && was_serving;
         let owner = self.owner_of(&action.resource);
+        let outages = self.services.outages_of(&action.resource).into_iter();
+        let mut backdated = Vec::from_iter(outages.map(|it| (it, self.services.began_ms(it))));
         self.services.on_action_finished(now, action, result);
+        backdated.retain(|(outage, began_ms)| self.services.began_ms(*outage) < *began_ms);
         if !is_failure(action, result) && !has_vanished {
             let assigned = self.assign_action(now, action);
             // Without the DC's records, a later stop cannot be shown to have the same cause.
@@ -76,6 +88,11 @@ impl Grouper {
             node: node.to_owned(),
             result: result.text.clone(),
         };
+        if !backdated.is_empty() && !self.services.is_lost(node) {
+            let draft = self.add(now, failure);
+            backdated.into_iter().for_each(|(it, ms)| self.take_over_outage(draft, it, ms));
+            return Some(draft);
+        }
         let is_same_failure = |draft: &Draft| {
             matches!(&draft.cause, Cause::ActionFailed { resource: other, node: on, .. }
                 if other == resource && on == node && !was_serving)

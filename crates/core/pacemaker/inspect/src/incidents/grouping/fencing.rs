@@ -20,6 +20,13 @@ impl Grouper {
         draft
     }
 
+    /// The incident of a node that has returned before its fencing had a result. The fencer does not
+    /// cancel the request.
+    pub(super) fn abandoned_fencing(&self, node: &str) -> Option<usize> {
+        let draft = *self.fenced_for.get(node)?;
+        (self.drafts[draft].fencing.get(node) == Some(&FencingState::Abandoned)).then_some(draft)
+    }
+
     pub(super) fn on_fencing_request(
         &mut self,
         entry: &Entry,
@@ -42,10 +49,7 @@ impl Grouper {
     pub(super) fn on_fenced(&mut self, now: i64, fencing: &Fencing) -> Option<usize> {
         let Fencing { target, client, origin, .. } = fencing;
         // A slow fence agent may return after its target has booted and joined.
-        let late = self.fenced_for.get(target).copied().filter(|draft| {
-            !self.absent.contains_key(target)
-                && self.drafts[*draft].fencing.get(target) == Some(&FencingState::Abandoned)
-        });
+        let late = self.abandoned_fencing(target).filter(|_| !self.absent.contains_key(target));
         let draft = late.unwrap_or_else(|| {
             self.fencing_of(now, target, &format!("requested by {client} on {origin}"))
         });

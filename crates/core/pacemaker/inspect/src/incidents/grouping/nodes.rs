@@ -98,6 +98,7 @@ impl Grouper {
             let known = self.absent.get(node).copied().filter(|_| !has_crashed_during_shutdown);
             // The request to fence a node may be missing, if that node was the DC.
             let draft = known
+                .or_else(|| self.abandoned_fencing(node).filter(|it| self.drafts[*it].is_open))
                 .or_else(|| self.drafts.find_open(|draft| draft.has_failed_stop_on(node)))
                 .unwrap_or_else(|| self.incident_for_loss(loss, node));
             self.drafts.reopen(draft, loss.noticed_ms);

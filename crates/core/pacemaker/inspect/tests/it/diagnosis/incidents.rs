@@ -170,6 +170,25 @@ fn a_move_is_traced_to_the_dependent_that_failed() {
 }
 
 #[test]
+fn the_settings_that_decide_are_cited() {
+    let cited = |staged: &Staged, name: &str| {
+        let diagnosis = diagnose(&staged.0);
+        let causes = diagnosis.explain(diagnosis.subjects(name)[0]).causes;
+        causes.into_iter().flat_map(|it| it.sources).map(|it| it.text).collect::<String>()
+    };
+    let blocks = primitive("web", "").replace("interval=", "on-fail='block' interval=");
+    let failed = Staged::running(&blocks, "").failed("web");
+    assert_says(&cited(&failed, "web"), &["on-fail=\"block\""], &[]);
+
+    let order = "<rsc_order id='o' first='db-clone' then='web'/>".to_owned();
+    let waiting = Staged::running(
+        &(clone("db", "clone-min=2") + &primitive("web", "")),
+        &(order + &location("db-clone", "n2", "-INFINITY")),
+    );
+    assert_says(&cited(&waiting, "web"), &["name=\"clone-min\" value=\"2\""], &[]);
+}
+
+#[test]
 fn stickiness_outweighs_a_preference() {
     let staged = Staged::running(&primitive("web", "resource-stickiness=100"), "")
         .with("constraints", &location("web", "n2", "50"));

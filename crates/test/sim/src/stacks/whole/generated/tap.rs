@@ -33,6 +33,8 @@ pub(super) enum Tapped {
     Panic,
     /// The DC's guard has refused an action, with this log line.
     Refusal(String),
+    /// The change of a transient attribute has aborted a running transition.
+    AttributeAbort,
     ControllerState(&'static str),
     /// A client asked the fencer to fence the node with this name.
     FencingRequested(String),
@@ -108,6 +110,12 @@ impl MachineWrapper for Tap {
                 Output::Kill(child) => Tapped::Kill(child),
                 Output::Log { text, .. } if text.starts_with("Refusing to initiate") => {
                     Tapped::Refusal(text)
+                }
+                Output::Log { level, text, part }
+                    if text.ends_with("Transient attribute change | complete=false") =>
+                {
+                    self.report(Some(Tapped::AttributeAbort));
+                    return Some(Output::Log { level, text, part });
                 }
                 Output::Reset(_) => Tapped::Panic,
                 Output::Exit { code } => {

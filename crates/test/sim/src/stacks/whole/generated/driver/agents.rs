@@ -131,7 +131,6 @@ impl Driver {
             (instance.pending, instance.is_arriving) = (Some(call.verb), false);
             if self.site.has(Trait::AgentsSetAttributes) {
                 let name = format!("{}-state", call.rsc);
-                self.prediction.iter_mut().for_each(|it| it.has_abort = true);
                 self.set_attribute(call.id.node, &name, Some(call.verb.name()));
             }
         }

@@ -263,6 +263,7 @@ impl Driver {
                 Tapped::Exited(status) => self.on_daemon_exit(process, status),
                 Tapped::ControllerState(state) => self.on_controller_state(process.node, state),
                 Tapped::Refusal(text) => self.report([Violation::new(Checker::Guard, text)]),
+                Tapped::AttributeAbort => self.note_abort(),
                 Tapped::Panic => self.reset(process.node, "panics"),
                 Tapped::Spawn(spawn) => self.spawn(process, &spawn),
                 Tapped::Kill(child) => {

@@ -49,7 +49,7 @@ impl Driver {
         {
             self.wait.prompted_at = now;
             self.wait.prompts += 1;
-            self.prediction.iter_mut().for_each(|it| it.has_abort = true);
+            self.note_abort();
             self.world.nodes().into_iter().for_each(|node| self.abort_transition(node));
         }
         let overdue = open.into_iter().find(|it| stalled > bounds::reaction_ns(&self.truth, it));

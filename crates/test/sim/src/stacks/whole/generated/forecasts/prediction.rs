@@ -87,13 +87,30 @@ impl Prediction {
         self.executed.insert(format!("fence {node}"));
     }
 
-    /// Call this when the cluster has settled again.
-    pub(in super::super) fn compare(&self, truth: &Truth) -> Result<(), String> {
-        let predicted = self.predicted_actions(truth);
-        if predicted != self.executed {
-            let (needless, missing) = (&predicted - &self.executed, &self.executed - &predicted);
-            return Err(format!("plan wrongly lists {needless:?}, and omits {missing:?}"));
+    /// Call this when the cluster has settled again. Returns the counter for the forecast.
+    pub(in super::super) fn compare(&self, truth: &Truth) -> Result<&'static str, String> {
+        if self.has_score_change {
+            return Ok("exempt: forecast with a new promotion score");
         }
+        let predicted = self.predicted_actions(truth);
+        let (needless, missing) = (&predicted - &self.executed, &self.executed - &predicted);
+        let has = |actions: &BTreeSet<String>, verb| actions.iter().any(|it| it.starts_with(verb));
+        let has_warned = self.plan.warnings.iter().any(|it| it.ends_with("on-fail=fence."));
+        if has_warned && has(&missing, "fence") && self.plan.impact == Impact::Outage {
+            return Ok("exempt: fencing after a failed connection, of which plan has warned");
+        }
+        if self.has_abort && has(&needless, "migrate_to") {
+            return Ok("exempt: a restart instead of a migration after an attribute change");
+        }
+        let counter = match predicted == self.executed {
+            true => COMPARED,
+            false if self.has_abort => "exempt: other actions after an attribute change",
+            false => return Err(format!("plan wrongly lists {needless:?}, and omits {missing:?}")),
+        };
+        self.compare_impact(truth).map(|()| counter)
+    }
+
+    fn compare_impact(&self, truth: &Truth) -> Result<(), String> {
         let lost = &self.working - &working(truth);
         let impact = match (lost.first(), self.interrupted.first()) {
             (Some(service), _) => Some((Impact::Outage, service)),
