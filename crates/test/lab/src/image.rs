@@ -155,7 +155,7 @@ fn codename() -> Result<String, String> {
 }
 
 /// The URL of this machine's Debian mirror.
-pub(crate) fn mirror() -> Result<String, String> {
+pub fn mirror() -> Result<String, String> {
     Ok(AptSources::find()?.mirror)
 }
 

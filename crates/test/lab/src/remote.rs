@@ -21,6 +21,11 @@ pub fn hypervisor_packages() -> Result<PathBuf, String> {
     unpacked("hypervisor", "cargo xtask setup --long")
 }
 
+/// The directory into which `cargo xtask setup --long` unpacks qemu for Arm guests.
+pub fn arm_emulator_packages() -> Result<PathBuf, String> {
+    unpacked("arm-emulator", "cargo xtask setup --long")
+}
+
 /// The directory into which `cargo xtask setup --long` unpacks sbd and its library.
 pub fn sbd_package() -> Result<PathBuf, String> {
     unpacked("sbd-daemon", "cargo xtask setup --long")

@@ -3,6 +3,7 @@
 //! Each command has one module. This crate builds in seconds and depends on no other crate of the
 //! workspace, so it can check a tree that does not compile.
 
+mod architecture;
 mod bench;
 mod beside;
 mod cases;
@@ -103,7 +104,7 @@ const COMMANDS: &[Command] = &[
     },
     Command {
         name: "dist",
-        arguments: "[--debug | --check] [--layout NAME] DIR",
+        arguments: "[--debug | --check] [--layout NAME] [--arch NAME] DIR",
         help: "Build the installation tree in DIR, or check an existing tree",
         run: dist::run,
     },

@@ -140,6 +140,12 @@ pub(crate) fn find_program(name: &str) -> Option<std::path::PathBuf> {
     std::env::split_paths(&paths).map(|directory| directory.join(name)).find(|path| path.is_file())
 }
 
+/// Removes an option and its value from a command line, and returns the value.
+pub(crate) fn take_option(args: &mut Vec<String>, option: &str) -> Option<String> {
+    let at = args.windows(2).position(|pair| pair[0] == option)?;
+    args.drain(at..at + 2).next_back()
+}
+
 /// Whether this is a CI run, in which no test may be skipped silently.
 pub(crate) fn is_ci() -> bool {
     std::env::var("CI").is_ok_and(|value| value == "true" || value == "1")

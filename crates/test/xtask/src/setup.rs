@@ -28,6 +28,7 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("chromium-driver", LongTests, "lab: a browser for the status page"),
     ("containernetworking-plugins", LongTests, "lab: the network of podman bundles"),
     ("corosync", ReferenceDemo, "lab: upstream's membership daemon"),
+    ("cpio", LongTests, "lab: the initramfs of guests"),
     ("createrepo-c", LongTests, "lab: repositories for dnf"),
     ("crmsh", Tests, "lab: the crm shell"),
     ("crun", LongTests, "lab: the runtime of podman bundles"),
@@ -40,6 +41,7 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("fence-agents", Tests, "lab: fencing library and agents"),
     ("galera-4", LongTests, "lab: agent galera"),
     ("gcc", Demo, "interop: C peers for libqb; linking"),
+    ("gcc-aarch64-linux-gnu", LongTests, "lab: builds the packages for Arm"),
     ("gnupg", LongTests, "lab: signs the repositories"),
     ("gnutls-bin", Tests, "interop: TLS peers for Pacemaker Remote"),
     ("groff-base", Tests, "dist: formats the man pages"),
@@ -48,6 +50,7 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("iputils-arping", Demo, "lab: IPaddr2 announces addresses with it"),
     ("iputils-ping", Demo, "lab: probing addresses"),
     ("libc6-dev", Demo, "interop: C peers; linking"),
+    ("libc6-dev-arm64-cross", LongTests, "lab: builds the packages for Arm"),
     ("libcfg-dev", Tests, "interop: a client of Debian's libraries"),
     ("libcmap-dev", Tests, "lab: a client of Debian's libraries"),
     ("libcpg-dev", Tests, "interop: a client of Debian's libraries"),
@@ -82,6 +85,7 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("python3-psycopg2", LongTests, "lab: a client of PostgreSQL"),
     ("python3-pymysql", LongTests, "lab: a client of MariaDB"),
     ("python3-redis", LongTests, "lab: a client of Redis"),
+    ("qemu-user", LongTests, "lab: runs Arm programs for their man pages"),
     ("redis-server", LongTests, "lab: agent redis"),
     ("resource-agents", Demo, "lab: Dummy, IPaddr2"),
     ("resource-agents-paf", LongTests, "lab: agent pgsqlms"),
@@ -123,6 +127,7 @@ pub(crate) fn for_tests(workspace: &Workspace, is_long: bool) -> Result<(), Fail
     unpack("pacemaker-remote", "pacemaker")?;
     if is_long {
         unpack("hypervisor", "libvirt0")?;
+        unpack("arm-emulator", "libc6")?;
         unpack("sbd-daemon", "pacemaker")?;
         unpack("companions", "corosync")?;
     }

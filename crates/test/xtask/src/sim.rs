@@ -32,7 +32,7 @@ mod tests {
 
     fn passes_to_cargo(args: &[&str], word: &str) -> bool {
         let args: Vec<String> = args.iter().map(|arg| (*arg).to_owned()).collect();
-        command(&Workspace { root: ".".into() }, &args).get_args().any(|arg| arg == word)
+        command(&Workspace::at("."), &args).get_args().any(|arg| arg == word)
     }
 
     #[test]

@@ -2,7 +2,7 @@
 # Unpacks Debian packages into the lab's cache, because installing them could
 # remove other packages. Their programs use the libraries of an installed
 # package, so they are unpacked again whenever its version changes.
-# usage: unpack.sh pacemaker-remote|hypervisor|sbd-daemon|companions INSTALLED_PACKAGE
+# usage: unpack.sh pacemaker-remote|hypervisor|arm-emulator|sbd-daemon|companions INSTALLED_PACKAGE
 set -eu
 name=$1
 cache=${SYSTOLE_LAB_CACHE:-/var/cache/systole}
@@ -33,6 +33,7 @@ companion_packages() {
 download() {
     case $name in
     hypervisor) hypervisor_packages | sort -u ;;
+    arm-emulator) with_dependencies qemu-system-arm | sort -u ;;
     companions) companion_packages | sort -u ;;
     sbd-daemon) echo sbd libaio1 ;;
     *) echo "$name=$version" ;;

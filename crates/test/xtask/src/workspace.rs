@@ -5,13 +5,16 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::run::{Failure, capture, is_ci};
+use crate::architecture::Architecture;
+use crate::run::{Failure, capture, is_ci, take_option};
 
 /// The Cargo workspace that the commands operate on.
 #[derive(Clone, Debug)]
 pub(crate) struct Workspace {
     /// The directory of the root manifest.
     pub(crate) root: PathBuf,
+    /// The architecture of the programs to install, unless it is this machine's.
+    pub(crate) foreign: Option<Architecture>,
 }
 
 impl Workspace {
@@ -26,7 +29,27 @@ impl Workspace {
         let root = root.canonicalize().map_err(|error| {
             Failure::new(format!("{}: {error}; run it as `cargo xtask`", root.display()))
         })?;
-        Ok(Self { root })
+        Ok(Self::at(root))
+    }
+
+    pub(crate) fn at(root: impl Into<PathBuf>) -> Self {
+        Self { root: root.into(), foreign: None }
+    }
+
+    /// The same workspace, with programs for this architecture.
+    ///
+    /// # Errors
+    /// When the name is unknown.
+    pub(crate) fn for_architecture(&self, name: &str) -> Result<Self, Failure> {
+        Ok(Self { root: self.root.clone(), foreign: Architecture::foreign(name)? })
+    }
+
+    /// Removes `--arch NAME` from a command line, and applies it.
+    ///
+    /// # Errors
+    /// When the name is unknown.
+    pub(crate) fn take_architecture(&self, args: &mut Vec<String>) -> Result<Self, Failure> {
+        take_option(args, "--arch").map_or(Ok(self.clone()), |name| self.for_architecture(&name))
     }
 
     /// A cargo command that runs in the root directory.
@@ -60,6 +83,12 @@ impl Workspace {
     pub(crate) fn target(&self) -> PathBuf {
         std::env::var_os("CARGO_TARGET_DIR")
             .map_or_else(|| self.root.join("target"), |directory| self.root.join(directory))
+    }
+
+    /// The directory in which cargo puts the programs of a profile, such as `debug`.
+    pub(crate) fn programs(&self, profile: &str) -> PathBuf {
+        let target = self.foreign.map(Architecture::rust_target).unwrap_or_default();
+        self.target().join(target).join(profile)
     }
 
     /// The output of `cargo metadata`, resolved for the build target.

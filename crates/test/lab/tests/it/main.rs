@@ -3,6 +3,7 @@
 //! `cargo xtask test` runs the ones in `crates/test/xtask/quick-labs.txt`, and `--long` runs the
 //! others. Under plain `cargo test`, each lab waits until it has the machine to itself.
 
+mod aarch64;
 mod attrd;
 mod cib;
 mod cleanup;

@@ -70,8 +70,7 @@ impl Layout {
 
     /// Removes `--layout NAME` from the arguments, and returns the name.
     pub(crate) fn take_name(args: &mut Vec<String>) -> Option<String> {
-        let at = args.windows(2).position(|pair| pair[0] == "--layout")?;
-        args.drain(at..at + 2).next_back()
+        crate::run::take_option(args, "--layout")
     }
 
     /// The layout with this name, and with the overrides of the environment. `debian` is Debian 12.

@@ -17,6 +17,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::architecture;
 use crate::run::{Failure, run as run_program};
 use crate::setup::is_root;
 use crate::workspace::Workspace;
@@ -55,7 +56,7 @@ pub(crate) enum Profile {
 impl Profile {
     /// Where cargo puts the programs.
     pub(crate) fn directory(self, workspace: &Workspace) -> PathBuf {
-        workspace.target().join(self.choose("debug", "release"))
+        workspace.programs(self.choose("debug", "release"))
     }
 
     /// Whether the package or program with this name is built with [`SMALL_PROFILE`].
@@ -71,12 +72,13 @@ impl Profile {
     }
 }
 
-/// `cargo xtask dist [--debug] [--layout NAME] DIR` and `cargo xtask dist --check DIR`
+/// `cargo xtask dist [--debug] [--layout NAME] [--arch NAME] DIR` and `cargo xtask dist --check DIR`
 ///
 /// # Errors
 /// When something does not build, cannot be written, or differs from the table.
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
     let mut args = args.to_vec();
+    let workspace = &workspace.take_architecture(&mut args)?;
     let name = Layout::take_name(&mut args);
     let layout = Layout::named(name.as_deref().unwrap_or(Layout::native_debian()))?;
     let write = |profile: Profile, tree: &Path| {
@@ -85,7 +87,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
         layout.relocate(tree)
     };
     match args.as_slice() {
-        [flag, tree] if flag == "--check" => {
+        [flag, tree] if flag == "--check" && workspace.foreign.is_none() => {
             run_program(workspace.cargo().args([
                 "build",
                 "--locked",
@@ -104,7 +106,8 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
             Ok(())
         }
         _ => Err(Failure::new(
-            "usage: cargo xtask dist [--debug] [--layout NAME] DIR | cargo xtask dist --check DIR",
+            "usage: cargo xtask dist [--debug] [--layout NAME] [--arch NAME] DIR | \
+             cargo xtask dist --check DIR",
         )),
     }
 }
@@ -153,6 +156,9 @@ pub(crate) fn build_for(
                 Some(value) => cargo.env(variable, value),
                 None => cargo.env_remove(variable),
             };
+        }
+        if let Some(architecture) = workspace.foreign {
+            architecture.configure(&mut cargo)?;
         }
         if let Some(sysroot) = &sysroot {
             sysroot.configure(&mut cargo);
@@ -221,7 +227,7 @@ fn write_schemas(workspace: &Workspace, profile: Profile) -> Result<PathBuf, Fai
     let built = profile.directory(workspace);
     let generated = built.join("for-dist");
     remove(&generated)?;
-    run_program(Command::new(built.join(SCHEMA_WRITER)).arg(&generated))?;
+    run_program(architecture::command(&built.join(SCHEMA_WRITER)).arg(&generated))?;
     for file in fs::read_dir(&generated)? {
         let name = file?.file_name();
         if !TABLE.iter().any(|entry| matches!(entry.source, Source::Schema(known) if name == known))
@@ -245,11 +251,12 @@ fn strip(workspace: &Workspace, profile: Profile, stripped: &Path) -> Result<(),
     let sysroot = Sysroot::from_environment()?;
     for binary in TABLE.iter().filter_map(name).collect::<BTreeSet<_>>() {
         let built = if profile.is_small(binary) {
-            workspace.target().join(SMALL_PROFILE)
+            workspace.programs(SMALL_PROFILE)
         } else {
             profile.directory(workspace)
         };
-        let mut strip = Command::new("strip");
+        let mut strip =
+            Command::new(workspace.foreign.map_or("strip".into(), |it| it.tool("strip")));
         strip.args(["--strip-debug", "-o"]).arg(stripped.join(binary)).arg(built.join(binary));
         run_program(&mut strip)?;
         if let Some(sysroot) = &sysroot {

@@ -41,6 +41,9 @@ pub(super) fn pack(job: &Job<'_>) -> Result<(), Failure> {
     if job.names == Names::Distribution {
         build.arg("--build-profiles=pkg.systole.debian-names");
     }
+    if let Some(architecture) = job.workspace.foreign {
+        build.args(["--host-arch", architecture.debian_name]);
+    }
     if job.profile == Profile::Dev {
         // Tests build these packages often, and xz would take most of the time.
         build.env("DPKG_DEB_COMPRESSOR_TYPE", "none");

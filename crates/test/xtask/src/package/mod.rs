@@ -16,7 +16,7 @@ use crate::dist::{self, Layout, Profile};
 use crate::run::{Failure, find_program};
 use crate::workspace::Workspace;
 
-pub(crate) const ARGUMENTS: &str = "deb|rpm [--debug] [--layout NAME] DIR";
+pub(crate) const ARGUMENTS: &str = "deb|rpm [--debug] [--layout NAME] [--arch NAME] DIR";
 
 /// A package format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,13 +58,14 @@ struct Job<'a> {
     timestamp: String,
 }
 
-/// `cargo xtask package deb|rpm [--debug] [--layout NAME] DIR`
+/// `cargo xtask package deb|rpm [--debug] [--layout NAME] [--arch NAME] DIR`
 ///
 /// # Errors
 /// As [`build`].
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
     let usage = || Failure(format!("usage: cargo xtask package {ARGUMENTS}"));
     let mut args = args.to_vec();
+    let workspace = &workspace.take_architecture(&mut args)?;
     let layout = Layout::take_name(&mut args);
     let (format, profile, directory) = parse(&args).ok_or_else(usage)?;
     for file in build_for(workspace, format, profile, layout.as_deref(), Names::Systole, directory)?
@@ -96,6 +97,13 @@ pub(crate) fn build_for_tests(workspace: &Workspace, format: Format) -> Result<P
 pub(crate) fn build_debian_13_for_tests(workspace: &Workspace) -> Result<PathBuf, Failure> {
     let directory = workspace.target().join("debs13-dev");
     build_for(workspace, Format::Deb, Profile::Dev, Some("debian13"), Names::Systole, &directory)?;
+    Ok(directory)
+}
+
+/// Like [`build_for_tests`], under Debian's names and for Arm.
+pub(crate) fn build_aarch64_for_tests(workspace: &Workspace) -> Result<PathBuf, Failure> {
+    let directory = workspace.target().join("debs-aarch64-dev");
+    build_with_debians_names(&workspace.for_architecture("aarch64")?, Profile::Dev, &directory)?;
     Ok(directory)
 }
 

@@ -8,10 +8,10 @@ use std::process::Command;
 
 use super::{Format, Names, build_for, packages_in};
 use crate::dist::{self, Layout, Profile};
-use crate::run::{Failure, capture, find_program, run as run_program};
+use crate::run::{Failure, capture, find_program, run as run_program, take_option};
 use crate::workspace::Workspace;
 
-pub(crate) const ARGUMENTS: &str = "deb|rpm --key KEY [--debug] [--layout NAME] DIR";
+pub(crate) const ARGUMENTS: &str = "deb|rpm --key KEY [--debug] [--layout NAME] [--arch NAME] DIR";
 
 /// The public key's file. It also marks a directory as a repository that may be replaced.
 const PUBLIC_KEY: &str = "systole.asc";
@@ -34,7 +34,7 @@ struct Signer {
     home: Option<PathBuf>,
 }
 
-/// `cargo xtask repository deb|rpm --key KEY [--debug] [--layout NAME] DIR`
+/// `cargo xtask repository deb|rpm --key KEY [--debug] [--layout NAME] [--arch NAME] DIR`
 ///
 /// # Errors
 /// When a tool or the key is missing, something does not build, or `DIR` has other content.
@@ -42,8 +42,8 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
     let usage = || Failure(format!("usage: cargo xtask repository {ARGUMENTS}"));
     let mut args = args.to_vec();
     let layout = Layout::take_name(&mut args);
-    let at = args.windows(2).position(|pair| pair[0] == "--key").ok_or_else(usage)?;
-    let key = args.drain(at..at + 2).next_back().ok_or_else(usage)?;
+    let workspace = &workspace.take_architecture(&mut args)?;
+    let key = take_option(&mut args, "--key").ok_or_else(usage)?;
     let (format, profile, directory) = super::parse(&args).ok_or_else(usage)?;
     let request = Request { format, profile, layout: layout.as_deref() };
     build(workspace, request, &Signer { key, home: None }, directory)?;
@@ -96,7 +96,7 @@ fn build(
     fs::rename(packages, staged.join(POOL))?;
     fs::write(staged.join(PUBLIC_KEY), public_key)?;
     let index = match format {
-        Format::Deb => index_for_apt(&staged, signer)?,
+        Format::Deb => index_for_apt(workspace, &staged, signer)?,
         Format::Rpm => index_for_dnf(&staged, signer)?,
     };
     // apt and web servers read the files as unprivileged users, whatever the builder's umask is.
@@ -136,9 +136,13 @@ fn require_replaceable(directory: &Path) -> Result<(), Failure> {
 }
 
 /// Writes the suite `systole` with the component `main`. Returns the directory of the index.
-fn index_for_apt(repository: &Path, signer: &Signer) -> Result<&'static str, Failure> {
-    let architecture = capture(Command::new("dpkg").arg("--print-architecture"))?;
-    let architecture = architecture.trim();
+fn index_for_apt(
+    workspace: &Workspace,
+    repository: &Path,
+    signer: &Signer,
+) -> Result<&'static str, Failure> {
+    let native = capture(Command::new("dpkg").arg("--print-architecture"))?;
+    let architecture = workspace.foreign.map_or(native.trim(), |it| it.debian_name);
     let packages = capture(Command::new("dpkg-scanpackages").arg(POOL).current_dir(repository))?;
     let suite = repository.join("dists/systole");
     let list = format!("main/binary-{architecture}/Packages");

@@ -67,6 +67,7 @@ fn build(job: &Job<'_>, stage: &Path, is_native: bool) -> Result<(), Failure> {
     }
     let mut build = job.workspace.program(Path::new("rpmbuild"));
     build.args(["--quiet", "-bb", "packaging/rpm/systole.spec"]);
+    build.args(job.workspace.foreign.iter().flat_map(|it| ["--target", it.name]));
     build.args(definitions.iter().flat_map(|definition| ["--define", definition]));
     capture(build.env("SOURCE_DATE_EPOCH", &job.timestamp)).map(drop)
 }

@@ -33,7 +33,16 @@ const AREAS: &[(&str, &[&str])] = &[
     ),
     (
         "packaging",
-        &["dist ", "full::", "guides::", "packages::", "repository::", "companions::", "rustdoc"],
+        &[
+            "dist ",
+            "full::",
+            "guides::",
+            "packages::",
+            "repository::",
+            "companions::",
+            "aarch64::",
+            "rustdoc",
+        ],
     ),
     ("remote", &["remote"]),
     ("scheduler", &["sched", "transition", "claim model"]),

@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 use super::catalog::TestCase;
 use super::released;
 use super::report::Results;
-use crate::package::{Format, build_debian_13_for_tests, build_for_tests, repository};
+use crate::package::{
+    Format, build_aarch64_for_tests, build_debian_13_for_tests, build_for_tests, repository,
+};
 use crate::run::{Failure, capture, run as run_program};
 use crate::workspace::Workspace;
 
@@ -25,6 +27,7 @@ const INPUTS: &[(&str, &[&str], Builder)] = &[
     ("SYSTOLE_PACKAGES", &["debs_", "libvirt::"], |workspace| {
         build_for_tests(workspace, Format::Deb)
     }),
+    ("SYSTOLE_AARCH64_PACKAGES", &["aarch64::"], build_aarch64_for_tests),
     ("SYSTOLE_DEBIAN13_PACKAGES", &["debian13::packages_"], build_debian_13_for_tests),
     ("SYSTOLE_REPOSITORY", &["guides::", "repository::"], |workspace| {
         repository::build_for_tests(workspace, Format::Deb, "debian")

@@ -181,7 +181,7 @@ mod tests {
 
     #[test]
     fn a_tier_that_is_empty_or_breaks_off_has_failed() {
-        let workspace = Workspace { root: ".".into() };
+        let workspace = Workspace::at(".");
         let selection = Selection::default();
         let context = Context { workspace: &workspace, selection, catalog: OnceCell::new() };
         let failed = |run| {

@@ -141,7 +141,7 @@ mod tests {
 
     #[test]
     fn a_campaign_that_cannot_run_has_failed() {
-        let workspace = Workspace { root: "/nonexistent".into() };
+        let workspace = Workspace::at("/nonexistent");
         assert!(simulate(&workspace, "--seeds 1").is_err());
     }
 }

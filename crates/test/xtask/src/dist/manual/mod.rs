@@ -10,7 +10,6 @@ mod roff;
 pub(super) mod verify;
 
 use std::fs;
-use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
 
@@ -18,6 +17,7 @@ use serde_json::Value;
 
 use super::table::{Document, Help};
 use super::{Inputs, within};
+use crate::architecture;
 use crate::run::{Failure, capture};
 use help::OptionGroup;
 
@@ -95,7 +95,7 @@ fn read_metadata(
 ) -> Result<Value, Failure> {
     let xml = inputs.generated.join(format!("{}.xml", file_name(program)));
     fs::write(&xml, capture(installed_program(tree, program).arg(action))?)?;
-    let json = capture(Command::new(inputs.built.join(METADATA_READER)).arg(&xml))?;
+    let json = capture(architecture::command(&inputs.built.join(METADATA_READER)).arg(&xml))?;
     serde_json::from_str(&json)
         .map_err(|error| Failure(format!("{METADATA_READER} printed invalid JSON: {error}")))
 }
@@ -104,13 +104,13 @@ fn read_metadata(
 fn installed_program(tree: &Path, program: &str) -> Command {
     let mut command = isolated(&within(tree, program));
     // Agents exit if this directory is missing, as it is on a machine without cluster packages.
-    command.arg0(file_name(program)).env("OCF_ROOT", within(tree, "/usr/lib/ocf"));
+    command.env("OCF_ROOT", within(tree, "/usr/lib/ocf"));
     command
 }
 
 /// A command that inherits nothing from the user's environment.
 fn isolated(program: &Path) -> Command {
-    let mut command = Command::new(program);
+    let mut command = architecture::command(program);
     command.env_clear().env("PATH", "/usr/bin:/bin").env("LC_ALL", "C.UTF-8");
     command
 }
