@@ -41,6 +41,7 @@ use crate::options::Options;
 use crate::probe_queue::QueuedProbes;
 use crate::reconcile;
 use crate::remote::RemoteNodes;
+use crate::roll_call::RollCall;
 use crate::runtime::{LinkId, Runtime, Timer};
 use crate::shutdown::{self, Shutdown};
 use crate::watchdog::WatchdogCheck;
@@ -69,6 +70,7 @@ pub struct Controller {
     absences: Absences,
 
     startup: Startup,
+    roll_call: RollCall,
     election: DcElection,
     join: JoinState,
     reconciliation: reconcile::Schedule,
@@ -118,6 +120,7 @@ impl Controller {
             probes: QueuedProbes::default(),
             remotes: RemoteNodes::new(codec),
             startup: Startup::AwaitingOptions,
+            roll_call: RollCall::default(),
             election: DcElection::default(),
             join: JoinState::new(config.start_state),
             reconciliation: reconcile::Schedule::default(),
@@ -304,6 +307,7 @@ impl Controller {
                 Some(Routed::Output(output)) => self.rt.push(output),
                 Some(Routed::Event(event)) => self.on_cluster(event),
                 None if self.election.step(&mut self.rt, &mut self.fsm, &mut self.nodes) => {}
+                None if self.roll_call.step(&mut self.rt, &mut self.fsm, &mut self.nodes) => {}
                 None => {
                     let Self { rt, options, cib, attrd, .. } = self;
                     match self.executors.step(ExecutorContext { rt, options, cib, attrd }) {

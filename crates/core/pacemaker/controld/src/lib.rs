@@ -7,7 +7,7 @@
 //! | modules | job |
 //! |---|---|
 //! | `daemon` | owns the parts, routes inputs, events and messages, and changes the state |
-//! | `membership`, `join`, `reconcile`, `election`, `shutdown`, `watchdog` | what every controller does |
+//! | `membership`, `join`, `reconcile`, `roll_call`, `election`, `shutdown`, `watchdog` | what every controller does |
 //! | `dc` | join rounds, scheduling, the transition, results, fencing, throttling |
 //! | `nodes`, `executors`, `options`, `clients` | what the controller knows |
 //! | `local_resources` | executes actions through an executor, and records their results |
@@ -44,6 +44,7 @@ mod queries;
 mod reconcile;
 mod record;
 mod remote;
+mod roll_call;
 mod route;
 mod runtime;
 mod shutdown;

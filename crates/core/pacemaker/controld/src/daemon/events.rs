@@ -36,7 +36,10 @@ impl Controller {
                 self.on_view(quorate, ring_seq);
             }
             ClusterEvent::GroupChanged { left, .. } => self.on_left_group(&left),
-            ClusterEvent::NodeList { .. } | ClusterEvent::Congested(_) => {}
+            ClusterEvent::NodeList { nodes, .. } => {
+                self.roll_call.on_nodelist(nodes.iter().map(|(node, _)| node.0));
+            }
+            ClusterEvent::Congested(_) => {}
             ClusterEvent::StartFailed { why } => {
                 self.rt.stay_down();
                 self.rt.fail(Level::Error, format!("Could not connect to the cluster: {why}"));
@@ -72,7 +75,8 @@ impl Controller {
     pub(super) fn on_left_group(&mut self, left: &[messaging::cluster::MemberChange]) {
         for leaving in left {
             self.membership().on_left_group(leaving);
-            // // After a lost node, the election is checked when the new view arrives.
+            self.roll_call.on_controller_left(leaving.member.node.0);
+            // After a lost node, the election is checked when the new view arrives.
             if leaving.reason != ChangeReason::NodeDown {
                 self.election.check(&self.fsm, &self.nodes);
             }
@@ -181,7 +185,10 @@ impl Controller {
                 }
             }
             Purpose::NameConflicts => {
-                reply.output().into_iter().for_each(|list| delete_conflicts(rt, cib, nodes, list));
+                if let Some(list) = reply.output() {
+                    delete_conflicts(rt, cib, nodes, list);
+                    self.roll_call.on_cib_nodes(list);
+                }
             }
             Purpose::SchemaSupport => self.remotes.on_schema_reply(reply),
             Purpose::Essential(_) | Purpose::Update(_) if reply.is_ok() => {}
@@ -284,7 +291,7 @@ impl Controller {
             "Could not update node attributes: cannot connect to the attribute manager: {reason}"
         );
         if self.fsm.is_dc() {
-            // // Exit, so that a node with a working attribute manager can become DC.
+            // Exit, so that a node with a working attribute manager can become DC.
             self.rt.log(Level::Critical, text);
             self.rt.exit(Exit::Fatal);
         } else {

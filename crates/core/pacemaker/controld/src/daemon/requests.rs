@@ -35,6 +35,7 @@ impl Controller {
         // Corosync identifies the sender. What the text claims is overwritten.
         let Some(name) = self.nodes.name_of(node).or_else(|| received.name.clone()) else { return };
         set_root(&mut message, "src", &name);
+        self.roll_call.on_peer_message(node, message.root());
         let attr = |name: &str| message.root().attr(name).unwrap_or_default();
         if self.fsm.is_dc() && attr("crm_sys_from") == system::DC && !self.nodes.is_local(&name) {
             let text = format!("Another DC detected: {name} (op={})", attr("crm_task"));

@@ -11,6 +11,7 @@ mod probe_queue;
 mod remote;
 mod results;
 mod returns;
+mod roll_call;
 mod rules;
 mod throttle;
 mod tickets;

@@ -165,9 +165,21 @@ fn needless_outages_are_caught() {
     assert_caught(Checker::NeedlessStop, &sticky, &ordered);
 }
 
+/// [CTRL-73]
+#[test]
+fn a_complete_cluster_does_not_wait_for_a_dc() {
+    let case = case(&[]);
+    let mut installed = case.config.clone();
+    set_property(&mut installed, "dc-deadtime", "1h");
+    assert_eq!(verdict(&case, &installed), None);
+}
+
 #[test]
 fn a_cluster_that_does_not_start_settle_or_stop_is_caught() {
-    hidden(Checker::Membership, &[], |it| set_property(it, "dc-deadtime", "1h"));
+    hidden(Checker::Membership, &[], |it| {
+        set_property(it, "dc-deadtime", "1h");
+        it.nodes.insert(Node(4), NodeConfig::new(Node(4), NodeKind::Cluster));
+    });
     hidden(Checker::Convergence, &[], |it| {
         set_property(it, "start-failure-is-fatal", "false");
         let options = options([("timeout", "1ms")]);
