@@ -69,3 +69,5 @@ pub const IDLE_GROUP: &str = "systole-idle";
 /// The cmap key (u8) by which a client confirms that all recovery waits for power or storage
 /// fencing.
 pub const FENCING_PERMIT_KEY: &str = "runtime.fast_failover.permit";
+/// How long the permit lasts after the last cmap request of the client that has set it.
+pub const FENCING_PERMIT_LIFETIME: std::time::Duration = std::time::Duration::from_secs(10);

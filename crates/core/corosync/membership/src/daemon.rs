@@ -269,7 +269,7 @@ impl Membership {
         let stats = StatsView::new(&self.totem, &self.statistics, self.transport.knet(), now.mono);
         let outputs = self.cmap.on_request(conn, &frame, &stats);
         self.route_cmap_outputs(now, outputs);
-        if self.fast_failover.follow_permit(conn, &self.cmap) {
+        if self.fast_failover.follow_permit(now.mono, conn, &self.cmap) {
             self.review_fast_failover(now);
         }
     }
@@ -361,6 +361,7 @@ impl Membership {
     }
 
     fn on_failure_detector_timeout(&mut self, now: Now) {
+        self.fast_failover.expire_permit(now.mono, &mut self.cmap);
         // A quorum device can register without being configured.
         self.review_fast_failover(now);
         self.fast_failover.handle_timeout(now.mono);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use corosync_conf::Config;
 use corosync_conf::link::Link;
-use corosync_proto::FENCING_PERMIT_KEY;
+use corosync_proto::{FENCING_PERMIT_KEY, FENCING_PERMIT_LIFETIME};
 use sansio::cluster::{Node, RingId};
 use sansio::edge::{Conn, Level, NetworkCommand, Output};
 use sansio::{Mono, Now, mutant};
@@ -40,6 +40,7 @@ pub(crate) struct FastFailover {
     /// The client that has set the fencing permit, the cmap key by which the fencer confirms that
     /// recovery waits for fencing.
     grantor: Option<Conn>,
+    permit_expires_at: Mono,
     /// Whether the driver reports ICMP "port unreachable" messages.
     watches_refusals: bool,
 }
@@ -55,12 +56,14 @@ impl FastFailover {
             ready: BTreeSet::new(),
             claims_ready: false,
             grantor: None,
+            permit_expires_at: Mono(0),
             watches_refusals: false,
         }
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Mono> {
-        self.detector.poll_timeout()
+        let expiry = self.grantor.map(|_| self.permit_expires_at);
+        self.detector.poll_timeout().into_iter().chain(expiry).min()
     }
 
     /// Stops the detector until all members have announced that they are ready in the new ring.
@@ -104,14 +107,24 @@ impl FastFailover {
     }
 
     /// Records whether a request of the cmap client `conn` has granted or withdrawn the fencing
-    /// permit, and returns true if it has. Call this after each request.
-    pub(crate) fn follow_permit(&mut self, conn: Conn, cmap: &ConfigMap) -> bool {
+    /// permit, and returns true if it has. Call this after each request, which renews a permit.
+    pub(crate) fn follow_permit(&mut self, now: Mono, conn: Conn, cmap: &ConfigMap) -> bool {
         let is_set = cmap.store().value(FENCING_PERMIT_KEY) == Some(&Value::U8(1));
         let has_changed = is_set != self.grantor.is_some();
         if has_changed {
             self.grantor = is_set.then_some(conn);
         }
+        if self.grantor == Some(conn) {
+            self.permit_expires_at = now + FENCING_PERMIT_LIFETIME;
+        }
         has_changed
+    }
+
+    /// [FAST-3] Revokes a permit that was not renewed. A frozen fencer could not withdraw it.
+    pub(crate) fn expire_permit(&mut self, now: Mono, cmap: &mut ConfigMap) {
+        if self.grantor.is_some() && self.permit_expires_at <= now {
+            self.revoke_permit(cmap);
+        }
     }
 
     /// [FAST-3] Revokes the fencing permit if the closed connection `conn` had granted it, and
@@ -121,8 +134,13 @@ impl FastFailover {
         if self.grantor != Some(conn) || mutant::active("FAST-3/weaken") {
             return false;
         }
+        self.revoke_permit(cmap);
+        true
+    }
+
+    fn revoke_permit(&mut self, cmap: &mut ConfigMap) {
         cmap.set(FENCING_PERMIT_KEY, Value::U8(0));
-        self.follow_permit(conn, cmap)
+        self.grantor = None;
     }
 
     /// Starts or stops the detector, and reports a change of the status in the log and in cmap.

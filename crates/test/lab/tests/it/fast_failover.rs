@@ -62,3 +62,13 @@ fn recovery_without_fencing_waits_for_the_consensus_timeout() {
     );
     play("ours", "", &steps);
 }
+
+#[test]
+fn only_a_frozen_fencer_loses_its_permit() {
+    let steps = format!(
+        "within 60s run all {STATUS} =.active\nrun n3 pkill -STOP pacemaker-fence\n\
+         within 20s run n1,n2 {STATUS} node.3.is.not.ready\n\
+         run n3 pkill -CONT pacemaker-fence\nwithin 60s run all {STATUS} =.active"
+    );
+    play("ours", "", &steps);
+}

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use corosync_proto::cmap::{GetReply, Notification, Request, TrackFlags, Type, Value};
-use corosync_proto::{FENCING_PERMIT_KEY, Service, Status};
+use corosync_proto::{FENCING_PERMIT_KEY, FENCING_PERMIT_LIFETIME, Service, Status};
 use sansio::Now;
 use sansio::cluster::Node;
 use sansio::edge::{Channel, Conn, Frame, Level};
@@ -115,6 +115,13 @@ impl CmapClient {
         self.requested_permit = is_granted;
     }
 
+    pub(super) fn renew_permit(&mut self, shared: &mut Shared) {
+        if self.requested_permit {
+            self.sent_permit = false;
+            self.resume(shared);
+        }
+    }
+
     /// Sends a request that had to wait for the previous one.
     pub(super) fn resume(&mut self, shared: &mut Shared) {
         if !self.connected || self.pending.is_some() {
@@ -167,6 +174,9 @@ impl CmapClient {
             return Ok(None);
         }
         let Some(pending) = self.pending.take() else { return Ok(None) };
+        if pending == Pending::Permit && self.sent_permit {
+            shared.timers.arm(Timer::Permit, now.mono + FENCING_PERMIT_LIFETIME / 2);
+        }
         let is_ok = frame.error == Status::Ok.code();
         if frame.error == Status::TryAgain.code() {
             // Corosync is reloading, so read the list again from the start.

@@ -272,6 +272,7 @@ impl Cluster {
             Some(Timer::Leave) if self.idle_marker.finish() => self.leave(now),
             Some(Timer::Leave) => self.group.leave_now(now, &mut self.shared),
             Some(Timer::Quorum) => self.quorum.connect(&mut self.shared),
+            Some(Timer::Permit) => self.cmap.renew_permit(&mut self.shared),
             Some(Timer::Cfg) => self.cfg.connect(&mut self.shared),
             None => {}
         }
@@ -283,9 +284,9 @@ impl Cluster {
         self.last_timer.map(TimerId::name)
     }
 
-    /// The names of all timers.
+    /// The names of all timers, except the one that only the fencer arms.
     pub fn timers() -> impl Iterator<Item = &'static str> {
-        Timer::ALL.iter().map(|timer| timer.name())
+        Timer::ALL.iter().filter(|timer| **timer != Timer::Permit).map(|timer| timer.name())
     }
 
     /// Queues a message, and returns its sequence number. Messages are delivered in the order in

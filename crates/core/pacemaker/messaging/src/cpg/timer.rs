@@ -14,6 +14,8 @@ sansio::timers! {
         Leave => "leave",
         /// Reconnect to the quorum service.
         Quorum => "quorum",
+        /// Renew the permit for fast failover.
+        Permit => "permit",
         /// Reconnect to cfg.
         Cfg => "watch",
     }

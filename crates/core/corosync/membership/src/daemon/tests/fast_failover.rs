@@ -39,6 +39,19 @@ fn the_permit_lasts_until_it_is_withdrawn_or_its_client_disconnects() {
 }
 
 #[test]
+fn the_permit_expires_unless_it_is_renewed() {
+    let mut node = start(CONF);
+    // Each call of `status` takes a second.
+    for _ in 0..2 {
+        set_permit(&mut node, 1);
+        (0..9).for_each(|_| assert_eq!(status(&mut node), "active"));
+    }
+    assert!(status(&mut node).contains("pacemaker-fenced"));
+    set_permit(&mut node, 1);
+    assert_eq!(status(&mut node), "active");
+}
+
+#[test]
 fn a_quorum_device_rules_it_out() {
     let mut node =
         start(&CONF.replace("votequorum\n", "votequorum\n device {\n model: net\n votes: 1\n }\n"));
