@@ -55,6 +55,7 @@ pub fn configure(document: Document, host: &Host) -> Result<Config, ConfigError>
         knet: options::knet_config(&values, link_mode),
         block_unlisted_ips: values.is_yes(&options::BLOCK_UNLISTED_IPS),
         fast_failover: values.is_yes(&options::FAST_FAILOVER),
+        max_pause_ms: values.optional_u32(&options::MAX_PAUSE),
         net_mtu: totem::net_mtu(&document, transport),
         ip_dscp: values.u8(&options::IP_DSCP),
         clear_node_high_bit: builder.clear_high_bit,

@@ -28,6 +28,7 @@ mod keys;
 pub mod legacy;
 pub mod link;
 pub mod logging;
+mod max_pause;
 pub mod nozzle;
 mod number;
 mod options;

@@ -64,6 +64,8 @@ pub struct Totem {
     pub block_unlisted_ips: bool,
     /// Whether direct probes may exclude a member before the consensus timeout.
     pub fast_failover: bool,
+    /// The longest pause that a member must survive, if the timeouts are derived from that.
+    pub max_pause_ms: Option<u32>,
     /// The size of the largest datagram, in bytes.
     pub net_mtu: u32,
     /// The differentiated services code point of the datagrams, or 0 for the transport's default.
@@ -81,6 +83,7 @@ impl Totem {
         self.knet = options::knet_config(values, self.knet.mode);
         self.block_unlisted_ips = values.is_yes(&options::BLOCK_UNLISTED_IPS);
         self.fast_failover = values.is_yes(&options::FAST_FAILOVER);
+        self.max_pause_ms = values.optional_u32(&options::MAX_PAUSE);
     }
 }
 

@@ -211,6 +211,7 @@ fn why_ineffective(
         Ignored::WithoutCrypto => {
             (totem.protection.key.is_none(), "neither secauth nor crypto_hash is on")
         }
+        Ignored::WithMaxPause => (totem.max_pause_ms.is_some(), "max_pause sets the timeouts"),
         Ignored::Obsolete => (true, OBSOLETE),
         Ignored::ObsoleteUnlessZero => (value.as_u32() != Some(0), OBSOLETE),
         Ignored::ObsoleteUnlessNone => (text != "none", OBSOLETE),

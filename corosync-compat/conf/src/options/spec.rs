@@ -118,6 +118,7 @@ pub(crate) enum Ignored {
     IfLoggingSource,
     WithoutLogfile,
     WithSchedRr,
+    WithMaxPause,
 }
 
 impl Section {

@@ -12,12 +12,13 @@ use totem::Timing;
 
 use super::spec::Ignored::{
     IfLoggingSource, IfYesWithoutKnet, Obsolete, ObsoleteUnlessNone, ObsoleteUnlessZero,
-    WithSchedRr, WithoutCrypto, WithoutKnet, WithoutLogfile,
+    WithMaxPause, WithSchedRr, WithoutCrypto, WithoutKnet, WithoutLogfile,
 };
 use super::spec::ReloadRule::{
     Checked, Fixed, FixedPerLink, FixedWithUdp, FixedWithoutNodelist, Preserved,
 };
 use super::spec::{OptionSpec, OptionValues, Range, Section, ValueType};
+use crate::max_pause;
 
 const U8: ValueType = ValueType::Integer(Type::U8);
 const U16: ValueType = ValueType::Integer(Type::U16);
@@ -85,13 +86,17 @@ options! {
 
         MAX_NETWORK_DELAY = ("max_network_delay", U32).nonzero_or(RING.max_network_delay_ms)
             .range(TIMEOUT, "max_network_delay").runtime_key();
+        MAX_PAUSE = ("max_pause", U32).nonzero()
+            .range(Range::AtLeastMs(max_pause::MIN_MS), "max_pause");
         TOKEN = ("token", U32).nonzero_or(RING.token_ms)
             .adjusted(|it, token| {
-                Timing::scaled_token_ms(token, it.u32(&TOKEN_COEFFICIENT), it.token_nodes())
+                let usual =
+                    Timing::scaled_token_ms(token, it.u32(&TOKEN_COEFFICIENT), it.token_nodes());
+                it.optional_u32(&MAX_PAUSE).map_or(usual, max_pause::token_ms)
             })
-            .range(TIMEOUT, "token timeout").runtime_key();
+            .ignored(WithMaxPause).range(TIMEOUT, "token timeout").runtime_key();
         TOKEN_COEFFICIENT = ("token_coefficient", U32)
-            .default(Timing::DEFAULT_TOKEN_COEFFICIENT_MS);
+            .default(Timing::DEFAULT_TOKEN_COEFFICIENT_MS).ignored(WithMaxPause);
         TOKEN_WARNING = ("token_warning", U32).default(RING.token_warning_percent)
             .range(Range::Percentage, "token warning").runtime_key();
         TOKEN_RETRANSMITS = ("token_retransmits_before_loss_const", U32)
@@ -100,10 +105,13 @@ options! {
             .derived(|it| Timing::default_retransmit_ms(it.u32(&TOKEN), it.u32(&TOKEN_RETRANSMITS)))
             .range(TIMEOUT, "token retransmit timeout").runtime_key();
         HOLD = ("hold", U32).derived(|it| Timing::default_hold_ms(it.u32(&TOKEN_RETRANSMIT)))
+            .adjusted(|it, hold| it.get(&MAX_PAUSE).map_or(hold, |_| hold.min(max_pause::HOLD_MS)))
             .range(Range::AtLeastMs(Timing::MIN_HOLD_MS), "token hold timeout").runtime_key();
         JOIN = ("join", U32).nonzero_or(RING.join_ms).range(TIMEOUT, "join timeout").runtime_key();
         SEND_JOIN = ("send_join", U32).default(RING.send_join_ms).runtime_key();
         CONSENSUS = ("consensus", U32).derived(|it| Timing::default_consensus_ms(it.u32(&TOKEN)))
+            .adjusted(|it, ms| it.optional_u32(&MAX_PAUSE).map_or(ms, max_pause::consensus_ms))
+            .ignored(WithMaxPause)
             .range(TIMEOUT, "consensus timeout").not_below(&JOIN).runtime_key();
         MERGE = ("merge", U32).nonzero_or(RING.merge_ms)
             .range(TIMEOUT, "merge timeout").runtime_key();
@@ -325,6 +333,9 @@ pub(crate) fn knet_link_config(values: &OptionValues<'_>) -> knet::LinkConfig {
         priority: values.u8(&KNET_LINK_PRIORITY),
         ping_interval: Duration::from_millis(values.u32(&KNET_PING_INTERVAL).into()),
         ping_timeout: Duration::from_millis(values.u32(&KNET_PING_TIMEOUT).into()),
+        reconnect_interval: values
+            .get(&MAX_PAUSE)
+            .map(|_| Duration::from_millis(max_pause::RECONNECT_MS.into())),
         ping_precision: values.u32(&KNET_PING_PRECISION),
         pong_count: values.u32(&KNET_PONG_COUNT),
         // The daemon fills this in.

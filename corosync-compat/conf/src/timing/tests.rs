@@ -26,6 +26,15 @@ fn defaults_are_computed_from_the_token() {
 }
 
 #[test]
+fn max_pause_replaces_the_timeouts_at_every_size() {
+    for nodes in [2, 16] {
+        let settings = [("max_pause", 2050), ("token", 9000), ("consensus", 20_000)];
+        assert_eq!(computed(&timing(&settings, nodes)), [1000, 238, 50, 1200]);
+        assert_eq!(timing(&[("max_pause", 0)], nodes), timing(&[], nodes));
+    }
+}
+
+#[test]
 fn zero_means_the_default_where_zero_makes_no_sense() {
     let t = timing(&[("token", 0), ("join", 0), ("token_warning", 0), ("hold", 0)], 2);
     assert_eq!((t.token_ms, t.join_ms, t.token_warning_percent, t.hold_ms), (3000, 50, 0, 561));

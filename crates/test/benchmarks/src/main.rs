@@ -31,6 +31,7 @@ const SUBCOMMANDS: &[(&str, &str, Run)] = &[
     ("cluster", "Startup, failover and idle cost of a cluster", cluster::run),
     ("attributes", "Rate and latency of attribute updates", cluster::run_attributes),
     ("failover", "Failover with totem.fast_failover", cluster::run_failover),
+    ("max-pause", "Failover with totem.max_pause", cluster::run_max_pause),
     ("remote", "Connection time, memory and scale of remote nodes", cluster::remote::run),
     ("scale", "Probes and starts of many resources on many nodes", cluster::scale::run),
     ("corosync", "Throughput, latency and membership changes of a ring", corosync::run),

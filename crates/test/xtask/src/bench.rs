@@ -11,7 +11,7 @@ use crate::workspace::Workspace;
 const USAGE: &str = "usage: cargo xtask bench [ipc|sim|xml|cib|cib-tools|execd|all] [--markdown]
        cargo xtask bench sched [--quick] [--ours-only] [--keep DIR] [--reference PROGRAM]
        cargo xtask bench cluster [--rounds N] [--idle SECONDS]
-       cargo xtask bench attributes|failover [--rounds N]
+       cargo xtask bench attributes|failover|max-pause [--rounds N]
        cargo xtask bench remote [--rounds N] [--quick] [--only connect,memory,frozen,scale]
                                 [--stack reference|ours] [--limit SECONDS] [--logs DIR]
        cargo xtask bench scale [--sizes NODES[+REMOTES]xRESOURCES,...] [--compare SIZES]
@@ -38,10 +38,9 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
         println!("{}", describe_machine());
         return cluster_bench(workspace, options);
     }
-    if args
-        .first()
-        .is_some_and(|name| ["attributes", "failover", "remote", "scale"].contains(&name.as_str()))
-    {
+    if args.first().is_some_and(|name| {
+        ["attributes", "failover", "max-pause", "remote", "scale"].contains(&name.as_str())
+    }) {
         println!("{}", describe_machine());
         return cluster_bench(workspace, args);
     }

@@ -86,7 +86,7 @@ const COMMANDS: &[Command] = &[
     },
     Command {
         name: "bench",
-        arguments: "[ipc|sim|xml|cib|cib-tools|execd|all|sched|cluster|attributes|corosync|failover|remote|scale] ...",
+        arguments: "[ipc|sim|xml|cib|cib-tools|execd|all|sched|cluster|attributes|corosync|failover|max-pause|remote|scale] ...",
         help: "Run benchmarks, most of which compare Systole with upstream",
         run: bench::run,
     },

@@ -55,6 +55,8 @@ pub struct LinkConfig {
     pub ping_interval: Duration,
     /// How long a ping may be unanswered before the link is down.
     pub ping_timeout: Duration,
+    /// A shorter time between the pings of a link that is down while the peer has no other.
+    pub reconnect_interval: Option<Duration>,
     /// The number of samples in the average latency.
     pub ping_precision: u32,
     /// A link comes up after `pong_count + 1` consecutive pongs.

@@ -159,10 +159,11 @@ impl FastFailover {
         }
         let unready = self.members.difference(&self.ready).next().copied();
         let ring = self.ring.filter(|_| obstacle.is_none() && unready.is_none());
+        let tolerance_ms = config.totem.max_pause_ms.unwrap_or(config.totem.timing.token_ms);
         let ring = ring.map(|id| WatchedRing {
             id,
             members: self.members.clone(),
-            token: Duration::from_millis(config.totem.timing.token_ms.into()),
+            token: Duration::from_millis(tolerance_ms.into()),
             links: config.links.len(),
         });
         self.detector.watch(now, ring);

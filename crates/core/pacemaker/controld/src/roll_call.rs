@@ -70,6 +70,9 @@ impl RollCall {
     fn are_all_present(&self, nodes: &Nodes) -> bool {
         !self.listed.is_empty()
             && self.listed.iter().all(|node| nodes.is_active(*node))
-            && self.in_cib.as_ref().is_some_and(|all| all.iter().all(|it| nodes.is_active_named(it)))
+            && self
+                .in_cib
+                .as_ref()
+                .is_some_and(|all| all.iter().all(|it| nodes.is_active_named(it)))
     }
 }

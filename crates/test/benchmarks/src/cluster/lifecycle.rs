@@ -178,9 +178,9 @@ fn measure_lifecycle(
 
     for (is_dc, whole, after) in [(false, KILLED, KILLED_AFTER), (true, KILLED_DC, KILLED_DC_AFTER)]
     {
-        let (took, rest) = kill_service_node(&mut cluster, is_dc)?;
-        record(whole, took);
-        record(after, rest);
+        let outage = kill_service_node(&mut cluster, is_dc)?;
+        record(whole, outage.total_s);
+        record(after, outage.reaction_s);
     }
     Ok(())
 }
@@ -208,14 +208,20 @@ fn seconds_of_hour(at: u64) -> f64 {
     seconds(0, at % 3_600_000_000_000)
 }
 
+pub(super) struct Outage {
+    pub(super) total_s: f64,
+    /// Until the membership changed.
+    pub(super) detection_s: f64,
+    /// From then until fencing, from fencing to the first start, and between the two starts.
+    pub(super) reaction_s: f64,
+}
+
 /// Kills the node that runs the service, after moving the service to or from the DC as `is_dc`
-/// requires. Returns the outage in seconds, and the stack's own share of it after the membership
-/// change. That share is the time until fencing, from fencing to the first start, and between the
-/// two starts.
+/// requires.
 pub(super) fn kill_service_node(
     cluster: &mut ScenarioCluster,
     is_dc: bool,
-) -> Result<(f64, f64), String> {
+) -> Result<Outage, String> {
     let (home, dc) = (cluster.holder("vip")?, cluster.dc()?);
     if (home == dc) != is_dc {
         let other = (1..=NODES).map(Node).find(|node| *node != dc).unwrap_or(dc);
@@ -255,10 +261,11 @@ pub(super) fn kill_service_node(
         at(rsc, &|event| matches!(event, Event::Start { rsc: id, step: Step::Begin } if id == rsc))
     };
     // A node that is already off produces no second power event.
-    let own = seconds(noticed, off.unwrap_or(fenced))
+    let reaction_s = seconds(noticed, off.unwrap_or(fenced))
         + seconds(fenced, begins("app")?)
         + seconds(started(&trace, "app", killed)?, begins("vip")?);
-    Ok((seconds(killed, started(&trace, "vip", killed)?), own))
+    let total_s = seconds(killed, started(&trace, "vip", killed)?);
+    Ok(Outage { total_s, detection_s: seconds(killed, noticed), reaction_s })
 }
 
 /// The idle CPU use in percent and the PSS in MiB of a node's daemons, averaged over the nodes.

@@ -35,6 +35,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         None => lifecycle::run,
         Some("attributes") => attributes::run,
         Some("failover") => failover::run,
+        Some("max-pause") => failover::run_max_pause,
         Some(name) => return Err(UsageError::UnknownBenchmark(name.to_owned()).into()),
     };
     measure(&lab_program()?, &options)?;
@@ -47,6 +48,10 @@ pub(crate) fn run_attributes(args: &[String]) -> Outcome {
 
 pub(crate) fn run_failover(args: &[String]) -> Outcome {
     run(&[&["failover".to_owned()], args].concat())
+}
+
+pub(crate) fn run_max_pause(args: &[String]) -> Outcome {
+    run(&[&["max-pause".to_owned()], args].concat())
 }
 
 fn lab_program() -> io::Result<PathBuf> {

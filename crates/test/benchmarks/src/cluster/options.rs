@@ -35,7 +35,9 @@ pub(super) enum UsageError {
     RepeatedMix,
     #[error("lab bench --dist DIR: our programs are wanted")]
     MissingDist,
-    #[error("there is no benchmark \"{0}\"; use attributes, failover, remote, scale or no name")]
+    #[error(
+        "there is no benchmark \"{0}\"; use attributes, failover, max-pause, remote, scale or no name"
+    )]
     UnknownBenchmark(String),
 }
 

@@ -64,6 +64,13 @@ fn recovery_without_fencing_waits_for_the_consensus_timeout() {
 }
 
 #[test]
+fn max_pause_outlasts_a_pause_that_the_token_timeout_would_not() {
+    let steps = "within 60s view all\nfreeze $victim\npass 4s\nthaw $victim\n\
+                 hold 5s active web on $victim\nkill $victim\nwithin 60s active web on rest($victim)";
+    play("ours", "corosync totem.max_pause=8000", steps);
+}
+
+#[test]
 fn only_a_frozen_fencer_loses_its_permit() {
     let steps = format!(
         "within 60s run all {STATUS} =.active\nrun n3 pkill -STOP pacemaker-fence\n\

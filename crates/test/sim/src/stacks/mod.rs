@@ -27,6 +27,7 @@ pub const STACKS: &[&dyn Subject] = &[
     &RemoteCampaign,
     &FailoverCampaign::Fast,
     &FailoverCampaign::Usual,
+    &FailoverCampaign::MaxPause,
     &Generated::Random,
     &Generated::Sweep,
     &Generated::Incidents,

@@ -28,6 +28,7 @@ pub(super) fn lines(report: &Report) -> Vec<String> {
     }
     let impacts = report.node_failures.iter();
     lines.extend(impacts.map(|it| format!("If {} failed now, {}.", it.node, it.summary())));
+    lines.extend(report.failover_time.iter().flat_map(inspect::audit::FailoverTime::lines));
     lines.extend(report.not_checked.iter().map(|what| format!("Not checked: {what}.")));
     lines.push(totals(report));
     lines

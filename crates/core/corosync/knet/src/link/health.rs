@@ -20,6 +20,7 @@ const DATA_GRACE: u32 = 3;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Timing {
     interval: Duration,
+    reconnect_interval: Duration,
     timeout: Duration,
     pong_count: u32,
 }
@@ -28,7 +29,8 @@ impl Timing {
     pub(super) fn of(config: &LinkConfig) -> Self {
         let interval = config.ping_interval.max(HANDSHAKE_GAP);
         let timeout = config.ping_timeout.max(HANDSHAKE_GAP);
-        Self { interval, timeout, pong_count: config.pong_count }
+        let reconnect_interval = config.reconnect_interval.unwrap_or(interval);
+        Self { interval, reconnect_interval, timeout, pong_count: config.pong_count }
     }
 }
 
@@ -186,7 +188,9 @@ impl Health {
         let retry = self.overdue_after().saturating_mul(1 << self.retries.min(16));
         let gap = match (self.state, self.is_answered()) {
             (State::Down { is_damped: true, .. }, _) => None,
-            (State::Down { .. }, false) => Some(self.wanted_gap.unwrap_or(retry)),
+            (State::Down { .. }, false) => {
+                Some(self.wanted_gap.unwrap_or(retry).min(self.timing.reconnect_interval))
+            }
             (_, false) => Some(retry),
             (_, true) => self.wanted_gap,
         };

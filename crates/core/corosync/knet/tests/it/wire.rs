@@ -20,6 +20,7 @@ pub(crate) fn config(node: u16, links: u8) -> Config {
     let link = |link| LinkConfig {
         addresses: [1, 2].map(|node| (node, SocketAddr::new(address(node, link), 5405))).into(),
         priority: 1,
+        reconnect_interval: None,
         ping_interval: Duration::from_millis(750),
         ping_timeout: Duration::from_millis(1500),
         ping_precision: 2048,

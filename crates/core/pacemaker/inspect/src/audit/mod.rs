@@ -6,6 +6,7 @@ mod acknowledge;
 mod constraints;
 mod corosync;
 mod dependencies;
+mod failover_time;
 mod failures;
 mod fencing;
 mod history;
@@ -43,6 +44,7 @@ pub use crate::facts::{
 use crate::offline;
 pub use crate::offline::as_started;
 pub use acknowledge::{CODES, UnknownCode};
+pub use failover_time::FailoverTime;
 pub use migration::{MigrationEvidence, MigrationReport, Replay, ReplayError};
 pub use primitives::{AgentDescription, AgentLookup, AgentSpec, agent_name, agents_in};
 pub use report::{FailureImpact, Finding, Report, Severity};
@@ -73,7 +75,8 @@ impl Evidence {
     /// # Errors
     /// The CIB's feature set is not supported.
     pub fn check(&self) -> Result<Report, FeatureSetTooNew> {
-        let mut report = Report::default();
+        let failover_time = self.corosync().and_then(FailoverTime::of);
+        let mut report = Report { failover_time, ..Report::default() };
         nodes::check(self, &mut report);
         running::check(self, &mut report);
         let cib = self.cib.as_ref().map(|cib| {

@@ -14,6 +14,8 @@ pub struct Report {
     pub findings: Vec<Finding>,
     /// What the failure of each online node would cause.
     pub node_failures: Vec<FailureImpact>,
+    /// `None` without a valid corosync.conf, or with a single node.
+    pub failover_time: Option<super::FailoverTime>,
     /// The checks that lacked their input.
     pub not_checked: Vec<String>,
 }

@@ -59,6 +59,8 @@ pub struct Shape {
     pub netmtu: u32,
     /// The nodes that have `fast_failover: yes`.
     pub fast_failover: BTreeSet<Node>,
+    /// `max_pause`, which replaces `token`.
+    pub max_pause_ms: Option<u64>,
     /// The nodes whose `quorum_votes` is set. The others have one vote.
     pub votes: BTreeMap<Node, u32>,
     /// Additional lines of the `quorum` section.
@@ -81,6 +83,7 @@ impl Shape {
             send_join_ms: 0,
             netmtu: 1500,
             fast_failover: BTreeSet::new(),
+            max_pause_ms: None,
             votes: BTreeMap::new(),
             quorum: Vec::new(),
             work: Work::quiet(),
@@ -144,6 +147,7 @@ impl Shape {
         if self.fast_failover.contains(&node) {
             text.push_str(" fast_failover: yes\n");
         }
+        text.extend(self.max_pause_ms.map(|ms| format!(" max_pause: {ms}\n")));
         if !self.listed {
             let _ = writeln!(text, " nodeid: {}", node.0);
         }

@@ -26,7 +26,7 @@ fn random_faults_do_no_harm() {
 
 #[test]
 fn every_failover_trial_passes_with_and_without_the_option() {
-    for subject in [FailoverCampaign::Fast, FailoverCampaign::Usual] {
+    for subject in [FailoverCampaign::Fast, FailoverCampaign::Usual, FailoverCampaign::MaxPause] {
         assert_eq!(campaign(&subject, 1, CampaignExtent::Seeds(13), None, |_| {}).failed, []);
     }
 }

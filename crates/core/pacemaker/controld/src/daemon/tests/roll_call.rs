@@ -11,7 +11,8 @@ fn with_nodelist(count: u32) -> Kit {
 
 /// Returns whether the controller has voted after these nodes have reported.
 fn votes_after(kit: &mut Kit, nodes: &[u32]) -> bool {
-    let report = message("noop", "crm_sys_to=\"crmd\" crm_sys_from=\"crmd\" awaits_dc=\"true\"", "");
+    let report =
+        message("noop", "crm_sys_to=\"crmd\" crm_sys_from=\"crmd\" awaits_dc=\"true\"", "");
     nodes.iter().for_each(|node| kit.receive(*node, &report));
     kit.count("peer", &["crm_task=\"vote\""]) > 0
 }

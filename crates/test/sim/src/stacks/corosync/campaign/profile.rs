@@ -126,6 +126,7 @@ impl Profile {
             send_join_ms: rng.pick(&[0, 0, 40]).copied().unwrap_or(0),
             netmtu: rng.pick(&[1500, 1500, 1500, 9000, 600]).copied().unwrap_or(1500),
             fast_failover: BTreeSet::new(),
+            max_pause_ms: None,
             votes: self.votes(rng, nodes),
             quorum: self.options(rng, nodes),
             work: self.work(rng, nodes),

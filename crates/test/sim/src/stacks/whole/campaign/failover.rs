@@ -1,6 +1,6 @@
-//! Faults that resemble the loss of a node, with and without `totem.fast_failover`.
+//! Faults that resemble the loss of a node, with `fast_failover`, with `max_pause` and with neither.
 //!
-//! A seed has the same cluster and faults in both subjects, so their false evictions can be
+//! A seed has the same cluster and faults in all subjects, so their false evictions can be
 //! compared.
 
 mod trial;
@@ -10,7 +10,7 @@ use sansio::observe::{Event, Node, Observation};
 use scenario::ObservedState;
 use scenario::checkers::Settings;
 
-use self::trial::{BEGIN_NS, TOKEN_MS, Trial};
+use self::trial::{BEGIN_NS, MAX_PAUSE_MS, TOKEN_MS, Trial};
 use super::faults::SECOND;
 use super::{CONVERGE_NS, WholeCampaign, dc, membership_problem, misplaced_resource, size_and_rng};
 use crate::campaign::{AnyShape, FaultGenerator, Plan, RSC, Recovery, Runner, Subject};
@@ -23,10 +23,12 @@ use crate::{Stack, World};
 /// Clusters with power fencing, in which one node fails or only seems to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FailoverCampaign {
-    /// With the option.
+    /// With `fast_failover`.
     Fast,
-    /// Without it.
+    /// With only a token timeout.
     Usual,
+    /// With `max_pause` at the longest pause that the usual timers always tolerate.
+    MaxPause,
 }
 
 impl Subject for FailoverCampaign {
@@ -34,6 +36,7 @@ impl Subject for FailoverCampaign {
         match self {
             Self::Fast => "fast-failover",
             Self::Usual => "usual-failover",
+            Self::MaxPause => "max-pause",
         }
     }
 
@@ -44,7 +47,11 @@ impl Subject for FailoverCampaign {
         Trial::of(seed).draw(&mut maker);
         let mut faults = maker.faults;
         faults.sort_by_key(|timed| timed.at);
-        let subject = if *self == Self::Fast { &Self::Fast } else { &Self::Usual };
+        let subject = match self {
+            Self::Fast => &Self::Fast,
+            Self::Usual => &Self::Usual,
+            Self::MaxPause => &Self::MaxPause,
+        };
         Plan {
             seed,
             nodes,
@@ -79,6 +86,7 @@ impl Subject for FailoverCampaign {
             token_ms: TOKEN_MS,
             knet: knet(plan),
             fast_failover,
+            max_pause_ms: (*self == Self::MaxPause).then_some(MAX_PAUSE_MS),
             ..shape.corosync_shape()
         };
         Box::new(WholeStack {
@@ -119,7 +127,7 @@ impl Recovery for FailoverCampaign {
     fn judge(&self, plan: &Plan, seen: &[Observation], settings: &Settings) -> Option<String> {
         let (trial, eviction_ms) = (Trial::of(plan.seed), first_eviction_ms(plan, seen));
         dc::duplicate_dc(seen, settings).or_else(|| {
-            (!trial.allows(eviction_ms, *self == Self::Fast))
+            (!trial.allows(eviction_ms, *self))
                 .then(|| format!("{trial:?}: the first eviction came after {eviction_ms:?} ms"))
         })
     }

@@ -3,11 +3,14 @@
 use sansio::edge::Link;
 use sansio::observe::Node;
 
+use super::FailoverCampaign::{self, Fast, MaxPause};
 use crate::Weather;
 use crate::campaign::{Fault, FaultGenerator};
 use crate::stacks::whole::campaign::faults::SECOND;
 
 pub(super) const TOKEN_MS: u32 = 1000;
+/// The usual timers' `token` plus `consensus`, less `hold`.
+pub(super) const MAX_PAUSE_MS: u64 = 2020;
 /// By then the cluster has formed and runs its resource.
 pub(super) const BEGIN_NS: u64 = 4 * SECOND;
 const COROSYNC: &str = "corosync";
@@ -32,16 +35,18 @@ pub(super) enum Trial {
     Loss,
     /// For up to 3 s, a node cannot send to some of the others, or cannot receive from them.
     OneWay,
+    /// A pause or an isolation of exactly [`MAX_PAUSE_MS`].
+    AtTheLimit,
     /// Three of the others overlap.
     Several,
 }
 
 use Trial::{
-    Icmp, Isolation, KilledCorosync, LongPause, Loss, MixedRing, OneWay, PowerLoss, Rejection,
-    Several, ShortPause,
+    AtTheLimit, Icmp, Isolation, KilledCorosync, LongPause, Loss, MixedRing, OneWay, PowerLoss,
+    Rejection, Several, ShortPause,
 };
 
-const SINGLE: [Trial; 10] = [
+const SINGLE: [Trial; 11] = [
     PowerLoss,
     MixedRing,
     KilledCorosync,
@@ -52,6 +57,7 @@ const SINGLE: [Trial; 10] = [
     Isolation,
     Loss,
     OneWay,
+    AtTheLimit,
 ];
 
 impl Trial {
@@ -73,7 +79,11 @@ impl Trial {
             ShortPause => pause(maker, node, at, (500, 999)),
             LongPause => pause(maker, node, at, (1000, 3000)),
             Icmp => refuse(maker, node, at, end),
-            Rejection | Isolation => {
+            AtTheLimit if maker.rng.chance(500) => {
+                pause(maker, node, at, (MAX_PAUSE_MS, MAX_PAUSE_MS))
+            }
+            Rejection | Isolation | AtTheLimit => {
+                let end = if self == AtTheLimit { at + MAX_PAUSE_MS * 1_000_000 } else { end };
                 maker.add(at, Fault::Cut(vec![[node].into(), others.into_iter().collect()]));
                 maker.add(end, Fault::HealNetwork);
                 if self == Rejection {
@@ -99,11 +109,15 @@ impl Trial {
     }
 
     /// Whether the first eviction may come so long after the fault, or not at all.
-    pub(super) fn allows(self, eviction_ms: Option<u64>, is_fast: bool) -> bool {
+    pub(super) fn allows(self, eviction_ms: Option<u64>, timers: FailoverCampaign) -> bool {
         let expected = match self {
             ShortPause | Icmp => return eviction_ms.is_none(),
-            PowerLoss if is_fast => 1000..1250,
-            KilledCorosync if is_fast => 300..500,
+            PowerLoss if timers == Fast => 1000..1250,
+            KilledCorosync if timers == Fast => 300..500,
+            AtTheLimit => return timers != MaxPause || eviction_ms.is_none(),
+            PowerLoss | KilledCorosync | MixedRing if timers == MaxPause => {
+                MAX_PAUSE_MS..MAX_PAUSE_MS + 250
+            }
             // The token timeout counts from the token's last visit, which can be before the fault.
             PowerLoss | KilledCorosync | MixedRing => 2000..2600,
             LongPause | Rejection | Isolation | Loss | OneWay | Several => return true,
@@ -119,6 +133,7 @@ impl Trial {
             Isolation => "false eviction: isolation",
             Loss => "false eviction: loss",
             OneWay => "false eviction: one-way cut",
+            AtTheLimit => "false eviction: at the limit",
             _ => return None,
         })
     }
