@@ -262,3 +262,34 @@ pub(crate) fn is_state(exit: i32) -> bool {
     const RUNNING_PROMOTED: i32 = 8;
     [ocf::NOT_RUNNING, RUNNING_PROMOTED, ocf::DEGRADED, ocf::DEGRADED_PROMOTED].contains(&exit)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_early_systole_dc_gets_the_current_escaping_at_an_old_feature_set() {
+        let escaping = |version: &str| {
+            let section = format!(
+                "<crm_config><cluster_property_set id='s'><nvpair id='v' name='dc-version' \
+                 value='{version}'/></cluster_property_set></crm_config>"
+            );
+            let section = ha_xml::Document::parse(section.as_bytes()).expect("XML");
+            let (now, level) = (sansio::Now::default(), FeatureSet::PACEMAKER_2_1_5);
+            let options = crate::options::Options::read(section.root(), now, level);
+            let writer = EntryWriter {
+                node: "n1",
+                origin: "test",
+                metadata: None,
+                dc_feature_set: "3.16.1",
+                has_early_systole_dc: options.has_early_systole_dc,
+            };
+            let mut op = Op::default();
+            op.parameters.insert("crm_feature_set".into(), "3.16.1".into());
+            writer.escaping(&op)
+        };
+        assert_eq!(escaping("2.1.9-0.1.0"), Escaping::Current);
+        assert_eq!(escaping("2.1.9-systole0.1.0"), Escaping::Legacy);
+        assert_eq!(escaping("2.1.5-a3f44794f94"), Escaping::Legacy);
+    }
+}
