@@ -41,6 +41,7 @@ options
                               stops and starts them as they are (run)
   --dist DIR                  our programs, as cargo xtask dist DIR lays them out
   --packages DIR              our Debian packages, for --kind libvirt
+  --selinux                   enforce Debian's SELinux policy, for --kind libvirt
   --rounds N                  how often each stack is measured; 3 (bench)
   --idle SECONDS              how long it rests for the cost of doing nothing; 30 (bench)
   --keep                      leave the nodes running after the scenario (run)
@@ -98,6 +99,7 @@ struct Options {
     upgrade: Option<Mix>,
     dist: Option<PathBuf>,
     packages: Option<PathBuf>,
+    selinux: bool,
     keep: bool,
     verbose: bool,
     words: Vec<String>,
@@ -115,6 +117,7 @@ fn parse_options(args: &[String], known: &[&str], max_words: usize) -> Result<Op
         upgrade: None,
         dist: None,
         packages: None,
+        selinux: false,
         keep: false,
         verbose: false,
         words: Vec::new(),
@@ -134,6 +137,7 @@ fn parse_options(args: &[String], known: &[&str], max_words: usize) -> Result<Op
             "--upgrade" => options.upgrade = Some(Mix::parse(&value()?)?),
             "--dist" => options.dist = Some(absolute(&value()?)?),
             "--packages" => options.packages = Some(absolute(&value()?)?),
+            "--selinux" => options.selinux = true,
             "--keep" => options.keep = true,
             "--verbose" => options.verbose = true,
             word if options.words.len() == max_words => {
@@ -171,7 +175,7 @@ fn absolute(path: &str) -> Result<PathBuf, String> {
 
 /// The options of `up`.
 const UP_OPTIONS: &[&str] =
-    &["--name", "--kind", "--suite", "--transport", "--mix", "--dist", "--packages"];
+    &["--name", "--kind", "--suite", "--transport", "--mix", "--dist", "--packages", "--selinux"];
 
 /// The options of `run`.
 const RUN_OPTIONS: &[&str] = &[
@@ -183,6 +187,7 @@ const RUN_OPTIONS: &[&str] = &[
     "--upgrade",
     "--dist",
     "--packages",
+    "--selinux",
     "--keep",
     "--verbose",
 ];
@@ -257,6 +262,7 @@ fn up(options: &Options) -> Result<bool, String> {
     spec.suites = suite::assign(&options.suites, count)?;
     spec.mix = at_most_one("--mix", &options.mixes)?.unwrap_or_default();
     (spec.dist, spec.packages) = (options.dist.clone(), options.packages.clone());
+    spec.selinux = options.selinux;
     if let Some(transport) = at_most_one("--transport", &options.transports)? {
         spec.transport = transport;
     }
@@ -353,6 +359,7 @@ fn run(options: &Options) -> Result<bool, String> {
     run.dist.clone_from(&options.dist);
     run.packages.clone_from(&options.packages);
     run.upgrade.clone_from(&options.upgrade);
+    run.selinux = options.selinux;
     run.verbose = options.verbose;
     run.keep = options.keep.then(|| lab_name(options));
     let mixes = or_default(&options.mixes, Mix::default());

@@ -28,6 +28,8 @@ pub struct RunOptions {
     pub dist: Option<PathBuf>,
     /// See [`Spec::packages`].
     pub packages: Option<PathBuf>,
+    /// See [`Spec::selinux`].
+    pub selinux: bool,
     /// See [`Spec::initial_trees`].
     pub initial_trees: BTreeMap<u32, PathBuf>,
     /// The Debian suites of full nodes, such as `trixie` or `n3=trixie`.
@@ -52,6 +54,7 @@ impl RunOptions {
             upgrade: None,
             dist: None,
             packages: None,
+            selinux: false,
             initial_trees: BTreeMap::new(),
             suites: String::new(),
             transport: None,
@@ -159,6 +162,7 @@ fn spec(scenario: &Scenario, options: &RunOptions) -> Result<Spec, String> {
     }
     spec.files.clone_from(&options.files);
     spec.packages.clone_from(&options.packages);
+    spec.selinux = options.selinux;
     spec.suites = suite::assign(&options.suites, spec.nodes)?;
     spec.provision()?;
     Ok(spec)

@@ -92,6 +92,8 @@ pub struct Spec {
     pub initial_trees: BTreeMap<u32, PathBuf>,
     /// The directory with Systole's Debian packages, which virtual machines are installed from.
     pub packages: Option<PathBuf>,
+    /// Whether virtual machines enforce Debian's SELinux policy.
+    pub selinux: bool,
     /// The root of a full node's system.
     pub image: Option<PathBuf>,
     /// Full nodes that run another Debian suite than this machine's release.
@@ -123,6 +125,7 @@ impl Spec {
             dist: None,
             initial_trees: BTreeMap::new(),
             packages: None,
+            selinux: false,
             image: None,
             suites: BTreeMap::new(),
             suite_images: BTreeMap::new(),
@@ -185,6 +188,9 @@ impl Spec {
         if self.packages.is_some() {
             return Err("--packages applies only to --kind libvirt; use --dist DIR".into());
         }
+        if self.selinux {
+            return Err("--selinux applies only to --kind libvirt".into());
+        }
         for mix in [Some(&self.mix), self.upgrade.as_ref()].into_iter().flatten() {
             mix::check(mix, self.nodes, self.daemons(), self.dist.as_deref())?;
         }
@@ -242,6 +248,9 @@ impl Spec {
         if !self.remotes.is_empty() {
             text += &format!("remotes {}\n", format_nodes(&self.remotes));
         }
+        if self.selinux {
+            text += "selinux\n";
+        }
         if let Some(mix) = &self.upgrade {
             text += &format!("upgrade {mix}\n");
         }
@@ -287,6 +296,7 @@ impl Spec {
                 "kind" => spec.kind = rest.parse()?,
                 "transport" => spec.transport = rest.to_string(),
                 "pacemaker" => spec.pacemaker = rest == "true",
+                "selinux" => spec.selinux = true,
                 "members" => spec.members = parse_nodes(rest)?,
                 "remotes" => spec.remotes = parse_nodes(rest)?,
                 "corosync" => {

@@ -35,7 +35,7 @@ pub(super) fn create(dir: &RunDir, spec: &mut Spec) -> Result<Hypervisor, String
     let hypervisor = Hypervisor::start(dir, spec.base(), spec.nodes)?;
     for node in 1..=spec.nodes {
         let file = dir.node(node).join("domain.xml");
-        let written = fs::write(&file, domain::xml(dir, node, domain::has_kvm()));
+        let written = fs::write(&file, domain::xml(dir, node, domain::has_kvm(), spec.selinux));
         written.map_err(|e| format!("{}: {e}", file.display()))?;
         hypervisor.virsh(&["define", &file.to_string_lossy()])?;
     }

@@ -30,6 +30,22 @@ fn run_scenario(file: &str, mix: &str) {
     assert_passed(&lab::run_file(&scenario(file), &options).unwrap());
 }
 
+#[test]
+fn a_failover_with_selinux_enforcing() {
+    let (kind, mix) = (Kind::Libvirt, Mix::parse("ours").unwrap());
+    let options =
+        RunOptions { kind, mix, packages: packages(), selinux: true, ..RunOptions::new(program()) };
+    let failover = std::fs::read_to_string(scenario("03-node-killed.scn")).unwrap();
+    // Scenario commands are split at spaces, so the scripts have none.
+    let checks = "
+        run all grep 1 /sys/fs/selinux/enforce
+        run all bash -c {ps,-ZC,corosync}|{grep,:corosync_t:}
+        run all bash -c {ps,-ZC,pacemaker-execd}|{grep,:pacemaker_t:}
+        run all bash -c {journalctl,-b}|{grep,-E,$0};(($?==1)) denied.*scontext=[a-z_:]*(corosync|pacemaker)_t
+    ";
+    assert_passed(&lab::run_text(&(failover + checks), &options).unwrap());
+}
+
 /// `package` is the one that must have installed pacemakerd.
 fn run_course(mix: &str, package: &str) {
     require(Kind::Libvirt);

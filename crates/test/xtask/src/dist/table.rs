@@ -328,6 +328,7 @@ const FILES: &[Entry] = &[
     schema("/usr/share/systole/pacemaker-4.0.rng", "pacemaker-4.0.rng"),
     file("/usr/share/systole/systole-alerts.yml", "packaging/prometheus/systole-alerts.yml"),
     file("/usr/share/systole/systole-grafana.json", "packaging/prometheus/systole-grafana.json"),
+    file("/usr/share/systole/systole.cil", "packaging/selinux/systole.cil"),
     file("/usr/share/systole/upgrade-1.3.xsl", "packaging/upgrade.xsl"),
     file("/usr/share/systole/upgrade-2.10.xsl", "packaging/upgrade.xsl"),
     file("/usr/share/systole/upgrade-3.10-0.xsl", "packaging/upgrade-3.10.xsl"),

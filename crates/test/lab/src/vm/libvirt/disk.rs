@@ -69,6 +69,9 @@ pub(crate) fn create(dir: &RunDir, spec: &Spec, node: u32) -> Result<(), String>
         image::chroot(&root, &install_command(Stack::Ours, &spec.agents))?;
         umount(&share).map_err(|e| format!("cannot unmount {}: {e}", share.display()))?;
     }
+    if spec.selinux {
+        image::chroot(&root, &["sh", "-c", include_str!("selinux.sh"), "selinux.sh"])?;
+    }
     let system = system(dir, node);
     let arguments = ["-q".into(), "-d".into(), root.clone(), system, SYSTEM_SIZE.into()];
     tool::run("mkfs.ext4", &arguments)?;

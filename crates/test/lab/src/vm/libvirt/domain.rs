@@ -21,7 +21,7 @@ pub(crate) fn has_kvm() -> bool {
         && File::options().read(true).write(true).open("/dev/kvm").is_ok()
 }
 
-pub(crate) fn xml(dir: &RunDir, node: u32, has_kvm: bool) -> String {
+pub(crate) fn xml(dir: &RunDir, node: u32, has_kvm: bool, has_selinux: bool) -> String {
     // Westmere is the oldest model with AES instructions. Newer ones are slower to emulate.
     let (kind, cpu) = match has_kvm {
         true => ("kvm", "<cpu mode='host-passthrough'/>"),
@@ -33,6 +33,7 @@ pub(crate) fn xml(dir: &RunDir, node: u32, has_kvm: bool) -> String {
         management_address(node),
         config::switch_address()
     );
+    let selinux = if has_selinux { "selinux=1 enforcing=1" } else { "selinux=0" };
     let mut management_mac = config::mac(node);
     management_mac[3] = 250;
     let devices = [
@@ -54,7 +55,7 @@ pub(crate) fn xml(dir: &RunDir, node: u32, has_kvm: bool) -> String {
 <type arch='x86_64' machine='pc'>hvm</type>
 <kernel>{KERNEL}</kernel>
 <initrd>{INITRAMFS}</initrd>
-<cmdline>{KERNEL_OPTIONS} {addresses}</cmdline>
+<cmdline>{KERNEL_OPTIONS} {selinux} {addresses}</cmdline>
 </os>
 <features><acpi/><apic/></features>
 <devices>
@@ -98,8 +99,8 @@ mod tests {
     #[test]
     fn kvm_is_used_where_it_exists() {
         let dir = RunDir::at("/srv/a&b");
-        assert!(xml(&dir, 2, true).starts_with("<domain type='kvm'>"));
-        let emulated = xml(&dir, 2, false);
+        assert!(xml(&dir, 2, true, false).starts_with("<domain type='kvm'>"));
+        let emulated = xml(&dir, 2, false, false);
         assert!(emulated.starts_with("<domain type='qemu'>"));
         assert!(emulated.contains("<source dir=\"/srv/a&amp;b/share\"/>"), "{emulated}");
     }

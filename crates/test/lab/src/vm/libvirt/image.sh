@@ -8,7 +8,7 @@ INITRD=No apt-get install -y -q --no-install-recommends \
     linux-image-amd64 udev kmod busybox-static cpio e2fsprogs \
     qemu-system-x86 libvirt-daemon-system libvirt-clients \
     targetcli-fb open-iscsi sg3-utils sbd lvm2 lvm2-lockd dlm-controld gfs2-utils \
-    nfs-kernel-server drbd-utils
+    nfs-kernel-server drbd-utils selinux-policy-default
 
 # Guests cannot reach a mirror, and need these packages for a rollback.
 mkdir /var/cache/debian-stack
@@ -32,3 +32,6 @@ modprobe --set-version "$version" --show-depends --all \
     done
 (cd "$work" && find . | cpio --quiet --create --format=newc) >"$3"
 rm -r "$work"
+
+# Labelling a file in a node's overlay copies it, so a node labels only the files that it changes.
+setfiles -F -e /proc /etc/selinux/default/contexts/files/file_contexts /
