@@ -17,7 +17,7 @@ pub(crate) fn release() -> &'static str {
 pub(crate) const BUILD: &str = env!("CARGO_PKG_VERSION");
 /// The value of the `dc-version` cluster option if the DC runs this build.
 pub(crate) fn dc_version(feature_set: FeatureSet) -> String {
-    format!("{}-{BUILD}", feature_set.release())
+    format!("{}-systole{BUILD}", feature_set.release())
 }
 
 const AUTHOR: &str = "the Systole project, after Pacemaker";

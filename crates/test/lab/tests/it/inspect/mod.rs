@@ -109,6 +109,7 @@ fn check_finds_what_differs_between_nodes() {
         cluster.sh(2, &format!("echo LD_PRELOAD={NODE_SHARE}/clock.so >> /etc/default/pacemaker"));
     });
     cluster.until("corosync-cfgtool -n | grep -c ' connected'", "4");
+    assert_eq!(cluster.sh(1, "crm_resource --wait 2>&1").trim(), "");
     cluster.shows(
         "systole check; echo $?",
         &["If n3 failed now, nothing would stop; db, web would move", "No problems found.\n0"],
