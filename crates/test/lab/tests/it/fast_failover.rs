@@ -71,6 +71,16 @@ fn max_pause_outlasts_a_pause_that_the_token_timeout_would_not() {
 }
 
 #[test]
+fn a_reload_cannot_change_max_pause_on_only_some_nodes() {
+    let edit = "sed -i /max_pause/s/8000/9000/ /etc/corosync/corosync.conf";
+    let steps = format!(
+        "within 60s view all\nrun n1,n2 {edit}\nrun n1 bash -c {{corosync-cfgtool,-R}};(($?!=0))\n\
+         run n3 {edit}\nrun n1 corosync-cfgtool -R"
+    );
+    play("ours", "corosync totem.max_pause=8000", &steps);
+}
+
+#[test]
 fn only_a_frozen_fencer_loses_its_permit() {
     let steps = format!(
         "within 60s run all {STATUS} =.active\nrun n3 pkill -STOP pacemaker-fence\n\

@@ -84,7 +84,10 @@ fn votes(config: &Config) -> BTreeSet<String> {
 }
 
 fn token_timeouts(config: &Config) -> BTreeSet<String> {
-    numbers(config, &["totem.token", "totem.token_coefficient", "totem.consensus"])
+    numbers(
+        config,
+        &["totem.token", "totem.token_coefficient", "totem.consensus", "totem.max_pause"],
+    )
 }
 
 /// A line for each of the keys that is set.
