@@ -48,13 +48,22 @@ pub(crate) fn query(client: &mut Client, options: CallOptions) -> Result<Documen
 /// Reads a whole CIB, and upgrades a schema that is too old for the scheduler.
 pub(crate) fn read(path: &Path) -> Result<Document, InspectError> {
     let failed = |error: &dyn std::fmt::Display| InspectError::file(path, error);
-    let mut cib = read_xml(path)?;
-    if !cib.root().is("cib") || cib.root().child("configuration").is_none() {
-        return Err(failed(&"this is not a whole CIB; save one with `cibadmin --query`"));
-    }
+    let mut cib = read_unconverted(path)?;
     let version = cib.root().attr("validate-with").and_then(schema::Version::from_name);
     if version.is_some_and(|version| version < schema::Version::new(3, 0)) {
         schema::upgrade(&mut cib, schema::Version::V3_10).map_err(|error| failed(&error))?;
+    }
+    Ok(cib)
+}
+
+/// Reads a whole CIB, and keeps its schema.
+pub(super) fn read_unconverted(path: &Path) -> Result<Document, InspectError> {
+    let cib = read_xml(path)?;
+    if !cib.root().is("cib") || cib.root().child("configuration").is_none() {
+        return Err(InspectError::file(
+            path,
+            "this is not a whole CIB; save one with `cibadmin --query`",
+        ));
     }
     Ok(cib)
 }

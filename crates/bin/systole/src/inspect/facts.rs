@@ -37,7 +37,7 @@ const ITERATIONS: NonZeroU32 = NonZeroU32::new(50_000).unwrap();
 const SBD_WATCHDOG_DEFAULT: &str = "5";
 
 pub(super) fn of_this_node(salt: u64) -> NodeFacts {
-    let conf = settings::corosync_conf(settings::COROSYNC_CONF.as_ref());
+    let conf = settings::corosync_conf(&settings::corosync_conf_path());
     let mut facts = NodeFacts {
         unloaded_environment: running::unloaded_environment(),
         versions: Some(running::versions()),
@@ -88,7 +88,7 @@ pub(super) fn of_this_node(salt: u64) -> NodeFacts {
 
 /// The facts that a member of haclient can collect. It has no fence device run an action.
 pub(super) fn without_privileges(cib: &Document, salt: u64) -> NodeFacts {
-    let conf = settings::corosync_conf(settings::COROSYNC_CONF.as_ref()).ok();
+    let conf = settings::corosync_conf(&settings::corosync_conf_path()).ok();
     let is_absent = |path: &String| Path::new(path).try_exists().is_ok_and(|exists| !exists);
     let missing = inspect::audit::agents_in(cib).into_iter().filter(|agent| {
         let paths = agent_paths(*agent);

@@ -112,7 +112,7 @@ fn describe_full_disk(state_dir: &Path) -> Option<String> {
 }
 
 fn corosync_state_dir() -> PathBuf {
-    let conf = settings::corosync_conf(settings::COROSYNC_CONF.as_ref()).ok();
+    let conf = settings::corosync_conf(&settings::corosync_conf_path()).ok();
     let configured = conf.as_ref().and_then(|conf| conf.keys.text("system.state_dir"));
     configured.unwrap_or("/var/lib/corosync").into()
 }

@@ -64,7 +64,7 @@ pub(super) fn corosync_events(since: Option<i64>, until: Option<i64>) -> LoggedE
 impl LoggedEvents {
     /// Adds the events in Corosync's log file, unless that is the file `done`.
     fn add_corosync(&mut self, since: Option<i64>, until: Option<i64>, done: &Path) {
-        let conf = settings::corosync_conf(settings::COROSYNC_CONF.as_ref()).ok();
+        let conf = settings::corosync_conf(&settings::corosync_conf_path()).ok();
         let log = conf.as_ref().and_then(|conf| conf.keys.text("logging.logfile")).map(Path::new);
         if log.is_none_or(|path| path != done && self.add(path, since, until).is_err()) {
             self.gaps.push("Corosync has no readable log file, so its events are missing".into());

@@ -8,8 +8,23 @@ use corosync_conf::{AccountNames, Document, Files, Host};
 use super::InspectError;
 use super::cib::read_at_most;
 
-pub(super) const COROSYNC_CONF: &str = "/etc/corosync/corosync.conf";
+const COROSYNC_CONF: &str = "/etc/corosync/corosync.conf";
 const FILE_MAX: usize = 16 << 20;
+
+/// The file that this node's Corosync reads when its service starts.
+pub(super) fn corosync_conf_path() -> PathBuf {
+    let variables = environment_path("corosync").and_then(|path| environment(&path).ok());
+    configured_path(&variables.unwrap_or_default()).unwrap_or(COROSYNC_CONF).into()
+}
+
+fn configured_path(variables: &BTreeMap<String, String>) -> Option<&str> {
+    let mut words = variables.get("COROSYNC_OPTIONS").map_or("", String::as_str).split_whitespace();
+    let attached = words.find_map(|word| word.strip_prefix("-c"));
+    let option = attached.filter(|path| !path.is_empty()).or(words.next());
+    option
+        .or(variables.get("COROSYNC_MAIN_CONFIG_FILE").map(String::as_str))
+        .filter(|it| !it.is_empty())
+}
 
 pub(super) fn corosync_conf(path: &Path) -> Result<Document, InspectError> {
     let files = Files::main(path.display().to_string(), read_at_most(path, FILE_MAX)?);
@@ -50,4 +65,19 @@ pub(super) fn pacemaker(name: &str, default: &str) -> String {
     let name = format!("PCMK_{name}");
     let configured = || environment(&environment_path("pacemaker")?).ok()?.remove(&name);
     std::env::var(&name).ok().or_else(configured).unwrap_or_else(|| default.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_option_overrides_the_variable() {
+        for (options, path) in [("-f -c /a", "/a"), ("-c/b -f", "/b"), ("-f", "/variable")] {
+            let pairs = [("COROSYNC_OPTIONS", options), ("COROSYNC_MAIN_CONFIG_FILE", "/variable")];
+            let variables = pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+            assert_eq!(configured_path(&variables), Some(path));
+        }
+        assert_eq!(configured_path(&BTreeMap::new()), None);
+    }
 }

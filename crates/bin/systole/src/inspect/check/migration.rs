@@ -31,10 +31,10 @@ pub(super) fn check(args: &Args) -> Result<MigrationReport, InspectError> {
         ..MigrationEvidence::default()
     };
     let (conf, inputs) = if file.is_some() || !args.corosync_confs.is_empty() {
-        evidence.cib = file.as_deref().map(cib::read_xml).transpose()?;
+        evidence.cib = file.as_deref().map(cib::read_unconverted).transpose()?;
         (args.corosync_confs.first().cloned(), Vec::from_iter(file))
     } else {
-        (Some(settings::COROSYNC_CONF.into()), add_this_node(&mut evidence)?)
+        (Some(settings::corosync_conf_path()), add_this_node(&mut evidence)?)
     };
     match conf {
         Some(path) => {
@@ -52,14 +52,19 @@ pub(super) fn check(args: &Args) -> Result<MigrationReport, InspectError> {
 /// Adds this node's CIB and environment file, and returns its saved inputs, the newest first.
 fn add_this_node(evidence: &mut MigrationEvidence) -> Result<Vec<PathBuf>, InspectError> {
     questions::require_privilege()?;
-    evidence.cib = Some(cib::live().or_else(|_| cib::read_xml(STORED_CIB.as_ref()))?);
+    evidence.not_checked.push("the files of the other nodes: run this check on each node".into());
+    let live = cib::live();
+    if live.is_err() && Path::new(STORED_CIB).try_exists().is_ok_and(|exists| !exists) {
+        evidence.not_checked.push("Pacemaker: this node has no CIB".into());
+        return Ok(Vec::new());
+    }
+    evidence.cib = Some(live.or_else(|_| cib::read_xml(STORED_CIB.as_ref()))?);
     if let Some(path) = settings::environment_path("pacemaker") {
         let variables = settings::environment(&path)?;
         let pairs = Vec::from_iter(variables.iter().map(|(name, value)| (&**name, &**value)));
         let environment = pcmk_daemon::Environment::from_pairs(&pairs);
         evidence.ignored_variables = pcmk_daemon::ignored_settings(&environment);
     }
-    evidence.not_checked.push("the files of the other nodes: run this check on each node".into());
     let inputs = saved_inputs::newest_first(Path::new(schedulerd::INPUT_DIR))?;
     Ok(inputs.into_iter().map(|(_, file)| file).collect())
 }

@@ -25,6 +25,8 @@ fn a_migration_is_judged_by_settings_versions_and_decisions() {
             &["sctp is not supported", "cannot switch"],
         ),
         ("s/^totem {/&\\n colour: red/", 1, &["would ignore totem.colour", "and can roll back"]),
+        ("s/^totem {/&\\n max_pause: 2000/", 2, &["ignores max_pause", "cannot switch"]),
+        ("s/pacemaker-3[.][0-9]/pacemaker-3.10/", 2, &["the CIB's schema", "but cannot roll back"]),
         (
             self_fencing,
             1,

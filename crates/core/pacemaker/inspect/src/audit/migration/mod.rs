@@ -91,10 +91,9 @@ impl MigrationEvidence {
             let message = format!("Systole would ignore {key} in corosync.conf.");
             report.warn("ignored-setting", key, message, "Make sure that you do not need it.");
         }
-        let is_protected = value("totem.secauth") == Some("on")
-            || ["totem.crypto_cipher", "totem.crypto_hash"]
-                .into_iter()
-                .any(|key| value(key).is_some_and(|it| it != "none"));
+        let is_protected = ["totem.crypto_cipher", "totem.crypto_hash"]
+            .into_iter()
+            .any(|key| value(key).map_or(value("totem.secauth") == Some("on"), |it| it != "none"));
         let is_old = self.corosync_major.is_some_and(|it| it < COROSYNC_MAJOR);
         if let Some(transport @ ("udp" | "udpu")) = value("totem.transport")
             && is_protected
@@ -102,8 +101,22 @@ impl MigrationEvidence {
         {
             let message = format!("Corosync 3 cannot encrypt or authenticate {transport}.");
             let step = "Change the transport to knet, or turn the protection off on all nodes.";
-            report.error("no-rollback", "totem.transport", message, step);
+            self.report_unmixable("totem.transport", message, step, report);
         }
+        if conf.is_on("totem.max_pause") {
+            let message = "Upstream's Corosync ignores max_pause, so the nodes of a mixed cluster \
+                           would lose quorum at different times.";
+            let step = "Remove it on all nodes, and reload corosync.conf.";
+            self.report_unmixable("totem.max_pause", message.into(), step, report);
+        }
+    }
+
+    /// Reports a setting with which the two stacks cannot share a cluster.
+    fn report_unmixable(&self, key: &str, message: String, step: &str, report: &mut Report) {
+        if self.corosync_major.is_some() {
+            report.error("unsupported", key, message.clone(), step);
+        }
+        report.error("no-rollback", key, message, step);
     }
 
     fn check_versions(&self, cib: &Document, report: &mut Report) {
@@ -128,7 +141,20 @@ impl MigrationEvidence {
                 );
                 report.error("no-rollback", SUBJECT, message, "Roll back to a newer Pacemaker.");
             }
-            Some(_) => {}
+            Some(installed) => {
+                let version = cib.root().attr("validate-with").and_then(schema::Version::from_name);
+                if version.is_some_and(|it| {
+                    schema::VERSIONS.contains(&it) && it > cib::newest_schema(installed)
+                }) {
+                    let message = "The installed Pacemaker does not know the CIB's schema.".into();
+                    report.error(
+                        "no-rollback",
+                        "validate-with",
+                        message,
+                        "Roll back to a newer Pacemaker.",
+                    );
+                }
+            }
             None => report.not_checked.push(format!(
                 "the release to roll back to: its Pacemaker needs feature set {stated} or later"
             )),
