@@ -323,7 +323,7 @@ impl<'a> Simulation<'a> {
             NoQuorumPolicy::Ignore => return Ok(()),
             NoQuorumPolicy::Fence => "no-quorum-policy fences the nodes that have lost quorum",
             _ if sbd.any(|it| it.disks.is_empty() && !it.ignores_cluster) => {
-                "diskless sbd resets a node that has lost quorum"
+                "diskless sbd resets a node that has lost quorum, which may stop resources first"
             }
             _ => return Ok(()),
         };

@@ -52,6 +52,13 @@ impl Coverage {
         self.silent.contains(node)
     }
 
+    /// Whether the entries have become blind between these times. Logs alone are blind from the
+    /// beginning, so that there the scheduler's last decision counts.
+    pub(super) fn has_lapsed(&self, from_ms: i64, to_ms: i64) -> bool {
+        let was_watched = self.watched.first().is_some_and(|(since_ms, _)| *since_ms <= from_ms);
+        was_watched && self.blind_from(from_ms) < to_ms
+    }
+
     /// The first time from `time_ms` on at which the entries are blind, or `i64::MAX`.
     pub(super) fn blind_from(&self, time_ms: i64) -> i64 {
         if !self.is_partial {

@@ -99,6 +99,15 @@ impl Drafts {
         self.open.iter().rev().copied().find(|index| matches(&self.all[*index]))
     }
 
+    /// The latest draft that matches, even a closed one, among those noticed since this time.
+    pub(super) fn find_since(
+        &self,
+        time_ms: i64,
+        matches: impl Fn(&Draft) -> bool,
+    ) -> Option<usize> {
+        self.all.iter().rposition(|draft| draft.noticed_ms >= time_ms && matches(draft))
+    }
+
     pub(super) fn add_to_open(&mut self, entry: usize) {
         self.open.iter().for_each(|index| _ = self.all[*index].entries.insert(entry));
     }

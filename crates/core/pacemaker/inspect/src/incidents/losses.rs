@@ -103,10 +103,12 @@ impl Departure {
     fn standing(&self, entries: &[Entry]) -> Standing {
         let Loss { observer, nodes, noticed_ms, .. } = &self.loss;
         let until_ms = nodes.iter().map(|node| self.return_ms(node)).min().unwrap_or(*noticed_ms);
-        let is_fenced = between(entries, self.loss.began_ms(), until_ms).any(|entry| {
-            matches!(entry.event(), Some(Event::FencingFinished(it))
-                if it.is_ok && it.action != "on" && it.target == *observer)
-        });
+        let is_fenced = |node: &String| {
+            between(entries, self.loss.began_ms(), until_ms).any(|entry| {
+                matches!(entry.event(), Some(Event::FencingFinished(it))
+                if it.is_ok && it.action != "on" && it.target == *node)
+            })
+        };
         // Only a pause that takes most of the time without a token can have broken the ring.
         let silence_ms = (noticed_ms - self.loss.began_ms()).unsigned_abs();
         let was_paused = between(entries, self.loss.began_ms(), *noticed_ms).any(|entry| {
@@ -115,7 +117,9 @@ impl Departure {
         });
         // A log shows only the changes of quorum.
         let (is_quorate, members) = self.quorum.unwrap_or((true, 0));
-        Standing { was_running: !was_paused, is_quorate, is_unfenced: !is_fenced, members }
+        // A paused node has survived if the others were fenced.
+        let was_running = !was_paused || nodes.iter().all(is_fenced);
+        Standing { was_running, is_quorate, is_unfenced: !is_fenced(observer), members }
     }
 }
 

@@ -435,9 +435,7 @@ impl Services {
             let mut healthy = healthy.max(Healthy::at(since_ms));
             // A node without records may have lost the service while no other node was watching.
             let seen_ms = self.listed_ms.get(node).map_or(since_ms, |it| since_ms.max(*it));
-            // Logs alone are always blind, so that there the scheduler's last decision counts.
-            let blind_ms = self.coverage.blind_from(seen_ms);
-            let is_missed = seen_ms < blind_ms && blind_ms < healthy.time_ms;
+            let is_missed = self.coverage.has_lapsed(seen_ms, healthy.time_ms);
             healthy.is_certain &= !(is_missed && self.coverage.is_silent(node));
             service.last_healthy = service.last_healthy.max(Some(healthy));
             let began = service.last_healthy.unwrap_or(healthy);

@@ -6,7 +6,7 @@ use pcmk_types::ocf;
 
 use super::Grouper;
 use crate::incidents::cause::Cause;
-use crate::incidents::draft::Draft;
+use crate::incidents::draft::{Draft, REACTION_MS};
 use crate::incidents::entry::before;
 use crate::incidents::merge::{is_failure, is_probe};
 
@@ -104,6 +104,7 @@ impl Grouper {
         };
         let draft = (self.absent.get(node).copied().filter(|_| self.services.is_lost(node)))
             .or_else(|| self.drafts.find_open(has_aborted_it))
+            .or_else(|| self.drafts.find_since(now - REACTION_MS, has_aborted_it))
             .or(owner.filter(|owner| self.drafts[*owner].is_open))
             .or_else(|| self.drafts.find_open(is_same_failure))
             .unwrap_or_else(|| self.add(now, failure.clone()));

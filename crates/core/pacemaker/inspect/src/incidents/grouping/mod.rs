@@ -66,6 +66,8 @@ struct Grouper {
     missed_ms: BTreeMap<String, i64>,
     /// The nodes whose controllers are known to be running.
     controllers: BTreeSet<String>,
+    /// The nodes whose controllers have started, and have not joined the process group yet.
+    starting: BTreeSet<String>,
     /// Whether each running node has quorum.
     quorate: BTreeMap<String, bool>,
     boots: BTreeMap<String, Boot>,
@@ -78,12 +80,17 @@ struct Boot {
     last_entry_ms: i64,
     /// The fault that the cluster was reacting to at that time.
     open_fault: Option<usize>,
+    /// When a lost node asked to fence this one, and for which incident. It may record no result.
+    targeted: Option<(i64, usize)>,
 }
 
 impl Grouper {
     fn on_entry(&mut self, index: usize, entry: &Entry) {
         self.close_if_quiet(entry.time_ms);
         let owner = entry.event().and_then(|event| self.on_event(entry, event));
+        if let Some(Event::Named { .. }) = entry.event() {
+            self.starting.remove(&entry.node);
+        }
         let boot = self.boots.entry(entry.node.clone()).or_default();
         boot.last_entry_ms = entry.time_ms;
         boot.open_fault = self.drafts.find_open(|draft| !draft.cause.is_routine());
@@ -124,6 +131,11 @@ impl Grouper {
             Event::DaemonFailed { node, daemon, reason } => {
                 return self.on_daemon_failure(entry, node.as_deref(), daemon, reason);
             }
+            Event::FencingRequested { target, .. } if self.services.is_lost(recorder) => {
+                let draft = self.absent.get(recorder).copied();
+                self.boots.entry(target.clone()).or_default().targeted = Some(now).zip(draft);
+                return draft;
+            }
             // The decisions of a lost node show in its actions, and must not end an incident.
             _ if self.services.is_lost(recorder) => return self.absent.get(recorder).copied(),
             Event::DcElected
@@ -163,7 +175,9 @@ impl Grouper {
             {
                 self.controllers.insert(node.clone());
                 self.on_return(entry, node);
-                self.add_once(now, Cause::NodeJoined { node: node.clone() });
+                if node == recorder || !self.starting.contains(recorder) {
+                    self.add_once(now, Cause::NodeJoined { node: node.clone() });
+                }
             }
             Event::ShutdownRequested { node } if !self.absent.contains_key(node) => {
                 let draft = self.add(now, Cause::Shutdown { node: node.clone() });

@@ -7,20 +7,26 @@ use crate::incidents::entry::{CONTROLLER, COROSYNC, Entry};
 use crate::incidents::losses::{Loss, LossKind};
 use crate::incidents::services::Healthy;
 
+/// How long a server may take to boot.
+const REBOOT_MS: i64 = 600_000;
+
 impl Grouper {
     pub(super) fn on_daemon_start(&mut self, entry: &Entry, daemon: &str, boot: &str) {
         let (now, node) = (entry.time_ms, &entry.node);
-        if daemon == CONTROLLER {
+        if daemon == CONTROLLER || daemon == COROSYNC {
             self.on_controller_gone(node);
+            self.starting.extend((daemon == CONTROLLER).then(|| node.clone()));
         }
         // What a restarted node records counts again, even if no other node is running.
         if daemon == COROSYNC && self.missed_ms.get(node).is_some_and(|at| *at <= now) {
             self.services.on_node_back(node);
             self.quorate.insert(node.clone(), false);
         }
-        let Boot { id, last_entry_ms, open_fault } = self.boots.entry(node.clone()).or_default();
+        let Boot { id, last_entry_ms, open_fault, targeted } =
+            self.boots.entry(node.clone()).or_default();
         let (previous, healthy) = (std::mem::replace(id, boot.into()), *last_entry_ms);
-        let open_fault = *open_fault;
+        let race = targeted.filter(|(at, _)| healthy - at <= REACTION_MS && now - at <= REBOOT_MS);
+        let open_fault = open_fault.or(race.map(|(_, draft)| draft));
         if previous.is_empty() || boot.is_empty() || previous == boot {
             return;
         }
@@ -94,6 +100,7 @@ impl Grouper {
             }
             let has_crashed_during_shutdown = self.is_shutting_down(node)
                 && loss.kind != LossKind::Left
+                && !self.fencing_since.contains_key(node)
                 && self.services.is_used(node);
             let known = self.absent.get(node).copied().filter(|_| !has_crashed_during_shutdown);
             // The request to fence a node may be missing, if that node was the DC.
@@ -166,11 +173,10 @@ impl Grouper {
 
     /// A node has joined the membership of the entry's node, which may also be new itself.
     pub(super) fn on_member_back(&mut self, entry: &Entry, node: &str) {
-        let is_fenced =
-            |draft: &usize| self.drafts[*draft].fencing.get(node) == Some(&FencingState::Done);
+        let is_target = |draft: &usize| self.drafts[*draft].fencing.contains_key(node);
         let was_away = self.services.is_lost(node)
             || self.missed_ms.contains_key(node)
-            || self.absent.get(node).is_some_and(is_fenced);
+            || self.absent.get(node).is_some_and(is_target);
         if was_away {
             self.on_return(entry, node);
         }

@@ -104,10 +104,22 @@ impl Prediction {
         }
         let counter = match predicted == self.executed {
             true => COMPARED,
+            false if needless.is_empty() && missing.iter().all(|it| self.may_precede_reset(it)) => {
+                "exempt: stops before a reset, which plan has announced"
+            }
             false if self.has_abort => "exempt: other actions after an attribute change",
             false => return Err(format!("plan wrongly lists {needless:?}, and omits {missing:?}")),
         };
         self.compare_impact(truth).map(|()| counter)
+    }
+
+    /// How far a node gets with its stops depends on the speed of the agents.
+    fn may_precede_reset(&self, action: &str) -> bool {
+        let mut resets = self.plan.changes.iter().filter(|change| {
+            change.reasons.iter().any(|it| it.ends_with("may stop resources first"))
+        });
+        ["stop ", "demote "].iter().any(|verb| action.starts_with(verb))
+            && resets.any(|node| action.ends_with(&format!(" on {}", node.subject)))
     }
 
     fn compare_impact(&self, truth: &Truth) -> Result<(), String> {

@@ -81,10 +81,11 @@ impl<'a> Episode<'a> {
         })
     }
 
-    /// A node that is fenced within a second of a split may have no record of that split.
+    /// A node that is fenced within a second of a split may have no record of that split, or of
+    /// its own request to fence the other side.
     fn is_unexplained_reboot(&self) -> bool {
-        matches!(&self.incident.cause, Cause::NodeRebooted { node }
-            if self.has(&Fact::RecordsLost(self.node(node))))
+        matches!(&self.incident.cause, Cause::NodeRebooted { .. })
+            && self.facts.iter().any(|(_, fact)| matches!(fact, Fact::RecordsLost(_)))
     }
 
     fn is_return(&self) -> bool {

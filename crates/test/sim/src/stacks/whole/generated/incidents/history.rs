@@ -97,16 +97,21 @@ impl History {
         earlier.find(|(_, fact)| *fact == Fact::Settled).map_or(0, |(at, _)| *at)
     }
 
-    /// Whether an instance had failed at this time, and no monitor ever reported that. No record can
-    /// show such a failure.
+    /// Whether an instance had failed at this time, and no monitor's report of that exists. No record
+    /// can show such a failure.
     pub(super) fn has_unnoticed_failure(&self, resource: &str, at: i64) -> bool {
         let mut periods = self.unnoticed.get(resource).into_iter().flatten();
         periods.any(|period| {
             let is_reported = self.facts.iter().any(|(time, fact)| {
-                *time == period.to && matches!(fact, Fact::AgentFailed(id, _) if id == resource)
+                *time == period.to && matches!(fact, Fact::AgentFailed(id, node) if id == resource && !self.is_record_lost(*node, *time))
             });
             period.overlap(at, at).is_some() && !is_reported
         })
+    }
+
+    fn is_record_lost(&self, node: Node, at: i64) -> bool {
+        let mut later = self.facts.iter().filter(|(time, _)| (at..at + 1000).contains(time));
+        later.any(|(_, fact)| *fact == Fact::RecordsLost(node))
     }
 
     /// Call this whenever the truth may have changed.
@@ -125,10 +130,12 @@ impl History {
             });
             update(self.unnoticed.entry(member.id().into()).or_default(), now, is_unnoticed);
         }
+        // If only two nodes run, cutting off one cuts off the other too.
+        let running = truth.nodes.values().filter(|it| it.daemons.contains(COROSYNC)).count();
         for (id, node) in &truth.nodes {
             let is_absent = !node.daemons.contains(COROSYNC)
                 || world.is_frozen(*id)
-                || truth.isolated.is_some_and(|it| it == *id || truth.nodes.len() == 2);
+                || truth.isolated.is_some_and(|it| it == *id || running <= 2);
             update(self.absences.entry(*id).or_default(), now, is_absent);
         }
         for failure in truth.failures.iter().skip(self.failures_seen) {

@@ -68,9 +68,17 @@ impl Oracle<'_> {
         {
             return Err("nothing is pending".into());
         }
+        let is_pending = incident.unfenced.iter().any(|(_, error)| error.is_none());
+        if is_pending && self.is_all_present() {
+            return Err("no fencing is pending".into());
+        }
         incident.services.iter().try_for_each(|service| {
             self.check_service(service).map_err(|it| format!("{it}: {}", service.sentence()))
         })
+    }
+
+    fn is_all_present(&self) -> bool {
+        self.truth.nodes.values().all(NodeTruth::is_up) && self.truth.isolated.is_none()
     }
 
     /// An incident to which the DC has not reacted stays pending for five seconds.
@@ -107,9 +115,8 @@ impl Oracle<'_> {
             }
         }
         let is_down = all.last().is_some_and(|it| it.to == i64::MAX);
-        let is_all_present =
-            self.truth.nodes.values().all(NodeTruth::is_up) && self.truth.isolated.is_none();
-        let must_be_down = service.state == ServiceState::Down || !is_recovered && is_all_present;
+        let must_be_down =
+            service.state == ServiceState::Down || !is_recovered && self.is_all_present();
         if must_be_down && !is_down {
             return Err("the service is running".into());
         }
