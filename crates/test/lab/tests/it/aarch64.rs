@@ -42,6 +42,7 @@ fn an_arm_node_takes_over_a_service_and_is_fenced() {
     cluster.wait_until(ARM, "crm_mon -1 | grep -F 'Online: [ n1 n2 n3 ]'");
     assert_eq!(cluster.sh(ARM, "uname -m").trim(), "aarch64");
     assert!(cluster.sh(ARM, "dpkg-query -W pacemaker").contains("systole"));
+    assert!(!cluster.sh(ARM, "dpkg-query --status corosync").contains("-cross"));
     let configuration = |node| cluster.sh(node, "cibadmin --query -o configuration");
     assert_eq!(configuration(ARM), configuration(1));
 
