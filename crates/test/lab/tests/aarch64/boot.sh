@@ -11,7 +11,7 @@ for port in eth0 guest; do
 done
 ip link set br0 up
 LD_LIBRARY_PATH=$2/usr/lib/x86_64-linux-gnu:$2/lib/x86_64-linux-gnu "$2/usr/bin/qemu-system-aarch64" \
-    -machine virt -cpu cortex-a72 -m 2048 -nodefaults -display none -no-reboot -daemonize \
+    -machine virt -cpu cortex-a72 -m 3072 -nodefaults -display none -no-reboot -daemonize \
     -netdev tap,id=cable,ifname=guest,script=no,downscript=no -device virtio-net-device,netdev=cable \
     -serial "file:$1/console" -kernel "$1/kernel" -initrd "$1/initramfs" \
     -append "console=ttyAMA0 panic=-1 quiet mitigations=off"

@@ -14,6 +14,8 @@ const HAS_ADDRESS: &str = "ip address | grep 10.77.0.100/";
 const SERVICE: &str = "<primitive id='vip' class='ocf' provider='heartbeat' type='IPaddr2'>\
     <instance_attributes id='vip-params'><nvpair id='vip-ip' name='ip' value='10.77.0.100'/>\
     </instance_attributes><operations>\
+    <op id='vip-start' name='start' interval='0' timeout='120s'/>\
+    <op id='vip-stop' name='stop' interval='0' timeout='120s'/>\
     <op id='vip-monitor' name='monitor' interval='10s' timeout='60s'/></operations></primitive>";
 
 struct Cluster {
