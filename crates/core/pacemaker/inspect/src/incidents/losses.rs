@@ -44,6 +44,8 @@ impl Loss {
 /// One node's record that others have left its membership.
 struct Departure {
     loss: Loss,
+    /// When each node had last joined the observer's ring.
+    joined_ms: BTreeMap<String, i64>,
     /// When the observer has seen each node again, or has itself restarted.
     returns_ms: BTreeMap<String, i64>,
     /// The observer's quorum and number of members afterwards.
@@ -94,7 +96,9 @@ impl Departure {
     /// Whether the two observers have lost each other at the same time.
     fn opposes(&self, other: &Self) -> bool {
         let is_during = |this: &Self, that: &Self| {
+            let rejoined_ms = that.joined_ms.get(&this.loss.observer);
             this.loss.nodes.contains(&that.loss.observer)
+                && rejoined_ms.is_none_or(|at| *at <= this.loss.noticed_ms + SAME_CHANGE_MS)
                 && that.loss.noticed_ms <= this.return_ms(&that.loss.observer)
         };
         is_during(self, other) && is_during(other, self)
@@ -236,7 +240,12 @@ impl Observer {
     ) -> &mut Departure {
         let (observer, noticed_ms) = (entry.node.clone(), entry.time_ms);
         let loss = Loss { kind, observer, nodes, last_heard_ms, noticed_ms };
-        self.departures.push(Departure { loss, returns_ms: BTreeMap::new(), quorum: None });
+        self.departures.push(Departure {
+            loss,
+            joined_ms: self.joined_ms.clone(),
+            returns_ms: BTreeMap::new(),
+            quorum: None,
+        });
         self.departures.last_mut().expect("it was just added")
     }
 

@@ -303,12 +303,18 @@ impl Services {
         }
     }
 
-    /// A service that became unreachable with its node turns out to have failed before that.
+    /// A service that became unreachable with its node turns out to have failed before that. So may
+    /// an instance that has passed no monitor since its demotion.
     fn backdate_outages(&mut self, action: &Action, healthy: Healthy) {
-        if self.presence(action, false) == Some(Presence::Unreachable) {
-            for outage in self.outages_of(&action.resource) {
-                let began = &mut self.outages[outage].began;
-                *began = healthy.min(*began);
+        let presence = self.presence(action, false);
+        for outage in self.outages_of(&action.resource) {
+            let Outage { began, from, .. } = &mut self.outages[outage];
+            match presence {
+                Some(Presence::Unreachable) => *began = healthy.min(*began),
+                Some(Presence::Serving { since_ms }) if *from == action.node => {
+                    began.is_certain &= since_ms >= began.time_ms;
+                }
+                _ => {}
             }
         }
     }

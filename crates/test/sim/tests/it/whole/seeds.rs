@@ -2,7 +2,7 @@
 //! `cargo xtask sim --stack whole` runs the same seeds faster, and can repeat one.
 
 use sim::campaign::{CampaignExtent, campaign, never_reached};
-use sim::stacks::whole::campaign::{FailoverCampaign, RemoteCampaign, WholeCampaign};
+use sim::stacks::whole::campaign::{FailoverCampaign, Generated, RemoteCampaign, WholeCampaign};
 
 /// A campaign of this many seeds must reach every state, timer and fault.
 const ENOUGH_TO_REACH_ALL: u64 = 300;
@@ -28,6 +28,15 @@ fn random_faults_do_no_harm() {
 fn every_failover_trial_passes_with_and_without_the_option() {
     for subject in [FailoverCampaign::Fast, FailoverCampaign::Usual, FailoverCampaign::MaxPause] {
         assert_eq!(campaign(&subject, 1, CampaignExtent::Seeds(13), None, |_| {}).failed, []);
+    }
+}
+
+/// Overlapping faults with lost records, most of them on two nodes.
+#[test]
+fn rare_incidents_get_true_reports() {
+    for seed in [10_063, 10_329, 10_641, 11_440, 12_527, 13_410, 13_684, 14_859] {
+        let summary = campaign(&Generated::Incidents, seed, CampaignExtent::Seeds(1), None, |_| {});
+        assert_eq!(summary.failed, []);
     }
 }
 

@@ -70,6 +70,7 @@ struct Grouper {
     starting: BTreeSet<String>,
     /// Whether each running node has quorum.
     quorate: BTreeMap<String, bool>,
+    partition_sizes: BTreeMap<String, usize>,
     boots: BTreeMap<String, Boot>,
 }
 
@@ -127,7 +128,10 @@ impl Grouper {
                     self.drafts.finish(self.absent[recorder]);
                 }
             }
-            Event::Quorum { quorate, .. } => _ = self.quorate.insert(recorder.into(), *quorate),
+            Event::Quorum { quorate, members } => {
+                self.quorate.insert(recorder.into(), *quorate);
+                self.partition_sizes.insert(recorder.into(), *members);
+            }
             Event::DaemonFailed { node, daemon, reason } => {
                 return self.on_daemon_failure(entry, node.as_deref(), daemon, reason);
             }
@@ -169,15 +173,8 @@ impl Grouper {
                 }
                 self.add_once(now, Cause::NodeJoined { node: node.clone() });
             }
-            // A controller that starts also records the ones that were there before it.
-            Event::ControllerJoined { node } | Event::Named { node }
-                if !self.controllers.contains(node) =>
-            {
-                self.controllers.insert(node.clone());
-                self.on_return(entry, node);
-                if node == recorder || !self.starting.contains(recorder) {
-                    self.add_once(now, Cause::NodeJoined { node: node.clone() });
-                }
+            Event::ControllerJoined { node } | Event::Named { node } => {
+                self.on_controller_join(entry, node);
             }
             Event::ShutdownRequested { node } if !self.absent.contains_key(node) => {
                 let draft = self.add(now, Cause::Shutdown { node: node.clone() });

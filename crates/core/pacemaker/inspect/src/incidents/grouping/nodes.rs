@@ -165,9 +165,22 @@ impl Grouper {
     pub(super) fn on_ring_join(&mut self, entry: &Entry, node: String) {
         let has_merged = [&entry.node, &node].iter().all(|it| self.controllers.contains(*it));
         self.on_member_back(entry, &node);
-        // If two partitions merge, the one without quorum joins the other.
-        if has_merged && !self.is_in_minority(&entry.node) {
+        // If two partitions merge, the one without quorum joins the other, or else the smaller one.
+        let is_smaller = self.partition_sizes.get(&entry.node) < self.partition_sizes.get(&node)
+            && !self.is_in_minority(&node);
+        if has_merged && !self.is_in_minority(&entry.node) && !is_smaller {
             self.add_once(entry.time_ms, Cause::NodeJoined { node });
+        }
+    }
+
+    pub(super) fn on_controller_join(&mut self, entry: &Entry, node: &str) {
+        if !self.controllers.insert(node.to_owned()) {
+            return;
+        }
+        self.on_return(entry, node);
+        // A controller that starts also records the ones that were there before it.
+        if node == entry.node || !self.starting.contains(&entry.node) {
+            self.add_once(entry.time_ms, Cause::NodeJoined { node: node.to_owned() });
         }
     }
 

@@ -80,7 +80,7 @@ impl Trial {
             LongPause => pause(maker, node, at, (1000, 3000)),
             Icmp => refuse(maker, node, at, end),
             AtTheLimit if maker.rng.chance(500) => {
-                pause(maker, node, at, (MAX_PAUSE_MS, MAX_PAUSE_MS))
+                pause(maker, node, at, (MAX_PAUSE_MS, MAX_PAUSE_MS));
             }
             Rejection | Isolation | AtTheLimit => {
                 let end = if self == AtTheLimit { at + MAX_PAUSE_MS * 1_000_000 } else { end };
