@@ -9,6 +9,9 @@ use cli_help::{Arg, Error, Opt, Reader, ValueExt};
 
 use crate::inspect::times;
 
+/// The hidden subcommand that `systole web` runs as its child.
+pub(crate) const SERVE_INCIDENTS: &str = "serve-incidents";
+
 const USAGE: &str = "\
 Usage: systole why [RESOURCE|NODE] [--verbose] [--at TIME] [--xml-file FILE]
        systole timeline [--list] [--since TIME] [--until TIME]
@@ -110,7 +113,7 @@ const SUBCOMMANDS: &[(&str, Subcommand, &[&str])] = &[
     ("install", Subcommand::Install, &["root", "force", "from"]),
     ("uninstall", Subcommand::Uninstall, &["root"]),
     (messaging::peer_query::ANSWER_COMMAND, Subcommand::AnswerPeer, &[]),
-    (crate::web::incidents::CHILD_COMMAND, Subcommand::ServeIncidents, &[]),
+    (SERVE_INCIDENTS, Subcommand::ServeIncidents, &[]),
     ("mask-report", Subcommand::MaskReport, &["root"]),
 ];
 

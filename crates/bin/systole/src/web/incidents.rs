@@ -16,9 +16,9 @@ use nix::unistd::{User, geteuid};
 use pcmk_client::ipc::CLUSTER_USER;
 
 use super::collect::Collectors;
+use crate::arguments::SERVE_INCIDENTS;
 use crate::inspect::{InspectError, timeline, times};
 
-pub(crate) const CHILD_COMMAND: &str = "serve-incidents";
 const MAX_INCIDENTS: usize = 50;
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// Every node reads its journal for each query, and every node may run a server. The rest between
@@ -33,7 +33,7 @@ pub(super) fn spawn_child() -> io::Result<Option<Child>> {
     let user = User::from_name(CLUSTER_USER)?.filter(|_| geteuid().is_root());
     let Some(user) = user else { return Ok(None) };
     let mut command = Command::new(std::env::current_exe()?);
-    command.arg(CHILD_COMMAND).uid(user.uid.as_raw()).gid(user.gid.as_raw()).current_dir("/");
+    command.arg(SERVE_INCIDENTS).uid(user.uid.as_raw()).gid(user.gid.as_raw()).current_dir("/");
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().map(Some)
 }
 

@@ -29,7 +29,7 @@ mod unseen;
 
 use std::sync::Arc;
 
-use cib_status::Verdict;
+use cib_status::{Entry, Verdict};
 pub use cib_status::{Held, Hold};
 use ha_xml::Document;
 use pcmk_types::boolean::is_true;
@@ -125,13 +125,16 @@ impl Planner {
         if is_frozen {
             corrections::discount_failed_probes(&mut input);
         }
-        connection_hosts::drop_finished(&mut input);
-        unprobed_targets::assume_reached(&mut input);
-        migrations::drop_stale_migrate_from(&mut input);
-        migrations::settle_unanswered(&mut input);
-        migrations::assume_started_on_target(&mut input);
-        if lacks_quorum && options.no_quorum != NoQuorumPolicy::Ignore {
-            migrations::suspend_until_fencing(&mut input);
+        // Each of these corrections reads the whole history.
+        if Entry::all_in(input.root()).any(|entry| entry.task().is_migration()) {
+            connection_hosts::drop_finished(&mut input);
+            unprobed_targets::assume_reached(&mut input);
+            migrations::drop_stale_migrate_from(&mut input);
+            migrations::settle_unanswered(&mut input);
+            migrations::assume_started_on_target(&mut input);
+            if lacks_quorum && options.no_quorum != NoQuorumPolicy::Ignore {
+                migrations::suspend_until_fencing(&mut input);
+            }
         }
         if is_frozen {
             doubts.hold_fencing_of(connection_hosts::contested(input.root(), &doubts));

@@ -173,6 +173,8 @@ pub struct ReasonLedger {
     pub fencing: BTreeMap<NodeIdx, Vec<Arc<Cause>>>,
     /// The causes that keep a resource from running anywhere without changing its scores.
     pub blockers: BTreeMap<RscIdx, Vec<Arc<Cause>>>,
+    /// The lost ticket of each resource that `loss-policy=freeze` has blocked.
+    pub frozen: BTreeMap<RscIdx, Arc<Cause>>,
     /// The snapshots of all reported scores, in order.
     pub snapshots: Vec<ScoreSnapshot>,
     /// The position of each resource's last snapshot.

@@ -182,6 +182,10 @@ pub(crate) fn unmanaged(cluster: &Cluster, rsc: RscIdx) -> Cause {
 
 /// Why a resource is blocked until the administrator intervenes.
 fn blocked(cluster: &Cluster, rsc: RscIdx) -> Cause {
+    if let Some(ticket) = cluster.reasons.as_ref().and_then(|ledger| ledger.frozen.get(&rsc)) {
+        let text = format!("{} (loss-policy=freeze)", ticket.text);
+        return Cause::new("unmanaged", text).with_origins_of(Some(&**ticket));
+    }
     let resource = &cluster[rsc];
     let mut nodes = resource.running_on.iter().chain(&cluster.node_order);
     let failure = nodes.find_map(|node| cluster.last_failure_cause(rsc, *node));
@@ -197,8 +201,8 @@ fn blocked(cluster: &Cluster, rsc: RscIdx) -> Cause {
             (failure.text.as_str(), format!("Make sure that it is stopped, then run {cleanup}."))
         }
         None => (
-            "it lost a ticket (loss-policy=freeze), or a related resource is multiply active",
-            "Check the tickets and resources with `crm_mon -1 --tickets`.".to_owned(),
+            "a related resource is multiply active",
+            "`systole why` without a name shows which one.".to_owned(),
         ),
     };
     Cause::new("unmanaged", text)

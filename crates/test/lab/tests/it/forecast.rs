@@ -77,7 +77,7 @@ fn files_from_the_usual_tools() {
     let cluster = PlannedCluster::start(Spec::new(3));
     cluster.push(SERVICES, 0, "would start");
     cluster.sh("cibadmin -Q > old.xml; sed s/journaled/misspelt/ old.xml > typo.xml");
-    cluster.predict("typo.xml", 1, "ocf:heartbeat:misspelt is not installed");
+    cluster.predict("typo.xml", 2, "ocf:heartbeat:misspelt is not installed");
     cluster.standby("n3", 1, "db, web would move from n3 to n2");
     let push = "pcs cluster cib-push old.xml --config";
     cluster.compare("old.xml", 1, "removes the attribute standby", || _ = cluster.sh(push));
@@ -102,15 +102,11 @@ fn node_failures_down_to_the_loss_of_quorum() {
 
 /// The resources are unmanaged only until the fencing has erased the node's history.
 #[test]
-fn a_node_in_maintenance_is_recovered_only_after_the_next_event() {
+fn a_node_in_maintenance_is_recovered_after_its_fencing() {
     let cluster = PlannedCluster::start(Spec::new(3));
     cluster.push(SERVICES, 0, "would start");
     cluster.push("crm_attribute -N n3 -n maintenance -v on", 0, "the attribute maintenance");
-    let expected = cluster.predict("--fail n3", 2, "recovery waits for the next event");
-    cluster.lab.request(&["kill", "3"]).unwrap();
-    cluster.until("crm_mon -1 | grep 'n3.*OFFLINE' && crmadmin -S $(uname -n) | grep S_IDLE");
-    cluster.expect(&expected, "true");
-    cluster.compare("", 0, "db would start", || _ = cluster.sh("option batch-limit 30"));
+    cluster.crash(3, 1, "n3 would be fenced");
 }
 
 #[test]

@@ -343,11 +343,10 @@ impl Controller {
             (NextStep::Restart, State::Transition) => {
                 self.transition.recalculate(&mut self.rt, &mut self.fsm, "Transition aborted");
             }
-            (NextStep::Done, State::Transition) if self.transition.take_unfinished_recovery() => {
-                self.transition.recalculate(&mut self.rt, &mut self.fsm, "Instance recovered");
-            }
-            (NextStep::Done, State::Transition) if self.transition.has_probed_claims() => {
-                self.transition.recalculate(&mut self.rt, &mut self.fsm, "Claims verified");
+            (NextStep::Done, State::Transition)
+                if let Some(reason) = self.transition.take_follow_up(&self.nodes) =>
+            {
+                self.transition.recalculate(&mut self.rt, &mut self.fsm, reason);
             }
             (NextStep::Done, State::Transition) if self.fencing.finish_fallback() => {
                 self.transition.recalculate(&mut self.rt, &mut self.fsm, "Retrying fencing");

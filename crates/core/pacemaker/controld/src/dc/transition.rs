@@ -2,6 +2,7 @@
 
 mod abort;
 mod action;
+mod follow_up;
 mod gate;
 mod guests;
 mod index;
@@ -489,21 +490,6 @@ impl Transition {
         let task = exec.action(index).header.operation.clone();
         self.has_failed_role_change |= has_failed
             && (task == Task::Promote || task == Task::Demote && !mutant::active("CTRL-66/weaken"));
-    }
-
-    /// [CTRL-66] Whether the transition that has just completed was the recovery from a failed
-    /// promotion or demotion. That leaves the instance below its role, so another must follow.
-    pub(crate) fn take_unfinished_recovery(&mut self) -> bool {
-        std::mem::take(&mut self.has_failed_role_change) && !mutant::active("CTRL-66/remove")
-    }
-
-    /// [CLAIM-6] Whether the completed transition may have verified a claim. Only the probe's
-    /// result shows whether the resource's parameters are current.
-    pub(crate) fn has_probed_claims(&self) -> bool {
-        let has_probed = |exec: &GraphExecution| {
-            exec.actions().any(|(at, it)| it.is_probe() && exec.is_confirmed(at))
-        };
-        self.has_claims && self.execution().is_some_and(has_probed)
     }
 
     /// Makes pending probes ready again, because their node has not started them.

@@ -11,6 +11,9 @@ pub(crate) fn exit_reasons(cib: &Document) -> Document {
     let mut masked = cib.snapshot();
     let Some(name) = cib.find_name("exit-reason") else { return masked };
     let section = |name| cib.root().child(name).into_iter().flat_map(NodeRef::descendants);
+    if section("status").all(|entry| entry.attr_by(name).is_none_or(str::is_empty)) {
+        return masked;
+    }
     let lists = section("status").filter_map(|entry| entry.attr("op-secure-params"));
     let private = BTreeSet::from_iter(lists.flat_map(str::split_whitespace));
     let mut secrets = Masker::new(|name: &str| name != "user" && private.contains(name));

@@ -6,10 +6,10 @@ use cib_status::Entry;
 use ha_xml::NodeRef;
 use pcmk_types::interval::interval_ms;
 use pcmk_types::key::clone_strip;
-use pcmk_types::ocf::{NOT_RUNNING, agent_status_text};
+use pcmk_types::ocf::agent_status_text;
 use pcmk_types::{ExecStatus, Task};
 use sched_model::reasons::{self, Origin};
-use sched_model::{NodeIdx, RscFlags, RscIdx};
+use sched_model::{NodeIdx, RscIdx};
 
 use crate::diagnosis::redact::MASK;
 use crate::diagnosis::{Cause, Diagnosis, Source, SourceKind, Subject};
@@ -26,20 +26,6 @@ impl Diagnosis {
         found.extend(cause.origins.iter().flat_map(|origin| self.resolve(origin)));
         found.extend(Vec::from_iter(found.iter().filter_map(|it| self.failure_policy(*it))));
         found.extend(self.implied(subject, cause));
-        // The scheduler cites any one result of an orphan, or of a node that must be fenced.
-        let has_ticket = found.iter().any(|element| element.is("rsc_ticket"));
-        let is_unrelated = |element: &NodeRef<'_>| {
-            let entry = Entry::of(*element).filter(|it| it.rc() == it.expected_rc());
-            entry.is_some_and(|it| has_ticket || it.rc() == Some(NOT_RUNNING))
-        };
-        if let Subject::Resource(rsc) = subject
-            && self.plan[rsc].is(RscFlags::REMOVED)
-        {
-            found.extend(self.role_changes(&[rsc]));
-        }
-        if !found.iter().all(is_unrelated) {
-            found.retain(|element| !is_unrelated(element));
-        }
         // A resource's own definition is worth citing only if nothing more exact is known.
         if found.iter().any(|element| !RESOURCES.contains(&element.name())) {
             found.retain(|element| !RESOURCES.contains(&element.name()));

@@ -145,10 +145,9 @@ impl<'a> Explainer<'a> {
             let nodes = list(&simulation.unfenced);
             return vec![format!("it waits for the fencing of {nodes}, which cannot succeed")];
         }
-        if !simulation.awaiting_recheck.is_empty() {
-            let nodes = list(&simulation.awaiting_recheck);
+        if let Some(node) = change.from.as_ref().filter(|it| simulation.unnoticed.contains(it)) {
             return vec![format!(
-                "with {nodes} in maintenance, recovery waits for the next event or cluster-recheck-interval"
+                "the connection to {node} is in maintenance, so no monitor notices the failure"
             )];
         }
         let is_role = matches!(change.kind, ChangeKind::Demote | ChangeKind::NotPromote);

@@ -45,8 +45,8 @@ pub(crate) struct Simulation<'a> {
     pub(crate) unfenced: BTreeSet<String>,
     /// The resources with a start, stop or role change that the last transition cannot complete.
     pub(crate) stuck: BTreeSet<String>,
-    /// The nodes that were fenced in maintenance. Their resources wait for the next scheduler run.
-    pub(super) awaiting_recheck: Vec<String>,
+    /// The failed remote and guest nodes whose monitors are suspended for maintenance.
+    pub(super) unnoticed: Vec<String>,
     /// The actions that were in flight at the beginning.
     pub(super) in_flight: Vec<String>,
     pub(super) is_settled: bool,
@@ -83,7 +83,7 @@ impl<'a> Simulation<'a> {
             self_fenced: BTreeMap::new(),
             unfenced: BTreeSet::new(),
             stuck: BTreeSet::new(),
-            awaiting_recheck: Vec::new(),
+            unnoticed: Vec::new(),
             in_flight: Vec::new(),
             is_settled: true,
         };
@@ -150,20 +150,6 @@ impl<'a> Simulation<'a> {
                 && self.transitions.len() == count
                 && (keys.is_empty() || keys == previous)
             {
-                return Ok(());
-            }
-            // Fencing ends the maintenance of a node's resources, but triggers no new transition.
-            let maintained = plan
-                .nodes
-                .iter()
-                .filter(|it| it.maintenance && it.unclean && !it.running.is_empty());
-            let is_fenced = |name: &String| {
-                let mut steps = self.transitions[count..].iter().flat_map(|it| &it.steps);
-                steps.any(|(step, _)| step.action == "fence" && step.node == *name)
-            };
-            self.awaiting_recheck =
-                maintained.map(|it| it.name.to_string()).filter(is_fenced).collect();
-            if !self.awaiting_recheck.is_empty() {
                 return Ok(());
             }
             previous = keys;
@@ -293,6 +279,11 @@ impl<'a> Simulation<'a> {
         node: NodeIdx,
         connection: RscIdx,
     ) -> Result<(), ForecastError> {
+        let mut watchers = cluster.guest_container(node).into_iter().chain([connection]);
+        if watchers.all(|rsc| cluster[rsc].is(RscFlags::MAINTENANCE)) {
+            self.unnoticed.push(cluster[node].name.to_string());
+            return Ok(());
+        }
         let (rsc, interval_ms) =
             watching_monitor(cluster, node).unwrap_or((connection, ASSUMED_MONITOR_MS));
         match cluster.current_node(rsc) {

@@ -308,3 +308,19 @@ fn a_transition_continues_after_notifications_that_leave_no_record() {
     };
     assert_eq!([count(false), count(true)], [1, 2]);
 }
+
+#[test]
+fn a_change_explains_a_stop_that_follows_notifications() {
+    let is_blamed = |is_idle_between: bool| {
+        let mut journals = Journals::with_web_on_n2();
+        let (client, origin) = ("crm_resource".into(), "n2".into());
+        let changes = vec!["created rsc_location ban".into()];
+        journals.add(50, "n2", Event::ConfigChanged { user: None, client, origin, changes });
+        if is_idle_between {
+            journals.add(52, "n1", Event::DcIdle);
+        }
+        journals.action(57, "n2", "stop", ocf::OK);
+        journals.only_incident().cause.to_string().contains("rsc_location ban")
+    };
+    assert_eq!([is_blamed(false), is_blamed(true)], [true, false]);
+}

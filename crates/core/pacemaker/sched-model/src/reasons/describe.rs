@@ -2,6 +2,9 @@
 
 use std::sync::Arc;
 
+use pcmk_types::Task;
+use pcmk_types::ocf::NOT_RUNNING;
+
 use pcmk_types::key::clone_strip;
 use pcmk_types::ocf::{self, agent_status_text};
 use pcmk_types::{ExecStatus, Task};
@@ -9,6 +12,7 @@ use pcmk_types::{ExecStatus, Task};
 use super::{Cause, Origin};
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
+use crate::history::HistoryEntry;
 use crate::history::{EntryId, HistoryEntry};
 use crate::ids::{NodeIdx, RscIdx};
 
@@ -30,11 +34,20 @@ impl Cause {
         if !cluster[rsc].is(RscFlags::REMOVED) {
             return self;
         }
-        // An orphan has no configuration, so cite its history.
-        let name = cluster[rsc].history_name.as_deref().unwrap_or(&cluster[rsc].id);
+        self.with_orphan_origin(
+            cluster,
+            cluster[rsc].history_name.as_deref().unwrap_or(&cluster[rsc].id),
+        )
+    }
+
+    /// Adds an entry of an orphan's history as an origin, if possible one that shows it active.
+    pub(crate) fn with_orphan_origin(self, cluster: &Cluster, name: &str) -> Self {
         let nodes = cluster.node_order.iter().map(|node| &cluster[*node].name);
-        let mut entries = nodes.filter_map(|node| Some((node, cluster.last_entry(node, name)?)));
-        match entries.next() {
+        let entries = nodes.filter_map(|node| Some((node, cluster.last_result(node, name)?)));
+        let is_inactive =
+            |entry: &HistoryEntry| entry.rc == Some(NOT_RUNNING) || entry.task == Some(Task::Stop);
+        let cited = entries.min_by_key(|(_, entry)| is_inactive(entry));
+        match cited.and_then(|(node, entry)| Some((node, Arc::<str>::from(entry.id()?)))) {
             Some((node, entry)) => self.with_history_origin(node, &entry),
             None => self,
         }
@@ -66,6 +79,10 @@ impl Cause {
 impl Cluster {
     /// The ID of the last entry in a resource's history on a node.
     pub fn last_entry(&self, node: &str, rsc: &str) -> Option<Arc<str>> {
+        self.last_result(node, rsc)?.id().map(Into::into)
+    }
+
+    fn last_result(&self, node: &str, rsc: &str) -> Option<&HistoryEntry> {
         let states = self.histories.states.iter();
         let mut of_node = states.filter(|state| {
             let state_node =
@@ -75,7 +92,7 @@ impl Cluster {
         let histories = of_node.next()?.resources.iter();
         let mut of_rsc = histories.filter(|history| history.id.as_deref() == Some(rsc));
         let last = of_rsc.find_map(|history| history.entries().last())?;
-        self.histories[last].id().map(Into::into)
+        Some(&self.histories[last])
     }
 
     /// The last failure of a resource on a node. The instances of an anonymous clone share

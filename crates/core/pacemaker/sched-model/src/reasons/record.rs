@@ -135,6 +135,13 @@ impl Cluster {
         }
     }
 
+    /// Records the current cause as the lost ticket that has frozen a resource.
+    pub fn record_freeze(&mut self, rsc: RscIdx) {
+        if let Some(ledger) = &mut self.reasons {
+            ledger.frozen.insert(rsc, Arc::clone(&ledger.cause));
+        }
+    }
+
     /// Records the current cause as a failure of a resource on a node.
     pub fn record_failure_cause(&mut self, rsc: RscIdx, node: NodeIdx) {
         if let Some(ledger) = &mut self.reasons {
@@ -177,7 +184,7 @@ impl Cluster {
                 cause = cause.with_origins_of(Some(&**failure));
             }
         }
-        if let Some(entry) = history {
+        if let Some(entry) = history.filter(|_| ticket.is_none()) {
             cause = cause.with_history_origin(&name, &entry);
         }
         cause = cause.with_origins_of(Some(&node_origin));

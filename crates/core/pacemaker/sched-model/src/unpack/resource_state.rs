@@ -200,19 +200,8 @@ impl Cluster {
         self[rsc].flags.insert(RscFlags::REMOVED);
         self.top_level.push(rsc);
         self.set_cause(|cluster| {
-            let cause = Cause::new("removed", "it is not in the configuration");
-            let state = cluster.histories.states.iter().find(|state| {
-                state.resources.iter().any(|recorded| recorded.id.as_deref() == Some(name))
-            });
-            let node = state.and_then(|state| cluster.find_node(state.id.as_deref()?, None));
-            let entry = node.and_then(|node| {
-                let node = &cluster[node].name;
-                cluster.last_entry(node, name).map(|entry| (Arc::clone(node), entry))
-            });
-            match entry {
-                Some((node, entry)) => cause.with_history_origin(&node, &entry),
-                None => cause,
-            }
+            Cause::new("removed", "it is not in the configuration")
+                .with_orphan_origin(cluster, name)
         });
         if self.options.stop_removed {
             self.add_score_everywhere(rsc, -INFINITY);

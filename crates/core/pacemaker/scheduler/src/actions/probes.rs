@@ -42,7 +42,13 @@ impl ProbeScheduler<'_> {
     fn probe_nodes(&mut self) {
         for node in self.cluster.node_order.clone() {
             if !self.cluster[node].online {
-                if self.cluster.options.startup_probes && is_failed_remote(self.cluster, node) {
+                // [SCHED-58]
+                let is_fenced =
+                    self.cluster.verdict.is_planned && self.cluster[node].remote_was_fenced;
+                if self.cluster.options.startup_probes
+                    && !is_fenced
+                    && is_failed_remote(self.cluster, node)
+                {
                     self.cluster.fence_node(node, "the connection is unrecoverable", false);
                 }
                 continue;

@@ -10,8 +10,8 @@ use crate::constraints::Orderings;
 
 const OPTIONAL: ActionFlags = ActionFlags::OPTIONAL;
 
-/// [SCHED-16] Requires the promotion of each restarting promoted instance that a dependent needs.
-/// Returns whether a promotion has become required.
+/// [SCHED-16] Requires the promotion of each restarting promoted instance that a dependent needs,
+/// or of each one at all in an input from the planner. Returns whether a promotion has become required.
 ///
 /// An ordering that restarts a promoted instance requires its demotion but not its promotion, and
 /// only a required promotion restarts the dependents of the promoted role.
@@ -25,7 +25,9 @@ pub(super) fn require_promotions_after_restarts(
         let lineage: Vec<RscIdx> =
             std::iter::successors(cluster.actions[demote].rsc, |rsc| cluster[*rsc].parent)
                 .collect();
-        if lineage.iter().any(|rsc| is_promotion_needed(cluster, orderings, *rsc)) {
+        if cluster.verdict.is_planned
+            || lineage.iter().any(|rsc| is_promotion_needed(cluster, orderings, *rsc))
+        {
             cluster.actions.set_flag(promote, OPTIONAL, false);
             require_role_events(cluster, lineage[0]);
             has_changed = true;

@@ -96,3 +96,24 @@ fn a_node_is_not_fenced_for_a_deleted_resource_in_maintenance() {
     };
     assert_eq!([is_fenced(""), is_fenced(PLANNED)], [true, false]);
 }
+
+/// [SCHED-58]
+#[test]
+fn a_fenced_remote_node_is_not_fenced_again_after_failed_connections() {
+    let is_fenced = |fenced: u32, planner| {
+        let small = TestCluster::of(1)
+            .fencing()
+            .resource(DEVICE)
+            .resource(FAR)
+            .history(0, connection("far", "start", 1))
+            .attribute(0, "fail-count-far#start_0", "INFINITY")
+            .status(&format!(
+                "<node_state id='far' uname='far' remote_node='true' in_ccm='false' \
+                 node_fenced='{fenced}'/>"
+            ));
+        let plan = small.status(planner).plan();
+        plan[plan.node_named("far").unwrap()].unclean
+    };
+    assert!(is_fenced(77, "") && is_fenced(0, PLANNED));
+    assert!(!is_fenced(77, PLANNED));
+}

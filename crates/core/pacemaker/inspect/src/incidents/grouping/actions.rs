@@ -31,13 +31,15 @@ impl Grouper {
         Some(draft)
     }
 
-    /// [JOURNAL-6] Reopens the incident of the latest outage, if no DC has recorded the end of its
-    /// transition. Notifications leave no record, so they look like a pause.
+    /// [JOURNAL-6] Reopens the incident of the latest outage or configuration change, if no DC has
+    /// recorded the end of its transition. Notifications leave no record, so they look like a pause.
     fn resume_transition(&mut self, now: i64) -> Option<usize> {
-        let outage = self.owners.len().checked_sub(1)?;
-        let is_resumed =
-            now - self.last_result_ms <= NOTIFICATION_MS && !self.services.has_ended(outage);
-        let draft = Some(self.owners[outage]).filter(|_| is_resumed)?;
+        let since_ms = (now - NOTIFICATION_MS).max(self.overtaken.0);
+        let outage = (self.owners.len().checked_sub(1))
+            .filter(|it| self.last_result_ms >= since_ms && !self.services.has_ended(*it));
+        let is_change = |draft: &Draft| matches!(draft.cause, Cause::ConfigChanged { .. });
+        let draft = (outage.map(|it| self.owners[it]))
+            .or_else(|| self.drafts.find_since(since_ms, is_change))?;
         self.drafts.reopen(draft, i64::MIN);
         Some(draft)
     }

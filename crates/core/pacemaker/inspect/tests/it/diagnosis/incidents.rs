@@ -397,3 +397,23 @@ fn a_promotion_follows_the_failure_of_a_dependent() {
         assert_says(staged.why(name).lines().next().unwrap(), &["app's fail count on n1"], &[]);
     }
 }
+
+#[test]
+fn a_frozen_resource_names_its_ticket() {
+    let ticket = "<rsc_ticket id='t' rsc='db' ticket='site' loss-policy='freeze'/>";
+    let staged = Staged::running(&primitive("db", ""), "").with("constraints", ticket);
+    assert_says(&staged.why("db"), &["needs ticket site", "freeze", "Grant ticket site"], &[]);
+}
+
+#[test]
+fn an_orphan_cites_only_the_node_on_which_it_is_active() {
+    let Staged(mut cib) = Staged::running(&primitive("db", ""), &location("db", "n2", "100"));
+    for tag in ["primitive", "rsc_location"] {
+        let element = cib.root().descendants().find(|it| it.is(tag)).unwrap().id();
+        cib.remove(element).unwrap();
+    }
+    let diagnosis = diagnose(&cib);
+    let causes = diagnosis.explain(diagnosis.subjects("db")[0]).causes;
+    let cited = String::from_iter(causes.iter().flat_map(|it| &it.sources).map(|it| &*it.text));
+    assert_says(&cited, &["on n2"], &["on n1"]);
+}

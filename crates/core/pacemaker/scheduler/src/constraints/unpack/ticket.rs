@@ -150,6 +150,7 @@ impl ConstraintUnpacker<'_> {
                 }
             }
             LossPolicy::Freeze if role_matches => {
+                self.cluster.record_freeze(rsc);
                 self.cluster[rsc].flags.remove(RscFlags::MANAGED);
                 self.cluster[rsc].flags.insert(RscFlags::BLOCKED);
             }

@@ -267,3 +267,12 @@ fn a_new_dc_cancels_a_monitor_that_has_only_a_failure_entry() {
     sansio::mutant::set(None);
     assert_eq!(found, Some(Checker::Membership));
 }
+
+/// [SCHED-16], [CTRL-74], and a remote node whose connection is in maintenance.
+#[test]
+fn forecasts_hold_after_a_forced_restart_and_in_maintenance() {
+    for seed in [5010, 5047, 5112] {
+        let case = draw::forecast_case(seed, draw::node_count(seed));
+        assert_eq!(verdict(&case, &case.config), None, "{seed}");
+    }
+}

@@ -1,0 +1,35 @@
+//! Finds the completed transitions that another one must follow, although nothing has aborted them.
+
+use pcmk_types::Task;
+use sansio::mutant;
+use transition::Action;
+
+use super::Transition;
+use super::action::{is_unfencing, target};
+use crate::nodes::Nodes;
+
+impl Transition {
+    /// Why the scheduler must run again after the transition that has just completed.
+    pub(crate) fn take_follow_up(&mut self, nodes: &Nodes) -> Option<&'static str> {
+        let fences_cluster_node = |action: &Action| {
+            action.header.operation == Task::Stonith
+                && !is_unfencing(action)
+                && !nodes.is_remote(target(action))
+        };
+        if std::mem::take(&mut self.has_failed_role_change) && !mutant::active("CTRL-66/remove") {
+            // [CTRL-66] The recovery has left the instance below its role.
+            Some("Instance recovered")
+        } else if self.has_claims && self.has_confirmed(Action::is_probe) {
+            // [CLAIM-6] Only the probe's result shows whether the parameters are current.
+            Some("Claims verified")
+        } else {
+            // [CTRL-74] The graph was calculated from the history that the fencing has erased.
+            self.has_confirmed(fences_cluster_node).then_some("Node fenced")
+        }
+    }
+
+    fn has_confirmed(&self, matches: impl Fn(&Action) -> bool) -> bool {
+        self.execution()
+            .is_some_and(|exec| exec.actions().any(|(at, it)| matches(it) && exec.is_confirmed(at)))
+    }
+}
