@@ -3,7 +3,8 @@
 //! A [`Document`] is a tree of elements with ordered attributes, comments, CDATA sections and,
 //! optionally, text. Read it through [`NodeRef`] and edit it through [`NodeId`]. Its serialization
 //! and its [`digest`]s match Pacemaker's byte for byte. [`xpath`] searches a document, [`patchset`]
-//! computes and applies differences, and [`Element`] builds XML that is only written.
+//! computes and applies differences, [`delta`] keeps a copy in another process current,
+//! and [`Element`] builds XML that is only written.
 //!
 //! # Storage
 //! Node records (44 bytes) and attribute records (12 bytes) are stored in pages. Names are
@@ -52,6 +53,7 @@
 mod chars;
 #[cfg(test)]
 mod corpus;
+pub mod delta;
 pub mod digest;
 mod document;
 mod element;

@@ -50,6 +50,18 @@ impl Document {
         new
     }
 
+    /// Like [`Document::from_node`], but shares the pages of the element's document. That is much
+    /// faster for a large element, but keeps the memory of the whole document in use.
+    pub fn sharing_node(source: NodeRef<'_>) -> Self {
+        debug_assert!(source.is_element());
+        let mut new = source.document().snapshot();
+        let record = new.record_mut(source.id());
+        (record.parent, record.prev, record.next) = (None, None, None);
+        (new.root, new.ids) = (source.id(), None);
+        new.count = source.descendants().fold(1, |count, _| count + 1);
+        new
+    }
+
     /// Copies a subtree into `parent`, before the child `before` or else at the end. To copy within
     /// one document, copy from a snapshot.
     ///

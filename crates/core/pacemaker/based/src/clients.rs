@@ -11,6 +11,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use cib::{CallOptions, Operation};
+use ha_xml::Document;
+use ha_xml::delta::{self, Baseline};
 use messaging::ipc::{Client, Flags, IpcError, Users};
 use pcmk_types::codes::{ExitCode, LegacyCode};
 use sansio::edge::{Conn, Credentials, Level};
@@ -178,6 +180,20 @@ impl Clients {
         self.sessions.get(&conn).is_some_and(Session::is_daemon)
     }
 
+    /// [BASED-31] Replaces the answer to a daemon's query with a delta, if the query names the
+    /// previous answer as its baseline.
+    pub(crate) fn shorten_answer(&mut self, request: &Request, answer: Document) -> Document {
+        let Some(offer) = request.data().filter(|data| data.is(delta::ELEMENT)) else {
+            return answer;
+        };
+        let session = self.find_requester(request).and_then(|conn| self.sessions.get_mut(&conn));
+        let Some(session) = session.filter(|it| it.is_daemon()) else { return answer };
+        let tag = request.attr("cib_callid").unwrap_or_default().to_owned();
+        let previous = session.baseline.replace(Baseline { tag, document: answer.snapshot() });
+        let shared = previous.filter(|it| offer.attr("base") == Some(&it.tag));
+        shared.and_then(|it| it.delta_to(&answer)).unwrap_or(answer)
+    }
+
     /// Whether a client is connected and is not waiting for the reply to a synchronous call.
     pub(crate) fn is_asynchronous(&self, conn: Conn) -> bool {
         self.sessions.get(&conn).is_some_and(|session| !session.has_sync_call())
@@ -290,6 +306,8 @@ impl Clients {
         if kind == Notifications::DIFF {
             let omits_history = request.attr("systole_omit") == Some("history");
             session.subscribe(Notifications::HISTORY_DIFF, is_active && !omits_history);
+            // The controller has become the DC, or has ceased to be it.
+            session.baseline = None;
         }
         ExitCode::OK
     }

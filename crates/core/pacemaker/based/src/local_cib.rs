@@ -169,11 +169,10 @@ impl LocalCib {
         )
     }
 
-    pub(crate) fn query(&self, now: Now, request: &Request) -> Reply {
+    pub(crate) fn query(&self, now: Now, request: &Request) -> Outcome {
         let context = self.context(now, request);
         let call = self.call(request, Operation::Query, request.data(), &context);
-        let outcome = self.cib.query(&call);
-        Reply::new(outcome.code).with_document(outcome.answer.as_ref())
+        self.cib.query(&call)
     }
 
     /// Executes a request that modifies the CIB.

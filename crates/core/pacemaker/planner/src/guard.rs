@@ -37,7 +37,9 @@ impl Guard {
         let has_joined = |node: &NodeState<'_>| {
             node.is_member() && node.has_controller() && node.join() == Some("member")
         };
-        let hosted: BTreeSet<&str> = running_on(cluster_nodes(input).filter(has_joined)).collect();
+        let hosted = LazyCell::new(|| {
+            BTreeSet::from_iter(running_on(cluster_nodes(input).filter(has_joined)))
+        });
         let ignores_failures = LazyCell::new(|| {
             configured_with(input, "on-fail", |it| it.eq_ignore_ascii_case("ignore"))
         });

@@ -12,7 +12,7 @@ use status::ShowOptions;
 
 use crate::changes::describe_changes;
 use crate::reply::{Reply, ReplySummary};
-use crate::request::request_cib;
+use crate::request::{input_serial, request_cib};
 use crate::{InputEncoder, Series, compression};
 
 /// A CIB with an older schema is upgraded before it is used.
@@ -73,6 +73,7 @@ pub struct CalculationResult {
 /// The latest usable input. [SCHEDD-4] An identical input is not saved again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LastInput {
+    /// The input's digest, or its serial number if the client sends deltas.
     pub digest: String,
     /// The file that the latest reply has named, unless saving was disabled.
     pub path: Option<String>,
@@ -126,8 +127,11 @@ impl Calculation {
                 ..CalculationResult::default()
             });
         };
-        let cib = Document::from_node(cib);
-        let digest = digest::v2(cib.root(), ha_xml::Escaping::default()).to_string();
+        let cib = Document::sharing_node(cib);
+        let digest = match input_serial(self.request.root()) {
+            Some(serial) => serial.to_owned(),
+            None => digest::v2(cib.root(), ha_xml::Escaping::default()).to_string(),
+        };
         let run = self.plan(&cib)?;
         let has_report = |kind| run.reports.iter().any(|report| report.kind == kind);
         let mut summary = ReplySummary {

@@ -33,7 +33,7 @@ impl PartialEq for Compression {
 
 impl Compression {
     pub(crate) fn run(&self) -> Vec<u8> {
-        let cib = request_cib(self.request.root()).map(Document::from_node);
+        let cib = request_cib(self.request.root()).map(Document::sharing_node);
         cib.map(|cib| (self.encode)(cib, self.date)).unwrap_or_default()
     }
 }

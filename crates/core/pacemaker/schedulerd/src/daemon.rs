@@ -17,7 +17,7 @@ use sched_model::RegexMatcher;
 use crate::calculation::{Calculation, CalculationResult, InputToSave, LastInput};
 use crate::config::Config;
 use crate::reply::{Reply, ReplySummary};
-use crate::request::request_cib;
+use crate::request::{Baselines, request_cib};
 use crate::save_queue::{Content, InputFile, SaveQueue, SaveStep};
 use crate::series::is_confidential;
 use crate::{Compression, InputEncoder, JobResult, SERVICE, SchedulerJob, Series, compression};
@@ -51,6 +51,7 @@ struct QueuedRequest {
 /// The core of `pacemaker-schedulerd`.
 pub struct Schedulerd {
     clients: Clients,
+    baselines: Baselines,
     waiting: VecDeque<QueuedRequest>,
     /// The request that is being calculated, with the time of its calculation.
     current: Option<(QueuedRequest, i64)>,
@@ -90,6 +91,7 @@ impl Schedulerd {
         let uid = config.cluster_user.map(|user| user.uid);
         let mut scheduler = Self {
             clients: Clients::new(codec, uid, config.seed),
+            baselines: Baselines::default(),
             waiting: VecDeque::new(),
             current: None,
             job: JobSlot::default(),
@@ -130,6 +132,7 @@ impl Schedulerd {
 
     fn on_closed(&mut self, conn: Conn) {
         self.clients.closed(conn);
+        self.baselines.remove(conn);
         self.waiting.retain(|waiting| waiting.conn != conn);
     }
 
@@ -151,7 +154,9 @@ impl Schedulerd {
                 ExitCode::PROTOCOL
             }
         };
-        self.acknowledge(conn, &text, status);
+        if self.clients.get(conn).is_some() {
+            self.acknowledge(conn, &text, status);
+        }
         self.start_next_calculation(now);
     }
 
@@ -227,7 +232,15 @@ impl Schedulerd {
             self.log(Level::Warning, text);
             return ExitCode::UNAVAILABLE;
         }
-        self.waiting.push_back(QueuedRequest { conn, request });
+        match self.baselines.expand(conn, request) {
+            Ok(request) => self.waiting.push_back(QueuedRequest { conn, request }),
+            Err(error) => {
+                // The controller reconnects, and then sends the whole CIB.
+                self.log(Level::Error, format!("Disconnecting client {label}: {error}"));
+                self.on_closed(conn);
+                self.out.push(Output::Close { conn, why: error.to_string() });
+            }
+        }
         ExitCode::INDETERMINATE
     }
 

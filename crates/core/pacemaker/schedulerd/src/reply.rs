@@ -44,6 +44,7 @@ impl Reply {
             ("crm_sys_to", request.attr("crm_sys_from")),
             ("crm_sys_from", request.attr("crm_sys_to")),
             ("crm_host_to", host),
+            (ha_xml::delta::ELEMENT, crate::request::input_serial(request)),
         ];
         for (name, value) in attributes {
             if let Some(value) = value {

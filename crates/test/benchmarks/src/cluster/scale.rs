@@ -60,7 +60,6 @@ fn measure(
 ) -> Result<[f64; 3], String> {
     let mut spec = Spec::with_remotes(size.nodes, size.remotes);
     (spec.dist, spec.transport) = (Some(options.dist.clone()), options.transport.clone());
-    spec.cib.fencing = false;
     let logs = options.logs.as_ref().map(|directory| directory.join(format!("{size}-{stack}")));
     // Upstream's tools cannot receive the larger CIBs with their default buffer.
     let cluster = BenchCluster::boot(program, spec, stack, stack, options.limit, logs)?;
@@ -78,6 +77,7 @@ fn measure(
         run.share("inspect.sh", include_str!("scale/inspect.sh"))?;
         print!("{}", run.cluster.shell(1, &format!("sh {NODE_SHARE}/inspect.sh"))?);
     }
+    run.time_recoveries()?;
     if !options.soak.is_zero() {
         run.soak(options)?;
     }
@@ -145,6 +145,24 @@ impl ScaleRun {
         }
     }
 
+    /// Times five recoveries, each from a failed monitor until the next start.
+    fn time_recoveries(&self) -> Result<(), String> {
+        self.share("recover.sh", include_str!("scale/recover.sh"))?;
+        let mut times_ms = [0_u32; 5];
+        for time_ms in &mut times_ms {
+            std::thread::sleep(REST);
+            let limit_s = self.cluster.limit().as_secs();
+            let text =
+                self.cluster.shell(1, &format!("timeout {limit_s} sh {NODE_SHARE}/recover.sh"))?;
+            *time_ms = text.trim().parse().map_err(|_| format!("{text:?} is not a time"))?;
+            self.settle()?;
+        }
+        times_ms.sort_unstable();
+        let [lowest, _, median, _, highest] = times_ms;
+        println!("recovery of one resource: {median} ms ({lowest} to {highest})");
+        Ok(())
+    }
+
     /// Fails one resource after another, and cleans each up when it has recovered.
     fn soak(&self, options: &Options) -> Result<(), String> {
         let (began, mut rounds) = (Instant::now(), 0);
@@ -196,9 +214,11 @@ impl ScaleRun {
 
 fn resources(names: impl Iterator<Item = String>, agent: &str) -> String {
     let primitives = names.map(|id| {
+        // The recoveries are timed with r0.
+        let interval_s = if id == "r0" { 2 } else { 120 };
         format!(
             "<primitive id='{id}' class='ocf' {agent}><operations><op id='{id}-m' name='monitor' \
-             interval='120s' timeout='120s'/></operations></primitive>"
+             interval='{interval_s}s' timeout='120s'/></operations></primitive>"
         )
     });
     format!("<resources>{}</resources>", primitives.collect::<String>())

@@ -2,6 +2,7 @@
 
 use bitflags::bitflags;
 use cib::CallOptions;
+use ha_xml::delta::Baseline;
 
 use crate::request::Request;
 
@@ -66,6 +67,8 @@ pub(super) struct Session {
     sync_call: Option<SyncCall>,
     is_daemon: bool,
     subscriptions: Notifications,
+    /// The answer to the last query that accepted a delta.
+    pub(super) baseline: Option<Baseline>,
 }
 
 #[derive(Debug)]

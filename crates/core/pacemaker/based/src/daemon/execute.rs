@@ -28,7 +28,11 @@ impl Based {
     fn run_operation(&mut self, now: Now, request: &Request, operation: Operation) -> Reply {
         let Self { cib, sync, peers, shutdown, timers, out, .. } = self;
         match operation {
-            Operation::Query => cib.query(now, request),
+            Operation::Query => {
+                let Outcome { code, answer, .. } = cib.query(now, request);
+                let answer = answer.map(|it| self.clients.shorten_answer(request, it));
+                Reply::new(code).with_document(answer.as_ref())
+            }
             Operation::Ping => sync::ping_reply(request, cib, out),
             Operation::Noop => Reply::ok(),
             Operation::IsPrimary => Reply::new(if sync.is_primary() { rc::OK } else { rc::EPERM }),

@@ -36,7 +36,7 @@ pub(crate) fn build(view: DcView<'_>, cib: NodeRef<'_>) -> SchedulerInput {
     let absent = absent::absent_nodes(view, &options, cib);
     let rejoined = absent::rejoined_members(view, cib);
     let idle = absent::idle_nodes(view, cib);
-    let mut input = Document::from_node(cib);
+    let mut input = Document::sharing_node(cib);
     set_quorum(&mut input, view.nodes);
     set_option(&mut input, "have-watchdog", if view.has_sbd { "true" } else { "false" });
     for state in absent.iter().chain(&rejoined) {

@@ -75,8 +75,7 @@ impl Scheduler<'_> {
             return self.rt.arm_at(Timer::Respawn, deadline);
         }
         if is_settled && self.rt.deadline(Timer::TransitionDelay).is_none() {
-            let query = CibRequest::local(Operation::Query);
-            let call = self.cib.send(self.rt, query, Purpose::SchedulerInput);
+            let call = self.cib.query_input(self.rt);
             self.set_step(Scheduling::Reading { call });
         }
     }
@@ -87,16 +86,23 @@ impl Scheduler<'_> {
         }
     }
 
+    /// The CIB in a reply, if the pending calculation waits for it.
+    fn queried_cib(&mut self, reply: &CibReply) -> Option<Document> {
+        let result = self.fsm.is_dc().then(|| self.cib.read_input(reply))?;
+        if *self.fsm.state() != State::Scheduling(Scheduling::Reading { call: reply.call }) {
+            return None;
+        }
+        if let Err(error) = &result {
+            let text = format!("Could not retrieve the Cluster Information Base: {error}");
+            self.rt.fail(Level::Error, text);
+        }
+        result.ok()
+    }
+
     /// Sends the queried CIB to the scheduler.
     pub(crate) fn on_input(&mut self, reply: &CibReply) {
-        if *self.fsm.state() != State::Scheduling(Scheduling::Reading { call: reply.call }) {
-            return;
-        }
-        let Some(cib) = reply.output().filter(|cib| reply.is_ok() && cib.is("cib")) else {
-            let text =
-                format!("Could not retrieve the Cluster Information Base: {}", reply.error());
-            return self.rt.fail(Level::Error, text);
-        };
+        let Some(document) = self.queried_cib(reply) else { return };
+        let cib = document.root();
         self.snapshots.on_input(self.rt, self.nodes.membership_id(), cib);
         let configured = configured_nodes(cib);
         self.nodes.with_cache(|peers| peers.set_configured(&configured));
@@ -119,11 +125,11 @@ impl Scheduler<'_> {
         self.absences.update(self.rt, cib, input.doubts.absences());
         self.transition.set_planner_findings(input.doubts, input.guard, input.has_claims);
         let header = Header { to: system::SCHEDULER, ..Header::to_controllers("pe_calc") };
-        let request = CrmMessage::request(self.rt, self.fsm, header).with_data(input.cib.root());
-        if let Err(error) = self.link.send(self.rt, &request) {
+        let request = CrmMessage::request(self.rt, self.fsm, header);
+        let (reference, deadline) = (request.reference(), self.rt.now().mono + TIMEOUT);
+        if let Err(error) = self.link.send(self.rt, request, input.cib) {
             return self.rt.fail(Level::Error, format!("Could not contact the scheduler: {error}"));
         }
-        let (reference, deadline) = (request.reference(), self.rt.now().mono + TIMEOUT);
         self.set_step(Scheduling::Calculating { reference, deadline, is_stale: false });
         for state in &observed.absent {
             let name = state.root().attr("uname").unwrap_or_default();

@@ -1,6 +1,7 @@
 //! The link to the CIB manager: requests with timeouts, and change notifications.
 
 mod batch;
+mod mirror;
 mod purpose;
 
 use std::collections::BTreeMap;
@@ -19,6 +20,7 @@ use sansio::{Mono, mutant};
 
 pub(crate) use self::batch::HistoryUpdate;
 use self::batch::{HistoryBatch, RequestId};
+use self::mirror::CibMirror;
 pub(crate) use self::purpose::Purpose;
 use super::ipc::{IpcLink, LinkInput, QUICK_ATTEMPTS, Stage};
 use crate::fsm::Fsm;
@@ -81,6 +83,7 @@ pub(crate) struct CibLink {
     has_refresh_notifications: bool,
     pending: BTreeMap<i32, PendingCall>,
     batch: HistoryBatch,
+    mirror: CibMirror,
     last_call: i32,
     active_nodes: u32,
 }
@@ -94,6 +97,7 @@ impl CibLink {
             has_refresh_notifications: false,
             pending: BTreeMap::new(),
             batch: HistoryBatch::default(),
+            mirror: CibMirror::default(),
             last_call: 0,
             active_nodes: 0,
         }
@@ -159,6 +163,20 @@ impl CibLink {
         call
     }
 
+    /// Queries the whole CIB for the scheduler, and returns the call ID.
+    pub(crate) fn query_input(&mut self, rt: &mut Runtime) -> i32 {
+        let offer = self.mirror.offer();
+        let query =
+            CibRequest { data: Some(offer.root()), ..CibRequest::local(cib::Operation::Query) };
+        self.send(rt, query, Purpose::SchedulerInput)
+    }
+
+    /// The CIB in a reply to [`CibLink::query_input`]. The next delta builds on it, so the DC also
+    /// passes the replies that it no longer needs.
+    pub(crate) fn read_input(&mut self, reply: &CibReply) -> Result<Document, String> {
+        self.mirror.update(reply)
+    }
+
     /// Sends an update whose failure is only logged, with this description.
     pub(crate) fn update(
         &mut self,
@@ -203,6 +221,7 @@ impl CibLink {
     /// Sets whether notifications include action results, which only the DC needs. The change
     /// applies before the CIB manager reads any later request.
     pub(crate) fn follow_history(&mut self, rt: &mut Runtime, is_wanted: bool) {
+        self.mirror = CibMirror::default();
         let text = match is_wanted {
             true => subscription(DIFF_NOTIFY, true),
             false => subscription_without_history(DIFF_NOTIFY),
@@ -240,7 +259,7 @@ impl CibLink {
 
     fn register(&mut self, rt: &mut Runtime) {
         self.ipc.mark_registering();
-        // // A new CIB manager does not acknowledge the subscriptions that were sent to its
+        // A new CIB manager does not acknowledge the subscriptions that were sent to its
         // predecessor.
         self.pending_subscriptions = 0;
         self.ipc.send(rt, Flags::CLIENT_RESPONSE, &registration("crmd"));

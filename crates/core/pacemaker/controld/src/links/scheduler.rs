@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use ha_xml::Document;
+use ha_xml::delta::{self, Baseline};
 use messaging::ipc::{Codec, Flags, IpcError};
 use sansio::edge::{Channel, Level};
 
@@ -24,11 +25,19 @@ pub(crate) enum SchedulerEvent {
 #[derive(Debug)]
 pub(crate) struct SchedulerLink {
     ipc: IpcLink,
+    /// The input of the latest request on this connection.
+    sent: Option<Baseline>,
+    /// Whether the scheduler has replied that it keeps that input.
+    is_kept: bool,
 }
 
 impl SchedulerLink {
     pub(crate) fn new(codec: Codec) -> Self {
-        Self { ipc: IpcLink::new(LinkId::Scheduler, "pengine", "the scheduler", codec) }
+        Self {
+            ipc: IpcLink::new(LinkId::Scheduler, "pengine", "the scheduler", codec),
+            sent: None,
+            is_kept: false,
+        }
     }
 
     pub(crate) fn connect(&mut self, rt: &mut Runtime) {
@@ -36,6 +45,7 @@ impl SchedulerLink {
     }
 
     pub(crate) fn disconnect(&mut self, rt: &mut Runtime) {
+        self.sent = None;
         rt.disarm(Timer::SchedulerRetry);
         self.ipc.close(rt, "this node is no longer the DC");
     }
@@ -44,7 +54,18 @@ impl SchedulerLink {
         self.ipc.is_ready()
     }
 
-    pub(crate) fn send(&mut self, rt: &mut Runtime, request: &CrmMessage) -> Result<(), IpcError> {
+    /// [SCHEDD-12] Sends a request with its input, or with a delta to the previous input.
+    pub(crate) fn send(
+        &mut self,
+        rt: &mut Runtime,
+        request: CrmMessage,
+        input: Document,
+    ) -> Result<(), IpcError> {
+        let delta = self.sent.take().filter(|_| self.is_kept).and_then(|it| it.delta_to(&input));
+        let request =
+            request.with(delta::ELEMENT, "true").with_data(delta.as_ref().unwrap_or(&input).root());
+        self.sent = Some(Baseline { tag: request.reference(), document: input });
+        self.is_kept = false;
         self.ipc.try_send(rt, Flags::CLIENT_RESPONSE, &request.text()).map(drop)
     }
 
@@ -55,6 +76,7 @@ impl SchedulerLink {
     ) -> Option<SchedulerEvent> {
         match input {
             LinkInput::Connected => {
+                self.sent = None;
                 self.ipc.mark_ready();
                 Some(SchedulerEvent::Ready)
             }
@@ -63,7 +85,12 @@ impl SchedulerLink {
                 self.ipc.detect_multipart(frame);
                 None
             }
-            LinkInput::Frame(frame) => self.ipc.receive(rt, frame).map(SchedulerEvent::Reply),
+            LinkInput::Frame(frame) => {
+                let reply = self.ipc.receive(rt, frame)?;
+                self.is_kept = reply.root().attr(delta::ELEMENT).is_some()
+                    && reply.root().attr("reference") == self.sent.as_ref().map(|it| &*it.tag);
+                Some(SchedulerEvent::Reply(reply))
+            }
             LinkInput::Closed(reason) => self.on_closed(rt, reason),
         }
     }

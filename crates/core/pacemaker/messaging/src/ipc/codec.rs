@@ -221,11 +221,21 @@ pub fn uncompressed(
     flags: Flags,
     text: &[u8],
 ) -> Result<Frame, IpcError> {
-    let len = u32::try_from(text.len() + 1).ok().filter(|_| text.len() < TEXT_MAX);
+    let header = uncompressed_header(channel, flags, text.len())?;
+    Ok(Frame { channel, id, error: 0, body: [&header, text, &[0]].concat() })
+}
+
+/// What precedes an uncompressed text of this length in a frame's body.
+pub(crate) fn uncompressed_header(
+    channel: Channel,
+    flags: Flags,
+    len: usize,
+) -> Result<Vec<u8>, IpcError> {
+    let len = u32::try_from(len + 1).ok().filter(|_| len < TEXT_MAX);
     let mut body = Writer::new();
     body.raw(&[0; 8][..header_offset(channel)]).u32(len.ok_or(IpcError::AboveLimit)?).u32(0);
     body.u32(flags.0).u8(VERSION).raw(&[0; 3]);
-    Ok(Frame { channel, id, error: 0, body: [&body.finish(), text, &[0]].concat() })
+    Ok(body.finish())
 }
 
 fn read_text(payload: &[u8], len: u32, compressed_len: u32) -> Result<Cow<'_, [u8]>, IpcError> {

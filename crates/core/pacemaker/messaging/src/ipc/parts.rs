@@ -21,7 +21,7 @@ use sansio::wire::{Reader, Writer};
 
 use crate::ipc::codec::{
     BUFFER_DEFAULT, Codec, Flags, IpcError, LIBQB_HEADER, PCMK_HEADER, VERSION, header_offset,
-    uncompressed,
+    uncompressed_header,
 };
 
 /// The offset of the version in the classic header. The multipart header has zero there.
@@ -137,9 +137,11 @@ impl MultipartCodec {
             return Ok(None);
         }
         let flags = flags - (Flags::PART | Flags::LAST_PART | Flags::COMPRESSED);
-        uncompressed(frame.channel, frame.id, flags, &message.text)
-            .map(with_multipart_mark)
-            .map(Some)
+        // The text can be a whole CIB, so it stays in its buffer.
+        let mut body = message.text;
+        body.splice(..0, uncompressed_header(frame.channel, flags, body.len())?);
+        body.push(0);
+        Ok(Some(with_multipart_mark(Frame { error: 0, body, ..frame })))
     }
 
     /// The size of the messages that are still incomplete, in bytes.
@@ -182,6 +184,7 @@ fn part_header(frame: &Frame) -> Option<(usize, Flags, u16)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ipc::uncompressed;
 
     fn message(channel: Channel, len: usize) -> Frame {
         let text: Vec<u8> = (b'a'..=b'z').cycle().take(len).collect();

@@ -2,17 +2,14 @@
 
 use std::sync::Arc;
 
-use pcmk_types::Task;
-use pcmk_types::ocf::NOT_RUNNING;
-
 use pcmk_types::key::clone_strip;
+use pcmk_types::ocf::NOT_RUNNING;
 use pcmk_types::ocf::{self, agent_status_text};
 use pcmk_types::{ExecStatus, Task};
 
 use super::{Cause, Origin};
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
-use crate::history::HistoryEntry;
 use crate::history::{EntryId, HistoryEntry};
 use crate::ids::{NodeIdx, RscIdx};
 

@@ -5,6 +5,7 @@ use sansio::edge::{FileStep, FilesFailed, User};
 
 use super::*;
 
+mod deltas;
 mod large_inputs;
 mod older_clusters;
 

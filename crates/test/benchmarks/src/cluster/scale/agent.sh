@@ -13,6 +13,10 @@ stop)
     ;;
 monitor)
     [ "${OCF_RESKEY_CRM_meta_interval:-0}" != 0 ] || echo >>"$journal-probes"
+    if [ -s "$journal-fail-$OCF_RESOURCE_INSTANCE" ]; then
+        : >"$journal-fail-$OCF_RESOURCE_INSTANCE"
+        : >"$state"
+    fi
     [ -s "$state" ] || exit 7
     ;;
 meta-data)

@@ -24,4 +24,7 @@ trap 'kill $!' EXIT
 until scrape | grep -q 'resource="r0"'; do
     sleep 0.1
 done
+# A new server first has every node read its journal, and here all nodes share the same cores.
+measure "scrape of a new server" scrape
+sleep 10
 measure scrape scrape

@@ -7,7 +7,7 @@ use std::time::Duration;
 const USAGE: &str = "usage: cargo xtask lab bench scale --dist DIR [--sizes NODES[+REMOTES]xRESOURCES,...] \
     [--compare SIZES] [--transport NAME] [--soak SECONDS] [--limit SECONDS] [--logs DIR]";
 const DEFAULTS: &str =
-    "--sizes 8x200,16x500,16x1000,32x1000,16+64x1000 --compare 8x200 --transport udpu --limit 600";
+    "--sizes 8x200,16x500,16x1000,32x1000,16+64x1000 --compare 8x200 --transport knet --limit 600";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct ClusterSize {

@@ -211,7 +211,7 @@ fn a_large_input_is_compressed_only_for_a_scheduler_that_may_not_read_parts() {
         let (core, cib) = (&mut kit.core, element("cib", &[("x", &"x".repeat(BUFFER_DEFAULT))]));
         let request =
             CrmMessage::request(&mut core.rt, &core.fsm, Header::to_controllers("pe_calc"));
-        core.scheduler.send(&mut core.rt, &request.with_data(cib.root())).unwrap();
+        core.scheduler.send(&mut core.rt, request, cib).unwrap();
         let Some(Output::Frame { frame, .. }) = core.rt.pop() else { panic!("nothing was sent") };
         Codec::default().read(&frame).unwrap().flags.contains(Flags::COMPRESSED)
     };
