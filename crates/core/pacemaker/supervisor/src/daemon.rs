@@ -96,6 +96,9 @@ impl Supervisor {
                 let (subdaemon, user) = (&mut self.subdaemons[index], &self.config.cluster_user);
                 self.liveness.on_result(&mut self.rt, now, index, subdaemon, user, result);
             }
+            ProbePurpose::LateAnswer => {
+                self.liveness.on_late_result(index, &self.subdaemons[index], result);
+            }
             ProbePurpose::Replacement => self.on_replacement_probe(now, index, result),
             ProbePurpose::Corosync => self.on_corosync_probe(now, index, result),
         }
@@ -203,6 +206,7 @@ impl Supervisor {
         };
         let launch = launch::prepare(&self.config, &SUBDAEMONS[index], context);
         self.subdaemons[index].start(&mut self.rt, launch);
+        self.liveness.on_started(index);
     }
 
     fn panic(&mut self, cause: &str) {
@@ -298,7 +302,7 @@ impl Core for Supervisor {
 
     fn handle_timeout(&mut self, now: Now) {
         if let Some(probe) = self.probes.pop_expired(&mut self.rt, now) {
-            let result = ProbeResult::Failed("the connection timed out".into());
+            let result = ProbeResult::Failed(crate::probe::TIMED_OUT.into());
             self.on_probe_result(now, probe, &result);
         } else if let Some(timer) = self.rt.pop_due(now) {
             self.on_timer(now, timer);

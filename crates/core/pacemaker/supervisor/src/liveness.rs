@@ -5,7 +5,7 @@ use std::time::Duration;
 use sansio::Now;
 use sansio::edge::{Account, Level};
 
-use crate::probe::{ProbePurpose, ProbeResult, Probes, is_refused_for_memory};
+use crate::probe::{ProbePurpose, ProbeResult, Probes, TIMED_OUT, is_refused_for_memory};
 use crate::runtime::{Runtime, SIGKILL, Timer};
 use crate::subdaemon::{ProcessState, SUBDAEMONS, Subdaemon};
 
@@ -13,11 +13,16 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// A subdaemon is killed after this many consecutive failed checks. The signal is SIGKILL, because
 /// no other one terminates a stopped process.
 const MAX_FAILURES: u32 = 5;
+/// This many checks do not count while a new process has no endpoint. It may be reading a slow disk,
+/// or waiting for another subdaemon, and a replacement would have to begin again.
+const STARTUP_CHECKS: u32 = 15;
 
 #[derive(Clone, Copy, Debug, Default)]
 struct CheckHistory {
     /// The number of consecutive failed checks.
     failures: u32,
+    /// What is left of [`STARTUP_CHECKS`].
+    startup_checks: u32,
     /// Whether the subdaemon has refused a check for lack of memory, and has accepted none since.
     lacks_memory: bool,
 }
@@ -70,6 +75,23 @@ impl LivenessChecks {
         self.histories[index].failures = 0;
     }
 
+    /// Gives a process that was just started the time to open its endpoint.
+    pub(crate) fn on_started(&mut self, index: usize) {
+        self.histories[index].startup_checks = STARTUP_CHECKS;
+    }
+
+    /// A subdaemon that accepts a check after its timeout is slow, but does not hang.
+    pub(crate) fn on_late_result(
+        &mut self,
+        index: usize,
+        subdaemon: &Subdaemon,
+        result: &ProbeResult,
+    ) {
+        if matches!(result, ProbeResult::Served(peer) if peer.pid == subdaemon.pid()) {
+            self.histories[index] = CheckHistory::default();
+        }
+    }
+
     pub(crate) fn on_result(
         &mut self,
         rt: &mut Runtime,
@@ -119,6 +141,13 @@ impl LivenessChecks {
                     );
                     rt.log(Level::Warning, text);
                 }
+            }
+            ProbeResult::Failed(reason)
+                if reason != TIMED_OUT && self.histories[index].startup_checks > 0 =>
+            {
+                self.histories[index].startup_checks -= 1;
+                rt.log(Level::Info, format!("{name}[{pid}] is still starting"));
+                self.record_progress(now);
             }
             ProbeResult::Failed(_) => self.on_failure(rt, now, index, subdaemon),
         }

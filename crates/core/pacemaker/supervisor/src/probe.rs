@@ -13,6 +13,8 @@ use crate::runtime::Runtime;
 use crate::subdaemon::SUBDAEMONS;
 
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How much longer the connection of a failed liveness check stays open for a late answer.
+const LATE_TIMEOUT: Duration = Duration::from_secs(8);
 /// The first connection number for probes, which lies above those of the Corosync link and of the
 /// query responder.
 const FIRST_CONN: u64 = 1 << 31;
@@ -23,6 +25,8 @@ pub(crate) enum ProbePurpose {
     Discovery,
     /// Does the subdaemon still respond?
     Liveness,
+    /// A liveness check has timed out: is the subdaemon only slow?
+    LateAnswer,
     /// Before a respawn: has another instance taken the place of the one that exited?
     Replacement,
     /// Before a respawn: does Corosync accept connections?
@@ -40,9 +44,12 @@ pub(crate) struct Probe {
 pub(crate) enum ProbeResult {
     /// This process serves the endpoint.
     Served(Credentials),
-    /// The connection failed or timed out, for this reason.
+    /// The connection failed for this reason.
     Failed(String),
 }
+
+/// The reason of a probe that has had no answer.
+pub(crate) const TIMED_OUT: &str = "the connection timed out";
 
 /// Whether a connection failed for lack of memory. Every connection needs files in `/dev/shm`.
 /// `reason` is the driver's text for the failure, which ends with the errno. A shortage on our side
@@ -100,9 +107,15 @@ impl Probes {
         self.pending.values().map(|(deadline, _)| *deadline).min()
     }
 
-    /// Cancels and returns one probe that has timed out.
+    /// Returns one probe that has timed out.
     pub(crate) fn pop_expired(&mut self, rt: &mut Runtime, now: Now) -> Option<Probe> {
-        let (&conn, _) = self.pending.iter().find(|(_, (deadline, _))| *deadline <= now.mono)?;
+        let (&conn, &(_, probe)) =
+            self.pending.iter().find(|(_, (deadline, _))| *deadline <= now.mono)?;
+        if probe.purpose == ProbePurpose::Liveness {
+            let late = Probe { purpose: ProbePurpose::LateAnswer, ..probe };
+            self.pending.insert(conn, (now.mono + LATE_TIMEOUT, late));
+            return Some(probe);
+        }
         rt.push(Output::Close { conn, why: "the liveness check timed out".into() });
         self.remove(conn)
     }

@@ -173,7 +173,7 @@ impl<'a> Session<'a> {
         if Instant::now() < self.next_send || self.cpg_membership.complete_ring().is_none() {
             return Ok(());
         }
-        self.next_send = Instant::now() + SEND_INTERVAL;
+        self.next_send = Instant::now() + self.reporter.interval(SEND_INTERVAL);
         let request = services::cpg_message(self.epoch, *self.number + 1);
         match self.cpg.send_request(request.id, &request.body) {
             Ok(()) => *self.number += 1,

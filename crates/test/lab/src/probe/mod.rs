@@ -35,9 +35,13 @@ impl Reporter {
         }
     }
 
-    /// Sleeps between two polls. Polling is expensive in an emulated guest.
+    /// The time between two polls or messages. Both are expensive in an emulated guest.
+    fn interval(&self, time: Duration) -> Duration {
+        if self.is_guest { Kind::Libvirt.scale(time) } else { time }
+    }
+
     fn pause(&self, time: Duration) {
-        thread::sleep(if self.is_guest { Kind::Libvirt.scale(time) } else { time });
+        thread::sleep(self.interval(time));
     }
 
     /// The name of the plant that the scenario wants this probe to execute, if any.

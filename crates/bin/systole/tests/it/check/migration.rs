@@ -26,6 +26,12 @@ fn a_migration_is_judged_by_settings_versions_and_decisions() {
         ),
         ("s/^totem {/&\\n colour: red/", 1, &["would ignore totem.colour", "and can roll back"]),
         ("s/^totem {/&\\n max_pause: 2000/", 2, &["ignores max_pause", "cannot switch"]),
+        (
+            "/transport:/d; /crypto_/d; s/^totem {/&\\n transport: udpu\\n crypto_hash: sha256/",
+            2,
+            &["cannot encrypt or authenticate udpu", "cannot switch"],
+        ),
+        ("s/configuration>/settings>/g", 3, &["this is not a whole CIB"]),
         ("s/pacemaker-3[.][0-9]/pacemaker-3.10/", 2, &["the CIB's schema", "but cannot roll back"]),
         (
             self_fencing,

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use pcmk_types::key::clone_strip;
-use pcmk_types::ocf::NOT_RUNNING;
 use pcmk_types::ocf::{self, agent_status_text};
 use pcmk_types::{ExecStatus, Task};
 
@@ -41,8 +40,9 @@ impl Cause {
     pub(crate) fn with_orphan_origin(self, cluster: &Cluster, name: &str) -> Self {
         let nodes = cluster.node_order.iter().map(|node| &cluster[*node].name);
         let entries = nodes.filter_map(|node| Some((node, cluster.last_result(node, name)?)));
-        let is_inactive =
-            |entry: &HistoryEntry| entry.rc == Some(NOT_RUNNING) || entry.task == Some(Task::Stop);
+        let is_inactive = |entry: &HistoryEntry| {
+            entry.rc == Some(ocf::NOT_RUNNING) || entry.task == Some(Task::Stop)
+        };
         let cited = entries.min_by_key(|(_, entry)| is_inactive(entry));
         match cited.and_then(|(node, entry)| Some((node, Arc::<str>::from(entry.id()?)))) {
             Some((node, entry)) => self.with_history_origin(node, &entry),

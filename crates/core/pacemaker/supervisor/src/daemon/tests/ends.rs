@@ -123,6 +123,32 @@ fn a_hung_subdaemon_is_killed_after_five_checks() {
 }
 
 #[test]
+fn a_subdaemon_that_answers_late_is_not_killed() {
+    let mut machine = Machine::running(config());
+    let pid = machine.pid_of("pacemaker-fenced");
+    machine.process("pacemaker-fenced").frozen = true;
+    for _ in 0..120 {
+        let late = std::mem::take(&mut machine.backlog);
+        machine.advance(3_000);
+        late.into_iter().for_each(|answer| machine.input(answer));
+    }
+    assert_eq!(machine.pid_of("pacemaker-fenced"), pid);
+    assert!(machine.log.iter().any(|line| line.contains("unresponsive")));
+}
+
+#[test]
+fn a_new_subdaemon_has_two_minutes_to_open_its_endpoint() {
+    let mut machine = Machine::running(config());
+    machine.terminate("pacemaker-fenced", Err(9));
+    let pid = machine.pid_of("pacemaker-fenced");
+    machine.process("pacemaker-fenced").serves = false;
+    machine.advance(110_000);
+    assert_eq!(machine.pid_of("pacemaker-fenced"), pid);
+    machine.advance(20_000);
+    assert_ne!(machine.pid_of("pacemaker-fenced"), pid);
+}
+
+#[test]
 fn a_full_dev_shm_kills_only_a_daemon_that_hangs() {
     let mut machine = Machine::running(config());
     let before: Vec<u32> = machine.processes.keys().copied().collect();

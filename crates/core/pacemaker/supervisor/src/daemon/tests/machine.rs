@@ -35,6 +35,8 @@ pub(super) struct Machine {
     pub(super) corosync: bool,
     /// Whether the exit status of an adopted process is reported, as it is from Linux 6.15 on.
     pub(super) reports_adopted_status: bool,
+    /// The answers that frozen daemons have not given.
+    pub(super) backlog: Vec<Input<NoJob>>,
     /// The error with which all daemons refuse connections.
     pub(super) refusal: Option<&'static str>,
     /// The value of Corosync's `logging.debug`.
@@ -81,6 +83,7 @@ impl Machine {
             processes: BTreeMap::new(),
             corosync: true,
             reports_adopted_status: false,
+            backlog: Vec::new(),
             refusal: None,
             debug: None,
             log: Vec::new(),
@@ -268,7 +271,10 @@ impl Machine {
         let serves = |(_, p): &(&u32, &Process)| p.serves && p.program.ends_with(spec.name);
         match self.processes.iter().find(serves) {
             None => self.inputs.push_back(closed),
-            Some((_, process)) if process.frozen => {}
+            Some((pid, process)) if process.frozen => {
+                let peer = Credentials { pid: *pid, uid: process.uid, gid: process.gid };
+                self.backlog.push(Input::Connected { conn, peer });
+            }
             Some(_) if self.refusal.is_some() => {
                 let why = format!("the server refused: {}", self.refusal.unwrap_or_default());
                 self.inputs.push_back(Input::Closed { conn, why });
