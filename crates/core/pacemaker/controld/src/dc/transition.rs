@@ -17,7 +17,7 @@ use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::{Task, key::transition_key};
 use planner::{Doubts, Guard, Holder};
 use sansio::edge::Level;
-use sansio::{Mono, mutant};
+use sansio::Mono;
 use transition::{
     Action, ActionIndex, ActionKind, Graph, GraphExecution, JobCounts, NextStep, PassStatus,
     ReadError, SynapseCounts,
@@ -488,8 +488,9 @@ impl Transition {
         exec.confirm(index, has_failed);
         self.needs_pass = true;
         let task = exec.action(index).header.operation.clone();
-        self.has_failed_role_change |= has_failed
-            && (task == Task::Promote || task == Task::Demote && !mutant::active("CTRL-66/weaken"));
+        if has_failed {
+            self.note_failure(&task);
+        }
     }
 
     /// Makes pending probes ready again, because their node has not started them.

@@ -9,6 +9,11 @@ use super::action::{is_unfencing, target};
 use crate::nodes::Nodes;
 
 impl Transition {
+    pub(super) fn note_failure(&mut self, task: &Task) {
+        self.has_failed_role_change |=
+            *task == Task::Promote || *task == Task::Demote && !mutant::active("CTRL-66/weaken");
+    }
+
     /// Why the scheduler must run again after the transition that has just completed.
     pub(crate) fn take_follow_up(&mut self, nodes: &Nodes) -> Option<&'static str> {
         let fences_cluster_node = |action: &Action| {

@@ -168,6 +168,8 @@ fn a_full_dev_shm_kills_only_a_daemon_that_hangs() {
 #[test]
 fn other_refusals_count_as_no_answer() {
     let mut machine = Machine::running(config());
+    // The first answer ends a daemon's startup.
+    machine.advance(7_000);
     let pid = machine.pid_of("pacemaker-based");
     machine.refusal = Some("Resource temporarily unavailable (os error 11)");
     machine.advance(40_000);
