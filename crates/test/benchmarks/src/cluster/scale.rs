@@ -22,8 +22,8 @@ use usage::{Usage, breakdown};
 const AGENT: &str = include_str!("scale/agent.sh");
 const SOAK_SAMPLES: u32 = 6;
 const SOAK_PAUSE: Duration = Duration::from_secs(3);
-/// Memory is measured after the cluster has been idle for this long.
-const REST: Duration = Duration::from_secs(5);
+/// How long the cluster is idle before a measurement. Every node digests its CIB 5 s after a change.
+const REST: Duration = Duration::from_secs(10);
 
 /// Prints the figures as they are measured. It fails if a cluster did not converge.
 pub(crate) fn run(args: &[String]) -> Outcome {

@@ -16,8 +16,8 @@ use std::time::Duration;
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::{Task, key::transition_key};
 use planner::{Doubts, Guard, Holder};
-use sansio::edge::Level;
 use sansio::Mono;
+use sansio::edge::Level;
 use transition::{
     Action, ActionIndex, ActionKind, Graph, GraphExecution, JobCounts, NextStep, PassStatus,
     ReadError, SynapseCounts,

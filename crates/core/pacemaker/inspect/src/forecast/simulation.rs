@@ -39,7 +39,7 @@ pub(crate) struct Simulation<'a> {
     pub(super) down: BTreeSet<String>,
     /// The dead remote nodes for which a failed attempt to connect fences the cluster node.
     pub(super) fatal_connections: BTreeSet<String>,
-    /// The nodes that reset themselves when quorum is lost, each with the reason.
+    /// The nodes that reset themselves, each with the reason.
     pub(super) self_fenced: BTreeMap<String, &'static str>,
     /// The nodes whose fencing the last transition waits for in vain.
     pub(crate) unfenced: BTreeSet<String>,
@@ -125,7 +125,10 @@ impl<'a> Simulation<'a> {
             let node = super::find_node(&cluster, name)?;
             match cluster[node].connection {
                 Some(connection) => self.fail_remote(&mut cluster, node, connection)?,
-                None => self.edit(|cib| cib.lose_member(&cluster[node]))?,
+                None => {
+                    self.reset_hosted_remotes(&mut cluster, node)?;
+                    self.edit(|cib| cib.lose_member(&cluster[node]))?;
+                }
             }
             self.placement.lose_container(name);
             self.take_down(&cluster, node);
@@ -290,6 +293,33 @@ impl<'a> Simulation<'a> {
             Some(host) => self.edit(|cib| cib.fail_monitor(cluster, rsc, interval_ms, host)),
             None => Ok(()),
         }
+    }
+
+    /// With nothing but watchdogs, the fencing of a host takes longer than sbd waits on a remote
+    /// node with resources.
+    fn reset_hosted_remotes(
+        &mut self,
+        cluster: &mut Cluster,
+        host: NodeIdx,
+    ) -> Result<(), ForecastError> {
+        let has_device = cluster.resources.iter().any(|rsc| rsc.is(RscFlags::FENCE_DEVICE));
+        let is_diskless = self.environment.sbd_settings().iter().any(|it| it.disks.is_empty());
+        if has_device || !is_diskless || !cluster.options.fencing_enabled {
+            return Ok(());
+        }
+        for node in cluster.node_order.clone() {
+            if let Some(connection) = cluster[node].connection
+                && cluster.is_remote_node(node)
+                && cluster.current_node(connection) == Some(host)
+                && !cluster[node].running.is_empty()
+            {
+                self.fail_remote(cluster, node, connection)?;
+                self.take_down(cluster, node);
+                let reason = "sbd resets it before the host of its connection is fenced";
+                self.self_fenced.insert(cluster[node].name.to_string(), reason);
+            }
+        }
+        Ok(())
     }
 
     /// Ends the resources of a node. Only a guest can return, because the cluster starts it.

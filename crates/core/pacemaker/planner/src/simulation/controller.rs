@@ -171,9 +171,12 @@ impl SimulatedCib {
         if let Some(since_s) = action.shutdown_lock {
             self.set_attrs(history.element, &[("shutdown-lock", &since_s.to_string())])?;
         }
+        // [LRM-15] A reload leaves a promoted instance promoted.
+        let keeps_promotion = task.is_reload()
+            && crate::status::may_be_promoted(History(self.document.node(history.element)));
         let result = OpResult {
             rsc: &name,
-            task,
+            task: if keeps_promotion { &Task::Promote } else { task },
             interval_ms,
             rc,
             expected_rc: rc,

@@ -26,6 +26,27 @@ pub(super) fn cancel_looping_migration(cluster: &mut Cluster) -> bool {
     false
 }
 
+/// [SCHED-59] Replaces the first migration into a guest that is about to restart, and returns whether
+/// there was one.
+pub(super) fn cancel_migration_to_restarting_guest(cluster: &mut Cluster) -> bool {
+    let is_doomed = |cluster: &Cluster, rsc: RscIdx| {
+        let container = cluster[rsc].assigned_node().and_then(|node| cluster.guest_container(node));
+        let mut actions = container.iter().flat_map(|it| &cluster[*it].actions);
+        actions.any(|idx| {
+            let action = &cluster.actions[*idx];
+            action.task == Task::Stop
+                && action.is(ActionFlags::RUNNABLE)
+                && !action.flags.intersects(ActionFlags::OPTIONAL | ActionFlags::MIGRATABLE)
+        })
+    };
+    cluster.verdict.is_planned
+        && cluster.actions.latest_first().any(|idx| {
+            let action = &cluster.actions[idx];
+            let migrating = action.rsc.filter(|_| action.task == Task::MigrateTo);
+            migrating.is_some_and(|rsc| is_doomed(cluster, rsc) && cancel_migration(cluster, rsc))
+        })
+}
+
 /// Cancels a resource's migration, and returns whether it was to migrate. The next evaluation of
 /// the orderings turns its start and stop from pseudo-actions into real ones.
 pub(super) fn cancel_migration(cluster: &mut Cluster, rsc: RscIdx) -> bool {

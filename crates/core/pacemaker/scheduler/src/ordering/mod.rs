@@ -36,7 +36,7 @@ use self::holds::{HeldActions, apply_holds, name_missing_probes};
 use self::inputs::TrackedInputs;
 use self::invalid::disable_invalid_orderings;
 use self::members::MemberTallies;
-use self::migration::cancel_looping_migration;
+use self::migration::{cancel_looping_migration, cancel_migration_to_restarting_guest};
 use self::pending::order_after_pending_starts;
 use self::probes::order_probes;
 use self::resolve::resolve_ordering;
@@ -134,6 +134,7 @@ impl Orderer<'_> {
             }
             if !require_promotions_after_restarts(self.cluster, self.orderings)
                 && !interrupt_dependents(self.cluster, self.orderings)
+                && !cancel_migration_to_restarting_guest(self.cluster)
             {
                 break;
             }

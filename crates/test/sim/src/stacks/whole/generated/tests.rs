@@ -268,11 +268,31 @@ fn a_new_dc_cancels_a_monitor_that_has_only_a_failure_entry() {
     assert_eq!(found, Some(Checker::Membership));
 }
 
-/// [SCHED-16], [CTRL-74], and a remote node whose connection is in maintenance.
 #[test]
-fn forecasts_hold_after_a_forced_restart_and_in_maintenance() {
-    for seed in [5010, 5047, 5112] {
+fn forecasts_hold_in_rare_situations() {
+    for (seed, situation) in [
+        (5010, "a remote connection in maintenance"),
+        (5047, "[CTRL-74] a fenced node in maintenance"),
+        (5112, "[SCHED-16] an order restarts a promoted instance"),
+        (6102, "a promoted instance without a monitor is reloaded"),
+        (6448, "[SCHED-59] the target of a migration restarts"),
+    ] {
         let case = draw::forecast_case(seed, draw::node_count(seed));
-        assert_eq!(verdict(&case, &case.config), None, "{seed}");
+        assert_eq!(verdict(&case, &case.config), None, "{situation}");
+    }
+}
+
+#[test]
+fn a_forecast_has_the_reset_of_a_remote_node_whose_host_fails() {
+    let far = Node(101);
+    for host in 1..=3 {
+        let mut case = case(&[Action::PowerOff(Target::Node(Node(host)))]);
+        case.site.traits.insert(super::case::Trait::Forecast);
+        case.config.fencing = Fencing::Watchdog;
+        set_property(&mut case.config, "stonith-watchdog-timeout", "30s");
+        case.config.nodes.insert(far, NodeConfig::new(far, NodeKind::Remote { reconnect_s: 20 }));
+        case.config.resources.truncate(1);
+        case.config.constraints = vec![locate("a", far.0, 500)];
+        assert_eq!(verdict(&case, &case.config), None, "n{host}");
     }
 }
