@@ -302,7 +302,11 @@ impl<'a> Simulation<'a> {
         cluster: &mut Cluster,
         host: NodeIdx,
     ) -> Result<(), ForecastError> {
-        let has_device = cluster.resources.iter().any(|rsc| rsc.is(RscFlags::FENCE_DEVICE));
+        let has_device = super::primitives(cluster).any(|rsc| {
+            cluster[rsc].is(RscFlags::FENCE_DEVICE)
+                && cluster[rsc].def.attr("type") != Some("fence_watchdog")
+                && !cluster.is_disabled(rsc)
+        });
         let is_diskless = self.environment.sbd_settings().iter().any(|it| it.disks.is_empty());
         if has_device || !is_diskless || !cluster.options.fencing_enabled {
             return Ok(());
