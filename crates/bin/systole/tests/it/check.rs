@@ -164,9 +164,12 @@ fn only_a_priority_that_favours_one_node_prevents_a_fence_race() {
 }
 
 #[test]
-fn a_node_in_maintenance_is_named_as_the_obstacle() {
+fn unmanaged_resources_are_an_obstacle_but_a_fenced_node_in_maintenance_is_not() {
     let scratch = Scratch::new("check-maintenance");
     let edit = r#"s|<node id="1" uname="n1"/>|<node id="1" uname="n1"><instance_attributes id="a"><nvpair id="a1" name="maintenance" value="on"/></instance_attributes></node>|"#;
+    let (_, text) = run(&scratch, edit, "systole check -x cib.xml");
+    assert!(text.contains("If n1 failed now, nothing would stop; db would move"), "{text}");
+    let edit = r#"s|<primitive id="db".*>|&<meta_attributes id="m"><nvpair id="m1" name="is-managed" value="false"/></meta_attributes>|"#;
     let (_, text) = run(&scratch, edit, "systole check -x cib.xml");
     assert!(
         text.contains("db, web would stop: the cluster recovers nothing that is unm"),
