@@ -70,7 +70,7 @@ pub mod xpath;
 
 pub use document::{
     Attr, Attrs, Changes, Children, Descendants, Document, Kind, NodeId, NodeRef, OuterChange,
-    Savepoint,
+    Savepoint, Unchanged,
 };
 pub use element::Element;
 pub use error::{EditError, ParseError};

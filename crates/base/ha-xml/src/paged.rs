@@ -65,6 +65,12 @@ impl<T: Copy + Default, const N: usize> Paged<T, N> {
         &mut self.page_mut(index / N)[index % N]
     }
 
+    /// Whether both arrays have the very same page at this index.
+    #[inline]
+    pub(crate) fn shares(&self, other: &Self, index: usize) -> bool {
+        other.table.get(index / N).is_some_and(|page| Arc::ptr_eq(page, &self.table[index / N]))
+    }
+
     /// A slice that does not cross a page boundary.
     #[inline]
     pub(crate) fn run(&self, start: usize, len: usize) -> &[T] {

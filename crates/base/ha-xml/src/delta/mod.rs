@@ -17,7 +17,7 @@
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
-use crate::{Document, EditError, Kind, NodeId, NodeRef};
+use crate::{Document, EditError, Kind, NodeId, NodeRef, Unchanged};
 
 /// The name of a delta's root element.
 pub const ELEMENT: &str = "systole_delta";
@@ -44,7 +44,8 @@ impl Baseline {
     /// It is small only if both documents are snapshots of the same one.
     pub fn delta_to(&self, new: &Document) -> Option<Document> {
         let delta = Document::new(ELEMENT).ok()?;
-        let mut differ = Differ { delta, path: Vec::new(), max_nodes: new.count() / 2 };
+        let unchanged = Unchanged::between(&self.document, new);
+        let mut differ = Differ { delta, unchanged, path: Vec::new(), max_nodes: new.count() / 2 };
         differ.compare(self.document.root(), new.root())?;
         let (mut delta, count) = (differ.delta, count_nodes(new.root()));
         let root = delta.root().id();
@@ -97,6 +98,7 @@ fn apply_edit(doc: &mut Document, top: NodeId, edit: NodeRef<'_>) -> Result<(), 
 /// Its methods return `None` to give up.
 struct Differ {
     delta: Document,
+    unchanged: Unchanged,
     path: Vec<usize>,
     max_nodes: usize,
 }
@@ -107,7 +109,7 @@ impl Differ {
         if old.name() != new.name() {
             return None;
         }
-        if !has_same_attrs(old, new) {
+        if !old.attrs().eq(new.attrs()) {
             let edit = self.add_edit("set")?;
             self.delta.add_shallow_copy(edit, new).ok()?;
         }
@@ -122,7 +124,9 @@ impl Differ {
             self.path.push(position);
             match (old_node, new_node) {
                 (Some(old), Some(new)) if is_same_node(old, new) => {
-                    self.compare(old, new)?;
+                    if !self.unchanged.contains(new) {
+                        self.compare(old, new)?;
+                    }
                     (old_node, new_node) = (old.next_sibling(), new.next_sibling());
                     position += 1;
                 }
@@ -164,19 +168,12 @@ fn is_same_node(old: NodeRef<'_>, new: NodeRef<'_>) -> bool {
     old.id() == new.id() && old.name() == new.name() && old.content() == new.content()
 }
 
-fn has_same_attrs(old: NodeRef<'_>, new: NodeRef<'_>) -> bool {
-    // Texts and names are only appended, so the records of a shared page mean the same in both.
-    let [left, right] =
-        [old, new].map(|it| it.document().attr_records(it.document().record(it.id())));
-    std::ptr::eq(left, right) || old.attrs().eq(new.attrs())
-}
-
 fn is_character_data(node: NodeRef<'_>) -> bool {
     matches!(node.kind(), Kind::Text | Kind::CData)
 }
 
 fn count_nodes(top: NodeRef<'_>) -> String {
-    top.descendants().count().to_string()
+    (top.count_by_subtraction() - 1).to_string()
 }
 
 #[cfg(test)]

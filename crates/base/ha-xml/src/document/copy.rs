@@ -58,7 +58,7 @@ impl Document {
         let record = new.record_mut(source.id());
         (record.parent, record.prev, record.next) = (None, None, None);
         (new.root, new.ids) = (source.id(), None);
-        new.count = source.descendants().fold(1, |count, _| count + 1);
+        new.count = source.count_by_subtraction();
         new
     }
 
@@ -91,13 +91,17 @@ impl Document {
     }
 
     /// Appends a copy of an element without its children.
-    pub(crate) fn add_shallow_copy(
+    ///
+    /// # Errors
+    /// As [`Document::add_element`].
+    pub fn add_shallow_copy(
         &mut self,
         parent: NodeId,
         source: NodeRef<'_>,
-    ) -> Result<(), EditError> {
+    ) -> Result<NodeId, EditError> {
         let node = self.add_element(parent, source.name())?;
-        self.copy_attrs(node, source, &mut NameMap::default())
+        self.copy_attrs(node, source, &mut NameMap::default())?;
+        Ok(node)
     }
 
     /// Copies the attributes and children of `source` into an empty element.

@@ -5,7 +5,9 @@
 
 use triomphe::Arc;
 
-use super::{AttrRecord, Document, Kind, MAX_ATTRIBUTES, NodeId, NodeRecord, NodeRef};
+use super::{
+    AttrRecord, Document, Kind, MAX_ATTRIBUTES, NodeId, NodeRecord, NodeRef, RUN_CAPACITIES,
+};
 use crate::chars::{first_bad_char, is_all_plain};
 use crate::error::EditError;
 use crate::names::{InternError, Name};
@@ -270,7 +272,9 @@ impl Document {
         let NodeRecord { attrs, attrs_cap, .. } = *self.record(node);
         let (start, cap) = (attrs as usize, usize::from(attrs_cap));
         let fits = start % super::ATTRIBUTES_PAGE + 2 * cap <= super::ATTRIBUTES_PAGE;
-        let extends = cap > 0 && fits && start + cap == self.attrs.len();
+        // A free run must be used first, or repeated edits would keep adding to the free lists.
+        let has_free_run = self.free_attrs.iter().any(|head| *head != 0);
+        let extends = cap > 0 && fits && !has_free_run && start + cap == self.attrs.len();
         if extends {
             self.attrs.resize(start + 2 * cap);
             self.record_mut(node).attrs_cap = 2 * attrs_cap;
@@ -280,8 +284,8 @@ impl Document {
 
     /// Gives a node an empty run with room for `len` attributes.
     pub(super) fn allocate_run(&mut self, node: NodeId, len: usize) -> Result<(), EditError> {
-        let capacity = len.next_power_of_two();
-        let class = capacity.trailing_zeros() as usize;
+        let class = RUN_CAPACITIES.partition_point(|capacity| *capacity < len);
+        let capacity = RUN_CAPACITIES[class];
         let head = self.free_attrs[class];
         let (start, cap) = if head == 0 {
             (self.append_run(capacity)?, capacity)
@@ -314,7 +318,7 @@ impl Document {
         if attrs_cap == 0 {
             return;
         }
-        let class = attrs_cap.ilog2() as usize;
+        let class = RUN_CAPACITIES.partition_point(|it| *it <= usize::from(attrs_cap)) - 1;
         let link = TextRef::in_source(self.free_attrs[class], u32::from(attrs_cap), false);
         *self.attrs.at_mut(attrs as usize) = AttrRecord::new(Name::NONE, link);
         self.free_attrs[class] = attrs;

@@ -56,6 +56,20 @@ impl Document {
     /// The elements with this `id`, in no particular order. Without an index
     /// ([`Document::index_ids`]), this scans the whole document.
     pub fn by_id<'a>(&'a self, id: &'a str) -> impl Iterator<Item = NodeRef<'a>> {
+        self.candidates(id).filter(move |node| node.xml_id() == Some(id))
+    }
+
+    /// The children of `parent` among [`Document::by_id`]. It does not read the other elements' IDs.
+    pub fn children_by_id<'a>(
+        &'a self,
+        parent: NodeId,
+        id: &'a str,
+    ) -> impl Iterator<Item = NodeRef<'a>> {
+        let is_child = move |node: &NodeRef<'_>| self.record(node.id()).parent == Some(parent);
+        self.candidates(id).filter(is_child).filter(move |node| node.xml_id() == Some(id))
+    }
+
+    fn candidates(&self, id: &str) -> impl Iterator<Item = NodeRef<'_>> {
         let chain = self.ids.as_ref().map(|ids| {
             let head = *ids.buckets.at(ids.bucket(id));
             std::iter::successors(head, |node| self.record(*node).id_next)
@@ -63,8 +77,7 @@ impl Document {
         });
         let full_scan =
             chain.is_none().then(|| std::iter::once(self.root()).chain(self.root().descendants()));
-        let all = chain.into_iter().flatten().chain(full_scan.into_iter().flatten());
-        all.filter(move |node| node.xml_id() == Some(id))
+        chain.into_iter().flatten().chain(full_scan.into_iter().flatten())
     }
 
     pub fn has_id_index(&self) -> bool {

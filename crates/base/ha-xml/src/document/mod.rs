@@ -7,6 +7,7 @@ mod copy;
 mod edit;
 mod ids;
 mod node;
+mod unchanged;
 
 use std::num::NonZeroU32;
 
@@ -18,6 +19,7 @@ use crate::text::{TextRef, TextStore};
 
 pub use changes::{Changes, OuterChange, Savepoint};
 pub use node::{Attr, Attrs, Children, Descendants, Kind, NodeRef};
+pub use unchanged::Unchanged;
 
 /// The limit of attributes of one element, which must all fit into one page.
 pub(crate) const MAX_ATTRIBUTES: usize = ATTRIBUTES_PAGE;
@@ -25,6 +27,8 @@ pub(crate) const MAX_ATTRIBUTES: usize = ATTRIBUTES_PAGE;
 pub(crate) const ATTRIBUTES_PAGE: usize = 1024;
 pub(crate) const NODES_PAGE: usize = 128;
 const BUCKETS_PAGE: usize = 1024;
+/// The sizes of new attribute runs. Most elements of a large CIB are history entries, with 17 to 20.
+const RUN_CAPACITIES: [usize; 12] = [1, 2, 4, 8, 16, 20, 32, 64, 128, 256, 512, ATTRIBUTES_PAGE];
 
 /// The default nesting limit, which is libxml2's.
 pub(crate) const DEFAULT_MAX_DEPTH: u32 = 256;
@@ -110,9 +114,9 @@ pub struct Document {
     count: u32,
     depth_limit: u32,
     free_nodes: Option<NodeId>,
-    /// Free lists of attribute runs, indexed by the base-2 logarithm of the run's capacity. The
+    /// Free lists of attribute runs, one for each of the [`RUN_CAPACITIES`]. The
     /// first record of a free run holds the start of the next one (`at`) and its own capacity.
-    free_attrs: [u32; 11],
+    free_attrs: [u32; RUN_CAPACITIES.len()],
     ids: Option<ids::IdIndex>,
     log: Option<Box<Changes>>,
 }
@@ -146,7 +150,7 @@ impl Document {
             count: 1,
             depth_limit: DEFAULT_MAX_DEPTH,
             free_nodes: None,
-            free_attrs: [0; 11],
+            free_attrs: [0; RUN_CAPACITIES.len()],
             ids: None,
             log: None,
         })
@@ -165,7 +169,7 @@ impl Document {
             root: NodeId::from_index(1),
             depth_limit,
             free_nodes: None,
-            free_attrs: [0; 11],
+            free_attrs: [0; RUN_CAPACITIES.len()],
             ids: None,
             log: None,
         }

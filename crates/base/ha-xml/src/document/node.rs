@@ -189,6 +189,18 @@ impl<'a> NodeRef<'a> {
         Descendants { top: self.id, next: self.first_child() }
     }
 
+    /// The number of nodes in this subtree, in time proportional to the rest of the document.
+    pub(crate) fn count_by_subtraction(self) -> u32 {
+        let (mut count, mut inner) = (self.doc.count, self);
+        for outer in self.ancestors() {
+            for other in outer.children().filter(|child| *child != inner) {
+                count -= other.descendants().fold(1, |count, _| count + 1);
+            }
+            (count, inner) = (count - 1, outer);
+        }
+        count
+    }
+
     /// The ancestors, from the parent to the root.
     pub fn ancestors(self) -> impl Iterator<Item = NodeRef<'a>> {
         std::iter::successors(self.parent(), |node| node.parent())

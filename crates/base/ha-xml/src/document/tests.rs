@@ -276,3 +276,17 @@ fn undoing_the_outer_change_undoes_the_inner_one() {
     assert_eq!(text(&doc), "<a><b/></a>");
     assert!(doc.changes().is_none());
 }
+
+/// [XML-15]
+#[test]
+fn the_attributes_of_a_removed_element_are_reused() {
+    let mut doc = Document::new("a").unwrap();
+    for round in 0..2000 {
+        let node = doc.add_element(doc.root().id(), "b").unwrap();
+        for number in 0..round % 40 {
+            doc.set_attr(node, &format!("x{number}"), "").unwrap();
+        }
+        doc.remove(node).unwrap();
+    }
+    assert!(doc.attrs.len() < 1024, "{}", doc.attrs.len());
+}

@@ -87,7 +87,7 @@ fn modify(
         }
     }
     let result = patch.add_element(change, "change-result")?;
-    patch.add_shallow_copy(result, node)
+    patch.add_shallow_copy(result, node).map(drop)
 }
 
 /// A step of the walk. A creation or modification is written on entering a node, and a move on

@@ -88,6 +88,19 @@ impl<'d> Editor<'d> {
         Ok(node)
     }
 
+    /// Like [`Editor::add_element`], with the name and the attributes of `source`.
+    pub(crate) fn add_shallow_copy(
+        &mut self,
+        parent: NodeId,
+        source: NodeRef<'_>,
+    ) -> Result<NodeId, EditError> {
+        let node = self.document.add_shallow_copy(parent, source)?;
+        if self.feature_set.counts_copies() || source.attrs().len() > 0 {
+            self.mark_changed(node);
+        }
+        Ok(node)
+    }
+
     /// Appends a copy of `source` to `parent`.
     pub(crate) fn add_copy(
         &mut self,

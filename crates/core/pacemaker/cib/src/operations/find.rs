@@ -54,8 +54,10 @@ pub(super) fn child(
     };
     if let Some((_, id)) = attr.filter(|(attr, _)| Some(*attr) == document.find_name("id"))
         && document.has_id_index()
+        // The histories of all nodes use the same IDs, so a short list is faster than the index.
+        && parent.children().nth(4).is_some()
     {
-        let mut found = document.by_id(id).filter(|n| n.parent() == Some(parent) && is_match(*n));
+        let mut found = document.children_by_id(parent.id(), id).filter(|n| is_match(*n));
         let first_match = found.next()?;
         if found.next().is_none() {
             return Some(first_match.id());

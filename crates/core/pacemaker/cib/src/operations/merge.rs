@@ -45,16 +45,24 @@ impl Merge {
         update: NodeRef<'_>,
     ) -> Result<(), Refusal> {
         self.attrs(editor, target, update)?;
+        self.children(editor, target, update)
+    }
+
+    fn children(
+        self,
+        editor: &mut Editor<'_>,
+        target: NodeId,
+        update: NodeRef<'_>,
+    ) -> Result<(), Refusal> {
         for child in update.children() {
             match child.kind() {
-                Kind::Element => {
-                    let found = matching_child(editor, target, child);
-                    let child_target = match found {
-                        Some(found) => found,
-                        None => editor.add_element(target, child.name())?,
-                    };
-                    self.element(editor, child_target, child)?;
-                }
+                Kind::Element => match matching_child(editor, target, child) {
+                    Some(found) => self.element(editor, found, child)?,
+                    None => {
+                        let new = editor.add_shallow_copy(target, child)?;
+                        self.children(editor, new, child)?;
+                    }
+                },
                 Kind::Comment if !has_comment(editor.node(target), child) => {
                     editor.add_copy(target, child)?;
                 }
