@@ -1,10 +1,11 @@
 //! Corrections of the status section that keep the scheduler from a wrong conclusion.
 
-use cib_status::{History, NodeState, Record, histories, nodes, set};
+use cib_status::{History, NodeState, Record, nodes, set};
 use ha_xml::{Document, NodeRef};
 use pcmk_types::key::{op_key, unplanned_transition_key};
 use pcmk_types::{ExecStatus, Task, ocf};
 
+use crate::notable::Notable;
 use crate::status::{is_failed_probe, may_be_active, runs_on_a_member};
 use crate::{Doubts, Holder};
 
@@ -43,9 +44,9 @@ pub(crate) fn drop_unfinished_shutdowns(input: &mut Document, doubts: &Doubts) {
 /// finds a resource active has both entries, and only `_last_0` says which parameters need a
 /// restart. The scheduler would restart the resource because of the other one. The CIB is left
 /// alone: a later failure would be merged into that entry and keep the old digest.
-pub(crate) fn share_restart_digests(input: &mut Document) {
+pub(crate) fn share_restart_digests(input: &mut Document, notable: &Notable) {
     let mut copies = Vec::new();
-    for history in histories(input.root()) {
+    for history in notable.histories(input.root()) {
         let Some((last, failure)) =
             history.last_failure().and_then(|it| Some((history.last()?, it)))
         else {

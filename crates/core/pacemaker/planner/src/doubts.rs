@@ -7,6 +7,7 @@ use ha_xml::Document;
 use sched_model::UnpackOptions;
 
 use crate::absences::{self, Absence};
+use crate::notable::Notable;
 use crate::reach::{Constraints, Permitted};
 use crate::remotes::Remotes;
 use crate::{guests, members};
@@ -28,6 +29,7 @@ impl Doubts {
     /// the cluster restarted.
     pub(crate) fn read(
         cib: &Document,
+        notable: &Notable,
         unpack_options: UnpackOptions,
         unseen: BTreeSet<String>,
         permitted: &mut Permitted,
@@ -44,7 +46,7 @@ impl Doubts {
         verdict.holds.extend(remotes.holds(members::unprobed(cib.root())));
         let absences = absences::find(cib.root(), &remotes);
         verdict.holds.extend(absences.iter().filter_map(Absence::hold));
-        let migrating = crate::migrations::pending_migrations(cib);
+        let migrating = crate::migrations::pending_migrations(notable.histories(cib.root()));
         Self { verdict, remotes, absences, containers: guests::containers(cib.root()), migrating }
     }
 
@@ -101,6 +103,12 @@ impl Doubts {
 
     #[cfg(test)]
     pub(crate) fn of(cib: &Document) -> Self {
-        Self::read(cib, UnpackOptions::default(), BTreeSet::new(), &mut Permitted::default())
+        Self::read(
+            cib,
+            &Notable::of(cib),
+            UnpackOptions::default(),
+            BTreeSet::new(),
+            &mut Permitted::default(),
+        )
     }
 }

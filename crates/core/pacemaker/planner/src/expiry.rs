@@ -4,15 +4,18 @@
 //! have its expected result. If that entry is the only sign that the resource may be active on a
 //! node, the scheduler starts it on another node as well.
 
-use cib_status::{Entry, History, RECORDED_TIME, histories, set};
+use cib_status::{Entry, History, RECORDED_TIME, set};
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::{Task, ocf};
 use sansio::mutant;
 
+use crate::notable::Notable;
+
 /// Gives the current time to everything in the scheduler's input that must not expire yet.
-pub(crate) fn postpone(input: &mut Document, now_s: i64) {
-    keep_open_entries(input, now_s);
-    let losses = histories(input.root()).filter_map(|history| connection_loss(history, now_s));
+pub(crate) fn postpone(input: &mut Document, notable: &Notable, now_s: i64) {
+    keep_open_entries(input, notable, now_s);
+    let losses =
+        notable.histories(input.root()).filter_map(|history| connection_loss(history, now_s));
     for (failure, pairs, time_s) in losses.collect::<Vec<_>>() {
         advance(input, failure, time_s);
         for pair in pairs {
@@ -22,9 +25,9 @@ pub(crate) fn postpone(input: &mut Document, now_s: i64) {
 }
 
 /// Gives the current time to pending actions, and to failures that have not been recovered.
-pub(crate) fn keep_open_entries(input: &mut Document, now_s: i64) {
-    date_merged_monitors(input);
-    let entries = histories(input.root()).flat_map(|history| {
+pub(crate) fn keep_open_entries(input: &mut Document, notable: &Notable, now_s: i64) {
+    date_merged_monitors(input, notable);
+    let entries = notable.histories(input.root()).flat_map(|history| {
         let pending = history.entries().filter(|entry| is_pending_action(*entry));
         pending.map(|entry| entry.0.id()).chain(open_failures(history))
     });
@@ -35,8 +38,8 @@ pub(crate) fn keep_open_entries(input: &mut Document, now_s: i64) {
 
 /// [PLAN-7] Dates a monitor's undated success just before the failure of the same call. A monitor
 /// that was merged with a running one reports no time, and only the times order the two entries.
-fn date_merged_monitors(input: &mut Document) {
-    let undated = histories(input.root()).filter_map(|history| {
+fn date_merged_monitors(input: &mut Document, notable: &Notable) {
+    let undated = notable.histories(input.root()).filter_map(|history| {
         let failure = history.last_failure().filter(|failure| failure.is_recurring())?;
         let success =
             history.entry(failure.key()).filter(|it| it.call_id() == failure.call_id())?;
@@ -156,7 +159,8 @@ pub(crate) mod tests {
             entries.concat()
         );
         let mut cib = Document::parse(cib.as_bytes()).expect("XML");
-        postpone(&mut cib, 99);
+        let notable = Notable::of(&cib);
+        postpone(&mut cib, &notable, 99);
         let new = cib.root().descendants().filter(|e| e.attr("last-rc-change") == Some("99"));
         new.filter_map(|entry| Some(entry.xml_id()?.strip_prefix("web_")?.to_owned())).collect()
     }
@@ -232,7 +236,8 @@ pub(crate) mod tests {
             operation='monitor' operation_key='db_monitor_5' interval='5' call-id='3' \
             last-rc-change='70'/></lrm_resource></lrm_resources></lrm></node_state></status></cib>";
         let mut input = Document::parse(cib.as_bytes()).unwrap();
-        keep_open_entries(&mut input, 100);
+        let notable = Notable::of(&input);
+        keep_open_entries(&mut input, &notable, 100);
         let times = Vec::from_iter(Entry::all_in(input.root()).map(Entry::changed_s));
         assert_eq!(times, [Some(69), Some(70)]);
     }

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use cib_status::{History, histories, set};
+use cib_status::{History, set};
 use ha_xml::{Document, NodeRef};
 use pcmk_types::Task;
+
+use crate::notable::Notable;
 
 /// [REM-19] Remembers the failures of connections whose time is in the DC's future.
 /// `reconnect_interval` counts from the time that the connection's host has recorded. If its clock
@@ -17,10 +19,10 @@ pub(crate) struct FutureFailures {
 
 impl FutureFailures {
     /// Dates each such failure of a stopped connection to the first input that had it.
-    pub(crate) fn backdate(&mut self, input: &mut Document, now_s: i64) {
+    pub(crate) fn backdate(&mut self, input: &mut Document, notable: &Notable, now_s: i64) {
         let earlier = std::mem::take(&mut self.first_seen_s);
         let mut changes = Vec::new();
-        for connection in histories(input.root()).filter(|it| is_stopped_connection(*it)) {
+        for connection in notable.histories(input.root()).filter(|it| is_stopped_connection(*it)) {
             for (element, attribute) in failure_times(connection) {
                 let recorded_s = element.attr(attribute).and_then(|time| time.trim().parse().ok());
                 let Some(recorded_s) = recorded_s else { continue };
@@ -80,7 +82,8 @@ mod tests {
             ("stop", 900, 610, 610),
         ] {
             let mut input = cib(last, recorded);
-            failures.backdate(&mut input, now);
+            let notable = Notable::of(&input);
+            failures.backdate(&mut input, &notable, now);
             let form = ha_xml::Form::default();
             assert_eq!(input.to_text(form), cib(last, expected).to_text(form), "at {now}");
         }

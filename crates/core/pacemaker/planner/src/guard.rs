@@ -11,6 +11,7 @@ use pcmk_types::{Task, ocf};
 use sansio::mutant;
 use transition::{Action, ActionKind};
 
+use crate::notable::Notable;
 use crate::status::{connections, may_be_active, may_be_promoted, running_on};
 
 /// An instance that may be active.
@@ -33,7 +34,7 @@ pub struct Guard {
 
 impl Guard {
     /// Finds the instances that may be active according to a scheduler input.
-    pub(crate) fn read(input: NodeRef<'_>, has_fencing: bool) -> Self {
+    pub(crate) fn read(input: NodeRef<'_>, notable: &Notable, has_fencing: bool) -> Self {
         let has_joined = |node: &NodeState<'_>| {
             node.is_member() && node.has_controller() && node.join() == Some("member")
         };
@@ -45,7 +46,8 @@ impl Guard {
         });
         let needs_no_fencing =
             LazyCell::new(|| configured_with(input, "requires", |it| !it.ends_with("fencing")));
-        let migration_targets = crate::migrations::unfinished_targets(input);
+        let migration_targets =
+            crate::migrations::unfinished_targets(input, notable.histories(input));
         let mut guard = Self::default();
         for node in nodes(input) {
             let is_present = has_joined(&node) || node.is_remote() && hosted.contains(node.id());
@@ -53,10 +55,9 @@ impl Guard {
                 && has_fencing
                 && is_configured(input, node)
                 && !mutant::active("PLAN-4/weaken");
-            let is_migration_target =
-                |it: History<'_>| migration_targets.contains(&(node.name(), it.id()));
-            for history in node.histories().filter(|it| is_holder(*it) || is_migration_target(*it))
-            {
+            let arrivals = migration_targets.iter().filter(|(target, _)| *target == node.name());
+            let arrivals = arrivals.filter_map(|(_, rsc)| node.history(rsc));
+            for history in notable.on(node).filter(|it| is_holder(*it)).chain(arrivals) {
                 let has_failed = history.last_failure().map(Entry::call_id)
                     == history.last_action().map(Entry::call_id);
                 let is_ignored = has_failed && ignores_failures.contains(history.id());
@@ -230,7 +231,8 @@ pub(crate) mod tests {
              id='db_last_0' interval='0' call-id='3' {last}/>{failure}</lrm_resource></lrm_resources></lrm>\
              </node_state></status></cib>"
         );
-        Guard::read(Document::parse(cib.as_bytes()).unwrap().root(), has_fencing)
+        let cib = Document::parse(cib.as_bytes()).unwrap();
+        Guard::read(cib.root(), &Notable::of(&cib), has_fencing)
     }
 
     fn action(element: &str, task: &str, node: &str, meta: &str) -> Action {

@@ -17,6 +17,7 @@ mod guard;
 mod guests;
 mod members;
 mod migrations;
+mod notable;
 mod pending;
 mod placeholders;
 mod reach;
@@ -29,8 +30,8 @@ mod unseen;
 
 use std::sync::Arc;
 
-use cib_status::{Entry, Verdict};
 pub use cib_status::{Held, Hold};
+use cib_status::{History, Verdict};
 use ha_xml::Document;
 use pcmk_types::boolean::is_true;
 use sched_model::UnpackOptions;
@@ -41,6 +42,7 @@ use sched_model::rules::RuleContext;
 pub use self::absences::Absence;
 pub use self::doubts::Doubts;
 pub use self::guard::{Guard, Holder};
+use self::notable::Notable;
 pub use self::pending::{busy_resources, pending_actions};
 pub use self::status::{carried_claim, is_lost, may_be_active};
 
@@ -89,6 +91,7 @@ pub struct Planner {
     unseen: unseen::UnseenRemotes,
     future_failures: future::FutureFailures,
     permitted: reach::Permitted,
+    notable: Notable,
     /// The instances that the guard has found in the way of an action.
     contradicted: Vec<Holder>,
 }
@@ -98,11 +101,14 @@ impl Planner {
     pub fn prepare(&mut self, cib: Document, unpack_options: UnpackOptions) -> Input {
         let options = options_of(&cib, unpack_options);
         let (mut input, doubts) = self.correct_histories(cib, unpack_options, &options);
-        let guard = Guard::read(input.root(), options.fencing_enabled);
+        self.notable.update(&input);
+        let guard = Guard::read(input.root(), &self.notable, options.fencing_enabled);
         self.contradicted.retain(|holder| guard.has(holder));
         corrections::present_as_failed(&mut input, &self.contradicted);
         self.complete(&mut input, unpack_options, &doubts);
-        let has_claims = cib_status::histories(input.root())
+        let has_claims = self
+            .notable
+            .histories(input.root())
             .any(|history| history.last().is_some_and(|entry| entry.claim().is_some()));
         Input { cib: input, doubts, guard, has_claims }
     }
@@ -117,7 +123,14 @@ impl Planner {
         let is_frozen = options.no_quorum == NoQuorumPolicy::Freeze && lacks_quorum;
         let mut unseen = self.unseen.update(cib.root());
         unseen.retain(|_| options.fencing_enabled && options.startup_fencing);
-        let mut doubts = Doubts::read(&cib, unpack_options, unseen, &mut self.permitted);
+        self.notable.update(&cib);
+        let has_migrations = self
+            .notable
+            .histories(cib.root())
+            .flat_map(History::entries)
+            .any(|entry| entry.task().is_migration());
+        let mut doubts =
+            Doubts::read(&cib, &self.notable, unpack_options, unseen, &mut self.permitted);
         let mut input = cib;
         corrections::drop_unfinished_shutdowns(&mut input, &doubts);
         corrections::drop_idle_histories(&mut input, &doubts);
@@ -126,7 +139,7 @@ impl Planner {
             corrections::discount_failed_probes(&mut input);
         }
         // Each of these corrections reads the whole history.
-        if Entry::all_in(input.root()).any(|entry| entry.task().is_migration()) {
+        if has_migrations {
             connection_hosts::drop_finished(&mut input);
             unprobed_targets::assume_reached(&mut input);
             migrations::drop_stale_migrate_from(&mut input);
@@ -145,9 +158,10 @@ impl Planner {
     /// Adjusts times and digests, also those of the entries that the corrections have added, and
     /// writes the holds into the input.
     fn complete(&mut self, input: &mut Document, unpack_options: UnpackOptions, doubts: &Doubts) {
-        expiry::postpone(input, unpack_options.now);
-        corrections::share_restart_digests(input);
-        self.future_failures.backdate(input, unpack_options.now);
+        self.notable.update(input);
+        expiry::postpone(input, &self.notable, unpack_options.now);
+        corrections::share_restart_digests(input, &self.notable);
+        self.future_failures.backdate(input, &self.notable, unpack_options.now);
         doubts.verdict().write(input);
     }
 
@@ -182,7 +196,7 @@ pub fn predicted_if_held(cib: &Document, unpack_options: UnpackOptions) -> Optio
 pub fn observed(cib: &Document, unpack_options: UnpackOptions) -> Document {
     let mut status = cib.snapshot();
     if !is_saved_input(cib) {
-        expiry::keep_open_entries(&mut status, unpack_options.now);
+        expiry::keep_open_entries(&mut status, &Notable::of(cib), unpack_options.now);
     }
     status
 }

@@ -65,8 +65,11 @@ pub(crate) fn drop_stale_migrate_from(input: &mut Document) {
 
 /// The node name and the resource of each migration that has left its source, and that its target
 /// has neither completed nor stopped.
-pub(crate) fn unfinished_targets(cib: NodeRef<'_>) -> BTreeSet<(&str, &str)> {
-    let open = histories(cib).filter_map(|source| {
+pub(crate) fn unfinished_targets<'a>(
+    cib: NodeRef<'a>,
+    sources: impl Iterator<Item = History<'a>>,
+) -> BTreeSet<(&'a str, &'a str)> {
+    let open = sources.filter_map(|source| {
         let migrate_to =
             source.last_action().filter(|last| last.is_success_of(&Task::MigrateTo))?;
         let last = on_target(cib, source, migrate_to)?.last_action()?;
@@ -77,9 +80,11 @@ pub(crate) fn unfinished_targets(cib: NodeRef<'_>) -> BTreeSet<(&str, &str)> {
 }
 
 /// The IDs of the resources with a pending `migrate_to`.
-pub(crate) fn pending_migrations(cib: &Document) -> BTreeSet<String> {
-    let pending = entries(cib, &Task::MigrateTo).filter(|(_, entry)| entry.is_pending());
-    pending.map(|(history, _)| history.id().to_owned()).collect()
+pub(crate) fn pending_migrations<'a>(all: impl Iterator<Item = History<'a>>) -> BTreeSet<String> {
+    let is_pending = |entry: Entry<'_>| entry.task() == Task::MigrateTo && entry.is_pending();
+    all.filter(|history| history.entries().any(is_pending))
+        .map(|history| history.id().to_owned())
+        .collect()
 }
 
 /// The resource's history on the target of a `migrate_to`.
@@ -276,7 +281,7 @@ pub(crate) mod tests {
             );
             let mut cib = Document::parse(cib.as_bytes()).expect("XML");
             suspend_until_fencing(&mut cib);
-            assert_eq!(pending_migrations(&cib).len(), migrations);
+            assert_eq!(pending_migrations(histories(cib.root())).len(), migrations);
         }
     }
 
@@ -302,7 +307,10 @@ pub(crate) mod tests {
         let cib = format!("<cib><status>{status}</status></cib>");
         let mut cib = Document::parse(cib.as_bytes()).expect("XML");
         drop_stale_migrate_from(&mut cib);
-        (entries(&cib, &Task::MigrateFrom).count() == 1, !unfinished_targets(cib.root()).is_empty())
+        (
+            entries(&cib, &Task::MigrateFrom).count() == 1,
+            !unfinished_targets(cib.root(), histories(cib.root())).is_empty(),
+        )
     }
 
     #[test]
