@@ -13,7 +13,7 @@ use status::ShowOptions;
 use crate::changes::describe_changes;
 use crate::reply::{Reply, ReplySummary};
 use crate::request::{input_serial, request_cib};
-use crate::{InputEncoder, Series, compression};
+use crate::{Blocks, InputEncoder, Series, compression};
 
 /// A CIB with an older schema is upgraded before it is used.
 const OLDEST_USABLE_SCHEMA: Version = Version::new(3, 0);
@@ -162,7 +162,7 @@ impl Calculation {
         log.extend(Self::summary_lines(&summary, number, is_unchanged, max));
         let to_save = (max != 0 && !is_unchanged).then(|| {
             let is_small = compression::is_small(cib.root());
-            let content = is_small.then(|| (self.encode)(cib, self.now));
+            let content = is_small.then(|| (self.encode)(cib, self.now, &mut Blocks::default()));
             InputToSave { series, max_files: max, content }
         });
         let digest = match &self.last_input {

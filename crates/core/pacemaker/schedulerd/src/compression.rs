@@ -2,6 +2,7 @@
 
 use ha_xml::{Document, Form, NodeRef};
 
+use crate::Blocks;
 use crate::request::request_cib;
 
 /// The largest bzip2 block size that is used, in units of [`BLOCK_UNIT_BYTES`]. This and the work
@@ -12,9 +13,11 @@ const WORK_FACTOR: u32 = 30;
 /// A CIB with more XML nodes is compressed after the reply. Compression takes several times as long
 /// as the calculation, which for a smaller CIB is still only milliseconds.
 const MAX_SMALL_NODES: usize = 500;
+/// A shorter input is compressed as a whole, which gives a smaller file.
+const MIN_SPLIT_BYTES: usize = 500_000;
 
 /// Produces the content of an input's file from the CIB and the time of the calculation.
-pub type InputEncoder = fn(Document, i64) -> Vec<u8>;
+pub type InputEncoder = fn(Document, i64, &mut Blocks) -> Vec<u8>;
 
 /// A job that compresses a large input.
 #[derive(Clone, Debug)]
@@ -23,6 +26,8 @@ pub struct Compression {
     /// The time of the calculation, in seconds since the epoch.
     pub(crate) date: i64,
     pub(crate) encode: InputEncoder,
+    /// The blocks of the previous large input.
+    pub(crate) blocks: Blocks,
 }
 
 impl PartialEq for Compression {
@@ -32,9 +37,10 @@ impl PartialEq for Compression {
 }
 
 impl Compression {
-    pub(crate) fn run(&self) -> Vec<u8> {
+    pub(crate) fn run(&self) -> (Vec<u8>, Blocks) {
+        let mut blocks = self.blocks.clone();
         let cib = request_cib(self.request.root()).map(Document::sharing_node);
-        cib.map(|cib| (self.encode)(cib, self.date)).unwrap_or_default()
+        (cib.map(|cib| (self.encode)(cib, self.date, &mut blocks)).unwrap_or_default(), blocks)
     }
 }
 
@@ -42,18 +48,20 @@ pub(crate) fn is_small(cib: NodeRef<'_>) -> bool {
     cib.descendants().nth(MAX_SMALL_NODES).is_none()
 }
 
-pub(crate) fn file_content(mut cib: Document, date: i64) -> Vec<u8> {
+pub(crate) fn file_content(mut cib: Document, date: i64, blocks: &mut Blocks) -> Vec<u8> {
     let root = cib.root().id();
     // This cannot fail for a CIB within the size limits.
     let _ = cib.set_attr(root, "execution-date", &date.to_string());
-    compressed(cib.to_text(Form::FORMATTED).as_bytes())
+    let text = cib.to_text(Form::FORMATTED).into_bytes();
+    if text.len() < MIN_SPLIT_BYTES { compressed(&text) } else { blocks.compress(&text) }
 }
 
 /// The smallest block size that holds the whole text. libbzip2 initializes the memory of a full
 /// block, which takes longer than scheduling a small cluster. Its run-length encoding can enlarge
 /// the text by a quarter before the block is sorted.
 fn block_size(len: usize) -> u32 {
-    let steps = (len + len / 4) / BLOCK_UNIT_BYTES + 1;
+    // libbzip2 also leaves the last few bytes of a block unused.
+    let steps = (len + len / 4 + 64) / BLOCK_UNIT_BYTES + 1;
     u32::try_from(steps).map_or(MAX_BLOCK_SIZE, |steps| steps.min(MAX_BLOCK_SIZE))
 }
 

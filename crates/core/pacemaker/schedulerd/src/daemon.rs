@@ -20,7 +20,9 @@ use crate::reply::{Reply, ReplySummary};
 use crate::request::{Baselines, request_cib};
 use crate::save_queue::{Content, InputFile, SaveQueue, SaveStep};
 use crate::series::is_confidential;
-use crate::{Compression, InputEncoder, JobResult, SERVICE, SchedulerJob, Series, compression};
+use crate::{
+    Blocks, Compression, InputEncoder, JobResult, SERVICE, SchedulerJob, Series, compression,
+};
 
 /// Enough for the worst input: the result of a calculation, with [`MAX_LOG_LINES`] lines.
 const OUTBOX_CAPACITY: usize = 1 << 16;
@@ -286,7 +288,12 @@ impl Schedulerd {
         (self.last_input, self.warned_once) = (last_input, warned_once);
         if let Some(InputToSave { series, max_files, content }) = to_save {
             let is_confidential = request_cib(request.root()).is_some_and(is_confidential);
-            let large = Content::Uncompressed(Compression { request, date, encode: self.encode });
+            let large = Content::Uncompressed(Compression {
+                request,
+                date,
+                encode: self.encode,
+                blocks: Blocks::default(),
+            });
             self.save(
                 series,
                 max_files,
@@ -459,8 +466,8 @@ impl Core for Schedulerd {
             Input::JobDone { id, outcome: JobResult::Calculated(outcome) } => {
                 self.on_calculated(now, id, outcome);
             }
-            Input::JobDone { id, outcome: JobResult::Compressed(bytes) } => {
-                self.unsaved.on_compressed(id, bytes);
+            Input::JobDone { id, outcome: JobResult::Compressed(bytes, blocks) } => {
+                self.unsaved.on_compressed(id, bytes, blocks);
                 self.after_compression(now);
             }
             Input::JobFailed { id, why } => match self.unsaved.remove(id) {

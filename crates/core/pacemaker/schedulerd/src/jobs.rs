@@ -2,7 +2,7 @@
 
 use sansio::{Cancel, Job};
 
-use crate::{Calculation, CalculationResult, Compression};
+use crate::{Blocks, Calculation, CalculationResult, Compression};
 
 /// Work that runs outside the event loop.
 #[derive(Clone, Debug, PartialEq)]
@@ -18,8 +18,8 @@ pub enum SchedulerJob {
 pub enum JobResult {
     /// The result of a calculation.
     Calculated(CalculationResult),
-    /// The content of the input's file.
-    Compressed(Vec<u8>),
+    /// The content of the input's file, and its blocks, which are not recorded.
+    Compressed(Vec<u8>, Blocks),
 }
 
 impl Job for SchedulerJob {
@@ -35,7 +35,10 @@ impl Job for SchedulerJob {
     fn run(&self, _: &Cancel<'_>) -> JobResult {
         match self {
             Self::Calculate(calculation) => JobResult::Calculated(calculation.run()),
-            Self::Compress(compression) => JobResult::Compressed(compression.run()),
+            Self::Compress(compression) => {
+                let (content, blocks) = compression.run();
+                JobResult::Compressed(content, blocks)
+            }
         }
     }
 }

@@ -19,6 +19,7 @@
 //! Sources: `daemons/schedulerd` and `lib/common/io.c` of Pacemaker 2.1.9 and 2.1.5, and
 //! Debian's daemon as observed (`crates/bin/pacemaker-daemons/tests/schedulerd`).
 
+mod blocks;
 mod calculation;
 mod changes;
 mod compression;
@@ -31,6 +32,7 @@ mod request;
 mod save_queue;
 mod series;
 
+pub use blocks::Blocks;
 pub use calculation::{Calculation, CalculationResult, InputToSave, LastInput};
 pub use compression::{Compression, InputEncoder};
 pub use config::Config;

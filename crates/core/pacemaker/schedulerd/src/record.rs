@@ -5,8 +5,8 @@ use sansio::wire::{Malformed, Reader, Writer};
 use sansio::{Core, Elided, Record, RecordError, Recorded, Secrets};
 
 use crate::{
-    Calculation, CalculationResult, InputToSave, JobResult, LastInput, SchedulerJob, Schedulerd,
-    Series,
+    Blocks, Calculation, CalculationResult, InputToSave, JobResult, LastInput, SchedulerJob,
+    Schedulerd, Series,
 };
 
 /// A recorded field that is longer than this indicates a damaged recording.
@@ -70,13 +70,15 @@ impl Recorded for Schedulerd {
 fn write_result(result: &JobResult) -> Vec<u8> {
     match result {
         JobResult::Calculated(outcome) => write_outcome(outcome),
-        JobResult::Compressed(bytes) => [&[COMPRESSED], &bytes[..]].concat(),
+        JobResult::Compressed(bytes, _) => [&[COMPRESSED], &bytes[..]].concat(),
     }
 }
 
 fn read_result(bytes: &[u8]) -> Result<JobResult, Malformed> {
     match bytes {
-        [COMPRESSED, content @ ..] => Ok(JobResult::Compressed(content.to_vec())),
+        [COMPRESSED, content @ ..] => {
+            Ok(JobResult::Compressed(content.to_vec(), Blocks::default()))
+        }
         _ => read_outcome(bytes).map(JobResult::Calculated),
     }
 }
@@ -171,7 +173,9 @@ mod tests {
     fn the_results_for_a_large_input_are_restored() {
         let input = InputToSave { series: Series::Input, max_files: 4, content: None };
         let outcome = CalculationResult { to_save: Some(input), ..CalculationResult::default() };
-        for result in [JobResult::Calculated(outcome), JobResult::Compressed(vec![0, 1])] {
+        for result in
+            [JobResult::Calculated(outcome), JobResult::Compressed(vec![0, 1], Blocks::default())]
+        {
             assert_eq!(read_result(&write_result(&result)), Ok(result));
         }
     }

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use sansio::JobId;
 use sansio::edge::FileStep;
 
-use crate::{Compression, Series};
+use crate::{Blocks, Compression, Series};
 
 /// No calculation starts while this many inputs are queued, because each can hold a large CIB.
 const CAPACITY: usize = 3;
@@ -40,6 +40,7 @@ pub(crate) enum SaveStep {
 pub(crate) struct SaveQueue {
     inputs: VecDeque<(InputFile, Content)>,
     jobs_started: u64,
+    blocks: Blocks,
 }
 
 impl SaveQueue {
@@ -68,7 +69,8 @@ impl SaveQueue {
                 )));
             }
             Content::Compressing(id) => (id, None),
-            Content::Uncompressed(job) => {
+            Content::Uncompressed(mut job) => {
+                job.blocks = std::mem::take(&mut self.blocks);
                 self.jobs_started += 1;
                 let id = JobId(FIRST_JOB_ID + self.jobs_started);
                 (id, Some(SaveStep::Compress(id, job)))
@@ -78,7 +80,8 @@ impl SaveQueue {
         step
     }
 
-    pub(crate) fn on_compressed(&mut self, id: JobId, bytes: Vec<u8>) {
+    pub(crate) fn on_compressed(&mut self, id: JobId, bytes: Vec<u8>, blocks: Blocks) {
+        self.blocks = blocks;
         if let Some(file) = self.remove(id) {
             self.inputs.push_front((file, Content::Compressed(bytes)));
         }

@@ -32,7 +32,7 @@ impl InputSaver {
                 prefix,
                 now: Mono(0),
             }),
-            None => driven(core.with_input_encoder(|_, date| date.to_le_bytes().into())),
+            None => driven(core.with_input_encoder(|_, date, _| date.to_le_bytes().into())),
         }
     }
 
