@@ -33,6 +33,7 @@
 //! of 2.1.5. The requirements are in `docs/spec/election.md`.
 
 mod ballot;
+mod concessions;
 #[cfg(test)]
 mod tests;
 
@@ -47,6 +48,7 @@ use sansio::{Mono, Now};
 
 use crate::cluster::PeerCache;
 use ballot::{Ballot, BallotKind};
+use concessions::HeldConcessions;
 
 /// For this long after a loss, the local node concedes even to weaker candidates [ELECT-4].
 const LOSS_DAMPENING: Duration = Duration::from_secs(2);
@@ -54,6 +56,8 @@ const LOSS_DAMPENING: Duration = Duration::from_secs(2);
 const CPU_TIME_CACHE_TTL: Duration = Duration::from_secs(2);
 /// The window in which won comparisons are counted to detect an election storm.
 const STORM_WINDOW: Duration = Duration::from_secs(2);
+/// From this many active nodes on, redundant votes are omitted and answers are held [ELECT-7].
+const LARGE_CLUSTER: usize = 6;
 /// Upstream stores the round in a signed `int`.
 const MAX_ROUND: u32 = i32::MAX.cast_unsigned();
 
@@ -134,6 +138,9 @@ pub struct Election {
     replied: BTreeSet<String>,
     /// When the local node wins without further replies.
     deadline: Option<Mono>,
+    /// The rank in the local node's vote, until CPG has delivered that vote or the node has lost.
+    vote_in_flight: Option<(FeatureSet, Duration)>,
+    held: HeldConcessions,
     last_loss: Option<Mono>,
     cached_cpu_time: Option<CachedCpuTime>,
     storm: StormWindow,
@@ -171,6 +178,8 @@ impl Election {
             round: 0,
             replied: BTreeSet::new(),
             deadline: None,
+            vote_in_flight: None,
+            held: HeldConcessions::default(),
             last_loss: None,
             cached_cpu_time: None,
             storm: StormWindow::default(),
@@ -197,15 +206,23 @@ impl Election {
         }
         self.reset();
         self.state = ElectionState::InProgress;
+        self.deadline = Some(now.mono + self.config.timeout);
+        // A candidate concedes nothing. Its vote ends the rounds that these would answer.
+        self.held = HeldConcessions::default();
+        let cpu_time = self.cpu_time(now);
+        let previous = self.vote_in_flight.replace((feature_set, cpu_time));
+        // [ELECT-7] A vote that is in flight is ordered after everything that this node has seen.
+        if previous == self.vote_in_flight && peers.active_count() >= LARGE_CLUSTER {
+            return;
+        }
         self.round = self.round.wrapping_add(1) & MAX_ROUND;
         let ballot = Ballot {
-            kind: BallotKind::Vote { cpu_time: self.cpu_time(now) },
+            kind: BallotKind::Vote { cpu_time },
             owner: self.config.node_id.clone(),
             round: self.round,
             feature_set,
         };
         self.send(now, None, &ballot);
-        self.deadline = Some(now.mono + self.config.timeout);
         self.log(Level::Debug, format!("Started {} round {}", self.label(), self.round));
     }
 
@@ -230,6 +247,9 @@ impl Election {
                 return VoteOutcome::Ignored;
             }
         };
+        if ballot.owner == self.config.node_id && ballot.round == self.round {
+            self.vote_in_flight = None;
+        }
         let comparison = if !is_eligible {
             Comparison { local_is_better: false, reason: "Not eligible" }
         } else if !is_active(peers, &self.config.node_name) {
@@ -332,6 +352,7 @@ impl Election {
         let outcome = if local_is_better { "lost (dampened after a recent loss)" } else { "lost" };
         self.log(Level::Info, describe(outcome));
         self.last_loss = Some(now.mono);
+        self.vote_in_flight = None;
         self.reset();
         self.state = ElectionState::Lost;
         // Two ineligible nodes would otherwise answer each other's `no-vote` indefinitely.
@@ -344,7 +365,11 @@ impl Election {
             round: ballot.round,
             feature_set,
         };
-        self.send(now, Some(from), &concession);
+        if peers.active_count() >= LARGE_CLUSTER {
+            self.held.hold(now.mono, from, concession);
+        } else {
+            self.send(now, Some(from), &concession);
+        }
         VoteOutcome::Lost
     }
 
@@ -397,6 +422,7 @@ impl Election {
     /// Discards the reply of a peer that is no longer active. The owner should then call
     /// [`Election::check`], because this peer's reply may have been the last one missing.
     pub fn remove_voter(&mut self, name: &str) {
+        self.held.remove(name);
         self.replied.remove(&name.to_ascii_lowercase());
     }
 
@@ -409,13 +435,16 @@ impl Election {
 
     /// When [`Election::handle_timeout`] must be called next.
     pub fn poll_timeout(&self) -> Option<Mono> {
-        self.deadline
+        self.deadline.into_iter().chain(self.held.deadline()).min()
     }
 
     /// [ELECT-3] Declares the local node the winner if its deadline has passed. A better candidate
     /// would have cancelled the deadline.
     pub fn handle_timeout(&mut self, now: Now) {
         self.assert_invariants();
+        while let Some((candidate, concession)) = self.held.pop_due(now.mono) {
+            self.send(now, Some(&candidate), &concession);
+        }
         if self.deadline.is_some_and(|deadline| deadline <= now.mono) {
             let text = format!("{} timed out, declaring local node as winner", self.label());
             self.log(Level::Info, text);

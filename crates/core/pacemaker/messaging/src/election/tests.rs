@@ -296,3 +296,36 @@ fn a_node_outside_the_cluster_does_not_vote() {
     election.vote(at(0), &peers(&[2]), LEVEL);
     assert_eq!((election.state(), sent(&mut election)), (ElectionState::Idle, vec![]));
 }
+
+/// [ELECT-7] All nodes vote at once, and receive the messages in one order.
+#[test]
+fn a_large_cluster_needs_few_messages_to_find_the_winner() {
+    let names = Vec::from_iter(1..=32);
+    let peers = peers(&names);
+    let mut nodes = Vec::from_iter(names.iter().map(|n| (*n, election(*n, (n * 13 % 32).into()))));
+    nodes.iter_mut().for_each(|(_, election)| election.vote(at(0), &peers, LEVEL));
+    let mut messages = 0;
+    for now in (0..50).map(at) {
+        let mut in_flight = Vec::new();
+        for (node, election) in &mut nodes {
+            election.handle_timeout(now);
+            in_flight.extend(sent(election).into_iter().map(|it| (format!("n{node}"), it)));
+        }
+        for (from, (to, text)) in in_flight.into_iter().filter(|(_, (_, text))| text != "WON") {
+            messages += 1;
+            let message = Document::parse(text.as_bytes()).unwrap();
+            let is_for = |node: u32| to.as_ref().is_none_or(|to| *to == format!("n{node}"));
+            for (_, election) in nodes.iter_mut().filter(|(node, _)| is_for(*node)) {
+                match election.count_vote(now, &peers, LEVEL, &from, message.root(), true) {
+                    VoteOutcome::LocalIsBetter => election.vote(now, &peers, LEVEL),
+                    _ => election.check(&peers),
+                }
+            }
+        }
+    }
+    let winners = nodes.iter().filter(|(_, election)| election.state() == ElectionState::Won);
+    assert_eq!(Vec::from_iter(winners.map(|(node, _)| *node)), [27]);
+    assert!(messages < 3 * 32, "{messages}");
+    nodes[0].1.handle_timeout(at(1100));
+    assert!(sent(&mut nodes[0].1).len() > 20, "the other candidates get their answers later");
+}
