@@ -14,6 +14,8 @@ use sansio::cluster::Node;
 use sansio::edge::Level;
 
 use super::commit::Commit;
+use super::join_pacing;
+use super::operational::LARGE_RING_MEMBERS;
 use super::sort_queue::RingState;
 use super::{ExitReason, NodeContext, Output, Phase, Timer};
 use crate::message::{CommitToken, Join, MAX_NODES, Mcast};
@@ -177,7 +179,13 @@ impl Gather {
     /// Sends the join and arms the timer that repeats it. If `send_join` is configured, the join is
     /// delayed by a random time to avoid bursts from many nodes.
     fn schedule_join(&self, ctx: &mut NodeContext, now: Mono) {
-        ctx.arm(now, Timer::Join, ctx.timing.join_ms);
+        let nodes = self.lists.proc_list.len();
+        let left = ctx.timers.deadline(Timer::Consensus).map(|deadline| deadline.max(now) - now);
+        let pace = join_pacing::pace(ctx.timing.join_ms, nodes, left.unwrap_or_default());
+        ctx.timers.arm(Timer::Join, now + pace.interval);
+        if !pace.delay.is_zero() && ctx.timing.send_join_ms == 0 {
+            return ctx.timers.arm_if_idle(Timer::SendJoin, now + pace.delay);
+        }
         if ctx.timing.send_join_ms == 0 {
             return self.send_join(ctx, now);
         }
@@ -277,7 +285,8 @@ impl Gather {
     ) -> Phase {
         // [TOTEM-2] A list may repeat a node, so each node of the set is looked up in the list.
         let is_equal = |list: &[Node], set: &BTreeSet<Node>| {
-            list.len() == set.len() && set.iter().all(|node| list.contains(node))
+            list.len() == set.len()
+                && (list.iter().eq(set) || set.iter().all(|node| list.contains(node)))
         };
         if is_equal(&join.proc_list, &self.lists.proc_list)
             && is_equal(&join.failed_list, &self.lists.failed_list)
@@ -289,6 +298,17 @@ impl Gather {
         }
         if !self.merge_join(ctx, join) {
             return Phase::Gather(self);
+        }
+        if self.lists.proc_list.len() >= LARGE_RING_MEMBERS {
+            // [TOTEM-19] The sender may already agree, so do not wait until it repeats its join.
+            return Self::enter_on_join(
+                ctx,
+                now,
+                self.old_ring,
+                self.lists,
+                join,
+                GatherCause::Join,
+            );
         }
         Self::enter(ctx, now, self.old_ring, self.lists, GatherCause::Join)
     }

@@ -21,6 +21,7 @@ mod context;
 mod edge;
 mod exclusion;
 mod gather;
+mod join_pacing;
 mod operational;
 mod phase;
 mod recovery;

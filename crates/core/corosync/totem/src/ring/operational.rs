@@ -50,7 +50,7 @@ const REST: Duration = Duration::from_millis(1);
 const MAX_STREAK_VISIT: Duration = Duration::from_millis(1);
 
 /// In a ring with at least this many members, the token rests for [`REST`] times their number.
-const LARGE_RING_MEMBERS: usize = 6;
+pub(super) const LARGE_RING_MEMBERS: usize = 6;
 
 /// Takes new messages from the send queues.
 struct QueuedFrames;
