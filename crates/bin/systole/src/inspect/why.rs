@@ -112,16 +112,14 @@ impl WhyReport {
         let sample = membership::sample();
         let cib = cib::live()?;
         let membership = sample.recv_timeout(BRIEF_WAIT).ok().and_then(Result::ok);
-        // The process exits next, which frees a large plan faster.
-        let diagnosis =
-            Box::leak(Box::new(Diagnosis::live(cib, cib::unpack_options(None), membership)?));
+        let mut diagnosis = Diagnosis::live(cib, cib::unpack_options(None), membership)?;
         let size = diagnosis.plan().nodes.len() * diagnosis.plan().resources.len();
         let reads_past = size <= SMALL_CLUSTER && require_privilege().is_ok();
         if reads_past {
             diagnosis.find_changed_parameters(saved_inputs::latest());
         }
         let history = fencing_history();
-        let subjects = self.add_present(diagnosis, &history)?;
+        let subjects = self.add_present(&diagnosis, &history)?;
         if self.subject.is_empty() {
             return Ok(());
         }
