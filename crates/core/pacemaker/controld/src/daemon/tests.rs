@@ -1,6 +1,7 @@
 //! Tests of one controller among mock daemons and peers.
 
 mod claims;
+mod deltas;
 mod fenced;
 mod graphs;
 mod hostile;

@@ -67,11 +67,12 @@ impl Dispatcher<'_> {
     /// [CTRL-59] Sends a node more probes than it may run at once.
     pub(crate) fn send_probes(&mut self, node: &str, batch: &ProbeBatch) {
         let (limit, free) = (batch.job_limit.to_string(), batch.free.to_string());
-        let mut list = element("probes", &[("limit", &limit), ("free", &free)]);
+        let scale = batch.scale.to_string();
+        let mut list = element("probes", &[("limit", &limit), ("free", &free), ("scale", &scale)]);
         for index in &batch.probes {
             let Some((action, xml)) = self.with_key(*index) else { continue };
             self.log_initiation(&action, node);
-            self.transition.await_result(self.rt, *index, WAIT_MAX);
+            self.transition.await_result(self.rt, *index, WAIT_MAX * batch.scale);
             // The graph's own document held these elements, so they fit into one.
             let _ = list.insert_copy(list.root().id(), None, xml.root());
         }

@@ -8,6 +8,7 @@ mod guests;
 mod index;
 mod notifications;
 mod placeholders;
+mod probe_windows;
 mod reconnects;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -97,8 +98,7 @@ struct GraphRun {
     probes_until: Option<Mono>,
     /// The pending probes that were sent to a queue and have not been recalled.
     queued: BTreeSet<ActionIndex>,
-    /// How often each node has returned probes unstarted. Each return halves its batch size.
-    returns: BTreeMap<String, u32>,
+    windows: probe_windows::ProbeWindows,
     guard: Guard,
     /// The actions that the guard has refused in the last pass, with the instances in their way.
     refusals: BTreeMap<u32, Vec<Holder>>,
@@ -138,7 +138,7 @@ impl GraphRun {
             is_busy: false,
             probes_until: None,
             queued: BTreeSet::new(),
-            returns: BTreeMap::new(),
+            windows: probe_windows::ProbeWindows::default(),
             guard,
             refusals: BTreeMap::new(),
         })
@@ -390,7 +390,7 @@ impl Transition {
             reconnects,
             index,
             jobs,
-            &current.returns,
+            &mut current.windows,
             exec,
         );
         gate.spares_probes = current.probes_until.is_some_and(|until| now < until);
@@ -495,7 +495,7 @@ impl Transition {
 
     /// Makes pending probes ready again, because their node has not started them.
     pub(crate) fn take_back_probes(&mut self, rt: &mut Runtime, mut probes: Vec<ActionIndex>) {
-        let Some(GraphRun { exec, jobs, deadlines, queued, returns, .. }) = &mut self.current
+        let Some(GraphRun { exec, jobs, deadlines, queued, windows, .. }) = &mut self.current
         else {
             return;
         };
@@ -505,7 +505,7 @@ impl Transition {
             Level::Info,
             format!("{node} returned {} probes without starting them", probes.len()),
         );
-        *returns.entry(node.to_owned()).or_default() += 1;
+        windows.on_returned(node);
         for index in probes {
             jobs.on_confirmed(exec.action(index));
             deadlines.remove(&index);

@@ -232,3 +232,13 @@ fn a_partition_that_cannot_fence_itself_stops_its_resources() {
     kit.event("stonith-ng", &fenced(last_call(&kit), 1));
     assert_eq!(stops(&kit), 1);
 }
+
+/// [CTRL-74]
+#[test]
+fn the_scheduler_runs_again_after_a_fencing() {
+    let mut kit = Kit::idle_dc();
+    kit.plan(&plan(50, &fence("")));
+    let before = kit.count("pengine", &["pe_calc"]);
+    kit.event("stonith-ng", &fenced(last_call(&kit), 0));
+    assert_eq!(kit.count("pengine", &["pe_calc"]), before + 1);
+}

@@ -88,6 +88,8 @@ pub(super) struct Kit {
     pub(super) absent: &'static str,
     /// The scheduler does not answer.
     pub(super) scheduler_hangs: bool,
+    /// The scheduler accepts deltas, and the CIB manager answers with an empty one.
+    pub(super) sends_deltas: bool,
     /// The attribute manager does not acknowledge requests.
     pub(super) attrd_hangs: bool,
     /// The scheduler's next graphs. After them, it returns empty ones.
@@ -163,6 +165,7 @@ impl Kit {
             held: Vec::new(),
             absent: "",
             scheduler_hangs: false,
+            sends_deltas: false,
             attrd_hangs: false,
             graphs: VecDeque::new(),
             reference: String::new(),
@@ -320,8 +323,9 @@ impl Kit {
         let reference = &self.reference;
         let reply = format!(
             "<create_reply_adv t=\"pengine\" subt=\"response\" reference=\"{reference}\" \
-             crm_task=\"pe_calc\" crm-tgraph-in=\"pe-input-1.bz2\"><crm_xml>{graph}</crm_xml>\
-             </create_reply_adv>"
+             crm_task=\"pe_calc\" crm-tgraph-in=\"pe-input-1.bz2\"{}><crm_xml>{graph}</crm_xml>\
+             </create_reply_adv>",
+            if self.sends_deltas { " systole_delta='true'" } else { "" }
         );
         self.event("pengine", &reply);
     }
@@ -490,6 +494,10 @@ impl Kit {
         let status = format!("<status>{}</status>", self.states);
         let whole = CIB.replace("<status/>", &status);
         let whole = whole.replace("<nodes/>", &format!("<nodes/>{}", self.configuration));
+        let delta = attr(text, "base").filter(|_| self.sends_deltas).map(|base| {
+            let nodes = Document::parse(whole.as_bytes()).expect("XML").count() - 1;
+            format!("<systole_delta base='{base}' nodes='{nodes}'/>")
+        });
         let data = match attr(text, "cib_op").as_deref() {
             Some("cib_query") if text.contains("crm_config") => "<crm_config/>",
             Some("cib_query") if text.contains("cib_section=\"nodes\"") => NODES,
@@ -497,7 +505,7 @@ impl Kit {
             Some("cib_query") if text.contains("/lrm_resource[") => &*self.shown_history,
             Some("cib_query") if text.contains("/tickets") => self.tickets,
             Some("cib_query") if text.contains("cib_section=\"status\"") => &status,
-            Some("cib_query") => &whole,
+            Some("cib_query") => delta.as_ref().unwrap_or(&whole),
             _ => "",
         };
         let is_sync = attr(text, "cib_op").as_deref() == Some("cib_sync");

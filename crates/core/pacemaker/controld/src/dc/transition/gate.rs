@@ -13,9 +13,10 @@ use super::action::{
     clone_name, is_connection, is_no_wait, is_unfencing, moved_connection, router, target,
 };
 use super::index::GraphIndex;
+use super::probe_windows::ProbeWindows;
 use super::reconnects::Reconnects;
 use crate::dc::throttle::Throttle;
-use crate::probe_queue::WINDOW;
+use crate::probe_queue::batch_scale;
 
 /// An action that a pass has initiated. The caller sends it after the pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,6 +43,8 @@ pub(crate) struct ProbeBatch {
     /// How many of the first probes are within the job limit, and so start at once.
     pub(crate) free: usize,
     pub(crate) job_limit: u32,
+    /// See [`batch_scale`].
+    pub(crate) scale: u32,
 }
 
 /// What limits a pass, apart from the graph.
@@ -70,8 +73,7 @@ pub(super) struct Gate<'a> {
     reconnects: &'a Reconnects,
     index: &'a GraphIndex,
     jobs: &'a mut JobCounts,
-    /// How often each node has returned probes unstarted.
-    returns: &'a BTreeMap<String, u32>,
+    windows: &'a mut ProbeWindows,
     /// The remote nodes without a host that the graph has yet to reconnect or fence.
     awaited_remotes: Vec<String>,
     /// A probe of a remote connection is pending or ready.
@@ -93,7 +95,7 @@ impl<'a> Gate<'a> {
         reconnects: &'a Reconnects,
         index: &'a GraphIndex,
         jobs: &'a mut JobCounts,
-        returns: &'a BTreeMap<String, u32>,
+        windows: &'a mut ProbeWindows,
         execution: &GraphExecution,
     ) -> Self {
         let probes_connection =
@@ -107,7 +109,7 @@ impl<'a> Gate<'a> {
             refusals: BTreeMap::new(),
             reconnects,
             jobs,
-            returns,
+            windows,
             awaited_remotes: awaited.map(str::to_owned).collect(),
             index,
             probes_connection,
@@ -124,6 +126,7 @@ impl<'a> Gate<'a> {
     /// The orders of the pass, and the probe batches by node. A node's probes form a batch only if
     /// they exceed its job limit, and are ordinary orders otherwise.
     pub(super) fn into_orders(mut self) -> (Vec<Order>, BTreeMap<String, ProbeBatch>) {
+        self.batches.keys().for_each(|node| self.windows.on_sent(node));
         self.batches.retain(|_, batch| batch.probes.len() > batch.free);
         let batched: BTreeSet<_> = self.batches.values().flat_map(|batch| &batch.probes).collect();
         self.orders.retain(|order| !matches!(order, Order::Resource(at) if batched.contains(at)));
@@ -134,7 +137,7 @@ impl<'a> Gate<'a> {
     /// the node, the limit for further probes is the size of a whole batch.
     fn job_limit(&self, node: &str, is_for_queue: bool) -> u32 {
         let limit = self.limits.throttle.job_limit(node);
-        let window = WINDOW.unbounded_shr(self.returns.get(node).copied().unwrap_or(0));
+        let window = self.windows.size(node, self.limits.active_nodes);
         if is_for_queue && self.batches.contains_key(node) { limit.max(window) } else { limit }
     }
 
@@ -160,7 +163,8 @@ impl<'a> Gate<'a> {
 
     fn add_to_batch(&mut self, at: ActionIndex, node: &str) {
         let job_limit = self.limits.throttle.job_limit(node);
-        let empty = ProbeBatch { probes: Vec::new(), free: 0, job_limit };
+        let scale = batch_scale(self.limits.active_nodes);
+        let empty = ProbeBatch { probes: Vec::new(), free: 0, job_limit, scale };
         let batch = self.batches.entry(node.to_owned()).or_insert(empty);
         batch.probes.push(at);
         batch.free += usize::from(self.jobs.pending_on(node) < job_limit);

@@ -8,6 +8,8 @@ use ha_xml::{Document, NodeRef};
 use pcmk_types::Task;
 use sansio::{Mono, Now};
 
+use crate::probe_queue::batch_scale;
+
 /// How long a pending entry waits for the result that makes it unnecessary.
 const PENDING_DELAY: Duration = Duration::from_millis(250);
 /// How long a result waits for the other monitors of its batch.
@@ -79,7 +81,7 @@ pub(super) struct HistoryBatch {
     updates: Vec<HistoryUpdate>,
     requests: Vec<RequestId>,
     deadline: Option<Mono>,
-    /// The number of consecutive probe results, and the time of the last.
+    /// The number of consecutive probe results, and when that series ends without another.
     probes: Option<(u32, Mono)>,
     pub(super) expects_probes: bool,
 }
@@ -110,19 +112,23 @@ impl HistoryBatch {
         let is_pending = update.is_pending();
         let is_probe = update.is_monitor() && update.attr("interval") == Some("0");
         if is_probe && !is_pending {
-            self.probes = Some((self.recent_probes(now.mono).saturating_add(1), now.mono));
+            self.probes = Some((
+                self.recent_probes(now.mono).saturating_add(1),
+                now.mono + SURGE_GAP * batch_scale(nodes as usize),
+            ));
         }
         self.updates.retain(|held| !held.has_same_resource(&update));
         self.updates.push(update);
         self.requests.push(request);
         let is_surge = self.recent_probes(now.mono) >= SURGE_PROBES;
-        let tick = if is_surge { TICK_PER_NODE * nodes } else { Duration::ZERO };
+        let scale = if is_surge || self.expects_probes { batch_scale(nodes as usize) } else { 1 };
+        let tick = if is_surge { TICK_PER_NODE * nodes * scale } else { Duration::ZERO };
         let delay = match () {
-            () if self.updates.len() > UPDATES_MAX => Duration::ZERO,
-            () if is_probe && self.expects_probes => QUEUE_DELAY,
-            () if is_pending => PENDING_DELAY,
+            () if self.updates.len() > UPDATES_MAX * scale.min(2) as usize => Duration::ZERO,
+            () if is_probe && self.expects_probes => QUEUE_DELAY * scale,
+            () if is_pending => PENDING_DELAY * scale,
             () if self.updates.iter().any(HistoryUpdate::is_pending) => {
-                round_up(now, RESULT_DELAY, tick)
+                round_up(now, RESULT_DELAY * scale, tick)
             }
             () => round_up(now, Duration::ZERO, tick),
         };
@@ -131,7 +137,7 @@ impl HistoryBatch {
     }
 
     fn recent_probes(&self, now: Mono) -> u32 {
-        self.probes.filter(|(_, last)| now < *last + SURGE_GAP).map_or(0, |(count, _)| count)
+        self.probes.filter(|(_, until)| now < *until).map_or(0, |(count, _)| count)
     }
 
     /// Empties the batch into one `<status>` element, with the requests that it combines.
