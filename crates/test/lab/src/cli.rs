@@ -42,7 +42,7 @@ options
   --dist DIR                  our programs, as cargo xtask dist DIR lays them out
   --packages DIR              our Debian packages, for --kind libvirt
   --selinux                   enforce Debian's SELinux policy, for --kind libvirt
-  --rounds N                  how often each stack is measured; 3 (bench)
+  --rounds N                  how often each stack is measured; 5 (bench)
   --idle SECONDS              how long it rests for the cost of doing nothing; 30 (bench)
   --keep                      leave the nodes running after the scenario (run)
   --verbose                   print every observation (run)

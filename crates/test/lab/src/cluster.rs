@@ -7,6 +7,7 @@ use scenario::checkers::Interval;
 use scenario::{Action, Cluster, NodeSet, PowerMode, Resource};
 
 use crate::client::{Lab, format_nodes};
+use crate::hub::RESPAWNED;
 use crate::{journal, plants, probe, procs};
 
 /// How long a node may be unable to act after one of its daemons is killed.
@@ -18,6 +19,8 @@ pub(crate) type Observer = Box<dyn FnMut(&Observation)>;
 /// A lab that runs a scenario, and the facts about the run that the checkers need.
 pub struct LabCluster {
     pub lab: Lab,
+    /// If set, unexpected respawns are counted here and do not fail the scenario.
+    pub respawns: Option<u32>,
     pub(crate) resources: Vec<Resource>,
     reader: journal::Reader,
     /// The table from the latest audit.
@@ -36,6 +39,7 @@ impl LabCluster {
         let reader = journal::Reader::new(lab.dir().power_journal(), lab.dir().journals());
         LabCluster {
             lab,
+            respawns: None,
             resources,
             reader,
             audit_table: String::new(),
@@ -49,12 +53,10 @@ impl LabCluster {
     /// Runs the final audit, waiting for nodes that are still starting.
     pub(crate) fn final_audit(&mut self) -> Result<(), String> {
         let mut outcome = Ok(());
-        let settled =
-            procs::wait_until(self.lab.spec().kind.scale(Duration::from_secs(60)), || {
-                outcome = self.verify();
-                outcome.is_err()
-                    || !self.audit_table.lines().any(|line| line.ends_with(" starting"))
-            });
+        let settled = procs::wait_until(self.lab.spec().scale(Duration::from_secs(60)), || {
+            outcome = self.verify();
+            outcome.is_err() || !self.audit_table.lines().any(|line| line.ends_with(" starting"))
+        });
         if settled { outcome } else { Err("a node does not finish its start".into()) }
     }
 
@@ -160,7 +162,13 @@ impl Cluster for LabCluster {
             }
             Err((why, table)) => {
                 self.audit_table = table;
-                Err(why)
+                for problem in why.split("; ") {
+                    match &mut self.respawns {
+                        Some(count) if problem.ends_with(RESPAWNED) => *count += 1,
+                        _ => return Err(why),
+                    }
+                }
+                Ok(())
             }
         }
     }

@@ -12,9 +12,19 @@ use crate::suite::Suite;
 /// The token timeout. It is short so that a lost node is detected within seconds.
 const TOKEN_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// The nodes that fit into a /24 network together with the switch.
+const NODES_PER_BLOCK: u32 = 253;
+
 /// A node's IP address on the cluster network.
 pub(crate) fn address(node: u32) -> String {
-    format!("10.{NET}.0.{node}")
+    let block = node.saturating_sub(1) / NODES_PER_BLOCK;
+    format!("10.{NET}.{block}.{}", node - block * NODES_PER_BLOCK)
+}
+
+/// The prefix length of the cluster network. Tests of small labs use the neighbouring /24 networks
+/// for further links.
+pub(crate) fn prefix_len(nodes: u32) -> u8 {
+    if nodes <= NODES_PER_BLOCK { 24 } else { 16 }
 }
 
 /// The hardware address of a node's eth0.
@@ -134,7 +144,7 @@ pub struct Cib {
     pub nodes: u32,
     /// Whether there is a fencing device.
     pub fencing: bool,
-    /// Cluster properties.
+    /// Cluster properties. An empty value leaves the property unset.
     pub properties: Vec<(String, String)>,
     /// Primitive resources.
     pub resources: Vec<Resource>,
@@ -164,7 +174,7 @@ impl fmt::Display for Cib {
                 nvpair(f, "option", name, value)?;
             }
         }
-        for (name, value) in &self.properties {
+        for (name, value) in self.properties.iter().filter(|(_, value)| !value.is_empty()) {
             nvpair(f, "option", name, value)?;
         }
         writeln!(f, "</cluster_property_set></crm_config><nodes/><resources>")?;
@@ -292,6 +302,20 @@ mod tests {
         spec.nodes = 3;
         assert!(corosync_conf(&spec).contains("mcastaddr: 239.255.77.1"));
         assert!(!corosync_conf(&spec).contains("two_node"));
+    }
+
+    #[test]
+    fn addresses_skip_the_switch() {
+        assert_eq!([1, 253, 254].map(address), ["10.77.0.1", "10.77.0.253", "10.77.1.1"]);
+        assert_eq!([253, 254].map(prefix_len), [24, 16]);
+    }
+
+    #[test]
+    fn default_timers_are_not_written() {
+        let mut spec = Spec::new(3);
+        spec.use_default_timers();
+        assert!(!corosync_conf(&spec).contains("token"));
+        assert!(!spec.cib.to_string().contains("dc-deadtime"));
     }
 
     #[test]

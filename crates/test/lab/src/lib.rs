@@ -69,5 +69,8 @@ pub const NODE_SHARE: &str = "/run/systole-lab";
 /// A file in the share that exists if the nodes run Corosync without Pacemaker.
 const MEMBERSHIP_ONLY: &str = "membership-only";
 
+/// A file in the share that exists if [`Spec::views_only`] is set.
+const VIEWS_ONLY: &str = "views-only";
+
 /// The path of the `lab` binary inside a node.
 pub const NODE_PROGRAM: &str = "/usr/lib/systole-lab/lab";

@@ -6,20 +6,24 @@ use std::time::{Duration, Instant};
 
 pub type Pid = i32;
 
-/// The interval at which all waits in the lab poll.
+/// The shortest interval at which waits in the lab poll.
 pub const POLL_INTERVAL: Duration = Duration::from_millis(20);
+const MAX_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Polls until `done` returns true. Returns `false` on timeout.
+///
+/// A slow predicate is polled less often, so that many waiting nodes do not starve their daemons.
 pub fn wait_until(timeout: Duration, mut done: impl FnMut() -> bool) -> bool {
     let end = Instant::now() + timeout;
     loop {
+        let began = Instant::now();
         if done() {
             return true;
         }
         if Instant::now() >= end {
             return false;
         }
-        std::thread::sleep(POLL_INTERVAL);
+        std::thread::sleep((began.elapsed() * 2).clamp(POLL_INTERVAL, MAX_POLL_INTERVAL));
     }
 }
 

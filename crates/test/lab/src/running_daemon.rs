@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hasher};
+use std::io::Read;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
@@ -34,9 +35,18 @@ impl ExecutableId {
         if let Some(program) = cache().get(&version) {
             return Some(program.clone());
         }
-        let program = ExecutableId::of(&fs::read(path).ok()?);
+        let program = Self::from_header(path, meta.size())
+            .or_else(|| Some(Self::of(&fs::read(path).ok()?)))?;
         cache().insert(version, program.clone());
         Some(program)
+    }
+
+    /// Reads only the first page, where linkers put the build ID. Each node's overlay is another
+    /// device, so the cache does not help across nodes.
+    fn from_header(path: &Path, size: u64) -> Option<Self> {
+        let mut page = [0; 4096];
+        fs::File::open(path).ok()?.read_exact(&mut page).ok()?;
+        elf::build_id_range(&page).map(|_| Self { size, ..Self::of(&page) })
     }
 
     /// A build ID identifies the content, so only a file without one is hashed.

@@ -75,6 +75,8 @@ pub struct Spec {
     pub transport: String,
     /// Whether Pacemaker runs, or Corosync alone.
     pub pacemaker: bool,
+    /// Whether the probes report only views and quorum, without CPG messages and CIB queries.
+    pub views_only: bool,
     /// The nodes in the initial nodelist.
     pub members: Vec<u32>,
     /// The nodes that run pacemaker-remoted instead of the cluster stack.
@@ -117,6 +119,7 @@ impl Spec {
             kind: Kind::Light,
             transport: "knet".into(),
             pacemaker: true,
+            views_only: false,
             members: (1..=nodes).collect(),
             remotes: Vec::new(),
             corosync: Vec::new(),
@@ -172,6 +175,18 @@ impl Spec {
             }
         }
         Ok(spec)
+    }
+
+    /// Removes the lab's short timers, so that each stack uses its defaults.
+    pub fn use_default_timers(&mut self) {
+        let unset = |name: &str| (name.to_owned(), String::new());
+        self.corosync.extend([unset("totem.token"), unset("totem.token_coefficient")]);
+        self.cib.properties.push(unset("dc-deadtime"));
+    }
+
+    /// Scales a timeout that suits a few nodes in namespaces to this lab's kind and size.
+    pub fn scale(&self, time: Duration) -> Duration {
+        scale_to_size(self.kind.scale(time), self.members.len())
     }
 
     /// Checks that the programs which the mixes select exist, and builds the nodes' image if it is
@@ -251,6 +266,9 @@ impl Spec {
         if self.selinux {
             text += "selinux\n";
         }
+        if self.views_only {
+            text += "views-only\n";
+        }
         if let Some(mix) = &self.upgrade {
             text += &format!("upgrade {mix}\n");
         }
@@ -297,6 +315,7 @@ impl Spec {
                 "transport" => spec.transport = rest.to_string(),
                 "pacemaker" => spec.pacemaker = rest == "true",
                 "selinux" => spec.selinux = true,
+                "views-only" => spec.views_only = true,
                 "members" => spec.members = parse_nodes(rest)?,
                 "remotes" => spec.remotes = parse_nodes(rest)?,
                 "corosync" => {
@@ -316,6 +335,11 @@ impl Spec {
         }
         Ok(spec)
     }
+}
+
+/// Allows `time` for every eight cluster nodes, because all nodes share the host's cores.
+pub(crate) fn scale_to_size(time: Duration, members: usize) -> Duration {
+    time.saturating_mul(u32::try_from(members.div_ceil(8).max(1)).unwrap_or(u32::MAX))
 }
 
 fn node_and_path(text: &str) -> Result<(u32, PathBuf), String> {

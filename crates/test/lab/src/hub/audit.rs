@@ -18,6 +18,9 @@ const EXPECTED_RESPAWN_WINDOW: Duration = Duration::from_secs(30);
 /// How long a booting node may take to start all its daemons.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// The end of the problem that reports an unexpected respawn.
+pub(crate) const RESPAWNED: &str = "it was respawned, and no fault was planned";
+
 /// The result of an audit: a table of the daemons, and the problems found.
 #[derive(Debug, Default)]
 pub(super) struct Audit {
@@ -64,7 +67,7 @@ impl Hub {
             }
         };
         let wanted = self.spec.daemons_on(node);
-        let is_new = baseline.is_none() && booted.elapsed() < self.spec.kind.scale(START_TIMEOUT);
+        let is_new = baseline.is_none() && booted.elapsed() < self.spec.scale(START_TIMEOUT);
         if is_new && self.daemons(node, leader).len() < wanted.len() {
             audit.table += &note("starting");
             return Ok(());
@@ -172,7 +175,7 @@ impl Hub {
                     && !incarnation.expected_respawns.remove(name).is_some_and(is_recent)
                 {
                     audit.problems.push(format!(
-                        "n{node}: {name} is process {pid} and was {}: it was respawned, and no fault was planned",
+                        "n{node}: {name} is process {pid} and was {}: {RESPAWNED}",
                         before.map_or("none".into(), ToString::to_string)
                     ));
                 }

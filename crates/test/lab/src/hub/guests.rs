@@ -31,7 +31,7 @@ pub(super) fn create(dir: &RunDir, spec: &mut Spec) -> Result<Hypervisor, String
     // One at a time: a chroot's mount namespace would keep the other nodes' roots mounted.
     (1..=spec.nodes).try_for_each(|node| disk::create(dir, spec, node))?;
     let address = libvirt::management_address(libvirt::HYPERVISOR);
-    super::net::add_bridge(libvirt::MANAGEMENT_BRIDGE, &address)?;
+    super::net::add_bridge(libvirt::MANAGEMENT_BRIDGE, &address, 24)?;
     let hypervisor = Hypervisor::start(dir, spec.base(), spec.nodes)?;
     for node in 1..=spec.nodes {
         let file = dir.node(node).join("domain.xml");

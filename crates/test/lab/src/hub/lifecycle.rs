@@ -213,6 +213,9 @@ impl Hub {
 /// Finds the init process of the PID namespace below the monitor.
 fn leader_below(monitor: Pid) -> Option<Pid> {
     let leads = |pid: &Pid| procs::is_namespace_init(*pid) && procs::descends_from(*pid, monitor);
+    // Unless the PIDs have wrapped around, the process follows closely after its monitor.
+    let mut pids = procs::all();
+    pids.sort_unstable_by_key(|pid| (*pid < monitor, *pid));
     // PID 1 is the hub. It is a namespace's init process too, but not a node's.
-    procs::all().into_iter().filter(|pid| *pid != 1).find(leads)
+    pids.into_iter().filter(|pid| *pid != 1).find(leads)
 }

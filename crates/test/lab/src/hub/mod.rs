@@ -31,6 +31,7 @@ use crate::journal;
 use crate::layout::RunDir;
 use crate::spec::{Kind, Spec};
 use crate::vm::libvirt::hypervisor::Hypervisor;
+pub(crate) use audit::RESPAWNED;
 pub(crate) use control::send;
 pub(crate) use net::{BRIDGE, port};
 pub(crate) use prepare::{disk, state_roots};
@@ -38,6 +39,9 @@ pub(crate) use relay::PacketSocket;
 
 use lifecycle::NodeSlot;
 use net::NetworkSwitch;
+
+/// The number of nodes that boot at once. Each needs several of the hub's file descriptors.
+const BOOT_BATCH: usize = 16;
 
 /// The lab's state, shared by the threads that serve control requests and fence agents.
 pub(crate) struct Hub {
@@ -72,7 +76,7 @@ fn start(dir: &RunDir) -> Result<Arc<Hub>, String> {
     isolate()?;
     let mut spec = Spec::load(dir)?;
     prepare::all_nodes(dir, &spec)?;
-    let net = Mutex::new(NetworkSwitch::new()?);
+    let net = Mutex::new(NetworkSwitch::new(spec.nodes)?);
     let is_virtual = spec.kind == Kind::Libvirt;
     let hypervisor = is_virtual.then(|| guests::create(dir, &mut spec)).transpose()?;
     let slots = (1..=spec.nodes).map(|_| Mutex::new(NodeSlot::default())).collect();
@@ -83,15 +87,8 @@ fn start(dir: &RunDir) -> Result<Arc<Hub>, String> {
     }
     power::listen(&hub)?;
     control::listen(&hub)?;
-    let boots: Vec<_> = hub
-        .nodes()
-        .map(|node| {
-            let hub = Arc::clone(&hub);
-            thread::spawn(move || hub.boot(node, PowerCause::Operator))
-        })
-        .collect();
-    for boot in boots {
-        boot.join().map_err(|_| "a boot panicked")??;
+    for batch in hub.nodes().collect::<Vec<_>>().chunks(BOOT_BATCH) {
+        hub.on_each(batch, |hub, node| hub.boot(node, PowerCause::Operator))?;
     }
     Ok(hub)
 }

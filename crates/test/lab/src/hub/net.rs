@@ -37,16 +37,16 @@ fn ip(words: &str) -> Result<(), String> {
 }
 
 /// Creates a bridge on which frames flow at once, and multicast reaches every port.
-pub(super) fn add_bridge(name: &str, address: &str) -> Result<(), String> {
+pub(super) fn add_bridge(name: &str, address: &str, prefix_len: u8) -> Result<(), String> {
     ip(&format!("link add {name} type bridge stp_state 0 forward_delay 0 mcast_snooping 0"))?;
-    ip(&format!("addr add {address}/24 dev {name}"))?;
+    ip(&format!("addr add {address}/{prefix_len} dev {name}"))?;
     ip(&format!("link set {name} up"))
 }
 
 impl NetworkSwitch {
-    pub(crate) fn new() -> Result<Self, String> {
+    pub(crate) fn new(nodes: u32) -> Result<Self, String> {
         ip("link set lo up")?;
-        add_bridge(BRIDGE, &config::switch_address())?;
+        add_bridge(BRIDGE, &config::switch_address(), config::prefix_len(nodes))?;
         let (blocked, plugged) = (BTreeSet::new(), BTreeSet::new());
         Ok(NetworkSwitch { blocked, loss: 0, plugged, delay_lines: DelayLines::default() })
     }

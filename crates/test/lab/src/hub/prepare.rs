@@ -1,5 +1,6 @@
 //! Populates the nodes' disks before their first boot.
 
+use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::os::unix::fs::{PermissionsExt, chown, symlink};
@@ -8,7 +9,7 @@ use std::path::Path;
 use crate::layout::RunDir;
 use crate::mix::{self, DAEMONS, Mix};
 use crate::spec::{Kind, Spec};
-use crate::{MEMBERSHIP_ONLY, NODE_PROGRAM, agents, config, remote, tool};
+use crate::{MEMBERSHIP_ONLY, NODE_PROGRAM, VIEWS_ONLY, agents, config, remote, tool};
 
 /// The directories with cluster state: path, whether `hacluster` owns it instead of root, and mode.
 /// A node must not see the host's content of them.
@@ -50,28 +51,67 @@ pub(crate) fn all_nodes(dir: &RunDir, spec: &Spec) -> Result<(), String> {
     if !spec.pacemaker {
         File::create(dir.share().join(MEMBERSHIP_ONLY)).map_err(failed)?;
     }
+    if spec.views_only {
+        File::create(dir.share().join(VIEWS_ONLY)).map_err(failed)?;
+    }
     write_common_layer(dir, spec).map_err(failed)?;
     let mut key = vec![0; 256];
     File::open("/dev/urandom").and_then(|mut f| f.read_exact(&mut key)).map_err(failed)?;
     for node in 1..=spec.nodes {
         write_identity(dir, spec, node).map_err(failed)?;
         write_state(dir, spec, node, Owner::find(spec.base_of(node))?, &key).map_err(failed)?;
-        if let Some(dist) = spec.tree_of(node, false) {
-            let home = dir.node(node);
-            install_programs(dist, &spec.mix, node, [&home.join("layer"), &home.join("upper")])?;
-            if node > 1 && spec.tree_of(1, false) == Some(dist) {
-                share_daemons(dir, node)
-                    .map_err(|e| format!("cannot link n{node}'s daemons: {e}"))?;
-            }
-        }
         if spec.is_remote(node) {
             convert_to_remote_node(dir, spec, node)?;
         }
-        for agent in &spec.agents {
-            agents::install(agent, spec.base_of(node), &dir.node(node).join("layer"))?;
+        match (1..node).find(|first| has_same_programs(spec, *first, node)) {
+            Some(first) => link_layer(dir, spec, first, node)?,
+            None => fill_layer(dir, spec, node)?,
         }
     }
     Ok(())
+}
+
+fn has_same_programs(spec: &Spec, one: u32, other: u32) -> bool {
+    let selection = |node: u32| {
+        let stacks = [mix::TOOLS, mix::REMOTED.name].map(|name| spec.mix.stack_of(node, name));
+        let sources = (spec.tree_of(node, false), spec.base_of(node));
+        (spec.is_remote(node), spec.mix.ours(node), stacks, sources)
+    };
+    selection(one) == selection(other)
+}
+
+/// Copies the programs that the mix selects into a node's layer, and wraps its agents.
+fn fill_layer(dir: &RunDir, spec: &Spec, node: u32) -> Result<(), String> {
+    let (layer, dist) = (dir.node(node).join("layer"), spec.tree_of(node, false));
+    if let Some(dist) = dist {
+        install_programs(dist, &spec.mix, node, [&layer, &dir.node(node).join("upper")])?;
+        if node > 1 && spec.tree_of(1, false) == Some(dist) {
+            share_daemons(dir, node).map_err(|e| format!("cannot link n{node}'s daemons: {e}"))?;
+        }
+    }
+    if spec.is_remote(node) {
+        let tree = match spec.mix.stack_of(node, mix::REMOTED.name) {
+            mix::Stack::Reference => remote::package()?,
+            mix::Stack::Ours => dist.ok_or("the mix needs --dist DIR")?.into(),
+        };
+        remote::install(&tree, &layer)?;
+    }
+    spec.agents.iter().try_for_each(|agent| agents::install(agent, spec.base_of(node), &layer))
+}
+
+/// Fills a node's layer with hard links to that of `first`. Layers are read-only: a write inside a
+/// node, including an upgrade, goes to the upper directory of its overlay.
+fn link_layer(dir: &RunDir, spec: &Spec, first: u32, node: u32) -> Result<(), String> {
+    let [from, to] = [first, node].map(|node| dir.node(node).join("layer"));
+    tool::run("cp", &[OsStr::new("-alT"), from.as_os_str(), to.as_os_str()])?;
+    match spec.tree_of(node, false).filter(|_| has_whole_tree(&spec.mix, node)) {
+        Some(dist) => copy_tree(&dist.join("etc"), &dir.node(node).join("upper/etc")),
+        None => Ok(()),
+    }
+}
+
+fn has_whole_tree(mix: &Mix, node: u32) -> bool {
+    mix.stack_of(node, mix::TOOLS) == mix::Stack::Ours && mix.ours(node).len() == DAEMONS.len()
 }
 
 impl Owner {
@@ -146,8 +186,7 @@ fn write_state(dir: &RunDir, spec: &Spec, node: u32, owner: Owner, key: &[u8]) -
     put("var/lib/pacemaker/cib/cib.xml", &cib, 0o600, Some(owner.uid), Some(owner.gid))
 }
 
-/// Turns a prepared node into a remote node: removes the files of a cluster member, and installs
-/// the pacemaker-remoted and the unit that the mix selects.
+/// Turns a prepared node into a remote node: removes the files of a cluster member, and marks it.
 fn convert_to_remote_node(dir: &RunDir, spec: &Spec, node: u32) -> Result<(), String> {
     let failed = |e: io::Error| format!("cannot prepare the remote node n{node}: {e}");
     let disk = disk(dir, spec.kind, node);
@@ -157,11 +196,7 @@ fn convert_to_remote_node(dir: &RunDir, spec: &Spec, node: u32) -> Result<(), St
         fs::remove_file(disk.join(file)).map_err(failed)?;
     }
     File::create(remote::marker(&dir.share(), &format!("n{node}"))).map_err(failed)?;
-    let tree = match spec.mix.stack_of(node, mix::REMOTED.name) {
-        mix::Stack::Reference => remote::package()?,
-        mix::Stack::Ours => spec.tree_of(node, false).ok_or("the mix needs --dist DIR")?.into(),
-    };
-    remote::install(&tree, &dir.node(node).join("layer"))
+    Ok(())
 }
 
 /// Makes a node use the same files for Systole's daemons as node 1. All nodes share the pages of
@@ -197,7 +232,7 @@ pub(super) fn install_programs(
 ) -> Result<(), String> {
     let ours = mix.ours(node);
     let tools = mix.stack_of(node, mix::TOOLS) == mix::Stack::Ours;
-    if tools && ours.len() == DAEMONS.len() {
+    if has_whole_tree(mix, node) {
         copy_tree(&dist.join("usr"), &layer.join("usr"))?;
         return copy_tree(&dist.join("etc"), &settings.join("etc"));
     }

@@ -81,7 +81,7 @@ impl Hub {
             return Ok(());
         }
         let mut output = String::new();
-        let ready = procs::wait_until(SYSTEMD_BOOT_TIMEOUT, || {
+        let ready = procs::wait_until(self.spec.scale(SYSTEMD_BOOT_TIMEOUT), || {
             thread::sleep(Duration::from_millis(80));
             output = match tool::run_command(
                 self.nsenter_command(leader, &["systemctl", "is-system-running"]),
@@ -116,8 +116,11 @@ impl Hub {
         let members: Vec<u32> =
             nodes.iter().copied().filter(|n| !self.spec.is_remote(*n)).collect();
         if self.spec.pacemaker && self.net().is_fully_connected() {
-            procs::wait_until(self.spec.kind.scale(MEMBERSHIP_TIMEOUT), || {
-                members.iter().all(|node| self.has_members(*node, &members))
+            let mut ready = 0;
+            procs::wait_until(self.spec.scale(MEMBERSHIP_TIMEOUT), || {
+                let pending = members[ready..].iter();
+                ready += pending.take_while(|node| self.has_members(**node, &members)).count();
+                ready == members.len()
             });
         }
         self.on_each(nodes, |hub, node| {
@@ -229,7 +232,7 @@ impl Hub {
     pub(super) fn take_baseline(&self, node: u32) -> Result<(), String> {
         let wanted = self.spec.daemons_on(node);
         let mut daemons = BTreeMap::new();
-        let all_running = procs::wait_until(DAEMONS_TIMEOUT, || {
+        let all_running = procs::wait_until(self.spec.scale(DAEMONS_TIMEOUT), || {
             let Ok(leader) = self.leader(node) else { return false };
             daemons = self.daemons(node, leader);
             wanted.iter().all(|d| daemons.contains_key(d.name))

@@ -18,7 +18,7 @@ use crate::tool;
 
 pub(crate) use full::{layer as full_layer, mount_root as mount_full_root};
 pub(crate) use light::init;
-pub(crate) use stack::{ENVIRONMENT, command as stack_command};
+pub(crate) use stack::{ENVIRONMENT, command as stack_command, scale_to_nodelist};
 
 /// The first handshake line to the hub: the network namespace exists and can be connected.
 pub(crate) const HANDSHAKE_NETNS: &str = "netns";
@@ -26,6 +26,8 @@ pub(crate) const HANDSHAKE_NETNS: &str = "netns";
 pub(crate) const HANDSHAKE_UP: &str = "up";
 /// The monitor's exit code if the node requested a reboot.
 pub(crate) const REBOOT_EXIT_CODE: i32 = 87;
+/// Larger labs have no IPv6 link-local addresses, whose multicasts the bridge floods to all nodes.
+const MAX_NODES_WITH_LINK_LOCAL: u32 = 64;
 
 /// Runs a node until it exits: `lab __node DIR NODE`.
 pub(crate) fn monitor(dir: &RunDir, node: u32) -> Result<(), String> {
@@ -36,7 +38,7 @@ pub(crate) fn monitor(dir: &RunDir, node: u32) -> Result<(), String> {
     notify_hub(HANDSHAKE_NETNS)?;
     let mut go = String::new();
     io::stdin().lock().read_line(&mut go).map_err(|e| e.to_string())?;
-    configure_network(node)?;
+    configure_network(node, spec.nodes)?;
     match spec.kind {
         Kind::Light => light::run(dir, node),
         Kind::Full => full::run(dir, &spec, node),
@@ -51,11 +53,15 @@ fn private_mounts() -> Result<(), String> {
     mount(none, "/", none, private, none).map_err(|e| format!("private mounts: {e}"))
 }
 
-fn configure_network(node: u32) -> Result<(), String> {
-    let address = format!("{}/24", config::address(node));
+fn configure_network(node: u32, nodes: u32) -> Result<(), String> {
+    let address = format!("{}/{}", config::address(node), config::prefix_len(nodes));
     let ip = |words: &str| tool::run("ip", &words.split(' ').collect::<Vec<_>>()).map(drop);
     ip("link set lo up")?;
     ip(&format!("addr add {address} dev eth0"))?;
+    if nodes > MAX_NODES_WITH_LINK_LOCAL {
+        // This fails on a kernel without IPv6, where it is not needed.
+        let _ = ip("link set eth0 addrgenmode none");
+    }
     ip("link set eth0 up")?;
     // Some cluster tools fail without a default route.
     ip(&format!("route add default via {}", config::switch_address()))

@@ -13,6 +13,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use crate::mix::{DAEMONS, REMOTED};
+use crate::spec::scale_to_size;
 use crate::{MEMBERSHIP_ONLY, NODE_SHARE, procs, remote, tool};
 
 /// The environment of every program in a node.
@@ -50,6 +51,12 @@ pub(crate) fn command(verb: &str) -> Result<(), String> {
     }
 }
 
+/// Scales a time to the size of the cluster, inside a node.
+pub(crate) fn scale_to_nodelist(time: Duration) -> Duration {
+    let text = std::fs::read_to_string("/etc/corosync/corosync.conf").unwrap_or_default();
+    scale_to_size(time, text.matches("ring0_addr").count())
+}
+
 fn has_systemd() -> bool {
     Path::new("/run/systemd/system").is_dir()
 }
@@ -63,8 +70,9 @@ fn start_corosync() -> Result<(), String> {
     }
     let responds =
         || tool::run("corosync-cmapctl", &["-g", "runtime.votequorum.this_node_id"]).is_ok();
-    if procs::wait_until(START_TIMEOUT, || responds() || pids_of("corosync").is_empty())
-        && responds()
+    if procs::wait_until(scale_to_nodelist(START_TIMEOUT), || {
+        responds() || pids_of("corosync").is_empty()
+    }) && responds()
     {
         return Ok(());
     }
@@ -79,7 +87,7 @@ fn start_pacemaker() -> Result<(), String> {
         spawn_daemon("/usr/sbin/pacemakerd", &[], "/var/log/pacemakerd.out", &settings)?;
     }
     let all_running = || DAEMONS.iter().all(|d| !pids_of(d.name).is_empty());
-    if procs::wait_until(START_TIMEOUT, all_running) {
+    if procs::wait_until(scale_to_nodelist(START_TIMEOUT), all_running) {
         return Ok(());
     }
     let missing = DAEMONS.iter().filter(|d| pids_of(d.name).is_empty()).map(|d| d.name);

@@ -9,11 +9,15 @@ use sansio::observe::{Event, Node, RingId};
 
 use super::Reporter;
 use super::services::{self, CpgEvent, QuorumEvent};
+use crate::node::scale_to_nodelist;
 
 /// The interval between attempts to connect to corosync.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// The interval between this probe's multicast messages.
 const SEND_INTERVAL: Duration = Duration::from_millis(300);
+/// In a larger ring than this, all probes together send one message per [`RING_SEND_INTERVAL`].
+const MAX_SMALL_RING: u32 = 16;
+const RING_SEND_INTERVAL: Duration = Duration::from_millis(100);
 /// The poll timeout, which limits how long a plant can go unnoticed.
 const POLL_TIMEOUT_MS: u16 = 100;
 const REPLY_TIMEOUT: Option<Duration> = Some(Duration::from_secs(5));
@@ -25,12 +29,13 @@ pub(super) fn watch(reporter: &Reporter) -> ! {
     // corosync.
     let epoch = u64::try_from(since.as_nanos()).unwrap_or(0);
     let mut number = 0;
+    let retry_interval = scale_to_nodelist(RETRY_INTERVAL);
     loop {
         if let Ok(mut session) = Session::open(reporter, epoch, &mut number) {
             // A session ends when corosync exits.
             while session.step().is_ok() {}
         }
-        reporter.pause(RETRY_INTERVAL);
+        reporter.pause(retry_interval);
     }
 }
 
@@ -59,8 +64,11 @@ impl<'a> Session<'a> {
         }
         let mut cpg = BlockingClient::connect("cpg", services::MAX_MESSAGE_LEN)?;
         reporter.report(Event::RingUp);
-        let join = services::cpg_join(std::process::id());
-        services::check_status(&cpg.request(join.id, &join.body, REPLY_TIMEOUT)?)?;
+        // A probe that is not in the group neither sends nor receives messages.
+        if !reporter.views_only {
+            let join = services::cpg_join(std::process::id());
+            services::check_status(&cpg.request(join.id, &join.body, REPLY_TIMEOUT)?)?;
+        }
         Ok(Session {
             reporter,
             quorum,
@@ -173,7 +181,8 @@ impl<'a> Session<'a> {
         if Instant::now() < self.next_send || self.cpg_membership.complete_ring().is_none() {
             return Ok(());
         }
-        self.next_send = Instant::now() + self.reporter.interval(SEND_INTERVAL);
+        self.next_send =
+            Instant::now() + self.reporter.interval(self.cpg_membership.send_interval());
         let request = services::cpg_message(self.epoch, *self.number + 1);
         match self.cpg.send_request(request.id, &request.body) {
             Ok(()) => *self.number += 1,
@@ -197,6 +206,13 @@ struct CpgMembership {
 }
 
 impl CpgMembership {
+    fn send_interval(&self) -> Duration {
+        match u32::try_from(self.group.len()) {
+            Ok(nodes) if nodes > MAX_SMALL_RING => RING_SEND_INTERVAL * nodes,
+            _ => SEND_INTERVAL,
+        }
+    }
+
     /// Returns the ring if each of its nodes has a probe in the group.
     fn complete_ring(&self) -> Option<RingId> {
         let (ring, members) = self.ring.as_ref()?;

@@ -15,13 +15,14 @@ pub(crate) use writers::choose as choose_writers;
 
 use crate::spec::Kind;
 use crate::vm::libvirt::guest;
-use crate::{MEMBERSHIP_ONLY, NODE_SHARE, journal, plants, remote};
+use crate::{MEMBERSHIP_ONLY, NODE_SHARE, VIEWS_ONLY, journal, plants, remote};
 
 /// Writes a probe's observations to its node's journal.
 #[derive(Clone, Debug)]
 struct Reporter {
     node: u32,
     is_guest: bool,
+    views_only: bool,
     journal: PathBuf,
     misreport: PathBuf,
 }
@@ -68,10 +69,11 @@ pub(crate) fn main() -> Result<(), String> {
     let reporter = Reporter {
         node,
         is_guest: guest::is_this_machine(),
+        views_only: share.join(VIEWS_ONLY).exists(),
         journal: share.join("obs").join(format!("n{node}.probe")),
         misreport: share.join(plants::MISREPORT_DIR).join(format!("n{node}")),
     };
-    if !share.join(MEMBERSHIP_ONLY).exists() {
+    if !reporter.views_only && !share.join(MEMBERSHIP_ONLY).exists() {
         let state = reporter.clone();
         thread::spawn(move || state::watch(&state));
         let writer = reporter.clone();

@@ -30,6 +30,7 @@ mod inspect;
 mod keys;
 mod knet;
 mod large;
+mod large_ring;
 mod libvirt;
 mod link;
 mod live;
