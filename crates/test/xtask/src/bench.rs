@@ -13,7 +13,8 @@ const USAGE: &str = "usage: cargo xtask bench [ipc|sim|xml|cib|cib-tools|execd|a
        cargo xtask bench cluster [--rounds N] [--idle SECONDS]
        cargo xtask bench attributes|failover|max-pause [--rounds N]
        cargo xtask bench remote [--rounds N] [--quick] [--only connect,memory,frozen,scale]
-                                [--stack reference|ours] [--limit SECONDS] [--logs DIR]
+                                [--remotes N] [--stack reference|ours] [--limit SECONDS]
+                                [--logs DIR]
        cargo xtask bench scale [--sizes NODES[+REMOTES]xRESOURCES,...] [--compare SIZES]
                                [--transport NAME] [--soak SECONDS] [--limit SECONDS] [--logs DIR]
        cargo xtask bench corosync [--quick] [--markdown] [OPTIONS]; --help lists them";

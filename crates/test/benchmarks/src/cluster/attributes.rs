@@ -20,7 +20,7 @@ use lab::{journal, procs, requirements};
 use pcmk_client::cib::Channel;
 use pcmk_proto::cib::{Call, CallOptions};
 
-use super::{NODES, Options, install_client, median};
+use super::{NODES, Options, Values, install_client, print_comparison};
 use crate::Outcome;
 
 /// The subcommand of the clients that run inside nodes.
@@ -45,17 +45,15 @@ const ATTRD_P90: &str = "the same, 9 of 10 values";
 const CIB_MEDIAN: &str = "until it is in the CIB of all nodes, median";
 const CIB_P90: &str = "the same, 9 of 10 values ";
 
-/// Each row's label and unit, and whether higher is better.
-const ROWS: &[(&str, &str, bool)] = &[
-    (OWN_TOOL_RATE, "a second", true),
-    (DEBIAN_TOOL_RATE, "a second", true),
-    (ATTRD_MEDIAN, "ms", false),
-    (ATTRD_P90, "ms", false),
-    (CIB_MEDIAN, "ms", false),
-    (CIB_P90, "ms", false),
+/// Each row's label and unit.
+const ROWS: &[(&str, &str)] = &[
+    (OWN_TOOL_RATE, "a second"),
+    (DEBIAN_TOOL_RATE, "a second"),
+    (ATTRD_MEDIAN, "ms"),
+    (ATTRD_P90, "ms"),
+    (CIB_MEDIAN, "ms"),
+    (CIB_P90, "ms"),
 ];
-
-type Values = BTreeMap<&'static str, Vec<f64>>;
 
 /// Measures both stacks and prints the table.
 pub(super) fn run(program: &Path, options: &Options) -> Result<(), String> {
@@ -73,7 +71,7 @@ pub(super) fn run(program: &Path, options: &Options) -> Result<(), String> {
             measure(program, options, mix, tool, &mut both[index])?;
         }
     }
-    print(&both);
+    print_comparison(ROWS, &both);
     Ok(())
 }
 
@@ -254,25 +252,6 @@ fn cib_poller() -> Result<impl FnMut() -> Result<Option<u32>, String>, String> {
 
 fn number(node: NodeRef<'_>, name: &str) -> Option<u32> {
     node.attr(name)?.parse().ok()
-}
-
-fn print([theirs, ours]: &[Values; 2]) {
-    println!("| | unit | Debian's | ours | ratio | |\n|---|---|---:|---:|---:|---|");
-    for (what, unit, more_is_better) in ROWS {
-        let of = |values: &Values| {
-            let all = values.get(what).cloned().unwrap_or_default();
-            let list: Vec<String> = all.iter().map(|value| format!("{value:.1}")).collect();
-            (median(&all), list.join(", "))
-        };
-        let ((theirs, list), (ours, own_list)) = (of(theirs), of(ours));
-        let ratio = ours / theirs;
-        let is_met = if *more_is_better { ratio >= 1.0 } else { ratio <= 1.0 };
-        let word = if is_met { "met" } else { "missed" };
-        println!(
-            "| {} | {unit} | {theirs:.1} ({list}) | {ours:.1} ({own_list}) | {ratio:.2} | {word} |",
-            what.trim()
-        );
-    }
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use lab::Lab;
@@ -14,6 +15,7 @@ use sansio::observe::Event;
 /// The log of a node's Pacemaker daemons.
 pub(super) const LOG: &str = "/var/log/pacemaker/pacemaker.log";
 const TIMEOUT: Duration = Duration::from_secs(60);
+const DC_STATES: [&str; 3] = ["S_IDLE", "S_POLICY_ENGINE", "S_TRANSITION_ENGINE"];
 /// Polling competes with the cluster for the CPU. No reported time depends on this interval.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -22,6 +24,8 @@ pub(super) struct BenchCluster {
     limit: Duration,
     /// The common beginning of the paths under which logs are saved.
     log_prefix: Option<PathBuf>,
+    /// The node that last answered as the DC, or 0.
+    known_dc: AtomicU32,
 }
 
 impl BenchCluster {
@@ -36,8 +40,7 @@ impl BenchCluster {
     ) -> Result<Self, String> {
         let members: String = spec.members.iter().map(|node| format!("n{node}={stack},")).collect();
         spec.mix = Mix::parse(&format!("{members}all:{}={stack},all:tools={tools}", REMOTED.name))?;
-        // Corosync's default, because the lab's short timeout is meant for tests of failover.
-        spec.corosync.push(("totem.token".into(), "3000".into()));
+        spec.use_default_timers();
         // Each node sees the load average of the whole machine, which includes the previous
         // stack's turn, and would throttle itself because of it.
         spec.cib.properties.push(("load-threshold".into(), "0%".into()));
@@ -49,7 +52,7 @@ impl BenchCluster {
         }
         // Writing back the nodes' programs later would delay the CIB manager's own writes.
         lab.run_in(1, &["sync", "--file-system", NODE_SHARE])?;
-        Ok(Self { lab, limit, log_prefix })
+        Ok(Self { lab, limit, log_prefix, known_dc: AtomicU32::new(0) })
     }
 
     /// Starts all daemons, and waits until the cluster is idle. It has no remote nodes yet.
@@ -108,12 +111,17 @@ impl BenchCluster {
 
     /// Asks the DC, because `crm_resource --wait` would run a scheduler of its own.
     pub(super) fn is_idle(&self) -> bool {
-        let state = self.dc().and_then(|dc| self.shell(dc, &format!("crmadmin -t 5000 -S n{dc}")));
-        state.is_ok_and(|state| state.contains("S_IDLE"))
+        let known = Some(self.known_dc.swap(0, Ordering::Relaxed)).filter(|dc| *dc != 0);
+        let Some(dc) = known.or_else(|| self.dc().ok()) else { return false };
+        let state = self.shell(dc, &format!("crmadmin -t 5000 -S n{dc}")).unwrap_or_default();
+        if DC_STATES.into_iter().any(|name| state.contains(name)) {
+            self.known_dc.store(dc, Ordering::Relaxed);
+        }
+        state.contains("S_IDLE")
     }
 
     pub(super) fn wait_for(&self, what: &str, is_done: impl Fn() -> bool) -> Result<(), String> {
-        let deadline = Instant::now() + TIMEOUT;
+        let deadline = Instant::now() + self.lab.spec().scale(TIMEOUT);
         while !is_done() {
             if Instant::now() >= deadline {
                 return Err(format!("timed out waiting for {what}"));
@@ -124,7 +132,8 @@ impl BenchCluster {
     }
 
     pub(super) fn shell(&self, node: u32, script: &str) -> Result<String, String> {
-        self.lab.run_in(node, &["timeout", &TIMEOUT.as_secs().to_string(), "sh", "-c", script])
+        let timeout_s = self.lab.spec().scale(TIMEOUT).as_secs().to_string();
+        self.lab.run_in(node, &["timeout", &timeout_s, "sh", "-c", script])
     }
 
     pub(super) fn limit(&self) -> Duration {

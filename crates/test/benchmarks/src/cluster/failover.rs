@@ -5,11 +5,11 @@ use std::path::Path;
 
 use lab::layout::MachineLock;
 use lab::mix::Mix;
-use lab::requirements;
+use lab::{Spec, requirements};
 use sansio::observe::Event;
 
-use super::lifecycle::{HEADER, ScenarioCluster, kill_service_node};
-use super::{Options, median, seconds};
+use super::lifecycle::{HEADER, Outage, ScenarioCluster, kill_service_node};
+use super::{Options, median, seconds, summary};
 
 const ROWS: [&str; 3] = [
     "Power loss until the service runs elsewhere",
@@ -30,15 +30,15 @@ pub(super) fn run(program: &Path, options: &Options) -> Result<(), String> {
     for (row, name) in ROWS.iter().enumerate() {
         let [theirs, ours] =
             [&upstream, &systole].map(|all| all.iter().map(|round| round[row]).collect::<Vec<_>>());
-        let (slow, fast) = (median(&theirs), median(&ours));
-        println!("| {name} | {slow:.2} {theirs:.2?} | {fast:.2} {ours:.2?} | {:.2} |", fast / slow);
+        let ratio = median(&ours) / median(&theirs);
+        println!("| {name} | {} | {} | {ratio:.2} |", summary(&theirs), summary(&ours));
     }
     Ok(())
 }
 
 fn measure(program: &Path, options: &Options, mix: &Mix) -> Result<[f64; 3], String> {
-    let mut cluster =
-        start(program, options, mix, &format!("{HEADER}corosync totem.fast_failover=yes\n"))?;
+    let header = format!("{HEADER}corosync totem.fast_failover=yes\n");
+    let mut cluster = start(program, options, mix, &header, |_| {})?;
     let (member, dc) = (
         kill_service_node(&mut cluster, false)?.total_s,
         kill_service_node(&mut cluster, true)?.total_s,
@@ -54,20 +54,27 @@ fn measure(program: &Path, options: &Options, mix: &Mix) -> Result<[f64; 3], Str
 pub(super) fn run_max_pause(program: &Path, options: &Options) -> Result<(), String> {
     requirements::check(lab::Kind::Light)?;
     let _machine = MachineLock::acquire()?;
-    println!("| Nodes | Killed | Seconds | Without the agents |\n|---:|---|---:|---:|");
+    println!("| Nodes | Killed | Detection, s | Reaction, s | Both, s | With the agents, s |");
+    println!("|---:|---|---:|---:|---:|---:|");
     for nodes in [3, 8, 16] {
         let header = HEADER.replace("nodes     3", &format!("nodes {nodes}"));
         let header = format!("{header}corosync totem.max_pause=2000\n");
-        let mut cluster = start(program, options, &options.mix, &header)?;
+        let mut cluster = start(program, options, &options.mix, &header, |spec| {
+            spec.views_only = true;
+            // Unlike a real machine, a light node would reboot and rejoin during the recovery.
+            spec.cib.properties.push(("stonith-action".into(), "off".into()));
+        })?;
         for (is_dc, victim) in [(false, "a member"), (true, "the DC")] {
-            let (mut total, mut own) = (Vec::new(), Vec::new());
+            let mut columns: [Vec<f64>; 4] = Default::default();
             for _ in 0..options.rounds {
-                let outage = kill_service_node(&mut cluster, is_dc)?;
-                total.push(outage.total_s);
-                own.push(outage.detection_s + outage.reaction_s);
+                let Outage { total_s, detection_s, reaction_s } =
+                    kill_service_node(&mut cluster, is_dc)?;
+                let values = [detection_s, reaction_s, detection_s + reaction_s, total_s];
+                for (column, value) in columns.iter_mut().zip(values) {
+                    column.push(value);
+                }
             }
-            let [total, own] = [total, own].map(|all| format!("{:.2} {all:.2?}", median(&all)));
-            println!("| {nodes} | {victim} | {total} | {own} |");
+            println!("| {nodes} | {victim} | {} |", columns.map(|all| summary(&all)).join(" | "));
         }
     }
     Ok(())
@@ -78,8 +85,9 @@ fn start(
     options: &Options,
     mix: &Mix,
     header: &str,
+    configure: fn(&mut Spec),
 ) -> Result<ScenarioCluster, String> {
-    let mut cluster = ScenarioCluster::new(program, options, mix, header)?;
+    let mut cluster = ScenarioCluster::new(program, options, mix, header, configure)?;
     cluster.run_steps(
         "start all\nwithin 60s active service\n\
          run n1 crm_attribute --type rsc_defaults --name resource-stickiness --update 100\n\

@@ -3,7 +3,6 @@
 //!
 //! Times come from the journals of the agents and the power switch, and from the probes' views.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -14,9 +13,9 @@ use lab::layout::MachineLock;
 use lab::mix::{DAEMONS, Mix};
 use lab::{journal, requirements};
 use sansio::observe::{Event, Node, Observation, PowerCause, Step};
-use scenario::ObservedState;
+use scenario::{Cluster, ObservedState};
 
-use super::{NODES, Options, median, seconds};
+use super::{NODES, Options, Values, print_comparison, seconds};
 
 pub(super) const HEADER: &str = "\
 title     measured
@@ -28,19 +27,19 @@ group     service app vip
 /// The number of resources that are started at once.
 const MANY: usize = 100;
 
-/// Each row's label and unit, and the highest ratio that meets its target.
-const ROWS: &[(&str, &str, f64)] = &[
-    (DC, "s", 1.0),
-    (COLD, "s", 1.0),
-    (STANDBY, "s", 1.0),
-    (RECOVERED, "s", 1.0),
-    (KILLED, "s", 1.0),
-    (KILLED_AFTER, "s", 0.5),
-    (KILLED_DC, "s", 1.0),
-    (KILLED_DC_AFTER, "s", 0.5),
-    (HUNDRED, "s", 1.0),
-    (CPU, "% of a processor", 1.0),
-    (PSS, "MiB", 0.5),
+/// Each row's label and unit.
+const ROWS: &[(&str, &str)] = &[
+    (DC, "s"),
+    (COLD, "s"),
+    (STANDBY, "s"),
+    (RECOVERED, "s"),
+    (KILLED, "s"),
+    (KILLED_AFTER, "s"),
+    (KILLED_DC, "s"),
+    (KILLED_DC_AFTER, "s"),
+    (HUNDRED, "s"),
+    (CPU, "% of a processor"),
+    (PSS, "MiB"),
 ];
 const DC: &str = "cold start: a DC is elected";
 const COLD: &str = "cold start: the first resource is started";
@@ -54,24 +53,25 @@ const HUNDRED: &str = "100 resources are started";
 const CPU: &str = "at rest: all daemons of a node";
 const PSS: &str = "memory (PSS) of all daemons of a node";
 
-type Values = BTreeMap<&'static str, Vec<f64>>;
-
 /// Measures both stacks and prints the table.
 pub(super) fn run(program: &Path, options: &Options) -> Result<(), String> {
     requirements::check(lab::Kind::Light)?;
     let _machine = MachineLock::acquire()?;
     let stacks = [Mix::default(), options.mix.clone()];
     let mut both = [Values::new(), Values::new()];
+    let mut respawns = [0_u32; 2];
     for round in 0..options.rounds {
         for turn in 0..2 {
             let index = usize::from((round + turn) % 2 == 1);
             eprintln!("round {} of {}: {}", round + 1, options.rounds, stacks[index]);
             let (mix, values) = (&stacks[index], &mut both[index]);
-            measure_lifecycle(program, options, mix, values)?;
-            measure_mass_start(program, options, mix, values)?;
+            respawns[index] += measure_lifecycle(program, options, mix, values)?;
+            respawns[index] += measure_mass_start(program, options, mix, values)?;
         }
     }
-    print(&both);
+    print_comparison(ROWS, &both);
+    let [upstream, systole] = respawns;
+    println!("\nDaemons respawned in all rounds: upstream {upstream}, Systole {systole}");
     Ok(())
 }
 
@@ -88,10 +88,12 @@ impl ScenarioCluster {
         options: &Options,
         mix: &Mix,
         header: &str,
+        configure: fn(&mut Spec),
     ) -> Result<Self, String> {
         let parsed = scenario::parse(&format!("{header}start all\n")).map_err(|e| e.to_string())?;
         let mut spec = Spec::from_scenario(&parsed)?;
         (spec.mix, spec.dist) = (mix.clone(), Some(options.dist.clone()));
+        configure(&mut spec);
         let lab = Lab::start(program, None, spec)?;
         let nodes = LabCluster::new(lab, parsed.resources);
         Ok(Self { nodes, header: header.to_owned(), state: ObservedState::default() })
@@ -108,6 +110,12 @@ impl ScenarioCluster {
             Some(failure) => Err(failure.to_string()),
             None => Ok((began, report.trace)),
         }
+    }
+
+    /// The number of unexpected respawns that the audits have found, including a final one.
+    fn respawns(&mut self) -> Result<u32, String> {
+        self.nodes.verify()?;
+        Ok(self.nodes.respawns.unwrap_or(0))
     }
 
     fn holder(&self, rsc: &str) -> Result<Node, String> {
@@ -139,13 +147,16 @@ fn started(trace: &[Observation], rsc: &str, after: u64) -> Result<u64, String> 
 }
 
 /// Measures one cluster's cold start, idle cost, a move, a resource failure and two node failures.
+/// Returns the number of respawned daemons.
 fn measure_lifecycle(
     program: &Path,
     options: &Options,
     mix: &Mix,
     values: &mut Values,
-) -> Result<(), String> {
-    let mut cluster = ScenarioCluster::new(program, options, mix, HEADER)?;
+) -> Result<u32, String> {
+    let mut cluster =
+        ScenarioCluster::new(program, options, mix, HEADER, Spec::use_default_timers)?;
+    cluster.nodes.respawns = Some(0);
     let mut record = |what: &'static str, value: f64| values.entry(what).or_default().push(value);
     let (began, trace) =
         cluster.run_steps("start all\nwithin 60s active service\nhold 1s active service\n")?;
@@ -182,7 +193,7 @@ fn measure_lifecycle(
         record(whole, outage.total_s);
         record(after, outage.reaction_s);
     }
-    Ok(())
+    cluster.respawns()
 }
 
 /// The seconds from `began` until the first controller logged that it became the DC.
@@ -233,16 +244,18 @@ pub(super) fn kill_service_node(
         ))?;
     }
     let victim = cluster.holder("vip")?;
+    let agree = if cluster.nodes.lab.spec().views_only { "" } else { "within 60s agree all\n" };
+    // The `boot` step does nothing if fencing has rebooted the node.
     let (began, trace) = cluster.run_steps(&format!(
-        "kill {victim}\nwithin 60s active service on rest({victim})\nwithin 60s view all\n\
-         within 60s quorate all\nwithin 60s agree all\n\
+        "kill {victim}\nwithin 60s active service on rest({victim})\nboot {victim}\n\
+         within 60s view all\nwithin 60s quorate all\n{agree}\
          within 60s run {victim} cibadmin --query --xpath //node_state[@uname='{victim}'][@join='member']\n\
          run {victim} crm_resource --wait\n"
     ))?;
-    let fault = |seen: &&Observation| {
-        matches!(seen.event, Event::Power { on: false, cause: PowerCause::Fault, .. })
-    };
-    let killed = trace.iter().find(fault).map_or(began, |seen| seen.at);
+    // The outage counts from the `kill` step. The power event follows only after the lab has
+    // removed the node's interface, when the other nodes' timers are already running.
+    let is_step = |seen: &&Observation| matches!(seen.event, Event::Mark { .. });
+    let killed = trace.iter().find(is_step).map_or(began, |seen| seen.at);
     let notices = |seen: &&Observation| {
         let without =
             matches!(&seen.event, Event::View { members, .. } if !members.contains(&victim));
@@ -292,19 +305,22 @@ pub(super) fn cost(lab: &Lab, idle: Duration) -> Result<(f64, f64), String> {
     Ok((100.0 * used / begin.elapsed().as_secs_f64(), sum(&memory, 1024.0)?))
 }
 
-/// Measures the start of many resources when `stop-all-resources` is cleared.
+/// Measures the start of many resources when `stop-all-resources` is cleared. Returns the number
+/// of respawned daemons.
 fn measure_mass_start(
     program: &Path,
     options: &Options,
     mix: &Mix,
     values: &mut Values,
-) -> Result<(), String> {
+) -> Result<u32, String> {
     let mut header = "title many\nnodes 3\nproperty stop-all-resources=true\n".to_owned();
     let names: Vec<String> = (1..=MANY).map(|n| format!("r{n}")).collect();
     for name in &names {
         header += &format!("resource {name} ocf:heartbeat:Dummy\n");
     }
-    let mut cluster = ScenarioCluster::new(program, options, mix, &header)?;
+    let mut cluster =
+        ScenarioCluster::new(program, options, mix, &header, Spec::use_default_timers)?;
+    cluster.nodes.respawns = Some(0);
     let last = names.last().map_or("", String::as_str);
     cluster.run_steps(&format!(
         "start all\nwithin 60s quorate all\n\
@@ -317,25 +333,7 @@ fn measure_mass_start(
     let starts = trace.iter().filter(|s| matches!(s.event, Event::Start { step: Step::Ok, .. }));
     let end = starts.map(|seen| seen.at).max().ok_or("nothing was started")?;
     values.entry(HUNDRED).or_default().push(seconds(began, end));
-    Ok(())
-}
-
-fn print([theirs, ours]: &[Values; 2]) {
-    println!("| | unit | Debian's | ours | ratio | at most | |\n|---|---|---:|---:|---:|---:|---|");
-    for (what, unit, limit) in ROWS {
-        let of = |values: &Values| {
-            let all = values.get(what).cloned().unwrap_or_default();
-            let list: Vec<String> = all.iter().map(|value| format!("{value:.2}")).collect();
-            (median(&all), list.join(", "))
-        };
-        let ((theirs, list), (ours, own_list)) = (of(theirs), of(ours));
-        let ratio = ours / theirs;
-        let word = if ratio <= *limit { "met" } else { "missed" };
-        println!(
-            "| {} | {unit} | {theirs:.2} ({list}) | {ours:.2} ({own_list}) | {ratio:.2} | {limit} | {word} |",
-            what.trim()
-        );
-    }
+    cluster.respawns()
 }
 
 #[cfg(test)]

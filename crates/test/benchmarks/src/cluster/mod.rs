@@ -9,6 +9,7 @@ mod options;
 pub(crate) mod remote;
 pub(crate) mod scale;
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
 use std::path::PathBuf;
@@ -78,6 +79,28 @@ fn median(values: &[f64]) -> f64 {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);
     sorted.get(sorted.len() / 2).copied().unwrap_or(f64::NAN)
+}
+
+/// Formats samples as "median (lowest–highest)".
+fn summary(values: &[f64]) -> String {
+    let lowest = values.iter().copied().fold(f64::NAN, f64::min);
+    let highest = values.iter().copied().fold(f64::NAN, f64::max);
+    format!("{:.2} ({lowest:.2}–{highest:.2})", median(values))
+}
+
+/// The samples of one stack, by the label of their row.
+type Values = BTreeMap<&'static str, Vec<f64>>;
+
+/// Prints a table of upstream's and Systole's samples. A row is a label and a unit.
+fn print_comparison(rows: &[(&'static str, &str)], both: &[Values; 2]) {
+    println!("| Measurement | Unit | Upstream | Systole | Ratio |\n|---|---|---:|---:|---:|");
+    for (label, unit) in rows {
+        let [upstream, systole] =
+            both.each_ref().map(|values| values.get(label).cloned().unwrap_or_default());
+        let ratio = median(&systole) / median(&upstream);
+        let (label, upstream, systole) = (label.trim(), summary(&upstream), summary(&systole));
+        println!("| {label} | {unit} | {upstream} | {systole} | {ratio:.2} |");
+    }
 }
 
 #[cfg(test)]

@@ -45,7 +45,7 @@ impl Options {
     /// Also returns the name of the benchmark, which may appear anywhere among the options.
     pub(super) fn parse(args: &[String]) -> Result<(Option<&str>, Self), Box<dyn Error>> {
         let (mut name, mut dist, mut mix) = (None, None, None);
-        let (mut rounds, mut idle_s) = (3, 30);
+        let (mut rounds, mut idle_s) = (5, 30);
         let mut args = args.iter();
         while let Some(arg) = args.next() {
             let mut value = || args.next().ok_or_else(|| UsageError::MissingValue(arg.clone()));
@@ -82,9 +82,9 @@ mod tests {
 
     #[test]
     fn the_name_may_follow_options_and_the_rest_has_defaults() {
-        let args = words("--rounds 5 attributes --dist /tree");
+        let args = words("--rounds 7 attributes --dist /tree");
         let (name, options) = Options::parse(&args).unwrap();
-        assert_eq!((name, options.rounds, options.idle.as_secs()), (Some("attributes"), 5, 30));
+        assert_eq!((name, options.rounds, options.idle.as_secs()), (Some("attributes"), 7, 30));
         assert_eq!(options.mix, Mix::parse(DEFAULT_MIX).unwrap());
     }
 

@@ -159,7 +159,7 @@ impl ScaleRun {
         }
         times_ms.sort_unstable();
         let [lowest, _, median, _, highest] = times_ms;
-        println!("recovery of one resource: {median} ms ({lowest} to {highest})");
+        println!("recovery of one resource: {median} ms ({lowest}–{highest})");
         Ok(())
     }
 
@@ -190,11 +190,14 @@ impl ScaleRun {
     }
 
     fn settle(&self) -> Result<(), String> {
-        let is_idle = wait_until(self.cluster.limit(), || {
+        let deadline = Instant::now() + self.cluster.limit();
+        while Instant::now() < deadline {
             std::thread::sleep(POLL_INTERVAL);
-            self.cluster.is_idle()
-        });
-        is_idle.then_some(()).ok_or_else(|| "the DC did not become idle".into())
+            if self.cluster.is_idle() {
+                return Ok(());
+            }
+        }
+        Err("the DC did not become idle".into())
     }
 
     fn ring_id(&self) -> Result<String, String> {

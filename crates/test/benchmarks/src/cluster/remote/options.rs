@@ -6,7 +6,11 @@ use std::time::Duration;
 use lab::mix::Stack;
 
 const USAGE: &str = "usage: cargo xtask lab bench remote --dist DIR [--rounds N] [--quick] \
-    [--only connect,memory,frozen,scale] [--stack reference|ours] [--limit SECONDS] [--logs DIR]";
+    [--remotes N] [--only connect,memory,frozen,scale] [--stack reference|ours] \
+    [--limit SECONDS] [--logs DIR]";
+
+/// A Linux bridge has at most 1,023 ports.
+const MAX_REMOTES: u32 = 1000;
 
 /// A measurement that has a lab of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +54,7 @@ impl Sizes {
         connects: 9,
         frozen_part_nodes: 100,
         frozen_window: Duration::from_secs(40),
-        scale_nodes: 200,
+        scale_nodes: 500,
         idle: Duration::from_secs(30),
     };
 
@@ -83,14 +87,13 @@ impl Options {
             rounds: 1,
             parts: Part::ALL.to_vec(),
             stacks: vec![Stack::Reference, Stack::Ours],
-            sizes: Sizes::FULL,
-            start_limit: Duration::from_secs(150),
+            sizes: if args.iter().any(|arg| arg == "--quick") { Sizes::QUICK } else { Sizes::FULL },
+            start_limit: Duration::from_secs(600),
             logs: None,
         };
         let mut args = args.iter();
         while let Some(name) = args.next() {
             if name == "--quick" {
-                options.sizes = Sizes::QUICK;
                 continue;
             }
             let value = args.next().map_or("", String::as_str);
@@ -112,6 +115,10 @@ impl Options {
                 self.start_limit = Duration::from_secs(value.parse::<u32>().ok()?.into());
             }
             ("--rounds", _) => self.rounds = value.parse().ok().filter(|rounds| *rounds > 0)?,
+            ("--remotes", _) => {
+                let count = value.parse::<u32>().ok();
+                self.sizes.scale_nodes = count.filter(|count| (1..=MAX_REMOTES).contains(count))?;
+            }
             ("--only", _) => {
                 self.parts = value.split(',').map(Part::parse).collect::<Option<_>>()?;
             }
@@ -139,8 +146,16 @@ mod tests {
     }
 
     #[test]
+    fn the_number_of_remote_nodes_overrides_quick() {
+        let sizes = parse("--remotes 40 --quick --dist /tree").unwrap().sizes;
+        assert_eq!(sizes, Sizes { scale_nodes: 40, ..Sizes::QUICK });
+    }
+
+    #[test]
     fn an_error_names_the_option() {
-        for wrong in ["--only speed", "--stack both", "--rounds 0", "--logs", "--fast"] {
+        for wrong in
+            ["--only speed", "--stack both", "--rounds 0", "--remotes 0", "--logs", "--fast"]
+        {
             assert!(parse(&format!("--dist /tree {wrong}")).unwrap_err().contains(wrong));
         }
         assert!(parse("--quick").unwrap_err().contains("--dist is missing"));

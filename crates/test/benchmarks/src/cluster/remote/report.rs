@@ -6,7 +6,7 @@ use std::fmt::Write;
 use lab::mix::Stack;
 
 use super::options::Sizes;
-use crate::cluster::median;
+use crate::cluster::{median, summary};
 
 /// A row of the table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -20,15 +20,7 @@ pub(super) enum Metric {
     StartAllS,
     NodePssMib,
     NodeIdleCpuPercent,
-}
-
-/// What Systole's figure should not exceed.
-#[derive(Clone, Copy, Debug)]
-enum Target {
-    Ratio(f64),
-    Milliseconds(f64),
-    /// Any figure meets the target, and a missed time limit does not.
-    Reached,
+    HighestNodePssMib,
 }
 
 impl Metric {
@@ -45,16 +37,7 @@ impl Metric {
             Self::StartAllS => format!("Starting {scale} remote nodes and their resources, s"),
             Self::NodePssMib => "Memory (PSS) of a cluster node's daemons, MiB".into(),
             Self::NodeIdleCpuPercent => "Their idle CPU use, % of one core".into(),
-        }
-    }
-
-    fn target(self) -> Option<Target> {
-        match self {
-            Self::ConnectMs => Some(Target::Ratio(0.25)),
-            Self::RemotedPssMib => Some(Target::Ratio(0.5)),
-            Self::PingMedianMs | Self::PingMaximumMs => Some(Target::Milliseconds(100.0)),
-            Self::StartAllS => Some(Target::Reached),
-            _ => None,
+            Self::HighestNodePssMib => "Highest memory (PSS) of a cluster node, MiB".into(),
         }
     }
 }
@@ -73,12 +56,10 @@ impl Samples {
     }
 
     fn cell(&self) -> String {
-        let lowest = self.values.iter().copied().fold(f64::INFINITY, f64::min);
-        let highest = self.values.iter().copied().fold(0.0, f64::max);
-        let figures = match self.values.len() {
-            0 => None,
-            1 => Some(format!("{lowest:.2}")),
-            _ => Some(format!("{:.2} ({lowest:.2}–{highest:.2})", median(&self.values))),
+        let figures = match self.values.as_slice() {
+            [] => None,
+            [value] => Some(format!("{value:.2}")),
+            values => Some(summary(values)),
         };
         figures.into_iter().chain(self.missing.iter().cloned()).collect::<Vec<_>>().join("; ")
     }
@@ -121,8 +102,8 @@ impl Report {
     }
 
     pub(super) fn render(&self, sizes: &Sizes) -> String {
-        let mut text = "| Measurement | Upstream | Systole | Ratio | Target |\n".to_owned();
-        text += "|---|---:|---:|---:|---:|\n";
+        let mut text = "| Measurement | Upstream | Systole | Ratio |\n".to_owned();
+        text += "|---|---:|---:|---:|\n";
         let mut metrics: Vec<&Metric> =
             self.upstream.samples.keys().chain(self.systole.samples.keys()).collect();
         metrics.sort();
@@ -144,22 +125,8 @@ impl Report {
         let upstream = self.upstream.samples.get(&metric).unwrap_or(&none);
         let systole = self.systole.samples.get(&metric).unwrap_or(&none);
         let ratio = systole.median().zip(upstream.median()).map(|(a, b)| a / b);
-        let (target, is_met) = match metric.target() {
-            Some(Target::Ratio(most)) => (format!("≤ {most}"), ratio.map(|ratio| ratio <= most)),
-            Some(Target::Milliseconds(most)) => {
-                (format!("≤ {most} ms"), systole.median().map(|value| value <= most))
-            }
-            Some(Target::Reached) => ("all run".into(), systole.median().map(|_| true)),
-            None => (String::new(), None),
-        };
-        let verdict = match is_met {
-            Some(true) => ", met",
-            Some(false) => ", missed",
-            None if !target.is_empty() && !systole.missing.is_empty() => ", missed",
-            None => "",
-        };
         let ratio = ratio.map(|ratio| format!("{ratio:.3}")).unwrap_or_default();
-        format!("{} | {} | {ratio} | {target}{verdict}", upstream.cell(), systole.cell())
+        format!("{} | {} | {ratio}", upstream.cell(), systole.cell())
     }
 }
 
@@ -168,23 +135,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_row_has_medians_ranges_and_a_verdict() {
+    fn a_row_has_medians_ranges_and_a_ratio() {
         let mut report = Report::default();
         report.of(Stack::Reference).add(Metric::ConnectMs, 100.0);
         for value in [40.0, 10.0, 30.0] {
             report.of(Stack::Ours).add(Metric::ConnectMs, value);
         }
-        let row = "| 100.00 | 30.00 (10.00–40.00) | 0.300 | ≤ 0.25, missed |";
+        let row = "| 100.00 | 30.00 (10.00–40.00) | 0.300 |\n";
         assert!(report.render(&Sizes::FULL).contains(row));
     }
 
     #[test]
-    fn a_missing_sample_leaves_no_ratio_and_misses_the_target() {
+    fn a_missing_sample_leaves_no_ratio() {
         let mut report = Report::default();
         report.of(Stack::Reference).add(Metric::StartAllS, 90.0);
         report.of(Stack::Ours).add(Metric::StartAllS, 9.0);
         report.of(Stack::Ours).add_missing(Metric::StartAllS, "not reached".into());
-        let row = "90.00 | 9.00; not reached |  | all run, missed";
+        let row = "90.00 | 9.00; not reached | ";
         assert_eq!(report.cells(Metric::StartAllS), row);
     }
 }

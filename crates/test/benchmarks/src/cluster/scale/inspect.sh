@@ -11,7 +11,7 @@ measure() {
         "$@" >/dev/null
         times="$times $((($(date +%s%N) - began) / 1000000))"
     done
-    echo "$times" | xargs -n1 | sort -n | xargs | awk -v label="$label" '{ print label ": " $5 " ms (" $1 " to " $9 ")" }'
+    echo "$times" | xargs -n1 | sort -n | xargs | awk -v label="$label" '{ print label ": " $5 " ms (" $1 "–" $9 ")" }'
 }
 
 scrape() {
