@@ -70,8 +70,8 @@ fn header_line(scenario: &mut Scenario, word: &str, rest: &str) -> Result<bool, 
     match word {
         "title" => scenario.title = rest.to_string(),
         "nodes" => {
-            let count = rest.parse().ok().filter(|n| (1..=64).contains(n));
-            scenario.nodes = count.ok_or("nodes takes a number from 1 to 64")?;
+            let count = rest.parse().ok().filter(|n| (1..=128).contains(n));
+            scenario.nodes = count.ok_or("nodes takes a number from 1 to 128")?;
         }
         "fencing" => scenario.fencing = fencing(rest)?,
         "transport" => match rest {

@@ -357,8 +357,8 @@ fn number(text: &str) -> Result<u64, String> {
 }
 
 fn nodes(text: &str) -> Result<u32, String> {
-    let count = text.parse().ok().filter(|count| (1..=64).contains(count));
-    count.ok_or_else(|| format!("\"{text}\" is not a node count from 1 to 64"))
+    let count = text.parse().ok().filter(|count| (1..=128).contains(count));
+    count.ok_or_else(|| format!("\"{text}\" is not a node count from 1 to 128"))
 }
 
 fn time(text: &str) -> Result<Duration, String> {

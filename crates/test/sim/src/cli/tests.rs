@@ -24,7 +24,7 @@ fn usage_errors_name_the_problem() {
     assert_eq!(why("--seeds x"), "\"x\" is not a number");
     assert!(why("--seeds 0").contains("must be at least 1"));
     assert_eq!(why("--for 3"), "\"3\" is not a duration such as 90s, 10m or 1h");
-    assert_eq!(why("--nodes 65"), "\"65\" is not a node count from 1 to 64");
+    assert_eq!(why("--nodes 129"), "\"129\" is not a node count from 1 to 128");
     assert_eq!(
         why("--mutants --bench"),
         "use only one of --seed, --scenario, --mutants and --bench"

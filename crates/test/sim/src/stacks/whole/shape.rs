@@ -21,6 +21,10 @@ pub struct Shape {
     pub parts: Vec<Part>,
     /// Whether `two_node` is set, so that either node has quorum alone.
     pub either: bool,
+    /// The number of cluster nodes. The fence device lists at least five.
+    pub nodes: u32,
+    /// Whether resources have a stickiness.
+    pub is_sticky: bool,
 }
 
 /// An optional resource, with its constraints.
@@ -49,6 +53,8 @@ impl Default for Shape {
             options: vec![("dc-deadtime".into(), "2s".into())],
             parts: Vec::new(),
             either: false,
+            nodes: 5,
+            is_sticky: false,
         }
     }
 }
@@ -61,6 +67,8 @@ const SHORT_TIMEOUTS: [(&str, &str); 5] = [
     ("shutdown-escalation", "8s"),
     ("transition-delay", "1s"),
 ];
+
+const STICKINESS: &str = r#"<nvpair id="sticky" name="resource-stickiness" value="100"/>"#;
 
 const NO_QUORUM_POLICIES: [&str; 6] = ["stop", "stop", "stop", "freeze", "demote", "ignore"];
 
@@ -94,6 +102,8 @@ impl Shape {
             options: options.into_iter().map(|(name, value)| (name.into(), value.into())).collect(),
             parts: parts.into_iter().filter(|_| rng.chance(300)).collect(),
             either: nodes == 2 && rng.chance(700),
+            nodes,
+            is_sticky: false,
         }
     }
 
@@ -125,6 +135,8 @@ impl Shape {
         let (resources, constraints) =
             (resources + &remotes.resources(), constraints + &remotes.constraints());
         let remote_hosts: String = remotes.fenceable().map(|node| format!(" {node}")).collect();
+        let hosts = (1..=self.nodes.max(5)).map(|n| format!("n{n}")).collect::<Vec<_>>().join(" ");
+        let stickiness = if self.is_sticky { STICKINESS } else { "" };
         let (level, web) = (self.level, primitive(rsc, "Dummy", "", &monitor(rsc, 10, "")));
         format!(
             "<cib crm_feature_set=\"{level}\" validate-with=\"pacemaker-3.9\" epoch=\"1\" \
@@ -133,10 +145,10 @@ impl Shape {
              </crm_config><nodes/><resources>{web}\
              <primitive id=\"switch\" class=\"stonith\" type=\"fence_sim\">\
              <instance_attributes id=\"switch-of\"><nvpair id=\"switch-list\" \
-             name=\"pcmk_host_list\" value=\"n1 n2 n3 n4 n5{remote_hosts}\"/></instance_attributes>\
+             name=\"pcmk_host_list\" value=\"{hosts}{remote_hosts}\"/></instance_attributes>\
              </primitive>{resources}</resources><constraints>{constraints}</constraints>\
              <rsc_defaults><meta_attributes id=\"forget\"><nvpair id=\"forget-after\" \
-             name=\"failure-timeout\" value=\"20s\"/></meta_attributes></rsc_defaults>\
+             name=\"failure-timeout\" value=\"20s\"/>{stickiness}</meta_attributes></rsc_defaults>\
              </configuration></cib>\n"
         )
     }

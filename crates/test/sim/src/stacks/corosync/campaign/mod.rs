@@ -2,6 +2,8 @@
 
 mod faults;
 mod knet;
+#[cfg(test)]
+mod large_ring;
 mod profile;
 #[cfg(test)]
 mod tests;

@@ -3,6 +3,8 @@
 //! A seed has the same cluster and faults in all subjects, so their false evictions can be
 //! compared.
 
+#[cfg(test)]
+mod tests;
 mod trial;
 
 use sansio::Rng;
@@ -77,7 +79,7 @@ impl Subject for FailoverCampaign {
     }
 
     fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
-        let mut shape = Shape { either: plan.nodes == 2, ..Shape::default() };
+        let mut shape = Shape { either: plan.nodes == 2, nodes: plan.nodes, ..Shape::default() };
         let options = [("stonith-timeout", "20s"), ("cluster-recheck-interval", "25s")];
         shape.options.extend(options.map(|(name, value)| (name.into(), value.into())));
         let supporters = plan.nodes - u32::from(Trial::of(plan.seed) == Trial::MixedRing);

@@ -40,7 +40,7 @@ impl CorosyncConf {
     pub(super) fn quorum(&self) -> u32 {
         match self.nodelist.borrow().len() {
             2 if self.has("quorum.two_node", "1") => 1,
-            nodes => u32::try_from(nodes / 2 + 1).expect("a scenario has at most 64 nodes"),
+            nodes => u32::try_from(nodes / 2 + 1).expect("a scenario has at most 128 nodes"),
         }
     }
 
