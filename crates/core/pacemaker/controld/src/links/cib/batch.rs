@@ -111,6 +111,7 @@ impl HistoryBatch {
     pub(super) fn add(&mut self, now: Now, nodes: u32, update: HistoryUpdate, request: RequestId) {
         let is_pending = update.is_pending();
         let is_probe = update.is_monitor() && update.attr("interval") == Some("0");
+        let is_success = update.attr("rc-code") == Some("0");
         if is_probe && !is_pending {
             self.probes = Some((
                 self.recent_probes(now.mono).saturating_add(1),
@@ -125,7 +126,9 @@ impl HistoryBatch {
         let tick = if is_surge { TICK_PER_NODE * nodes * scale } else { Duration::ZERO };
         let delay = match () {
             () if self.updates.len() > UPDATES_MAX * scale.min(2) as usize => Duration::ZERO,
-            () if is_probe && self.expects_probes => QUEUE_DELAY * scale,
+            () if (is_probe || scale > 1 && is_success) && self.expects_probes => {
+                QUEUE_DELAY * scale
+            }
             () if is_pending => PENDING_DELAY * scale,
             () if self.updates.iter().any(HistoryUpdate::is_pending) => {
                 round_up(now, RESULT_DELAY * scale, tick)
