@@ -200,7 +200,13 @@ impl Membership {
         match received {
             Ok(None) => {}
             Ok(Some(datagram)) if addressee::is_for(&datagram, self.node()) => {
+                let retransmitted = self.totem.stats().mcast_retx;
                 self.on_ring_datagram(now, from, datagram);
+                if self.totem.stats().mcast_retx != retransmitted
+                    && let Some(knet) = self.transport.knet_mut()
+                {
+                    knet.on_retransmission(now.mono);
+                }
             }
             Ok(Some(_)) => self.statistics.count_misdirected(),
             Err(refusal) => self.warn(now, from, Fault::of_knet_packet(refusal, &packet), &packet),
@@ -356,6 +362,7 @@ impl Membership {
             && knet.handle_link_timeout(now.mono)
         {
             self.totem.limit_message_len(knet.advised_message_len());
+            self.totem.set_members_end_rests(knet.reaches_only_systole());
         }
         self.advance_key_change(now);
     }

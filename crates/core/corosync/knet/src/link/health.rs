@@ -225,7 +225,11 @@ impl Health {
         self.sent_ns
     }
 
-    fn ping_within(&mut self, gap: Duration) {
+    pub(super) fn interval(&self) -> Duration {
+        self.timing.interval
+    }
+
+    pub(super) fn ping_within(&mut self, gap: Duration) {
         self.wanted_gap = Some(self.wanted_gap.map_or(gap, |wanted| wanted.min(gap)));
     }
 

@@ -180,6 +180,10 @@ impl Link {
         self.health.confirm_soon();
     }
 
+    pub(crate) fn ping_within(&mut self, gap: Duration) {
+        self.health.ping_within(gap);
+    }
+
     pub(crate) fn on_alarm(&mut self, now: Mono) -> bool {
         self.health.on_alarm(now)
     }
@@ -192,12 +196,18 @@ impl Link {
         out.push_back(Output::Send { link: self.number, to: self.address, bytes });
     }
 
-    pub(crate) fn send_data(&mut self, bytes: Vec<u8>, out: &mut VecDeque<Output>) {
+    /// With `is_frugal`, the MTU is verified only once in a ping interval [KNET-23].
+    pub(crate) fn send_data(
+        &mut self,
+        bytes: Vec<u8>,
+        is_frugal: bool,
+        out: &mut VecDeque<Output>,
+    ) {
         if bytes.len() > self.framing.clear_len(self.framing.min_mtu()) {
             self.is_loaded = true;
-            self.path_mtu.on_large_packet();
+            self.path_mtu.on_large_packet(self.health.interval() * is_frugal.into());
             // Without discovery there is no probe, whose ping would measure the delay.
-            if self.fixed_mtu.is_some() {
+            if self.fixed_mtu.is_some() && !is_frugal {
                 self.health.confirm_soon();
             }
         }

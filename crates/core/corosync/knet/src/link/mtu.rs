@@ -26,7 +26,8 @@ pub(super) struct PathMtu {
     search: Option<Search>,
     next_discovery: Mono,
     last_probe: Mono,
-    needs_check: bool,
+    /// Set if large packets were sent: the time from the last probe until their size is verified.
+    check_gap: Option<Duration>,
 }
 
 #[derive(Clone, Debug)]
@@ -52,7 +53,7 @@ pub(crate) struct MtuChange {
 impl PathMtu {
     pub(super) fn new(framing: Framing) -> Self {
         let mtu = framing.min_mtu();
-        Self { mtu, search: None, next_discovery: Mono(0), last_probe: Mono(0), needs_check: false }
+        Self { mtu, search: None, next_discovery: Mono(0), last_probe: Mono(0), check_gap: None }
     }
 
     pub(super) fn get(&self) -> usize {
@@ -64,8 +65,9 @@ impl PathMtu {
         (self.search, self.next_discovery) = (None, Mono(0));
     }
 
-    pub(super) fn on_large_packet(&mut self) {
-        self.needs_check = true;
+    pub(super) fn on_large_packet(&mut self, min_gap: Duration) {
+        let gap = min_gap.max(CHECK_INTERVAL);
+        self.check_gap = Some(self.check_gap.map_or(gap, |earlier| earlier.min(gap)));
     }
 
     /// When the next probe should be sent.
@@ -74,10 +76,12 @@ impl PathMtu {
             Some(Search { ping_ns: Some(_), .. }) => None,
             Some(Search { misses: 0, .. }) => Some(self.last_probe),
             Some(_) => Some(self.last_probe + ATTEMPT_GAP),
-            None if self.needs_check => {
-                Some(self.next_discovery.min(self.last_probe + CHECK_INTERVAL))
-            }
-            None => Some(self.next_discovery),
+            None => self
+                .check_gap
+                .map(|gap| self.last_probe + gap)
+                .into_iter()
+                .chain([self.next_discovery])
+                .min(),
         }
     }
 
@@ -100,7 +104,7 @@ impl PathMtu {
             let (previous, good) = (self.mtu, framing.min_mtu());
             let search = Search { previous, good, bad, size: 0, misses: 0, ping_ns: None };
             self.search = search.next_size(framing).map(|size| Search { size, ..search });
-            self.needs_check = false;
+            self.check_gap = None;
         }
         let search = self.search.as_mut()?;
         (search.ping_ns, self.last_probe) = (Some(ping_ns), now);

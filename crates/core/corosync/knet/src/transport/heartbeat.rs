@@ -135,7 +135,10 @@ impl Knet {
                 self.out.push_back(Output::Reachable(node));
             }
         }
-        self.out.extend((report.has_lost_packet && is_in_use).then_some(Output::Resend));
+        if report.has_lost_packet && is_in_use {
+            self.on_retransmission(now);
+            self.out.push_back(Output::Resend);
+        }
         if let Some(loss) = report.loss.filter(|_| is_in_use) {
             self.on_loss(now, node, number, loss);
         }

@@ -85,6 +85,8 @@ pub struct Knet {
     compression_stats: CompressionStats,
     /// No deadline of a link is earlier than this.
     next_timeout: Mono,
+    /// Until when links are checked often, however many peers there are.
+    watchful_until: Mono,
     /// The silent peers at the last check, and the time of the last route query.
     queried: (Vec<NodeId>, Mono),
     out: VecDeque<Output>,
@@ -102,6 +104,7 @@ impl Knet {
             pacing: Pacing::default(),
             compression_stats: CompressionStats::default(),
             next_timeout: now,
+            watchful_until: Mono(0),
             queried: (Vec::new(), now),
             out: VecDeque::new(),
         };

@@ -1,6 +1,7 @@
 //! From a message to packets.
 
 use std::borrow::Cow;
+use std::time::Duration;
 
 use sansio::Mono;
 
@@ -13,6 +14,12 @@ use crate::{LinkMode, MESSAGE_MAX, NodeId};
 
 /// After this many messages every peer gets a ping, so that its duplicate window stays in step.
 const IN_STEP_EVERY: u16 = 8191;
+/// [KNET-23] With this many peers, links are checked less often until a message is lost.
+const FRUGAL_FROM_PEERS: usize = 5;
+/// The time between the pings that follow tokens meanwhile.
+const FRUGAL_TOKEN_CHECK: Duration = Duration::from_millis(250);
+/// How long the frequent checks last after a loss.
+const WATCHFUL_TIME: Duration = Duration::from_secs(5);
 
 /// How one message reaches one peer.
 struct Route {
@@ -53,6 +60,20 @@ impl Knet {
         routes.iter().for_each(|route| self.schedule(now, route.node));
     }
 
+    /// [KNET-23] Reports that a message had to be sent again.
+    pub fn on_retransmission(&mut self, now: Mono) {
+        self.watchful_until = now + WATCHFUL_TIME;
+    }
+
+    /// Whether no peer has a link that is up and runs libknet.
+    pub fn reaches_only_systole(&self) -> bool {
+        self.peers.values().all(|peer| peer.is_systole() || peer.links_up() == 0)
+    }
+
+    fn is_frugal(&self, now: Mono) -> bool {
+        self.peers.len() >= FRUGAL_FROM_PEERS && now >= self.watchful_until
+    }
+
     /// Returns the routes, and the length of the longest packet that fits them all.
     fn choose_routes(
         &mut self,
@@ -65,6 +86,7 @@ impl Knet {
             Target::Node(node) => node..=node,
         };
         let (mut routes, mut packet_max) = (Vec::new(), usize::MAX);
+        let is_frugal = self.is_frugal(now);
         for (node, peer) in self.peers.range_mut(nodes) {
             let (links, relay) = match traffic {
                 Traffic::Direct => (LinkSet::of(peer.links()), None),
@@ -77,7 +99,9 @@ impl Knet {
             for link in peer.links_mut().iter_mut().filter(|link| links.contains(link)) {
                 packet_max = packet_max.min(link.packet_max());
                 link.count_message(traffic == Traffic::Direct);
-                if needs_ping && traffic != Traffic::Direct {
+                if needs_ping && is_frugal && !can_fail_over {
+                    link.ping_within(FRUGAL_TOKEN_CHECK);
+                } else if needs_ping && traffic != Traffic::Direct {
                     link.confirm_soon();
                 }
             }
@@ -103,9 +127,11 @@ impl Knet {
     }
 
     fn send_packet(&mut self, now: Mono, route: &Route, packet: &[u8]) {
+        let is_frugal = self.is_frugal(now);
         let links = self.peers.get_mut(&route.node).into_iter().flat_map(Peer::links_mut);
         for link in links.filter(|link| route.links.contains(link)) {
-            (0..route.copies).for_each(|_| link.send_data(packet.to_vec(), &mut self.out));
+            (0..route.copies)
+                .for_each(|_| link.send_data(packet.to_vec(), is_frugal, &mut self.out));
         }
         if let Some(relay) = route.relay {
             let (origin, destination) = (self.config.node, route.node);

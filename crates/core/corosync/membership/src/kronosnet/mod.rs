@@ -65,6 +65,14 @@ impl KnetTransport {
         &mut self.key_change
     }
 
+    pub(crate) fn on_retransmission(&mut self, now: Mono) {
+        self.knet.on_retransmission(now);
+    }
+
+    pub(crate) fn reaches_only_systole(&self) -> bool {
+        self.knet.reaches_only_systole()
+    }
+
     /// The frame size that totem should use now [KNET-14].
     pub(crate) fn advised_message_len(&self) -> usize {
         self.knet.advised_message_len()

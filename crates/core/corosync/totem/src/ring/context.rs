@@ -60,6 +60,8 @@ pub(crate) struct NodeContext {
     pub(crate) send_queues: SendQueues,
     /// [TOTEM-13] Whether a local client is likely to submit more messages immediately.
     pub(crate) expects_more: bool,
+    /// [TOTEM-14] Whether every member sends a hold cancel for a resting token.
+    pub(crate) members_end_rests: bool,
     pub(crate) assembler: Assembler,
     pub(crate) timers: TimerTable<Timer>,
     pub(crate) stats: Stats,
@@ -103,6 +105,7 @@ impl NodeContext {
             failed_to_receive: false,
             send_queues: SendQueues::new(capacity, config.max_queue_bytes, config.max_message_len),
             expects_more: false,
+            members_end_rests: false,
             assembler: Assembler::syncing(),
             timers: TimerTable::new(),
             stats: Stats::default(),

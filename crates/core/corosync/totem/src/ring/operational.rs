@@ -46,6 +46,9 @@ const LINGER: Duration = Duration::from_micros(200);
 /// send ends the rest with a hold cancel. An upstream member does not, and waits at most this long.
 const REST: Duration = Duration::from_millis(1);
 
+/// Replaces [`REST`] in a large ring without upstream members. Only a lost hold cancel then waits.
+const LONG_REST: Duration = Duration::from_millis(8);
+
 /// How long a streak may keep the token in one visit.
 const MAX_STREAK_VISIT: Duration = Duration::from_millis(1);
 
@@ -195,7 +198,8 @@ impl Operational {
     fn rest_duration(&self, ctx: &NodeContext) -> Duration {
         let members = u32::try_from(self.ring.members.len()).unwrap_or(u32::MAX);
         let longest = Duration::from_millis(ctx.timing.hold_ms.into());
-        if self.circulation.is_large { (REST * members).min(longest) } else { REST }
+        let each = if ctx.members_end_rests { LONG_REST } else { REST };
+        if self.circulation.is_large { (each * members).min(longest) } else { REST }
     }
 
     /// Reacts to a newly queued message: uses the token if it is lingering here, and otherwise

@@ -16,6 +16,11 @@ impl Totem {
         self.ctx.send_queues.limit_frames(len.saturating_sub(MCAST_LEN));
     }
 
+    /// [TOTEM-14] Allows longer rests while all members run Systole.
+    pub fn set_members_end_rests(&mut self, members_end_rests: bool) {
+        self.ctx.members_end_rests = members_end_rests;
+    }
+
     /// Retransmits the token and sends a hold cancel at once, because recent datagrams may have
     /// been lost.
     pub fn retransmit_now(&mut self, now: Now) {
