@@ -55,6 +55,12 @@ impl ScoreWalk {
             next_contributor: None,
         }
     }
+
+    /// Moves the walk along a colocation with this score.
+    pub(super) fn follow(&mut self, index: ColocationIdx, score: i32) {
+        self.colocation = Some(index);
+        self.factor = chain_factor(self.factor, score);
+    }
 }
 
 /// The nodes that a colocation treats as the same location.
@@ -448,8 +454,10 @@ impl Assigner<'_> {
             needs_usable_node: true,
             next_contributor: None,
         };
-        let next = self.skip_to_last_member(dependent, &mut walk).unwrap_or(dependent);
-        self.walk_colocations(next, &mut walk);
+        if !self.walk_chain(dependent, &mut walk) {
+            let next = self.skip_to_last_member(dependent, &mut walk).unwrap_or(dependent);
+            self.walk_colocations(next, &mut walk);
+        }
         if let Some(nodes) = walk.nodes {
             self.cluster[target].allowed = nodes;
             self.because_of_colocation(index);

@@ -4,6 +4,7 @@
 //! member is assigned through its group or clone. The `ASSIGNING` flag breaks cycles.
 
 mod bundle;
+mod chain;
 mod clone;
 mod colocation;
 mod group;
@@ -26,6 +27,7 @@ use sched_model::options::PlacementStrategy;
 use sched_model::sort::merge_sort;
 use sched_model::{Cluster, NodeIdx, ResourceKind, RscFlags, RscIdx};
 
+use self::chain::ChainSums;
 use self::colocation::ScoreWalk;
 use self::group_tail::GroupTail;
 use self::walks::WalkBudget;
@@ -46,18 +48,7 @@ pub(crate) fn assign_resources(
     deferred: &BTreeSet<RscIdx>,
     score_log: &mut ScoreLog,
 ) {
-    let Constraints { locations, colocations, orderings, tickets } = constraints;
-    let mut assigner = Assigner {
-        cluster,
-        colocations,
-        score_log,
-        locations,
-        orderings,
-        tickets,
-        deferred,
-        walks: WalkBudget::default(),
-        group_tail: None,
-    };
+    let mut assigner = Assigner::new(cluster, constraints, deferred, score_log);
     assigner.assign_all();
     debug_assert!(assigner.group_tail.is_none(), "every group's assignment has completed");
     debug_assert!(
@@ -79,9 +70,31 @@ struct Assigner<'a> {
     walks: WalkBudget,
     /// Set while the later members of a simple group are being assigned.
     group_tail: Option<GroupTail>,
+    chains: ChainSums,
 }
 
-impl Assigner<'_> {
+impl<'a> Assigner<'a> {
+    fn new(
+        cluster: &'a mut Cluster,
+        constraints: &'a mut Constraints,
+        deferred: &'a BTreeSet<RscIdx>,
+        score_log: &'a mut ScoreLog,
+    ) -> Self {
+        let Constraints { locations, colocations, orderings, tickets } = constraints;
+        Self {
+            cluster,
+            colocations,
+            score_log,
+            locations,
+            orderings,
+            tickets,
+            deferred,
+            walks: WalkBudget::default(),
+            group_tail: None,
+            chains: ChainSums::default(),
+        }
+    }
+
     /// Assigns all top-level resources. Remote connections come first, because they decide which
     /// remote nodes are available.
     fn assign_all(&mut self) {

@@ -105,6 +105,7 @@ impl Assigner<'_> {
         if self.cluster[primary].is(RscFlags::UNASSIGNED) {
             self.assign(primary, None, true);
         }
+        self.release_link(rsc);
         if score.abs() < INFINITY && self.ban_full_nodes(rsc) {
             saved_scores = optional.then(|| self.cluster[rsc].allowed.clone());
         }

@@ -98,7 +98,44 @@ impl Assigner<'_> {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
+    use crate::constraints::unpack::unpack_constraints;
+    use crate::score_log::{ScoreLog, ScoreLogOptions};
+
+    #[test]
+    fn a_chain_takes_one_step_for_each_link_and_no_walk() {
+        const LINKS: usize = 100;
+        for (dependent, primary) in [(0, 1), (1, 0)] {
+            let primitive = |at| format!("<primitive id='r{at}' class='lsb' type='x'/>");
+            let colocation = |at| {
+                let (rsc, with) = (at + dependent, at + primary);
+                format!(
+                    "<rsc_colocation id='c{at}' rsc='r{rsc}' with-rsc='r{with}' score='INFINITY'/>"
+                )
+            };
+            let resources: String = (0..=LINKS).map(primitive).collect();
+            let colocations: String = (0..LINKS).map(colocation).collect();
+            let cib = format!(
+                "<cib have-quorum='1'><configuration><crm_config/>
+                <nodes><node id='1' uname='one'/></nodes>
+                <resources><primitive id='f' class='stonith' type='x'/>{resources}</resources>
+                <constraints>{colocations}</constraints></configuration><status>
+                <node_state id='1' uname='one' in_ccm='true' crmd='online' join='member'
+                expected='member'/></status></cib>"
+            );
+            let document = ha_xml::Document::parse(cib.as_bytes()).unwrap();
+            let mut cluster =
+                sched_model::Cluster::unpack(&document, 1_700_000_000, false).unwrap();
+            let mut constraints = unpack_constraints(&mut cluster);
+            let (deferred, mut log) = (BTreeSet::new(), ScoreLog::new(ScoreLogOptions::default()));
+            let mut assigner = Assigner::new(&mut cluster, &mut constraints, &deferred, &mut log);
+            assigner.assign_all();
+            assert_eq!((assigner.chains.steps, assigner.walks.current), (LINKS, 0));
+            assert!(cluster.resources.iter().all(|rsc| rsc.assigned.is_some()));
+        }
+    }
 
     #[test]
     fn without_budget_only_new_strengths_and_free_repeats_are_admitted() {
