@@ -96,7 +96,7 @@ pub(crate) fn apply_orderings(
         orderer.block_colocation_dependents(action);
     }
     orderer.track_changes(false);
-    order_probes(orderer.cluster, orderings);
+    let chains = order_probes(orderer.cluster, orderings);
     orderer.track_changes(true);
     orderer.evaluate_orders();
     orderer.block_ordered_after();
@@ -110,6 +110,7 @@ pub(crate) fn apply_orderings(
     while cancel_looping_migration(orderer.cluster) {
         orderer.evaluate_orders();
     }
+    chains.order_deferred_probes(orderer.cluster);
     order_after_claim_probes(orderer.cluster, claim_probes);
     OrderingOutcome { held_actions, unpaired: orderer.unpaired }
 }

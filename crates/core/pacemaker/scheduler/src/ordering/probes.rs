@@ -1,20 +1,26 @@
 //! Orders probes before the actions that their results could make unnecessary or wrong.
 
+mod long_chains;
+
 use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, ResourceKind, Role, RscIdx};
 
+use self::long_chains::RestartChains;
 use crate::common::resources::{compatible_instance, has_instances};
 use crate::constraints::{ActionOrdering, Endpoint, Orderings};
 
-pub(super) fn order_probes(cluster: &mut Cluster, orderings: &Orderings) {
+/// Adds the edges from probes, except those that the returned chains add later.
+pub(super) fn order_probes(cluster: &mut Cluster, orderings: &Orderings) -> RestartChains {
     let restarts = actions_that_lead_to_restarts(cluster);
+    let mut chains = RestartChains::find(cluster, &restarts);
     for rsc in cluster.top_level.clone() {
-        order_probes_before_starts(cluster, rsc, &restarts);
+        order_probes_before_starts(cluster, rsc, &restarts, &mut chains);
     }
     for order in orderings.iter() {
         order_probes_before_stops(cluster, order);
     }
+    chains
 }
 
 /// For each action, whether [`order_before_restart`] can reach a stop or demotion from it. Without
@@ -45,10 +51,15 @@ fn inverse_actions(cluster: &mut Cluster, action: ActionIdx) -> Vec<ActionIdx> {
     found
 }
 
-fn order_probes_before_starts(cluster: &mut Cluster, rsc: RscIdx, restarts: &[bool]) {
+fn order_probes_before_starts(
+    cluster: &mut Cluster,
+    rsc: RscIdx,
+    restarts: &[bool],
+    chains: &mut RestartChains,
+) {
     if cluster[rsc].kind() != ResourceKind::Primitive {
         for child in cluster[rsc].children.clone() {
-            order_probes_before_starts(cluster, child, restarts);
+            order_probes_before_starts(cluster, child, restarts, chains);
         }
         return;
     }
@@ -57,7 +68,10 @@ fn order_probes_before_starts(cluster: &mut Cluster, rsc: RscIdx, restarts: &[bo
         for idx in (0..cluster.actions[probe].after.len()).rev() {
             let after = cluster.actions[probe].after[idx];
             order_before_instances(cluster, probe, after.action, after.relation);
-            if !precedes_stops || !restarts[after.action.index()] {
+            if !precedes_stops
+                || !restarts[after.action.index()]
+                || chains.defer(cluster, probe, after.action)
+            {
                 continue;
             }
             let mut visited = Vec::new();
@@ -127,8 +141,7 @@ fn order_before_restart(
     }
     let mut interleaved = None;
     if let Some(rsc) = rsc
-        && has_instances(cluster, rsc)
-        && is_true(cluster[rsc].meta("interleave"))
+        && is_interleaved(cluster, rsc)
     {
         interleaved = Some(compatible_instance(cluster, probed, rsc, Role::Unknown, false));
     }
@@ -139,6 +152,10 @@ fn order_before_restart(
             order_before_restart(cluster, probe, next.action, visited);
         }
     }
+}
+
+fn is_interleaved(cluster: &Cluster, rsc: RscIdx) -> bool {
+    has_instances(cluster, rsc) && is_true(cluster[rsc].meta("interleave"))
 }
 
 /// Whether the search continues from a group or clone to an action of one of its children. In an
