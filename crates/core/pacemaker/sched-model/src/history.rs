@@ -141,6 +141,16 @@ impl HistoryEntry {
         self.task == Some(Task::Monitor) && self.interval_ms == 0
     }
 
+    /// Whether this is a valid, completed probe that expected and found "not running".
+    fn is_inactive_probe(&self) -> bool {
+        self.is_probe()
+            && self.status == Some(ExecStatus::Done)
+            && self.rc == Some(ocf::NOT_RUNNING)
+            && self.target_rc == ocf::NOT_RUNNING
+            && self.has_id
+            && !self.is_last_failure
+    }
+
     /// Whether this is a probe whose failure is treated as "not running", because the agent is not
     /// installed or rejects the parameters.
     pub fn is_masked_probe(&self) -> bool {
@@ -164,9 +174,19 @@ pub struct RscHistory {
     /// The indices of the entries, which are contiguous in [`Histories`].
     entries: Range<u32>,
     pub(crate) owes_notifications: bool,
+    /// Whether the only content is a completed probe that expected and found "not running".
+    pub(crate) is_inactive_probe: bool,
+    subject: usize,
 }
 
 impl RscHistory {
+    /// A number below [`Histories::subject_count`]. Histories with the same number have the same ID
+    /// and agent, so a result that depends only on those can be reused between nodes.
+    #[inline]
+    pub fn subject(&self) -> usize {
+        self.subject
+    }
+
     /// The names and values of the attributes that identify the agent.
     pub fn agent(&self) -> impl Iterator<Item = (&'static str, Option<&str>)> {
         AGENT_ATTRS.into_iter().zip(self.agent.iter().map(Option::as_deref))
@@ -229,6 +249,7 @@ pub struct Histories {
     /// Built on first use, because most clusters have no migration that needs it.
     by_name: OnceCell<ByName>,
     feature_set: FeatureSet,
+    subject_count: usize,
 }
 
 impl std::ops::Index<EntryId> for Histories {
@@ -245,6 +266,11 @@ impl std::ops::IndexMut<EntryId> for Histories {
 }
 
 impl Histories {
+    /// The size of a table that is indexed by [`RscHistory::subject`].
+    pub fn subject_count(&self) -> usize {
+        self.subject_count
+    }
+
     /// The histories of a resource on a node, by their names. A valid CIB has at most one.
     pub fn for_resource(&self, node: &str, rsc: &str) -> impl Iterator<Item = &RscHistory> {
         let key = (Arc::from(node), Arc::from(rsc));

@@ -211,6 +211,7 @@ impl Resource {
         }
     }
 
+    #[inline]
     pub fn kind(&self) -> ResourceKind {
         self.def.kind
     }

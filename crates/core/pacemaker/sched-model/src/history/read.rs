@@ -1,6 +1,7 @@
 //! Reads the status section. Whatever the scheduler needs from every entry is read in this one
 //! pass, because the section is far larger than the processor's cache.
 
+use std::hash::{BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
 use ha_xml::{Document, Name, NodeRef};
@@ -34,7 +35,7 @@ pub fn read(document: &Arc<Document>, feature_set: FeatureSet) -> Histories {
             resources,
         });
     }
-    Histories { entries: reader.entries, ..histories }
+    Histories { entries: reader.entries, subject_count: reader.subjects.len(), ..histories }
 }
 
 const ENTRY_ATTRS: [&str; 8] = [
@@ -51,12 +52,26 @@ const ENTRY_ATTRS: [&str; 8] = [
 /// How many recent agents are searched for an allocation that a history can share.
 const RECENT_AGENTS: usize = 16;
 
+#[expect(clippy::disallowed_types, reason = "used only for lookups, never iterated")]
+type SubjectIndex = std::collections::HashMap<Arc<str>, usize, BuildHasherDefault<DefaultHasher>>;
+
+/// The ID and agent that the histories of one resource share.
+#[derive(Clone)]
+struct Subject {
+    id: Option<Arc<str>>,
+    agent: AgentAttrs,
+}
+
 struct HistoryReader<'a> {
     document: &'a Arc<Document>,
     entry_attrs: [Option<Name>; ENTRY_ATTRS.len()],
     agent_attrs: [Option<Name>; AGENT_ATTRS.len()],
     entries: Vec<HistoryEntry>,
     agents: Vec<AgentAttrs>,
+    subjects: Vec<Subject>,
+    subjects_by_id: SubjectIndex,
+    /// The subject that is tried first, because nodes often list resources in the same order.
+    expected_subject: usize,
 }
 
 impl<'a> HistoryReader<'a> {
@@ -68,11 +83,16 @@ impl<'a> HistoryReader<'a> {
             // About half of the elements of a large CIB are history entries.
             entries: Vec::with_capacity(document.count() / 2),
             agents: Vec::new(),
+            subjects: Vec::new(),
+            subjects_by_id: SubjectIndex::default(),
+            expected_subject: 0,
         }
     }
 
     fn resource(&mut self, rsc: NodeRef<'_>) -> RscHistory {
-        let (id, agent, first) = (rsc.xml_id().map(Into::into), self.agent(rsc), self.next_entry());
+        let (subject, first) = (self.subject(rsc), self.next_entry());
+        self.expected_subject = subject + 1;
+        let Subject { id, agent } = self.subjects[subject].clone();
         let mut owes_notifications = false;
         for child in rsc.elements() {
             if child.is(cib_status::Entry::ELEMENT) {
@@ -82,15 +102,43 @@ impl<'a> HistoryReader<'a> {
             }
         }
         let element = SharedElement::new(self.document, rsc);
-        RscHistory { id, agent, element, entries: first..self.next_entry(), owes_notifications }
+        let is_inactive_probe = !owes_notifications
+            && matches!(&self.entries[first as usize..], [only] if only.is_inactive_probe());
+        RscHistory {
+            id,
+            agent,
+            element,
+            entries: first..self.next_entry(),
+            owes_notifications,
+            is_inactive_probe,
+            subject,
+        }
     }
 
     fn next_entry(&self) -> u32 {
         u32::try_from(self.entries.len()).expect("bounded by the document")
     }
 
-    fn agent(&mut self, rsc: NodeRef<'_>) -> AgentAttrs {
-        let values = self.agent_attrs.map(|name| rsc.attr_by(name?));
+    /// Finds or adds the subject of a history.
+    fn subject(&mut self, rsc: NodeRef<'_>) -> usize {
+        let (id, values) = (rsc.xml_id(), self.agent_attrs.map(|name| rsc.attr_by(name?)));
+        let known = match self.subjects.get(self.expected_subject) {
+            Some(expected) if expected.id.as_deref() == id => Some(self.expected_subject),
+            _ => id.and_then(|id| self.subjects_by_id.get(id).copied()),
+        };
+        if let Some(known) = known
+            && self.subjects[known].agent.iter().map(Option::as_deref).eq(values)
+        {
+            return known;
+        }
+        let subject = Subject { id: id.map(Into::into), agent: self.agent(values) };
+        let number = self.subjects.len();
+        self.subjects_by_id.extend(subject.id.clone().map(|id| (id, number)));
+        self.subjects.push(subject);
+        number
+    }
+
+    fn agent(&mut self, values: [Option<&str>; AGENT_ATTRS.len()]) -> AgentAttrs {
         let mut recent = self.agents.iter().rev().take(RECENT_AGENTS);
         if let Some(known) = recent.find(|known| known.iter().map(Option::as_deref).eq(values)) {
             return Arc::clone(known);

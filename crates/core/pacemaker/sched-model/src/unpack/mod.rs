@@ -5,6 +5,7 @@ mod claims;
 mod expiry;
 mod failure;
 mod history_entry;
+mod inactive;
 mod migration;
 mod nodes;
 mod online;

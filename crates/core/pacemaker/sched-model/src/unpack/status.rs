@@ -1,5 +1,6 @@
 //! Unpacks the status section: tickets, node states, and the resource history of each node.
 
+use std::cell::OnceCell;
 use std::sync::Arc;
 
 use pcmk_types::Task;
@@ -7,6 +8,7 @@ use pcmk_types::boolean::is_true;
 use pcmk_types::number::{int_at_least, integer};
 use sansio::mutant;
 
+use super::inactive::PlainPrimitive;
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
 use crate::history::NodeState;
@@ -146,6 +148,7 @@ impl Cluster {
     /// is true. Returns whether any was unpacked.
     fn unpack_histories(&mut self, force: bool) -> bool {
         let mut any = false;
+        let plain = vec![OnceCell::new(); self.histories.subject_count()];
         for at in 0..self.histories.states.len() {
             let state = &self.histories.states[at];
             let (Some(id), Some(name)) = (&state.id, &state.name) else { continue };
@@ -159,7 +162,7 @@ impl Cluster {
                 self.read_remote_attrs(node, &state);
             }
             self[node].unpacked = true;
-            self.unpack_node_history(node, at);
+            self.unpack_node_history(node, at, &plain);
             any = true;
         }
         any
@@ -238,9 +241,23 @@ impl Cluster {
         }
     }
 
-    fn unpack_node_history(&mut self, node: NodeIdx, at: usize) {
+    /// `plain` caches [`Cluster::plain_primitive`] for each subject.
+    fn unpack_node_history(
+        &mut self,
+        node: NodeIdx,
+        at: usize,
+        plain: &[OnceCell<Option<PlainPrimitive>>],
+    ) {
         let mut orphaned_filler = false;
         for position in 0..self.histories.states[at].resources.len() {
+            let history = &self.histories.states[at].resources[position];
+            let find = || self.plain_primitive(history.id.as_deref()?);
+            if history.is_inactive_probe
+                && let Some(primitive) = *plain[history.subject()].get_or_init(find)
+                && self.unpack_inactive(primitive, node)
+            {
+                continue;
+            }
             let history = self.histories.states[at].resources[position].clone();
             if history.owes_notifications {
                 self.owed_notifications.push((node, history.clone()));

@@ -3,6 +3,8 @@
 //! A resource whose agent or parameters have changed is restarted or reloaded. A recurring
 //! operation is rescheduled if it has changed, and cancelled if it was removed.
 
+use std::cell::OnceCell;
+
 use pcmk_types::Task;
 use pcmk_types::interval::readable_interval;
 use pcmk_types::key::op_key;
@@ -10,7 +12,7 @@ use sansio::mutant;
 use sched_model::cluster::ParamCheck;
 use sched_model::digest::{DigestComparison, OpDigests};
 use sched_model::failcount::FailCountOptions;
-use sched_model::history::EntryId;
+use sched_model::history::{EntryId, RscHistory};
 use sched_model::{ActionFlags, Cluster, NodeIdx, OrderingFlags, ResourceKind, RscFlags, RscIdx};
 
 use super::primitive::schedule_cleanup;
@@ -56,6 +58,7 @@ impl AddOrderings for ConfigChecker<'_> {
 
 impl ConfigChecker<'_> {
     fn check_all_nodes(&mut self) {
+        let unchanged = vec![OnceCell::new(); self.cluster.histories.subject_count()];
         for node in self.cluster.node_order.clone() {
             if !self.cluster[node].maintenance && !self.cluster.is_available(node) {
                 continue;
@@ -68,6 +71,12 @@ impl ConfigChecker<'_> {
             };
             for entry in 0..self.cluster.histories.states[idx].resources.len() {
                 let history = &self.cluster.histories.states[idx].resources[entry];
+                // Only the agent matters on a node where the resource is inactive.
+                let rsc =
+                    unchanged[history.subject()].get_or_init(|| self.with_same_agent(history));
+                if rsc.is_some_and(|rsc| !self.cluster[rsc].running_on.contains(&node)) {
+                    continue;
+                }
                 let Some(id) = history.id.clone().filter(|_| history.entries().len() > 0) else {
                     continue;
                 };
@@ -80,6 +89,14 @@ impl ConfigChecker<'_> {
                 }
             }
         }
+    }
+
+    /// The only resource with a history's ID, if it is still configured with the recorded agent.
+    fn with_same_agent(&self, history: &RscHistory) -> Option<RscIdx> {
+        let [rsc] = *self.cluster.names.get(history.id.as_deref()?) else { return None };
+        let resource = &self.cluster[rsc];
+        let is_same = history.agent().all(|(name, old)| resource.def.attr(name) == old);
+        (is_same && !resource.is(RscFlags::REMOVED)).then_some(rsc)
     }
 
     /// Checks one resource's history on a node. `position` holds the indices of the node's state

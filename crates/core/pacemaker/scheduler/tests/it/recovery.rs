@@ -117,3 +117,40 @@ fn a_fenced_remote_node_is_not_fenced_again_after_failed_connections() {
     assert!(is_fenced(77, "") && is_fenced(0, PLANNED));
     assert!(!is_fenced(77, PLANNED));
 }
+
+/// `shutdown-lock` disables the shortcut for such probes, and has no other effect here.
+#[test]
+fn probes_that_found_nothing_give_the_same_plan_without_their_shortcut() {
+    for role in ["Started", "Stopped", "invalid"] {
+        for (task, rc) in [("start", 0), ("start", 1), ("stop", 1), ("monitor", 0), ("monitor", 7)]
+        {
+            let [short, full] = ["false", "true"].map(|lock| {
+                let plan = TestCluster::of(4)
+                    .option("shutdown-lock", lock)
+                    .primitive("a", &[("target-role", role), ("failure-timeout", "60")], "")
+                    .ran(0, "a", "monitor", 7)
+                    .ran(1, "a", task, rc)
+                    .ran(2, "a", "monitor", 7)
+                    .attribute(0, "fail-count-a#start_0", "1")
+                    .attribute(0, "last-failure-a#start_0", "1699999000")
+                    .plan();
+                let rsc = &plan.resources[0];
+                format!("{:?}", (plan.graph(), rsc.role, rsc.next_role, rsc.flags, &rsc.known_on))
+            });
+            assert_eq!(short, full);
+        }
+    }
+}
+
+#[test]
+fn an_inactive_history_is_deleted_only_where_its_agent_differs() {
+    let other_agent = crate::cluster::entry("a", "monitor", 7).replace("Nothing", "Other");
+    let small = TestCluster::of(3)
+        .primitive("a", &[], "")
+        .ran(0, "a", "monitor", 7)
+        .history(1, other_agent)
+        .ran(2, "a", "monitor", 7);
+    let mut actions = small.actions();
+    actions.retain(|action| action.contains("delete"));
+    assert_eq!(actions, ["a_delete_0 two"]);
+}
