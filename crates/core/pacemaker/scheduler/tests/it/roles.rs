@@ -383,3 +383,19 @@ pub(crate) const RULES: [fn(); 13] = [
     the_promoted_role_goes_to_an_instance_that_can_start,
     an_interleaved_instance_is_paired_where_its_other_colocations_permit,
 ];
+
+/// [SCHED-16] With an input from the planner, the promotion needs no dependent.
+#[test]
+fn a_promoted_instance_that_an_order_restarts_is_promoted_again() {
+    let restarting = cluster(2)
+        .resource(&database(("notify", "false")))
+        .primitive("base", &[], "")
+        .constraint(&order("start", "base", "start", "dbs"))
+        .constraint(&(ban("base", "one") + &ban("dbs", "two")))
+        .attribute(0, "master-db", "10")
+        .history(0, monitored("promote", 10_000, 8))
+        .ran(0, "base", "start", 0);
+    assert!(!does(&restarting, "db_promote"));
+    let keys = ["db_demote_0", "db_stop_0", "base_start_0", "db_start_0", "db_promote_0"];
+    assert_sequence(&restarting.status(crate::planned::PLANNED), &keys);
+}
