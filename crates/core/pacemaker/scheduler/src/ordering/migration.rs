@@ -2,7 +2,7 @@
 
 use pcmk_types::Task;
 use sansio::mutant;
-use sched_model::{ActionFlags, Cluster, RscIdx};
+use sched_model::{ActionFlags, Cluster, OrderingFlags, RscIdx};
 
 use crate::common::graph_filter::{belongs_in_graph, has_loop};
 
@@ -43,8 +43,31 @@ pub(super) fn cancel_migration_to_restarting_guest(cluster: &mut Cluster) -> boo
         && cluster.actions.latest_first().any(|idx| {
             let action = &cluster.actions[idx];
             let migrating = action.rsc.filter(|_| action.task == Task::MigrateTo);
-            migrating.is_some_and(|rsc| is_doomed(cluster, rsc) && cancel_migration(cluster, rsc))
+            migrating.is_some_and(|rsc| {
+                is_doomed(cluster, rsc)
+                    && (cancel_migration(cluster, rsc) | start_after_guest(cluster, rsc))
+            })
         })
+}
+
+/// Orders the start that replaces a migration after the guest's connection, and returns whether that
+/// edge is new. The start was a pseudo-action when the actions on remote nodes were ordered.
+fn start_after_guest(cluster: &mut Cluster, rsc: RscIdx) -> bool {
+    let guest = cluster[rsc].assigned_node();
+    let Some(connection) = guest.and_then(|node| cluster[node].connection) else { return false };
+    // The restart must not wait for the `migrate_from`, which will never run.
+    let abandoned = cluster.latest_action(rsc, &Task::MigrateFrom, guest);
+    for stop in cluster.actions_for(connection, &Task::Stop, None) {
+        for input in &mut cluster.actions[stop].before {
+            if Some(input.action) == abandoned {
+                input.relation = OrderingFlags::empty();
+            }
+        }
+    }
+    let first = cluster.latest_action(connection, &Task::Start, None);
+    let then = cluster.latest_action(rsc, &Task::Start, guest);
+    let relation = OrderingFlags::GUEST_ALLOWED | OrderingFlags::UNRUNNABLE_FIRST_BLOCKS;
+    first.zip(then).is_some_and(|(first, then)| cluster.actions.order(first, then, relation))
 }
 
 /// Cancels a resource's migration, and returns whether it was to migrate. The next evaluation of

@@ -443,3 +443,26 @@ fn the_post_start_waits_for_a_group_that_starts_in_part() {
         }
     }
 }
+
+/// [SCHED-59]
+#[test]
+fn a_resource_does_not_migrate_into_a_restarting_guest() {
+    let connection =
+        entry("guest", "start", 0).replace("systole", "pacemaker").replace("Nothing", "remote");
+    let moving = without_probes(1)
+        .primitive("base", &[], "")
+        .primitive("box", &[("remote-node", "guest")], "")
+        .primitive("app", &[("allow-migrate", "true")], "")
+        .constraint(&(location("app", "guest", "100") + &location("base", "one", "100")))
+        .ran(0, "box", "start", 0)
+        .history(0, connection)
+        .ran(0, "app", "start", 0)
+        .status("<node_state id='guest' uname='guest' remote_node='true' in_ccm='true'/>");
+    let migrates = |small: &TestCluster| changes(small).iter().any(|it| it.contains("app_migrate"));
+    let restarting = moving.constraint("<rsc_order id='o' first='base' then='box'/>");
+    assert!(migrates(&restarting), "{:?}", changes(&restarting));
+    let planned = restarting.status(PLANNED);
+    assert!(!migrates(&planned));
+    assert_sequence(&planned, &["box_stop_0", "box_start_0", "guest_start_0", "app_start_0"]);
+    assert_sequence(&planned, &["app_stop_0", "app_start_0"]);
+}
