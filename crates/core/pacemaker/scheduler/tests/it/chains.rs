@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use scheduler::Plan;
 
+use crate::claims::claim;
 use crate::cluster::{TestCluster, primitive};
 use crate::planned::{collective, location};
 
@@ -12,6 +13,8 @@ use crate::planned::{collective, location};
 enum Shape {
     Group,
     Orders,
+    /// Orders between resources that have only claims, as after a refresh. One is inactive.
+    Claimed,
     /// Orders with branches, asymmetric links, migrations and inactive resources.
     Irregular,
 }
@@ -25,7 +28,11 @@ fn active_chain(shape: Shape, count: usize, banned: Option<usize>) -> TestCluste
         let (id, migrates) = (format!("r{at}"), every(7).to_string());
         let meta = [("resource-stickiness", "1"), ("allow-migrate", &migrates)];
         members.push_str(&primitive(&id, &meta, ""));
-        if !every(31) {
+        if shape == Shape::Claimed {
+            if at != 105 {
+                cluster = cluster.history(0, claim(&id));
+            }
+        } else if !every(31) {
             cluster = cluster.ran(0, &id, "start", 0);
         }
         if banned == Some(at) || every(49) {
@@ -77,7 +84,7 @@ fn probing_a_long_chain_takes_a_linear_number_of_edges() {
 /// A partition without quorum gets every edge, so it serves as the reference.
 #[test]
 fn omitted_probe_edges_do_not_change_the_order_of_actions() {
-    for shape in [Shape::Group, Shape::Orders, Shape::Irregular] {
+    for shape in [Shape::Group, Shape::Orders, Shape::Claimed, Shape::Irregular] {
         for banned in [None, Some(0), Some(60), Some(129)] {
             let cluster = active_chain(shape, 130, banned);
             let (reduced, full) = (cluster.plan(), cluster.without_quorum().plan());

@@ -15,7 +15,7 @@ pub(crate) const RULES: [fn(); 4] = [
     an_owed_notification_is_sent,
 ];
 
-fn claim(rsc: &str) -> String {
+pub(crate) fn claim(rsc: &str) -> String {
     let text = format!("<lrm_resource id='{rsc}' class='ocf' provider='systole' type='Nothing'/>");
     let mut history = Document::parse(text.as_bytes()).unwrap();
     let root = history.root().id();

@@ -42,8 +42,9 @@ impl RestartChains {
     /// Searches from the start of each probed primitive that is not in a clone or bundle.
     pub(super) fn find(cluster: &mut Cluster, restarts: &[bool]) -> Self {
         let mut chains = Self::default();
-        // SCHED-19 and CLAIM-6 also read the inputs of stops that do not execute.
-        if !cluster.quorate || cluster.has_claims() || cluster.resources.len() <= MAX_SHORT_CHAIN {
+        // SCHED-19 also reads the inputs of stops that do not execute. CLAIM-6 finds the earlier
+        // resources of a chain through their starts.
+        if !cluster.quorate || cluster.resources.len() <= MAX_SHORT_CHAIN {
             return chains;
         }
         for rsc in (0..cluster.resources.len()).map(RscIdx::new) {
