@@ -3,7 +3,7 @@
 use knet::{Knet, LinkMode, MESSAGE_MAX, Output, Overhead, Target, Traffic};
 use sansio::Rng;
 
-use crate::wire::{DATA, PING, PONG, Pair, config};
+use crate::wire::{DATA, PING, PONG, Pair, address, config};
 
 fn send(pair: &mut Pair, len: usize) {
     pair.nodes[0].send(pair.now, Target::All, Traffic::Ordered, &vec![7; len]);
@@ -211,4 +211,22 @@ fn no_message_is_lost_when_the_sequence_number_wraps() {
     (0..70_000).for_each(|_| pair.nodes[0].send(pair.now, Target::Node(2), Traffic::Control, b"x"));
     pair.run_ms(1);
     assert_eq!(pair.delivered.len(), 70_000);
+}
+
+/// [KNET-23]
+#[test]
+fn with_many_peers_the_mtu_is_verified_often_only_after_a_retransmission() {
+    let mut pair = Pair::connected(1, |config| {
+        let addresses = &mut config.links.get_mut(&0).unwrap().addresses;
+        addresses.extend((3..=8).map(|node| (node, (address(node, 0), 5405).into())));
+    });
+    let probes_in_3_s = |pair: &mut Pair| {
+        let probes = |pair: &Pair| pair.nodes[0].links(2).next().unwrap().stats.pmtu.tx_packets;
+        let before = probes(pair);
+        (0..3000).for_each(|_| send(pair, 1000));
+        probes(pair) - before
+    };
+    assert!((3..=5).contains(&probes_in_3_s(&mut pair)));
+    pair.nodes[0].on_retransmission(pair.now);
+    assert!(probes_in_3_s(&mut pair) >= 29);
 }

@@ -108,6 +108,8 @@ impl Pair {
             |nodes: &mut [Knet; 2]| (0..2).find_map(|at| Some((at, nodes[at].poll_output()?)));
         while let Some((at, output)) = next(&mut self.nodes) {
             match output {
+                // Further nodes may be configured, but never answer.
+                Output::Send { link, to, .. } if to.ip() > address(2, link) => {}
                 Output::Send { link, bytes, .. } => {
                     let sent = Sent { from: self.nodes[at].config().node, link, bytes };
                     if sent.bytes.len() <= self.len_max && !(self.drops)(&sent) {
