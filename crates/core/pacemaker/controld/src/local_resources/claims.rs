@@ -79,7 +79,7 @@ impl LocalResources {
     pub(crate) fn write_claims(&mut self, now: Now) {
         self.reported_notifications.clear();
         let all: Vec<String> = self.claims.iter().map(|(rsc, _)| rsc.to_owned()).collect();
-        all.iter().for_each(|rsc| self.write_claim(now, rsc));
+        self.write_claims_of(now, &all);
     }
 
     /// [CLAIM-10] Reports the post-notifications that a transition has ended without sending.
@@ -112,13 +112,29 @@ impl LocalResources {
         self.claims.get(rsc).filter(|claim| claim.state != State::Refreshed).map(agent_of)
     }
 
-    pub(crate) fn write_claim(&mut self, now: Now, rsc: &str) {
-        let Some(claim) = self.claims.get(rsc) else { return };
+    /// Writes the claims of these resources in few updates, because every node applies each update.
+    pub(crate) fn write_claims_of(&mut self, now: Now, resources: &[String]) {
+        const CLAIMS_PER_UPDATE: usize = 32;
+        for chunk in resources.chunks(CLAIMS_PER_UPDATE) {
+            let mut updates = chunk.iter().filter_map(|rsc| self.claim_update(now, rsc));
+            let Some((mut xml, first)) = updates.next() else { continue };
+            let status = xml.document_mut();
+            let list = status.node(first).parent().expect("a history is in a list").id();
+            for (mut other, resource) in updates {
+                // An update is far too small to reach the limits of a document.
+                let _ = status.insert_copy(list, None, other.document_mut().node(resource));
+            }
+            self.modify_status(xml);
+        }
+    }
+
+    fn claim_update(&mut self, now: Now, rsc: &str) -> Option<(XmlBuilder, NodeId)> {
+        let claim = self.claims.get(rsc)?;
         let (mut xml, resource) = self.history_update(rsc, &agent_of(claim));
         self.add_claim(now, &mut xml, resource, rsc);
         self.add_migration(&mut xml, resource, rsc);
         self.add_owed_notifications(&mut xml, resource, rsc);
-        self.modify_status(xml);
+        Some((xml, resource))
     }
 
     /// [CLAIM-5] Adds the entry that represents a claim until a probe has verified it.

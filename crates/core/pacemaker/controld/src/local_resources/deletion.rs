@@ -89,7 +89,7 @@ impl LocalResources {
         let Some((node, path)) = quoted(&self.node.name).zip(self.history_path(rsc)) else {
             return;
         };
-        claimed.iter().for_each(|rsc| self.write_claim(now, rsc));
+        self.write_claims_of(now, &claimed);
         let is_claim = ClaimEntry::PREDICATE;
         let xpath = match (claimed.is_empty(), rsc) {
             (true, None) => format!("//node_state[@uname={node}]/lrm"),

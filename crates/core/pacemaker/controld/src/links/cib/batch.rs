@@ -30,7 +30,10 @@ pub(crate) type RequestId = (String, u64);
 
 /// A `<status>` element with the history entries of one monitor or start.
 #[derive(Debug)]
-pub(crate) struct HistoryUpdate(Document);
+pub(crate) struct HistoryUpdate {
+    status: Document,
+    rsc: Option<String>,
+}
 
 impl HistoryUpdate {
     /// Copies an update that may be batched. `None` unless it records a monitor or a start.
@@ -38,12 +41,14 @@ impl HistoryUpdate {
         let first = cib_status::Entry(entry(status)?);
         // A claim or a correction has other parts, and must not be replaced while it waits.
         let is_result = first.0.attr("crm-debug-origin") == Some("do_update_resource");
-        (is_result && matches!(first.task(), Task::Monitor | Task::Start))
-            .then(|| Self(status.snapshot()))
+        (is_result && matches!(first.task(), Task::Monitor | Task::Start)).then(|| Self {
+            status: status.snapshot(),
+            rsc: resource(status).and_then(NodeRef::xml_id).map(str::to_owned),
+        })
     }
 
     pub(super) fn status(&self) -> &Document {
-        &self.0
+        &self.status
     }
 
     fn is_monitor(&self) -> bool {
@@ -51,16 +56,15 @@ impl HistoryUpdate {
     }
 
     fn node(&self) -> Option<&str> {
-        self.0.root().child("node_state")?.xml_id()
+        self.status.root().child("node_state")?.xml_id()
     }
 
     fn has_same_resource(&self, other: &Self) -> bool {
-        let id = |update| resource(update).and_then(NodeRef::xml_id);
-        self.node() == other.node() && id(&self.0) == id(&other.0)
+        self.rsc == other.rsc && self.node() == other.node()
     }
 
     fn attr(&self, name: &str) -> Option<&str> {
-        entry(&self.0)?.attr(name)
+        entry(&self.status)?.attr(name)
     }
 
     fn is_pending(&self) -> bool {
@@ -122,7 +126,11 @@ impl HistoryBatch {
         self.updates.push(update);
         self.requests.push(request);
         let is_surge = self.recent_probes(now.mono) >= SURGE_PROBES;
-        let scale = if is_surge || self.expects_probes { batch_scale(nodes as usize) } else { 1 };
+        let scale = if is_surge || !is_probe || self.expects_probes {
+            batch_scale(nodes as usize)
+        } else {
+            1
+        };
         let tick = if is_surge { TICK_PER_NODE * nodes * scale } else { Duration::ZERO };
         let delay = match () {
             () if self.updates.len() > UPDATES_MAX * scale.min(2) as usize => Duration::ZERO,
@@ -148,12 +156,12 @@ impl HistoryBatch {
         self.deadline = None;
         let requests = std::mem::take(&mut self.requests);
         let mut updates = self.updates.drain(..);
-        let mut status = updates.next()?.0;
+        let mut status = updates.next()?.status;
         for update in updates {
             let state = status.root().elements().find(|state| state.xml_id() == update.node());
             let (parent, element) = match state.and_then(resource_list) {
-                Some(list) => (list.id(), resource(&update.0)),
-                None => (status.root().id(), update.0.root().child("node_state")),
+                Some(list) => (list.id(), resource(&update.status)),
+                None => (status.root().id(), update.status.root().child("node_state")),
             };
             // A batch is far too small to reach the limits of a document.
             let _ = element.map(|element| status.insert_copy(parent, None, element));
