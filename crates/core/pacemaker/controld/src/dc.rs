@@ -10,6 +10,7 @@
 
 pub(crate) mod cib_diff;
 pub(crate) mod dispatch;
+pub(crate) mod fail_count_wait;
 pub(crate) mod feature_set;
 pub(crate) mod fencing;
 pub(crate) mod join;

@@ -50,8 +50,8 @@ sansio::timers! {
         Finalization => "finalization",
         /// `transition-delay`
         TransitionDelay => "delay",
-        /// The wait for a respawned controller, or for missing nodes after quorum was gained, is
-        /// over.
+        /// The wait for a respawned controller, for missing nodes after quorum was gained, or for a
+        /// fail count, is over.
         Respawn => "return",
         /// `cluster-recheck-interval`, or the time that the scheduler asked for.
         Recheck => "recheck",

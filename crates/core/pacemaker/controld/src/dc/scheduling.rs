@@ -71,10 +71,13 @@ impl Scheduler<'_> {
         if !self.link.is_ready() {
             return self.connect();
         }
-        if let Some(deadline) = self.nodes.node_wait_deadline(self.rt.now().mono) {
+        let now = self.rt.now().mono;
+        let fail_count = self.transition.fail_count_wait.deadline(now);
+        if let Some(deadline) = self.nodes.node_wait_deadline(now).max(fail_count) {
             return self.rt.arm_at(Timer::Respawn, deadline);
         }
         if is_settled && self.rt.deadline(Timer::TransitionDelay).is_none() {
+            self.rt.disarm(Timer::Respawn);
             let call = self.cib.query_input(self.rt);
             self.set_step(Scheduling::Reading { call });
         }
@@ -102,6 +105,7 @@ impl Scheduler<'_> {
     /// Sends the queried CIB to the scheduler.
     pub(crate) fn on_input(&mut self, reply: &CibReply) {
         let Some(document) = self.queried_cib(reply) else { return };
+        self.transition.fail_count_wait.on_input(document.count());
         let cib = document.root();
         self.snapshots.on_input(self.rt, self.nodes.membership_id(), cib);
         let configured = configured_nodes(cib);

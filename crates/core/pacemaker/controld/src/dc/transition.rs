@@ -30,6 +30,7 @@ use self::gate::Gate;
 pub(crate) use self::gate::{Limits, Order, ProbeBatch};
 use self::index::GraphIndex;
 use self::reconnects::Reconnects;
+use crate::dc::fail_count_wait::FailCountWait;
 use crate::fsm::Fsm;
 use crate::links::cib::{CibLink, CibRequest};
 use crate::message::data;
@@ -179,6 +180,7 @@ pub(crate) struct Transition {
     external_actions: BTreeSet<i64>,
     /// A promotion or demotion has failed, and no transition has completed since.
     has_failed_role_change: bool,
+    pub(crate) fail_count_wait: FailCountWait,
 }
 
 impl Transition {
@@ -195,6 +197,7 @@ impl Transition {
             needs_pass: false,
             external_actions: BTreeSet::new(),
             has_failed_role_change: false,
+            fail_count_wait: FailCountWait::default(),
         }
     }
 

@@ -156,3 +156,27 @@ pub(super) fn another_transition_follows_the_recovery_from_a_failed_role_change(
         assert_eq!(kit.count("pengine", &[]), calculations, "{task}");
     }
 }
+
+/// [CTRL-75]
+#[test]
+fn a_large_cluster_calculates_once_for_a_failure_and_its_fail_count() {
+    let diff = "<notify t='cib_notify' subt='cib_diff_notify' cib_clientname='attrd'>\
+        <cib_update_result><diff format='2'><change operation='create' \
+        path=\"/cib/status/node_state[@id='2']\"><transient_attributes id='2'><nvpair \
+        name='last-failure-web1#start_0'/></transient_attributes></change></diff>\
+        </cib_update_result></notify>";
+    for is_written in [true, false] {
+        let mut kit = Kit::idle_dc();
+        kit.states = "<x/>".repeat(10_000);
+        kit.plan(&plan(50, &first("start", "")));
+        kit.sent.clear();
+        report(&mut kit, 1, "start_0", ExecStatus::Done, ocf::UNKNOWN_ERROR);
+        assert_eq!(kit.count("pengine", &[]), 0);
+        if is_written {
+            kit.event("cib_shm", diff);
+            assert_eq!(kit.count("pengine", &[]), 1);
+        }
+        kit.advance(1);
+        assert_eq!(kit.count("pengine", &[]), 1);
+    }
+}

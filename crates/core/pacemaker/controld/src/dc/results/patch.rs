@@ -31,6 +31,9 @@ impl Results<'_> {
             }
             ChangeKind::Tickets => self.abort(Abort::restart("Ticket attribute change").by(path)),
             ChangeKind::TransientAttributes => {
+                if let Some(element) = change.element() {
+                    self.transition.fail_count_wait.on_written(element);
+                }
                 self.abort_unless_down(change, "Transient attribute change");
             }
             ChangeKind::EntryDeleted(key) => {
