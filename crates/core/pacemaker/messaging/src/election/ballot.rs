@@ -7,6 +7,8 @@ use ha_xml::{Document, Form, NodeRef};
 use pcmk_types::FeatureSet;
 use sansio::Wall;
 
+const LATE_ANSWERS: &str = "election-late-answers";
+
 /// A `vote` or `no-vote` message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Ballot {
@@ -22,7 +24,11 @@ pub(super) struct Ballot {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum BallotKind {
     /// The sender is a candidate, and its process has used this much user CPU time.
-    Vote { cpu_time: Duration },
+    Vote {
+        cpu_time: Duration,
+        /// [ELECT-7] Upstream's controller drops its DC if an answer arrives after the election.
+        accepts_late_answers: bool,
+    },
     /// The sender concedes to the owner of the round.
     NoVote,
 }
@@ -48,6 +54,7 @@ impl Ballot {
         let kind = match task {
             "vote" => BallotKind::Vote {
                 cpu_time: parse_cpu_time(message).ok_or(BallotError::InvalidCpuTime)?,
+                accepts_late_answers: message.attr(LATE_ANSWERS).is_some(),
             },
             "no-vote" => BallotKind::NoVote,
             _ => return Err(BallotError::UnknownTask(task.to_owned())),
@@ -87,10 +94,13 @@ impl Ballot {
         }
         set("election-owner", &self.owner);
         set("election-id", &self.round.to_string());
-        if let BallotKind::Vote { cpu_time } = self.kind {
+        if let BallotKind::Vote { cpu_time, accepts_late_answers } = self.kind {
             set("election-age-sec", &cpu_time.as_secs().to_string());
             // Despite its name, this field holds microseconds.
             set("election-age-nano-sec", &cpu_time.subsec_micros().to_string());
+            if accepts_late_answers {
+                set(LATE_ANSWERS, "true");
+            }
         }
         doc.to_text(Form::UNFORMATTED)
     }

@@ -210,14 +210,15 @@ impl Election {
         // A candidate concedes nothing. Its vote ends the rounds that these would answer.
         self.held = HeldConcessions::default();
         let cpu_time = self.cpu_time(now);
+        let is_large = peers.active_count() >= LARGE_CLUSTER;
         let previous = self.vote_in_flight.replace((feature_set, cpu_time));
         // [ELECT-7] A vote that is in flight is ordered after everything that this node has seen.
-        if previous == self.vote_in_flight && peers.active_count() >= LARGE_CLUSTER {
+        if previous == self.vote_in_flight && is_large {
             return;
         }
         self.round = self.round.wrapping_add(1) & MAX_ROUND;
         let ballot = Ballot {
-            kind: BallotKind::Vote { cpu_time },
+            kind: BallotKind::Vote { cpu_time, accepts_late_answers: is_large },
             owner: self.config.node_id.clone(),
             round: self.round,
             feature_set,
@@ -250,7 +251,9 @@ impl Election {
         if ballot.owner == self.config.node_id && ballot.round == self.round {
             self.vote_in_flight = None;
         }
-        let comparison = if !is_eligible {
+        let comparison = if ballot.kind == BallotKind::NoVote && self.state == ElectionState::Lost {
+            return VoteOutcome::Ignored;
+        } else if !is_eligible {
             Comparison { local_is_better: false, reason: "Not eligible" }
         } else if !is_active(peers, &self.config.node_name) {
             Comparison { local_is_better: false, reason: "We are not part of the cluster" }
@@ -264,7 +267,7 @@ impl Election {
             );
             self.log(Level::Warning, text);
             return VoteOutcome::Ignored;
-        } else if let BallotKind::Vote { cpu_time } = ballot.kind
+        } else if let BallotKind::Vote { cpu_time, .. } = ballot.kind
             && !from.eq_ignore_ascii_case(&self.config.node_name)
         {
             self.compare(now, feature_set, from, ballot.feature_set, cpu_time)
@@ -365,7 +368,7 @@ impl Election {
             round: ballot.round,
             feature_set,
         };
-        if peers.active_count() >= LARGE_CLUSTER {
+        if matches!(ballot.kind, BallotKind::Vote { accepts_late_answers: true, .. }) {
             self.held.hold(now.mono, from, concession);
         } else {
             self.send(now, Some(from), &concession);

@@ -329,3 +329,16 @@ fn a_large_cluster_needs_few_messages_to_find_the_winner() {
     nodes[0].1.handle_timeout(at(1100));
     assert!(sent(&mut nodes[0].1).len() > 20, "the other candidates get their answers later");
 }
+
+/// [ELECT-7]
+#[test]
+fn the_vote_of_an_upstream_node_is_answered_at_once() {
+    let (peers, mut candidate) = (peers(&[1, 2, 3, 4, 5, 6]), election(1, 9));
+    candidate.vote(at(0), &peers, LEVEL);
+    let vote = sent(&mut candidate).remove(0).1;
+    for (text, answers) in [(vote.replace("election-late-answers", "other"), 1), (vote, 0)] {
+        let (mut voter, vote) = (election(2, 1), Document::parse(text.as_bytes()).unwrap());
+        voter.count_vote(at(0), &peers, LEVEL, "n1", vote.root(), true);
+        assert_eq!(sent(&mut voter).len(), answers);
+    }
+}
