@@ -231,7 +231,9 @@ impl Controller {
             }
             self.results().on_patch(changes);
         }
-        if let Some(raised) = diff.feature_set {
+        // [FL-5] A node that joins may still have its own CIB.
+        if let Some(raised) = diff.feature_set.filter(|_| diff.sets_feature_set || self.fsm.is_dc())
+        {
             self.on_feature_set(raised);
         }
     }

@@ -37,6 +37,8 @@ pub(crate) struct CibDiff<'a> {
     /// The feature set after an update of the root element. A replacement does not count,
     /// because the new CIB may come from another cluster.
     pub(crate) feature_set: Option<FeatureSet>,
+    /// Whether that update has changed the feature set.
+    pub(crate) sets_feature_set: bool,
     /// `None` if the notification has no patch.
     pub(crate) changes: Option<Vec<Change<'a>>>,
 }
@@ -73,6 +75,7 @@ impl<'a> CibDiff<'a> {
             changes_options: changes.iter().any(Change::changes_options),
             replaces_nodes: touches_nodes && is_untrusted,
             feature_set,
+            sets_feature_set: root.is_some_and(|change| change.sets("crm_feature_set")),
             changes: Some(changes),
         }
     }
@@ -108,6 +111,8 @@ pub(crate) struct Change<'a> {
     steps: PatchPath<'a>,
     /// The element after a creation or modification.
     element: Option<NodeRef<'a>>,
+    /// The `<change-list>` of a modification.
+    attributes: Option<NodeRef<'a>>,
 }
 
 impl<'a> Change<'a> {
@@ -118,7 +123,13 @@ impl<'a> Change<'a> {
             "modify" => change.child("change-result").and_then(|result| result.elements().next()),
             _ => None,
         };
-        Some(Self { operation, path, steps: PatchPath::parse(path), element })
+        Some(Self {
+            operation,
+            path,
+            steps: PatchPath::parse(path),
+            element,
+            attributes: change.child("change-list"),
+        })
     }
 
     pub(crate) fn path(&self) -> &'a str {
@@ -174,6 +185,10 @@ impl<'a> Change<'a> {
         } else {
             ChangeKind::Irrelevant
         }
+    }
+
+    fn sets(&self, name: &str) -> bool {
+        self.attributes.is_some_and(|all| all.elements().any(|it| it.attr("name") == Some(name)))
     }
 
     fn changes_options(&self) -> bool {

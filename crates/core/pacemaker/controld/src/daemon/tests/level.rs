@@ -60,6 +60,11 @@ fn all_follow_the_cib_to_a_higher_feature_set() {
         let asked = if kit.core.fsm.is_dc() { 3 } else { 0 };
         assert_eq!(kit.count("peer", &["join_offer"]), offers + asked);
     }
+    // [FL-5] The empty CIB of a new node has had that feature set all along.
+    let mut kit = Kit::member();
+    kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::PACEMAKER_2_1_5);
+    kit.event("cib_shm", &diff.replace("name=\"crm_feature_set", "name=\"num_updates"));
+    assert_eq!(kit.core.fsm.feature_set(), pcmk_types::FeatureSet::PACEMAKER_2_1_5);
     // An administrator has raised it manually, which would lock out one node.
     let mut kit = Kit::idle_dc();
     kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::PACEMAKER_2_1_5);
