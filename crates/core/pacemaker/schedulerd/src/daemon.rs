@@ -288,12 +288,12 @@ impl Schedulerd {
         (self.last_input, self.warned_once) = (last_input, warned_once);
         if let Some(InputToSave { series, max_files, content }) = to_save {
             let is_confidential = request_cib(request.root()).is_some_and(is_confidential);
-            let large = Content::Uncompressed(Compression {
+            let large = Content::Uncompressed(Box::new(Compression {
                 request,
                 date,
                 encode: self.encode,
                 blocks: Blocks::default(),
-            });
+            }));
             self.save(
                 series,
                 max_files,
@@ -368,7 +368,9 @@ impl Schedulerd {
     fn continue_saving(&mut self) {
         while let Some(step) = self.unsaved.next_step() {
             let output = match step {
-                SaveStep::Compress(id, job) => Output::Job { id, job: SchedulerJob::Compress(job) },
+                SaveStep::Compress(id, job) => {
+                    Output::Job { id, job: SchedulerJob::Compress(*job) }
+                }
                 SaveStep::Write(steps) => {
                     self.last_files_id += 1;
                     let id = FilesId(self.last_files_id);

@@ -25,14 +25,14 @@ pub(crate) struct InputFile {
 
 #[derive(Debug)]
 pub(crate) enum Content {
-    Uncompressed(Compression),
+    Uncompressed(Box<Compression>),
     Compressing(JobId),
     Compressed(Vec<u8>),
 }
 
 /// What the daemon must do next for the oldest input.
 pub(crate) enum SaveStep {
-    Compress(JobId, Compression),
+    Compress(JobId, Box<Compression>),
     Write(Vec<FileStep>),
 }
 
