@@ -1,7 +1,7 @@
 //! Reads `<lrm_resource>`, the history of a resource on a node.
 
 use ha_xml::{Document, NodeId, NodeRef};
-use pcmk_types::Task;
+use pcmk_types::{ExecStatus, Task};
 
 use crate::{Entry, NodeState, add};
 
@@ -70,6 +70,18 @@ impl<'a> History<'a> {
     pub fn last_action(self) -> Option<Entry<'a>> {
         let actions = self.entries().filter(|entry| !entry.is_recurring());
         actions.max_by_key(|entry| entry.call_id().unwrap_or(u32::MAX))
+    }
+
+    /// Whether the only result is that of a probe that failed because its executor was not
+    /// connected. It shows nothing about the resource.
+    pub fn is_lost_probe(self) -> bool {
+        let is_lost = |entry: Entry<'_>| entry.status() == Some(ExecStatus::NotConnected);
+        self.entries().any(is_lost)
+            && self.entries().all(|entry| {
+                entry.is_probe()
+                    && entry.claim().is_none()
+                    && (is_lost(entry) || entry.is_pending())
+            })
     }
 
     /// The post-notifications that the instance is waiting for.

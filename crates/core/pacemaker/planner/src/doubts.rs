@@ -50,6 +50,10 @@ impl Doubts {
         Self { verdict, remotes, absences, containers: guests::containers(cib.root()), migrating }
     }
 
+    pub(crate) fn add_holds(&mut self, holds: Vec<Hold>) {
+        self.verdict.holds.extend(holds);
+    }
+
     /// [REM-17] Keeps this partition from taking over nodes that another one may be managing.
     pub(crate) fn hold_fencing_of(&mut self, nodes: BTreeSet<String>) {
         self.verdict.holds.extend(nodes.into_iter().map(|node| Hold {

@@ -15,6 +15,7 @@ mod expiry;
 mod future;
 mod guard;
 mod guests;
+mod lost_probes;
 mod members;
 mod migrations;
 mod notable;
@@ -131,6 +132,9 @@ impl Planner {
             .any(|entry| entry.task().is_migration());
         let mut doubts =
             Doubts::read(&cib, &self.notable, unpack_options, unseen, &mut self.permitted);
+        if options.fencing_enabled && !is_frozen {
+            doubts.add_holds(lost_probes::holds(cib.root(), &self.notable));
+        }
         let mut input = cib;
         corrections::drop_unfinished_shutdowns(&mut input, &doubts);
         corrections::drop_idle_histories(&mut input, &doubts);

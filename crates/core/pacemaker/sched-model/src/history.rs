@@ -200,6 +200,11 @@ impl RscHistory {
         self.element.get().attrs()
     }
 
+    /// See [`cib_status::History::is_lost_probe`].
+    pub(crate) fn is_lost_probe(&self) -> bool {
+        cib_status::History(self.element.get()).is_lost_probe()
+    }
+
     /// The post-notifications that the instance is waiting for.
     pub fn owed_notifications(&self) -> impl Iterator<Item = OwedNotification<'_>> {
         cib_status::History(self.element.get()).owed_notifications()

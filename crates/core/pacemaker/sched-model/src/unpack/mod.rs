@@ -6,6 +6,7 @@ mod expiry;
 mod failure;
 mod history_entry;
 mod inactive;
+mod lost_probes;
 mod migration;
 mod nodes;
 mod online;

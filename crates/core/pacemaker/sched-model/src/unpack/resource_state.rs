@@ -42,6 +42,9 @@ impl Cluster {
         if self.options.shutdown_lock {
             self.read_shutdown_lock(history, rsc, node);
         }
+        if self.unpack_lost_probe(rsc, node, history) {
+            return Some(rsc);
+        }
         let saved_role = std::mem::replace(&mut self[rsc].role, Role::Unknown);
         let sorted = self.histories.sorted(history.entries());
         let (mut last_failure, mut on_fail) = (None, OnFail::Ignore);
@@ -276,7 +279,7 @@ impl Cluster {
 
     /// Records that a resource's state on a node is known. For an anonymous instance, that also
     /// holds for its ancestors.
-    fn mark_known(&mut self, rsc: RscIdx, node: NodeIdx) {
+    pub(super) fn mark_known(&mut self, rsc: RscIdx, node: NodeIdx) {
         if self[rsc].role == Role::Unknown {
             return;
         }

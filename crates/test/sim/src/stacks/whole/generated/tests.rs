@@ -229,6 +229,20 @@ fn the_host_of_a_remote_node_in_maintenance_stops_without_being_fenced() {
     }
 }
 
+/// [REM-29] The node is fenced, boots, and loses power again while it is probed.
+#[test]
+fn a_remote_node_that_is_lost_during_its_probes_restarts_nothing() {
+    let far = Node(101);
+    let power_off = || Action::PowerOff(Target::Node(far));
+    let mut case = case(&[power_off(), power_off()]);
+    case.steps[1].0 = Trigger::DuringVerb(Verb::Monitor);
+    case.config.nodes.insert(far, NodeConfig::new(far, NodeKind::Remote { reconnect_s: 0 }));
+    case.config.resources.truncate(1);
+    case.config.constraints.clear();
+    set_meta(&mut case.config, 0, "resource-stickiness", "100");
+    assert_eq!(verdict(&case, &case.config), None);
+}
+
 /// [FENCE-34]
 #[test]
 fn a_watchdog_fences_a_connected_remote_node_after_a_failed_stop() {
