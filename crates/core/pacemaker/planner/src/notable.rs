@@ -57,3 +57,60 @@ fn is_notable(history: History<'_>) -> bool {
             || entry.claim().is_some()
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use cib_status::{add, set};
+
+    use super::*;
+
+    /// Updates the index, and compares it with a fresh one and with the expected resource IDs.
+    #[track_caller]
+    fn assert_updated(notable: &mut Notable, cib: &Document, expected: &[&str]) {
+        notable.update(cib);
+        assert_eq!(notable.by_node, Notable::of(cib).by_node);
+        let found: Vec<_> = notable.histories(cib.root()).map(History::id).collect();
+        assert_eq!(found, expected);
+    }
+
+    /// Adds a history with one probe, and returns the history and the probe.
+    fn add_probe(cib: &mut Document, list: NodeId, id: &str, rc: &str) -> (NodeId, NodeId) {
+        let history = add(cib, list, "lrm_resource", &[("id", id)]);
+        (history, add(cib, history, "lrm_rsc_op", &[("operation", "monitor"), ("rc-code", rc)]))
+    }
+
+    #[test]
+    fn a_reused_index_equals_a_fresh_one() {
+        let mut cib = Document::new("cib").expect("a valid name");
+        let root = cib.root().id();
+        let status = add(&mut cib, root, "status", &[]);
+        let [(first_node, first), (_, second)] = ["1", "2"].map(|id| {
+            let node = add(&mut cib, status, "node_state", &[("id", id)]);
+            let lrm = add(&mut cib, node, "lrm", &[]);
+            (node, add(&mut cib, lrm, "lrm_resources", &[]))
+        });
+        add_probe(&mut cib, first, "db", "0");
+        let (_, probe) = add_probe(&mut cib, second, "ip", "7");
+        let mut notable = Notable::of(&cib);
+        assert_updated(&mut notable, &cib, &["db"]);
+
+        let (web, _) = add_probe(&mut cib, second, "web", "0");
+        assert_updated(&mut notable, &cib, &["db", "web"]);
+
+        set(&mut cib, probe, "rc-code", "1");
+        assert_updated(&mut notable, &cib, &["db", "ip", "web"]);
+        set(&mut cib, probe, "rc-code", "7");
+        assert_updated(&mut notable, &cib, &["db", "web"]);
+
+        // The planner corrects a snapshot, and the next input lacks those corrections.
+        let mut corrected = cib.snapshot();
+        corrected.remove(web).unwrap();
+        assert_updated(&mut notable, &corrected, &["db"]);
+        assert_updated(&mut notable, &cib, &["db", "web"]);
+
+        cib.remove(web).unwrap();
+        assert_updated(&mut notable, &cib, &["db"]);
+        cib.remove(first_node).unwrap();
+        assert_updated(&mut notable, &cib, &[]);
+    }
+}

@@ -112,6 +112,54 @@ fn a_large_ring_rests_longer_without_delaying_a_sender() {
     }
 }
 
+fn ring_with_rests(size: u32, members_end_rests: bool) -> Net {
+    let mut net = Net::new(3, size);
+    net.form(&(1..=size).collect::<Vec<_>>());
+    for peer in net.peers.values_mut() {
+        peer.totem.set_members_end_rests(members_end_rests);
+    }
+    net
+}
+
+/// Runs until node 2 has received `count` more tokens, and returns how long that took.
+fn rotate(net: &mut Net, count: u64) -> Duration {
+    let tokens = |net: &Net| net.peers[&Node(2)].totem.stats().orf_token_rx;
+    let (start, before) = (net.now, tokens(net));
+    net.until(5_000, "the token rotates", |net| tokens(net) >= before + count);
+    net.now - start
+}
+
+/// [TOTEM-14] Only a large ring of Systole nodes rests for 8 ms per member, and at most for `hold`,
+/// which is 180 ms here.
+#[test]
+fn the_length_of_a_rest_depends_on_the_members() {
+    for (size, members_end_rests, rest_ms) in
+        [(5, true, 1), (6, false, 6), (6, true, 48), (16, true, 128), (24, true, 180)]
+    {
+        let mut net = ring_with_rests(size, members_end_rests);
+        net.submit(Node(2), false, pattern(10)).unwrap();
+        rotate(&mut net, 12);
+        let rotation = rotate(&mut net, 1);
+        let rest = Duration::from_millis(rest_ms);
+        let longest = rest + Duration::from_micros(200) * size;
+        assert!((rest..=longest).contains(&rotation), "{size} {members_end_rests}: {rotation:?}");
+    }
+}
+
+/// [TOTEM-14] Each message is submitted with about 100 ms of a rest remaining.
+#[test]
+fn any_sender_ends_a_long_rest() {
+    let mut net = ring_with_rests(16, true);
+    net.submit(Node(1), false, pattern(10)).unwrap();
+    for sender in 1..=16 {
+        rotate(&mut net, 6);
+        net.run(30);
+        let before = net.messages(1).len();
+        net.submit(Node(sender), false, pattern(10)).unwrap();
+        net.until(12, "delivered", |net| (1..=16).all(|n| net.messages(n).len() > before));
+    }
+}
+
 /// [TOTEM-16] Node 2 sends a message whenever it has received its last one.
 #[test]
 fn a_lone_sender_needs_few_rotations_and_shuts_no_node_out() {
