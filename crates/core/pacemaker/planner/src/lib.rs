@@ -45,7 +45,7 @@ pub use self::doubts::Doubts;
 pub use self::guard::{Guard, Holder};
 use self::notable::Notable;
 pub use self::pending::{busy_resources, pending_actions};
-pub use self::status::{carried_claim, is_lost, may_be_active};
+pub use self::status::{carried_claim, is_lost, may_be_active, may_be_promoted};
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &[

@@ -69,7 +69,7 @@ pub fn may_be_active(history: History<'_>) -> bool {
 }
 
 /// Whether a resource's latest action may have left it promoted.
-pub(crate) fn may_be_promoted(history: History<'_>) -> bool {
+pub fn may_be_promoted(history: History<'_>) -> bool {
     history.last().is_some_and(|entry| match (entry.task(), entry.rc()) {
         (Task::Promote, _) | (_, Some(ocf::PROMOTED | ocf::FAILED_PROMOTED)) => true,
         (Task::Demote, rc) => rc != Some(ocf::OK),

@@ -51,7 +51,8 @@ impl Placement {
         for rsc in super::primitives(cluster) {
             let tracked = placement.track(cluster, rsc);
             for node in &cluster[rsc].running_on {
-                tracked.found(&cluster[*node].name, cluster[rsc].role == Role::Promoted);
+                let name = &*cluster[*node].name;
+                tracked.found(name, is_promoted_on(cluster, rsc, name));
             }
         }
         let unclean = cluster.nodes.iter().filter(|node| node.unclean && !node.online);
@@ -261,6 +262,19 @@ impl Tracked {
             promoted.map(|(node, _)| Change::new(ChangeKind::Promote, name, None, Some(node))),
         )
     }
+}
+
+/// The scheduler keeps one role for a resource that is active on several nodes, such as a deleted
+/// clone. Only the history shows the role on each node.
+fn is_promoted_on(cluster: &Cluster, rsc: RscIdx, node: &str) -> bool {
+    let resource = &cluster[rsc];
+    if resource.running_on.len() == 1 {
+        return resource.role == Role::Promoted;
+    }
+    let id = resource.history_name.as_deref().unwrap_or_else(|| resource.display_id());
+    let state = cib_status::nodes(cluster.document.root()).find(|it| it.name() == node);
+    let history = state.and_then(|it| it.history(id));
+    history.map_or(resource.role == Role::Promoted, planner::may_be_promoted)
 }
 
 /// The impact of a change on a service that ends up with these instances. One instance that is not

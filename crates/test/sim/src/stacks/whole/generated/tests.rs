@@ -290,6 +290,7 @@ fn forecasts_hold_in_rare_situations() {
         (5112, "[SCHED-16] an order restarts a promoted instance"),
         (6102, "a promoted instance without a monitor is reloaded"),
         (6448, "[SCHED-59] the target of a migration restarts"),
+        (6516, "a deleted clone loses its promoted instance"),
     ] {
         let case = draw::forecast_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
