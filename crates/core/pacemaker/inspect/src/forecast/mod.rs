@@ -3,6 +3,7 @@
 //! The cluster is simulated until it is idle, once as it is and once with the request. The
 //! difference is what the request causes. `docs/PLANNING.md` describes the result.
 
+mod aborts;
 mod caveats;
 mod edits;
 mod environment;

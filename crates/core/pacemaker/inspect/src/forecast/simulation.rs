@@ -9,8 +9,9 @@ use planner::simulation::{SimulatedCib, SimulationError};
 use sched_model::role::NoQuorumPolicy;
 use sched_model::{ActionIdx, Cluster, NodeIdx, RscFlags, RscIdx, UnpackOptions};
 use scheduler::{Plan, ScoreLogOptions};
-use transition::{Action, ActionKind, SynapseInput};
+use transition::{Action, ActionKind};
 
+use super::aborts::aborted_actions;
 use super::environment::Environment;
 use super::placement::Placement;
 use super::{Change, ChangeKind, ForecastError, Step, quorum};
@@ -228,7 +229,7 @@ impl<'a> Simulation<'a> {
         let actions: BTreeMap<u32, &Action> = actions.map(|it| (it.header.id, it)).collect();
 
         let (unfenced, down) = (self.unfenced.clone(), self.down.clone());
-        let aborted = aborted_actions(plan, &actions);
+        let aborted = aborted_actions(plan, &actions, &down);
         // A watchdog cannot unfence a node.
         let can_unfence = plan.resources.iter().any(|rsc| rsc.is(RscFlags::FENCE_DEVICE));
         let can_succeed = |action: &Action| match (fence_target(action), &action.header.node) {
@@ -383,22 +384,8 @@ pub(super) fn watching_monitor(cluster: &Cluster, node: NodeIdx) -> Option<(RscI
     })
 }
 
-/// The actions that wait for an unfencing or for a new remote connection. Either makes the DC abort
-/// the transition, and the next one may decide differently.
-fn aborted_actions(plan: &Plan, actions: &BTreeMap<u32, &Action>) -> BTreeSet<u32> {
-    let connects = |action: &Action| started_connection(plan, action).is_some();
-    let aborts = |input: &SynapseInput| match input {
-        SynapseInput::Action(id) => {
-            actions.get(id).is_some_and(|it| is_unfencing(it) || connects(it))
-        }
-        SynapseInput::Inline(_) => false,
-    };
-    let waiting = plan.graph().synapses.iter().filter(|it| it.inputs.iter().any(aborts));
-    waiting.flat_map(|it| &it.actions).map(|it| it.header.id).collect()
-}
-
 /// The ID of the remote connection that an action starts, which is also the name of its node.
-fn started_connection<'a>(plan: &'a Plan, action: &Action) -> Option<&'a str> {
+pub(super) fn started_connection<'a>(plan: &'a Plan, action: &Action) -> Option<&'a str> {
     let header = &action.header;
     let is_start = (header.kind, &header.operation) == (ActionKind::Resource, &Task::Start);
     let rsc = &plan[resource_of(plan, action).filter(|_| is_start)?];
@@ -423,7 +410,7 @@ fn step(plan: &Plan, action: &Action) -> Option<Step> {
     })
 }
 
-fn resource_of(plan: &Plan, action: &Action) -> Option<RscIdx> {
+pub(super) fn resource_of(plan: &Plan, action: &Action) -> Option<RscIdx> {
     let index = usize::try_from(action.header.id).ok()?.checked_sub(1)?;
     (index < plan.actions.len()).then(|| plan.actions[ActionIdx::new(index)].rsc)?
 }
@@ -432,7 +419,7 @@ fn is_fencing(action: &Action) -> bool {
     action.header.operation == Task::Stonith && action.meta("stonith_action") != Some("on")
 }
 
-fn is_unfencing(action: &Action) -> bool {
+pub(super) fn is_unfencing(action: &Action) -> bool {
     action.header.operation == Task::Stonith && !is_fencing(action)
 }
 

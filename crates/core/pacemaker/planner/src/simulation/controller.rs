@@ -39,6 +39,8 @@ impl SimulatedCib {
         can_succeed: &dyn Fn(&Action) -> bool,
     ) -> Result<Progress, SimulationError> {
         let mut execution = GraphExecution::new(graph.clone());
+        // The actions that never complete must not use up the limit.
+        execution.set_batch_limit(0);
         let mut controllers =
             Controllers { cib: self, now_s, can_succeed, completed: Vec::new(), error: None };
         run_to_end(&mut execution, &mut controllers);

@@ -291,6 +291,8 @@ fn forecasts_hold_in_rare_situations() {
         (6102, "a promoted instance without a monitor is reloaded"),
         (6448, "[SCHED-59] the target of a migration restarts"),
         (6516, "a deleted clone loses its promoted instance"),
+        (6048, "a remote node connects before a fencing completes"),
+        (7035, "a remote node connects between a demotion and a promotion"),
     ] {
         let case = draw::forecast_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
