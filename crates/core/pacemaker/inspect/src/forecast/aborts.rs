@@ -44,8 +44,12 @@ fn direct_successors(plan: &Plan, actions: &Actions<'_>) -> BTreeSet<u32> {
 /// If the cause of an abort waits for no agent, it rules out the actions that do wait for one.
 fn after_immediate_abort(plan: &Plan, actions: &Actions<'_>, down: &BTreeSet<String>) -> Vec<u32> {
     let all = || actions.values().copied();
-    let aborts =
-        |action: &&Action| started_connection(plan, action).is_some_and(|id| !down.contains(id));
+    let started = resources_with(actions, &Task::Start);
+    let aborts = |action: &&Action| match action.header.operation {
+        // [CTRL-72] Any other deletion leaves the transition running.
+        Task::Delete => instance_of(action).is_some_and(|it| started.contains(it)),
+        _ => started_connection(plan, action).is_some_and(|id| !down.contains(id)),
+    };
     let causes: BTreeSet<u32> = all().filter(aborts).map(|it| it.header.id).collect();
     if causes.is_empty() {
         return Vec::new();
