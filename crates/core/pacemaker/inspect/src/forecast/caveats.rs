@@ -170,6 +170,10 @@ impl Caveats<'_> {
             simulation.in_flight.iter().map(String::as_str).collect(),
             "These actions in flight succeed first",
         );
+        assume(
+            simulation.placement.hidden.iter().map(String::as_str).collect(),
+            "These unmanaged resources are shown as stopped, but still run with their old parameters",
+        );
         let configured = |cluster| ids(cluster, |flags| !flags.contains(RscFlags::REMOVED));
         assume(
             &configured(end) - &configured(present),

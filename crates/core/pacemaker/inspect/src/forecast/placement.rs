@@ -5,8 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pcmk_types::Task;
+use cib_status::History;
 use pcmk_types::key::clone_strip;
+use pcmk_types::{Task, ocf};
 use sched_model::{Cluster, Role, RscFlags, RscIdx};
 
 use super::{Change, ChangeKind, Impact};
@@ -20,6 +21,8 @@ pub(crate) struct Placement {
     bundle_nodes: BTreeSet<String>,
     /// The nodes that were lost before the beginning. No service can rely on an instance there.
     unclean: BTreeSet<String>,
+    /// The resources that are assumed to run with their old parameters, but are shown as stopped.
+    pub(super) hidden: BTreeSet<String>,
 }
 
 /// A primitive, or all instances of an anonymous clone.
@@ -65,6 +68,32 @@ impl Placement {
             }
         }
         placement
+    }
+
+    /// Adds the unmanaged instances that were not restarted after a change of their parameters. A
+    /// monitor uses the new parameters, so its "not running" does not show that they have stopped.
+    pub(super) fn add_hidden(&mut self, cluster: &mut Cluster) {
+        let cib = cluster.document.snapshot();
+        for history in cib_status::histories(cib.root()) {
+            let Some(old_digest) = digest_of_missing_instance(history) else { continue };
+            let node = history.node().and_then(|it| cluster.node_named(it.name()));
+            let rsc =
+                super::primitives(cluster).find(|it| cluster[*it].display_id() == history.id());
+            let (Some(node), Some(rsc)) = (node, rsc) else { continue };
+            if !cluster[node].online
+                || cluster[rsc].is(RscFlags::MANAGED)
+                || cluster[rsc].is(RscFlags::REMOVED)
+                || self.nodes_of(history.id()).any(|it| *it == *cluster[node].name)
+            {
+                continue;
+            }
+            let digest = cluster.calculate_digest(rsc, &Task::Start, 0, node, None, false);
+            if *digest.all != *old_digest {
+                let is_promoted = planner::may_be_promoted(history);
+                self.track(cluster, rsc).found(&cluster[node].name, is_promoted);
+                self.hidden.insert(history.id().to_owned());
+            }
+        }
     }
 
     /// Applies an action of a resource that has succeeded on `node`.
@@ -165,9 +194,10 @@ impl Placement {
             changes.extend(tracked.role_changes(name));
             let is_idle = tracked.before.is_empty() && tracked.now.is_empty();
             let has_role = tracked.before.values().any(|it| *it) || self.is_promoted(name);
-            if is_idle && baseline.nodes_of(name).next().is_some() {
+            let is_expected = !baseline.hidden.contains(name);
+            if is_expected && is_idle && baseline.nodes_of(name).next().is_some() {
                 changes.push(Change::new(ChangeKind::NotStart, name, None, None));
-            } else if !has_role && baseline.is_promoted(name) {
+            } else if is_expected && !has_role && baseline.is_promoted(name) {
                 changes.push(Change::new(ChangeKind::NotPromote, name, None, None));
             }
             for mut change in changes {
@@ -275,6 +305,15 @@ fn is_promoted_on(cluster: &Cluster, rsc: RscIdx, node: &str) -> bool {
     let state = cib_status::nodes(cluster.document.root()).find(|it| it.name() == node);
     let history = state.and_then(|it| it.history(id));
     history.map_or(resource.role == Role::Promoted, planner::may_be_promoted)
+}
+
+/// The parameter digest of an instance that was never stopped, but that a monitor has not found.
+fn digest_of_missing_instance(history: History<'_>) -> Option<&str> {
+    let (failure, last) = (history.last_failure()?, history.last()?);
+    let is_missing = failure.is_recurring()
+        && failure.rc() == Some(ocf::NOT_RUNNING)
+        && failure.call_id() > last.call_id();
+    last.0.attr("op-digest").filter(|_| is_missing && planner::may_be_active(history))
 }
 
 /// The impact of a change on a service that ends up with these instances. One instance that is not

@@ -91,10 +91,11 @@ impl<'a> Simulation<'a> {
         // The planner would take every later state for a saved input, and not renew its holds.
         new.cib.remove_attr(cib.root().id(), "execution-date");
         new.in_flight = new.edit(SimulatedCib::complete_pending)?;
-        let cluster = new.unpack()?;
+        let mut cluster = new.unpack()?;
         let unclean = cluster.nodes.iter().filter(|it| it.unclean).map(|it| it.name.to_string());
         new.failed_targets = unclean.filter(|it| environment.has_failed_to_fence(it)).collect();
         new.placement = Placement::of(&cluster);
+        new.placement.add_hidden(&mut cluster);
         Ok(new)
     }
 
