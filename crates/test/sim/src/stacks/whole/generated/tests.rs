@@ -295,6 +295,7 @@ fn forecasts_hold_in_rare_situations() {
         (7035, "a remote node connects between a demotion and a promotion"),
         (6196, "[CTRL-72] remove-after-stop aborts the migration of a group"),
         (6007, "an unmanaged clone still runs with its old parameters"),
+        (6428, "four nodes try to reach a dead remote node without fencing"),
     ] {
         let case = draw::forecast_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");

@@ -7,6 +7,7 @@ use super::{Driver, Timer, Work};
 use crate::stacks::whole::generated::check::{self, Checker, Status, Violation, bounds};
 use crate::stacks::whole::generated::config::SECOND;
 use crate::stacks::whole::generated::truth::Episode;
+use crate::stacks::whole::generated::xml::CONNECTION_TIMES_S;
 use crate::stacks::whole::remotes::is_remote;
 
 pub(super) const POLL_NS: u64 = SECOND;
@@ -22,7 +23,7 @@ impl Driver {
             self.wait.progress_at = now;
         }
         let (waited, stalled) = (now - self.wait.began_at, now - self.wait.progress_at);
-        if waited > SHORTEST_WAIT_NS {
+        if waited > self.shortest_wait_ns() {
             let text = format!("the cluster is still busy after {} s", waited / SECOND);
             let violation = Violation::new(Checker::Convergence, text);
             if check::is_exempt(&self.truth, &violation) {
@@ -58,6 +59,16 @@ impl Driver {
             violation
         });
         false
+    }
+
+    /// A forecast describes the state after each cluster node has tried to reach a dead remote node.
+    fn shortest_wait_ns(&self) -> u64 {
+        let has_dead_remote = self.truth.nodes.iter().any(|(id, it)| is_remote(*id) && !it.is_up());
+        if self.prediction.is_none() || !has_dead_remote {
+            return SHORTEST_WAIT_NS;
+        }
+        let attempts = self.truth.config().cluster_nodes().count() as u64;
+        SHORTEST_WAIT_NS.max(attempts * CONNECTION_TIMES_S.iter().sum::<u64>() * SECOND)
     }
 
     /// Whether something outside the daemons will still happen: an agent will exit, a fault will end,
