@@ -298,11 +298,23 @@ impl<D: Daemon> EventLoop<D> {
             if self.recorder.is_some() {
                 digest.add_from(&self.core, &output);
             }
+            if !self.may_overtake_requests(&output) {
+                self.sources.ipc.flush_requests();
+            }
             self.execute(now, output);
         }
+        self.sources.ipc.flush_requests();
         self.sources.links.flush();
         if let Some(recorder) = &mut self.recorder {
             recorder.outputs(now.mono, digest);
+        }
+    }
+
+    /// [`Ipc::send`] keeps the order of its own frames.
+    fn may_overtake_requests(&self, output: &Output<D::Jobs>) -> bool {
+        match output {
+            Output::Frame { conn, .. } => !self.sources.streams.owns(*conn),
+            other => matches!(other, Output::Log { .. } | Output::Journal(_)),
         }
     }
 

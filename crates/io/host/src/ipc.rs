@@ -91,6 +91,8 @@ pub(crate) struct Ipc {
     /// The index in `servers` for each accepted connection.
     accepted: BTreeMap<Conn, usize>,
     clients: BTreeMap<Conn, Client>,
+    /// The outgoing connection whose requests wait for [`Ipc::flush_requests`].
+    deferred: Option<Conn>,
     options: ConnectOptions,
     filter: Option<Box<dyn RequestFilter>>,
     events: VecDeque<IpcEvent>,
@@ -115,6 +117,7 @@ impl Ipc {
             servers: services.into_iter().map(open).collect::<io::Result<_>>()?,
             accepted: BTreeMap::new(),
             clients: BTreeMap::new(),
+            deferred: None,
             options,
             filter,
             events: VecDeque::new(),
@@ -238,6 +241,9 @@ impl Ipc {
 
     /// Queues a frame. It is dropped if the connection no longer exists.
     pub(crate) fn send(&mut self, conn: Conn, frame: &Frame) {
+        if self.deferred != Some(conn) {
+            self.flush_requests();
+        }
         if let Some(index) = self.accepted.get(&conn) {
             let len = frame.body.len();
             // Any other error closes the connection, and a later event reports that.
@@ -251,7 +257,8 @@ impl Ipc {
             tracing::error!("Cannot send a response or event on client connection {}", conn.0);
             return;
         }
-        match client.send_request(frame.id, &frame.body) {
+        self.deferred = Some(conn);
+        match client.defer_request(frame.id, &frame.body) {
             Err(Error::Again) => {
                 self.clients.remove(&conn);
                 let why = "its queue was full".to_string();
@@ -260,6 +267,15 @@ impl Ipc {
             Err(error @ Error::TooLong { .. }) => tracing::error!("Connection {}: {error}", conn.0),
             // A later event reports that the connection is closed.
             Ok(()) | Err(_) => {}
+        }
+    }
+
+    /// Sends the consecutive requests for one server together. Corosync would otherwise preempt
+    /// the daemon after each of them, and rotate the token for it.
+    pub(crate) fn flush_requests(&mut self) {
+        let client = self.deferred.take().and_then(|conn| self.clients.get_mut(&conn));
+        if let Some(Client::Connected(client)) = client {
+            client.flush();
         }
     }
 

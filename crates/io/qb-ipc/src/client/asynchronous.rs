@@ -21,12 +21,14 @@ use tokio::time::Sleep;
 
 use super::connect::ClientHandshake;
 use super::waiter::ResponseWaiter;
-use super::{ClientConnection, ConnectOptions};
+use super::{ClientConnection, ConnectOptions, MAX_BURST};
 use crate::error::Error;
 use crate::spin::SpinWait;
 use crate::syscall;
 use crate::transport::Transport;
 
+/// [`AsyncClient::defer_request`] keeps no more than this many bytes.
+const MAX_BURST_BYTES: usize = 32 << 10;
 const MIN_RETRY_DELAY: Duration = Duration::from_millis(1);
 const MAX_RETRY_DELAY: Duration = Duration::from_millis(32);
 
@@ -135,6 +137,24 @@ impl AsyncClient {
             self.ready.push_back(ClientEvent::Blocked);
         }
         Ok(())
+    }
+
+    /// Like [`AsyncClient::send_request`], but a short request waits for [`AsyncClient::flush`] or
+    /// the next poll. The server then wakes up once for a burst of requests.
+    pub fn defer_request(&mut self, id: i32, body: &[u8]) -> Result<(), Error> {
+        if self.is_closed || !self.queue.has_room_in_burst(body.len()) {
+            self.flush();
+            return self.send_request(id, body);
+        }
+        self.connection.check_sendable(body.len())?;
+        self.queue.push(id, body).map(drop)
+    }
+
+    /// Sends queued requests until the channel is full.
+    pub fn flush(&mut self) {
+        while let Some(event) = self.flush_queue() {
+            self.ready.push_back(event);
+        }
     }
 
     /// Waits for the next event. This is cancel-safe. After `Closed`, it keeps returning `Closed`.
@@ -279,11 +299,12 @@ impl AsyncClient {
         }
     }
 
-    /// Sends queued requests until the channel is full.
+    /// Sends queued requests until the channel is full or the queue stops being blocked.
     fn flush_queue(&mut self) -> Option<ClientEvent> {
-        while let Some((id, body)) = self.queue.messages.front() {
-            match self.connection.try_send(*id, body) {
-                Ok(()) => self.pending_responses += 1,
+        let (mut written, mut event) = (0, None);
+        while let Some((id, body)) = self.queue.messages.front().filter(|_| event.is_none()) {
+            match self.connection.try_write(*id, body) {
+                Ok(()) => written += 1,
                 Err(Error::Again) => break,
                 Err(Error::TooLong { len, max }) => {
                     tracing::warn!(len, max, "Dropping a queued IPC request that is too long");
@@ -294,11 +315,18 @@ impl AsyncClient {
                 }
             }
             self.retry_delay = MIN_RETRY_DELAY;
-            if self.queue.pop() {
-                return Some(ClientEvent::Writable);
+            event = self.queue.pop().then_some(ClientEvent::Writable);
+            if written == MAX_BURST {
+                self.notify(std::mem::take(&mut written));
             }
         }
-        None
+        self.notify(written);
+        event
+    }
+
+    fn notify(&mut self, requests: usize) {
+        self.pending_responses += requests as u64;
+        self.is_closed |= self.connection.notify(requests).is_err();
     }
 
     /// Returns whether it is time to retry the queued requests. The delay doubles each time.
@@ -342,6 +370,12 @@ impl RequestQueue {
             max_bytes: options.queue_bytes,
             max_messages: options.queue_messages,
         }
+    }
+
+    /// A burst never blocks the queue.
+    fn has_room_in_burst(&self, len: usize) -> bool {
+        self.bytes + len < MAX_BURST_BYTES.min(self.max_bytes / 2)
+            && self.messages.len() + 1 < MAX_BURST.min(self.max_messages / 2)
     }
 
     /// Adds a request. Returns whether the queue has just become half full.

@@ -23,6 +23,9 @@ use crate::transport::{ClientChannels, SendOutcome};
 pub use asynchronous::{AsyncClient, ClientEvent};
 pub use blocking::BlockingClient;
 
+/// The most requests that share one wake-up of the server.
+const MAX_BURST: usize = 32;
+
 #[derive(Clone, Debug)]
 pub struct ConnectOptions {
     /// The requested maximum length of a message in bytes, including its header. The server may
@@ -92,6 +95,13 @@ impl ClientConnection {
 
     /// Sends a request without queueing it.
     fn try_send(&mut self, id: i32, body: &[u8]) -> Result<(), Error> {
+        self.try_write(id, body)?;
+        self.notify(1)
+    }
+
+    /// Passes a request to its channel. [`Self::notify`] must follow at once, because a libqb server
+    /// that has found the request blocks until it has the notification too.
+    fn try_write(&mut self, id: i32, body: &[u8]) -> Result<(), Error> {
         self.check_sendable(body.len())?;
         self.last_request_len = body.len();
         let result = self.send_unchecked(id, body);
@@ -104,7 +114,7 @@ impl ClientConnection {
             return Err(Error::Again);
         }
         match self.channels.try_send(id, body)? {
-            SendOutcome::Sent => self.send_notification(),
+            SendOutcome::Sent => Ok(()),
             SendOutcome::Full => Err(Error::Again),
             SendOutcome::TooLong => {
                 let len = body.len() + REQUEST_HEADER_SIZE;
@@ -113,15 +123,20 @@ impl ClientConnection {
         }
     }
 
-    /// Notifies an SHM server of a request. This blocks while the stream socket is full, which is
+    fn notify(&mut self, requests: usize) -> Result<(), Error> {
+        let result = self.send_notifications(requests);
+        self.record_if_fatal(result)
+    }
+
+    /// Notifies an SHM server of requests. This blocks while the stream socket is full, which is
     /// brief: the server is then busy with earlier requests, whose notifications it reads in order.
-    fn send_notification(&self) -> Result<(), Error> {
+    fn send_notifications(&self, mut count: usize) -> Result<(), Error> {
         if self.channels.as_shm().is_none() {
             return Ok(());
         }
-        loop {
-            match syscall::send(&self.stream, &[&[1]]) {
-                Ok(_) => return Ok(()),
+        while count > 0 {
+            match syscall::send(&self.stream, &[&[1; MAX_BURST][..count.min(MAX_BURST)]]) {
+                Ok(sent) => count -= sent,
                 Err(e) => match e.raw_os_error() {
                     Some(libc::EINTR) => {}
                     Some(libc::EAGAIN | libc::ENOBUFS) => {
@@ -131,6 +146,7 @@ impl ClientConnection {
                 },
             }
         }
+        Ok(())
     }
 
     /// Receives the next message of a channel, if there is one. The caller consumes an event's

@@ -91,6 +91,14 @@ fn our_clients_get_every_size_echoed() {
                 assert_eq!((answer.id, answer.error), (id, ECHO_ERROR));
                 assert!(answer.body == body);
             }
+            // Bursts keep their order, also around a request that is too long to wait.
+            let body = |id: i32| pattern(0, if id == 50 { 40_000 } else { 100 });
+            (0..100).for_each(|id| client.defer_request(id, &body(id)).unwrap());
+            client.flush();
+            for id in 0..100 {
+                let ClientEvent::Frame(answer) = client.next_event().await else { panic!() };
+                assert!(answer.id == id && answer.body == body(id));
+            }
         });
     }
 }
