@@ -67,6 +67,16 @@ pub(crate) struct Link {
     stats: LinkStats,
 }
 
+/// [KNET-23] When the MTU is verified after a large packet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum MtuCheck {
+    Frequent,
+    /// Once in a ping interval.
+    WithPings,
+    /// Only once a retransmission or a pong has shown a loss.
+    AfterLoss,
+}
+
 impl Link {
     pub(crate) fn new(
         number: u8,
@@ -196,18 +206,21 @@ impl Link {
         out.push_back(Output::Send { link: self.number, to: self.address, bytes });
     }
 
-    /// With `is_frugal`, the MTU is verified only once in a ping interval [KNET-23].
     pub(crate) fn send_data(
         &mut self,
         bytes: Vec<u8>,
-        is_frugal: bool,
+        check: MtuCheck,
         out: &mut VecDeque<Output>,
     ) {
         if bytes.len() > self.framing.clear_len(self.framing.min_mtu()) {
             self.is_loaded = true;
-            self.path_mtu.on_large_packet(self.health.interval() * is_frugal.into());
+            match check {
+                MtuCheck::Frequent => self.path_mtu.on_large_packet(Duration::ZERO),
+                MtuCheck::WithPings => self.path_mtu.on_large_packet(self.health.interval()),
+                MtuCheck::AfterLoss => {}
+            }
             // Without discovery there is no probe, whose ping would measure the delay.
-            if self.fixed_mtu.is_some() && !is_frugal {
+            if self.fixed_mtu.is_some() && check == MtuCheck::Frequent {
                 self.health.confirm_soon();
             }
         }

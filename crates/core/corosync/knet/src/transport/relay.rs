@@ -10,6 +10,7 @@ use sansio::Mono;
 use sansio::edge::Level;
 
 use super::{Delivery, Knet, Refusal};
+use crate::link::MtuCheck;
 use crate::link::Quality;
 use crate::packet::Packet;
 use crate::peer::Peer;
@@ -114,7 +115,7 @@ impl Knet {
     pub(super) fn forward(&mut self, now: Mono, next_hop: NodeId, packet: &Packet) {
         let peer = self.peers.get_mut(&next_hop).filter(|peer| peer.is_systole());
         if let Some(link) = peer.and_then(|peer| peer.best_link(now)) {
-            link.send_data(packet.encode(self.config.node), false, &mut self.out);
+            link.send_data(packet.encode(self.config.node), MtuCheck::Frequent, &mut self.out);
             self.schedule(now, next_hop);
         }
     }

@@ -7,7 +7,7 @@ use sansio::Mono;
 
 use super::{Channel, Knet, Target, Traffic};
 use crate::config::Framing;
-use crate::link::Quality;
+use crate::link::{MtuCheck, Quality};
 use crate::packet::{DATA_HEADER_LEN, DataHeader, Packet, RELAY_HEADER_LEN};
 use crate::peer::{LinkSet, Peer};
 use crate::{LinkMode, MESSAGE_MAX, NodeId};
@@ -51,11 +51,16 @@ impl Knet {
             index: 0,
             channel: channel as u8,
         };
+        let check = match traffic {
+            _ if !self.is_frugal(now) => MtuCheck::Frequent,
+            Traffic::Ordered => MtuCheck::AfterLoss,
+            _ => MtuCheck::WithPings,
+        };
         // Each fragment goes to all peers in a row, so that the driver encrypts it only once.
         for fragment in fragments {
             header.index += u8::from(count > 1);
             let packet = header.encode(self.config.node, fragment);
-            routes.iter().for_each(|route| self.send_packet(now, route, &packet));
+            routes.iter().for_each(|route| self.send_packet(now, route, check, &packet));
         }
         routes.iter().for_each(|route| self.schedule(now, route.node));
     }
@@ -126,12 +131,10 @@ impl Knet {
         (routes, packet_max)
     }
 
-    fn send_packet(&mut self, now: Mono, route: &Route, packet: &[u8]) {
-        let is_frugal = self.is_frugal(now);
+    fn send_packet(&mut self, now: Mono, route: &Route, check: MtuCheck, packet: &[u8]) {
         let links = self.peers.get_mut(&route.node).into_iter().flat_map(Peer::links_mut);
         for link in links.filter(|link| route.links.contains(link)) {
-            (0..route.copies)
-                .for_each(|_| link.send_data(packet.to_vec(), is_frugal, &mut self.out));
+            (0..route.copies).for_each(|_| link.send_data(packet.to_vec(), check, &mut self.out));
         }
         if let Some(relay) = route.relay {
             let (origin, destination) = (self.config.node, route.node);

@@ -215,7 +215,7 @@ fn no_message_is_lost_when_the_sequence_number_wraps() {
 
 /// [KNET-23]
 #[test]
-fn with_many_peers_the_mtu_is_verified_often_only_after_a_retransmission() {
+fn with_many_peers_the_mtu_is_verified_only_after_a_retransmission() {
     let mut pair = Pair::connected(1, |config| {
         let addresses = &mut config.links.get_mut(&0).unwrap().addresses;
         addresses.extend((3..=8).map(|node| (node, (address(node, 0), 5405).into())));
@@ -226,7 +226,7 @@ fn with_many_peers_the_mtu_is_verified_often_only_after_a_retransmission() {
         (0..3000).for_each(|_| send(pair, 1000));
         probes(pair) - before
     };
-    assert!((3..=5).contains(&probes_in_3_s(&mut pair)));
+    assert_eq!(probes_in_3_s(&mut pair), 0);
     pair.nodes[0].on_retransmission(pair.now);
     assert!(probes_in_3_s(&mut pair) >= 29);
 }
