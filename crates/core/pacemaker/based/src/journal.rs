@@ -57,17 +57,35 @@ fn describe(change: NodeRef<'_>) -> Option<String> {
     Some(single_line(&text))
 }
 
-/// The actions of other nodes in a patchset. Only based sees them on every node.
-pub(crate) fn action_copies<'a>(
-    patch: NodeRef<'a>,
-    local: &'a str,
-) -> impl Iterator<Item = Event> + 'a {
+/// Elements of the status section, each with the ID of its node.
+type WrittenElements<'a> = Vec<(&'a str, NodeRef<'a>)>;
+
+pub(crate) fn written_by_patch(patch: NodeRef<'_>) -> WrittenElements<'_> {
     let changes = patch.elements().filter_map(|change| {
         let (_, rest) = change.attr("path")?.split_once("/status/node_state[@id='")?;
         let written = change.child("change-result").unwrap_or(change).elements().next()?;
         Some((rest.split('\'').next()?, written))
     });
-    changes.flat_map(move |(node_id, written)| {
+    changes.collect()
+}
+
+/// Whether an update reports actions as they happen. Only a patchset shows which entries of any
+/// other update are new.
+pub(crate) fn has_only_new_entries(update: NodeRef<'_>) -> bool {
+    let is_new = |entry: Entry<'_>| entry.0.attr("crm-debug-origin") == Some("do_update_resource");
+    update.is("status") && Entry::all_in(update).all(is_new)
+}
+
+pub(crate) fn written_by_update(status: NodeRef<'_>) -> WrittenElements<'_> {
+    status.elements().filter_map(|state| Some((state.xml_id()?, state))).collect()
+}
+
+/// The actions of other nodes among these elements. Only based sees them on every node.
+pub(crate) fn action_copies<'a>(
+    elements: WrittenElements<'a>,
+    local: &'a str,
+) -> impl Iterator<Item = Event> + 'a {
+    elements.into_iter().flat_map(move |(node_id, written)| {
         Entry::of(written).into_iter().chain(Entry::all_in(written)).filter_map(move |entry| {
             // A remote node's ID is its name, and its entries name the host of its connection.
             let is_remote = node_id.parse::<u32>().is_err();
@@ -78,15 +96,17 @@ pub(crate) fn action_copies<'a>(
 }
 
 fn copy_of(entry: Entry<'_>, node: &str, is_local: bool) -> Option<Event> {
+    // Each node probes each resource. Copies of that would fill the journals of a large cluster.
+    if entry.rc() == Some(ocf::NOT_RUNNING) && entry.is_probe() {
+        return None;
+    }
     let (status, (resource, task, interval_ms)) = (entry.status()?, parse_op_key(entry.key())?);
     // A node repeats its history when it joins.
     let is_repeated = entry.0.attr("crm-debug-origin") == Some("build_active_RAs");
     // The DC writes the timeout of a lost action without a call ID. Its node has not recorded that.
     let is_known = is_local && (entry.call_id().is_some() || entry.is_pending());
     let is_action = entry.claim().is_none() && status != ExecStatus::Cancelled;
-    // Each node probes each resource. Copies of that would fill the journals of a large cluster.
-    let is_routine = task == Task::Monitor
-        && (entry.is_pending() || entry.is_probe() && entry.rc() == Some(ocf::NOT_RUNNING));
+    let is_routine = task == Task::Monitor && entry.is_pending();
     if is_repeated || is_known || !is_action || is_routine || !Action::is_recorded(&task) {
         return None;
     }

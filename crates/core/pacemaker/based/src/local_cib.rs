@@ -182,11 +182,16 @@ impl LocalCib {
         request: &Request,
         operation: Operation,
         input: Option<NodeRef<'_>>,
+        omits_history_patch: bool,
         out: &mut Outbox,
     ) -> Outcome {
         let context = self.context(now, request);
         let wants_digest = !request.is_for_status() && now.mono >= self.next_patch_digest;
-        let call = Call { wants_digest, ..self.call(request, operation, input, &context) };
+        let call = Call {
+            wants_digest,
+            omits_history_patch,
+            ..self.call(request, operation, input, &context)
+        };
         let outcome = self.cib.perform(&call);
         if wants_digest && outcome.patch.is_some() {
             self.next_patch_digest = now.mono + PATCH_DIGEST_INTERVAL;

@@ -90,9 +90,7 @@ impl DiffNotification<'_> {
         let Self { request, operation, patch, .. } = *self;
         let paths = patch.root().elements().filter_map(|change| change.attr("path"));
         let mut paths = paths.filter(|path| *path != "/cib").peekable();
-        matches!(request.attr("cib_clientname"), Some("crmd" | "pacemaker-controld"))
-            && (operation == Operation::Delete
-                || operation == Operation::Modify && request.is_for_status())
+        may_be_history_update(request, operation)
             && paths.peek().is_some()
             && paths.all(|path| path.starts_with("/cib/status/") && path.contains("]/lrm["))
     }
@@ -114,6 +112,18 @@ impl DiffNotification<'_> {
         );
         out.log(level, text);
     }
+}
+
+/// [BASED-30] Whether no subscriber is notified if this request changes only resource history.
+pub(crate) fn skips_history(request: &Request, operation: Operation, clients: &Clients) -> bool {
+    may_be_history_update(request, operation)
+        && !clients.has_subscriber(Notifications::HISTORY_DIFF)
+}
+
+fn may_be_history_update(request: &Request, operation: Operation) -> bool {
+    matches!(request.attr("cib_clientname"), Some("crmd" | "pacemaker-controld"))
+        && (operation == Operation::Delete
+            || operation == Operation::Modify && request.is_for_status())
 }
 
 /// Whether ACLs apply to the user of any subscriber, either before or after a change.

@@ -223,6 +223,8 @@ pub struct Call<'a> {
     pub increments_version: bool,
     /// Whether the patchset gets a digest.
     pub wants_digest: bool,
+    /// Whether a change of only resource history needs no patchset.
+    pub omits_history_patch: bool,
     /// The remaining XPath steps, if several requests share one budget. With `None`, each request
     /// has its own.
     pub budget: Option<&'a Cell<u64>>,
@@ -253,6 +255,7 @@ impl Call<'_> {
             digest: None,
             increments_version: true,
             wants_digest: false,
+            omits_history_patch: false,
             budget: None,
             admitted: false,
         }

@@ -168,6 +168,13 @@ pub(crate) fn is_status_only(change_log: &Changes, after: &Document) -> bool {
     keeps_schema && touched(change_log, after).all(is_status_or_root)
 }
 
+/// Whether a change touched only what is inside existing `<lrm>` elements.
+pub(crate) fn is_history_only(change_log: &Changes, after: &Document) -> bool {
+    touched(change_log, after).all(|node| {
+        std::iter::successors(node.parent(), |it| it.parent()).any(|ancestor| ancestor.is("lrm"))
+    })
+}
+
 /// [CIB-8] Whether a change affects what is stored on disk: anything except the status section,
 /// `num_updates` and the stamps.
 pub(crate) fn belongs_on_disk(change_log: &Changes, after: &Document) -> bool {

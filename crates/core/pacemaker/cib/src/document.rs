@@ -212,10 +212,14 @@ impl Cib {
         let mut change =
             PendingChange { answer: applied.answer, refresh, ..PendingChange::default() };
         if dirty {
+            let omits_patch =
+                call.omits_history_patch && changes::is_history_only(log, &self.document);
             if call.increments_version {
                 changes::increment_version(&mut self.document, raises_epoch)?;
             }
-            change.patch = self.patch(call, applied.is_whole_document);
+            if !omits_patch {
+                change.patch = self.patch(call, applied.is_whole_document);
+            }
         }
         let refuse_with_patch = |change: &mut PendingChange, refusal: Refusal| {
             Err(Refusal { patch: change.patch.take().map(Box::new), ..refusal })

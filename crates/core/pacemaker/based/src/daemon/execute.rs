@@ -82,7 +82,10 @@ impl Based {
     ) -> Reply {
         let before = self.cib.document().snapshot();
         self.sync.on_change_attempt();
-        let mut outcome = self.cib.modify(now, request, operation, input, &mut self.out);
+        let omits_patch = notify::skips_history(request, operation, &self.clients)
+            && (operation == Operation::Delete || input.is_some_and(journal::has_only_new_entries));
+        let mut outcome =
+            self.cib.modify(now, request, operation, input, omits_patch, &mut self.out);
         outcome.code = self.repair_divergence(now, request, operation, outcome.code);
 
         let reply = Reply::new(outcome.code).with_document(outcome.answer.as_ref());
@@ -113,9 +116,14 @@ impl Based {
             self.warnings.update(self.cib.document(), self.remote.ports(), &mut self.out);
         }
         // A replacement brings results that may be old.
-        let is_update = matches!(operation, Operation::Modify | Operation::CommitTransaction);
-        if let Some(patch) = outcome.patch.as_ref().filter(|_| is_update) {
-            let copies = journal::action_copies(patch.root(), self.peers.local_name());
+        if outcome.changed && matches!(operation, Operation::Modify | Operation::CommitTransaction)
+        {
+            let written = match (&outcome.patch, input) {
+                (Some(patch), _) => journal::written_by_patch(patch.root()),
+                (None, Some(status)) if omits_patch => journal::written_by_update(status),
+                (None, _) => Vec::new(),
+            };
+            let copies = journal::action_copies(written, self.peers.local_name());
             copies.take(journal::MAX_COPIES).for_each(|event| self.out.push(event.to_output()));
         }
         let timing = reply_timing(request, &outcome);

@@ -419,11 +419,18 @@ fn a_reply_goes_to_the_waiting_client() {
 
 #[test]
 fn a_subscription_can_omit_the_controllers_history_updates() {
+    assert_eq!(notifications_of_updates(true), [[1, 1], [1, 0], [1, 1], [1, 1]]);
+}
+
+/// For four updates, the notifications of a client that may follow history and of one that omits it.
+fn notifications_of_updates(follows_history: bool) -> [[usize; 2]; 4] {
     let mut kit = Kit::new();
     let [controller, tool, all, some] = [(); 4].map(|()| kit.connect("cib_rw", ROOT));
     let notify =
         "<c cib_op='cib_notify' cib_notify_type='cib_diff_notify' cib_notify_activate='1'/>";
-    kit.call(all, notify);
+    if follows_history {
+        kit.call(all, notify);
+    }
     kit.call(some, &notify.replace("/>", " systole_omit='history'/>"));
     let mut write = |conn, name: &str, join: &str, resource: &str| {
         let state = format!(
@@ -434,8 +441,16 @@ fn a_subscription_can_omit_the_controllers_history_updates() {
         assert_eq!(code(&kit.call(conn, &request("cib_modify", SYNC, &header, &state))), Some(0));
         [all, some].map(|conn| kit.got(conn).len())
     };
-    assert_eq!(write(controller, "crmd", "down", "a"), [1, 1]);
-    assert_eq!(write(controller, "crmd", "down", "b"), [1, 0]);
-    assert_eq!(write(controller, "crmd", "member", "c"), [1, 1]);
-    assert_eq!(write(tool, "cibadmin", "member", "d"), [1, 1]);
+    [
+        write(controller, "crmd", "down", "a"),
+        write(controller, "crmd", "down", "b"),
+        write(controller, "crmd", "member", "c"),
+        write(tool, "cibadmin", "member", "d"),
+    ]
+}
+
+/// [BASED-30]
+#[test]
+fn without_a_subscriber_to_history_other_changes_are_still_reported() {
+    assert_eq!(notifications_of_updates(false), [[0, 1], [0, 0], [0, 1], [0, 1]]);
 }
