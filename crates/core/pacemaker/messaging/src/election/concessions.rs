@@ -10,8 +10,9 @@ use sansio::Mono;
 
 use super::ballot::Ballot;
 
-/// How long the answer to the latest vote waits for another vote.
-const LATEST_DELAY: Duration = Duration::from_millis(10);
+/// How long the answer to the latest vote waits for another vote, for each active node. Answers
+/// that are sent too early delay the remaining votes, which causes further answers.
+const LATEST_DELAY: Duration = Duration::from_millis(3);
 /// How long the answers to earlier votes wait.
 const SUPERSEDED_DELAY: Duration = Duration::from_secs(1);
 
@@ -20,9 +21,10 @@ const SUPERSEDED_DELAY: Duration = Duration::from_secs(1);
 pub(super) struct HeldConcessions(BTreeMap<String, (Mono, Ballot)>);
 
 impl HeldConcessions {
-    pub(super) fn hold(&mut self, now: Mono, candidate: &str, concession: Ballot) {
+    pub(super) fn hold(&mut self, now: Mono, nodes: usize, candidate: &str, concession: Ballot) {
+        let delay = LATEST_DELAY * u32::try_from(nodes).unwrap_or(1);
         self.0.values_mut().for_each(|(due, _)| *due = now + SUPERSEDED_DELAY);
-        self.0.insert(candidate.to_owned(), (now + LATEST_DELAY, concession));
+        self.0.insert(candidate.to_owned(), (now + delay, concession));
     }
 
     pub(super) fn remove(&mut self, candidate: &str) {

@@ -369,7 +369,7 @@ impl Election {
             feature_set,
         };
         if matches!(ballot.kind, BallotKind::Vote { accepts_late_answers: true, .. }) {
-            self.held.hold(now.mono, from, concession);
+            self.held.hold(now.mono, peers.active_count(), from, concession);
         } else {
             self.send(now, Some(from), &concession);
         }

@@ -305,7 +305,7 @@ fn a_large_cluster_needs_few_messages_to_find_the_winner() {
     let mut nodes = Vec::from_iter(names.iter().map(|n| (*n, election(*n, (n * 13 % 32).into()))));
     nodes.iter_mut().for_each(|(_, election)| election.vote(at(0), &peers, LEVEL));
     let mut messages = 0;
-    for now in (0..50).map(at) {
+    for now in (0..150).map(at) {
         let mut in_flight = Vec::new();
         for (node, election) in &mut nodes {
             election.handle_timeout(now);
