@@ -302,7 +302,7 @@ impl Controller {
     fn drain(&mut self) {
         loop {
             self.cib.set_active_nodes(self.nodes.cache().active_count());
-            self.cib.expect_probes(self.probes.deadline().is_some());
+            self.cib.expect_probes(self.probes.deadline());
             match self.nodes.poll() {
                 Some(Routed::Output(output)) => self.rt.push(output),
                 Some(Routed::Event(event)) => self.on_cluster(event),

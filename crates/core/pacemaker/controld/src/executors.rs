@@ -218,6 +218,17 @@ impl Executors {
         self.all().map(|resources| resources.pending_actions()).sum()
     }
 
+    /// Queries the local executor's registration of a queued action's resource in advance, so that
+    /// the queries of a whole batch share one round trip.
+    pub(crate) fn prepare(&mut self, nodes: &Nodes, action: NodeRef<'_>) {
+        let rsc = action.child("primitive").and_then(NodeRef::xml_id);
+        if let Some((rsc, resources)) = rsc.zip(self.local())
+            && remote_target(nodes, action).is_none()
+        {
+            resources.prefetch_registration(rsc);
+        }
+    }
+
     /// Whether this controller can execute an action: false if it is for a remote node that is not
     /// connected here.
     pub(crate) fn reaches_node_of(&self, nodes: &Nodes, action: NodeRef<'_>) -> bool {

@@ -14,7 +14,7 @@ use crate::links::attrd::AttrdLink;
 use crate::links::cib::{CibLink, CibRequest};
 use crate::message::{CrmMessage, Header, system};
 use crate::nodes::status::{
-    Fields, delete_attributes, node_state, remote_state, write_nodes, write_quorum,
+    Fields, delete_attributes, node_state, query_shutdown, remote_state, write_nodes, write_quorum,
 };
 use crate::nodes::{Expected, JoinPhase, Nodes};
 use crate::options::Options;
@@ -27,6 +27,8 @@ const QUORUM_SETTLES: Duration = Duration::from_secs(5);
 const RESPAWN_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long the fencer of a new peer has to synchronize its history by itself.
 const HISTORY_SYNC_DELAY: Duration = Duration::from_secs(5);
+/// How many nodes delete the attributes of a node that has left, while there is no DC.
+const CLEANING_NODES: usize = 2;
 
 pub(crate) struct Membership<'a> {
     pub(crate) rt: &'a mut Runtime,
@@ -52,6 +54,9 @@ impl Membership<'_> {
         if self.fsm.is_dc() {
             let fields = Fields::MEMBER | Fields::CONTROLLER | Fields::EXPECTED;
             write_nodes(self.rt, self.cib, self.nodes, self.fsm, fields);
+        }
+        if self.nodes.roster_mut().take_new_members() == 0 && !self.fsm.is_dc() {
+            return;
         }
         // New peers learn this node's name from the message, and another DC learns of the conflict.
         let from = if self.fsm.is_dc() { system::DC } else { system::CONTROLLER };
@@ -110,7 +115,7 @@ impl Membership<'_> {
             self.nodes.roster_mut().mark_member(node);
         } else {
             if self.nodes.roster_mut().mark_lost(node) {
-                delete_attributes(self.rt, self.cib, name, None);
+                self.delete_attributes(name, None);
             }
             // [CTRL-34] A shutdown request may reach the attribute manager after its node has
             // left. It would stay there, and keep the node from being fenced.
@@ -227,10 +232,22 @@ impl Membership<'_> {
     fn clean_attributes(&mut self, peer: &Peer, name: &str) {
         let member = peer.node.filter(|_| peer.state == Some(MembershipState::Member));
         let staying = member.filter(|node| !self.nodes.roster().get(node.0).is_leaving_or_down());
-        let Some(node) = staying else { return delete_attributes(self.rt, self.cib, name, None) };
+        let Some(node) = staying else { return self.delete_attributes(name, None) };
         self.nodes.roster_mut().keep_attributes(node.0);
         // [CTRL-34] A shutdown request that this node has missed would prevent fencing.
-        delete_attributes(self.rt, self.cib, name, Some("shutdown"));
+        self.delete_attributes(name, Some("shutdown"));
+    }
+
+    /// [CTRL-77] Every node executes every deletion, so only the nodes with the highest IDs send one.
+    /// They may have missed the event, so the others check for the attribute that prevents fencing.
+    fn delete_attributes(&mut self, node: &str, name: Option<&str>) {
+        let local = self.nodes.local().map(|local| local.id);
+        let active = self.nodes.iter().filter(|peer| peer.is_active()).filter_map(|peer| peer.node);
+        if self.fsm.is_dc() || active.filter(|it| Some(it.0) > local).count() < CLEANING_NODES {
+            delete_attributes(self.rt, self.cib, node, name);
+        } else {
+            query_shutdown(self.rt, self.cib, node);
+        }
     }
 
     /// Makes the scheduler wait briefly for a member whose controller has left unexpectedly.

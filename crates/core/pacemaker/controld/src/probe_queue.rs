@@ -65,6 +65,7 @@ impl ProbeQueue<'_> {
     pub(crate) fn on_request(&mut self, request: NodeRef<'_>) {
         let (Some(dc), Some(list)) = (request.attr("src"), data(request)) else { return };
         self.return_all();
+        list.elements().for_each(|action| self.executors.prepare(self.nodes, action));
         *self.state = QueuedProbes {
             actions: list.elements().map(Document::from_node).collect(),
             dc: dc.to_owned(),

@@ -17,8 +17,6 @@ pub(crate) const TASK: &str = "verify_history";
 const FIRST_DELAY: Duration = Duration::from_millis(50);
 const RETRY_DELAY: Duration = Duration::from_secs(2);
 const PERIOD: Duration = Duration::from_secs(60);
-/// The result of a query whose XPath matches nothing: ENXIO.
-const NO_MATCH: i32 = -6;
 
 #[derive(Debug, Default)]
 pub(crate) struct Schedule {
@@ -80,7 +78,7 @@ impl Reconciler<'_> {
     }
 
     pub(crate) fn on_reply(&mut self, node: &str, revision: u64, reply: &CibReply) {
-        let is_usable = self.is_allowed() && (reply.is_ok() || reply.rc == NO_MATCH);
+        let is_usable = self.is_allowed() && (reply.is_ok() || reply.is_no_match());
         let found = self.executors.connected().find(|(name, _)| *name == node);
         match found.filter(|(_, resources)| is_usable && resources.revision() == revision) {
             Some((_, resources)) => resources.reconcile(self.rt.now(), reply.output()),

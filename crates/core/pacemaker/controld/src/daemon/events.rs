@@ -17,7 +17,7 @@ use crate::links::fencer::FencerEvent;
 use crate::links::ipc::LinkInput;
 use crate::membership::state_name;
 use crate::nodes::LocalNode;
-use crate::nodes::status::{Fields, delete_conflicts, write_nodes};
+use crate::nodes::status::{Fields, delete_conflicts, delete_found_shutdown, write_nodes};
 use crate::options::Options;
 use crate::runtime::Exit;
 use crate::shutdown;
@@ -174,7 +174,8 @@ impl Controller {
                 let restart = self.dc_join().on_synced(&from, reply);
                 self.restart_round_if(restart.as_ref());
             }
-            Purpose::History(node) => self.dc_join().on_history_written(&node, reply),
+            Purpose::History(names) => self.dc_join().on_histories_written(&names, reply),
+            Purpose::ShutdownRequest(node) => delete_found_shutdown(rt, cib, &node, reply),
             Purpose::ShownHistory(node) => self.dc_join().on_shown_history(&node, reply),
             Purpose::OwnHistory { node, revision } => {
                 self.reconciler().on_reply(&node, revision, reply);

@@ -243,7 +243,7 @@ impl Controller {
         let resource = action.child("primitive").and_then(NodeRef::xml_id).unwrap_or_default();
         let node = self.nodes.canonical_name(action.attr("on_node").unwrap_or_default());
         let xpath = format!(
-            "//node_state[@uname='{node}']/lrm/lrm_resources/lrm_resource[@id='{resource}']"
+            "/cib/status/node_state[@uname='{node}']/lrm/lrm_resources/lrm_resource[@id='{resource}']"
         );
         let request = CibRequest {
             section: Some(&xpath),

@@ -17,5 +17,6 @@ mod rules;
 mod throttle;
 mod tickets;
 mod timeouts;
+mod traffic;
 mod users;
 mod watchdog;

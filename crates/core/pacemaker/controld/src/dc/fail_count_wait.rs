@@ -12,8 +12,9 @@ const MAX_WAIT: Duration = Duration::from_millis(250);
 #[derive(Debug, Default)]
 pub(crate) struct FailCountWait {
     is_cib_large: bool,
-    /// The awaited attribute, and the end of the wait. Further failures do not extend it.
-    awaited: Option<(String, Mono)>,
+    /// The ID of the node, its awaited attribute, and the end of the wait. Further failures do not
+    /// extend it.
+    awaited: Option<(String, String, Mono)>,
 }
 
 impl FailCountWait {
@@ -21,18 +22,20 @@ impl FailCountWait {
         *self = Self { is_cib_large: cib_nodes >= LARGE_CIB_NODES, awaited: None };
     }
 
-    pub(crate) fn on_requested(&mut self, now: Mono, attribute: String) {
+    pub(crate) fn on_requested(&mut self, now: Mono, node_id: &str, attribute: String) {
         if self.is_cib_large {
-            self.awaited.get_or_insert((attribute, now + MAX_WAIT));
+            self.awaited.get_or_insert((node_id.to_owned(), attribute, now + MAX_WAIT));
         }
     }
 
-    pub(crate) fn on_written(&mut self, element: NodeRef<'_>) {
+    pub(crate) fn on_written(&mut self, node_id: Option<&str>, element: NodeRef<'_>) {
         let mut pairs = std::iter::once(element).chain(element.descendants());
-        self.awaited.take_if(|(name, _)| pairs.any(|pair| pair.attr("name") == Some(name)));
+        self.awaited.take_if(|(node, name, _)| {
+            node_id == Some(node) && pairs.any(|pair| pair.attr("name") == Some(name))
+        });
     }
 
     pub(crate) fn deadline(&self, now: Mono) -> Option<Mono> {
-        self.awaited.as_ref().map(|(_, until)| *until).filter(|until| now < *until)
+        self.awaited.as_ref().map(|(.., until)| *until).filter(|until| now < *until)
     }
 }

@@ -126,7 +126,8 @@ impl DcJoin<'_> {
             self.offer(&peer, false);
         }
         if !self.lost_without_expectation().is_empty() {
-            let query = CibRequest::query("//node_state[@in_ccm]").with(CallOptions::XPATH);
+            let query =
+                CibRequest::query("/cib/status/node_state[@in_ccm]").with(CallOptions::XPATH);
             self.cib.send(self.rt, query, Purpose::ExpectedStates);
         }
         self.log_outstanding();

@@ -359,9 +359,11 @@ impl Results<'_> {
             set("fail-count", value);
         }
         set("last-failure", &time.to_string());
-        self.transition
-            .fail_count_wait
-            .on_requested(self.rt.now().mono, format!("last-failure-{suffix}"));
+        self.transition.fail_count_wait.on_requested(
+            self.rt.now().mono,
+            node_id,
+            format!("last-failure-{suffix}"),
+        );
     }
 
     /// Whether one failure of this action sets the fail count to infinity.

@@ -502,7 +502,9 @@ impl Transition {
         else {
             return;
         };
-        probes.retain(|index| exec.action(*index).is_probe() && exec.undo_initiation(*index));
+        probes.retain(|index| {
+            exec.action(*index).header.operation == Task::Monitor && exec.undo_initiation(*index)
+        });
         let Some(node) = probes.first().map(|index| router(exec.action(*index))) else { return };
         rt.log(
             Level::Info,

@@ -3,6 +3,7 @@
 mod batch;
 mod mirror;
 mod purpose;
+mod replacements;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,6 +23,8 @@ pub(crate) use self::batch::HistoryUpdate;
 use self::batch::{HistoryBatch, RequestId};
 use self::mirror::CibMirror;
 pub(crate) use self::purpose::Purpose;
+pub(crate) use self::replacements::Replacement;
+use self::replacements::Replacements;
 use super::ipc::{IpcLink, LinkInput, QUICK_ATTEMPTS, Stage};
 use crate::fsm::Fsm;
 use crate::runtime::{LinkId, Runtime, Timer};
@@ -32,6 +35,7 @@ const ATTEMPTS: u32 = QUICK_ATTEMPTS + 30;
 const TIMEOUT_MIN: Duration = Duration::from_secs(30);
 const TIMEOUT_PER_NODE: Duration = Duration::from_secs(10);
 const ETIME: i32 = -62;
+const ENXIO: i32 = -6;
 
 pub(crate) type CibRequest<'a> = Call<'a, NodeRef<'a>>;
 
@@ -62,6 +66,11 @@ impl CibReply {
         self.rc >= 0
     }
 
+    /// Whether the XPath of a query has matched nothing.
+    pub(crate) fn is_no_match(&self) -> bool {
+        self.rc == ENXIO
+    }
+
     /// The description of `rc`.
     pub(crate) fn error(&self) -> String {
         LegacyCode(self.rc).text()
@@ -83,6 +92,8 @@ pub(crate) struct CibLink {
     has_refresh_notifications: bool,
     pending: BTreeMap<i32, PendingCall>,
     batch: HistoryBatch,
+    /// Set only while `batch` is empty.
+    replacements: Option<Replacements>,
     mirror: CibMirror,
     last_call: i32,
     active_nodes: u32,
@@ -97,6 +108,7 @@ impl CibLink {
             has_refresh_notifications: false,
             pending: BTreeMap::new(),
             batch: HistoryBatch::default(),
+            replacements: None,
             mirror: CibMirror::default(),
             last_call: 0,
             active_nodes: 0,
@@ -118,7 +130,7 @@ impl CibLink {
 
     /// Whether a query of the CIB might miss an update that this controller has sent.
     pub(crate) fn has_pending_updates(&self) -> bool {
-        self.batch.deadline().is_some()
+        self.history_deadline().is_some()
             || self.pending.values().any(|call| call.purpose.affects_scheduling())
     }
 
@@ -127,9 +139,9 @@ impl CibLink {
         self.active_nodes = u32::try_from(count).unwrap_or(u32::MAX);
     }
 
-    /// Lets the results of probes wait for those that are still queued.
-    pub(crate) fn expect_probes(&mut self, is_expected: bool) {
-        self.batch.expects_probes = is_expected;
+    /// Lets history entries wait for the queued probes, which are returned at this time.
+    pub(crate) fn expect_probes(&mut self, until: Option<Mono>) {
+        self.batch.queue_deadline = until;
     }
 
     /// Sends a request and returns its call ID. The reply comes back with `purpose`.
@@ -189,7 +201,7 @@ impl CibLink {
 
     /// Records a monitor or a start, together with others if they are about to complete.
     pub(crate) fn record(&mut self, rt: &mut Runtime, update: HistoryUpdate, request: RequestId) {
-        if self.batch.conflicts_with(&update) {
+        if self.batch.conflicts_with(&update) || self.replacements.is_some() {
             self.flush_history(rt);
         }
         if !self.batch.accepts(rt.now().mono, &update) {
@@ -201,14 +213,42 @@ impl CibLink {
         }
     }
 
+    /// Replaces the history of a node that has joined, at the next [`CibLink::flush_history`].
+    pub(crate) fn replace_history(&mut self, rt: &mut Runtime, next: &Replacement<'_>) {
+        if !self.replacements.as_ref().is_some_and(|held| held.accepts(next)) {
+            self.flush_history(rt);
+        }
+        self.replacements.get_or_insert_with(|| Replacements::new(rt.now().mono)).add(next);
+    }
+
     /// When [`CibLink::flush_history`] is due.
     pub(crate) fn history_deadline(&self) -> Option<Mono> {
-        self.batch.deadline()
+        self.batch.deadline().or(self.replacements.as_ref().map(|held| held.deadline))
     }
 
     pub(crate) fn flush_history(&mut self, rt: &mut Runtime) {
+        if let Some(held) = self.replacements.take() {
+            self.send_replacements(rt, held);
+        }
         if let Some((status, requests)) = self.batch.take() {
             self.send_history(rt, &status, requests);
+        }
+    }
+
+    fn send_replacements(&mut self, rt: &mut Runtime, held: Replacements) {
+        let xpath = held.xpaths.join("|");
+        let (deletion, update) =
+            (CibRequest::delete_all(&xpath), CibRequest::modify("status", &held.status));
+        if held.has_transactions {
+            // In a transaction, no client ever sees a node without its resources.
+            let both = transaction(&[deletion, update]);
+            let commit = CibRequest::local(cib::Operation::CommitTransaction);
+            let commit = CibRequest { data: Some(both.root()), ..commit };
+            self.send_now(rt, commit, Purpose::History(held.names));
+        } else {
+            let description = format!("Deletion of resource history of {}", held.names.join(", "));
+            self.send_now(rt, deletion, Purpose::Update(description));
+            self.send_now(rt, update, Purpose::History(held.names));
         }
     }
 

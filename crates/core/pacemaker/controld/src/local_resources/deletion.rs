@@ -92,7 +92,7 @@ impl LocalResources {
         self.write_claims_of(now, &claimed);
         let is_claim = ClaimEntry::PREDICATE;
         let xpath = match (claimed.is_empty(), rsc) {
-            (true, None) => format!("//node_state[@uname={node}]/lrm"),
+            (true, None) => format!("/cib/status/node_state[@uname={node}]/lrm"),
             (true, Some(_)) => path,
             (false, _) => format!(
                 "{path}[not(lrm_rsc_op[{is_claim}])] | {path}[lrm_rsc_op[{is_claim}]]\
@@ -245,6 +245,8 @@ impl LocalResources {
         let node = quoted(&self.node.name)?;
         let filter =
             rsc.map_or(Some(String::new()), |rsc| Some(format!("[@id={}]", quoted(rsc)?)))?;
-        Some(format!("//node_state[@uname={node}]/lrm/lrm_resources/lrm_resource{filter}"))
+        Some(format!(
+            "/cib/status/node_state[@uname={node}]/lrm/lrm_resources/lrm_resource{filter}"
+        ))
     }
 }

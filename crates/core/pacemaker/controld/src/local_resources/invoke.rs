@@ -139,6 +139,12 @@ impl LocalResources {
             .or_else(|| queued.agent())
     }
 
+    pub(crate) fn prefetch_registration(&mut self, rsc: &str) {
+        if self.is_ready() && !self.registered.contains_key(rsc) {
+            self.query_registration(rsc);
+        }
+    }
+
     pub(crate) fn query_registration(&mut self, rsc: &str) {
         self.registered.insert(rsc.to_owned(), Registration::Querying);
         self.link.info(&mut self.out, rsc);

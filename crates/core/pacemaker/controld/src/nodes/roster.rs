@@ -99,6 +99,8 @@ pub(crate) struct NodeRecord {
     respawn_deadline: Option<Mono>,
     /// The node's transient attributes stay in the CIB for a respawned controller.
     keeps_attributes: bool,
+    /// The node has become a member since the last view.
+    is_new_member: bool,
     /// The node has a probe queue, according to its join request.
     queues_probes: bool,
 }
@@ -179,6 +181,12 @@ impl Roster {
     pub(crate) fn mark_member(&mut self, node: u32) {
         let record = self.entry(node);
         (record.lost_controller, record.lost_with_controller) = (false, false);
+        record.is_new_member = true;
+    }
+
+    /// Returns how many nodes have become members since the last call.
+    pub(crate) fn take_new_members(&mut self) -> usize {
+        self.0.values_mut().map(|it| usize::from(std::mem::take(&mut it.is_new_member))).sum()
     }
 
     /// Records that a node has left the membership. Returns whether its attributes were kept for a

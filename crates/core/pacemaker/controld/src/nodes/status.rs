@@ -1,6 +1,6 @@
 //! Writes what the controller knows about nodes to the CIB.
 
-use cib::Operation;
+use cib::{CallOptions, Operation};
 use ha_xml::{Document, NodeRef};
 use messaging::cluster::{MembershipState, Processes};
 use sansio::edge::Level;
@@ -8,7 +8,7 @@ use sansio::{Wall, mutant};
 
 use super::{Expected, JoinPhase, Nodes};
 use crate::fsm::Fsm;
-use crate::links::cib::{CibLink, CibRequest, Purpose};
+use crate::links::cib::{CibLink, CibReply, CibRequest, Purpose};
 use crate::runtime::Runtime;
 use crate::xml::{add, element, set_root};
 
@@ -58,7 +58,7 @@ pub(crate) fn node_state(nodes: &Nodes, fsm: &Fsm, node: u32, fields: Fields) ->
         if is_up { since_s.max(1) } else { 0 }.to_string()
     };
     if fields.has(Fields::MEMBER) {
-        // // A node that has lost its controller gets the time 1, which keeps the scheduler from
+        // A node that has lost its controller gets the time 1, which keeps the scheduler from
         // treating it as newly joining.
         let since = peer.when_member.filter(|_| !record.lost_controller);
         set("in_ccm", &value(is_member, since, ["false", "true"]));
@@ -127,7 +127,7 @@ pub(crate) fn remote_state(
 /// Writes the state of a node that is known to run nothing, and deletes its history and attributes.
 pub(crate) fn write_down(rt: &mut Runtime, cib: &mut CibLink, name: &str, state: &Document) {
     cib.update(rt, CibRequest::modify("status", state), format!("Fencing update for {name}"));
-    let xpath = format!("//node_state[@uname='{name}']/*");
+    let xpath = format!("/cib/status/node_state[@uname='{name}']/*");
     let description = format!("Deletion of the node state of {name}");
     cib.update(rt, CibRequest::delete_all(&xpath), description);
 }
@@ -135,7 +135,7 @@ pub(crate) fn write_down(rt: &mut Runtime, cib: &mut CibLink, name: &str, state:
 /// Deletes the history entries of a remote node. The empty `<lrm_resource>` elements that remain
 /// keep their shutdown locks, and show that the resources are not probed yet (REM-8).
 pub(crate) fn erase_entries(rt: &mut Runtime, cib: &mut CibLink, name: &str) {
-    let xpath = format!("//node_state[@id='{name}']//lrm_resource/*");
+    let xpath = format!("/cib/status/node_state[@id='{name}']//lrm_resource/*");
     let description = format!("Deletion of resource history of {name}");
     cib.update(rt, CibRequest::delete_all(&xpath), description);
 }
@@ -210,8 +210,30 @@ pub(crate) fn delete_attributes(
     node: &str,
     name: Option<&str>,
 ) {
-    let filter = name.map(|name| format!("//nvpair[@name='{name}']")).unwrap_or_default();
-    let xpath = format!("//node_state[@uname='{node}']/transient_attributes{filter}");
+    let xpath = attributes_xpath(node, name);
     let description = format!("Deletion of transient attributes of {node}");
     cib.update(rt, CibRequest::delete_all(&xpath), description);
+}
+
+/// Queries a node's `shutdown` attribute for [`delete_found_shutdown`].
+pub(crate) fn query_shutdown(rt: &mut Runtime, cib: &mut CibLink, node: &str) {
+    let xpath = attributes_xpath(node, Some("shutdown"));
+    let query = CibRequest::query(&xpath).with(CallOptions::XPATH);
+    cib.send(rt, query, Purpose::ShutdownRequest(node.to_owned()));
+}
+
+pub(crate) fn delete_found_shutdown(
+    rt: &mut Runtime,
+    cib: &mut CibLink,
+    node: &str,
+    reply: &CibReply,
+) {
+    if !reply.is_no_match() {
+        delete_attributes(rt, cib, node, Some("shutdown"));
+    }
+}
+
+fn attributes_xpath(node: &str, name: Option<&str>) -> String {
+    let filter = name.map(|name| format!("//nvpair[@name='{name}']")).unwrap_or_default();
+    format!("/cib/status/node_state[@uname='{node}']/transient_attributes{filter}")
 }

@@ -139,7 +139,7 @@ impl RemoteStatus<'_> {
 
     fn delete_attributes(&mut self, name: &str) {
         self.attrd.purge(self.rt, name);
-        let xpath = format!("//node_state[@id='{name}']/transient_attributes");
+        let xpath = format!("/cib/status/node_state[@id='{name}']/transient_attributes");
         let description = format!("Deletion of transient attributes of {name}");
         self.cib.update(self.rt, CibRequest::delete_all(&xpath), description);
     }
@@ -149,7 +149,7 @@ impl RemoteStatus<'_> {
     }
 
     fn delete_history(&mut self, name: &str) {
-        let xpath = format!("//node_state[@id='{name}']/lrm");
+        let xpath = format!("/cib/status/node_state[@id='{name}']/lrm");
         let description = format!("Deletion of resource history of {name}");
         self.cib.update(self.rt, CibRequest::delete_all(&xpath), description);
     }

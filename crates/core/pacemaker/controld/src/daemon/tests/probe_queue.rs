@@ -7,15 +7,22 @@ fn probing(supporters: &[u32], settings: &str) -> Kit {
     probing_with("", supporters, settings)
 }
 
-fn probing_with(others: &str, supporters: &[u32], settings: &str) -> Kit {
+fn dc_with_queues(supporters: &[u32]) -> Kit {
     let mut kit = Kit::idle_dc();
     for node in supporters {
         kit.core.nodes.roster_mut().set_queues_probes(*node, true);
     }
-    let probes: String =
-        (1..=40).map(|id| action(id, "monitor", &format!("id='web{id}'"), 1, "")).collect();
+    kit
+}
+
+fn probes() -> String {
+    (1..=40).map(|id| action(id, "monitor", &format!("id='web{id}'"), 1, "")).collect()
+}
+
+fn probing_with(others: &str, supporters: &[u32], settings: &str) -> Kit {
+    let mut kit = dc_with_queues(supporters);
     kit.plan(
-        &plan(50, &(probes + others))
+        &plan(50, &(probes() + others))
             .replace("cluster-delay", &format!("{settings} cluster-delay")),
     );
     kit
@@ -104,4 +111,14 @@ fn a_monitor_waits_until_its_nodes_probes_are_initiated() {
         kit.run();
     }
     assert!(kit.is_action_pending(41));
+}
+
+#[test]
+fn recurring_monitors_are_queued_and_returned_like_probes() {
+    let mut kit = dc_with_queues(&[2, 3]);
+    kit.plan(&plan(50, &probes().replace("<attributes", "<attributes CRM_meta_interval='5000'")));
+    assert_eq!((kit.count("peer", &["queue_probes"]), counts(&mut kit)), (1, (32, 4)));
+    kit.core.abort(Abort::restart("Test"));
+    kit.run();
+    assert_eq!(counts(&mut kit), (4, 4));
 }

@@ -28,9 +28,9 @@ pub(super) const RULES: [fn(); 12] = [
     proxy::requests_are_made_in_the_name_of_the_node,
 ];
 
-const HISTORY: &str = "//node_state[@id='far']/lrm";
-const ENTRIES: &str = "//node_state[@id='far']//lrm_resource/*";
-const ATTRIBUTES: &str = "//node_state[@id='far']/transient_attributes";
+const HISTORY: &str = "/cib/status/node_state[@id='far']/lrm";
+const ENTRIES: &str = "/cib/status/node_state[@id='far']//lrm_resource/*";
+const ATTRIBUTES: &str = "/cib/status/node_state[@id='far']/transient_attributes";
 const MONITOR_FAILED: [&str; 2] = ["id=\"far_last_failure_0\"", "far_monitor_10000"];
 
 fn invoke(kit: &mut Kit, task: &str, place: &str, primitive: &str, attributes: &str) {
@@ -338,7 +338,7 @@ fn a_migration_keeps_history_and_attributes() {
     let mut kit = Kit::member();
     connect(&mut kit, "migrate_from", "");
     assert_eq!(results(&kit, "far_migrate_from_0", 0, 0), 1);
-    assert_eq!(kit.count("cib_shm", &["//node_state[@id='far']"]), 0);
+    assert_eq!(kit.count("cib_shm", &["/cib/status/node_state[@id='far']"]), 0);
 }
 
 #[test]
@@ -365,7 +365,7 @@ fn the_new_host_probes_if_the_old_hosts_controller_has_restarted_since_it_connec
             kit.advance(1);
         }
         connect(&mut kit, "migrate_from", "");
-        assert_eq!(kit.count("cib_shm", &["//node_state[@id='far']"]), erasures);
+        assert_eq!(kit.count("cib_shm", &["/cib/status/node_state[@id='far']"]), erasures);
     }
 }
 
@@ -376,7 +376,11 @@ fn the_new_host_probes_a_node_whose_executor_is_younger_than_the_old_connection(
         announce(&mut kit, true);
         kit.advance(60);
         connect(&mut kit, "migrate_from", greeting);
-        assert_eq!(kit.count("cib_shm", &["//node_state[@id='far']"]), erasures, "{greeting}");
+        assert_eq!(
+            kit.count("cib_shm", &["/cib/status/node_state[@id='far']"]),
+            erasures,
+            "{greeting}"
+        );
     }
 }
 
@@ -473,7 +477,7 @@ fn the_dc_records_the_fencing_of_a_remote_node() {
     let mut kit = dc_with_far();
     kit.event("stonith-ng", &notice("Far", 0));
     assert_eq!(kit.count("cib_shm", &["id=\"far\"", "node_fenced=\"17"]), 1);
-    assert_eq!(kit.count("cib_shm", &["//node_state[@uname='far']/*"]), 1);
+    assert_eq!(kit.count("cib_shm", &["/cib/status/node_state[@uname='far']/*"]), 1);
     assert_eq!(kit.count("cib_shm", &["id=\"far\"", "expected="]), 0);
 }
 

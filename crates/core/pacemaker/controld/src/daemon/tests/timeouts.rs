@@ -198,7 +198,7 @@ fn a_history_that_exceeds_the_ipc_buffer_is_written() {
     kit.core.cib.send(
         &mut kit.core.rt,
         CibRequest::modify("status", &state),
-        Purpose::History("n2".into()),
+        Purpose::History(vec!["n2".into()]),
     );
     kit.run();
     assert_eq!((kit.exit, kit.count("cib_shm", &["cib_modify", noise.as_str()])), (None, 1));

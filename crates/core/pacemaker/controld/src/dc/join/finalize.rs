@@ -18,7 +18,7 @@ use crate::nodes::status::{Fields, write_nodes, write_quorum};
 use crate::nodes::{Expected, JoinPhase};
 use crate::remote::status::join_list;
 use crate::runtime::Timer;
-use crate::xml::element;
+use crate::xml::{add, element};
 
 /// The offered CIB was older than the DC's after all, which is not its node's fault.
 const OLD_DATA: i32 = -205;
@@ -82,7 +82,9 @@ impl DcJoin<'_> {
         self.round.sync_retries = 0;
         self.restore_feature_set();
         self.set_step(Finalizing::Confirming);
-        for node in CHECKED.map(|phase| self.nodes.roster().in_phase(phase)).concat() {
+        let checked = CHECKED.map(|phase| self.nodes.roster().in_phase(phase)).concat();
+        self.write_entries(&checked);
+        for node in checked {
             self.send_result(node);
         }
         self.check();
@@ -136,7 +138,7 @@ impl DcJoin<'_> {
         };
         let is_complete = message.attr(IS_COMPLETE).map(is_true);
         self.nodes.roster_mut().set_reconciles(node, is_complete.is_some());
-        // // [CLAIM-8] If the node has been idle, what the CIB shows of it is outdated, so its own
+        // [CLAIM-8] If the node has been idle, what the CIB shows of it is outdated, so its own
         // history counts as complete.
         let was_idle = self.nodes.roster().get(node).was_idle;
         self.record_history(name, state, is_complete.is_some_and(|it| it || was_idle));
@@ -183,11 +185,17 @@ impl DcJoin<'_> {
         Some(RestartRound)
     }
 
+    fn write_entries(&mut self, nodes: &[u32]) {
+        let mut list = element("nodes", &[]);
+        let root = list.root().id();
+        for (node, name) in nodes.iter().filter_map(|it| Some((it, self.nodes.name_of(*it)?))) {
+            add(&mut list, root, "node", &[("id", &node.to_string()), ("uname", &name)]);
+        }
+        self.cib.update(self.rt, CibRequest::modify("nodes", &list), "Update of the node entries");
+    }
+
     fn send_result(&mut self, node: u32) {
         let Some(name) = self.nodes.name_of(node) else { return };
-        let entry = element("node", &[("id", &node.to_string()), ("uname", &name)]);
-        let description = format!("Update of the node entry for {name}");
-        self.cib.update(self.rt, CibRequest::modify("nodes", &entry), description);
         let phase = self.nodes.roster().get(node).join;
         if phase == JoinPhase::NackQuiet {
             return;

@@ -1,13 +1,13 @@
 //! Replaces the history of a node that has joined.
 
-use cib::{CallOptions, Operation};
+use cib::CallOptions;
 use cib_status::{History, NodeState};
 use ha_xml::{Document, NodeRef};
 use sansio::edge::Level;
 use sansio::mutant;
 
 use super::DcJoin;
-use crate::links::cib::{CibReply, CibRequest, Purpose, transaction};
+use crate::links::cib::{CibReply, CibRequest, Purpose, Replacement};
 use crate::nodes::JoinPhase;
 use crate::reconcile;
 use crate::xml::add;
@@ -67,17 +67,19 @@ impl DcJoin<'_> {
         self.replace_history(name, &state);
     }
 
-    pub(crate) fn on_history_written(&mut self, name: &str, reply: &CibReply) {
+    pub(crate) fn on_histories_written(&mut self, names: &[String], reply: &CibReply) {
         if !reply.is_ok() {
-            let (round, error) = (self.round.id, reply.error());
-            let text = format!("join-{round} node history update for node {name} failed: {error}");
+            let (round, error, names) = (self.round.id, reply.error(), names.join(", "));
+            let text = format!("join-{round} node history update for node {names} failed: {error}");
             return self.rt.fail(Level::Critical, text);
         }
-        let record = self.nodes.id_of(name).map(|node| self.nodes.roster().get(node));
-        if record.is_some_and(|it| it.join == JoinPhase::Confirmed && it.reconciles)
-            && self.fsm.is_dc()
-        {
-            self.request_verification(name);
+        for name in names {
+            let record = self.nodes.id_of(name).map(|node| self.nodes.roster().get(node));
+            if record.is_some_and(|it| it.join == JoinPhase::Confirmed && it.reconciles)
+                && self.fsm.is_dc()
+            {
+                self.request_verification(name);
+            }
         }
         self.check();
     }
@@ -98,7 +100,7 @@ impl DcJoin<'_> {
     }
 
     fn replace_history(&mut self, name: &str, state: &Document) {
-        let node = format!("//node_state[@uname='{name}']");
+        let node = format!("/cib/status/node_state[@uname='{name}']");
         // A locked resource keeps its element. The scheduler decides when the lock has expired.
         let xpath = if self.options.shutdown_lock {
             format!(
@@ -107,17 +109,13 @@ impl DcJoin<'_> {
         } else {
             format!("{node}/lrm")
         };
-        let (deletion, update) =
-            (CibRequest::delete_all(&xpath), CibRequest::modify("status", state));
-        let purpose = Purpose::History(name.to_owned());
-        if self.fsm.feature_set().has_transactions() {
-            // In a transaction, no client ever sees the node without its resources.
-            let both = transaction(&[deletion, update]);
-            let commit = CibRequest::local(Operation::CommitTransaction);
-            self.cib.send(self.rt, CibRequest { data: Some(both.root()), ..commit }, purpose);
-        } else {
-            self.cib.update(self.rt, deletion, format!("Deletion of resource history of {name}"));
-            self.cib.send(self.rt, update, purpose);
+        let has_transactions = self.fsm.feature_set().has_transactions();
+        self.cib.replace_history(self.rt, &Replacement { name, xpath, state, has_transactions });
+        // [CTRL-76] Only a node that reconciles writes again what a late replacement overwrites.
+        let roster = self.nodes.roster();
+        let reconciles = self.nodes.id_of(name).is_some_and(|node| roster.get(node).reconciles);
+        if !reconciles || roster.count(JoinPhase::Finalized) == 0 {
+            self.cib.flush_history(self.rt);
         }
     }
 }

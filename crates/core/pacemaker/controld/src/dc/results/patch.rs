@@ -32,7 +32,7 @@ impl Results<'_> {
             ChangeKind::Tickets => self.abort(Abort::restart("Ticket attribute change").by(path)),
             ChangeKind::TransientAttributes => {
                 if let Some(element) = change.element() {
-                    self.transition.fail_count_wait.on_written(element);
+                    self.transition.fail_count_wait.on_written(change.node_id(), element);
                 }
                 self.abort_unless_down(change, "Transient attribute change");
             }

@@ -141,10 +141,11 @@ impl<'a> Gate<'a> {
         if is_for_queue && self.batches.contains_key(node) { limit.max(window) } else { limit }
     }
 
-    /// Whether an action is a probe that may be sent in a batch, ahead of its node's job limit.
+    /// Whether an action is a probe or monitor that may be sent in a batch, ahead of its node's job limit.
     fn may_queue(&self, action: &Action) -> bool {
         self.limits.queues_probes
-            && action.is_probe()
+            && action.header.operation == Task::Monitor
+            && !is_no_wait(action)
             && !is_connection(action)
             && self.index.connection_moves.get(target(action)).next().is_none()
     }

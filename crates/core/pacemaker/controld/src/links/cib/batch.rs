@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use ha_xml::{Document, NodeRef};
-use pcmk_types::Task;
+use pcmk_types::{Task, ocf};
 use sansio::{Mono, Now};
 
 use crate::probe_queue::batch_scale;
@@ -14,7 +14,7 @@ use crate::probe_queue::batch_scale;
 const PENDING_DELAY: Duration = Duration::from_millis(250);
 /// How long a result waits for the other monitors of its batch.
 const RESULT_DELAY: Duration = Duration::from_millis(25);
-/// How long the entry of a probe waits while more probes are queued.
+/// How long the entry of a probe waits while more probes are queued, in a small cluster.
 const QUEUE_DELAY: Duration = Duration::from_secs(1);
 /// This many probe results, each within [`SURGE_GAP`] of the previous one, begin a surge.
 const SURGE_PROBES: u32 = 8;
@@ -71,6 +71,14 @@ impl HistoryUpdate {
         self.attr("op-status") == Some("-1")
     }
 
+    /// Whether an action has succeeded, or a probe has found a resource healthy or stopped.
+    fn is_routine_result(&self) -> bool {
+        entry(&self.status).map(cib_status::Entry).is_some_and(|entry| match entry.rc() {
+            Some(ocf::OK | ocf::PROMOTED | ocf::NOT_RUNNING) if entry.is_probe() => true,
+            rc => rc == entry.expected_rc(),
+        })
+    }
+
     /// Whether `later` overwrites this pending entry. The failure of a recurring monitor has
     /// another ID, and does not. Nor does the result of a reload, which is recorded as a monitor
     /// while it is pending and as a start afterwards, and so may bypass the batch.
@@ -87,7 +95,8 @@ pub(super) struct HistoryBatch {
     deadline: Option<Mono>,
     /// The number of consecutive probe results, and when that series ends without another.
     probes: Option<(u32, Mono)>,
-    pub(super) expects_probes: bool,
+    /// When the node returns its queued probes. `None` if it has none.
+    pub(super) queue_deadline: Option<Mono>,
 }
 
 impl HistoryBatch {
@@ -115,7 +124,7 @@ impl HistoryBatch {
     pub(super) fn add(&mut self, now: Now, nodes: u32, update: HistoryUpdate, request: RequestId) {
         let is_pending = update.is_pending();
         let is_probe = update.is_monitor() && update.attr("interval") == Some("0");
-        let is_success = update.attr("rc-code") == Some("0");
+        let is_routine = is_pending || update.is_routine_result();
         if is_probe && !is_pending {
             self.probes = Some((
                 self.recent_probes(now.mono).saturating_add(1),
@@ -126,20 +135,17 @@ impl HistoryBatch {
         self.updates.push(update);
         self.requests.push(request);
         let is_surge = self.recent_probes(now.mono) >= SURGE_PROBES;
-        let scale = if is_surge || !is_probe || self.expects_probes {
-            batch_scale(nodes as usize)
-        } else {
-            1
-        };
+        let is_bulk = is_surge || !is_probe || self.queue_deadline.is_some();
+        let scale = if is_bulk && is_routine { batch_scale(nodes as usize) } else { 1 };
         let tick = if is_surge { TICK_PER_NODE * nodes * scale } else { Duration::ZERO };
+        let capacity = UPDATES_MAX * batch_scale(nodes as usize).min(2) as usize;
         let delay = match () {
-            () if self.updates.len() > UPDATES_MAX * scale.min(2) as usize => Duration::ZERO,
-            () if (is_probe || scale > 1 && is_success) && self.expects_probes => {
-                QUEUE_DELAY * scale
-            }
+            () if self.updates.len() > capacity => Duration::ZERO,
+            () if let Some(end) = self.queue_deadline.filter(|_| scale > 1) => end.since(now.mono),
+            () if is_probe && self.queue_deadline.is_some() => QUEUE_DELAY,
             () if is_pending => PENDING_DELAY * scale,
             () if self.updates.iter().any(HistoryUpdate::is_pending) => {
-                round_up(now, RESULT_DELAY * scale, tick)
+                round_up(now, RESULT_DELAY * scale * scale, tick)
             }
             () => round_up(now, Duration::ZERO, tick),
         };
@@ -234,6 +240,19 @@ mod tests {
         let mut batch = HistoryBatch::default();
         add(&mut batch, "1", "a", -1);
         assert!(batch.conflicts_with(&update("1", "a", "start", 0).unwrap()));
+    }
+
+    #[test]
+    fn in_a_large_cluster_only_a_failure_is_written_before_the_queue_ends() {
+        let end = Mono(0) + Duration::from_secs(12);
+        let mut batch = HistoryBatch { queue_deadline: Some(end), ..HistoryBatch::default() };
+        for (rc, deadline) in [("7", end), ("0", end), ("1", Mono(0) + QUEUE_DELAY)] {
+            let mut result = update("1", rc, "monitor", 0).unwrap();
+            let entry = entry(&result.status).unwrap().id();
+            result.status.set_attr(entry, "rc-code", rc).unwrap();
+            batch.add(Now::default(), 32, result, ("1".into(), 0));
+            assert_eq!(batch.deadline(), Some(deadline), "{rc}");
+        }
     }
 
     #[test]

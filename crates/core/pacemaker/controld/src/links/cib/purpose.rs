@@ -26,8 +26,10 @@ pub(crate) enum Purpose {
     Tickets(String),
     /// Send the CIB of this node to all nodes.
     Sync(String),
-    /// Write the resource history of this node, which has joined.
-    History(String),
+    /// Write the resource histories of these nodes, which have joined.
+    History(Vec<String>),
+    /// Query the `shutdown` attribute of a node whose controller has left.
+    ShutdownRequest(String),
     /// Query what the CIB shows of a node that has joined with an incomplete history.
     ShownHistory(String),
     /// Query the history of the local node or a remote node, which has this revision.
@@ -68,6 +70,7 @@ impl Purpose {
             | Self::Sync(_)
             | Self::RaiseFeatureSet
             | Self::History(_)
+            | Self::ShutdownRequest(_)
             | Self::ShownHistory(_)
             | Self::Resources(_)
             | Self::Essential(_)
@@ -91,7 +94,10 @@ impl fmt::Display for Purpose {
             Self::CrashInput => f.write_str("Query of the CIB after the scheduler disconnected"),
             Self::ExpectedStates => f.write_str("Query of the expected node states"),
             Self::Sync(from) => write!(f, "Sync of the CIB from {from}"),
-            Self::History(node) => write!(f, "Update of the resource history of {node}"),
+            Self::History(nodes) => {
+                write!(f, "Update of the resource history of {}", nodes.join(", "))
+            }
+            Self::ShutdownRequest(node) => write!(f, "Query of the shutdown request of {node}"),
             Self::ShownHistory(node) | Self::OwnHistory { node, .. } => {
                 write!(f, "Query of the resource history of {node}")
             }

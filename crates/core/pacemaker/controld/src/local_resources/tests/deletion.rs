@@ -2,7 +2,8 @@
 
 use super::bench::{Bench, action};
 
-const HISTORY: &str = "//node_state[@uname='n1']/lrm/lrm_resources/lrm_resource[@id='web']";
+const HISTORY: &str =
+    "/cib/status/node_state[@uname='n1']/lrm/lrm_resources/lrm_resource[@id='web']";
 
 /// The entry that represents a claim.
 const CLAIM: &str = "cib web_last_0 monitor -1:193";
@@ -109,7 +110,7 @@ fn a_reprobe_clears_the_history_of_all_resources() {
     bench.send("reprobe", "crm_resource", None, "<rsc_op/>");
     assert_eq!(
         bench.outputs(),
-        ["cib-delete //node_state[@uname='n1']/lrm", "tell crm_resource@n2 "]
+        ["cib-delete /cib/status/node_state[@uname='n1']/lrm", "tell crm_resource@n2 "]
     );
     bench.execute("monitor", "probe");
     assert_eq!(bench.exit_agent(7), "web monitor");
