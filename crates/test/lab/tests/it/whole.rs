@@ -56,6 +56,11 @@ on_our_stack! {
     pcs_moves_a_service: "tools/02-moves.scn",
 }
 
+#[test]
+fn a_mixed_cluster_of_seven_loses_its_dc_twice() {
+    on_mix("daemons/09-dc-lost-twice.scn", "n1=ours,n2=ours,n3=ours,n4=ours");
+}
+
 /// Upstream would erase the node's resource history, and start those resources a second time.
 #[test]
 fn a_node_is_not_removed_while_it_runs() {
