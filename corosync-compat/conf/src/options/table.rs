@@ -100,14 +100,18 @@ options! {
         TOKEN_WARNING = ("token_warning", U32).default(RING.token_warning_percent)
             .range(Range::Percentage, "token warning").runtime_key();
         TOKEN_RETRANSMITS = ("token_retransmits_before_loss_const", U32)
-            .nonzero_or(RING.retransmits_before_loss).runtime_key();
-        TOKEN_RETRANSMIT = ("token_retransmit", U32)
-            .derived(|it| Timing::default_retransmit_ms(it.u32(&TOKEN), it.u32(&TOKEN_RETRANSMITS)))
-            .range(TIMEOUT, "token retransmit timeout").runtime_key();
+            .nonzero_or(RING.retransmits_before_loss)
+            .adjusted(|it, n| it.get(&MAX_PAUSE).map_or(n, |_| RING.retransmits_before_loss))
+            .ignored(WithMaxPause).runtime_key();
+        TOKEN_RETRANSMIT = ("token_retransmit", U32).derived(default_retransmit_ms)
+            .adjusted(|it, ms| it.get(&MAX_PAUSE).map_or(ms, |_| default_retransmit_ms(it)))
+            .ignored(WithMaxPause).range(TIMEOUT, "token retransmit timeout").runtime_key();
         HOLD = ("hold", U32).derived(|it| Timing::default_hold_ms(it.u32(&TOKEN_RETRANSMIT)))
             .adjusted(|it, hold| it.get(&MAX_PAUSE).map_or(hold, |_| hold.min(max_pause::HOLD_MS)))
             .range(Range::AtLeastMs(Timing::MIN_HOLD_MS), "token hold timeout").runtime_key();
-        JOIN = ("join", U32).nonzero_or(RING.join_ms).range(TIMEOUT, "join timeout").runtime_key();
+        JOIN = ("join", U32).nonzero_or(RING.join_ms)
+            .adjusted(|it, ms| it.get(&MAX_PAUSE).map_or(ms, |_| RING.join_ms))
+            .ignored(WithMaxPause).range(TIMEOUT, "join timeout").runtime_key();
         SEND_JOIN = ("send_join", U32).default(RING.send_join_ms).runtime_key();
         CONSENSUS = ("consensus", U32).derived(|it| Timing::default_consensus_ms(it.u32(&TOKEN)))
             .adjusted(|it, ms| it.optional_u32(&MAX_PAUSE).map_or(ms, max_pause::consensus_ms))
@@ -121,7 +125,9 @@ options! {
         SEQNO_UNCHANGED_CONST = ("seqno_unchanged_const", U32)
             .nonzero_or(RING.seqno_unchanged_const).runtime_key();
         HEARTBEAT_FAILURES_ALLOWED = ("heartbeat_failures_allowed", U32)
-            .default(RING.heartbeat_failures_allowed).runtime_key();
+            .default(RING.heartbeat_failures_allowed)
+            .adjusted(|it, n| it.get(&MAX_PAUSE).map_or(n, |_| 0))
+            .ignored(WithMaxPause).runtime_key();
         WINDOW_SIZE = ("window_size", U32).nonzero_or(RING.window_size).runtime_key();
         MAX_MESSAGES = ("max_messages", U32).nonzero_or(RING.max_messages).runtime_key();
         MISS_COUNT_CONST = ("miss_count_const", U32)
@@ -325,6 +331,10 @@ pub(crate) fn knet_config(values: &OptionValues<'_>, mode: knet::LinkMode) -> kn
         overhead: knet::Overhead::default(),
         is_changing_key: false,
     }
+}
+
+fn default_retransmit_ms(values: &OptionValues<'_>) -> u32 {
+    Timing::default_retransmit_ms(values.u32(&TOKEN), values.u32(&TOKEN_RETRANSMITS))
 }
 
 /// The settings of the link that `values` has selected.

@@ -48,3 +48,16 @@ fn large_tokens_lose_precision_like_upstream() {
     assert_eq!(timing(&[("token", 30_000_001)], 2).consensus_ms, 36_000_000);
     assert_eq!(timing(&[("token", u32::MAX)], 2).consensus_ms, 0x8000_0000);
 }
+
+#[test]
+fn max_pause_overrides_the_options_that_would_shorten_the_tolerated_pause() {
+    let pause = ("max_pause", 1000);
+    for option in [
+        ("heartbeat_failures_allowed", 1),
+        ("token_retransmit", 3000),
+        ("token_retransmits_before_loss_const", 20),
+        ("join", 1000),
+    ] {
+        assert_eq!(timing(&[pause, option], 3), timing(&[pause], 3), "{option:?}");
+    }
+}

@@ -7,7 +7,8 @@ use crate::join::IS_COMPLETE;
 /// [CTRL-76]
 #[test]
 fn only_the_histories_of_reconciling_nodes_wait_for_each_other() {
-    let mut kit = Kit::new();
+    let mut kit = Kit::idle_dc();
+    kit.sent.clear();
     kit.confirmation = Some(Box::new(|round| {
         join_confirm(2, round).replacen("join_id", &format!("{IS_COMPLETE}='true' join_id"), 1)
     }));
