@@ -4,6 +4,9 @@
 
 use ha_xml::{Document, Form};
 
+/// The key of the action before a pending one. Two actions never have the same key.
+const EARLIER_KEY: &str = "1:0:0:00000000-0000-4000-8000-000000000000";
+
 pub(super) fn remove_extensions(message: &mut [u8]) {
     if let Some(at) = find(message, " lrmd_wants_claims=") {
         message[at + 1] = b'_';
@@ -42,11 +45,12 @@ fn without_pending(entry: &[u8]) -> Option<String> {
         "promote" if is_last => "start",
         _ => return Some(String::new()),
     };
-    let kept = ["id", "transition-key", "crm_feature_set", "on_node", "interval", "op-digest"];
+    let kept = ["id", "crm_feature_set", "on_node", "interval", "op-digest"];
     let kept = kept.into_iter().filter_map(|name| Some((name, pending.attr(name)?)));
+    let key = pending.attr("transition-key").map(|_| ("transition-key", EARLIER_KEY));
     let result = [("operation", previous), ("call-id", "1"), ("rc-code", "0"), ("op-status", "0")];
     let mut done = Document::new("lrm_rsc_op").ok()?;
-    for (name, value) in kept.chain(result) {
+    for (name, value) in kept.chain(key).chain(result) {
         done.set_attr(done.root().id(), name, value).ok()?;
     }
     Some(done.to_text(Form::UNFORMATTED))
