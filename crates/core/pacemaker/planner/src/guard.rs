@@ -12,7 +12,7 @@ use sansio::mutant;
 use transition::{Action, ActionKind};
 
 use crate::notable::Notable;
-use crate::status::{connections, may_be_active, may_be_promoted, running_on};
+use crate::status::{connections, is_running, may_be_active, may_be_promoted};
 
 /// An instance that may be active.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,7 +39,8 @@ impl Guard {
             node.is_member() && node.has_controller() && node.join() == Some("member")
         };
         let hosted = LazyCell::new(|| {
-            BTreeSet::from_iter(running_on(cluster_nodes(input).filter(has_joined)))
+            let histories = cluster_nodes(input).filter(has_joined).flat_map(|it| notable.on(it));
+            BTreeSet::from_iter(histories.filter(|it| is_connected(*it)).map(History::id))
         });
         let ignores_failures = LazyCell::new(|| {
             configured_with(input, "on-fail", |it| it.eq_ignore_ascii_case("ignore"))
@@ -158,6 +159,13 @@ fn instance_of(action: &Action) -> Option<(&str, &str)> {
 /// nodes.
 fn is_exempt(class: Option<&str>, agent: Option<&str>) -> bool {
     class == Some("stonith") || agent == Some("remote")
+}
+
+/// Whether a connection has been started, and its monitor has not failed since.
+fn is_connected(history: History<'_>) -> bool {
+    let failure = history.last_failure().filter(|entry| entry.is_recurring());
+    is_running(history)
+        && failure.is_none_or(|it| it.call_id() < history.last_action().and_then(Entry::call_id))
 }
 
 /// Whether the guard counts a history as an instance that may be active.

@@ -283,6 +283,17 @@ fn a_new_dc_cancels_a_monitor_that_has_only_a_failure_entry() {
 }
 
 #[test]
+fn the_guarantees_hold_in_rare_situations() {
+    for (seed, situation) in [
+        (100_709, "[CLAIM-8] an upstream DC resigns while its start is pending"),
+        (100_754, "[PLAN-4] a promoted remote node is lost without fencing"),
+    ] {
+        let case = draw::case(seed, draw::node_count(seed));
+        assert_eq!(verdict(&case, &case.config), None, "{situation}");
+    }
+}
+
+#[test]
 fn forecasts_hold_in_rare_situations() {
     for (seed, situation) in [
         (5010, "a remote connection in maintenance"),
