@@ -89,6 +89,9 @@ pub(super) struct Episode {
     /// Something has changed that concerns every resource, such as quorum or a cluster option.
     pub affects_all: bool,
     pub has_node_change: bool,
+    /// An earlier fault has left a remote connection with a failure. When that expires or is
+    /// cleaned up, the connection has another possible host, which may change the placement.
+    pub has_failed_connection: bool,
     /// Each node with each member that it has seen leave.
     pub departures: BTreeSet<(Node, Node)>,
     pub has_daemon_fault: bool,

@@ -59,6 +59,7 @@ pub(super) fn needless_stop(truth: &Truth, member: Member<'_>, call: &Call) -> O
     let has_anything_changed = episode.has_node_change
         || !episode.affected.is_empty()
         || !truth.failures.is_empty()
+        || episode.has_failed_connection
         || truth.nodes.values().any(|node| node.is_suspect);
     let has_cause = episode.affects_all
         || node.is_suspect

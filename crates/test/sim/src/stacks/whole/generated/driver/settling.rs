@@ -109,5 +109,8 @@ impl Driver {
         self.saved_cib = Some(status.root().document().snapshot());
         let configs = vec![self.truth.versions[status.version()].clone()];
         self.truth.episode = Episode { began_at: self.truth.now, configs, ..Episode::default() };
+        let is_connection = |id: &str| self.truth.node_named(id).is_some_and(is_remote);
+        let has_failed = self.truth.nodes.keys().any(|it| status.failed(*it).any(is_connection));
+        self.truth.episode.has_failed_connection = has_failed && self.truth.has_disturbed_remote;
     }
 }
