@@ -60,6 +60,7 @@ impl Driver {
             {
                 self.agents.acting = Some((call.rsc.clone(), call.id.node));
             }
+            self.adopt_returned_config();
             self.count_interruption(&call);
             if let Some(prediction) = &mut self.prediction {
                 prediction.on_action(&self.truth, &call);

@@ -3,9 +3,11 @@
 //! An episode is the time between two settled states. A prediction is what the scheduler would do
 //! with the current CIB; in a settled cluster that must be nothing.
 
+use std::rc::Rc;
+
 use super::{Driver, Timer, Work};
 use crate::stacks::whole::generated::check::{self, Checker, Status, Violation, bounds};
-use crate::stacks::whole::generated::config::SECOND;
+use crate::stacks::whole::generated::config::{Config, SECOND};
 use crate::stacks::whole::generated::truth::Episode;
 use crate::stacks::whole::generated::xml::CONNECTION_TIMES_S;
 use crate::stacks::whole::remotes::is_remote;
@@ -18,6 +20,7 @@ const PROMPTS: u32 = 4;
 
 impl Driver {
     pub(super) fn has_settled(&mut self) -> bool {
+        self.adopt_returned_config();
         let now = self.truth.now;
         if self.is_world_busy() {
             self.wait.progress_at = now;
@@ -59,6 +62,20 @@ impl Driver {
             violation
         });
         false
+    }
+
+    /// A cluster can settle on an old configuration while every node with a newer one is down.
+    /// The newer one takes effect without an edit when such a node joins.
+    pub(super) fn adopt_returned_config(&mut self) {
+        let Some(status) = self.dc().and_then(|dc| Status::on(&self.world, dc)) else { return };
+        let (versions, episode) = (&self.truth.versions, &mut self.truth.episode);
+        let version = status.version();
+        let is_known =
+            |config: &Rc<Config>| episode.configs.iter().any(|it| Rc::ptr_eq(it, config));
+        if !is_known(&versions[version]) && versions[..version].iter().any(is_known) {
+            episode.configs.push(Rc::clone(&versions[version]));
+            episode.affects_all = true;
+        }
     }
 
     /// A forecast describes the state after each cluster node has tried to reach a dead remote node.
