@@ -103,7 +103,9 @@ impl ConfigChecker<'_> {
     /// and of the resource's history in it.
     fn compare_history(&mut self, rsc: RscIdx, node: NodeIdx, position: (usize, usize)) {
         if self.cluster[rsc].is(RscFlags::REMOVED) {
-            if !self.cluster.is_anonymous_clone(self.cluster.uber_parent(rsc)) {
+            if !self.cluster.is_anonymous_clone(self.cluster.uber_parent(rsc))
+                && !self.has_lasting_migration_to(rsc, node)
+            {
                 schedule_cleanup(self.cluster, self.orderings, rsc, node, false);
             }
             return;
@@ -133,6 +135,24 @@ impl ConfigChecker<'_> {
                 self.compare_operation(rsc, node, entry);
             }
         }
+    }
+
+    /// [PLAN-9] Whether a node whose history is not cleaned up, such as one in standby, records a
+    /// migration to `target`. Only the target's history shows that the resource has stopped there.
+    fn has_lasting_migration_to(&self, rsc: RscIdx, target: NodeIdx) -> bool {
+        let cluster = &*self.cluster;
+        let sources = cluster.node_order.iter().copied().filter(|node| {
+            cluster[*node].online && !cluster[*node].maintenance && !cluster.is_available(*node)
+        });
+        cluster.verdict.is_planned
+            && sources
+                .flat_map(|node| {
+                    cluster.histories.for_resource(&cluster[node].name, &cluster[rsc].id)
+                })
+                .flat_map(RscHistory::entries)
+                .any(|entry| {
+                    cluster.histories[entry].migrate_target() == Some(&*cluster[target].name)
+                })
     }
 
     /// Schedules a restart if the class, provider or type of an active resource has changed.

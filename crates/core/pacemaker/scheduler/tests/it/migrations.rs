@@ -110,3 +110,18 @@ fn a_migration_that_an_order_ends_halfway_stops_on_both_nodes() {
     );
     assert_sequence(&small, &["vm_stop_0", "base_stop_0", "base_start_0", "vm_start_0"]);
 }
+
+#[test]
+fn the_target_keeps_the_history_of_a_deleted_resource_as_long_as_the_source() {
+    let ends = "migrate_source='one' migrate_target='two' interval=";
+    let is_deleted = |standby, planner| {
+        let small = cluster(2)
+            .attribute(0, "standby", standby)
+            .history(0, entry("vm", "migrate_to", 0).replace("interval=", ends))
+            .history(1, entry("vm", "stop", 0).replace("1699999000", "1699999500"))
+            .status(planner);
+        does(&small, "vm_delete_0 two")
+    };
+    assert!(!is_deleted("true", PLANNED));
+    assert!(is_deleted("false", PLANNED) && is_deleted("true", ""));
+}
