@@ -51,6 +51,10 @@ mod tests {
 
     /// The last action of `db` on n1 is `task`, and its probe on `far` has failed with `status`.
     fn unpack(task: &str, status: u8, monitor: &str) -> Cluster {
+        unpack_text(&cib_text(task, status, monitor))
+    }
+
+    fn cib_text(task: &str, status: u8, monitor: &str) -> String {
         let success = "interval='0' call-id='3' rc-code='0' op-status='0'";
         let far = "id='far' class='ocf' provider='pacemaker' type='remote'";
         let db = "id='db' class='lsb' type='db'";
@@ -68,7 +72,10 @@ mod tests {
              </lrm_resource></lrm_resources></lrm></node_state></status></cib>"
         );
         let key = "transition-key='1:1:0:00000000-0000-0000-0000-000000000000'";
-        let cib = cib.replace("<lrm_rsc_op", &format!("<lrm_rsc_op {key}"));
+        cib.replace("<lrm_rsc_op", &format!("<lrm_rsc_op {key}"))
+    }
+
+    fn unpack_text(cib: &str) -> Cluster {
         let cib = Document::parse(cib.as_bytes()).expect("XML");
         let input = crate::predicted(&cib, UnpackOptions::default());
         Cluster::unpack_with_options(&input, UnpackOptions::default()).expect("a valid CIB")
@@ -90,6 +97,17 @@ mod tests {
             for task in [Task::Start, Task::Promote] {
                 assert!(cluster.verdict.holds.iter().any(|hold| hold.covers(&task, "db")));
             }
+        }
+    }
+
+    #[test]
+    fn a_stop_is_not_repeated_without_a_connection() {
+        let defaults = "<constraints/><op_defaults><meta_attributes id='m'><nvpair id='p' \
+                        name='on-fail' value='restart'/></meta_attributes></op_defaults>";
+        for (status, is_fenced) in [(NOT_CONNECTED, true), (0, false)] {
+            let cib = cib_text("stop", status, "").replace("'monitor'", "'stop'");
+            let cluster = unpack_text(&cib.replace("<constraints/>", defaults));
+            assert_eq!(cluster[cluster.node_named("far").unwrap()].unclean, is_fenced);
         }
     }
 

@@ -278,6 +278,17 @@ impl Cluster {
         let meta = self.op_meta(rsc, Some(node), &op.task, interval_ms, config);
         let configured = crate::attributes::get_attr(&meta, "on-fail");
         let on_fail = self.parse_on_fail(rsc, &op.task, interval_ms, configured);
-        (on_fail, self.role_after_failure(rsc, &op.task, on_fail, &meta))
+        let role = self.role_after_failure(rsc, &op.task, on_fail, &meta);
+        // [REM-12] These responses repeat the stop, which cannot succeed without a connection. The
+        // connection's recovery in turn waits for the stop.
+        let is_futile = self.verdict.is_planned
+            && op.task == Task::Stop
+            && op.status == ExecStatus::NotConnected
+            && self[node].is_remote()
+            && matches!(on_fail, OnFail::Restart | OnFail::Demote | OnFail::Ban | OnFail::Stop);
+        if is_futile {
+            return (self.parse_on_fail(rsc, &op.task, interval_ms, None), role);
+        }
+        (on_fail, role)
     }
 }
