@@ -38,8 +38,15 @@ pub(crate) struct Exclusions {
     pub(crate) unreachable: BTreeMap<(Arc<str>, Option<NodeIdx>), Option<String>>,
 }
 
-/// The nodes of each primitive. The instances of an anonymous clone share one entry.
-pub(crate) type Layout = BTreeMap<Arc<str>, Vec<NodeIdx>>;
+/// The placement of each primitive. The instances of an anonymous clone share one entry.
+pub(crate) type Layout = BTreeMap<Arc<str>, Placement>;
+
+/// Where a primitive is active, and where it is promoted. Both lists are sorted.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Placement {
+    pub(crate) nodes: Vec<NodeIdx>,
+    pub(crate) promoted: Vec<NodeIdx>,
+}
 
 /// Applies the restrictions that concern assignment.
 pub(crate) fn apply_exclusions(cluster: &mut Cluster, exclusions: &Exclusions) {
@@ -73,7 +80,7 @@ pub(crate) fn apply_exclusions(cluster: &mut Cluster, exclusions: &Exclusions) {
 /// Bans each pinned primitive from all nodes except those in `pins`.
 fn apply_pins(cluster: &mut Cluster, pins: &Layout) {
     for rsc in if pins.is_empty() { Vec::new() } else { primitives(cluster) } {
-        let Some(nodes) = pins.get(layout_id(cluster, rsc)) else { continue };
+        let Some(Placement { nodes, .. }) = pins.get(layout_id(cluster, rsc)) else { continue };
         cluster.set_cause(|cluster| {
             Cause::new(
                 "settling",
@@ -93,6 +100,15 @@ fn apply_pins(cluster: &mut Cluster, pins: &Layout) {
             );
         }
     }
+}
+
+/// Whether `pins` has a clone instance promoted on the node that it is assigned to.
+pub(crate) fn is_promotion_pinned(cluster: &Cluster, pins: &Layout, rsc: RscIdx) -> bool {
+    if let Some(member) = cluster[rsc].children.first() {
+        return is_promotion_pinned(cluster, pins, *member);
+    }
+    let pin = pins.get(layout_id(cluster, rsc));
+    pin.zip(cluster[rsc].assigned_node()).is_some_and(|(pin, node)| pin.promoted.contains(&node))
 }
 
 /// The key of a primitive in a [`Layout`].

@@ -44,7 +44,7 @@ pub(crate) fn run(
 
     // Assignment.
     let mut score_log = ScoreLog::new(log_options);
-    assign_resources(cluster, &mut constraints, &exclusions.deferred, &mut score_log);
+    assign_resources(cluster, &mut constraints, exclusions, &mut score_log);
 
     // Actions.
     let orderings = &mut constraints.orderings;

@@ -40,24 +40,32 @@ pub(crate) fn plan(cluster: &Cluster, log_options: ScoreLogOptions) -> Plan {
     let is_optional = |score: i32| score.abs() < INFINITY;
     let may_change = first.options.placement != PlacementStrategy::Default
         || first.constraints.colocations.iter().any(|it| is_optional(it.score));
-    let current = first.layout(|rsc| first[rsc].running_on.clone());
-    if !may_change || first.outcome() == current {
+    let current = first.layout(|rsc| first[rsc].running_on.clone(), |rsc| cluster[rsc].role);
+    if !may_change || has_same_nodes(&first.outcome(), &current) {
         return first;
     }
     let (layouts, cycle_start) = simulate_transitions(cluster, &first);
     let changes = |layout: &&Layout| layout.iter().filter(|(id, it)| current[*id] != **it).count();
-    let Some(target) =
-        layouts[cycle_start..].iter().min_by_key(changes).filter(|it| **it != layouts[0])
+    let Some(target) = layouts[cycle_start..]
+        .iter()
+        .min_by_key(changes)
+        .filter(|it| !has_same_nodes(it, &layouts[0]))
     else {
         return first;
     };
     let mut pins = target.clone();
-    pins.retain(|id, _| layouts.iter().any(|layout| !layout[id].is_empty()));
+    pins.retain(|id, _| layouts.iter().any(|layout| !layout[id].nodes.is_empty()));
     // First try without pinning the resources that are stopped in every layout, because a pin hides
     // why they are stopped. If one of them then takes another resource's capacity, pin them too.
     let mut plans =
         [&pins, target].into_iter().map(|pins| revision::plan(cluster, log_options, pins));
-    plans.find(|it| it.outcome() == *target).unwrap_or(first)
+    plans.find(|it| has_same_nodes(&it.outcome(), target)).unwrap_or(first)
+}
+
+/// Compares two layouts of one cluster without their promotions, which may take one more
+/// transition.
+fn has_same_nodes(one: &Layout, other: &Layout) -> bool {
+    one.iter().all(|(id, placement)| placement.nodes == other[id].nodes)
 }
 
 /// The layouts after this transition and the following ones, and the index from which they repeat.
@@ -81,15 +89,27 @@ fn simulate_transitions(cluster: &Cluster, first: &Plan) -> (Vec<Layout>, usize)
 impl Plan {
     /// The placement after this plan's transition.
     fn outcome(&self) -> Layout {
-        self.layout(|rsc| self.nodes_afterwards(rsc))
+        self.layout(|rsc| self.nodes_afterwards(rsc), |rsc| self[rsc].next_role)
     }
 
-    fn layout(&self, nodes_of: impl Fn(RscIdx) -> Vec<NodeIdx>) -> Layout {
+    fn layout(
+        &self,
+        nodes_of: impl Fn(RscIdx) -> Vec<NodeIdx>,
+        role_of: impl Fn(RscIdx) -> Role,
+    ) -> Layout {
         let mut layout = Layout::new();
         for rsc in primitives(self) {
-            layout.entry(Arc::clone(layout_id(self, rsc))).or_default().extend(nodes_of(rsc));
+            let placement = layout.entry(Arc::clone(layout_id(self, rsc))).or_default();
+            let nodes = nodes_of(rsc);
+            if role_of(rsc) == Role::Promoted {
+                placement.promoted.extend(&nodes);
+            }
+            placement.nodes.extend(nodes);
         }
-        layout.values_mut().for_each(|nodes| nodes.sort_unstable());
+        for placement in layout.values_mut() {
+            placement.nodes.sort_unstable();
+            placement.promoted.sort_unstable();
+        }
         layout
     }
 

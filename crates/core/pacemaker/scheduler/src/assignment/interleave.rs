@@ -12,12 +12,17 @@ use super::Assigner;
 use crate::common::nodes::preferred_nodes;
 use crate::common::resources::{compatible_instance, instance_matches, is_fully_managed};
 use crate::constraints::{Colocation, Orderings};
+use crate::exclusions::is_promotion_pinned;
 
 impl Assigner<'_> {
     /// [SCHED-22] The instances in the order in which they are offered the promoted role. Those
-    /// that an interleaved order will keep from running come last.
+    /// that an interleaved order will keep from running come last. [SCHED-52] Of the others, those
+    /// with a pinned promotion come first.
     pub(super) fn promotion_candidates(&self, clone: RscIdx) -> Vec<RscIdx> {
         let mut instances = self.cluster[clone].children.clone();
+        if let Some(pins) = self.pins {
+            instances.sort_by_key(|instance| !is_promotion_pinned(self.cluster, pins, *instance));
+        }
         if mutant::active("SCHED-22/remove") {
             return instances;
         }

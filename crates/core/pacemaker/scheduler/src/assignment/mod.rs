@@ -36,6 +36,7 @@ use crate::constraints::{
     ColocationIdx, ColocationLists, Colocations, Constraints, Locations, Orderings,
     TicketConstraints,
 };
+use crate::exclusions::{Exclusions, Layout};
 use crate::score_log::ScoreLog;
 
 /// Assigns every resource to a node, or to none, and chooses the instances to promote.
@@ -45,10 +46,11 @@ use crate::score_log::ScoreLog;
 pub(crate) fn assign_resources(
     cluster: &mut Cluster,
     constraints: &mut Constraints,
-    deferred: &BTreeSet<RscIdx>,
+    exclusions: &Exclusions,
     score_log: &mut ScoreLog,
 ) {
-    let mut assigner = Assigner::new(cluster, constraints, deferred, score_log);
+    let mut assigner = Assigner::new(cluster, constraints, &exclusions.deferred, score_log);
+    assigner.pins = Some(&exclusions.pins);
     assigner.assign_all();
     debug_assert!(assigner.group_tail.is_none(), "every group's assignment has completed");
     debug_assert!(
@@ -67,6 +69,8 @@ struct Assigner<'a> {
     /// The top-level resources that are assigned last, and whose preferences do not count for their
     /// primaries (SCHED-39).
     deferred: &'a BTreeSet<RscIdx>,
+    /// The placement whose promotions are preferred (SCHED-52).
+    pins: Option<&'a Layout>,
     walks: WalkBudget,
     /// Set while the later members of a simple group are being assigned.
     group_tail: Option<GroupTail>,
@@ -89,6 +93,7 @@ impl<'a> Assigner<'a> {
             orderings,
             tickets,
             deferred,
+            pins: None,
             walks: WalkBudget::default(),
             group_tail: None,
             chains: ChainSums::default(),

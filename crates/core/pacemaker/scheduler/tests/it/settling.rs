@@ -48,3 +48,30 @@ fn a_placement_that_would_return_is_kept() {
         assert_eq!(changes(&small(holder).status(PLANNED)), [""; 0]);
     }
 }
+
+#[test]
+fn a_promotion_that_would_return_is_kept() {
+    // `apps` can only run beside the promoted instance, which the stickiness of `ip` repels.
+    let constraints = "\
+        <rsc_colocation id='c' rsc='apps' with-rsc='dbs' with-rsc-role='Promoted' score='-100'/>\
+        <rsc_colocation id='d' rsc='ip' with-rsc='apps' score='INFINITY'/>\
+        <rsc_order id='e' first='dbs' first-action='promote' then='apps' then-action='start'/>";
+    let clone = |id, option, inner| {
+        collective("clone", id, &[(option, "true")], &primitive(inner, &[], ""))
+    };
+    for (holder, other) in [(0, 1), (1, 0)] {
+        let small = without_probes(2)
+            .resource(&clone("dbs", "promotable", "db"))
+            .resource(&clone("apps", "interleave", "app"))
+            .primitive("ip", &[("resource-stickiness", "1000")], "")
+            .constraint(constraints)
+            .attribute(0, "master-db", "5")
+            .attribute(1, "master-db", "5")
+            .ran(holder, "db", "promote", 0)
+            .ran(holder, "app", "start", 0)
+            .ran(holder, "ip", "start", 0)
+            .ran(other, "db", "start", 0);
+        assert!(small.actions().iter().any(|it| it.contains("_demote_0 ")));
+        assert_eq!(changes(&small.status(PLANNED)), [""; 0]);
+    }
+}
