@@ -288,7 +288,7 @@ impl ActionScheduler<'_> {
 
 /// [SCHED-21] Keeps or starts the unpromoted role's recurring operations where a promotion is
 /// blocked, which is known only after the orderings have been applied. An instance that has yet to
-/// start gets them in the next transition, because SCHED-3 requires the graph that starts it to
+/// start gets them only in an input from the planner, because SCHED-3 requires any other graph to
 /// equal upstream's.
 pub(crate) fn monitor_blocked_promotions(cluster: &mut Cluster, unpromoted_ops: Vec<UnpromotedOp>) {
     for UnpromotedOp { rsc, start, op, is_active } in unpromoted_ops {
@@ -299,7 +299,8 @@ pub(crate) fn monitor_blocked_promotions(cluster: &mut Cluster, unpromoted_ops: 
         let is_blocked = |idx: ActionIdx| !cluster.actions[idx].is(ActionFlags::RUNNABLE);
         if !cluster.latest_action(rsc, &Task::Promote, node).is_some_and(is_blocked)
             || is_blocked(start)
-            || cluster[rsc].running_on.is_empty()
+            || (cluster[rsc].running_on.is_empty()
+                && !(cluster.verdict.is_planned && belongs_in_graph(cluster, start)))
             || !cluster[rsc].is(RscFlags::MANAGED)
             || (cluster[rsc].role == Role::Promoted && demote.is_none())
             || mutant::active("SCHED-21/remove")

@@ -155,6 +155,17 @@ fn an_instance_whose_promotion_is_blocked_is_monitored() {
 }
 
 #[test]
+fn a_new_instance_whose_promotion_is_blocked_is_monitored() {
+    let small = cluster(1)
+        .resource(&database(("notify", "false")))
+        .primitive("base", &[], "")
+        .constraint(&(order("start", "base", "promote", "dbs") + &ban("base", "one")))
+        .attribute(0, "master-db", "10")
+        .status(crate::planned::PLANNED);
+    assert!(does(&small, "monitor_11000 one"), "{:?}", small.actions());
+}
+
+#[test]
 fn the_promoted_role_goes_to_an_instance_that_can_start() {
     let (bases, dbs) =
         (clone("bases", &[], &primitive("base", &[], "")), database(("interleave", "true")));
