@@ -251,6 +251,10 @@ impl<'a> Simulation<'a> {
         let (mut steps, mut keys) = (Vec::new(), Vec::new());
         for action in progress.completed.iter().map(|id| actions[id]) {
             self.follow(plan, action);
+            // [REM-4] Without fencing, the history may still show the resources of the last boot.
+            if let Some(guest) = booted_guest(plan, action) {
+                self.edit(|cib| cib.erase_history(&plan[guest]))?;
+            }
             steps.extend(step(plan, action).map(|it| (it, resource_of(plan, action))));
             if action.header.kind != ActionKind::Pseudo && action.interval_ms() == 0 {
                 keys.push(action.header.key.to_string());
@@ -391,6 +395,12 @@ pub(super) fn started_connection<'a>(plan: &'a Plan, action: &Action) -> Option<
     let is_start = (header.kind, &header.operation) == (ActionKind::Resource, &Task::Start);
     let rsc = &plan[resource_of(plan, action).filter(|_| is_start)?];
     rsc.is_remote_connection.then_some(&*rsc.id)
+}
+
+/// The guest node that an action connects to, if its container was stopped before the transition.
+fn booted_guest(plan: &Plan, action: &Action) -> Option<NodeIdx> {
+    let node = plan.node_named(started_connection(plan, action)?)?;
+    plan[plan.guest_container(node)?].running_on.is_empty().then_some(node)
 }
 
 /// Describes an action that changes the state of a resource or node.

@@ -72,6 +72,15 @@ impl SimulatedCib {
         Ok(self.replace_transient(state, &time_name, &cluster.now.to_string())?)
     }
 
+    /// Removes the history of a node, so that it is probed again.
+    ///
+    /// # Errors
+    /// The node has several states, or the document has reached a size limit.
+    pub fn erase_history(&mut self, node: &Node) -> Result<(), SimulationError> {
+        let state = self.node_state(&node.name, Some(&node.id))?;
+        Ok(self.remove_children(state, |it| it.is("lrm"))?)
+    }
+
     /// Keeps the connection to a remote node from starting. A real cluster reaches that state after
     /// one failed start on each node.
     ///
