@@ -24,7 +24,16 @@ pub(super) fn aborted_actions(
     down: &BTreeSet<String>,
 ) -> BTreeSet<u32> {
     let mut aborted = direct_successors(plan, actions);
-    aborted.extend(after_immediate_abort(plan, actions, down));
+    let mut late = after_immediate_abort(plan, actions, down);
+    late.extend(after_deletions(plan, actions));
+    let migrating = resources_with(actions, &Task::MigrateFrom);
+    // [CTRL-70] A migration that has begun is completed.
+    let survives = |action: &Action| match action.header.operation {
+        Task::MigrateFrom | Task::Notify => true,
+        Task::Stop if instance_of(action).is_some_and(|it| migrating.contains(it)) => true,
+        _ => action.header.kind == ActionKind::Pseudo,
+    };
+    aborted.extend(late.into_iter().filter(|id| !survives(actions[id])));
     aborted
 }
 
@@ -43,14 +52,10 @@ fn direct_successors(plan: &Plan, actions: &Actions<'_>) -> BTreeSet<u32> {
 
 /// If the cause of an abort waits for no agent, it rules out the actions that do wait for one.
 fn after_immediate_abort(plan: &Plan, actions: &Actions<'_>, down: &BTreeSet<String>) -> Vec<u32> {
-    let all = || actions.values().copied();
-    let started = resources_with(actions, &Task::Start);
-    let aborts = |action: &&Action| match action.header.operation {
-        // [CTRL-72] Any other deletion leaves the transition running.
-        Task::Delete => instance_of(action).is_some_and(|it| started.contains(it)),
-        _ => started_connection(plan, action).is_some_and(|id| !down.contains(id)),
-    };
-    let causes: BTreeSet<u32> = all().filter(aborts).map(|it| it.header.id).collect();
+    let connects =
+        |action: &&Action| started_connection(plan, action).is_some_and(|id| !down.contains(id));
+    let mut causes = aborting_deletions(actions);
+    causes.extend(actions.values().copied().filter(connects).map(|it| it.header.id));
     if causes.is_empty() {
         return Vec::new();
     }
@@ -60,15 +65,48 @@ fn after_immediate_abort(plan: &Plan, actions: &Actions<'_>, down: &BTreeSet<Str
     if causes.is_disjoint(&first.initiated) {
         return Vec::new();
     }
-    let migrating = resources_with(actions, &Task::MigrateFrom);
-    // [CTRL-70] A migration that has begun is completed.
-    let survives = |action: &Action| match action.header.operation {
-        Task::MigrateFrom | Task::Notify => true,
-        Task::Stop if instance_of(action).is_some_and(|it| migrating.contains(it)) => true,
-        _ => action.header.kind == ActionKind::Pseudo,
+    actions.keys().copied().filter(|id| !first.initiated.contains(id)).collect()
+}
+
+/// The actions that wait for an agent which itself waits for a deletion that aborts.
+fn after_deletions(plan: &Plan, actions: &Actions<'_>) -> BTreeSet<u32> {
+    let mut agents = all_successors(plan.graph(), aborting_deletions(actions));
+    agents.retain(|id| !is_immediate(plan, actions[id]));
+    all_successors(plan.graph(), agents)
+}
+
+/// [CTRL-72] A deletion aborts only a transition that also starts the resource.
+fn aborting_deletions(actions: &Actions<'_>) -> BTreeSet<u32> {
+    let started = resources_with(actions, &Task::Start);
+    let aborts = |action: &&Action| {
+        action.header.operation == Task::Delete
+            && instance_of(action).is_some_and(|it| started.contains(it))
     };
-    let abortable = all().filter(|it| !survives(it)).map(|it| it.header.id);
-    abortable.filter(|id| !first.initiated.contains(id)).collect()
+    actions.values().copied().filter(aborts).map(|it| it.header.id).collect()
+}
+
+/// The actions that wait for one of `sources`, directly or indirectly.
+fn all_successors(graph: &Graph, mut sources: BTreeSet<u32>) -> BTreeSet<u32> {
+    let mut found = BTreeSet::new();
+    while !sources.is_empty() {
+        let is_source = |input: &SynapseInput| sources.contains(&input.id());
+        let waiting = graph.synapses.iter().filter(|it| it.inputs.iter().any(is_source));
+        let ids = waiting.flat_map(|it| &it.actions).map(|it| it.header.id);
+        sources = ids.filter(|id| found.insert(*id)).collect();
+    }
+    found
+}
+
+/// Whether an action completes without running an agent.
+fn is_immediate(plan: &Plan, action: &Action) -> bool {
+    match action.header.operation {
+        _ if action.header.kind == ActionKind::Pseudo => true,
+        Task::Cancel | Task::ClearFailcount | Task::Delete => true,
+        Task::Stop => resource_of(plan, action).is_some_and(|rsc| {
+            plan[rsc].is_remote_connection || plan[rsc].is(RscFlags::FENCE_DEVICE)
+        }),
+        _ => false,
+    }
 }
 
 /// The resources whose agents are to execute `task`.
@@ -95,14 +133,6 @@ impl Executor for FirstActions<'_> {
 
     fn initiate(&mut self, _: &Graph, _: ActionIndex, action: &Action) -> InitiateOutcome {
         self.initiated.insert(action.header.id);
-        let is_immediate = match action.header.operation {
-            _ if action.header.kind == ActionKind::Pseudo => true,
-            Task::Cancel | Task::ClearFailcount | Task::Delete => true,
-            Task::Stop => resource_of(self.plan, action).is_some_and(|rsc| {
-                self.plan[rsc].is_remote_connection || self.plan[rsc].is(RscFlags::FENCE_DEVICE)
-            }),
-            _ => false,
-        };
-        if is_immediate { InitiateOutcome::Done } else { InitiateOutcome::Sent }
+        if is_immediate(self.plan, action) { InitiateOutcome::Done } else { InitiateOutcome::Sent }
     }
 }
