@@ -3,6 +3,7 @@
 use pcmk_types::Task;
 use sched_model::{ActionIdx, Cluster, NodeIdx, OrderingFlags, Role, RscFlags, RscIdx};
 
+use crate::common::remote::is_known_to_be_down;
 use crate::common::resources::member_task;
 use crate::constraints::{AddOrderings, Endpoint, Orderings};
 
@@ -206,7 +207,9 @@ fn connection_state(cluster: &Cluster, node: NodeIdx) -> ConnectionState {
         let migrates = connection.running_on.len() > 1
             && connection.partial_source.is_some()
             && connection.partial_target.is_some();
-        if cluster[host].unclean || !cluster[host].online || migrates {
+        // [SCHED-42] With fencing, the node's fencing implies its stops and demotions instead.
+        let reconnects = !cluster.options.fencing_enabled && is_known_to_be_down(cluster, rsc);
+        if cluster[host].unclean || !cluster[host].online || migrates || reconnects {
             ConnectionState::Resting
         } else {
             ConnectionState::Alive
