@@ -285,6 +285,9 @@ fn a_new_dc_cancels_a_monitor_that_has_only_a_failure_entry() {
 #[test]
 fn the_guarantees_hold_in_rare_situations() {
     for (seed, situation) in [
+        (100_078, "the failure of a connection expires"),
+        (100_555, "a joining node brings a newer configuration"),
+        (100_815, "[REM-12] a stop with on-fail=restart has no connection"),
         (100_709, "[CLAIM-8] an upstream DC resigns while its start is pending"),
         (100_754, "[PLAN-4] a promoted remote node is lost without fencing"),
     ] {
@@ -306,6 +309,12 @@ fn forecasts_hold_in_rare_situations() {
         (7035, "a remote node connects between a demotion and a promotion"),
         (6196, "[CTRL-72] remove-after-stop aborts the migration of a group"),
         (6007, "an unmanaged clone still runs with its old parameters"),
+        (6039, "[SCHED-52] a promotion would move back and forth"),
+        (100_185, "a guest's host fails without fencing"),
+        (100_251, "[SCHED-21] an instance starts while its promotion is blocked"),
+        (100_270, "remove-after-stop aborts the move of a chain"),
+        (100_365, "[SCHED-42] a promoted remote node dies without fencing"),
+        (100_503, "[PLAN-9] a resource migrates off a standby node and is deleted"),
         (6428, "four nodes try to reach a dead remote node without fencing"),
     ] {
         let case = draw::forecast_case(seed, draw::node_count(seed));
