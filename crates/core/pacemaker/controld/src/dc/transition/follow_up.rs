@@ -2,10 +2,10 @@
 
 use pcmk_types::Task;
 use sansio::mutant;
-use transition::Action;
+use transition::{Action, ActionKind};
 
 use super::Transition;
-use super::action::{is_unfencing, target};
+use super::action::{is_connection, is_unfencing, target};
 use crate::nodes::Nodes;
 
 impl Transition {
@@ -16,10 +16,10 @@ impl Transition {
 
     /// Why the scheduler must run again after the transition that has just completed.
     pub(crate) fn take_follow_up(&mut self, nodes: &Nodes) -> Option<&'static str> {
-        let fences_cluster_node = |action: &Action| {
-            action.header.operation == Task::Stonith
-                && !is_unfencing(action)
-                && !nodes.is_remote(target(action))
+        let removes_node = |action: &Action| match action.header.operation {
+            Task::Stonith => !is_unfencing(action) && !nodes.is_remote(target(action)),
+            Task::Stop => action.header.kind == ActionKind::Resource && is_connection(action),
+            _ => false,
         };
         if std::mem::take(&mut self.has_failed_role_change) && !mutant::active("CTRL-66/remove") {
             // [CTRL-66] The recovery has left the instance below its role.
@@ -28,8 +28,8 @@ impl Transition {
             // [CLAIM-6] Only the probe's result shows whether the parameters are current.
             Some("Claims verified")
         } else {
-            // [CTRL-74] The graph was calculated from the history that the fencing has erased.
-            self.has_confirmed(fences_cluster_node).then_some("Node fenced")
+            // [CTRL-74] The graph was calculated from a history that no longer counts.
+            self.has_confirmed(removes_node).then_some("Node fenced or disconnected")
         }
     }
 
