@@ -27,6 +27,7 @@ use crate::persistence::{Persistence, StoreEvent};
 use crate::remote::RemoteAccess;
 use crate::shutdown::{CLOSE_REASON, Shutdown};
 use crate::sync::Synchronizer;
+use crate::upgrade::PendingUpgrades;
 use crate::warnings::ConfigWarnings;
 
 /// The CIB manager.
@@ -36,6 +37,7 @@ pub struct Based {
     remote: RemoteAccess,
     peers: Peers,
     sync: Synchronizer,
+    upgrades: PendingUpgrades,
     persistence: Persistence,
     shutdown: Shutdown,
     warnings: ConfigWarnings,
@@ -57,6 +59,7 @@ impl Based {
             persistence: Persistence::new(&config),
             peers: Peers::new(config.cluster),
             sync: Synchronizer::default(),
+            upgrades: PendingUpgrades::default(),
             shutdown: Shutdown::default(),
             warnings: ConfigWarnings::default(),
             is_private_parameter: |_| false,
@@ -233,12 +236,14 @@ impl Based {
         self.clients.next_eviction().into_iter().chain(self.remote.next_deadline()).min()
     }
 
-    /// Handles one deadline of the store, of a remote connection or of the cluster connection.
+    /// Handles one deadline of the store, an upgrade, a remote connection or the cluster connection.
     fn handle_component_timeout(&mut self, now: Now) {
         let is_due = |deadline: Mono| deadline <= now.mono;
         if self.persistence.poll_timeout().is_some_and(is_due) {
             self.persistence.handle_timeout(now);
             self.drain_store(now);
+        } else if self.upgrades.next_deadline().is_some_and(is_due) {
+            self.upgrades.on_timeout(&mut self.clients, &mut self.out);
         } else if let Some((_, conn)) = self.next_remote_deadline().filter(|(at, _)| is_due(*at)) {
             match self.remote.is_pending(conn) {
                 true => self.remote.on_timeout(now, conn, &mut self.out),
@@ -322,6 +327,7 @@ impl Core for Based {
         let deadlines = [
             self.peers.poll_timeout(),
             self.persistence.poll_timeout(),
+            self.upgrades.next_deadline(),
             remote,
             self.timers.next(),
         ];

@@ -7,6 +7,7 @@ pub(crate) const EPERM: LegacyCode = LegacyCode(-1);
 pub(crate) const EAGAIN: LegacyCode = LegacyCode(-11);
 pub(crate) const EACCES: LegacyCode = LegacyCode(-13);
 pub(crate) const EINVAL: LegacyCode = LegacyCode(-22);
+pub(crate) const ETIME: LegacyCode = LegacyCode(-62);
 pub(crate) const EPROTO: LegacyCode = LegacyCode(-71);
 pub(crate) const EMSGSIZE: LegacyCode = LegacyCode(-90);
 pub(crate) const ENOTCONN: LegacyCode = LegacyCode(-107);

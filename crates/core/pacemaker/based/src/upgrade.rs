@@ -1,19 +1,75 @@
 //! Schema upgrades [BASED-12], and requests for schema files.
 
+use std::collections::VecDeque;
+use std::time::Duration;
+
 use cib::{Cib, Operation};
 use ha_xml::{Document, Element, Form};
 use messaging::cluster::Destination;
 use pcmk_types::codes::LegacyCode;
-use sansio::Now;
 use sansio::edge::Level;
+use sansio::{Mono, Now};
 use schema::Version;
 
+use crate::clients::Clients;
 use crate::local_cib::LocalCib;
 use crate::outbox::Outbox;
 use crate::peers::Peers;
 use crate::rc;
 use crate::reply::{Reply, Timing};
 use crate::request::Request;
+
+/// How long a client waits for the primary's decision.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
+const MAX_PENDING: usize = 1024;
+
+/// The upgrades that this node has forwarded for its clients. No node answers such a request if the
+/// partition has no primary when it is delivered, or if the primary is lost before it decides.
+#[derive(Debug, Default)]
+pub(crate) struct PendingUpgrades {
+    /// The deadline of each request and the reply to send then, oldest first.
+    timeouts: VecDeque<(Mono, Request)>,
+}
+
+impl PendingUpgrades {
+    /// Starts the timeout of a request that is about to be forwarded.
+    pub(crate) fn start(
+        &mut self,
+        now: Now,
+        request: &Request,
+        out: &mut Outbox,
+    ) -> Result<(), LegacyCode> {
+        if self.timeouts.len() >= MAX_PENDING {
+            let text = format!("Rejecting upgrade request: {MAX_PENDING} are already pending");
+            out.log(Level::Warning, text);
+            return Err(rc::EAGAIN);
+        }
+        let reply = Reply::new(rc::ETIME).to_message(request);
+        let reply = Request::parse(reply.as_bytes()).map_err(|_| rc::EMSGSIZE)?;
+        self.timeouts.push_back((now.mono + TIMEOUT, reply));
+        Ok(())
+    }
+
+    /// Ends the call that `message` belongs to. Returns whether its client still needs a reply.
+    pub(crate) fn finish(&mut self, message: &Request) -> bool {
+        let index = self.timeouts.iter().position(|(_, reply)| {
+            ["cib_clientid", "cib_callid"].into_iter().all(|id| reply.attr(id) == message.attr(id))
+        });
+        index.and_then(|index| self.timeouts.remove(index)).is_some()
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.timeouts.front().map(|(deadline, _)| *deadline)
+    }
+
+    /// Fails the oldest request.
+    pub(crate) fn on_timeout(&mut self, clients: &mut Clients, out: &mut Outbox) {
+        if let Some((_, reply)) = self.timeouts.pop_front() {
+            out.log(Level::Warning, "Upgrade request timed out: no DC has answered it");
+            clients.relay_reply(&reply, out);
+        }
+    }
+}
 
 /// Handles an upgrade request without a target schema on the primary. Determines the target and
 /// asks all nodes to upgrade to it, or notifies the client's node that the upgrade is rejected.

@@ -1,7 +1,7 @@
 //! Routes a request from a client or a peer to the nodes that execute it, and returns the reply to
 //! the requester.
 
-use cib::CallOptions;
+use cib::{CallOptions, Operation};
 use messaging::cluster::ReceivedMessage;
 use pcmk_types::codes::LegacyCode;
 use sansio::Now;
@@ -73,7 +73,7 @@ impl Based {
         let (local_name, is_stand_alone) = (self.peers.local_name(), self.peers.is_stand_alone());
         match route::client_request(operation, request.host(), local_name, is_stand_alone) {
             ClientRoute::Forward => {
-                if let Err(code) = self.peers.forward(now, request, &mut self.out) {
+                if let Err(code) = self.forward(now, request, operation) {
                     self.clients.refuse(conn, request, code, &mut self.out);
                 }
             }
@@ -84,11 +84,28 @@ impl Based {
         }
     }
 
+    fn forward(
+        &mut self,
+        now: Now,
+        request: &Request,
+        operation: Operation,
+    ) -> Result<(), LegacyCode> {
+        let is_upgrade = operation == Operation::Upgrade;
+        if is_upgrade {
+            self.upgrades.start(now, request, &mut self.out)?;
+        }
+        let result = self.peers.forward(now, request, &mut self.out);
+        if is_upgrade && result.is_err() {
+            self.upgrades.finish(request);
+        }
+        result
+    }
+
     /// Handles a message from the process group, which includes this node's own broadcasts.
     pub(super) fn on_peer_message(&mut self, now: Now, message: &ReceivedMessage) {
         let Some(mut message) = self.peers.decode(message, &mut self.out) else { return };
         let PeerMessage { request, operation, sender } = &mut message;
-        let Self { sync, cib, peers, clients, out, .. } = self;
+        let Self { sync, cib, peers, clients, upgrades, out, .. } = self;
         if let Some(feature_set) = crate::level::too_old_in(request, *operation) {
             let name = operation.name();
             let text =
@@ -110,7 +127,9 @@ impl Based {
             PeerRoute::UpgradeRejected => {
                 let code = request.attr("cib_upgrade_rc").unwrap_or("-22").to_string();
                 request.set("cib_rc", &code);
-                clients.relay_reply(request, out);
+                if upgrades.finish(request) {
+                    clients.relay_reply(request, out);
+                }
             }
             PeerRoute::Execute { reply_to_peer, reply_to_client } => {
                 let request = &message.request;
@@ -120,6 +139,7 @@ impl Based {
                 }
                 if reply_to_client
                     && reply.timing() != Timing::Deferred
+                    && (message.operation != Operation::Upgrade || self.upgrades.finish(request))
                     && let Some(conn) = self.clients.find_requester(request)
                 {
                     self.reply_when_durable(now, conn, request, reply);

@@ -417,6 +417,33 @@ fn a_reply_goes_to_the_waiting_client() {
     assert!(answer(&mut kit, "5").is_empty(), "it has been answered");
 }
 
+/// [BASED-12]
+#[test]
+fn an_upgrade_gets_one_reply_even_if_the_primary_does_not_answer_in_time() {
+    let decisions = [
+        "cib_isreplyto='localhost' cib_upgrade_rc='-211'",
+        "cib_delegated_from='localhost' cib_schema_max='pacemaker-3.9'",
+    ];
+    for (decision, is_in_time) in decisions.into_iter().flat_map(|it| [(it, true), (it, false)]) {
+        let mut kit = Kit::new();
+        let conn = kit.connect("cib_rw", ROOT);
+        let text = request("cib_upgrade", 0, "", "");
+        let mut upgrade = crate::request::Request::parse(text.as_bytes()).expect("XML");
+        let id = kit.based.clients.await_reply(conn, 9, &upgrade);
+        upgrade.set("cib_clientid", &id);
+        assert!(kit.based.upgrades.start(kit.now, &upgrade, &mut kit.based.out).is_ok());
+        let answer = request("cib_upgrade", 0, &format!("cib_clientid='{id}' {decision}"), "");
+        if is_in_time {
+            kit.message("n2", &answer);
+            assert_eq!(kit.got(conn).len(), 1, "{decision}");
+        }
+        kit.pass(crate::upgrade::TIMEOUT);
+        assert_eq!(code(&kit.got(conn)), (!is_in_time).then_some(crate::rc::ETIME.0));
+        kit.message("n2", &answer);
+        assert!(kit.got(conn).is_empty(), "{decision}");
+    }
+}
+
 #[test]
 fn a_subscription_can_omit_the_controllers_history_updates() {
     assert_eq!(notifications_of_updates(true), [[1, 1], [1, 0], [1, 1], [1, 1]]);
