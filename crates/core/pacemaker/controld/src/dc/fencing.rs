@@ -41,13 +41,22 @@ struct PendingFence {
     deadline: Mono,
 }
 
-/// [CTRL-68] The progress of the fallback for `no-quorum-policy=fence`: a partition that cannot
-/// fence itself stops its resources before it tries again.
+/// [CTRL-68] The progress of the fallback for a partition without quorum: if it cannot fence its
+/// own members, it stops its resources before it tries again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fallback {
     Unneeded,
-    Due,
+    Due(FencingCause),
     Done,
+}
+
+/// Why a partition without quorum fences its own members.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum FencingCause {
+    /// `no-quorum-policy=fence`
+    QuorumPolicy,
+    /// A member is unclean, for example after a failed stop.
+    UncleanMember,
 }
 
 #[derive(Debug)]
@@ -87,18 +96,21 @@ impl FencingState {
         self.empty_at = Some(rt.now().mono);
     }
 
-    /// Whether the next graph must stop the resources in place of `no-quorum-policy=fence`.
-    pub(crate) fn must_stop_resources(&mut self, is_quorate: bool) -> bool {
+    /// The cause of the fencing in whose place the next graph must stop the resources, if any.
+    pub(crate) fn due_fallback(&mut self, is_quorate: bool) -> Option<FencingCause> {
         if is_quorate {
             self.fallback = Fallback::Unneeded;
         }
-        self.fallback == Fallback::Due
+        match self.fallback {
+            Fallback::Due(cause) => Some(cause),
+            Fallback::Unneeded | Fallback::Done => None,
+        }
     }
 
     /// Records that a graph has completed. Returns whether it was the graph that stopped the
     /// resources in place of self-fencing.
     pub(crate) fn finish_fallback(&mut self) -> bool {
-        let was_due = self.fallback == Fallback::Due;
+        let was_due = matches!(self.fallback, Fallback::Due(_));
         self.fallback = if was_due { Fallback::Done } else { self.fallback };
         was_due
     }
@@ -338,11 +350,12 @@ impl Fencing<'_> {
             self.rt.log(Level::Warning, text);
             next = NextStep::Wait;
         }
-        let fences_itself = self.options.panics_without_quorum && !self.nodes.is_quorate();
-        if fences_itself && self.state.fallback != Fallback::Done {
-            let text = "Stopping all resources because this partition could not fence itself";
+        if let Some(cause) = self.self_fencing_cause(index)
+            && self.state.fallback != Fallback::Done
+        {
+            let text = "Stopping resources because this partition could not fence itself";
             self.rt.log(Level::Warning, text);
-            (self.state.fallback, next) = (Fallback::Due, NextStep::Restart);
+            (self.state.fallback, next) = (Fallback::Due(cause), NextStep::Restart);
         }
         let abort = Abort::new(next, "Stonith failed").by(target);
         self.transition.abort(
@@ -350,6 +363,19 @@ impl Fencing<'_> {
             self.fsm,
             abort.below(abort_priority(next, exhausted.is_some())),
         );
+    }
+
+    /// The cause of a fencing action, if its failure leaves resources running without quorum.
+    fn self_fencing_cause(&self, index: ActionIndex) -> Option<FencingCause> {
+        if self.nodes.is_quorate() || self.options.freezes || self.options.ignores_quorum {
+            return None;
+        }
+        if self.options.panics_without_quorum {
+            return Some(FencingCause::QuorumPolicy);
+        }
+        let action = self.transition.action(index)?;
+        let fences_member = !is_unfencing(action) && !self.nodes.is_remote(target(action));
+        fences_member.then_some(FencingCause::UncleanMember)
     }
 
     /// Sets the node attributes that record an unfencing. The digests show the scheduler with which

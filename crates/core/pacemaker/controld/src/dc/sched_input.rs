@@ -2,6 +2,9 @@
 
 mod absent;
 
+use std::collections::BTreeSet;
+
+use cib_status::{Held, Hold, Selection, Verdict, cluster_nodes};
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::FeatureSet;
 use sansio::Now;
@@ -87,6 +90,21 @@ pub(crate) fn set_option(input: &mut Document, name: &str, value: &str) {
     for pair in pairs {
         set(input, pair, "value", value);
     }
+}
+
+/// [CTRL-68] Adds holds to a prepared input, so that its graph stops resources on the members
+/// instead of leaving that to their fencing.
+pub(crate) fn hold_fencing_of_members(input: &mut Document) {
+    let mut verdict = Verdict::read(input.root());
+    let members = cluster_nodes(input.root()).filter(|node| node.is_member());
+    verdict.holds.extend(members.map(|node| Hold {
+        held: Held::Fencing,
+        resources: Selection::Only(BTreeSet::new()),
+        node: node.name().to_owned(),
+        reason: "a fencing has failed, and its partition has no quorum".to_owned(),
+        remedy: "Restore quorum.".to_owned(),
+    }));
+    verdict.write(input);
 }
 
 /// Overwrites the attributes of a `<node_state>`, and keeps its history.

@@ -9,7 +9,7 @@ use planner::Planner;
 use sansio::edge::{Level, Output, PersistId};
 use sansio::{Mono, mutant};
 
-use super::fencing::FencingState;
+use super::fencing::{FencingCause, FencingState};
 use super::sched_input::{self, DcView};
 use super::transition::Transition;
 use crate::dc::remote_watch::Absences;
@@ -116,7 +116,8 @@ impl Scheduler<'_> {
         let has_sbd = self.rt.machine().has_sbd();
         let view = DcView { now: self.rt.now(), fsm: self.fsm, nodes: self.nodes, has_sbd };
         let mut observed = sched_input::build(view, cib);
-        if self.fencing.must_stop_resources(self.nodes.is_quorate()) {
+        let fallback = self.fencing.due_fallback(self.nodes.is_quorate());
+        if fallback == Some(FencingCause::QuorumPolicy) {
             sched_input::set_option(&mut observed.cib, "no-quorum-policy", "stop");
         }
         let unpack_options = sched_model::UnpackOptions {
@@ -125,7 +126,10 @@ impl Scheduler<'_> {
             patterns: self.rt.machine().patterns(),
             ..sched_model::UnpackOptions::default()
         };
-        let input = self.planner.prepare(observed.cib, unpack_options);
+        let mut input = self.planner.prepare(observed.cib, unpack_options);
+        if fallback == Some(FencingCause::UncleanMember) {
+            sched_input::hold_fencing_of_members(&mut input.cib);
+        }
         self.absences.update(self.rt, cib, input.doubts.absences());
         self.transition.set_planner_findings(input.doubts, input.guard, input.has_claims);
         let header = Header { to: system::SCHEDULER, ..Header::to_controllers("pe_calc") };

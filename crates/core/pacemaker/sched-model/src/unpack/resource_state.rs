@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use cib_status::Held;
 use pcmk_types::key::{clone_strip, clone_zero, op_key};
 use pcmk_types::number::integer;
 use pcmk_types::score::INFINITY;
@@ -241,6 +242,9 @@ impl Cluster {
     fn apply_state(&mut self, rsc: RscIdx, node: NodeIdx, on_fail: OnFail) {
         self.mark_known(rsc, node);
         self.fence_if_lost(rsc, node);
+        // [CTRL-68] The node stays clean, so that its other resources can be stopped.
+        let blocks = on_fail == OnFail::Fence && self.is_member_with_fencing_hold(node);
+        let on_fail = if blocks { OnFail::Block } else { on_fail };
         let recorded_on_fail = on_fail;
         // Fencing recovers everything on an unclean node, so no other response is needed.
         let on_fail = if self[node].unclean { OnFail::Ignore } else { on_fail };
@@ -275,6 +279,14 @@ impl Cluster {
         {
             resource.role = Role::Started;
         }
+    }
+
+    fn is_member_with_fencing_hold(&self, node: NodeIdx) -> bool {
+        let state = &self[node];
+        let mut holds = self.verdict.holds.iter();
+        state.online
+            && !state.is_remote()
+            && holds.any(|hold| hold.held == Held::Fencing && *hold.node == *state.name)
     }
 
     /// Records that a resource's state on a node is known. For an anonymous instance, that also

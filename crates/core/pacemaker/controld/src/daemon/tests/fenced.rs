@@ -233,6 +233,20 @@ fn a_partition_that_cannot_fence_itself_stops_its_resources() {
     assert_eq!(stops(&kit), 1);
 }
 
+/// [CTRL-68]
+#[test]
+fn a_failed_fencing_without_quorum_is_held_for_one_transition() {
+    let mut kit = Kit::idle_dc();
+    kit.states = "<node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member'/>".into();
+    kit.core.on_view(false, 2);
+    kit.run();
+    let holds = |kit: &Kit| kit.count("pengine", &["<hold ", "operation=\"stonith\""]);
+    kit.plan(&plan(50, &fence("")));
+    assert_eq!(holds(&kit), 0);
+    kit.event("stonith-ng", &fenced(last_call(&kit), 1));
+    assert_eq!(holds(&kit), 1);
+}
+
 /// [CTRL-74]
 #[test]
 fn the_scheduler_runs_again_after_a_fencing() {
