@@ -65,6 +65,8 @@ pub(super) struct NodeTruth {
     pub has_shown_watchdog: bool,
     /// A fault has hit the node since it was last a member of a settled cluster.
     pub is_suspect: bool,
+    /// When the node last lost power, unless a fencing has succeeded since.
+    pub unfenced_power_loss_at: Option<u64>,
     /// A fault may have made an action fail here that its agent completed.
     pub may_have_lost_results: bool,
 }

@@ -3,10 +3,11 @@
 use pcmk_types::options::cluster::PLACEMENT_STRATEGY;
 use sansio::observe::Node;
 
-use super::{Checker, Violation};
-use crate::stacks::whole::generated::config::{Member, Role, Verb};
+use super::{Checker, Violation, bounds};
+use crate::stacks::whole::generated::config::{Member, Role, SECOND, Verb};
 use crate::stacks::whole::generated::service::Call;
 use crate::stacks::whole::generated::truth::Truth;
+use crate::stacks::whole::generated::xml::CONNECTION_TIMES_S;
 use crate::stacks::whole::remotes::is_remote;
 
 /// A client on `origin` has requested the fencing of `target`. A remote node has a `host`.
@@ -18,7 +19,13 @@ pub(in crate::stacks::whole::generated) fn fencing_cause(
 ) -> Option<Violation> {
     let node = &truth.nodes[&target];
     let is_unreachable = match is_remote(target) {
-        true => !node.is_up(),
+        // The connection's monitor may detect a power loss only after the node has booted again.
+        true => {
+            let [interval_s, timeout_s, _] = CONNECTION_TIMES_S;
+            let detection_ns = (interval_s + timeout_s) * SECOND + bounds::quiet_ns(truth);
+            !node.is_up()
+                || node.unfenced_power_loss_at.is_some_and(|at| truth.now <= at + detection_ns)
+        }
         // A node that has stopped cleanly is unknown again after the others have restarted, or
         // after the administrator has restored an older status.
         false => {

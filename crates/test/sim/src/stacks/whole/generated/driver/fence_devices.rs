@@ -145,6 +145,9 @@ impl Driver {
         if !self.devices.reported.insert((operation, is_ok)) {
             return;
         }
+        if is_ok {
+            self.truth.node(target).unfenced_power_loss_at = None;
+        }
         let result = if is_ok { "succeeded" } else { "failed" };
         self.narrate(
             target,

@@ -76,6 +76,7 @@ impl Driver {
         self.narrate(node, format_args!("{node} loses power"));
         self.wait.progress_at = self.truth.now;
         self.truth.disturb(node);
+        self.truth.node(node).unfenced_power_loss_at = Some(self.truth.now);
         self.children.retain(|_, child| child.parent.node != node);
         let here =
             self.truth.instances.iter().filter(|(id, _)| id.node == node && !is_remote(node));
