@@ -173,3 +173,23 @@ fn no_sequence_of_partitions_makes_two_of_them_quorate() {
 fn many_more_sequences_of_partitions() {
     wander_in_all_configurations(100..3100);
 }
+
+/// [VQ-7]
+#[test]
+fn a_paused_node_takes_no_quorum_along() {
+    for config in [tie_breaker(5), last_man(5)] {
+        let mut model = after(5, config, &[&[&[1, 2, 3], &[4, 5]]]);
+        model.input(3, crate::Input::Paused);
+        model.become_rings(&[&[1, 2], &[3, 4, 5]]);
+        assert_eq!(model.quorate(), [1, 2]);
+    }
+}
+
+/// [VQ-7]
+#[test]
+fn a_paused_node_that_regains_quorum_ends_the_wait_of_its_members() {
+    let mut model = after(5, tie_breaker(5), &[&[&[1, 2, 3], &[4, 5]]]);
+    model.input(1, crate::Input::Paused);
+    model.become_rings(&[&[1, 4, 5], &[2, 3]]);
+    assert_eq!(model.quorate(), [1, 4, 5]);
+}

@@ -92,7 +92,11 @@ impl VoteQuorum {
         // [VQ-2] A member that is quorate and not waiting belongs to a partition that has already
         // completed the wait, so a node that joins it need not wait for all nodes again.
         if self.wait_for_all && is_quorate && !new.flags.contains(NodeFlags::WAIT_FOR_ALL) {
+            let was_waiting = self.is_waiting_for_all;
             self.set_waiting_for_all(false);
+            if was_waiting && !self.synchronizing {
+                self.recalculate(Recalculation::NoDecrease);
+            }
         }
         true
     }

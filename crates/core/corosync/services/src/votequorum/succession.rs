@@ -34,7 +34,9 @@ impl VoteQuorum {
         // Without newcomers, the votes alone show which part continues. With them, both parts
         // could have enough votes, so the part that is not the successor gives up its quorum.
         let has_newcomers = self.members != *transitional_members;
-        if self.quorate
+        // A pause has only suspended the quorum, which the votes alone would restore.
+        let is_suspended = self.paused_in.is_some() && !self.is_waiting_for_all;
+        if (self.quorate || is_suspended)
             && self.wait_for_all
             && has_newcomers
             && self.lost_members_can_continue(transitional_members)

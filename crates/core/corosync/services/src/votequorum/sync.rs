@@ -57,7 +57,7 @@ impl VoteQuorum {
         debug_assert!(self.synchronizing && self.has_sent_sync_info);
         // [VQ-7] Messages that were buffered during the pause can complete the synchronization of
         // the ring in which it happened. Only a later ring shows that the membership is current.
-        self.paused_in = self.paused_in.filter(|ring| *ring == self.ring);
+        let has_resumed = self.paused_in.take_if(|ring| *ring != self.ring).is_some();
         self.all_reported = true;
         self.recalculate(Recalculation::NoDecrease);
         self.announce_decision();
@@ -67,7 +67,11 @@ impl VoteQuorum {
         // [VQ-15] If quorum was regained on reduced expected votes, all members must learn that
         // this ring is their last quorate partition.
         let is_regained = self.has_reduced_expected_votes() && !self.evidence.kept_quorum;
-        if self.quorate && self.evidence.has_newcomers && (has_no_majority || is_regained) {
+        // [VQ-7] A paused node could not report its quorum, so other members may still be waiting.
+        let ends_waits = has_resumed && self.wait_for_all;
+        if self.quorate
+            && (ends_waits || self.evidence.has_newcomers && (has_no_majority || is_regained))
+        {
             self.send_node_info(self.me);
         }
     }
