@@ -288,6 +288,8 @@ fn the_guarantees_hold_in_rare_situations() {
         (100_078, "the failure of a connection expires"),
         (100_555, "a joining node brings a newer configuration"),
         (100_815, "[REM-12] a stop with on-fail=restart has no connection"),
+        (101_554, "a remote node boots before its monitor fails"),
+        (102_330, "[CTRL-68] a stop and the fencing fail without quorum"),
         (100_709, "[CLAIM-8] an upstream DC resigns while its start is pending"),
         (100_754, "[PLAN-4] a promoted remote node is lost without fencing"),
     ] {
