@@ -124,11 +124,17 @@ fn an_update_from_an_earlier_ring_does_not_end_the_wait_for_all() {
     assert!(!model.services(1).is_quorate() && !model.services(2).is_quorate());
 }
 
-/// One or two nodes move to another of three partitions in each step.
-fn wander(nodes: u32, config: &Config, seed: u64) {
+/// One or two nodes move to another of three partitions in each step. Before that, each node is
+/// paused with `pause_chance` in a thousand.
+fn wander(nodes: u32, config: &Config, (seed, pause_chance): (u64, u32)) {
     let (mut rng, mut model) = (Rng::new(seed), after(nodes, config.clone(), &[]));
     let (mut sides, mut history) = (vec![0; nodes as usize], Vec::new());
+    let mut pauses = Rng::new(!seed);
     for _ in 0..10 {
+        for node in (1..=nodes).filter(|_| pauses.chance(pause_chance)) {
+            model.input(node, crate::Input::Paused);
+            history.push(format!("{node} is paused"));
+        }
         for _ in 0..rng.range(1, 2) {
             sides[usize::try_from(rng.below(nodes.into())).unwrap()] = rng.below(3);
         }
@@ -148,14 +154,14 @@ fn wander(nodes: u32, config: &Config, seed: u64) {
 }
 
 fn wander_in_all_configurations(seeds: std::ops::Range<u64>) {
-    for seed in seeds {
+    for run in seeds.flat_map(|seed| [(seed, 0), (seed, 200)]) {
         for nodes in 3..=6 {
-            wander(nodes, &tie_breaker(nodes), seed);
+            wander(nodes, &tie_breaker(nodes), run);
             for list in ["2 1", "3", "3 1 2"] {
-                wander(nodes, &listed(nodes, list), seed);
+                wander(nodes, &listed(nodes, list), run);
             }
-            wander(nodes, &last_man(nodes), seed);
-            wander(nodes, &Config { auto_tie_breaker: true, ..last_man(nodes) }, seed);
+            wander(nodes, &last_man(nodes), run);
+            wander(nodes, &Config { auto_tie_breaker: true, ..last_man(nodes) }, run);
         }
     }
 }
@@ -169,7 +175,7 @@ fn no_sequence_of_partitions_makes_two_of_them_quorate() {
 }
 
 #[test]
-#[ignore = "long: 72,000 sequences of partitions"]
+#[ignore = "long: 144,000 sequences of partitions"]
 fn many_more_sequences_of_partitions() {
     wander_in_all_configurations(100..3100);
 }
