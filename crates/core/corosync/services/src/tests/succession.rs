@@ -169,7 +169,7 @@ fn wander_in_all_configurations(seeds: std::ops::Range<u64>) {
 #[test]
 fn no_sequence_of_partitions_makes_two_of_them_quorate() {
     wander_in_all_configurations(0..100);
-    for seed in [512, 558, 1459] {
+    for seed in [512, 558, 563, 1459, 2429] {
         wander_in_all_configurations(seed..seed + 1);
     }
 }

@@ -64,14 +64,15 @@ impl VoteQuorum {
         self.synchronizing = false;
         // [VQ-4] Without a majority, newcomers wait for a member to confirm quorum in this ring.
         let has_no_majority = self.quorum > self.member_votes().0;
-        // [VQ-15] If quorum was regained on reduced expected votes, all members must learn that
-        // this ring is their last quorate partition.
-        let is_regained = self.has_reduced_expected_votes() && !self.evidence.kept_quorum;
+        // [VQ-15] With reduced expected votes, all members must adopt the same quorum, and learn
+        // that this ring is their last quorate partition.
+        let is_reduced = self.has_reduced_expected_votes();
         // [VQ-7] A paused node could not report its quorum, so other members may still be waiting.
         let ends_waits = has_resumed && self.wait_for_all;
-        if self.quorate
-            && (ends_waits || self.evidence.has_newcomers && (has_no_majority || is_regained))
-        {
+        // A member that was paused knows as little as a newcomer.
+        let has_undecided = self.evidence.has_newcomers
+            || self.voters().any(|(_, it)| !it.flags.contains(NodeFlags::QUORATE));
+        if self.quorate && has_undecided && (has_no_majority || is_reduced || ends_waits) {
             self.send_node_info(self.me);
         }
     }
