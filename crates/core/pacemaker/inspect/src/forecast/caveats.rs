@@ -222,13 +222,14 @@ impl Caveats<'_> {
                     .into(),
             );
         }
-        if let Some(due_s) = end.graph().settings.recheck_by.filter(|it| *it > end.now) {
-            let wait_s = due_s - end.now;
-            all.push(format!(
-                "No time passes. In {wait_s} s, a rule or timeout may change the result."
-            ));
-        }
+        all.extend(self.assumed_time());
         all
+    }
+
+    fn assumed_time(&self) -> Option<String> {
+        let due_s = self.end.graph().settings.recheck_by.filter(|it| *it > self.end.now)?;
+        let wait_s = due_s - self.end.now;
+        Some(format!("No time passes. In {wait_s} s, a rule or timeout may change the result."))
     }
 
     fn assumed_votes(&self) -> Option<&'static str> {
