@@ -114,11 +114,17 @@ fn a_migration_that_an_order_ends_halfway_stops_on_both_nodes() {
 #[test]
 fn the_target_keeps_the_history_of_a_deleted_resource_as_long_as_the_source() {
     let ends = "migrate_source='one' migrate_target='two' interval=";
+    let stopped_after = |task: &str| {
+        let migration = entry("vm", task, 0).replace("interval=", ends).replace("last_0", task);
+        let stop = entry("vm", "stop", 0).replace("call-id=\"3", "call-id=\"4");
+        let stop = stop.replace("1699999000", "1699999500");
+        migration.replace("</lrm_resource>", &stop[stop.find("<lrm_rsc_op").unwrap()..])
+    };
     let is_deleted = |standby, planner| {
         let small = cluster(2)
             .attribute(0, "standby", standby)
-            .history(0, entry("vm", "migrate_to", 0).replace("interval=", ends))
-            .history(1, entry("vm", "stop", 0).replace("1699999000", "1699999500"))
+            .history(0, stopped_after("migrate_to"))
+            .history(1, stopped_after("migrate_from"))
             .status(planner);
         does(&small, "vm_delete_0 two")
     };
