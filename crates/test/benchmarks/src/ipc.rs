@@ -20,7 +20,7 @@ use qb_ipc::{
     Transport, TrustedServer, allow_all,
 };
 
-use crate::Outcome;
+use crate::{Outcome, samples};
 
 pub(crate) const NAME: &str = "ipc";
 
@@ -94,7 +94,7 @@ fn orchestrate(words: &[&str]) {
     }
     let medians: BTreeMap<_, _> = samples.iter().map(|(key, s)| (*key, median(s))).collect();
     if words.contains(&"--markdown") {
-        print_markdown(&medians, rounds);
+        print_markdown(&samples, rounds);
     } else {
         print(&medians, rounds);
     }
@@ -237,11 +237,8 @@ fn compile(name: &str) -> PathBuf {
 }
 
 fn median(samples: &[Sample]) -> Sample {
-    let middle = |value: fn(&Sample) -> f64| {
-        let mut values: Vec<f64> = samples.iter().map(value).collect();
-        values.sort_by(f64::total_cmp);
-        values[values.len() / 2]
-    };
+    let middle =
+        |value: fn(&Sample) -> f64| samples::median(&samples.iter().map(value).collect::<Vec<_>>());
     Sample { ns: middle(|s| s.ns), ratio: middle(|s| s.ratio) }
 }
 
@@ -260,15 +257,16 @@ fn print(medians: &BTreeMap<Key, Sample>, rounds: usize) {
     }
 }
 
-fn print_markdown(medians: &BTreeMap<Key, Sample>, rounds: usize) {
+fn print_markdown(all: &BTreeMap<Key, Vec<Sample>>, rounds: usize) {
     println!("Medians of {rounds} rounds; ratio to libqb with itself, measured right beside.\n");
     println!("| transport | bytes | pair | round trips/s | MB/s | ratio |");
     println!("|---|---:|---|---:|---:|---:|");
-    for ((k, s, pair), Sample { ns, ratio }) in medians {
+    for ((k, s, pair), samples) in all {
         let (kind, size) = (["SHM", "SOCKET"][*k], SIZES[*s].0);
-        let (per_second, mb) = rates(*ns, size);
+        let (per_second, mb) = rates(median(samples).ns, size);
+        let ratio = samples::summary(&samples.iter().map(|it| it.ratio).collect::<Vec<_>>());
         let name = pair.name();
-        println!("| {kind} | {size} | {name} | {per_second:.0} | {mb:.1} | {ratio:.2} |");
+        println!("| {kind} | {size} | {name} | {per_second:.0} | {mb:.1} | {ratio} |");
     }
 }
 

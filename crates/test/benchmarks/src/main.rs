@@ -13,6 +13,7 @@ mod common;
 mod corosync;
 mod execd;
 mod ipc;
+mod samples;
 mod sched;
 mod seal;
 mod totem_core;

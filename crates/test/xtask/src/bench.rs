@@ -17,7 +17,7 @@ const USAGE: &str = "usage: cargo xtask bench [ipc|sim|xml|cib|cib-tools|execd|a
                                 [--logs DIR]
        cargo xtask bench scale [--sizes NODES[+REMOTES]xRESOURCES,...] [--compare SIZES]
                                [--transport NAME] [--soak SECONDS] [--limit SECONDS] [--logs DIR]
-       cargo xtask bench corosync [--quick] [--markdown] [OPTIONS]; --help lists them";
+       cargo xtask bench corosync [--quick] [OPTIONS]; --help lists them";
 
 /// The package with all benchmarks, and its only program.
 const PROGRAM: &str = "benchmarks";

@@ -9,7 +9,8 @@ use lab::{Spec, requirements};
 use sansio::observe::Event;
 
 use super::lifecycle::{HEADER, Outage, ScenarioCluster, kill_service_node};
-use super::{Options, median, seconds, summary};
+use super::{Options, seconds};
+use crate::samples::{comparison_row, summary};
 
 const ROWS: [&str; 3] = [
     "Power loss until the service runs elsewhere",
@@ -30,8 +31,7 @@ pub(super) fn run(program: &Path, options: &Options) -> Result<(), String> {
     for (row, name) in ROWS.iter().enumerate() {
         let [theirs, ours] =
             [&upstream, &systole].map(|all| all.iter().map(|round| round[row]).collect::<Vec<_>>());
-        let ratio = median(&ours) / median(&theirs);
-        println!("| {name} | {} | {} | {ratio:.2} |", summary(&theirs), summary(&ours));
+        println!("{}", comparison_row(name, &theirs, &ours));
     }
     Ok(())
 }

@@ -18,6 +18,7 @@ use std::process::ExitCode;
 use lab::{Lab, NODE_SHARE};
 
 use crate::Outcome;
+use crate::samples::{COMPARISON_HEAD, comparison_row};
 use options::{Options, UsageError};
 
 /// The number of cluster nodes, except in [`scale`].
@@ -75,41 +76,15 @@ fn seconds(from: u64, to: u64) -> f64 {
     to.saturating_sub(from) as f64 / 1e9
 }
 
-fn median(values: &[f64]) -> f64 {
-    let mut sorted = values.to_vec();
-    sorted.sort_by(f64::total_cmp);
-    sorted.get(sorted.len() / 2).copied().unwrap_or(f64::NAN)
-}
-
-/// Formats samples as "median (lowest–highest)".
-fn summary(values: &[f64]) -> String {
-    let lowest = values.iter().copied().fold(f64::NAN, f64::min);
-    let highest = values.iter().copied().fold(f64::NAN, f64::max);
-    format!("{:.2} ({lowest:.2}–{highest:.2})", median(values))
-}
-
 /// The samples of one stack, by the label of their row.
 type Values = BTreeMap<&'static str, Vec<f64>>;
 
 /// Prints a table of upstream's and Systole's samples. A row is a label and a unit.
 fn print_comparison(rows: &[(&'static str, &str)], both: &[Values; 2]) {
-    println!("| Measurement | Unit | Upstream | Systole | Ratio |\n|---|---|---:|---:|---:|");
+    println!("{COMPARISON_HEAD}");
     for (label, unit) in rows {
         let [upstream, systole] =
             both.each_ref().map(|values| values.get(label).cloned().unwrap_or_default());
-        let ratio = median(&systole) / median(&upstream);
-        let (label, upstream, systole) = (label.trim(), summary(&upstream), summary(&systole));
-        println!("| {label} | {unit} | {upstream} | {systole} | {ratio:.2} |");
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_middle_counts() {
-        assert!((median(&[3.0, 1.0, 2.0]) - 2.0).abs() < 1e-9);
-        assert!(median(&[]).is_nan());
+        println!("{}", comparison_row(&format!("{}, {unit}", label.trim()), &upstream, &systole));
     }
 }

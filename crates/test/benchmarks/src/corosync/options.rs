@@ -23,8 +23,7 @@ usage: cargo xtask bench corosync [OPTIONS]
   --pings N        messages of each measurement of latency (default 5000)
   --senders-only   nodes that do not send have no client that receives
   --stack NAME     loads of corosync or of ours alone
-  --only PART,...  load, formation, membership, idle (default all)
-  --markdown       tables for documentation";
+  --only PART,...  load, formation, membership, idle (default all)";
 
 pub(super) struct Options {
     pub(super) programs: Programs,
@@ -37,7 +36,6 @@ pub(super) struct Options {
     pub(super) writers: Vec<u32>,
     /// Whether a client on every node receives.
     pub(super) all_receive: bool,
-    pub(super) markdown: bool,
     stack: Option<String>,
     only: Vec<String>,
 }
@@ -59,7 +57,6 @@ impl Options {
             sizes: vec![64, 1 << 10, 16 << 10, 256 << 10, 1_000_000],
             writers: vec![1, NODES],
             all_receive: true,
-            markdown: false,
             stack: None,
             only: PARTS.map(str::to_owned).to_vec(),
         };
@@ -104,7 +101,8 @@ impl Options {
             "--stack" => self.stack = Some(value()?.clone()),
             "--only" => self.only = value()?.split(',').map(part).collect::<Result<_, _>>()?,
             "--senders-only" => self.all_receive = false,
-            "--markdown" => self.markdown = true,
+            // The tables are always Markdown.
+            "--markdown" => {}
             "--quick" => self.make_quick(),
             _ => return Err(format!("\"{word}\"\n{USAGE}")),
         }

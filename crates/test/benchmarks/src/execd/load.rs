@@ -8,6 +8,7 @@ use compare::execd::sandbox;
 use ha_xml::Document;
 
 use super::runs::{self, Runs};
+use crate::samples::{COMPARISON_HEAD, comparison_row};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The number of resources that each have an action in flight during the throughput test.
@@ -46,27 +47,16 @@ impl Measured {
         });
         Some(Self { values: pairs.collect::<Option<_>>()? })
     }
-
-    /// The median of each value over several runs.
-    pub(super) fn median(all: &[Self]) -> Self {
-        let names = all.first().map(|first| first.values.clone()).unwrap_or_default();
-        let middle = |at: usize| {
-            let mut values: Vec<f64> =
-                all.iter().filter_map(|one| one.values.get(at)).map(|(_, v)| *v).collect();
-            values.sort_by(f64::total_cmp);
-            values.get(values.len() / 2).copied().unwrap_or_default()
-        };
-        let pair = |(at, (name, _)): (usize, (String, f64))| (name, middle(at));
-        Self { values: names.into_iter().enumerate().map(pair).collect() }
-    }
 }
 
-/// Formats both executors' values and the ratio of Systole's to Pacemaker's.
-pub(super) fn table(reference: &Measured, ours: &Measured) -> String {
-    let mut text = "| measured | Pacemaker's | ours | ratio |\n|---|---:|---:|---:|\n".to_owned();
-    for ((name, theirs), (_, own)) in reference.values.iter().zip(&ours.values) {
-        let ratio = if *theirs > 0.0 { own / theirs } else { f64::NAN };
-        let _ = writeln!(text, "| {name} | {theirs:.1} | {own:.1} | {ratio:.2} |");
+/// Formats the rounds of both executors.
+pub(super) fn table(reference: &[Measured], ours: &[Measured]) -> String {
+    let mut text = format!("{COMPARISON_HEAD}\n");
+    for (index, (name, _)) in ours.iter().take(1).flat_map(|first| &first.values).enumerate() {
+        let samples = |rounds: &[Measured]| -> Vec<f64> {
+            rounds.iter().filter_map(|round| Some(round.values.get(index)?.1)).collect()
+        };
+        let _ = writeln!(text, "{}", comparison_row(name, &samples(reference), &samples(ours)));
     }
     text
 }

@@ -39,7 +39,7 @@ fn bench(args: &[String]) -> Result<String, String> {
     let option = |name: &str| args.iter().skip_while(|arg| *arg != name).nth(1);
     let ours = option("--ours").ok_or(USAGE)?;
     let number = |name, default| option(name).map_or(Ok(default), |text| text.parse::<u64>());
-    let rounds = number("--rounds", 3).map_err(|_| USAGE)?;
+    let rounds = number("--rounds", 5).map_err(|_| USAGE)?;
     let seconds = number("--seconds", 10).map_err(|_| USAGE)?;
     let agents = agents()?;
     let mut all = [Vec::new(), Vec::new()];
@@ -49,7 +49,7 @@ fn bench(args: &[String]) -> Result<String, String> {
         }
     }
     let [reference, ours] = all;
-    Ok(load::table(&Measured::median(&reference), &Measured::median(&ours)))
+    Ok(load::table(&reference, &ours))
 }
 
 /// Systole's Dummy agent and the shell library that it sources.

@@ -9,10 +9,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
 use crate::Outcome;
+use crate::samples::{median, summary};
 use clusters::{Size, cold};
 use measure::{Cost, cost, run_alone};
 
 pub(crate) const NAME: &str = "sched";
+
+const ROUNDS: usize = 5;
 
 const USAGE: &str = "usage: benchmarks sched OUR_CRM_SIMULATE [--reference PROGRAM] [--quick] [--ours-only] [--keep DIR]";
 
@@ -122,17 +125,16 @@ fn row(options: &Options, case: &Case) -> io::Result<()> {
         Workload::Steady | Workload::Cold => ["-x", &path, "-R", "-Q"],
         Workload::Simulated => ["-x", &path, "-S", "-Q"],
     };
-    let ours = best(&options.ours, &args, 3)?;
-    let head = format!("| {} | {:.1} MB | {} |", name(case), megabytes(size), format_cost(ours));
+    let ours = Rounds::measure(&options.ours, &args, ROUNDS)?;
+    let head = format!("| {} | {:.1} MB | {} |", name(case), megabytes(size), ours.cells());
     if options.ours_only || (options.quick && case.long) {
         println!("{head} | | | |");
         return Ok(());
     }
-    let theirs = best(&options.reference, &args, if case.long { 1 } else { 3 })?;
-    #[allow(clippy::cast_precision_loss)] // KiB of a process
-    let memory = ours.resident_kib as f64 / theirs.resident_kib as f64;
-    let ratio = theirs.cpu_s / ours.cpu_s;
-    println!("{head} {} | {ratio:.1} | {memory:.2} |", format_cost(theirs));
+    let theirs = Rounds::measure(&options.reference, &args, if case.long { 1 } else { ROUNDS })?;
+    let memory = median(&ours.memory_mib) / median(&theirs.memory_mib);
+    let ratio = median(&theirs.cpu_ms) / median(&ours.cpu_ms);
+    println!("{head} {} | {ratio:.1} | {memory:.2} |", theirs.cells());
     Ok(())
 }
 
@@ -152,19 +154,25 @@ fn megabytes(bytes: u64) -> f64 {
     bytes as f64 / 1e6
 }
 
-#[allow(clippy::cast_precision_loss)] // KiB of a process
-fn format_cost(cost: Cost) -> String {
-    format!("{:.3} s | {:.0} MiB", cost.cpu_s, cost.resident_kib as f64 / 1024.0)
+/// The costs of repeated runs of one program.
+struct Rounds {
+    cpu_ms: Vec<f64>,
+    memory_mib: Vec<f64>,
 }
 
-fn best(program: &Path, args: &[&str], runs: usize) -> io::Result<Cost> {
-    let mut best = cost(program, args)?;
-    for _ in 1..runs {
-        let again = cost(program, args)?;
-        best.cpu_s = best.cpu_s.min(again.cpu_s);
-        best.resident_kib = best.resident_kib.min(again.resident_kib);
+impl Rounds {
+    #[allow(clippy::cast_precision_loss)] // KiB of a process
+    fn measure(program: &Path, args: &[&str], count: usize) -> io::Result<Self> {
+        let costs: Vec<Cost> = (0..count).map(|_| cost(program, args)).collect::<Result<_, _>>()?;
+        Ok(Self {
+            cpu_ms: costs.iter().map(|cost| cost.cpu_s * 1e3).collect(),
+            memory_mib: costs.iter().map(|cost| cost.resident_kib as f64 / 1024.0).collect(),
+        })
     }
-    Ok(best)
+
+    fn cells(&self) -> String {
+        format!("{} ms | {:.0} MiB", summary(&self.cpu_ms), median(&self.memory_mib))
+    }
 }
 
 /// Writes a case's CIB and returns its path. A steady CIB is the result of simulating a cold start.

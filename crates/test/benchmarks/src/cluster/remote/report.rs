@@ -6,7 +6,7 @@ use std::fmt::Write;
 use lab::mix::Stack;
 
 use super::options::Sizes;
-use crate::cluster::{median, summary};
+use crate::samples::{median, summary};
 
 /// A row of the table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
