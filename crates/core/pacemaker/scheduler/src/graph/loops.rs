@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::Task;
 use sansio::mutant;
-use sched_model::{ActionIdx, OrderingFlags};
+use sched_model::{ActionIdx, NodeIdx, OrderingFlags};
 
 use super::GraphBuilder;
+use crate::common::remote::is_known_to_be_down;
 
-/// The kinds of edges that may be removed to break a loop, the least important first. Neither
-/// safety nor the configuration requires them.
+/// The kinds of edges that may be removed to break a loop, the least important first. Safety
+/// requires none of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Precaution {
     /// A notification on a remote node does not overlap with a change of its connection.
@@ -18,8 +19,12 @@ enum Precaution {
     ProbeBeforeStop,
     /// A resource keeps running until the remote node that it moves to is connected.
     TargetBeforeStop,
+    /// The dependents of a connection stop before it, although it has already failed.
+    DependentsBeforeFailedConnection,
     /// A node's stops free its capacity before its starts take it.
     FreeCapacity,
+    /// A stop or demotion on a remote node waits for the recovery of its failed connection.
+    ReconnectBeforeStop,
 }
 
 type Inputs = BTreeMap<ActionIdx, Vec<ActionIdx>>;
@@ -73,8 +78,9 @@ impl GraphBuilder<'_> {
             (&self.cluster.actions[first], &self.cluster.actions[then]);
         let [is_first_connection, is_then_connection] = [first_action, then_action]
             .map(|action| action.rsc.is_some_and(|rsc| self.cluster[rsc].is_remote_connection));
-        let is_stop =
-            matches!(then_action.task, Task::Stop | Task::Stopped | Task::Demote | Task::Demoted);
+        let [follows_stop, is_stop] = [first_action, then_action].map(|action| {
+            matches!(action.task, Task::Stop | Task::Stopped | Task::Demote | Task::Demoted)
+        });
         let only_orders = || {
             then_action
                 .before
@@ -97,9 +103,30 @@ impl GraphBuilder<'_> {
             && only_orders()
         {
             Some(Precaution::TargetBeforeStop)
+        } else if follows_stop && self.recovered_node(then, &Task::Stop).is_some() {
+            Some(Precaution::DependentsBeforeFailedConnection)
+        } else if is_stop
+            && self
+                .recovered_node(first, &Task::Start)
+                .is_some_and(|it| then_action.node == Some(it))
+        {
+            Some(Precaution::ReconnectBeforeStop)
         } else {
             first_action.task.is_load_stopped().then_some(Precaution::FreeCapacity)
         }
+    }
+
+    /// [SCHED-42] The remote node, if `action` is this task of its failed connection and fencing is
+    /// disabled.
+    fn recovered_node(&self, action: ActionIdx, task: &Task) -> Option<NodeIdx> {
+        let action = &self.cluster.actions[action];
+        let rsc = action.rsc.filter(|rsc| self.cluster[*rsc].is_remote_connection)?;
+        let node = self.cluster.node_named(&self.cluster[rsc].id)?;
+        let is_recovered = action.task == *task
+            && !self.cluster.options.fencing_enabled
+            && self.cluster.is_remote_node(node)
+            && is_known_to_be_down(self.cluster, rsc);
+        is_recovered.then_some(node)
     }
 
     fn remove_input(&mut self, first: ActionIdx, then: ActionIdx) {

@@ -106,15 +106,48 @@ fn a_loop_through_a_guest_and_its_capacity_is_broken() {
     assert_sequence(&small, &["app_stop_0", "box_start_0"]);
 }
 
-/// A clone with notifications that runs on `one` and on `far`, whose host `two` is lost.
-fn hostless(small: TestCluster) -> TestCluster {
-    let connection =
-        entry("far", "start", 0).replace("systole", "pacemaker").replace("Nothing", "remote");
-    let state = format!(
+fn connection_entry(task: &str, rc: i32) -> String {
+    entry("far", task, rc).replace("systole", "pacemaker").replace("Nothing", "remote")
+}
+
+/// The state of the remote node `far`, on which `db` runs.
+fn far_with_db() -> String {
+    format!(
         "<node_state id='far' uname='far' remote_node='true' in_ccm='true'><lrm id='far'>\
          <lrm_resources>{}</lrm_resources></lrm></node_state>",
         entry("db", "start", 0)
-    );
+    )
+}
+
+#[test]
+fn an_order_on_a_failed_connection_forms_no_loop() {
+    let failed = || {
+        without_probes(1)
+            .resource(FAR)
+            .primitive("db", &[], "")
+            .constraint(&location("db", "one", "-INFINITY"))
+            .history(0, connection_entry("monitor", 1))
+            .status(&far_with_db())
+    };
+    let ordered = failed().constraint("<rsc_order id='o' first='far' then='db'/>");
+    assert_sequence(&ordered, &["db_stop_0", "far_stop_0", "far_start_0", "db_start_0"]);
+    let planned = ordered.status(PLANNED);
+    assert_sequence(&planned, &["far_stop_0", "far_start_0", "db_stop_0", "db_start_0"]);
+
+    // The connection cannot start before `base` has restarted, so `db` cannot wait for it.
+    let shared = failed()
+        .primitive("base", &[], "")
+        .constraint(&location("base", "far", "-INFINITY"))
+        .constraint("<rsc_order id='a' first='base' then='far'/>")
+        .constraint("<rsc_order id='b' first='base' then='db'/>")
+        .ran(0, "base", "monitor", 1)
+        .status(PLANNED);
+    assert_sequence(&shared, &["db_stop_0", "base_stop_0", "far_start_0", "db_start_0"]);
+}
+
+/// A clone with notifications that runs on `one` and on `far`, whose host `two` is lost.
+fn hostless(small: TestCluster) -> TestCluster {
+    let (connection, state) = (connection_entry("start", 0), far_with_db());
     small
         .option("enable-startup-probes", "false")
         .resource("<primitive id='fence' class='stonith' type='fence_dummy'/>")
