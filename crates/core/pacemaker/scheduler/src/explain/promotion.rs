@@ -26,7 +26,13 @@ impl Plan {
             if let Some(promote) = self.unrunnable(rsc, &Task::Promote) {
                 return Some(("cannot be promoted", self.blocker(rsc, promote)));
             }
-            let rank = if clone_data.promoted_max > 1 { "among the best" } else { "the best" };
+            let rank = if self.promotion_scores(clone, false).any(|other| other > score) {
+                "not the best, but an instance with a higher score could not take or keep the role"
+            } else if clone_data.promoted_max > 1 {
+                "among the best"
+            } else {
+                "the best"
+            };
             let outcome = if is_promoted { "will stay promoted" } else { "will be promoted" };
             return Some((outcome, cause(format!("its promotion score ({score_text}) is {rank}"))));
         }
@@ -34,6 +40,10 @@ impl Plan {
             if score < 0 {
                 cause(format!("its promotion score is negative ({score_text})"))
                     .with_remedy(CHECK_SCORES)
+            } else if self.promotion_scores(clone, true).any(|other| other < score) {
+                cause(format!(
+                    "despite its promotion score ({score_text}), it could not take or keep the role"
+                ))
             } else if self.state(clone, false) == Role::Promoted {
                 cause(format!(
                     "with a promotion score of {score_text}, it ranks behind another instance"
@@ -44,6 +54,15 @@ impl Plan {
             }
         });
         Some((if is_promoted { "will be demoted" } else { "will not be promoted" }, reason))
+    }
+
+    /// The promotion scores of the instances that will be promoted, or of the other active ones.
+    fn promotion_scores(&self, clone: RscIdx, is_promoted: bool) -> impl Iterator<Item = i32> {
+        self[clone].children.iter().filter_map(move |instance| {
+            let role = self.state(*instance, false);
+            (role > Role::Stopped && (role == Role::Promoted) == is_promoted)
+                .then_some(self[*instance].sort_index)
+        })
     }
 
     /// Everything that forbids the promotion of an assigned instance, whatever its rivals score.

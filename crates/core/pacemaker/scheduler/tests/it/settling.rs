@@ -2,6 +2,7 @@
 
 use crate::cluster::primitive;
 use crate::planned::{PLANNED, changes, collective, cpu, location, without_probes};
+use crate::summaries::text;
 
 #[cfg(debug_assertions)]
 pub(crate) const RULES: [fn(); 2] =
@@ -72,6 +73,11 @@ fn a_promotion_that_would_return_is_kept() {
             .ran(holder, "ip", "start", 0)
             .ran(other, "db", "start", 0);
         assert!(small.actions().iter().any(|it| it.contains("_demote_0 ")));
-        assert_eq!(changes(&small.status(PLANNED)), [""; 0]);
+        let planned = small.status(PLANNED);
+        assert_eq!(changes(&planned), [""; 0]);
+        for (instance, reason) in [(holder, "is not the best"), (other, "despite its promotion")] {
+            let lines = text(&planned, &format!("db:{instance}"));
+            assert!(lines[0].contains(reason), "{lines:?}");
+        }
     }
 }

@@ -26,7 +26,7 @@ fn text_in(document: &Document, id: &str) -> Vec<String> {
     lines(plan.summary(report))
 }
 
-fn text(small: &TestCluster, id: &str) -> Vec<String> {
+pub(crate) fn text(small: &TestCluster, id: &str) -> Vec<String> {
     text_in(&small.parsed(), id)
 }
 
