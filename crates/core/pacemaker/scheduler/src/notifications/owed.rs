@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cib_status::OwedNotification;
 use pcmk_types::Task;
 use sansio::mutant;
 use sched_model::{ActionIdx, Cluster, NodeIdx, Role, RscFlags, RscIdx};
@@ -31,6 +30,9 @@ pub(super) fn find_owed(cluster: &Cluster, clone: RscIdx, task: &Task) -> OwedNo
     }
     let mut instances = Vec::new();
     collect_primitives(cluster, clone, &mut instances);
+    // The stop of a promoted instance is announced only after its demotion. If its node was cut
+    // off, it may have stopped before that.
+    let may_follow_demotion = *task == Task::Stop && cluster[clone].is(RscFlags::PROMOTABLE);
     let mut announced = BTreeSet::new();
     for (node, history) in &cluster.owed_notifications {
         let is_receiver = |rsc: &&RscIdx| {
@@ -38,11 +40,21 @@ pub(super) fn find_owed(cluster: &Cluster, clone: RscIdx, task: &Task) -> OwedNo
             [&resource.id, &resource.def.id].map(Some).contains(&history.id.as_ref())
                 && can_be_notified(cluster, **rsc, *node)
         };
-        let notification = history.owed_notifications().find(|it| it.task == *task);
-        let found = notification.zip(instances.iter().find(is_receiver));
-        if let Some((OwedNotification { nodes, .. }, rsc)) = found {
+        let mut awaited = Vec::new();
+        for notification in history.owed_notifications() {
+            let nodes = notification.nodes.split_whitespace();
+            let nodes = nodes.filter_map(|name| cluster.node_named(name));
+            if notification.task == *task {
+                awaited.extend(nodes);
+            } else if notification.task == Task::Demote && may_follow_demotion {
+                awaited.extend(
+                    nodes.filter(|it| subject_on(cluster, &instances, *it, task).is_some()),
+                );
+            }
+        }
+        if let Some(rsc) = instances.iter().find(is_receiver).filter(|_| !awaited.is_empty()) {
             owed.receivers.push((*rsc, *node));
-            announced.extend(nodes.split_whitespace().filter_map(|name| cluster.node_named(name)));
+            announced.extend(awaited);
         }
     }
     // Each member of a cloned group has its own state on a node.

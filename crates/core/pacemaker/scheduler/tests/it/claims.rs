@@ -6,6 +6,7 @@ use pcmk_types::Task;
 
 use crate::cluster::{LOST, TestCluster, entry, primitive};
 use crate::orders::assert_sequence;
+use crate::planned::collective;
 
 #[cfg(debug_assertions)]
 pub(crate) const RULES: [fn(); 4] = [
@@ -74,6 +75,23 @@ fn an_owed_notification_waits_for_the_probe_of_a_claim() {
     assert!(!notified.is_empty());
     for notification in notified {
         assert!(notification.inputs.iter().any(|it| it.id() == probe.actions[0].header.id));
+    }
+}
+
+#[test]
+fn a_stop_after_an_announced_demotion_is_notified() {
+    let meta = [("notify", "true"), ("promotable", "true")];
+    let mut history = Document::parse(entry("db", "start", 0).as_bytes()).unwrap();
+    let root = history.root().id();
+    OwedNotification { task: Task::Demote, nodes: "two" }.write(&mut history, root);
+    for last in ["demote", "stop"] {
+        let actions = TestCluster::of(2)
+            .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], "")))
+            .history(0, history.to_text(Form::UNFORMATTED))
+            .ran(1, "db", last, 0)
+            .actions();
+        let is_notified = actions.iter().any(|it| it == "db_post_notify_stop_0 one");
+        assert_eq!(is_notified, last == "stop", "{actions:?}");
     }
 }
 
