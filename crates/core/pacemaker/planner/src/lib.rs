@@ -144,6 +144,10 @@ impl Planner {
         }
         // Each of these corrections reads the whole history.
         if has_migrations {
+            // This compares the recorded times, which the later corrections change.
+            if !options.fencing_enabled && !options.shutdown_lock {
+                migrations::assume_left_unfenced_source(&mut input);
+            }
             connection_hosts::drop_finished(&mut input);
             unprobed_targets::assume_reached(&mut input);
             migrations::drop_stale_migrate_from(&mut input);

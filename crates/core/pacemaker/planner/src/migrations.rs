@@ -11,7 +11,7 @@ use pcmk_types::{Task, ocf};
 use sansio::mutant;
 
 use crate::expiry::advance;
-use crate::status::{is_lost, is_running, runs_on_a_member};
+use crate::status::{is_lost, is_running, may_be_active, runs_on_a_member};
 
 /// Presents a migration as a pending start on its target, if [CTRL-43] the source's history has
 /// lost the `migrate_to`, or [CTRL-44] the target is lost.
@@ -146,18 +146,42 @@ pub(crate) fn settle_unanswered(input: &mut Document) {
 pub(crate) fn suspend_until_fencing(input: &mut Document) {
     let pending = entries(input, &Task::MigrateTo).filter(|(source, migrate_to)| {
         let stop = on_target(input.root(), *source, *migrate_to).and_then(History::last_action);
-        let follows = |stop: Entry<'_>| match order_of_transitions(stop, *migrate_to) {
-            Some(order) => order.is_gt(),
-            None => stop.changed_s() >= migrate_to.changed_s(),
-        };
         migrate_to.is_pending()
             && source.node().is_some_and(is_lost)
-            && stop.is_some_and(|stop| stop.is_success_of(&Task::Stop) && follows(stop))
+            && stop
+                .is_some_and(|stop| stop.is_success_of(&Task::Stop) && follows(stop, *migrate_to))
     });
     present_as_starts(
         pending.map(|(it, entry)| (entry.0.id(), it.id().to_owned())).collect(),
         input,
     );
+}
+
+/// [PLAN-12] Presents a lost source's `migrate_to` as a pending start on its target, until the
+/// target has acted on the resource. Without fencing, the scheduler ignores the source's history.
+pub(crate) fn assume_left_unfenced_source(input: &mut Document) {
+    let cib = input.root();
+    let sources = nodes(cib).filter(|node| is_lost(*node)).flat_map(NodeState::histories);
+    let starts = sources.filter(|source| !source.is_connection()).filter_map(|source| {
+        let migrate_to = source.last_action().filter(|last| last.task() == Task::MigrateTo)?;
+        let target_history = on_target(cib, source, migrate_to)?;
+        let members = nodes(cib).filter(|node| node.is_member());
+        let is_settled = follows(target_history.last_action()?, migrate_to)
+            || members.filter_map(|node| node.history(source.id())).any(may_be_active);
+        (!is_settled).then(|| AssumedStart::new(target_history, migrate_to))
+    });
+    let starts: Vec<AssumedStart> = starts.collect();
+    for start in starts {
+        start.write(input);
+    }
+}
+
+/// Whether an entry of a migration's target is later than the `migrate_to`.
+fn follows(entry: Entry<'_>, migrate_to: Entry<'_>) -> bool {
+    match order_of_transitions(entry, migrate_to) {
+        Some(order) => order.is_gt(),
+        None => entry.changed_s() >= migrate_to.changed_s(),
+    }
 }
 
 fn present_as_starts(entries: Vec<(NodeId, String)>, input: &mut Document) {
@@ -182,8 +206,7 @@ fn lost_target<'a>(input: &'a Document, migration: Entry<'_>) -> Option<NodeStat
     nodes(input.root()).find(|node| node.name() == name).filter(|node| is_lost(*node))
 }
 
-/// The pending start that is assumed on a migration's target, which was lost before it recorded a
-/// `migrate_from`.
+/// The pending start that is assumed on a migration's target that has recorded no `migrate_from`.
 struct AssumedStart {
     /// The `<lrm_resource>` on the target.
     resource: NodeId,
@@ -203,19 +226,22 @@ fn starts_on_lost_targets(input: &Document) -> Vec<AssumedStart> {
             entry.migration_source().is_some_and(|source| migrate_to.node_name() == Some(source))
         };
         // A `migrate_to` stays in the history long after the resource has been recovered.
-        (!target_history.entries().any(is_recorded) && !runs_on_a_member(input.root(), name)).then(
-            || AssumedStart {
-                resource: target_history.0.id(),
-                name: name.to_owned(),
-                target: target.name().to_owned(),
-                key: migrate_to.transition_key().unwrap_or_default().to_owned(),
-            },
-        )
+        (!target_history.entries().any(is_recorded) && !runs_on_a_member(input.root(), name))
+            .then(|| AssumedStart::new(target_history, migrate_to))
     });
     unrecorded.collect()
 }
 
 impl AssumedStart {
+    fn new(target_history: History<'_>, migrate_to: Entry<'_>) -> Self {
+        Self {
+            resource: target_history.0.id(),
+            name: target_history.id().to_owned(),
+            target: migrate_to.migration_target().unwrap_or_default().to_owned(),
+            key: migrate_to.transition_key().unwrap_or_default().to_owned(),
+        }
+    }
+
     /// Adds a pending start.
     fn write(&self, input: &mut Document) {
         let id = op_key(&self.name, &Task::MigrateFrom, 0);
@@ -268,18 +294,34 @@ pub(crate) mod tests {
         assert_eq!(started(true, "", ARRIVES), ["n2"]);
     }
 
+    /// n1 was lost during a `migrate_to` of second 7, and n2 has stopped the resource at this time.
+    fn with_lost_source(stopped_s: u32) -> Document {
+        let leaving = LEAVES.replace("op-status='0'", "op-status='-1'");
+        let cib = format!(
+            "<cib><status><node_state uname='n1' in_ccm='false'><lrm><lrm_resources>\
+             <lrm_resource id='vm'>{leaving}</lrm_resource></lrm_resources></lrm></node_state>\
+             <node_state uname='n2'><lrm><lrm_resources><lrm_resource id='vm'><lrm_rsc_op \
+             operation='stop' rc-code='0' last-rc-change='{stopped_s}'/></lrm_resource>\
+             </lrm_resources></lrm></node_state></status></cib>"
+        );
+        Document::parse(cib.as_bytes()).expect("XML")
+    }
+
+    #[test]
+    fn an_unfenced_sources_migration_counts_until_the_targets_stop() {
+        for (stopped_s, expected) in [(6, Some("n2")), (8, None)] {
+            let mut cib = with_lost_source(stopped_s);
+            assume_left_unfenced_source(&mut cib);
+            let task = Task::Start;
+            let node = entries(&cib, &task).find_map(|(_, start)| start.node_name());
+            assert_eq!(node, expected);
+        }
+    }
+
     #[test]
     fn a_lost_sources_migration_is_suspended_after_the_targets_stop() {
         for (stopped_s, migrations) in [(6, 1), (8, 0)] {
-            let leaving = LEAVES.replace("op-status='0'", "op-status='-1'");
-            let cib = format!(
-                "<cib><status><node_state uname='n1' in_ccm='false'><lrm><lrm_resources>\
-                 <lrm_resource id='vm'>{leaving}</lrm_resource></lrm_resources></lrm></node_state>\
-                 <node_state uname='n2'><lrm><lrm_resources><lrm_resource id='vm'><lrm_rsc_op \
-                 operation='stop' rc-code='0' last-rc-change='{stopped_s}'/></lrm_resource>\
-                 </lrm_resources></lrm></node_state></status></cib>"
-            );
-            let mut cib = Document::parse(cib.as_bytes()).expect("XML");
+            let mut cib = with_lost_source(stopped_s);
             suspend_until_fencing(&mut cib);
             assert_eq!(pending_migrations(histories(cib.root())).len(), migrations);
         }
