@@ -292,6 +292,8 @@ fn the_guarantees_hold_in_rare_situations() {
         (102_330, "[CTRL-68] a stop and the fencing fail without quorum"),
         (100_709, "[CLAIM-8] an upstream DC resigns while its start is pending"),
         (100_754, "[PLAN-4] a promoted remote node is lost without fencing"),
+        (100_349, "[CLAIM-10] a promoted instance stops in another partition"),
+        (104_704, "[PLAN-12] a migration's source is lost without fencing"),
     ] {
         let case = draw::case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
