@@ -35,6 +35,9 @@ pub use rng::Rng;
 pub use time::{Mono, Now, Wall};
 pub use timer::{TimerId, TimerTable};
 
+/// From this many nodes on, totem, knet and the DC election accept some delay to send fewer messages.
+pub const LARGE_CLUSTER_NODES: usize = 6;
+
 /// A deterministic state machine with one stream of inputs, one stream of outputs and one next
 /// deadline.
 pub trait Core {

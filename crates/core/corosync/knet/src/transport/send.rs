@@ -15,7 +15,7 @@ use crate::{LinkMode, MESSAGE_MAX, NodeId};
 /// After this many messages every peer gets a ping, so that its duplicate window stays in step.
 const IN_STEP_EVERY: u16 = 8191;
 /// [KNET-23] With this many peers, links are checked less often until a message is lost.
-const FRUGAL_FROM_PEERS: usize = 5;
+const FRUGAL_FROM_PEERS: usize = sansio::LARGE_CLUSTER_NODES - 1;
 /// The time between the pings that follow tokens meanwhile.
 const FRUGAL_TOKEN_CHECK: Duration = Duration::from_millis(250);
 /// How long the frequent checks last after a loss.

@@ -53,7 +53,7 @@ const LONG_REST: Duration = Duration::from_millis(8);
 const MAX_STREAK_VISIT: Duration = Duration::from_millis(1);
 
 /// In a ring with at least this many members, the token rests for [`REST`] times their number.
-pub(super) const LARGE_RING_MEMBERS: usize = 6;
+pub(super) const LARGE_RING_MEMBERS: usize = sansio::LARGE_CLUSTER_NODES;
 
 /// Takes new messages from the send queues.
 struct QueuedFrames;

@@ -57,7 +57,7 @@ const CPU_TIME_CACHE_TTL: Duration = Duration::from_secs(2);
 /// The window in which won comparisons are counted to detect an election storm.
 const STORM_WINDOW: Duration = Duration::from_secs(2);
 /// From this many active nodes on, redundant votes are omitted and answers are held [ELECT-7].
-const LARGE_CLUSTER: usize = 6;
+const LARGE_CLUSTER: usize = sansio::LARGE_CLUSTER_NODES;
 /// Upstream stores the round in a signed `int`.
 const MAX_ROUND: u32 = i32::MAX.cast_unsigned();
 
