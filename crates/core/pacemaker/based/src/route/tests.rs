@@ -64,6 +64,16 @@ fn the_primary_coordinates_an_upgrade() {
     assert_eq!(route(refused, "n2", "n3", false), PeerRoute::Ignore);
 }
 
+/// A relayed reply would not end the timeout, so the client would get a second reply.
+#[test]
+fn an_upgrade_addressed_to_one_node_has_no_relayed_reply() {
+    let text = r#"<a cib_op="cib_upgrade" cib_host="n2" cib_delegated_from="n1"/>"#;
+    assert_eq!(route(text, "n1", "n2", true), EXECUTE);
+    assert_eq!(route(text, "n1", "n2", false), PeerRoute::Ignore);
+    let reply = r#"<a cib_op="cib_upgrade" cib_isreplyto="n1" cib_rc="0"/>"#;
+    assert_eq!(route(reply, "n2", "n1", false), PeerRoute::Ignore);
+}
+
 #[test]
 fn a_request_addressed_to_one_node_is_executed_there() {
     let text = r#"<a cib_op="cib_query" cib_host="N2" cib_delegated_from="n1"/>"#;
