@@ -3,6 +3,23 @@
 //! Two numbers are compared by the sign of their difference. That is correct while they are less
 //! than half the range apart, and valid numbers lie within one sort queue of 16,384.
 
+use std::cell::Cell;
+
+thread_local! {
+    static ORIGIN: Cell<u32> = const { Cell::new(0) };
+}
+
+/// For tests: makes every new ring on this thread start its sequence numbers `headroom` below
+/// their limit. Like a mutant, this has no effect in a build without debug assertions.
+pub fn start_near_limit(headroom: u32) {
+    ORIGIN.set(u32::MAX - headroom);
+}
+
+/// The `seq` and `token_seq` of a ring's first token.
+pub(crate) fn origin() -> u32 {
+    if cfg!(debug_assertions) { ORIGIN.get() } else { 0 }
+}
+
 pub(crate) fn before(a: u32, b: u32) -> bool {
     a != b && b.wrapping_sub(a) < 1 << 31
 }

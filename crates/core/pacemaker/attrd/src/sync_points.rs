@@ -79,7 +79,7 @@ impl Waitlist {
             SyncPoint::Local => BTreeSet::new(),
             SyncPoint::Cluster => peers.map(str::to_owned).collect(),
         };
-        self.last_call_id = self.last_call_id.checked_add(1).unwrap_or(1);
+        self.last_call_id = messaging::counter::next(self.last_call_id);
         let deadline = now + SYNC_POINT_TIMEOUT;
         let waiter =
             Waiter { reply_to, sync_point, is_applied_locally: false, unconfirmed, deadline };

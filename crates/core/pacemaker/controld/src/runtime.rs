@@ -147,7 +147,7 @@ impl Runtime {
 
     /// A number that no earlier message of this process has.
     pub(crate) fn next_reference(&mut self) -> u32 {
-        self.last_reference = self.last_reference.wrapping_add(1);
+        self.last_reference = messaging::counter::next_up_to(self.last_reference, u32::MAX);
         self.last_reference
     }
 

@@ -5,6 +5,7 @@
 //! | [`ipc`] | The format of local messages inside libqb frames, and a server's table of clients | `messages.md` |
 //! | [`cluster`] | The format of messages between nodes, and the peer cache | `messages.md` |
 //! | [`cpg`] | A daemon's connections to Corosync, which carry those messages and update the peer cache | `messages.md` |
+//! | [`counter`] | The numbering of messages, calls and rounds | `counters.md` |
 //! | [`election`] | The election of the DC and of the attribute writer | `election.md` |
 //! | [`peer_query`] | Read-only queries from a `systole` command to all nodes | `peer-query.md` |
 //!
@@ -13,6 +14,7 @@
 //! use its peer cache, and `peer_query` runs on top of `cpg`.
 
 pub mod cluster;
+pub mod counter;
 pub mod cpg;
 pub mod election;
 pub mod ipc;

@@ -17,7 +17,7 @@ use sansio::cluster::{Node, RingId};
 use super::sort_queue::{QUEUE_SPAN, SortQueue};
 use super::{NodeContext, Timer};
 use crate::message::{HoldCancel, MAX_RETRANSMITS, Mcast, OrfToken, RetransmitItem};
-use crate::seq::{before, before_or_at};
+use crate::seq::{before, before_or_at, origin};
 
 /// The number of visits without a new message after which a ring is quiet [TOTEM-14].
 const QUIET_VISITS: u32 = 4;
@@ -79,14 +79,14 @@ impl TokenCirculation {
         Self {
             ring,
             successor,
-            // This precedes the first token's `token_seq`, which is 0.
-            token_seq: u32::MAX,
-            last_seq: 0,
+            // This precedes the first token's `token_seq`.
+            token_seq: origin().wrapping_sub(1),
+            last_seq: origin(),
             seq_unchanged: 0,
             is_large: false,
             is_held: false,
             is_held_here: false,
-            last_aru: 0,
+            last_aru: origin(),
             aru_count: 0,
             last_sent_token,
             last_mcast_count: 0,
@@ -97,9 +97,9 @@ impl TokenCirculation {
     /// Creates and sends the first token of a ring. Only the representative does this.
     pub(crate) fn start(&mut self, ctx: &mut NodeContext, now: Mono, retrans_flg: bool) {
         let token = OrfToken {
-            seq: 0,
-            token_seq: 0,
-            aru: u32::MAX,
+            seq: origin(),
+            token_seq: origin(),
+            aru: origin().wrapping_sub(1),
             aru_addr: ctx.me.0,
             ring: self.ring,
             backlog: 0,

@@ -115,7 +115,7 @@ impl NodeContext {
             deferred: VecDeque::new(),
             is_delivery_paused: false,
             departed: BTreeSet::new(),
-            mcast_count: 0,
+            mcast_count: crate::seq::origin(),
             is_interface_up: false,
             was_interface_up: false,
             last_broadcast_at: Mono(0),

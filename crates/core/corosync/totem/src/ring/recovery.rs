@@ -21,7 +21,7 @@ use super::operational::Operational;
 use super::sort_queue::{RingState, SortQueue};
 use super::{NodeContext, Phase, Timer};
 use crate::message::{CommitEntry, CommitToken, Join, MCAST_LEN, Mcast, McastHeader, OrfToken};
-use crate::seq::{before, before_or_at, earlier};
+use crate::seq::{before, before_or_at, earlier, origin};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Recovery {
@@ -113,7 +113,7 @@ impl Recovery {
             has_sent_first_token: false,
             raised_flag: false,
             quiet_visits: 0,
-            install_seq: 0,
+            install_seq: origin(),
             complete_visits: 0,
         }))
     }
@@ -123,7 +123,11 @@ impl Recovery {
         debug_assert_eq!(self.circulation.ring, ctx.ring_id);
         debug_assert!(self.members.contains(&ctx.me));
         debug_assert!(!self.has_sent_first_token || ctx.ring_id.rep == ctx.me);
-        debug_assert_eq!(self.sort_queue.released(), 0, "recovery needs all of its messages");
+        debug_assert_eq!(
+            self.sort_queue.released(),
+            origin(),
+            "recovery needs all of its messages"
+        );
     }
 
     /// Starts the regular token when the commit token returns to the representative for the second
@@ -343,9 +347,9 @@ fn decapsulate_into(
     old_ring: &mut RingState,
 ) {
     let end = earlier(new_queue.aru, install_seq);
-    let mut seq = 0;
+    let mut seq = origin();
     while before(seq, end) {
-        seq += 1;
+        seq = seq.wrapping_add(1);
         let Some(outer) = new_queue.get(seq).filter(|outer| outer.encapsulated) else { continue };
         match Mcast::decode(&outer.raw.slice(MCAST_LEN..)) {
             Ok(inner) if inner.ring == old_ring.id && !old_ring.members.is_empty() => {

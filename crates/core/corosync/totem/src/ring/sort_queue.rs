@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, VecDeque};
 use sansio::cluster::{Node, RingId};
 
 use crate::message::Mcast;
-use crate::seq::{before, before_or_at, earlier};
+use crate::seq::{before, before_or_at, earlier, origin};
 
 /// The number of sequence numbers that a sort queue can hold, which is the same as upstream's. Flow
 /// control keeps every member's queue within it.
@@ -37,7 +37,12 @@ pub(crate) struct SortQueue {
 
 impl Default for SortQueue {
     fn default() -> Self {
-        Self { head: 1, slots: VecDeque::new(), aru: 0, high_seq: 0 }
+        Self {
+            head: origin().wrapping_add(1),
+            slots: VecDeque::new(),
+            aru: origin(),
+            high_seq: origin(),
+        }
     }
 }
 
@@ -151,7 +156,7 @@ impl RingState {
     /// The state of a node that has not been in a ring yet. It has no members.
     pub(crate) fn empty(id: RingId) -> Self {
         let sort_queue = SortQueue::default();
-        Self { id, members: BTreeSet::new(), sort_queue, delivered: 0, safe_seq: 0 }
+        Self { id, members: BTreeSet::new(), sort_queue, delivered: origin(), safe_seq: origin() }
     }
 
     /// A newly installed ring. It starts after the messages of the recovery, which end at

@@ -145,7 +145,7 @@ impl ExecutorLink {
     }
 
     fn send(&mut self, out: &mut Outputs, request: &str) -> Result<(), IpcError> {
-        self.last_request_id = self.last_request_id.checked_add(1).unwrap_or(1);
+        self.last_request_id = messaging::counter::next(self.last_request_id);
         let frame =
             self.codec.request(self.last_request_id, Flags::CLIENT_RESPONSE, request.as_bytes())?;
         out.push(Output::Frame { conn: self.conn, frame });

@@ -116,7 +116,7 @@ pub(crate) struct DcJoin<'a> {
 impl DcJoin<'_> {
     /// Starts a new round with all nodes.
     pub(crate) fn offer_all(&mut self) {
-        self.round.id = self.round.id.checked_add(1).unwrap_or(1);
+        self.round.id = messaging::counter::next(self.round.id);
         self.rt.log(Level::Debug, format!("Starting new join round join-{}", self.round.id));
         self.nodes.roster_mut().reset_joins();
         self.round.admission.start_round();

@@ -157,7 +157,7 @@ impl CibLink {
     }
 
     fn send_now(&mut self, rt: &mut Runtime, request: CibRequest<'_>, purpose: Purpose) -> i32 {
-        self.last_call = self.last_call.checked_add(1).unwrap_or(1);
+        self.last_call = messaging::counter::next(self.last_call);
         let call = self.last_call;
         if !self.is_ready() {
             let operation = request.operation;

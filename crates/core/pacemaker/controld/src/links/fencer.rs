@@ -215,7 +215,7 @@ impl FencerLink {
 
     /// Sends a request and returns its call ID.
     fn call(&mut self, rt: &mut Runtime, request: Request<'_>) -> i32 {
-        self.last_call = self.last_call.checked_add(1).unwrap_or(1);
+        self.last_call = messaging::counter::next(self.last_call);
         let is_sync = request.options & options::SYNC != 0;
         let flags = if is_sync { Flags::CLIENT_RESPONSE } else { Flags::NONE };
         self.ipc.send(rt, flags, &request.to_xml(Sender::Controller, self.last_call));

@@ -153,7 +153,7 @@ impl IpcLink {
         if text.len() >= self.text_max {
             return Err(IpcError::AboveLimit);
         }
-        self.last_request = self.last_request.checked_add(1).unwrap_or(1);
+        self.last_request = messaging::counter::next(self.last_request);
         let frame = if self.accepts_parts {
             messaging::ipc::uncompressed(
                 Channel::Request,

@@ -100,7 +100,7 @@ impl Link {
     }
 
     fn send(&mut self, out: &mut VecDeque<Output>, request: PendingRequest, text: String) {
-        self.last_id = self.last_id.checked_add(1).unwrap_or(1);
+        self.last_id = messaging::counter::next(self.last_id);
         self.pending.insert(self.last_id, request);
         out.push_back(Output::ExecutorRequest { id: self.last_id, text: text.into_bytes() });
     }

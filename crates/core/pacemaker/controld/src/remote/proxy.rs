@@ -181,7 +181,7 @@ impl Proxy<'_> {
             Some(Session::Daemon(relay)) => {
                 name_attribute_host(&mut request, self.node);
                 relay.client_request = client_request;
-                relay.last_request = relay.last_request.checked_add(1).unwrap_or(1);
+                relay.last_request = messaging::counter::next(relay.last_request);
                 let (text, flags) = (request.to_text(Form::UNFORMATTED), flags | Flags::PROXIED);
                 let frame = self.codec.request(relay.last_request, flags, text.as_bytes());
                 match (frame, &mut relay.queue) {

@@ -240,7 +240,7 @@ impl Stream {
 
     /// Sends a message and returns its ID. A message with a `body` must have no children.
     fn send(&mut self, rt: &mut Runtime, mut message: Document, body: Option<&[u8]>) -> i32 {
-        self.last_id = self.last_id.checked_add(1).unwrap_or(1);
+        self.last_id = messaging::counter::next(self.last_id);
         set_root(&mut message, "lrmd_remote_msg_id", &self.last_id.to_string());
         set_root(&mut message, "lrmd_remote_msg_type", "request");
         let mut text = message.to_text(Form::UNFORMATTED).into_bytes();

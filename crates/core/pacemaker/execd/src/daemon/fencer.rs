@@ -155,7 +155,7 @@ impl Executor {
 
     /// Sends a request. With a `purpose`, it asks for an IPC response.
     fn send_to_fencer(&mut self, text: &str, purpose: Option<Purpose>) -> Result<(), IpcError> {
-        self.fencer.last_message_id = self.fencer.last_message_id.checked_add(1).unwrap_or(1);
+        self.fencer.last_message_id = messaging::counter::next(self.fencer.last_message_id);
         let message_id = self.fencer.last_message_id;
         let flags = if purpose.is_some() { Flags::CLIENT_RESPONSE } else { Flags::NONE };
         let frame = self.fencer.codec.request(message_id, flags, text.as_bytes())?;
@@ -177,7 +177,7 @@ impl Executor {
 
     /// The call ID and the XML of the next request.
     fn call(&mut self, command: Command<'_>, options: i32, timeout_s: i32) -> (i32, String) {
-        self.fencer.last_call = self.fencer.last_call.checked_add(1).unwrap_or(1);
+        self.fencer.last_call = messaging::counter::next(self.fencer.last_call);
         let call = self.fencer.last_call;
         let request = Request { command, options, timeout_s: timeout_s.into() };
         (call, request.to_xml(Sender::Executor, call))

@@ -375,7 +375,7 @@ impl Group {
             return Err(SendError::Disconnected);
         };
         let from = Sender { kind: from_kind, pid: self.pid, name: self.name.clone() };
-        let number = self.number.wrapping_add(1);
+        let number = crate::counter::next_up_to(self.number, u32::MAX);
         let message = Message { number, from, to, kind, text: text.to_vec() };
         let bytes = message.encode().map_err(SendError::Message)?;
         if !self.queue.push(bytes) {

@@ -161,7 +161,7 @@ impl Clients {
     /// # Errors
     /// The event is too large.
     pub fn event(&mut self, flags: Flags, text: &[u8]) -> Result<Frame, IpcError> {
-        self.last_event_id = self.last_event_id.checked_add(1).unwrap_or(1);
+        self.last_event_id = crate::counter::next(self.last_event_id);
         let plain =
             || uncompressed(Channel::Event, self.last_event_id, flags | Flags::SERVER_EVENT, text);
         match self.multipart.len() {

@@ -248,7 +248,7 @@ impl Session {
         if self.state != State::Ready {
             return None;
         }
-        self.last_call_id = self.last_call_id.checked_add(1).unwrap_or(1);
+        self.last_call_id = messaging::counter::next(self.last_call_id);
         let call_id = self.last_call_id;
         let text = call.to_xml(&self.token, call_id);
         match self.send(&text, Flags::NONE) {
@@ -279,7 +279,7 @@ impl Session {
     }
 
     fn send(&mut self, text: &str, flags: Flags) -> Result<(), messaging::ipc::IpcError> {
-        self.last_frame_id = self.last_frame_id.checked_add(1).unwrap_or(1);
+        self.last_frame_id = messaging::counter::next(self.last_frame_id);
         let frame = self.codec.request(self.last_frame_id, flags, text.as_bytes())?;
         self.out.push_back(Output::Frame { conn: self.conn(), frame });
         Ok(())

@@ -115,7 +115,7 @@ impl Engine {
 
     /// Sends an operation's final result to one peer, or to all.
     fn send_final_result(&mut self, id: &Arc<str>, to: Option<String>) {
-        self.broadcast_count = self.broadcast_count.checked_add(1).unwrap_or(1);
+        self.broadcast_count = messaging::counter::next(self.broadcast_count);
         let Some(operation) = self.operations.get(id) else { return };
         debug_assert!(operation.state.is_complete(), "a pending operation has no final result");
         let mut message = Message::new("st-reply");
