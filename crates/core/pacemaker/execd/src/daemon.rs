@@ -47,6 +47,10 @@ const MAX_OUTPUT_BYTES: u32 = 10 << 20;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct OpId(u64);
 
+/// The call ID after which the numbering of requests restarts. The IDs above it are left for
+/// [`Resource::assign_call_id`].
+const MAX_REQUEST_CALL_ID: u32 = 1 << 29;
+
 /// A registered resource.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Resource {
@@ -57,6 +61,8 @@ struct Resource {
     shared_agent: Arc<OwnedAgent>,
     /// The call options of the registration.
     options: CallOptions,
+    /// The call ID of the latest action.
+    last_call_id: i32,
     /// The actions that have not started yet, in the order of their requests.
     pending: VecDeque<OpId>,
     /// The recurring actions whose interval has elapsed. They run before those in `pending`.
@@ -224,7 +230,9 @@ impl Executor {
             let text = format!("Ignoring request from client {label}: it does not ask for a reply");
             return self.log(Level::Warning, text);
         }
-        self.last_call_id = self.last_call_id.checked_add(1).unwrap_or(1);
+        self.last_call_id =
+            messaging::counter::next_up_to(self.last_call_id.cast_unsigned(), MAX_REQUEST_CALL_ID)
+                .cast_signed();
         match Request::read(&text.text, self.last_call_id) {
             Ok(request) => self.on_request(now, conn, text.id, &request),
             Err(error) => {

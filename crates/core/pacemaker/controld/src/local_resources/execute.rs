@@ -218,9 +218,9 @@ impl LocalResources {
         if op.is_postponed() {
             self.confirm_postponed(op);
         }
+        let early = self.early_results.iter().position(|it| it.call_id == rc && it.rsc == op.rsc);
         self.active.insert((op.rsc.clone(), rc), active);
-        let is_its_result = |op: &Op| op.call_id == rc;
-        if let Some(at) = self.early_results.iter().position(is_its_result) {
+        if let Some(at) = early {
             let op = self.early_results.remove(at);
             self.on_result(now, op, None, None);
         }

@@ -156,6 +156,7 @@ impl Executor {
                 self.log(Level::Notice, format!("Ignoring duplicate registration of '{id}'"));
                 return 0;
             }
+            resource.last_call_id = existing.last_call_id;
             self.remove_resource(now, &id);
         } else if self.resources.len() >= MAX_RESOURCES {
             self.log(
@@ -208,7 +209,7 @@ impl Executor {
     fn execute(&mut self, now: Now, conn: Conn, request: &Request) -> i32 {
         let client = self.clients.get(conn).map(|client| client.id.clone()).unwrap_or_default();
         let Some(mut op) = Op::read(request, &client) else { return errno::EINVAL };
-        let Some(rsc) = self.resources.get(&op.rsc) else {
+        let Some(rsc) = self.resources.get_mut(&op.rsc) else {
             let count = self.resources.len();
             self.log(
                 Level::Info,
@@ -225,6 +226,7 @@ impl Executor {
             return errno::ENOBUFS;
         }
         op.agent = rsc.shared_agent.clone();
+        op.call = rsc.assign_call_id(op.call);
         let call = op.call;
         self.schedule(now, op);
         call
@@ -291,6 +293,16 @@ impl Executor {
 }
 
 impl Resource {
+    /// The call ID of a new action. Schedulers sort a resource's history by call ID, so it must
+    /// keep increasing when the numbering of requests has restarted. One ID is then skipped,
+    /// because the controller uses it for a result that it synthesizes.
+    pub(super) fn assign_call_id(&mut self, request_call_id: i32) -> i32 {
+        let has_wrapped = request_call_id <= self.last_call_id;
+        self.last_call_id =
+            if has_wrapped { self.last_call_id.saturating_add(2) } else { request_call_id };
+        self.last_call_id
+    }
+
     fn same_agent(&self, other: &Self) -> bool {
         let same = |a: &Option<String>, b: &Option<String>| match (a, b) {
             (Some(a), Some(b)) => a.eq_ignore_ascii_case(b),
