@@ -283,7 +283,8 @@ impl Schedulerd {
             self.log(level, text);
         }
         if has_run {
-            self.transition = self.transition.checked_add(1).unwrap_or(0);
+            self.transition =
+                messaging::counter::next_up_to(self.transition, messaging::counter::INT_MAX);
         }
         (self.last_input, self.warned_once) = (last_input, warned_once);
         if let Some(InputToSave { series, max_files, content }) = to_save {

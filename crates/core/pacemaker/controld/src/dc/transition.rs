@@ -115,7 +115,10 @@ impl GraphRun {
     ) -> Result<Self, GraphError> {
         let element = data(reply).ok_or(GraphError::Missing)?;
         let mut graph = Graph::read(element).map_err(GraphError::Invalid)?;
-        graph.settings.id = graph.settings.id.max(first_unused);
+        // A number that is far ahead comes from a scheduler whose counter has yet to wrap.
+        if !(first_unused..first_unused + (1 << 30)).contains(&graph.settings.id) {
+            graph.settings.id = first_unused;
+        }
         guests::order_fencing_after_probes(&mut graph, doubts);
         let xml = Document::from_node(element);
         let synapses = xml.root().elements().filter(|synapse| synapse.is("synapse"));
@@ -243,7 +246,7 @@ impl Transition {
         rt.log(Level::Info, text);
         // [CTRL-21] A restarted scheduler counts from the beginning again, but recurring
         // actions still report with the keys of earlier transitions. Keys hold an i32.
-        self.next_number = (number + 1) % i32::MAX.unsigned_abs();
+        self.next_number = messaging::counter::next_up_to(number, messaging::counter::INT_MAX);
         self.discard();
         (self.current, self.needs_pass) = (Some(current), true);
     }
