@@ -223,8 +223,7 @@ impl Session {
 
     /// When [`Session::handle_timeout`] must be called next.
     pub fn poll_timeout(&self) -> Option<Mono> {
-        // All calls have the same timeout, so the oldest one expires first.
-        let first = self.pending_calls.values().next().copied();
+        let first = self.oldest_call().map(|(_, deadline)| deadline);
         self.retry_at.into_iter().chain(first).min()
     }
 
@@ -234,10 +233,9 @@ impl Session {
             self.retry_at = None;
             self.start();
         }
-        while let Some(first) =
-            self.pending_calls.first_entry().filter(|first| *first.get() <= now.mono)
+        while let Some((call, _)) = self.oldest_call().filter(|(_, deadline)| *deadline <= now.mono)
         {
-            let call = first.remove_entry().0;
+            self.pending_calls.remove(&call);
             self.event(Event::Reply { call, rc: ETIME, message: None });
         }
     }
@@ -264,6 +262,15 @@ impl Session {
             }
         }
         Some(call_id)
+    }
+
+    /// The call that expires first, since all have the same timeout. IDs above the latest one date
+    /// from before the counter wrapped.
+    fn oldest_call(&self) -> Option<(i32, Mono)> {
+        let last = self.last_call_id;
+        let before_wrap = self.pending_calls.range(last..).find(|(call, _)| **call > last);
+        let (call, deadline) = before_wrap.or_else(|| self.pending_calls.first_key_value())?;
+        Some((*call, *deadline))
     }
 
     fn log(&mut self, level: Level, text: String) {

@@ -144,6 +144,19 @@ fn calls_without_a_reply_fail() {
 }
 
 #[test]
+fn calls_time_out_in_order_across_the_wrap() {
+    let mut manager = Manager::new().ready(100);
+    manager.session.last_call_id = i32::MAX - 1;
+    let calls = [0, 60].map(|s| manager.session.call(at(s), Call::new(Operation::Query)));
+    assert_eq!(calls, [Some(i32::MAX), Some(1)]);
+    manager.outputs();
+    assert_eq!(manager.session.poll_timeout(), Some(at(120).mono));
+    manager.session.handle_timeout(at(120));
+    assert_eq!(manager.outputs(), ["answer 2147483647 -62"]);
+    assert_eq!(manager.session.poll_timeout(), Some(at(180).mono));
+}
+
+#[test]
 fn an_unreadable_message_closes_the_connection() {
     let mut manager = Manager::new().ready(100);
     manager.send_event(100, "nonsense");
