@@ -8,7 +8,7 @@ use ha_xml::{Changes, Document, EditError, Escaping, NodeId, NodeRef, digest};
 use crate::call::Call;
 use crate::editor::{is_configuration, top_section};
 use crate::outcome::ChangedSections;
-use crate::version::{FIELDS, number};
+use crate::version::{FIELDS, epoch_carries, is_at_limit, number};
 use crate::{score, section};
 
 /// The attributes of the root that record when and by whom the CIB was last changed.
@@ -20,7 +20,8 @@ fn is_volatile(name: &str) -> bool {
     STAMPS.contains(&name) || name == FIELDS[2] || name == "crm-debug-origin"
 }
 
-/// Increments `epoch` and resets `num_updates`, or increments only `num_updates`.
+/// Increments `epoch` and resets `num_updates`, or increments only `num_updates`. A part at its
+/// limit carries into the next one, because a patchset applies only if the version increases.
 pub(crate) fn increment_version(
     document: &mut Document,
     raises_epoch: bool,
@@ -36,8 +37,13 @@ pub(crate) fn increment_version(
         let old = || number(document.changes()?.before().root(), field);
         number(document.root(), field).or_else(old).unwrap_or(0).saturating_add(1).to_string()
     };
-    let [_, epoch, updates] = FIELDS;
-    if raises_epoch {
+    let [admin_epoch, epoch, updates] = FIELDS;
+    if raises_epoch || is_at_limit(document.root(), updates) {
+        if epoch_carries(document.root()) {
+            let next = next(document, admin_epoch);
+            document.set_attr(root, admin_epoch, &next)?;
+            document.set_attr(root, epoch, "0")?;
+        }
         if removed_value(document, updates).as_deref() != Some("0") {
             document.set_attr(root, updates, "0")?;
         }

@@ -212,8 +212,9 @@ impl Cib {
         let mut change =
             PendingChange { answer: applied.answer, refresh, ..PendingChange::default() };
         if dirty {
-            let omits_patch =
-                call.omits_history_patch && changes::is_history_only(log, &self.document);
+            let omits_patch = call.omits_history_patch
+                && changes::is_history_only(log, &self.document)
+                && !version::is_at_limit(self.document.root(), "num_updates");
             if call.increments_version {
                 changes::increment_version(&mut self.document, raises_epoch)?;
             }

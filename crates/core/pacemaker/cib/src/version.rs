@@ -13,6 +13,16 @@ pub(crate) fn number(node: NodeRef<'_>, field: &str) -> Option<i32> {
     Some(clipped_integer(value).and_then(|number| i32::try_from(number).ok()).unwrap_or(-1))
 }
 
+/// Whether a part of the version has the highest value that Pacemaker can read.
+pub(crate) fn is_at_limit(node: NodeRef<'_>, field: &str) -> bool {
+    number(node, field) == Some(i32::MAX)
+}
+
+/// Whether the next increment of `epoch` carries into `admin_epoch`.
+pub(crate) fn epoch_carries(node: NodeRef<'_>) -> bool {
+    is_at_limit(node, FIELDS[1]) && !is_at_limit(node, FIELDS[0])
+}
+
 /// The version by which replacements are compared. A missing part is -1.
 pub(crate) fn full_version(node: NodeRef<'_>) -> Version {
     Version(FIELDS.map(|field| number(node, field).unwrap_or(-1)))
@@ -33,6 +43,25 @@ mod tests {
     use ha_xml::Document;
 
     use super::*;
+
+    #[test]
+    fn a_part_at_its_limit_carries_into_the_next() {
+        const MAX: i32 = i32::MAX;
+        for ([admin, epoch, updates], raises_epoch, expected) in [
+            ([0, 7, MAX - 1], false, [0, 7, MAX]),
+            ([0, 7, MAX], false, [0, 8, 0]),
+            ([0, MAX, 5], false, [0, MAX, 6]),
+            ([0, MAX, 5], true, [1, 1, 0]),
+            ([0, MAX, MAX], false, [1, 1, 0]),
+            ([MAX, MAX, 0], true, [MAX, MAX, 0]),
+        ] {
+            let text =
+                format!("<cib admin_epoch='{admin}' epoch='{epoch}' num_updates='{updates}'/>");
+            let mut cib = Document::parse(text.as_bytes()).unwrap();
+            crate::changes::increment_version(&mut cib, raises_epoch).unwrap();
+            assert_eq!(full_version(cib.root()).0, expected, "{text}");
+        }
+    }
 
     #[test]
     fn missing_and_odd_numbers_are_read_as_the_rules_want() {

@@ -10,7 +10,7 @@ use crate::call::Call;
 use crate::editor::Editor;
 use crate::outcome::Refusal;
 use crate::skeleton::skeleton;
-use crate::version::FIELDS;
+use crate::version::{FIELDS, epoch_carries};
 
 /// Removes everything except the root's attributes, and increments `admin_epoch`.
 pub(super) fn erase(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applied, Refusal> {
@@ -57,6 +57,10 @@ fn upgrade_refusal(error: UpgradeError) -> Refusal {
 /// Increments the epoch and changes nothing else.
 pub(super) fn bump(editor: &mut Editor<'_>) -> Result<Applied, Refusal> {
     let root = editor.document.root().id();
+    if epoch_carries(editor.node(root)) {
+        increment(editor, root, FIELDS[0])?;
+        editor.set_attr(root, FIELDS[1], "0")?;
+    }
     increment(editor, root, FIELDS[1])?;
     Ok(Applied::default())
 }
