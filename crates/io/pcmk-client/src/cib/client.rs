@@ -123,7 +123,7 @@ impl Client {
     /// No valid reply arrived in time. A call that the CIB manager rejects is not an error here:
     /// its reply has the return code.
     pub fn call(&mut self, call: Call<'_>) -> Result<Reply, Error> {
-        self.last_call_id = self.last_call_id.checked_add(1).unwrap_or(1);
+        self.last_call_id = messaging::counter::next(self.last_call_id);
         let request = call.to_tool_xml(&self.client_id, self.last_call_id);
         let request = request.map_err(Error::Encode)?.into_bytes();
         let reply = match &mut self.link {

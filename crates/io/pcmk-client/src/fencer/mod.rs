@@ -73,7 +73,7 @@ impl Client {
     }
 
     fn call(&mut self, command: Command<'_>, timeout_s: i64) -> Result<Document, Error> {
-        self.last_call_id = self.last_call_id.checked_add(1).unwrap_or(1);
+        self.last_call_id = messaging::counter::next(self.last_call_id);
         self.request(
             &Request { command, options: options::SYNC, timeout_s }
                 .to_xml(Sender::Monitor, self.last_call_id),

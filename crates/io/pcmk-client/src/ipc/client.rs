@@ -66,7 +66,7 @@ impl Client {
     /// # Errors
     /// The request could not be encoded or sent.
     pub fn send(&mut self, flags: Flags, text: &[u8]) -> Result<i32, Error> {
-        self.last_request_id = self.last_request_id.checked_add(1).unwrap_or(1);
+        self.last_request_id = messaging::counter::next(self.last_request_id);
         let message = self.codec.request(self.last_request_id, flags, text)?;
         for frame in self.parts.split(message, self.codec.buffer)? {
             self.send_frame(&frame)?;

@@ -42,6 +42,13 @@ impl World {
         self.nodes[&node].clock.now(self.now)
     }
 
+    /// Discards the observations and journal records, which would fill the memory of a long run.
+    #[cfg(test)]
+    pub(crate) fn discard_records(&mut self) {
+        self.observations.clear();
+        self.journal.clear();
+    }
+
     /// Adds a line to the trace.
     pub fn annotate(&mut self, node: Node, text: fmt::Arguments<'_>) {
         self.trace_line(node, format_args!("== {text}"));

@@ -10,6 +10,8 @@ mod forecast;
 mod nodes;
 mod settling;
 mod timeline;
+#[cfg(test)]
+mod uptime;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
