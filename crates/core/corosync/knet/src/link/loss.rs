@@ -70,3 +70,17 @@ impl LossMeter {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn loss_is_measured_across_the_wrap() {
+        let mut meter = LossMeter::default();
+        assert_eq!(meter.on_deficit(Mono(0), u32::MAX, u32::MAX - 9), None);
+        assert_eq!(meter.on_deficit(Mono(0), u32::MAX, 40), None);
+        let loss = Loss { lost: 5, sent: 100, is_to_be_logged: true };
+        assert_eq!(meter.on_deficit(Mono(0), 4, 90), Some(loss));
+    }
+}

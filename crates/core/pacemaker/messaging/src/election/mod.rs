@@ -216,7 +216,7 @@ impl Election {
         if previous == self.vote_in_flight && is_large {
             return;
         }
-        self.round = self.round.wrapping_add(1) & MAX_ROUND;
+        self.round = crate::counter::next_up_to(self.round, MAX_ROUND);
         let ballot = Ballot {
             kind: BallotKind::Vote { cpu_time, accepts_late_answers: is_large },
             owner: self.config.node_id.clone(),
@@ -469,7 +469,7 @@ impl Election {
     }
 
     fn send(&mut self, now: Now, to: Option<&str>, ballot: &Ballot) {
-        self.messages_sent = self.messages_sent.wrapping_add(1);
+        self.messages_sent = crate::counter::next_up_to(self.messages_sent, u32::MAX);
         let text = ballot.to_xml(to, now.wall, self.messages_sent);
         self.out.push_back(Output::Send { to: to.map(str::to_owned), text });
     }
