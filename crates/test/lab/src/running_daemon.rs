@@ -118,9 +118,12 @@ impl fmt::Display for RunningDaemon {
 /// The daemons of the node with this pid 1, by name.
 pub(crate) fn daemons_of(leader: Pid) -> BTreeMap<String, Pid> {
     let named = |pid: Pid| {
-        let name = procs::exe(pid)?.file_name()?.to_string_lossy().into_owned();
-        // While a daemon forks a child, the lower pid is the daemon itself.
-        mix::daemon(&name).map(|_| (name, pid))
+        let exe = procs::exe(pid)?;
+        let daemon = mix::daemon(exe.file_name()?.to_str()?)?;
+        // A child has its daemon's executable until it calls exec. Once the PIDs have wrapped
+        // around, it can also have the lower PID.
+        let is_child = procs::exe(procs::parent(pid)?) == Some(exe);
+        (!is_child).then(|| (daemon.name.to_owned(), pid))
     };
     let mut found = BTreeMap::new();
     for (name, pid) in procs::in_namespace_of(leader).into_iter().filter_map(named) {
