@@ -66,7 +66,8 @@ fn start_corosync() -> Result<(), String> {
         return tool::run("systemctl", &["start", "corosync"]).map(drop);
     }
     if pids_of("corosync").is_empty() {
-        spawn_daemon("/usr/sbin/corosync", &["-f"], "/var/log/corosync.out", &[])?;
+        let settings = default_environment("corosync");
+        spawn_daemon("/usr/sbin/corosync", &["-f"], "/var/log/corosync.out", &settings)?;
     }
     let responds =
         || tool::run("corosync-cmapctl", &["-g", "runtime.votequorum.this_node_id"]).is_ok();
@@ -83,7 +84,7 @@ fn start_pacemaker() -> Result<(), String> {
     if has_systemd() {
         tool::run("systemctl", &["start", "pacemaker"])?;
     } else if pids_of("pacemakerd").is_empty() && !corosync_starts_pacemaker() {
-        let settings = default_environment();
+        let settings = default_environment("pacemaker");
         spawn_daemon("/usr/sbin/pacemakerd", &[], "/var/log/pacemakerd.out", &settings)?;
     }
     let all_running = || DAEMONS.iter().all(|d| !pids_of(d.name).is_empty());
@@ -111,7 +112,8 @@ fn start_remoted() -> Result<(), String> {
     if has_systemd() {
         tool::run("systemctl", &["start", remote::UNIT])?;
     } else if pids_of(REMOTED.name).is_empty() {
-        spawn_daemon(REMOTED.path, &[], "/var/log/pacemaker-remoted.out", &default_environment())?;
+        let settings = default_environment("pacemaker");
+        spawn_daemon(REMOTED.path, &[], "/var/log/pacemaker-remoted.out", &settings)?;
     }
     let listens = || tool::run("ss", &["-Hltn", "sport = :3121"]).is_ok_and(|s| !s.is_empty());
     if procs::wait_until(START_TIMEOUT, listens) {
@@ -143,9 +145,9 @@ fn pids_of(name: &str) -> Vec<procs::Pid> {
     procs::all().into_iter().filter(runs).collect()
 }
 
-/// The environment that Pacemaker's units would read from /etc/default/pacemaker.
-fn default_environment() -> Vec<(String, String)> {
-    let text = std::fs::read_to_string("/etc/default/pacemaker").unwrap_or_default();
+/// The environment that a unit would read from this file in /etc/default.
+fn default_environment(file: &str) -> Vec<(String, String)> {
+    let text = std::fs::read_to_string(format!("/etc/default/{file}")).unwrap_or_default();
     let lines = text.lines().map(str::trim).filter(|line| !line.starts_with('#'));
     let pairs = lines.filter_map(|line| line.split_once('='));
     pairs.map(|(name, value)| (name.to_string(), value.trim_matches('"').to_string())).collect()
