@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use sansio::observe::Observation;
+use sansio::observe::{Node, Observation};
 
 use crate::layout::{self, RunDir};
 use crate::node::ENVIRONMENT;
 use crate::procs::Pid;
 use crate::spec::{Kind, Spec};
 use crate::vm::libvirt::hypervisor::{Hypervisor, ssh};
-use crate::{hub, journal, keeper};
+use crate::{hub, journal, keeper, probe};
 
 /// A running lab. The process that started it is its owner. Dropping the owner's handle stops the
 /// lab and waits until it is cleaned up. The lab also stops if the owner is killed by any signal.
@@ -208,7 +208,17 @@ impl Lab {
     /// Returns all that the power switch, the agents and the probes have journalled, sorted by
     /// time.
     pub fn observations(&self) -> Result<Vec<Observation>, String> {
-        journal::Reader::new(self.dir.power_journal(), self.dir.journals()).read()
+        self.journal_reader().read()
+    }
+
+    /// Follows the observations from the lab's start, without parsing any of them twice.
+    pub fn journal_reader(&self) -> journal::Reader {
+        journal::Reader::new(self.dir.power_journal(), self.dir.journals())
+    }
+
+    /// Makes the probes of exactly these nodes keep changing the configuration.
+    pub fn choose_writers(&self, nodes: &[u32]) -> Result<(), String> {
+        probe::choose_writers(&self.dir, &nodes.iter().copied().map(Node).collect())
     }
 
     /// Whether the lab's keeper is still running.

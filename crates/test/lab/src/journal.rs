@@ -25,7 +25,7 @@ pub(crate) fn append(path: &Path, node: u32, event: Event) {
 
 /// Reads new observations from a lab's journals.
 #[derive(Debug, Default)]
-pub(crate) struct Reader {
+pub struct Reader {
     power_journal: PathBuf,
     node_journals: PathBuf,
     offsets: BTreeMap<PathBuf, u64>,
@@ -41,7 +41,7 @@ impl Reader {
 
     /// Returns the observations that were appended since the last call, sorted by time. An
     /// incomplete last line is left for the next call.
-    pub(crate) fn read(&mut self) -> Result<Vec<Observation>, String> {
+    pub fn read(&mut self) -> Result<Vec<Observation>, String> {
         let mut observations = Vec::new();
         self.read_file(&self.power_journal.clone(), &mut observations)?;
         let entries =

@@ -25,7 +25,7 @@ tests! {
 
 /// Makes the calls that commit a write fail or stall. Remounting would be refused while the
 /// CIB manager has its journal open.
-fn inject(fault: &str) -> String {
+pub(crate) fn inject(fault: &str) -> String {
     let calls = "fsync,fdatasync,renameat,renameat2";
     format!(
         "for p in $(pidof corosync pacemaker-based pacemaker-schedulerd); do \

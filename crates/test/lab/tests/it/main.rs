@@ -55,6 +55,7 @@ mod schedulerd;
 mod secrets;
 mod shells;
 mod site;
+mod soak;
 mod storm;
 mod strangers;
 mod support;

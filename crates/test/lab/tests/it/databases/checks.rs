@@ -15,7 +15,7 @@ use super::writer::Writer;
 /// How many new writes each primary must acknowledge.
 const NEW_WRITES: usize = 20;
 
-pub(super) struct Checker<'a> {
+pub(crate) struct Checker<'a> {
     lab: &'a DatabaseLab,
     database: &'a dyn Database,
     writer: Writer,
@@ -26,7 +26,7 @@ pub(super) struct Checker<'a> {
 
 impl<'a> Checker<'a> {
     /// Starts the client.
-    pub(super) fn start(lab: &'a DatabaseLab, database: &'a dyn Database) -> Self {
+    pub(crate) fn start(lab: &'a DatabaseLab, database: &'a dyn Database) -> Self {
         let writer = Writer::start(lab, database.name());
         Checker { lab, database, writer, expected_fencing: Vec::new(), started: Instant::now() }
     }
@@ -37,9 +37,24 @@ impl<'a> Checker<'a> {
         wait_until(|| self.check_fencing());
     }
 
-    /// Checks that the database works on exactly these members and has lost no acknowledged write.
+    /// Checks the database, the fencing, the reported incidents and the failed actions.
     pub(super) fn verify(&mut self, step: &str, members: &[u32]) -> ClusterStatus {
         eprintln!("checking {members:?} after {step}");
+        let status = self.verify_database(members);
+        self.check_fencing().unwrap();
+        let timeline = Timeline::query(self.lab, members[0]);
+        let lost = Vec::from_iter(self.expected_fencing.iter().map(|node| format!("n{node}")));
+        assert_eq!(timeline.lost_nodes(), lost);
+        timeline.assert_resolved();
+        for failure in ClusterStatus::query(self.lab, members[0]).unwrap().failures {
+            eprintln!("  failed action: {}: {}", failure.summary, failure.exit_reason);
+            assert!(self.database.is_routine_failure(&failure.exit_reason), "{failure:?}");
+        }
+        status
+    }
+
+    /// Checks that the database works on exactly these members and has lost no acknowledged write.
+    pub(crate) fn verify_database(&mut self, members: &[u32]) -> ClusterStatus {
         let status = wait_until(|| self.check_settled(members));
         self.wait_for_new_writes(&status.promoted);
 
@@ -51,15 +66,6 @@ impl<'a> Checker<'a> {
         }
         if self.database.topology() == Topology::SinglePrimary {
             assert_eq!(find_two_primaries(&writes), None);
-        }
-        self.check_fencing().unwrap();
-        let timeline = Timeline::query(self.lab, members[0]);
-        let lost = Vec::from_iter(self.expected_fencing.iter().map(|node| format!("n{node}")));
-        assert_eq!(timeline.lost_nodes(), lost);
-        timeline.assert_resolved();
-        for failure in ClusterStatus::query(self.lab, members[0]).unwrap().failures {
-            eprintln!("  failed action: {}: {}", failure.summary, failure.exit_reason);
-            assert!(self.database.is_routine_failure(&failure.exit_reason), "{failure:?}");
         }
         eprintln!(
             "  at {:.0?}: DC {:?}, promoted {:?}, {} acknowledged writes",
@@ -81,7 +87,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Checks that the cluster is idle, and that its status and the servers show a healthy database.
-    fn check_settled(&self, members: &[u32]) -> Result<ClusterStatus, String> {
+    pub(crate) fn check_settled(&self, members: &[u32]) -> Result<ClusterStatus, String> {
         self.lab.run(members[0], "crm_resource --wait")?;
         let status = ClusterStatus::query(self.lab, members[0])?;
         let is_placed = match self.database.topology() {

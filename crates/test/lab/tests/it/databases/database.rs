@@ -4,7 +4,7 @@ use super::fixture::DatabaseLab;
 
 /// How many nodes accept writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Topology {
+pub(crate) enum Topology {
     /// One instance is promoted, and it holds a floating address.
     SinglePrimary,
     /// Every instance is promoted.
@@ -12,7 +12,7 @@ pub(super) enum Topology {
 }
 
 /// A database that the cluster runs as the resource `db` in the promotable clone `db-clone`.
-pub(super) trait Database {
+pub(crate) trait Database {
     /// The argument of `writer.py`, and the name of the script and the XML file in
     /// `tests/databases`.
     fn name(&self) -> &'static str;

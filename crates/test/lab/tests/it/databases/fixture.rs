@@ -1,4 +1,4 @@
-//! A lab of three nodes with power fencing, on which a database is installed.
+//! A lab with power fencing, on which a database is installed.
 
 use std::fmt::Debug;
 use std::fs;
@@ -18,16 +18,22 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(180);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A running lab. If a test fails, it saves the logs and scheduler inputs of all nodes.
-pub(super) struct DatabaseLab {
+pub(crate) struct DatabaseLab {
     lab: Lab,
     evidence: PathBuf,
     _machine: MachineLock,
 }
 
 impl DatabaseLab {
-    /// Boots the nodes and installs the database. Nothing is started.
+    /// Boots three nodes and installs the database. Nothing is started.
     pub(super) fn boot(database: &str) -> Self {
-        let mut spec = Spec::new(3);
+        let lab = Self::boot_empty(database, Spec::new(3));
+        lab.install(database);
+        lab
+    }
+
+    /// Boots nodes with Systole and without a database. The saved logs are named after `test`.
+    pub(crate) fn boot_empty(test: &str, mut spec: Spec) -> Self {
         spec.mix = Mix::parse("ours").unwrap();
         spec.dist = Some(tree());
         // Corosync's default. The lab's shorter timeout does not suit nodes that run databases.
@@ -37,27 +43,30 @@ impl DatabaseLab {
         let copy = lab.dir().share().join("databases");
         assert!(Command::new("cp").arg("-aT").arg(files).arg(copy).status().unwrap().success());
 
-        let directory = format!("{database}-{}", lab.dir().name());
+        let directory = format!("{test}-{}", lab.dir().name());
         let evidence = Path::new(env!("CARGO_TARGET_TMPDIR")).join(directory);
-        let lab = DatabaseLab { lab, evidence, _machine: machine };
-        for node in NODES {
-            lab.run_script(node, database, if node == 1 { "create" } else { "copy" });
-        }
-        lab
+        DatabaseLab { lab, evidence, _machine: machine }
     }
 
-    pub(super) fn inner(&self) -> &Lab {
+    /// Creates the database on n1, and copies it to the other cluster nodes.
+    pub(crate) fn install(&self, database: &str) {
+        for &node in &self.lab.spec().members {
+            self.run_script(node, database, if node == 1 { "create" } else { "copy" });
+        }
+    }
+
+    pub(crate) fn inner(&self) -> &Lab {
         &self.lab
     }
 
     #[track_caller]
-    pub(super) fn order(&self, words: &[&str]) {
+    pub(crate) fn order(&self, words: &[&str]) {
         self.lab.request(words).unwrap();
     }
 
     /// Starts the cluster software, but does not enable it at boot. A fenced node therefore stays
     /// out of the cluster until its database has been repaired.
-    pub(super) fn start_cluster(&self, nodes: &[u32]) {
+    pub(crate) fn start_cluster(&self, nodes: &[u32]) {
         self.lab.start_stack(nodes).unwrap();
         for node in nodes {
             self.ok(*node, &format!("rm {NODE_SHARE}/autostart/n{node}"));
@@ -65,7 +74,7 @@ impl DatabaseLab {
     }
 
     /// Adds the resources and constraints of an XML file in `tests/databases`.
-    pub(super) fn configure(&self, name: &str) {
+    pub(crate) fn configure(&self, name: &str) {
         let xml = format!("sed s/@NETWORK@/{}/ {NODE_SHARE}/databases/{name}.xml", network());
         self.ok(1, &format!("{xml} | cibadmin --modify --allow-create -o configuration -p"));
     }
@@ -76,7 +85,7 @@ impl DatabaseLab {
     }
 
     /// Runs a shell command and returns its trimmed output. The error has its status and stderr.
-    pub(super) fn run(&self, node: u32, command: &str) -> Result<String, String> {
+    pub(crate) fn run(&self, node: u32, command: &str) -> Result<String, String> {
         let seconds = TIMEOUT.as_secs().to_string();
         let output = self.lab.run_in(node, &["timeout", &seconds, "sh", "-c", command])?;
         Ok(output.trim().to_owned())
@@ -84,7 +93,7 @@ impl DatabaseLab {
 
     /// Runs a shell command that must succeed.
     #[track_caller]
-    pub(super) fn ok(&self, node: u32, command: &str) -> String {
+    pub(crate) fn ok(&self, node: u32, command: &str) -> String {
         self.run(node, command).unwrap()
     }
 
@@ -100,8 +109,12 @@ impl DatabaseLab {
     fn save_evidence(&self) -> std::io::Result<()> {
         fs::create_dir_all(&self.evidence)?;
         let share = self.lab.dir().share();
-        for node in NODES {
-            let files = "log/pacemaker log/corosync log/*/lab.log lib/pacemaker";
+        let observations = self.lab.observations().unwrap_or_default();
+        let trace = Vec::from_iter(observations.iter().map(ToString::to_string));
+        fs::write(self.evidence.join("trace"), trace.join("\n"))?;
+        for node in 1..=self.lab.spec().nodes {
+            let files = "log/pacemaker log/corosync log/*.out log/*/lab.log lib/pacemaker \
+                         lib/corosync";
             let archive = format!("n{node}.tar");
             // tar reports an error for a log that grows, but still writes the archive.
             let _ = self.run(node, &format!("cd /var && tar -cf {NODE_SHARE}/{archive} {files}"));
@@ -129,7 +142,7 @@ pub(super) fn network() -> String {
 
 /// Waits until `check` succeeds, and fails with its last error.
 #[track_caller]
-pub(super) fn wait_until<T>(mut check: impl FnMut() -> Result<T, String>) -> T {
+pub(crate) fn wait_until<T>(mut check: impl FnMut() -> Result<T, String>) -> T {
     let deadline = Instant::now() + TIMEOUT;
     loop {
         match check() {
@@ -140,7 +153,7 @@ pub(super) fn wait_until<T>(mut check: impl FnMut() -> Result<T, String>) -> T {
     }
 }
 
-pub(super) fn expect_equal<T: Debug + PartialEq + ?Sized>(
+pub(crate) fn expect_equal<T: Debug + PartialEq + ?Sized>(
     what: &str,
     found: &T,
     expected: &T,

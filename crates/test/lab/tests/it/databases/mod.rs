@@ -1,15 +1,15 @@
 //! Replicated databases under Debian's unmodified agents, with a client that writes all the time.
 
 mod acknowledgements;
-mod checks;
+pub(crate) mod checks;
 mod course;
-mod database;
-mod fixture;
+pub(crate) mod database;
+pub(crate) mod fixture;
 mod galera;
 mod incidents;
-mod postgresql;
+pub(crate) mod postgresql;
 mod redis;
-mod status;
+pub(crate) mod status;
 mod writer;
 
 crate::support::tests! {

@@ -3,7 +3,7 @@
 use super::database::{Database, Topology};
 use super::fixture::{DatabaseLab, expect_equal};
 
-pub(super) struct Postgresql;
+pub(crate) struct Postgresql;
 
 impl Database for Postgresql {
     fn name(&self) -> &'static str {

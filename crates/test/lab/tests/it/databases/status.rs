@@ -6,24 +6,24 @@ use super::fixture::DatabaseLab;
 
 /// All lists of nodes are sorted.
 #[derive(Debug)]
-pub(super) struct ClusterStatus {
-    pub(super) dc: Option<u32>,
-    pub(super) online: Vec<u32>,
-    pub(super) promoted: Vec<u32>,
+pub(crate) struct ClusterStatus {
+    pub(crate) dc: Option<u32>,
+    pub(crate) online: Vec<u32>,
+    pub(crate) promoted: Vec<u32>,
     pub(super) unpromoted: Vec<u32>,
     /// The nodes that run the floating address.
     pub(super) address: Vec<u32>,
-    pub(super) failures: Vec<FailedAction>,
+    pub(crate) failures: Vec<FailedAction>,
 }
 
 #[derive(Debug)]
-pub(super) struct FailedAction {
-    pub(super) summary: String,
-    pub(super) exit_reason: String,
+pub(crate) struct FailedAction {
+    pub(crate) summary: String,
+    pub(crate) exit_reason: String,
 }
 
 impl ClusterStatus {
-    pub(super) fn query(lab: &DatabaseLab, node: u32) -> Result<Self, String> {
+    pub(crate) fn query(lab: &DatabaseLab, node: u32) -> Result<Self, String> {
         let xml = lab.run(node, "crm_mon --output-as=xml")?;
         let document = Document::parse(xml.as_bytes()).unwrap();
         let root = document.root();

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::{Child, Stdio};
 
 use super::acknowledgements::Acknowledgement;
-use super::fixture::{DatabaseLab, NODES, network};
+use super::fixture::{DatabaseLab, network};
 
 /// A running `writer.py`.
 pub(super) struct Writer {
@@ -17,7 +17,7 @@ impl Writer {
     pub(super) fn start(lab: &DatabaseLab, database: &str) -> Self {
         let share = lab.inner().dir().share();
         let (script, journal) = (share.join("databases/writer.py"), share.join("acknowledged"));
-        let nodes = NODES.len().to_string();
+        let nodes = lab.inner().spec().members.len().to_string();
         let words = ["/usr/bin/python3", script.to_str().unwrap(), database, &network(), &nodes];
         let mut command = lab.inner().command_on_switch(&words).unwrap();
         let output = File::options().create(true).append(true).open(&journal).unwrap();

@@ -4,16 +4,13 @@
 
 mod checks;
 mod cluster;
-mod operations;
+pub(crate) mod operations;
 
 use sansio::Rng;
 
 use self::checks::Services;
 use self::cluster::Cluster;
-
-fn setting(name: &str, default: u64) -> u64 {
-    std::env::var(name).map_or(default, |text| text.parse().expect("a number"))
-}
+use crate::support::setting;
 
 /// The errors in the logs of `upstream` nodes are printed, and fail nothing.
 fn work(upstream: &[u32]) {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use lab::NODE_SHARE;
+use lab::{Lab, NODE_SHARE};
 use sansio::Rng;
 
 use super::cluster::{Cluster, NODES};
@@ -90,12 +90,18 @@ fn toggle_link(cluster: &mut Cluster, _: &mut Rng) -> Vec<u32> {
 }
 
 fn change_key(cluster: &mut Cluster, rng: &mut Rng) -> Vec<u32> {
-    cluster.sh(1, &format!("head -c 256 /dev/urandom >{NODE_SHARE}/key"));
-    for node in NODES {
-        cluster.sh(node, &format!("install -m 400 {NODE_SHARE}/key /etc/corosync/authkey"));
-    }
+    distribute_new_key(&cluster.lab);
     cluster.sh(any_node(rng), "corosync-cfgtool -R");
     Vec::new()
+}
+
+/// The key takes effect at the next reload.
+pub(crate) fn distribute_new_key(lab: &Lab) {
+    let key = format!("{NODE_SHARE}/key");
+    lab.run_in(1, &["sh", "-c", &format!("head -c 256 /dev/urandom >{key}")]).unwrap();
+    for node in &lab.spec().members {
+        lab.run_in(*node, &["install", "-m", "400", &key, "/etc/corosync/authkey"]).unwrap();
+    }
 }
 
 fn refresh(cluster: &mut Cluster, rng: &mut Rng) -> Vec<u32> {
@@ -128,15 +134,18 @@ fn stand_by(cluster: &mut Cluster, rng: &mut Rng) -> Vec<u32> {
 /// Replaces the whole configuration, with ten resources more or fewer.
 fn push(cluster: &mut Cluster, rng: &mut Rng) -> Vec<u32> {
     cluster.has_extras ^= true;
+    cluster.sh(any_node(rng), &push_command("configuration", cluster.has_extras));
+    Vec::new()
+}
+
+/// A shell command that replaces a section of the CIB, to add or delete `extra0` to `extra9`.
+pub(crate) fn push_command(section: &str, adds_extras: bool) -> String {
     let extra = |n| {
         format!("<primitive id=\"extra{n}\" class=\"ocf\" provider=\"pacemaker\" type=\"Dummy\"/>")
     };
-    let edit = match cluster.has_extras {
+    let edit = match adds_extras {
         true => format!("s|</resources>|{}&|", String::from_iter((0..10).map(extra))),
         false => "/<primitive.* id=.extra/d".to_owned(),
     };
-    let script =
-        format!("cibadmin -Q -o configuration | sed '{edit}' | cibadmin -R -o configuration -p");
-    cluster.sh(any_node(rng), &script);
-    Vec::new()
+    format!("cibadmin -Q -o {section} | sed '{edit}' | cibadmin -R -o {section} -p")
 }
