@@ -39,6 +39,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     if env::var("PROFILE")? == "release" && !env::var("SYSTOLE_EMBED").is_ok_and(|v| v == "no") {
         let directory = out.join("tree");
         build_tree(&directory, &out.join("target"))?;
+        println!("cargo::rustc-env=SYSTOLE_EMBEDDED_RELEASE={}", release_line(&directory)?);
         for (path, mode, kind) in tree::scan(&directory)? {
             let bytes = match kind {
                 Kind::File => format!("include_bytes!({:?})", directory.join(&path)),
@@ -72,6 +73,13 @@ fn build_tree(directory: &Path, target: &Path) -> Result<(), Box<dyn Error>> {
         return Err(format!("`cargo xtask dist` failed ({status})").into());
     }
     Ok(())
+}
+
+/// The line of `--version` that names the release and the commit of a tree.
+fn release_line(directory: &Path) -> Result<String, Box<dyn Error>> {
+    let output = Command::new(directory.join("usr/sbin/systole")).arg("--version").output()?;
+    let text = String::from_utf8(output.stdout)?;
+    Ok(text.lines().next_back().ok_or("`systole --version` printed nothing")?.to_owned())
 }
 
 /// The layout of this machine's distribution. Without one, xtask chooses among Debian's.

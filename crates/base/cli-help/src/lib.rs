@@ -7,10 +7,12 @@
 
 mod getopt;
 mod reader;
+mod version;
 
 pub use getopt::{Getopt, GetoptError, Match};
 pub use lexopt::{Error, ValueExt};
 pub use reader::{Arg, Reader, unexpected};
+pub use version::{RELEASE, release_line};
 
 /// The column at which descriptions start.
 const DESCRIPTION_COLUMN: usize = 28;

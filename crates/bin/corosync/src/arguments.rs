@@ -41,8 +41,10 @@ pub(crate) fn help() -> String {
 
 /// The text that `-v` prints. Tools parse the name and the quoted version.
 pub(crate) fn version() -> String {
-    let version = env!("CARGO_PKG_VERSION");
-    format!("Corosync Cluster Engine, version '3.1.7'\nProvided by Systole {version}\n")
+    let (version, release_line) = (cli_help::RELEASE, cli_help::release_line());
+    format!(
+        "Corosync Cluster Engine, version '3.1.7'\nProvided by Systole {version}\n{release_line}"
+    )
 }
 
 /// Parses the command line, whose first element is the program's name.

@@ -5,7 +5,6 @@ use crate::output::{Output, Render};
 use crate::print::{print, print_error};
 use cli_help::section;
 use ha_xml::Element;
-use pcmk_types::FeatureSet;
 use pcmk_types::codes::ExitCode;
 
 /// The release of Pacemaker that the tools report as their own.
@@ -14,11 +13,7 @@ pub(crate) fn release() -> &'static str {
 }
 
 /// The build identifier. Pacemaker uses its commit hash.
-pub(crate) const BUILD: &str = env!("CARGO_PKG_VERSION");
-/// The value of the `dc-version` cluster option if the DC runs this build.
-pub(crate) fn dc_version(feature_set: FeatureSet) -> String {
-    format!("{}-systole{BUILD}", feature_set.release())
-}
+pub(crate) const BUILD: &str = cli_help::RELEASE;
 
 const AUTHOR: &str = "the Systole project, after Pacemaker";
 
@@ -236,7 +231,7 @@ pub(crate) fn open_output(
 
 /// What `--version` prints.
 pub(crate) fn version_text() -> String {
-    format!("Pacemaker {}\nWritten by {AUTHOR}\n", release())
+    format!("Pacemaker {}\nWritten by {AUTHOR}\n{}", release(), cli_help::release_line())
 }
 
 /// Adds the result of `--version` to an output.

@@ -52,7 +52,10 @@ const RUN: &[Opt] = &[
     Opt::new("quiet", 'q', "Print only differences, gaps and the summary"),
 ];
 
-const GENERAL: &[Opt] = &[Opt::new("help", 'h', "Print this help and exit")];
+const GENERAL: &[Opt] = &[
+    Opt::new("help", 'h', "Print this help and exit"),
+    Opt::long_only("version", "Print the version and exit"),
+];
 
 /// The result of a command, which determines the exit status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -79,6 +82,7 @@ fn main() -> ExitCode {
 
 enum Command {
     Help,
+    Version,
     Print(Vec<PathBuf>),
     Timeline(Vec<PathBuf>),
     Failover { logs: Vec<PathBuf>, records: Vec<PathBuf> },
@@ -90,6 +94,10 @@ impl Command {
         match self {
             Self::Help => {
                 print!("{}", help());
+                Ok(Verdict::Same)
+            }
+            Self::Version => {
+                print!("Systole {}\n{}", cli_help::RELEASE, cli_help::release_line());
                 Ok(Verdict::Same)
             }
             Self::Print(paths) => Ok(print::print(&paths)),
@@ -122,6 +130,7 @@ fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Command, Error
                 ("from", Some(segment)) => from = Some(segment.parse()?),
                 ("records", Some(path)) => records.push(PathBuf::from(path)),
                 ("quiet", _) => quiet = true,
+                ("version", _) => return Ok(Command::Version),
                 _ => return Ok(Command::Help),
             },
         }

@@ -53,7 +53,7 @@ fn run(command: Subcommand, args: &Args) -> Result<ExitCode, Box<dyn std::error:
     let root = args.root.as_deref().unwrap_or(Path::new("/"));
     match command {
         Subcommand::Help => print!("{}", arguments::help()),
-        Subcommand::Version => println!("Systole {}", env!("CARGO_PKG_VERSION")),
+        Subcommand::Version => print_version(),
         Subcommand::Install => install_into(root, args)?,
         Subcommand::Uninstall => uninstall::run(&Root::open(root)?)?,
         Subcommand::Why => stack::run(|| inspect::why::run(args))?,
@@ -70,6 +70,13 @@ fn run(command: Subcommand, args: &Args) -> Result<ExitCode, Box<dyn std::error:
         Subcommand::AnswerPeer => stack::run(inspect::questions::answer_stdin)?,
     }
     Ok(ExitCode::SUCCESS)
+}
+
+fn print_version() {
+    // `cargo xtask dist` stamps the embedded programs, but not the command that contains them.
+    let release_line =
+        option_env!("SYSTOLE_EMBEDDED_RELEASE").map_or_else(cli_help::release_line, str::to_owned);
+    println!("Systole {}\n{}", cli_help::RELEASE, release_line.trim_end());
 }
 
 fn install_into(root: &Path, args: &Args) -> Result<(), Error> {

@@ -8,7 +8,7 @@ use crate::environment::non_empty_variable;
 /// version.
 pub fn version() -> String {
     let release = initial_feature_set().release();
-    format!("Pacemaker {release} (Systole {})\n", env!("CARGO_PKG_VERSION"))
+    format!("Pacemaker {release} (Systole {})\n{}", cli_help::RELEASE, cli_help::release_line())
 }
 
 /// The feature set of a new CIB: Pacemaker 3's if schema 4.0 is installed, otherwise the default.

@@ -25,11 +25,11 @@ const FEATURES: &[(&str, bool)] = &[
 const EXIT_CANNOT_CREATE: u8 = 73;
 
 pub(crate) fn show_version(output: &OutputOptions) -> ExitCode {
-    emit(output, &format!("Pacemaker {} ({})\n", initial_feature_set().release(), build()))
+    emit(output, &pcmk_daemon::version())
 }
 
 fn build() -> String {
-    format!("Systole {}", env!("CARGO_PKG_VERSION"))
+    format!("Systole {}", cli_help::RELEASE)
 }
 
 pub(crate) fn show_features(output: &OutputOptions) -> ExitCode {

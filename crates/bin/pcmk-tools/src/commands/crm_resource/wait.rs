@@ -28,9 +28,7 @@ pub(super) fn wait(args: &Args, output: &mut Output) -> Result<(), CommandError>
         })?;
         let mut remaining = planner::busy_resources(document.root());
         let cluster = unpack(planner::predicted(&document, current_unpack_options()))?;
-        if !warned
-            && cluster.options.raw(&DC_VERSION) != crate::tool::dc_version(cluster.feature_set)
-        {
+        if !warned && cluster.options.raw(&DC_VERSION) != planner::dc_version(cluster.feature_set) {
             output.info("warning: wait option may not work properly in mixed-version cluster");
             warned = true;
         }

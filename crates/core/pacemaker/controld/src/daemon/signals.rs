@@ -3,7 +3,7 @@
 use cib::Operation;
 use ha_xml::NodeRef;
 use pcmk_types::FeatureSet;
-use planner::Planner;
+use planner::{Planner, dc_version};
 use sansio::edge::Level;
 use transition::{ActionIndex, NextStep};
 
@@ -16,9 +16,6 @@ use crate::links::cib::{CibRequest, Purpose};
 use crate::options::Options;
 use crate::runtime::{Exit, Timer};
 use crate::shutdown;
-
-/// The value of `dc-version`.
-const BUILD: &str = concat!("systole", env!("CARGO_PKG_VERSION"));
 
 impl Controller {
     pub(super) fn on_signal(&mut self, signal: Signal) {
@@ -381,9 +378,4 @@ impl Controller {
     pub(super) fn advance_shutdown(&mut self) {
         self.shutdown.advance(&mut self.rt, &mut self.fsm, &mut self.nodes, &mut self.executors);
     }
-}
-
-/// The value of the cluster option `dc-version`, from which crmsh derives what it may configure.
-fn dc_version(feature_set: FeatureSet) -> String {
-    format!("{}-{BUILD}", feature_set.release())
 }
