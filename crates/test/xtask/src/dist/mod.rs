@@ -5,9 +5,12 @@
 //! DIR` compares a tree with the table: no file may be missing or extra, modes and owners must
 //! match, and every program must have a build ID.
 
+mod commit;
 mod elf;
 mod layout;
 mod manual;
+pub(crate) mod notices;
+mod stamp;
 mod sysroot;
 mod table;
 
@@ -21,7 +24,9 @@ use crate::architecture;
 use crate::run::{Failure, run as run_program};
 use crate::setup::is_root;
 use crate::workspace::Workspace;
+pub(crate) use commit::{Commit, RELEASE};
 pub(crate) use layout::Layout;
+pub(crate) use stamp::check_versions;
 use sysroot::Sysroot;
 use table::{Entry, Source, TABLE};
 
@@ -213,13 +218,19 @@ fn shared_tree(workspace: &Workspace, profile: Profile) -> PathBuf {
 pub(crate) fn lay_out(workspace: &Workspace, profile: Profile, tree: &Path) -> Result<(), Failure> {
     let generated = write_schemas(workspace, profile)?;
     let built = profile.directory(workspace);
-    strip(workspace, profile, &generated)?;
+    let commit = Commit::of(workspace);
+    if commit.is_none() {
+        eprintln!("warning: the commit is unknown; it needs git and a clone, or a source archive");
+    }
+    strip_and_stamp(workspace, profile, commit.as_ref(), &generated)?;
+    notices::write(workspace, &generated)?;
     write_tree(
         &TABLE,
         tree,
         &Inputs { root: &workspace.root, built: &built, generated: &generated },
     )?;
-    check(tree, &generated, profile)
+    check(tree, &generated, profile)?;
+    check_versions(tree, commit.as_ref())
 }
 
 /// Writes the schema files into an empty directory for generated files, and returns it.
@@ -242,11 +253,20 @@ fn write_schemas(workspace: &Workspace, profile: Profile) -> Result<PathBuf, Fai
 }
 
 /// Copies the programs without their line tables, which are four fifths of their size and are only
-/// read by debuggers. Function names are kept.
-fn strip(workspace: &Workspace, profile: Profile, stripped: &Path) -> Result<(), Failure> {
+/// read by debuggers. Function names are kept. The commit is written into each copy.
+fn strip_and_stamp(
+    workspace: &Workspace,
+    profile: Profile,
+    commit: Option<&Commit>,
+    stripped: &Path,
+) -> Result<(), Failure> {
     let name = |entry: &Entry| match entry.source {
         Source::Program { binary, .. } => Some(binary),
-        Source::Directory | Source::File(_) | Source::Schema(_) | Source::Manual(_) => None,
+        Source::Directory
+        | Source::File(_)
+        | Source::Schema(_)
+        | Source::Notice(_)
+        | Source::Manual(_) => None,
     };
     let sysroot = Sysroot::from_environment()?;
     for binary in TABLE.iter().filter_map(name).collect::<BTreeSet<_>>() {
@@ -259,6 +279,9 @@ fn strip(workspace: &Workspace, profile: Profile, stripped: &Path) -> Result<(),
             Command::new(workspace.foreign.map_or("strip".into(), |it| it.tool("strip")));
         strip.args(["--strip-debug", "-o"]).arg(stripped.join(binary)).arg(built.join(binary));
         run_program(&mut strip)?;
+        if let Some(commit) = commit {
+            stamp::write(&stripped.join(binary), commit)?;
+        }
         if let Some(sysroot) = &sysroot {
             sysroot.check(&stripped.join(binary))?;
         }
@@ -282,7 +305,11 @@ fn check(tree: &Path, generated: &Path, profile: Profile) -> Result<(), Failure>
 fn packages(table: &[Entry]) -> BTreeSet<&'static str> {
     let package = |entry: &Entry| match entry.source {
         Source::Program { package, .. } => Some(package),
-        Source::Directory | Source::File(_) | Source::Schema(_) | Source::Manual(_) => None,
+        Source::Directory
+        | Source::File(_)
+        | Source::Schema(_)
+        | Source::Notice(_)
+        | Source::Manual(_) => None,
     };
     table.iter().filter_map(package).collect()
 }
@@ -330,7 +357,7 @@ fn install_entry(
             installed.insert((binary, entry.mode, entry.owner), path.to_owned());
         }
         Source::File(file) => copy(&inputs.root.join(file), path)?,
-        Source::Schema(name) => copy(&inputs.generated.join(name), path)?,
+        Source::Schema(name) | Source::Notice(name) => copy(&inputs.generated.join(name), path)?,
         Source::Manual(document) => {
             let text = manual::generate(document, entry.path, tree, inputs)
                 .map_err(|why| Failure(format!("cannot generate {}: {why}", entry.path)))?;
@@ -446,7 +473,11 @@ fn check_content(
                 None => Ok(()),
             }
         }
-        Source::Schema(_) | Source::Directory | Source::File(_) | Source::Manual(_) => Ok(()),
+        Source::Schema(_)
+        | Source::Directory
+        | Source::File(_)
+        | Source::Notice(_)
+        | Source::Manual(_) => Ok(()),
     }
 }
 

@@ -2,6 +2,8 @@
 
 use std::sync::LazyLock;
 
+use super::notices;
+
 /// A file or directory of the installation tree.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Entry {
@@ -28,6 +30,8 @@ pub(crate) enum Source {
     File(&'static str),
     /// A CIB schema file with this name, generated from the schema description.
     Schema(&'static str),
+    /// A generated file of licence notices with this name.
+    Notice(&'static str),
     /// A man page or a completion script.
     Manual(Document),
 }
@@ -65,6 +69,10 @@ const fn file(path: &'static str, source: &'static str) -> Entry {
 
 const fn schema(path: &'static str, name: &'static str) -> Entry {
     Entry { path, mode: 0o644, owner: (0, 0), source: Source::Schema(name) }
+}
+
+const fn notice(path: &'static str, name: &'static str) -> Entry {
+    Entry { path, mode: 0o644, owner: (0, 0), source: Source::Notice(name) }
 }
 
 const fn script(path: &'static str, source: &'static str) -> Entry {
@@ -332,6 +340,11 @@ const FILES: &[Entry] = &[
     file("/usr/share/systole/upgrade-1.3.xsl", "packaging/upgrade.xsl"),
     file("/usr/share/systole/upgrade-2.10.xsl", "packaging/upgrade.xsl"),
     file("/usr/share/systole/upgrade-3.10-0.xsl", "packaging/upgrade-3.10.xsl"),
+    directory(notices::DIRECTORY),
+    file("/usr/share/systole/licenses/COPYING", "COPYING"),
+    file("/usr/share/systole/licenses/GPL-3", "packaging/GPL-3"),
+    notice("/usr/share/systole/licenses/rust-crates.txt", notices::CRATES),
+    notice("/usr/share/systole/licenses/rust-std.html", notices::STANDARD_LIBRARY),
     directory("/var"),
     directory("/var/lib"),
     directory("/var/lib/corosync"),

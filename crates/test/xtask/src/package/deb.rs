@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use super::{Job, Names, split};
-use crate::dist::{Profile, within};
+use crate::dist::{Profile, notices, within};
 use crate::run::{Failure, capture, run as run_program};
 
 /// Writes the packages into the job's work directory.
@@ -14,6 +14,11 @@ pub(super) fn pack(job: &Job<'_>) -> Result<(), Failure> {
         split::stage(job, |package, path| location(package, path, job.names, is_debian_13))?;
     if job.names == Names::Distribution {
         copy_crm_node(job, &contents)?;
+    }
+    for package in contents.keys() {
+        // Debian has the texts of the GPL in /usr/share/common-licenses.
+        let directory = job.work.join(format!("stage/{package}/usr/share/doc/{package}"));
+        split::copy_licences(job, &[notices::CRATES, notices::STANDARD_LIBRARY], &directory)?;
     }
     let source = job.work.join("source");
     fs::create_dir(&source)?;

@@ -10,10 +10,10 @@ mod split;
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::process::Command;
 
-use crate::dist::{self, Layout, Profile};
-use crate::run::{Failure, find_program};
+use crate::dist::{self, Commit, Layout, Profile, RELEASE};
+use crate::run::{Failure, capture, find_program};
 use crate::workspace::Workspace;
 
 pub(crate) const ARGUMENTS: &str = "deb|rpm [--debug] [--layout NAME] [--arch NAME] DIR";
@@ -152,7 +152,7 @@ fn build_for(
     let (layout, tree) = (Layout::named(layout.unwrap_or(usual_layout))?, work.join("tree"));
     dist::build_for(workspace, profile, &layout, &[])?;
     dist::lay_out(workspace, profile, &tree)?;
-    let (version, timestamp) = version(workspace);
+    let (version, timestamp) = version(workspace)?;
     let job = Job { workspace, profile, layout, names, work, tree, version, timestamp };
     match format {
         Format::Deb => deb::pack(&job)?,
@@ -182,17 +182,15 @@ fn packages_in(directory: &Path, format: Format) -> Result<Vec<PathBuf>, Failure
 }
 
 /// The version, and the time of the commit. The packages of a later commit are an upgrade.
-fn version(workspace: &Workspace) -> (String, String) {
-    let release = env!("CARGO_PKG_VERSION");
-    let mut git = workspace.program(Path::new("git"));
-    git.args(["log", "-1", "--format=%cd.%h %ct", "--date=format-local:%Y%m%d%H%M%S"]);
-    let output = git.env("TZ", "UTC").stderr(Stdio::null()).output().ok();
-    let text = output.and_then(|output| String::from_utf8(output.stdout).ok()).unwrap_or_default();
-    match text.trim().split_once(' ') {
-        Some((commit, timestamp)) => (format!("{release}+git{commit}"), timestamp.to_owned()),
-        // A source archive has no history.
-        None => (release.to_owned(), now().to_string()),
-    }
+fn version(workspace: &Workspace) -> Result<(String, String), Failure> {
+    let Some(commit) = Commit::of(workspace) else {
+        let timestamp = std::env::var("SOURCE_DATE_EPOCH").unwrap_or_else(|_| now().to_string());
+        return Ok((RELEASE.to_owned(), timestamp));
+    };
+    let timestamp = commit.timestamp.to_string();
+    let mut date = Command::new("date");
+    let date = capture(date.args(["--utc", &format!("--date=@{timestamp}"), "+%Y%m%d%H%M%S"]))?;
+    Ok((format!("{RELEASE}+git{}.{}", date.trim_end(), commit.short_id()), timestamp))
 }
 
 fn now() -> u64 {

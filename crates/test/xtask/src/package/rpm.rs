@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use super::{Job, split};
-use crate::dist::{Profile, within};
+use crate::dist::{Profile, notices, within};
 use crate::run::{Failure, capture};
 
 /// The subdirectory for the packages that have the distribution's names.
@@ -18,8 +18,8 @@ pub(super) fn pack(job: &Job<'_>) -> Result<(), Failure> {
     for (package, paths) in split::stage(job, |package, path| (package, path.to_owned()))? {
         let root = stage.join(package);
         let licence = format!("/usr/share/licenses/{package}");
-        fs::create_dir_all(within(&root, &licence))?;
-        fs::copy(job.workspace.root.join("COPYING"), within(&root, &licence).join("COPYING"))?;
+        let names = ["COPYING", "GPL-3", notices::CRATES, notices::STANDARD_LIBRARY];
+        split::copy_licences(job, &names, &within(&root, &licence))?;
         let list = format!("%license {licence}\n{}", file_list(&root, &paths));
         fs::write(stage.join(format!("{package}.files")), list)?;
     }

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::path::Path;
 
 use super::Job;
-use crate::dist::{paths, within};
+use crate::dist::{notices, paths, within};
 use crate::run::Failure;
 
 pub(super) const SCHEMAS: &str = "systole-schemas";
@@ -38,11 +39,25 @@ pub(super) fn stage(
     Ok(contents)
 }
 
-/// The package of a path in the table. The init scripts and the example cluster are in none.
+/// Copies licence files of the tree to a package's directory. Each package needs its own copies,
+/// because no package is common to all installations.
+pub(super) fn copy_licences(job: &Job<'_>, names: &[&str], to: &Path) -> Result<(), Failure> {
+    fs::create_dir_all(to)?;
+    for name in names {
+        fs::copy(within(&job.tree, notices::DIRECTORY).join(name), to.join(name))?;
+    }
+    Ok(())
+}
+
+/// The package of a path in the table. The init scripts and the example cluster are in none, and
+/// the licences are left to [`copy_licences`].
 fn package_of(path: &str) -> Option<&'static str> {
     let name = path.rsplit('/').next().unwrap_or(path);
     let starts = |prefixes: &[&str]| prefixes.iter().any(|prefix| name.starts_with(prefix));
-    if path.starts_with("/etc/init.d/") || starts(&["miniatured"]) {
+    if path.starts_with("/etc/init.d/")
+        || path.starts_with(notices::DIRECTORY)
+        || starts(&["miniatured"])
+    {
         None
     } else if starts(&["systole", "90-systole"]) {
         Some(ADMIN)
