@@ -28,6 +28,7 @@ mod status;
 mod unprobed;
 mod unprobed_targets;
 mod unseen;
+mod version;
 
 use std::sync::Arc;
 
@@ -46,6 +47,7 @@ pub use self::guard::{Guard, Holder};
 use self::notable::Notable;
 pub use self::pending::{busy_resources, pending_actions};
 pub use self::status::{carried_claim, is_lost, may_be_active, may_be_promoted};
+pub use self::version::dc_version;
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &[
