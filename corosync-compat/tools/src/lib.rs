@@ -9,7 +9,7 @@
 
 pub mod commands;
 mod getopt;
-mod numbers;
+pub mod numbers;
 mod output;
 
 use std::ffi::OsString;

@@ -2,7 +2,7 @@
 
 /// Parses a decimal integer in the range `min..=max`. White space may precede it, and nothing may
 /// follow it.
-pub(crate) fn parse_integer(text: &[u8], min: i64, max: i64) -> Option<i64> {
+pub fn parse_integer(text: &[u8], min: i64, max: i64) -> Option<i64> {
     let (negative, digits) = sign_and_digits(text)?;
     if digits.len() != trim_start(text).len() - usize::from(has_sign(text)) {
         return None;
@@ -14,7 +14,7 @@ pub(crate) fn parse_integer(text: &[u8], min: i64, max: i64) -> Option<i64> {
 }
 
 /// Parses the integer at the start of a text, saturating at the limits of the type.
-pub(crate) fn scan_i64(text: &[u8]) -> Option<i64> {
+pub fn scan_i64(text: &[u8]) -> Option<i64> {
     let (negative, digits) = sign_and_digits(text)?;
     let magnitude = i128::from(value(digits).unwrap_or(u64::MAX));
     let number = if negative { -magnitude } else { magnitude };
@@ -23,19 +23,19 @@ pub(crate) fn scan_i64(text: &[u8]) -> Option<i64> {
 }
 
 /// Parses the integer at the start of a text. As in C, a negative number wraps around.
-pub(crate) fn scan_u64(text: &[u8]) -> Option<u64> {
+pub fn scan_u64(text: &[u8]) -> Option<u64> {
     let (negative, digits) = sign_and_digits(text)?;
     let Some(magnitude) = value(digits) else { return Some(u64::MAX) };
     Some(if negative { magnitude.wrapping_neg() } else { magnitude })
 }
 
 /// Parses the decimal number, infinity or NaN at the start of a text.
-pub(crate) fn scan_float(text: &[u8]) -> Option<f64> {
+pub fn scan_float(text: &[u8]) -> Option<f64> {
     Some(float_text(text)?.parse().expect("a text that was taken for a number"))
 }
 
 /// Like [`scan_float`], but rounds directly to `f32`.
-pub(crate) fn scan_float32(text: &[u8]) -> Option<f32> {
+pub fn scan_float32(text: &[u8]) -> Option<f32> {
     Some(float_text(text)?.parse().expect("a text that was taken for a number"))
 }
 

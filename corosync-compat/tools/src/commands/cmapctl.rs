@@ -12,6 +12,7 @@ use corosync_client::{Cmap, CsError, Map, Track, Type, Value};
 
 use crate::getopt::{Found, Options};
 use crate::output::{Exit, eprint, fail, flush, print};
+pub use load::{Directive, parse as parse_directive};
 use render::Style;
 
 const USAGE: &str = "\

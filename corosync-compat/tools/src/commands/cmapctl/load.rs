@@ -15,7 +15,7 @@ const MAX_LINE_LEN: u64 = 1023;
 
 /// A parsed line.
 #[derive(Debug, PartialEq, Eq)]
-enum Directive<'a> {
+pub enum Directive<'a> {
     Nothing,
     Delete(&'a [u8]),
     DeletePrefix(&'a [u8]),
@@ -61,7 +61,7 @@ fn apply(cmap: &mut Cmap, directive: &Directive<'_>) -> Result<(), Exit> {
     }
 }
 
-fn parse(line: &[u8]) -> Directive<'_> {
+pub fn parse(line: &[u8]) -> Directive<'_> {
     let start = line.iter().position(|b| !matches!(b, b' ' | b'\t')).unwrap_or(line.len());
     let line = &line[start..];
     if matches!(line.first(), Some(b'#' | b'\n')) {
