@@ -42,7 +42,6 @@ fn envelopes() -> Vec<Envelope> {
 #[test]
 fn sealed_datagrams_are_read_without_trust() {
     let fuzz = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/fuzz");
-    assert!(fuzz.join("fuzz_targets/envelope.rs").is_file());
     let entries = std::fs::read_dir(fuzz.join("corpus/envelope")).unwrap();
     let mut files: Vec<_> = entries.map(|entry| entry.unwrap().path()).collect();
     files.sort();

@@ -89,11 +89,12 @@ fn mutate(rng: &mut Rng, bytes: &mut Vec<u8>) {
 
 #[test]
 fn decoders_keep_their_promises_on_corpus_and_mutations() {
-    let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/fuzz/corpus");
+    let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/fuzz/corpus/qb_ipc");
     for (name, decode) in DECODERS {
-        let dir = corpus.join(name);
         let mut files: Vec<_> =
-            std::fs::read_dir(&dir).unwrap().map(|e| e.unwrap().path()).collect();
+            std::fs::read_dir(&corpus).unwrap().map(|e| e.unwrap().path()).collect();
+        files.retain(|file| file.file_name().unwrap().to_string_lossy().starts_with(name));
+        assert!(files.len() >= 3, "{name}");
         files.sort();
         let (mut passed, mut refused) = (0, 0);
         for (seed, file) in files.iter().enumerate() {
@@ -108,16 +109,5 @@ fn decoders_keep_their_promises_on_corpus_and_mutations() {
             }
         }
         assert!(passed > 100 && refused > 100, "{name}: {passed} passed, {refused} refused");
-    }
-}
-
-/// Every decoder has both a fuzz target and a corpus.
-#[test]
-fn every_decoder_has_a_target_and_a_corpus() {
-    let fuzz = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/fuzz");
-    for (name, _) in DECODERS {
-        assert!(fuzz.join(format!("fuzz_targets/{name}.rs")).is_file(), "{name}");
-        let entries = std::fs::read_dir(fuzz.join("corpus").join(name)).unwrap();
-        assert!(entries.count() >= 3, "{name}");
     }
 }

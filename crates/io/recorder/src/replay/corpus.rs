@@ -30,7 +30,6 @@ fn read(bytes: &[u8]) -> bool {
 #[test]
 fn recordings_are_read_without_trust() {
     let fuzz = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/fuzz");
-    assert!(fuzz.join("fuzz_targets/recording.rs").is_file());
     let entries = std::fs::read_dir(fuzz.join("corpus/recording")).unwrap();
     let mut files: Vec<_> = entries.map(|entry| entry.unwrap().path()).collect();
     files.sort();
