@@ -336,6 +336,8 @@ impl Decoder<'_> {
                 }
                 Value::Variant(Box::new(self.value(first, depth + 1)?))
             }
+            // An empty structure occupies no bytes, so an array of them would never end.
+            Some(b'(' | b'{') if inner.is_empty() => return Err(DecodeError::InvalidSignature),
             Some(b'(' | b'{') => {
                 self.align(8)?;
                 Value::List(self.values(inner, depth + 1)?)
@@ -446,6 +448,15 @@ mod tests {
         assert_eq!(split_signature("aa{sv}"), Ok(("aa{sv}", "")));
         for broken in ["a", "(s", "}", "a(", ")", "1"] {
             assert!(split_signature(broken).is_err(), "{broken}");
+        }
+    }
+
+    #[test]
+    fn empty_structures_are_rejected() {
+        let bytes = [1, 0, 0, 0, 0, 0, 0, 0, 0];
+        for signature in ["()", "a()", "a{}", "a(())"] {
+            let mut decoder = Decoder { bytes: &bytes, at: 0, order: ByteOrder::Little };
+            assert_eq!(decoder.values(signature, 0), Err(DecodeError::InvalidSignature));
         }
     }
 
