@@ -6,6 +6,7 @@
 
 mod areas;
 mod catalog;
+pub(crate) mod groups;
 mod lab_inputs;
 mod nextest;
 mod options;
@@ -28,6 +29,9 @@ use options::Options;
 use report::{Report, Results};
 use selection::Selection;
 use skips::AllowedSkips;
+
+pub(crate) const ARGUMENTS: &str =
+    "[--long [AREA] | --group NAME] [--only TIER[,TIER]] [--strict] [--list] [--no-setup]";
 
 /// The tests that CI may skip, with their reasons.
 pub(crate) const ALLOWED_SKIPS: &str = "tests/allowed-skips";
@@ -106,7 +110,7 @@ const TIERS: &[Tier] = &[
     },
 ];
 
-/// `cargo xtask test [--long [AREA]] [--only TIER] [--list] [--no-setup]`
+/// `cargo xtask test`, with [`ARGUMENTS`].
 ///
 /// # Errors
 /// When a test fails, no test runs, or something that tests need cannot be installed.
@@ -117,6 +121,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
             .iter()
             .for_each(|Tier { name, description, .. }| println!("{name:<11} {description}"));
         println!("\nAreas for --long: {}", areas::names().join(", "));
+        println!("\nGroups: {}", groups::names().collect::<Vec<_>>().join(", "));
         return Ok(());
     }
     if ["unit", "interop", "lab"].iter().any(|tier| options.wants(tier)) && !options.no_setup {
@@ -130,7 +135,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
         scope: options.scope.clone(),
         missing_cases: cases::directory(workspace).err().map(|failure| failure.0),
         allowed: AllowedSkips::read(&workspace.root.join(ALLOWED_SKIPS))?,
-        is_ci: is_ci(),
+        is_ci: is_ci() || options.strict,
     };
     let context = Context { workspace, selection, catalog: OnceCell::new() };
     let mut report = Report::default();

@@ -1,11 +1,8 @@
 //! The command line of `cargo xtask test`.
 
-use super::areas;
 use super::selection::Scope;
+use super::{ARGUMENTS, areas, groups};
 use crate::run::Failure;
-
-const USAGE: &str =
-    "usage: cargo xtask test [--long [AREA]] [--only TIER[,TIER]] [--list] [--no-setup]";
 
 /// The parsed options.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -13,12 +10,15 @@ pub(super) struct Options {
     pub(super) scope: Scope,
     pub(super) list: bool,
     pub(super) no_setup: bool,
+    /// Whether a required test that cannot run fails, as it does in CI.
+    pub(super) strict: bool,
     only: Vec<String>,
 }
 
 impl Options {
     /// Reads the arguments; `tiers` are the names that `--only` accepts.
     pub(super) fn parse(args: &[String], tiers: &[&str]) -> Result<Self, Failure> {
+        let usage = || Failure(format!("usage: cargo xtask test {ARGUMENTS}"));
         let mut options = Self::default();
         let mut args = args.iter().map(String::as_str).peekable();
         while let Some(arg) = args.next() {
@@ -28,11 +28,19 @@ impl Options {
                 "--list" if attached.is_none() => options.list = true,
                 "--no-setup" if attached.is_none() => options.no_setup = true,
                 "--long" => options.scope = Scope::Long(areas::patterns(value().unwrap_or(""))),
+                "--strict" if attached.is_none() => options.strict = true,
+                "--group" => {
+                    let name = value().ok_or_else(usage)?;
+                    let group = groups::names().find(|group| *group == name).ok_or_else(|| {
+                        Failure(format!("unknown group {name:?}; --list shows the groups"))
+                    })?;
+                    options.scope = Scope::Group(group);
+                }
                 "--only" => {
-                    let names = value().ok_or_else(|| Failure::new(USAGE))?;
+                    let names = value().ok_or_else(usage)?;
                     options.only.extend(names.split(',').map(str::to_owned));
                 }
-                _ => return Err(Failure::new(USAGE)),
+                _ => return Err(usage()),
             }
         }
         match options.only.iter().find(|name| !tiers.contains(&name.as_str())) {
@@ -71,6 +79,12 @@ mod tests {
         assert_eq!(parse("--long --only lab").unwrap().scope, everything);
         assert_eq!(parse("--long cib").unwrap().scope, Scope::Long(areas::patterns("cib")));
         assert_eq!(parse("--long=cib").unwrap(), parse("--long cib").unwrap());
+    }
+
+    #[test]
+    fn a_group_must_exist() {
+        assert_eq!(parse("--strict --group soak").unwrap().scope, Scope::Group("soak"));
+        assert!(parse("--group soaks").unwrap_err().0.contains("soaks"));
     }
 
     #[test]

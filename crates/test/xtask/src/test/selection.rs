@@ -9,8 +9,11 @@
 //! | starts with `long: ` | with `--long` |
 //! | contains [`NEEDS_CASES`] | if the cases are present, in either run as above |
 //! | anything else | never; CI fails unless `tests/allowed-skips` lists it |
+//!
+//! The soak is the one exception: only `--group soak` runs it.
 
 use super::ALLOWED_SKIPS;
+use super::groups::{self, SOAK_TEST};
 use super::report::Results;
 use super::skips::AllowedSkips;
 use crate::run::Failure;
@@ -28,11 +31,13 @@ pub(crate) enum Scope {
     Quick,
     /// The long tests whose name contains one of these patterns.
     Long(Vec<String>),
+    /// The long tests of one of the [`groups`].
+    Group(&'static str),
 }
 
 impl Scope {
     pub(crate) fn is_long(&self) -> bool {
-        matches!(self, Self::Long(_))
+        !matches!(self, Self::Quick)
     }
 }
 
@@ -56,15 +61,22 @@ impl Selection {
         condition: Option<&str>,
         results: &mut Results,
     ) -> bool {
-        let is_long = condition.is_some_and(|condition| condition.starts_with(LONG));
-        if let Scope::Long(patterns) = &self.scope
-            && !(is_long && patterns.iter().any(|pattern| name.contains(pattern)))
-        {
+        let is_soak = name == SOAK_TEST;
+        let is_long = is_soak || condition.is_some_and(|condition| condition.starts_with(LONG));
+        let is_in_scope = match &self.scope {
+            Scope::Quick => true,
+            Scope::Long(patterns) => {
+                is_long && !is_soak && patterns.iter().any(|pattern| name.contains(pattern))
+            }
+            Scope::Group(group) => is_long && groups::of(name) == *group,
+        };
+        if !is_in_scope {
             return false;
         }
         let Some(condition) = condition else { return true };
         if is_long && !self.scope.is_long() {
-            results.skip(name, &format!("{condition}; run `cargo xtask test --long`"));
+            let option = if is_soak { "--group soak" } else { "--long" };
+            results.skip(name, &format!("{condition}; run `cargo xtask test {option}`"));
             return false;
         }
         let (reason, is_required) = match &self.missing_cases {
@@ -114,6 +126,35 @@ mod tests {
             marks.map(|condition| verdict(&long(""), condition)),
             ["other run", "other run", "runs"]
         );
+    }
+
+    #[test]
+    fn every_long_test_runs_in_exactly_one_group() {
+        let groups_of = |name: &str, condition: Option<&str>| -> Vec<&'static str> {
+            let selected = groups::names().filter(|&group| {
+                let selection = Selection { scope: Scope::Group(group), ..Selection::default() };
+                selection.should_run(name, condition, &mut Results::default())
+            });
+            selected.collect()
+        };
+        for (name, group) in [
+            ("new-crate a", "long-other"),
+            ("lab new_module::a", "lab-other"),
+            ("lab libvirt::course_on_systole", "libvirt-course"),
+            ("sim stacks::whole::generated::driver::uptime::a", "uptime"),
+            ("lab soak::short", "lab-other"),
+            (SOAK_TEST, "soak"),
+        ] {
+            assert_eq!(groups_of(name, SLOW), [group]);
+        }
+        assert!(groups_of("lab cib::quick", None).is_empty());
+    }
+
+    #[test]
+    fn neither_ordinary_run_includes_the_soak() {
+        for selection in [Selection::default(), long(""), long("soak")] {
+            assert!(!selection.should_run(SOAK_TEST, SLOW, &mut Results::default()));
+        }
     }
 
     #[test]
