@@ -25,11 +25,23 @@ type Step = (&'static str, fn(&Workspace) -> Outcome);
 const STEPS: &[Step] = &[
     ("rustfmt", rustfmt),
     ("clippy", clippy),
-    ("rustfmt of the model", |workspace| model(workspace, "fmt", &["--check"])),
+    ("rustfmt of the model", |workspace| standalone(workspace, "model", "fmt", &["--check"])),
     ("clippy of the model", |workspace| {
-        model(workspace, "clippy", &["--locked", "--all-targets", "--", "-D", "warnings"])
+        standalone(
+            workspace,
+            "model",
+            "clippy",
+            &["--locked", "--all-targets", "--", "-D", "warnings"],
+        )
     }),
-    ("claim model", |workspace| model(workspace, "test", &["--locked", "--", "--nocapture"])),
+    ("claim model", |workspace| {
+        standalone(workspace, "model", "test", &["--locked", "--", "--nocapture"])
+    }),
+    ("rustfmt of the fuzz driver", |workspace| standalone(workspace, "fuzz", "fmt", &["--check"])),
+    ("clippy of the fuzz driver", |workspace| {
+        let args = ["--locked", "--no-default-features", "--", "-D", "warnings"];
+        standalone(workspace, "fuzz", "clippy", &args)
+    }),
     ("tidy", |workspace| outcome(tidy::run(workspace, &[]))),
     ("cargo-deny", deny),
     ("shellcheck", shellcheck),
@@ -105,11 +117,11 @@ fn clippy(workspace: &Workspace) -> Outcome {
     ])))
 }
 
-/// Runs cargo on the claim model, which is a workspace of its own.
-fn model(workspace: &Workspace, command: &str, args: &[&str]) -> Outcome {
+/// Runs cargo on a directory of `tests` that is a workspace of its own.
+fn standalone(workspace: &Workspace, name: &str, command: &str, args: &[&str]) -> Outcome {
     let mut cargo = workspace.cargo();
-    cargo.env("CARGO_TARGET_DIR", "target/model");
-    cargo.args([command, "--manifest-path", "tests/model/Cargo.toml"]);
+    cargo.env("CARGO_TARGET_DIR", format!("target/{name}"));
+    cargo.args([command, "--manifest-path", &format!("tests/{name}/Cargo.toml")]);
     outcome(run_program(cargo.args(args)))
 }
 

@@ -146,6 +146,11 @@ pub(crate) fn take_option(args: &mut Vec<String>, option: &str) -> Option<String
     args.drain(at..at + 2).next_back()
 }
 
+/// Removes a flag from a command line, and returns whether it was there.
+pub(crate) fn take_flag(args: &mut Vec<String>, flag: &str) -> bool {
+    args.extract_if(.., |arg| arg.as_str() == flag).count() > 0
+}
+
 /// Whether this is a CI run, in which no test may be skipped silently.
 pub(crate) fn is_ci() -> bool {
     std::env::var("CI").is_ok_and(|value| value == "true" || value == "1")

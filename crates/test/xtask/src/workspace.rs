@@ -109,7 +109,7 @@ impl Workspace {
     }
 
     /// The target triple: `CARGO_BUILD_TARGET` if it is set, and the host's otherwise.
-    fn build_target(&self) -> Result<String, Failure> {
+    pub(crate) fn build_target(&self) -> Result<String, Failure> {
         if let Ok(target) = std::env::var("CARGO_BUILD_TARGET") {
             return Ok(target);
         }

@@ -1,5 +1,5 @@
-//! Allows `unsafe` only in the io tier, and in modules of the lab that have an exception. Each such
-//! module must give a reason, and each block needs a `SAFETY:` comment.
+//! Allows `unsafe` only in the io tier, and in modules of the lab and the fuzz driver that have an
+//! exception. Each such module must give a reason, and each block needs a `SAFETY:` comment.
 
 use super::lists::{self, EXCEPTIONS};
 use super::scan::{Source, line_of, words};
@@ -10,8 +10,8 @@ const RULE: &str = "unsafe";
 /// The maximum number of lines between a `SAFETY:` comment and its block.
 const MAX_COMMENT_DISTANCE: usize = 8;
 
-/// The only crate outside io that may have exceptions.
-const LAB: &str = "crates/test/lab/";
+/// The only crates outside io that may have exceptions.
+const TEST_CRATES: [&str; 2] = ["crates/test/lab/", "tests/fuzz/src/"];
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     let entries = lists::exceptions(tree, "unsafe");
@@ -19,7 +19,8 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     let mut needed = Vec::new();
     for (path, source) in &tree.sources {
         let Some(at) = first_use(&source.code) else { continue };
-        let is_listed = path.starts_with(LAB) && entries.iter().any(|e| e.subject == *path);
+        let is_listed = TEST_CRATES.iter().any(|directory| path.starts_with(directory))
+            && entries.iter().any(|e| e.subject == *path);
         if tree.tier_of(path) == Some("io") || is_listed {
             needed.push(path.clone());
             findings.extend(without_reason(path, source));

@@ -1,0 +1,98 @@
+//! Attributes the driver's edges to source files with addr2line.
+//!
+//! The driver reports one line for each edge: a hexadecimal address, and 1 if the corpus reached it
+//! or else 0.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::io::{BufRead, BufReader};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use crate::run::Failure;
+
+/// The addresses of the edges in each file of the repository.
+#[derive(Debug)]
+pub(super) struct EdgeMap(BTreeMap<PathBuf, BTreeSet<u64>>);
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct FileCoverage {
+    pub(super) path: PathBuf,
+    pub(super) covered: usize,
+    pub(super) total: usize,
+}
+
+impl EdgeMap {
+    /// Looks up every edge of a report. `scratch` is a path for a temporary file.
+    pub(super) fn resolve(
+        root: &Path,
+        driver: &Path,
+        report: &str,
+        scratch: &Path,
+    ) -> Result<Self, Failure> {
+        fs::write(scratch, report.replace(" 0\n", "\n").replace(" 1\n", "\n"))?;
+        let mut command = Command::new("addr2line");
+        command.args(["--addresses", "--inlines", "--exe"]).arg(driver);
+        command.stdin(File::open(scratch)?).stdout(Stdio::piped());
+        fs::remove_file(scratch)?;
+        let mut child = command
+            .spawn()
+            .map_err(|error| Failure(format!("cannot start addr2line of binutils: {error}")))?;
+        let map = child.stdout.take().map(|output| Self::parse(root, BufReader::new(output)));
+        let status = child.wait()?;
+        map.filter(|_| status.success())
+            .ok_or_else(|| Failure(format!("addr2line failed ({status})")))?
+    }
+
+    /// addr2line prints each address and then its frames, the innermost first. An edge belongs to
+    /// the first frame in the repository, so inlined library code counts for its caller.
+    fn parse(root: &Path, output: impl BufRead) -> Result<Self, Failure> {
+        let mut files = BTreeMap::<PathBuf, BTreeSet<u64>>::new();
+        let mut pending = None;
+        for line in output.lines() {
+            let line = line?;
+            if let Some(digits) = line.strip_prefix("0x") {
+                pending = u64::from_str_radix(digits, 16).ok();
+            } else if let Some((file, _)) = line.rsplit_once(':')
+                && let Ok(file) = Path::new(file).strip_prefix(root)
+                && let Some(address) = pending.take()
+            {
+                files.entry(file.to_owned()).or_default().insert(address);
+            }
+        }
+        Ok(Self(files))
+    }
+
+    /// The coverage of each file in `sources`.
+    pub(super) fn coverage(&self, report: &str, sources: &[String]) -> Vec<FileCoverage> {
+        let address = |line: &str| u64::from_str_radix(line.strip_suffix(" 1")?, 16).ok();
+        let reached: BTreeSet<u64> = report.lines().filter_map(address).collect();
+        self.0
+            .iter()
+            .filter(|(path, _)| sources.iter().any(|source| path.starts_with(source)))
+            .map(|(path, edges)| FileCoverage {
+                path: path.clone(),
+                covered: edges.intersection(&reached).count(),
+                total: edges.len(),
+            })
+            .collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_edge_counts_for_its_innermost_frame_in_the_repository() {
+        let frames = "0x0a\n/rustc/option.rs:1\n/repo/cib/a.rs:2\n/repo/cib/b.rs:3\n\
+                      0x0b\n/repo/cib/a.rs:? (discriminator 1)\n\
+                      0x0c\n/repo/cib-store/a.rs:5\n\
+                      0x0d\n??:0\n";
+        let map = EdgeMap::parse(Path::new("/repo"), frames.as_bytes()).unwrap();
+        assert_eq!(
+            map.coverage("a 1\nb 0\nc 1\nd 1\n", &["cib".to_owned()]),
+            [FileCoverage { path: "cib/a.rs".into(), covered: 1, total: 2 }]
+        );
+    }
+}
