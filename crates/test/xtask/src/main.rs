@@ -11,10 +11,13 @@ mod check;
 mod comparison;
 mod demo;
 mod dist;
+mod fuzz;
 mod golden;
 mod lab;
 mod package;
+mod qualify;
 mod ratchet;
+mod release;
 mod run;
 mod setup;
 mod sim;
@@ -44,7 +47,7 @@ impl Command {
 const COMMANDS: &[Command] = &[
     Command {
         name: "test",
-        arguments: "[--long [AREA]] [--only TIER[,TIER]] [--list] [--no-setup]",
+        arguments: test::ARGUMENTS,
         help: "Install missing packages and run the tests",
         run: test::run,
     },
@@ -62,7 +65,7 @@ const COMMANDS: &[Command] = &[
     },
     Command {
         name: "setup",
-        arguments: "[--long]",
+        arguments: "[--long | --guests]",
         help: "Install the Debian packages and cargo tools that the tests need",
         run: setup::run,
     },
@@ -77,6 +80,12 @@ const COMMANDS: &[Command] = &[
         arguments: "[ARGUMENTS]",
         help: "Run clusters of real daemons in namespaces; see `cargo xtask lab --help`",
         run: lab::run,
+    },
+    Command {
+        name: "fuzz",
+        arguments: fuzz::ARGUMENTS,
+        help: "Fuzz the parsers with libFuzzer, and report coverage and findings",
+        run: fuzz::run,
     },
     Command {
         name: "demo",
@@ -119,6 +128,18 @@ const COMMANDS: &[Command] = &[
         arguments: package::repository::ARGUMENTS,
         help: "Build a signed apt or dnf repository in DIR, with the distribution's package names",
         run: package::repository::run,
+    },
+    Command {
+        name: "qualify",
+        arguments: qualify::ARGUMENTS,
+        help: "Run everything that a release must pass, in parts, and record the results",
+        run: qualify::run,
+    },
+    Command {
+        name: "release",
+        arguments: "source DIR [--verify]",
+        help: "Write the source archive to DIR; --verify builds it without network access",
+        run: release::run,
     },
 ];
 

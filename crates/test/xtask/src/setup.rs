@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 
 use crate::run::{Failure, capture, find_program, run as run_program};
 use crate::workspace::Workspace;
-use Purpose::{Demo, LongTests, ReferenceDemo, Tests};
+use Purpose::{Demo, Guests, LongTests, ReferenceDemo, Tests};
 
 /// What packages are installed for. Each purpose includes the ones before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,6 +18,8 @@ pub(crate) enum Purpose {
     ReferenceDemo,
     Tests,
     LongTests,
+    /// `lab sbd` and `lab dlm`, which run qemu on the host.
+    Guests,
 }
 
 /// The Debian packages, each with the first purpose that needs it and the reason.
@@ -25,6 +27,7 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("apache2", LongTests, "interop: agent apache"),
     ("binutils", Demo, "dist: strip"),
     ("bridge-utils", Tests, "lab: inspecting bridges"),
+    ("busybox-static", Guests, "lab: the initramfs of the sbd and DLM guests"),
     ("chromium-driver", LongTests, "lab: a browser for the status page"),
     ("containernetworking-plugins", LongTests, "lab: the network of podman bundles"),
     ("corosync", ReferenceDemo, "lab: upstream's membership daemon"),
@@ -85,6 +88,7 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("python3-psycopg2", LongTests, "lab: a client of PostgreSQL"),
     ("python3-pymysql", LongTests, "lab: a client of MariaDB"),
     ("python3-redis", LongTests, "lab: a client of Redis"),
+    ("qemu-system-x86", Guests, "lab: runs the sbd and DLM guests"),
     ("qemu-user", LongTests, "lab: runs Arm programs for their man pages"),
     ("redis-server", LongTests, "lab: agent redis"),
     ("resource-agents", Demo, "lab: Dummy, IPaddr2"),
@@ -109,7 +113,7 @@ const CARGO_TOOLS: &[(&str, &str)] = &[("deny", "0.20.2"), ("nextest", "0.9.143"
 /// The hint for a machine on which the packages cannot be installed.
 const NO_PACKAGES_HINT: &str = "`cargo xtask check` and `cargo xtask sim` need none of them";
 
-/// `cargo xtask setup [--long]`
+/// `cargo xtask setup [--long | --guests]`
 ///
 /// # Errors
 /// When something is missing and cannot be installed. The message explains how to fix that.
@@ -117,7 +121,8 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
     match args {
         [] => for_tests(workspace, false),
         [flag] if flag == "--long" => for_tests(workspace, true),
-        _ => Err(Failure::new("usage: cargo xtask setup [--long]")),
+        [flag] if flag == "--guests" => packages(Guests),
+        _ => Err(Failure::new("usage: cargo xtask setup [--long | --guests]")),
     }
 }
 

@@ -43,8 +43,14 @@ impl Commit {
         }
         let git = |args: &[&str]| capture(workspace.program(Path::new("git")).args(args)).ok();
         let head = git(&["log", "-1", "--no-show-signature", "--format=%H %ct"])?;
-        let changes =
-            git(&["--no-optional-locks", "status", "--porcelain", "--untracked-files=no"])?;
+        // `cargo xtask qualify` records results between the builds of one commit.
+        let changes = git(&[
+            "--no-optional-locks",
+            "status",
+            "--porcelain",
+            "-uno",
+            ":!tests/qualification",
+        ])?;
         Self::parse(&head, !changes.is_empty())
     }
 
