@@ -73,7 +73,7 @@ impl<C: Core<Input = Input<J::Outcome>, Output = Output<J>>, J: Job> Script<C, J
             "root" => self.request(verb, 0, &xml),
             "member" => self.request(verb, 1000, &xml),
             "service" => {
-                self.service = self.services.iter().position(|it| *it == rest).unwrap_or(0)
+                self.service = self.services.iter().position(|it| *it == rest).unwrap_or(0);
             }
             "peer" if self.has_peer => self.peer_message(xml),
             "membership" => self.toggle_peer(),
