@@ -151,8 +151,9 @@ impl Recorder {
         is_private: fn(&str) -> bool,
         total_lost: Arc<AtomicU64>,
     ) -> std::io::Result<Self> {
-        let storage = Box::new(SegmentDirectory::new(&config.directory, config.segments));
-        Self::with_storage(config, header, storage, is_private, total_lost)
+        let min_free_bytes = config.segment_bytes / 16;
+        let storage = SegmentDirectory::new(&config.directory, config.segments, min_free_bytes);
+        Self::with_storage(config, header, Box::new(storage), is_private, total_lost)
     }
 
     fn with_storage(

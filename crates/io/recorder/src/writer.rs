@@ -123,6 +123,8 @@ fn write_entry(
 pub(crate) struct SegmentDirectory {
     path: PathBuf,
     keep: usize,
+    /// A segment starts only if this many bytes can be written.
+    min_free_bytes: usize,
     next: u64,
     file: Option<File>,
     /// The length of the complete entries in `file`.
@@ -130,11 +132,28 @@ pub(crate) struct SegmentDirectory {
 }
 
 const SUFFIX: &str = ".flr";
+const TEST_FILE: &str = ".test-write";
 
 impl SegmentDirectory {
-    pub(crate) fn new(path: &Path, keep: usize) -> Self {
-        Self { path: path.into(), keep: keep.max(1), next: 0, file: None, valid_len: 0 }
+    pub(crate) fn new(path: &Path, keep: usize, min_free_bytes: usize) -> Self {
+        let keep = keep.max(1);
+        Self { path: path.into(), keep, min_free_bytes, next: 0, file: None, valid_len: 0 }
     }
+
+    /// Fails if the disk has no room for a segment. Unlike `statvfs`, a write also detects a quota.
+    fn test_write(&self) -> io::Result<()> {
+        let path = self.path.join(TEST_FILE);
+        // A daemon that was killed may have left the file behind.
+        let _ = fs::remove_file(&path);
+        let mut file = create_private(&path)?;
+        fs::remove_file(&path)?;
+        file.write_all(&vec![0; self.min_free_bytes])
+    }
+}
+
+fn create_private(path: &Path) -> io::Result<File> {
+    let mut options = OpenOptions::new();
+    options.append(true).create_new(true).mode(0o600).custom_flags(libc::O_NOFOLLOW).open(path)
 }
 
 /// The numbers of the segments in `path`.
@@ -162,6 +181,8 @@ impl Storage for SegmentDirectory {
         if !self.path.is_dir() {
             DirBuilder::new().recursive(true).mode(0o700).create(&self.path)?;
         }
+        // On a full disk, each retry would otherwise replace an old segment with an empty one.
+        self.test_write()?;
         let numbers = segment_numbers(&self.path)?;
         // Remove only regular files. Anything else with such a name was not written by a recorder.
         let files = numbers.iter().map(|number| self.path.join(segment_name(*number)));
@@ -173,9 +194,7 @@ impl Storage for SegmentDirectory {
         }
         let newest = numbers.last().map_or(0, |number| number + 1);
         let number = self.next.max(newest);
-        let mut options = OpenOptions::new();
-        options.append(true).create_new(true).mode(0o600).custom_flags(libc::O_NOFOLLOW);
-        self.file = Some(options.open(self.path.join(segment_name(number)))?);
+        self.file = Some(create_private(&self.path.join(segment_name(number)))?);
         (self.next, self.valid_len) = (number + 1, 0);
         Ok(())
     }
@@ -218,7 +237,7 @@ mod tests {
         }
         fs::create_dir(path.join("segment-00000003.flr")).unwrap();
         std::os::unix::fs::symlink("notes", path.join("segment-00000004.flr")).unwrap();
-        let mut directory = SegmentDirectory::new(path, 2);
+        let mut directory = SegmentDirectory::new(path, 2, MAGIC.len());
         for _ in 0..5 {
             directory.next().unwrap();
             directory.append(MAGIC).unwrap();

@@ -206,6 +206,31 @@ fn damage_is_reported_with_its_offset_and_earlier_entries_are_used() {
 }
 
 #[test]
+fn retries_on_a_full_disk_keep_the_existing_segments() {
+    let disk = SmallDisk::new(256);
+    let record = format!("record={}", disk.at("rec"));
+    let start = || Daemon::start(&[&record, "period=500", "segment=4096", "segments=3"]);
+    let contents = || -> Vec<Vec<u8>> {
+        let files = segments(&disk.path().join("rec")).expect("a recording");
+        files.iter().map(|file| fs::read(file).expect("a segment")).collect()
+    };
+    let daemon = start();
+    for _ in 0..4 {
+        exercise(&daemon);
+    }
+    stop(daemon);
+    let before = contents();
+    assert_eq!(before.len(), 3);
+
+    disk.fill();
+    let daemon = start();
+    // The recorder retries once a second.
+    wait_for("ticks on a full disk", || (daemon.stats().0 >= 6).then_some(()));
+    stop(daemon);
+    assert_eq!(contents(), before);
+}
+
+#[test]
 fn a_full_disk_costs_records_but_no_deadline_and_ends_with_a_snapshot() {
     let disk = SmallDisk::new(256);
     let directory = disk.path().join("rec");
