@@ -63,7 +63,12 @@ const INSPECT: &[Opt] = &[
     Opt::long_only("migration", "Check whether the cluster can switch to Systole and back"),
     Opt::long_only("standby", "Plan for this node going into standby").takes("NODE"),
     Opt::long_only("fail", "Plan for a crash of this node").takes("NODE"),
-    Opt::long_only("timeout", "How long to wait for the other nodes (default 15)").takes("SECONDS"),
+    Opt::long_only(
+        "timeout",
+        "How long to wait for the other nodes (default 15), and how long check --migration \
+         replays scheduler inputs (default 60)",
+    )
+    .takes("SECONDS"),
 ];
 
 const WEB: &[Opt] = &[
