@@ -15,7 +15,7 @@ fn why_ends_in_the_line_or_the_event() {
             &[
                 "line 32: <rsc_order",
                 "line 22: <nvpair id=\"db-role\"",
-                "Next step: For db: To start it",
+                "Next step: To start db, run",
             ],
         ),
         (

@@ -151,9 +151,7 @@ impl Diagnosis {
             }
             remedies.push(remedy);
             steps.push(match *about {
-                Subject::Resource(_) if *about != subject => {
-                    format!("For {}: {remedy}", self.name(*about))
-                }
+                Subject::Resource(_) if *about != subject => self.named_remedy(*about, remedy),
                 _ => remedy.clone(),
             });
         }
@@ -173,6 +171,17 @@ impl Diagnosis {
             }
             _ => NO_ACTION.to_owned(),
         }
+    }
+
+    /// Rewords a remedy so that it names the resource to which it applies.
+    fn named_remedy(&self, subject: Subject, remedy: &str) -> String {
+        let name = self.name(subject);
+        // In other remedies, "it" can be something else, such as maintenance mode.
+        if ["To start it,", "To manage it "].iter().any(|goal| remedy.starts_with(*goal)) {
+            return remedy.replacen(" it", &format!(" {name}"), 1);
+        }
+        let (initial, rest) = remedy.split_at_checked(1).unwrap_or(("", remedy));
+        format!("For {name}, {}{rest}", initial.to_ascii_lowercase())
     }
 
     /// Replaces the first "it" or "its" in the text of a resource's cause with the resource's name.
