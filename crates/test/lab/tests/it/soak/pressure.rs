@@ -1,7 +1,4 @@
 //! Bad conditions under which the cluster must keep working, without fencing or respawns.
-//!
-//! Disk faults spare the primary. Its agent stores promotion scores in the configuration, and
-//! waits until its timeout if the node refuses such a change (STO-13).
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -36,7 +33,7 @@ pub(super) fn packet_loss(cluster: &mut SoakCluster<'_>) {
 
 /// The longer delay makes the CIB manager treat its disk as unresponsive.
 pub(super) fn slow_syncs(cluster: &mut SoakCluster<'_>) {
-    let node = cluster.pick_replica();
+    let node = cluster.pick(&MEMBERS);
     let delay = cluster.pick(&["delay_enter=500000", "delay_enter=6000000"]);
     eprintln!("  n{node}: {delay}");
     cluster.lab.ok(node, &disks::inject(delay));
@@ -47,7 +44,7 @@ pub(super) fn slow_syncs(cluster: &mut SoakCluster<'_>) {
 }
 
 pub(super) fn full_disk(cluster: &mut SoakCluster<'_>) {
-    let node = cluster.pick_replica();
+    let node = cluster.pick(&MEMBERS);
     // Never fill a file system of the host.
     cluster.shell(node, &format!("findmnt -no SOURCE /var/lib/pacemaker | grep ^{DISK_NAME}"));
     // The daemons free some space whenever they rotate a file, so the filler keeps growing.
@@ -63,7 +60,9 @@ pub(super) fn full_disk(cluster: &mut SoakCluster<'_>) {
 /// The cluster must recover a failed service and serve the client while the configuration changes.
 fn keep_working(cluster: &mut SoakCluster<'_>) {
     let began = Instant::now();
-    cluster.lab.inner().choose_writers(&[cluster.primary()]).unwrap();
+    // One of the two nodes may refuse changes because of its disk.
+    let writers = [cluster.primary(), cluster.pick_replica()];
+    cluster.lab.inner().choose_writers(&writers).unwrap();
     cluster.allow_failure("service_monitor_");
     cluster.shell(REMOTE, &format!("rm {SERVICE_STATE}"));
     cluster.wait_for_service();
