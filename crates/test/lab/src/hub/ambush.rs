@@ -3,6 +3,7 @@
 
 use std::fs::{self, File};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use super::{Hub, prepare};
 use crate::demo::new_lines;
 use crate::mix;
 
-/// A file in the share that exists until the fault is triggered.
+/// A file in the share that exists until the fault has been injected.
 const ARMED_MARKER: &str = "ambush";
 /// The victim name that selects the whole node instead of a daemon.
 const POWER: &str = "power";
@@ -34,20 +35,23 @@ impl Hub {
         }
         let marker = self.dir.share().join(ARMED_MARKER);
         File::create_new(&marker).map_err(|e| format!("{}: {e}", marker.display()))?;
+        // A guest's watcher blocks for seconds, after which the marker may be the next ambush's.
+        let is_armed = Arc::new(AtomicBool::new(true));
         for node in nodes.iter().copied() {
             let mut has_logged = self.watch_log(node, text)?;
             let (hub, marker) = (Arc::clone(self), marker.clone());
-            let victim = victim.to_owned();
+            let (victim, is_armed) = (victim.to_owned(), Arc::clone(&is_armed));
             thread::spawn(move || {
-                while marker.exists() {
+                while is_armed.load(Ordering::Relaxed) && marker.exists() {
                     let is_logged = has_logged(&hub);
-                    // Only one thread can remove the file, so only one node is hit.
-                    if is_logged && fs::remove_file(&marker).is_ok() {
+                    // Only one thread can clear the flag, so only one node is hit.
+                    if is_logged && marker.exists() && is_armed.swap(false, Ordering::Relaxed) {
                         let done = match victim.as_str() {
                             POWER => hub.kill(node, PowerCause::Fault).map(drop),
                             daemon => hub.kill_daemon(node, daemon),
                         };
-                        if let Err(why) = done {
+                        let removed = fs::remove_file(&marker).map_err(|e| e.to_string());
+                        if let Err(why) = done.and(removed) {
                             eprintln!("lab: the ambush on n{node}: {why}");
                         }
                     }

@@ -45,6 +45,8 @@ impl Hub {
             // virsh refuses to resume a guest that runs, as one does after it was fenced.
             if self.slot(node)?.incarnation.as_ref().is_some_and(|incarnation| incarnation.frozen) {
                 hypervisor.virsh(&["resume", &format!("n{node}")])?;
+                self.set_frozen(node, false)?;
+                return self.install_nodelist(node);
             }
         } else {
             for pid in procs::in_namespace_of(leader) {

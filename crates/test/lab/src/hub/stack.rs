@@ -202,14 +202,25 @@ impl Hub {
         self.run_in(node, &["corosync-cfgtool", "-R"]).map(drop)
     }
 
-    /// A unit in the guest installs the file: now if the guest runs, otherwise at its next boot.
+    /// A unit in the guest installs the file: now, or when the guest is thawed or booted.
     fn send_nodelist(&self, node: u32, text: &str) -> Result<(), String> {
-        let path = self.dir.share().join(format!("corosync.conf.n{node}"));
+        let path = self.pending_nodelist(node);
         fs::write(&path, text).map_err(|e| format!("{}: {e}", path.display()))?;
-        if self.leader(node).is_ok() {
+        self.install_nodelist(node)
+    }
+
+    /// Installs a guest's pending corosync.conf, unless the guest is off or frozen.
+    pub(super) fn install_nodelist(&self, node: u32) -> Result<(), String> {
+        let is_running =
+            self.slot(node)?.incarnation.as_ref().is_some_and(|incarnation| !incarnation.frozen);
+        if is_running && self.pending_nodelist(node).exists() {
             self.run_in(node, &["systemctl", "start", "lab-nodelist"])?;
         }
         Ok(())
+    }
+
+    fn pending_nodelist(&self, node: u32) -> PathBuf {
+        self.dir.share().join(format!("corosync.conf.n{node}"))
     }
 
     /// Runs `work` for several nodes in parallel, and waits for all of them.

@@ -49,6 +49,8 @@ impl Hub {
             let command =
                 libvirt::disk::install_command(libvirt::stack_of(mix, node)?, &self.spec.agents);
             self.run_in(node, &command.iter().map(String::as_str).collect::<Vec<_>>())?;
+            // A guest loses its page cache with its power, and dpkg syncs only its own files.
+            self.run_in(node, &["sync", "-f", "/"])?;
             self.slot(node)?.upgraded = upgraded;
             return Ok(());
         }

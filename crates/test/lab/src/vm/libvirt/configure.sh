@@ -21,7 +21,7 @@ RequiresMountsFor=$2
 ConditionPathExists=$2/corosync.conf.%H
 [Service]
 Type=oneshot
-ExecStart=sh -c 'cat $2/corosync.conf.%H >/etc/corosync/corosync.conf && rm $2/corosync.conf.%H'
+ExecStart=sh -c 'cat $2/corosync.conf.%H >/etc/corosync/corosync.conf && sync -f /etc && rm $2/corosync.conf.%H'
 [Install]
 WantedBy=multi-user.target
 END
