@@ -31,6 +31,15 @@ fn run_scenario(file: &str, mix: &str) {
 }
 
 #[test]
+fn faults_reloads_and_package_changes_reach_the_guests() {
+    let (kind, mix) = (Kind::Libvirt, Mix::parse("ours").unwrap());
+    let upgrade = Some(Mix::parse("reference").unwrap());
+    let options =
+        RunOptions { kind, mix, upgrade, packages: packages(), ..RunOptions::new(program()) };
+    assert_passed(&lab::run_file(&scenario("libvirt/01-steps.scn"), &options).unwrap());
+}
+
+#[test]
 fn a_failover_with_selinux_enforcing() {
     let (kind, mix) = (Kind::Libvirt, Mix::parse("ours").unwrap());
     let options =
