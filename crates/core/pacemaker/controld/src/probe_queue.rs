@@ -23,12 +23,6 @@ pub(crate) const WINDOW: u32 = 32;
 /// action meanwhile.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(3);
 
-/// The factor for the size of a batch and for the waits that fill it. The cost of a message grows
-/// with the number of nodes, and so does the number of messages.
-pub(crate) fn batch_scale(active_nodes: usize) -> u32 {
-    u32::try_from(active_nodes / 8).unwrap_or(u32::MAX).clamp(1, 4)
-}
-
 /// In a join request: the node understands the following tasks.
 pub(crate) const SUPPORTED: &str = "probe_queue";
 pub(crate) const QUEUE_TASK: &str = "queue_probes";

@@ -19,8 +19,8 @@ use pcmk_types::codes::LegacyCode;
 use sansio::edge::{Channel, Frame, Level};
 use sansio::{Mono, mutant};
 
-pub(crate) use self::batch::HistoryUpdate;
 use self::batch::{HistoryBatch, RequestId};
+pub(crate) use self::batch::{HistoryUpdate, batch_scale};
 use self::mirror::CibMirror;
 pub(crate) use self::purpose::Purpose;
 pub(crate) use self::replacements::Replacement;

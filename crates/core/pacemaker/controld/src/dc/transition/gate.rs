@@ -16,7 +16,7 @@ use super::index::GraphIndex;
 use super::probe_windows::ProbeWindows;
 use super::reconnects::Reconnects;
 use crate::dc::throttle::Throttle;
-use crate::probe_queue::batch_scale;
+use crate::links::cib::batch_scale;
 
 /// An action that a pass has initiated. The caller sends it after the pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::probe_queue::{WINDOW, batch_scale};
+use crate::links::cib::batch_scale;
+use crate::probe_queue::WINDOW;
 
 /// After this many rounds without a return, a node's batches double again.
 const ROUNDS_TO_RECOVER: u32 = 4;

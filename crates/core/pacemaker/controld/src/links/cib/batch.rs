@@ -8,8 +8,6 @@ use ha_xml::{Document, NodeRef};
 use pcmk_types::{Task, ocf};
 use sansio::{Mono, Now};
 
-use crate::probe_queue::batch_scale;
-
 /// How long a pending entry waits for the result that makes it unnecessary.
 const PENDING_DELAY: Duration = Duration::from_millis(250);
 /// How long a result waits for the other monitors of its batch.
@@ -24,6 +22,12 @@ const SURGE_GAP: Duration = Duration::from_millis(1000);
 const TICK_PER_NODE: Duration = Duration::from_micros(2500);
 /// Keeps an update and its notification far below the size of an IPC buffer.
 const UPDATES_MAX: usize = 32;
+
+/// The factor for the size of a batch and for the waits that fill it. The cost of a message grows
+/// with the number of nodes, and so does the number of messages.
+pub(crate) fn batch_scale(active_nodes: usize) -> u32 {
+    u32::try_from(active_nodes / 8).unwrap_or(u32::MAX).clamp(1, 4)
+}
 
 /// The executor that requested an update, and its ID of the request.
 pub(crate) type RequestId = (String, u64);
