@@ -303,7 +303,7 @@ impl Cluster {
     }
 }
 
-/// Stands in for the disk and the services of a bare member.
+/// Simulates the disk and the services of a bare member.
 fn bare_reaction(node: u8, output: &totem::Output) -> Option<totem::Input> {
     const CMAP_MESSAGE_ID: [u8; 4] = [0; 4];
     match output {
