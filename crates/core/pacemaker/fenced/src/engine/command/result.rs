@@ -129,12 +129,9 @@ impl Engine {
                 && same(&command.target, &done.target)
                 && command.device == done.device
         };
-        let operation = requester.operation_id.as_deref().and_then(|id| self.operations.get(id));
-        let is_pending = operation.is_some_and(|operation| !operation.state.is_complete());
-        let duplicates = self
-            .commands
-            .iter()
-            .filter(|(id, command)| is_duplicate(command) && run.covers(**id, command, is_pending));
+        let duplicates = self.commands.iter().filter(|(id, command)| {
+            is_duplicate(command) && run.covers(**id, command, self.can_merge(command, requester))
+        });
         for id in duplicates.map(|(id, _)| *id).collect::<Vec<_>>() {
             let Some(command) = self.commands.remove(&id) else { continue };
             let CommandPurpose::Request(other) = &command.purpose else { continue };
@@ -157,6 +154,19 @@ impl Engine {
         if let Some(device) = &done.device {
             self.start_ready_commands(now, &device.clone());
         }
+    }
+
+    /// [FENCE-29] Whether the operation of `original` is pending and concerns the same boot of the
+    /// target as `command`. It does not if the target rejoined between the two requests.
+    fn can_merge(&self, command: &Command, original: &Requester) -> bool {
+        let CommandPurpose::Request(requester) = &command.purpose else { return false };
+        let [earlier, later] =
+            [original.operation_id.as_deref(), requester.operation_id.as_deref()]
+                .map(|id| self.operations.get(id?));
+        let precedes_return = later.is_some_and(|it| it.has_target_returned);
+        earlier.is_some_and(|it| {
+            !it.state.is_complete() && (!it.has_target_returned || precedes_return)
+        })
     }
 
     /// Records a failed attempt to fence a node, with the agent's last lines.
@@ -229,14 +239,14 @@ impl Run {
     /// [FENCE-29] Whether this run's success also counts for the identical command `id`.
     ///
     /// It does if that command arrived before the agent started. A later command is covered only
-    /// while the run's own operation is pending, as for merged operations (FENCE-7). The leftover
-    /// agent of a failed operation may have switched the device long before the request, and the
-    /// target may be running again. An unfencing with further devices is never covered, because one
-    /// of them may be required (FENCE-2).
-    fn covers(self, id: CommandId, command: &Command, is_pending: bool) -> bool {
+    /// if it can be merged with the run's own operation (FENCE-7). Otherwise the agent may have
+    /// switched the device long before the request, and the target may be running again. An
+    /// unfencing with further devices is never covered, because one of them may be required
+    /// (FENCE-2).
+    fn covers(self, id: CommandId, command: &Command, can_merge: bool) -> bool {
         let is_mutated = mutant::active("FENCE-29/remove")
             || (mutant::active("FENCE-29/weaken") && command.action != "on");
         let may_need_more = command.action == "on" && !command.other_devices.is_empty();
-        ((id <= self.last_id_at_start || is_pending) && !may_need_more) || is_mutated
+        ((id <= self.last_id_at_start || can_merge) && !may_need_more) || is_mutated
     }
 }

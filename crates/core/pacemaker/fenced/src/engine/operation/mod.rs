@@ -182,7 +182,7 @@ pub(super) struct Operation {
     age_ms: Option<u64>,
     /// Whether the target's fencer has joined since the operation began. The operation's success
     /// may then concern an earlier boot of the target.
-    has_target_returned: bool,
+    pub(super) has_target_returned: bool,
     /// When it completed, in seconds and nanoseconds since the epoch.
     pub(super) completed_at: (i64, i64),
     /// The node whose fencer coordinates the operation.

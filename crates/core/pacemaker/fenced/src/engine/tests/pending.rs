@@ -69,6 +69,40 @@ fn an_operation_that_took_over_keeps_its_timeout_when_the_original_ends() {
     assert_eq!((after_result, after_loss), (true, true));
 }
 
+/// [FENCE-29]
+#[test]
+fn a_running_agent_does_not_cover_a_request_made_after_its_target_returned() {
+    let agent_runs = |returns_first: bool| {
+        let mut bench = Bench::new();
+        bench.register("f", "fence_x", "");
+        bench.set_peers(&["n1"]);
+        bench.begin_fencing("n3");
+        let first_agent = bench.run_until_spawn();
+        if returns_first {
+            bench.set_peers(&["n1", "n3"]);
+            // The target leaves again, so that the query does not wait for its reply.
+            bench.set_peers(&["n1"]);
+        }
+        let text = "<stonith_command st_op='st_fence' st_callid='1'><st_calldata>\
+                    <fence st_target='n3' st_device_action='off'/></st_calldata></stonith_command>";
+        let client = Client { id: "second".into(), name: "admin".into(), privileged: true };
+        let request = Message::parse(text.as_bytes()).expect("XML");
+        bench.engine.handle_client_message(bench.now, &client, &request);
+        while let Some(output) = bench.engine.poll_output() {
+            bench.perform(output);
+        }
+        if !returns_first {
+            bench.set_peers(&["n1", "n3"]);
+        }
+        bench.perform(first_agent);
+        while let Some(output) = bench.engine.poll_output() {
+            bench.perform(output);
+        }
+        bench.runs.iter().filter(|run| run.contains("action=off")).count()
+    };
+    assert_eq!([false, true].map(agent_runs), [1, 2]);
+}
+
 /// [FENCE-20]
 #[test]
 fn a_delegate_skips_a_fallback_device_that_was_removed() {
