@@ -213,8 +213,8 @@ impl Driver {
             }
             let node = &self.truth.nodes[&id];
             if !node.has_shown_watchdog {
-                let has_joined =
-                    node.is_quorate && ["S_IDLE", "S_NOT_DC"].contains(&node.controller_state);
+                let joined_states = ["S_IDLE", "S_TRANSITION_ENGINE", "S_NOT_DC"];
+                let has_joined = node.is_quorate && joined_states.contains(&node.controller_state);
                 self.truth.node(id).has_shown_watchdog =
                     has_joined || is_remote(id) && self.is_connected(id);
             }
