@@ -188,6 +188,9 @@ impl ActionScheduler<'_> {
             }
             return;
         }
+        let optional = optional
+            || (self.cluster.actions[start].is(ActionFlags::OPTIONAL)
+                && self.is_migrating_from(rsc, node));
         let monitor = self.cluster.rsc_action(rsc, &op.key, op.name.clone(), node, optional);
         let up = node.is_some_and(|node| self.cluster[node].online && !self.cluster[node].unclean);
         if !up || !self.cluster.actions[start].is(ActionFlags::RUNNABLE) {
@@ -211,6 +214,15 @@ impl ActionScheduler<'_> {
                 self.order_before(rsc, Task::Demote, monitor, AFTER);
             }
         }
+    }
+
+    /// [SCHED-60] Whether an earlier transition's `migrate_to` is pending on `node`. A monitor would
+    /// run after it, and fail because the resource has left.
+    fn is_migrating_from(&self, rsc: RscIdx, node: Option<NodeIdx>) -> bool {
+        let resource = &self.cluster[rsc];
+        self.cluster.verdict.is_planned
+            && resource.pending_task == Some(Task::MigrateTo)
+            && resource.pending_node == node
     }
 
     /// Cancels an operation of the role that the resource leaves, before the role changes.

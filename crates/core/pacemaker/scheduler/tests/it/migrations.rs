@@ -42,6 +42,25 @@ fn an_interrupted_migration_to_a_remote_node_continues() {
     assert!(does(&small, "vm_migrate_from_0 far"), "{:?}", small.actions());
 }
 
+/// [SCHED-60]
+#[test]
+fn no_monitor_starts_behind_a_pending_migration() {
+    let pending = entry("vm", "migrate_to", 193)
+        .replace("interval=", "migrate_source='one' migrate_target='two' interval=")
+        .replace(r#"op-status="0""#, "op-status='-1'")
+        .replace("last_0", "migrate_to_0");
+    let pending = &pending[pending.find("<lrm_rsc_op").unwrap()..];
+    let monitor = "<operations><op id='m' name='monitor' interval='10s'/></operations>";
+    let is_monitored = |planner| {
+        let small = cluster(2)
+            .primitive("vm", &[MIGRATABLE], monitor)
+            .history(0, entry("vm", "start", 0).replace("</lrm_resource>", pending))
+            .status(planner);
+        does(&small, "vm_monitor_10000 one")
+    };
+    assert!(is_monitored("") && !is_monitored(PLANNED));
+}
+
 #[test]
 fn an_anonymous_instance_does_not_migrate_twice() {
     let vms = clone("vms", &[("clone-max", "1")], &primitive("vm", &[MIGRATABLE], ""));
