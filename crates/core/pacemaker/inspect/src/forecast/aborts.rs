@@ -59,13 +59,19 @@ fn after_immediate_abort(plan: &Plan, actions: &Actions<'_>, down: &BTreeSet<Str
     if causes.is_empty() {
         return Vec::new();
     }
+    let first = first_actions(plan);
+    if causes.is_disjoint(&first) {
+        return Vec::new();
+    }
+    actions.keys().copied().filter(|id| !first.contains(id)).collect()
+}
+
+/// The IDs of the actions that wait neither for an agent nor for a fencing.
+pub(super) fn first_actions(plan: &Plan) -> BTreeSet<u32> {
     let mut first = FirstActions { plan, initiated: BTreeSet::new() };
     let mut execution = GraphExecution::new(plan.graph().clone());
     while execution.run_pass(&mut first).0 == PassStatus::Active {}
-    if causes.is_disjoint(&first.initiated) {
-        return Vec::new();
-    }
-    actions.keys().copied().filter(|id| !first.initiated.contains(id)).collect()
+    first.initiated
 }
 
 /// The actions that wait for an agent which itself waits for a deletion that aborts.

@@ -5,13 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use cib_status::Entry;
 use ha_xml::Document;
 use pcmk_types::Task;
+use pcmk_types::interval::interval_ms_or_zero;
+use pcmk_types::options::cluster::TRANSITION_DELAY;
 use planner::simulation::{SimulatedCib, SimulationError};
 use sched_model::role::NoQuorumPolicy;
 use sched_model::{ActionIdx, Cluster, NodeIdx, RscFlags, RscIdx, UnpackOptions};
 use scheduler::{Plan, ScoreLogOptions};
 use transition::{Action, ActionKind};
 
-use super::aborts::aborted_actions;
+use super::aborts::{aborted_actions, first_actions};
 use super::environment::Environment;
 use super::placement::Placement;
 use super::{Change, ChangeKind, ForecastError, Step, quorum};
@@ -123,19 +125,26 @@ impl<'a> Simulation<'a> {
     /// Lets nodes crash at the same moment.
     pub(crate) fn fail(&mut self, names: &[String]) -> Result<(), ForecastError> {
         let mut cluster = self.unpack()?;
+        let nodes = names.iter().map(|name| super::find_node(&cluster, name));
+        let nodes = nodes.collect::<Result<Vec<_>, _>>()?;
+        self.reset_hosted_remotes(&mut cluster, &nodes)?;
         for name in names {
-            let node = super::find_node(&cluster, name)?;
+            self.placement.lose_container(name);
+        }
+        self.crash(&mut cluster, &nodes)
+    }
+
+    fn crash(&mut self, cluster: &mut Cluster, nodes: &[NodeIdx]) -> Result<(), ForecastError> {
+        for &node in nodes {
             match cluster[node].connection {
-                Some(connection) => self.fail_remote(&mut cluster, node, connection)?,
+                Some(connection) => self.fail_remote(cluster, node, connection)?,
                 None => {
-                    self.reset_hosted_remotes(&mut cluster, node)?;
                     self.edit(|cib| cib.lose_member(&cluster[node]))?;
                 }
             }
-            self.placement.lose_container(name);
-            self.take_down(&cluster, node);
+            self.take_down(cluster, node);
         }
-        self.count_votes(&cluster)
+        self.count_votes(cluster)
     }
 
     /// Executes transitions until one has no effect on the next.
@@ -302,11 +311,11 @@ impl<'a> Simulation<'a> {
     }
 
     /// With nothing but watchdogs, the fencing of a host takes longer than sbd waits on a remote
-    /// node with resources.
+    /// node with resources. The node survives only if another host connects to it first.
     fn reset_hosted_remotes(
         &mut self,
         cluster: &mut Cluster,
-        host: NodeIdx,
+        lost: &[NodeIdx],
     ) -> Result<(), ForecastError> {
         let has_device = super::primitives(cluster).any(|rsc| {
             cluster[rsc].is(RscFlags::FENCE_DEVICE)
@@ -317,19 +326,48 @@ impl<'a> Simulation<'a> {
         if has_device || !is_diskless || !cluster.options.fencing_enabled {
             return Ok(());
         }
+        let mut hosted = Vec::new();
         for node in cluster.node_order.clone() {
             if let Some(connection) = cluster[node].connection
                 && cluster.is_remote_node(node)
-                && cluster.current_node(connection) == Some(host)
+                && cluster.current_node(connection).is_some_and(|host| lost.contains(&host))
                 && !cluster[node].running.is_empty()
             {
+                hosted.push((node, connection));
+            }
+        }
+        if hosted.is_empty() {
+            return Ok(());
+        }
+        let reconnected = self.reconnected_in_time(cluster, lost)?;
+        for (node, connection) in hosted {
+            if !reconnected.contains(&*cluster[node].name) {
                 self.fail_remote(cluster, node, connection)?;
                 self.take_down(cluster, node);
-                let reason = "sbd resets it before the host of its connection is fenced";
+                let reason = "sbd resets it before another host can connect to it";
                 self.self_fenced.insert(cluster[node].name.to_string(), reason);
             }
         }
         Ok(())
+    }
+
+    /// The remote nodes that get a new host within sbd's timeout after the nodes in `lost` crash.
+    fn reconnected_in_time(
+        &self,
+        cluster: &mut Cluster,
+        lost: &[NodeIdx],
+    ) -> Result<BTreeSet<String>, ForecastError> {
+        let delay_ms = interval_ms_or_zero(Some(cluster.options.raw(&TRANSITION_DELAY)));
+        if self.environment.sbd_settings().iter().any(|it| it.watchdog_ms <= delay_ms) {
+            return Ok(BTreeSet::new());
+        }
+        let mut trial = self.clone();
+        trial.crash(cluster, lost)?;
+        let plan = trial.schedule()?;
+        let first = first_actions(&plan);
+        let actions = plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
+        let immediate = actions.filter(|it| first.contains(&it.header.id));
+        Ok(immediate.filter_map(|it| started_connection(&plan, it)).map(str::to_owned).collect())
     }
 
     /// Ends the resources of a node. Only a guest can return, because the cluster starts it.
