@@ -240,7 +240,7 @@ impl Based {
     fn handle_component_timeout(&mut self, now: Now) {
         let is_due = |deadline: Mono| deadline <= now.mono;
         if self.persistence.poll_timeout().is_some_and(is_due) {
-            self.persistence.handle_timeout(now);
+            self.persistence.handle_timeout(now, &mut self.clients, &mut self.out);
             self.drain_store(now);
         } else if self.upgrades.next_deadline().is_some_and(is_due) {
             self.upgrades.on_timeout(&mut self.clients, &mut self.out);

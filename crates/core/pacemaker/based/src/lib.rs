@@ -45,6 +45,7 @@ mod notify;
 mod outbox;
 mod peers;
 mod persistence;
+mod promotion_score;
 mod rc;
 mod record;
 mod remote;

@@ -1,12 +1,13 @@
 //! Saves configuration changes, and makes clients wait for the disk.
 //!
 //! A client's reply is held until its change is durable. While the disk is failing, local clients
-//! cannot start new configuration changes.
+//! cannot start new configuration changes, except to promotion scores.
 //!
 //! The disk never decides what is in effect. Once a change has been broadcast, it is executed and
 //! subscribers are notified in delivery order, whatever the disk does.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
 
 use cib::{Cib, Operation, Outcome};
 use cib_store::{BaseText, Change, Durability, Fault, Store};
@@ -21,9 +22,12 @@ use crate::local_cib::LocalCib;
 use crate::outbox::{Outbox, Output};
 use crate::reply::{Reply, Timing};
 use crate::request::Request;
-use crate::{level, rc};
+use crate::{level, promotion_score, rc};
 
 const EIO: i32 = 5;
+/// [BASED-32] How long the reply to a score update waits for the disk. PAF may set a score for each
+/// node within one monitor, whose usual timeout is 10 s.
+const SCORE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The store, and the requests and replies that wait for it.
 pub(crate) struct Persistence {
@@ -44,6 +48,8 @@ pub(crate) struct Persistence {
     startup_fault: Option<Fault>,
     /// The replies that wait for the disk, in the order of their changes.
     held: VecDeque<HeldReply>,
+    /// The last change for which a score update timed out. No other one waits until it is durable.
+    overdue_change: u64,
     /// The parked requests: those that wait for a test write, by the ID of that write. The store's
     /// rate limit and its timeout bound their number.
     parked: BTreeMap<FilesId, ClientRequest>,
@@ -55,6 +61,8 @@ pub(crate) struct Persistence {
 struct HeldReply {
     /// The change that must be durable first.
     change: u64,
+    /// Only score updates have a deadline.
+    deadline: Option<Mono>,
     conn: Conn,
     request: Request,
     reply: Reply,
@@ -93,6 +101,7 @@ impl Persistence {
             durable_cib: None,
             startup_fault: None,
             held: VecDeque::new(),
+            overdue_change: 0,
             parked: BTreeMap::new(),
             exit_code: None,
         }
@@ -119,11 +128,19 @@ impl Persistence {
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Mono> {
-        self.store.poll_timeout()
+        let deadline = self.held.iter().find_map(|held| held.deadline);
+        deadline.into_iter().chain(self.store.poll_timeout()).min()
     }
 
-    pub(crate) fn handle_timeout(&mut self, now: Now) {
-        self.store.handle_timeout(now);
+    pub(crate) fn handle_timeout(&mut self, now: Now, clients: &mut Clients, out: &mut Outbox) {
+        let is_due = |held: &HeldReply| held.deadline.is_some_and(|at| at <= now.mono);
+        let index = self.held.iter().position(is_due);
+        if let Some(held) = index.and_then(|index| self.held.remove(index)) {
+            self.overdue_change = held.change;
+            time_out_score(&held, clients, out);
+        } else {
+            self.store.handle_timeout(now);
+        }
     }
 
     /// Handles the store's outputs, up to the next one that the daemon must act on. The daemon
@@ -147,6 +164,8 @@ impl Persistence {
                     out.log(Level::Critical, "Cannot start CIB... terminating");
                     out.push(Output::Exit { code: ExitCode::NOINPUT.status() });
                 }
+                // A store that has disabled its writes reports every change as durable.
+                StoreOutput::Durable(_) if self.startup_fault.is_some() => {}
                 StoreOutput::Durable(change) => self.on_durable(change, clients, out),
                 StoreOutput::NotDurable(fault) => self.fail_held(&fault, clients, out),
                 StoreOutput::TestWriteDone { id, fault } => {
@@ -217,7 +236,7 @@ impl Persistence {
         // Executing the request on a copy makes the result independent of the request's form.
         let trusts_form =
             mutant::active("BASED-18/weaken") && request.attr("cib_section").is_none();
-        if trusts_form || configuration_change(now, request, *operation, cib).is_none() {
+        if trusts_form || refusable_change(now, request, *operation, cib).is_none() {
             return Ok(());
         }
         out.log(Level::Notice, refusal_text(request, fault));
@@ -246,7 +265,7 @@ impl Persistence {
         if is_exempt || !self.store.wants_test_write(now) {
             return false;
         }
-        let Some(outcome) = configuration_change(now, request, *operation, cib) else {
+        let Some(outcome) = refusable_change(now, request, *operation, cib) else {
             return false;
         };
         let len = outcome.patch.map_or(0, |patch| patch.to_text(Form::UNFORMATTED).len());
@@ -284,16 +303,23 @@ impl Persistence {
         if !must_wait || skips_wait {
             return Some(reply);
         }
-        if reply.timing() == Timing::AfterEarlierSaves {
-            if self.is_satisfied_on_disk(now, request, cib) {
-                return Some(reply);
+        let is_unchanged = reply.timing() == Timing::AfterEarlierSaves;
+        if is_unchanged && self.is_satisfied_on_disk(now, request, cib) {
+            return Some(reply);
+        }
+        let mut deadline = None;
+        if promotion_score::is_update(request) {
+            if self.fault().is_some() || self.overdue_change > self.durable_change {
+                return Some(Reply::new(rc::ETIME));
             }
-            if let Some(fault) = self.fault() {
-                return Some(Reply::new(rc::from_errno(fault.errno)));
-            }
+            deadline = Some(now.mono + SCORE_TIMEOUT);
+        } else if let Some(fault) = self.fault()
+            && (is_unchanged || self.startup_fault.is_some())
+        {
+            return Some(Reply::new(rc::from_errno(fault.errno)));
         }
         debug_assert!(self.held.back().is_none_or(|last| last.change <= change));
-        self.held.push_back(HeldReply { change, conn, request: request.clone(), reply });
+        self.held.push_back(HeldReply { change, deadline, conn, request: request.clone(), reply });
         None
     }
 
@@ -328,7 +354,9 @@ impl Persistence {
             out.log(Level::Warning, text);
         }
         for held in self.held.drain(..) {
-            clients.refuse(held.conn, &held.request, rc::from_errno(fault.errno), out);
+            let code =
+                if held.deadline.is_some() { rc::ETIME } else { rc::from_errno(fault.errno) };
+            clients.refuse(held.conn, &held.request, code, out);
         }
     }
 
@@ -367,14 +395,29 @@ fn is_exempt_daemon(conn: Conn, clients: &Clients) -> bool {
 }
 
 /// Simulates a request, and returns its outcome if it would change what is stored on disk.
-fn configuration_change(
+/// [BASED-32] An update of promotion scores alone does not count.
+fn refusable_change(
     now: Now,
     request: &Request,
     operation: Operation,
     cib: &LocalCib,
 ) -> Option<Outcome> {
-    let outcome = cib.simulate(&mut cib.get().clone(), now, request, operation, request.data());
-    (outcome.is_ok() && outcome.changed && outcome.configuration_changed).then_some(outcome)
+    let mut copy = cib.get().clone();
+    let outcome = cib.simulate(&mut copy, now, request, operation, request.data());
+    let is_stored = outcome.is_ok() && outcome.changed && outcome.configuration_changed;
+    let is_exempt = promotion_score::is_update(request)
+        && promotion_score::is_only_difference(cib.document(), copy.document());
+    (is_stored && !is_exempt).then_some(outcome)
+}
+
+fn time_out_score(held: &HeldReply, clients: &mut Clients, out: &mut Outbox) {
+    let text = format!(
+        "A promotion score is in effect, but this node's disk has not saved it within {} s. \
+         Score updates return a timeout until it is saved",
+        SCORE_TIMEOUT.as_secs()
+    );
+    out.log(Level::Warning, text);
+    clients.refuse(held.conn, &held.request, rc::ETIME, out);
 }
 
 fn refuse_parked(parked: &ClientRequest, fault: &Fault, clients: &mut Clients, out: &mut Outbox) {

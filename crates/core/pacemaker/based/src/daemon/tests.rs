@@ -10,6 +10,7 @@ mod logs;
 mod newer;
 mod peers;
 mod remote;
+mod scores;
 
 /// Every mutant makes one of the tests fail.
 #[cfg(debug_assertions)]

@@ -8,8 +8,8 @@ use testkit::disk::{DiskFaults, SimDirectory};
 
 use super::kit::{CLUSTER, ClientMessage, Kit, PROPERTY, ROOT, SYNC, code, request};
 
-const ENOSPC: i32 = -28;
-const EIO: i32 = -5;
+pub(super) const ENOSPC: i32 = -28;
+pub(super) const EIO: i32 = -5;
 const STATE: &str = "<status><node_state id=\"1\" uname=\"a\"/></status>";
 
 fn property(value: &str) -> String {
@@ -43,7 +43,7 @@ fn configured() -> (Kit, Conn) {
 }
 
 /// Like [`configured`], but test writes reach the simulated disk.
-fn checking() -> (Kit, Conn) {
+pub(super) fn checking() -> (Kit, Conn) {
     let (mut kit, conn) = configured();
     kit.passes_checks = false;
     (kit, conn)
@@ -54,12 +54,12 @@ fn journal(folder: &SimDirectory) -> Option<&[u8]> {
 }
 
 /// The content that `cib.xml` would have for the current configuration.
-fn file(kit: &Kit) -> Vec<u8> {
+pub(super) fn file(kit: &Kit) -> Vec<u8> {
     text::base_text(kit.based.cib().document()).text
 }
 
 /// The configuration that a daemon loads from these files.
-fn started_on(folder: SimDirectory) -> Vec<u8> {
+pub(super) fn started_on(folder: SimDirectory) -> Vec<u8> {
     file(&Kit::in_folder(folder, |_| {}))
 }
 
