@@ -4,4 +4,5 @@ mod ideal;
 mod life;
 mod queries;
 mod remote;
+mod scores;
 mod seeds;
