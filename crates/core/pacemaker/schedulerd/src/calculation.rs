@@ -219,7 +219,11 @@ impl Calculation {
 
     /// The transition's number in the graph. Pacemaker 3's controller treats 0 as "none".
     fn number(&self, feature_set: FeatureSet) -> u32 {
-        self.transition.saturating_add(feature_set.has_pacemaker_3_graph().into())
+        if feature_set.has_pacemaker_3_graph() {
+            self.transition % messaging::counter::INT_MAX + 1
+        } else {
+            self.transition
+        }
     }
 
     /// Upgrades and unpacks the CIB, runs the scheduler, and adds the graph to the reply.

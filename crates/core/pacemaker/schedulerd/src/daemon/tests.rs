@@ -163,6 +163,27 @@ fn requests_are_worked_on_one_at_a_time_and_numbered() {
 }
 
 #[test]
+fn transition_numbers_wrap_within_31_bits() {
+    let max = messaging::counter::INT_MAX;
+    for (feature_set, numbers) in [("3.16.1", [max - 1, max, 1]), ("3.20.0", [max, 1, 2])] {
+        let mut kit = Kit::started(["", "", ""]);
+        kit.connect(CLIENT, ROOT);
+        kit.core.transition = max - 1;
+        for number in numbers {
+            let (_, outputs) = kit.send(CLIENT, &calculation(1).replace("3.16.1", feature_set));
+            let frame = kit.run_job(&outputs).into_iter().find_map(|output| match output {
+                Output::Frame { frame, .. } => Some(frame),
+                _ => None,
+            });
+            let frame = frame.expect("a reply");
+            let reply = Document::parse(&kit.codec.read(&frame).unwrap().text).unwrap();
+            let id = reply.root().descendants().find_map(|it| it.attr("transition_id"));
+            assert_eq!(id, Some(number.to_string().as_str()), "{feature_set}");
+        }
+    }
+}
+
+#[test]
 fn the_queue_is_bounded_and_drops_requests_of_closed_clients() {
     let mut kit = Kit::started(["", "", ""]);
     kit.connect(CLIENT, ROOT);
