@@ -281,7 +281,7 @@ impl Link {
         let rtt = self.health.on_pong(now, stamp.sent_ns)?;
         self.stats.latency.add(rtt, self.ping_precision);
         if self.is_up() && !was_up {
-            self.stats.up_count += 1;
+            self.stats.up_count = self.stats.up_count.wrapping_add(1);
             self.path_mtu.rediscover();
         }
         if was_silent {
@@ -321,7 +321,7 @@ impl Link {
     pub(crate) fn check(&mut self, now: Mono) -> Option<Failure> {
         let failure = self.health.check(now);
         if failure == Some(Failure::Down) {
-            self.stats.down_count += 1;
+            self.stats.down_count = self.stats.down_count.wrapping_add(1);
             (self.loss, self.is_loaded) = (LossMeter::default(), false);
         }
         failure
@@ -370,5 +370,24 @@ impl Link {
     fn probe_deadline(&self) -> Option<Mono> {
         let may_probe = self.fixed_mtu.is_none() && self.is_up() && self.health.is_answered();
         self.path_mtu.deadline().filter(|_| may_probe && !self.is_changing_key)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_counts_of_link_changes_wrap() {
+        let address = SocketAddr::from(([192, 0, 2, 1], 5405));
+        let mut link = Link::new(0, address, &LinkConfig::default(), &Config::default());
+        (link.stats.up_count, link.stats.down_count) = (u32::MAX, u32::MAX);
+        let now = Mono(1);
+        let sent_ns = link.health.ping(now);
+        link.on_pong(now, Stamp { sent_ns, count: 0, is_deficit: false });
+        assert!(link.is_up());
+        link.health.ping(now);
+        assert_eq!(link.check(now + Duration::from_secs(1)), Some(Failure::Down));
+        assert_eq!((link.stats.up_count, link.stats.down_count), (0, 0));
     }
 }

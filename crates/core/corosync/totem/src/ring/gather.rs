@@ -120,7 +120,7 @@ impl Gather {
         ctx.arm(now, Timer::Consensus, ctx.timing.consensus_ms - u32::from(has_unlisted) * lead_ms);
         ctx.stats.gather_entered += 1;
         if cause == GatherCause::ConsensusTimeoutExpired {
-            ctx.stats.continuous_gather += 1;
+            ctx.stats.continuous_gather = ctx.stats.continuous_gather.saturating_add(1);
         }
         ctx.log(Level::Debug, format!("entering GATHER state because {}", cause.text()));
         if ctx.stats.is_firewall_likely() {

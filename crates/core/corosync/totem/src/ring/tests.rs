@@ -90,3 +90,17 @@ fn a_repeated_node_in_a_join_does_not_stand_for_a_missing_one() {
     receive_join(&mut totem, 4, &[4, 3, 2]);
     assert_eq!(totem.state(), "commit");
 }
+
+#[test]
+fn the_count_of_consecutive_gathers_stays_at_its_limit() {
+    let mut totem = gathering(&[1, 2]);
+    totem.ctx.stats.continuous_gather = u32::MAX - 1;
+    for _ in 0..2 {
+        totem.dispatch(Mono(0), |phase, ctx, now| {
+            let Phase::Gather(gather) = phase else { panic!("not in GATHER") };
+            gather.on_timeout(ctx, now, Timer::Token)
+        });
+        assert_eq!(totem.stats().continuous_gather, u32::MAX);
+        assert!(totem.stats().is_firewall_likely());
+    }
+}
