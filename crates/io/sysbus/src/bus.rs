@@ -309,6 +309,30 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn replies_reach_their_calls_across_the_wrap() {
+        let bus = RealBus::start();
+        let client = bus.connect().await;
+        lock(&client.pending).last_serial = u32::MAX - 1;
+        let mut replies = Vec::new();
+        // Each of these names is its own owner.
+        for (serial, name) in [(u32::MAX, ":1.0"), (1, "org.freedesktop.DBus")] {
+            let call = Call {
+                destination: "org.freedesktop.DBus",
+                path: "/org/freedesktop/DBus",
+                interface: "org.freedesktop.DBus",
+                member: "GetNameOwner",
+                args: &[name],
+            };
+            let reply = client.send(&call).await.unwrap();
+            assert_eq!(reply.serial, serial);
+            replies.push((name, reply));
+        }
+        for (name, reply) in replies {
+            assert_eq!(reply.wait().await.unwrap()[0].text(), Some(name));
+        }
+    }
+
+    #[tokio::test]
     async fn a_real_bus_refuses_no_call_to_a_stalled_service() {
         let bus = RealBus::start();
         // The first connection gets the name ":1.0". This one never replies.

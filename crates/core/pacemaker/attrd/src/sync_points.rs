@@ -130,3 +130,22 @@ impl Waitlist {
         expired.map(|(_, waiter)| waiter.reply_to).collect()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sync_points_keep_their_deadlines_across_the_wrap() {
+        let mut list = Waitlist { last_call_id: i32::MAX - 1, ..Waitlist::default() };
+        let ids = [1, 2].map(|n| {
+            let reply_to = ReplyTo { conn: Conn(n), request_id: 1, flags: Flags::NONE };
+            list.add(Mono(n), reply_to, SyncPoint::Local, std::iter::empty())
+        });
+        assert_eq!(ids, [i32::MAX, 1]);
+        let expired = list.take_expired(list.next_deadline().unwrap());
+        assert!(matches!(expired[..], [ReplyTo { conn: Conn(1), .. }]));
+        list.mark_applied_locally(1);
+        assert_eq!(list.take_if_reached(1).unwrap().0.conn, Conn(2));
+    }
+}

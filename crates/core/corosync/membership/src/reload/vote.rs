@@ -184,3 +184,27 @@ impl ReloadVote {
         services::cfg::Message::Ballot(ballot.encode()).encode(self.me)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use services::cfg::ballot::Proposal;
+
+    use super::*;
+
+    #[test]
+    fn a_vote_after_the_wrap_counts_only_its_own_ballots() {
+        let (mut timers, mut out) = (Timers::new(), Outbox::default());
+        let members = BTreeSet::from([Node(1), Node(2)]);
+        let mut vote = ReloadVote::new(Node(1), true);
+        vote.on_new_ring(8, &members, &mut timers);
+        (vote.voters, vote.round.1) = (members, u32::MAX - 1);
+        let (old, new) = ((8, u32::MAX), (8, 0));
+        assert_eq!(vote.open(Mono(0), None, &mut timers), Some(old));
+        assert_eq!(vote.open(Mono(0), None, &mut timers), Some(new));
+        let concludes = [(1, new), (2, old), (2, new)].map(|(from, round)| {
+            let ballot = Ballot { round, answer: Answer::Ready(Proposal::default()) };
+            vote.on_ballot(Node(from), &ballot.encode(), &mut timers, &mut out).is_some()
+        });
+        assert_eq!(concludes, [false, false, true]);
+    }
+}
