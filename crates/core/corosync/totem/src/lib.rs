@@ -24,7 +24,7 @@ mod timing;
 
 pub use group::{Delivery, Group, MessageClass, QueueLevel, SubmitError, reported_mtu};
 pub use ring::{Config, Destination, ExitReason, Input, Output, RingEnd, Timer, Totem};
-pub use seq::start_near_limit;
+pub use seq::{start_near_limit, take_wraps};
 pub use stats::{Stats, TokenAverages};
 pub use timing::Timing;
 

@@ -17,7 +17,7 @@ use sansio::cluster::{Node, RingId};
 use super::sort_queue::{QUEUE_SPAN, SortQueue};
 use super::{NodeContext, Timer};
 use crate::message::{HoldCancel, MAX_RETRANSMITS, Mcast, OrfToken, RetransmitItem};
-use crate::seq::{before, before_or_at, origin};
+use crate::seq::{advance, before, before_or_at, origin};
 
 /// The number of visits without a new message after which a ring is quiet [TOTEM-14].
 const QUIET_VISITS: u32 = 4;
@@ -196,7 +196,7 @@ impl TokenCirculation {
         );
         // From here on, a retransmission of this token is recognized as a duplicate.
         self.token_seq = token.token_seq;
-        token.token_seq = token.token_seq.wrapping_add(1);
+        advance(&mut token.token_seq);
         VisitOutcome::Forward(token)
     }
 
@@ -329,7 +329,7 @@ impl TokenCirculation {
         for sent in 0..allowed {
             let seq = token.seq.wrapping_add(1);
             let Some(mcast) = source.next_message(ctx, self.ring, seq) else { return sent };
-            token.seq = seq;
+            advance(&mut token.seq);
             ctx.stats.mcast_tx += 1;
             ctx.send_ring(now, mcast.raw.clone());
             // A node does not receive its own messages, so it stores them when it sends them.

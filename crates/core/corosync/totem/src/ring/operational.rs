@@ -66,7 +66,7 @@ impl MessageSource for QueuedFrames {
     fn next_message(&mut self, ctx: &mut NodeContext, ring: RingId, seq: u32) -> Option<Mcast> {
         let frame = ctx.send_queues.next_frame()?;
         let number = ctx.mcast_count;
-        ctx.mcast_count = number.wrapping_add(1);
+        crate::seq::advance(&mut ctx.mcast_count);
         let fields =
             McastHeader { node: ctx.me, ring, seq, number, safe: frame.safe, encapsulated: false };
         Some(Mcast::compose(&fields, frame.body.len(), |raw| raw.extend_from_slice(&frame.body)))

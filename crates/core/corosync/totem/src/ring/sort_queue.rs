@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, VecDeque};
 use sansio::cluster::{Node, RingId};
 
 use crate::message::Mcast;
-use crate::seq::{before, before_or_at, earlier, origin};
+use crate::seq::{advance, before, before_or_at, earlier, origin};
 
 /// The number of sequence numbers that a sort queue can hold, which is the same as upstream's. Flow
 /// control keeps every member's queue within it.
@@ -83,7 +83,7 @@ impl SortQueue {
             self.high_seq = seq;
         }
         while before(self.aru, self.high_seq) && self.get(self.aru.wrapping_add(1)).is_some() {
-            self.aru = self.aru.wrapping_add(1);
+            advance(&mut self.aru);
         }
         debug_assert!(self.is_consistent());
         debug_assert!(self.get(self.aru.wrapping_add(1)).is_none(), "the aru stops only at a gap");

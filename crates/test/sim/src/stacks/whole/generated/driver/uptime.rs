@@ -26,6 +26,31 @@ const DAY: u64 = 24 * HOUR;
 /// This includes the simulated disks, which never free a deleted file.
 const MAX_MEMORY_GROWTH_KIB: u64 = 64 << 10;
 
+/// The counters that routine work must take across their wraps, by the file that increments them.
+const ROUTINE_COUNTERS: &[(&str, &[&str])] = &[
+    ("totem/src/ring/circulation.rs", &["message sequence", "token sequence"]),
+    ("totem/src/ring/operational.rs", &["sender's message number"]),
+    ("totem/src/ring/sort_queue.rs", &["aru"]),
+    ("controld/src/dc/join.rs", &["join ID"]),
+    ("controld/src/dc/transition.rs", &["transition number"]),
+    ("controld/src/links/cib.rs", &["call ID"]),
+    ("controld/src/links/fencer.rs", &["call ID"]),
+    ("controld/src/links/ipc.rs", &["request ID"]),
+    ("controld/src/local_resources/link.rs", &["request ID"]),
+    ("controld/src/remote/stream.rs", &["message ID"]),
+    ("controld/src/runtime.rs", &["reference"]),
+    ("execd/src/daemon.rs", &["call ID"]),
+    ("execd/src/daemon/fencer.rs", &["request ID", "call ID"]),
+    ("fenced/src/engine/operation/finish.rs", &["broadcast count"]),
+    ("messaging/src/cpg/group.rs", &["message ID"]),
+    ("messaging/src/election/mod.rs", &["election ID", "reference"]),
+    ("messaging/src/ipc/clients.rs", &["event ID"]),
+    ("pcmk-proto/src/cib/session.rs", &["call ID", "request ID"]),
+    ("schedulerd/src/daemon.rs", &["transition number"]),
+];
+/// Only the stack `remote` has a client behind the proxy.
+const PROXY_COUNTERS: &[(&str, &[&str])] = &[("controld/src/remote/proxy.rs", &["request ID"])];
+
 #[test]
 fn two_rounds_of_routine_work() {
     stay_up(&cluster(1, 60), 2, 300 * SECOND);
@@ -56,6 +81,7 @@ fn counters_wrap_during_routine_work() {
         driver.run_round(0);
         driver.fail_over();
     }
+    assert_wrapped(ROUTINE_COUNTERS);
 }
 
 #[test]
@@ -89,6 +115,7 @@ fn counters_wrap_in_random_clusters() {
         }
     }
     assert!(failures.is_empty(), "{failures:#?}");
+    assert_wrapped(&[ROUTINE_COUNTERS, PROXY_COUNTERS].concat());
 }
 
 #[test]
@@ -108,6 +135,16 @@ fn the_cib_version_carries() {
 fn start_near_limits(headroom: u32) {
     messaging::counter::start_near_limit(headroom);
     totem::start_near_limit(headroom);
+}
+
+/// Requires a wrap at a separate call site for each counter of a file.
+fn assert_wrapped(counters: &[(&str, &[&str])]) {
+    let mut sites = messaging::counter::take_wraps();
+    sites.extend(totem::take_wraps());
+    let wraps_in = |file: &str| sites.iter().filter(|site| site.file().ends_with(file)).count();
+    let missing: Vec<_> =
+        counters.iter().filter(|(file, names)| wraps_in(file) < names.len()).collect();
+    assert!(missing.is_empty(), "not all of {missing:?} have wrapped, only {sites:#?}");
 }
 
 /// Repeats the routine and then fails over. Returns by how many KiB the process has grown since
