@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use crate::run::Failure;
@@ -54,7 +54,7 @@ impl EdgeMap {
             if let Some(digits) = line.strip_prefix("0x") {
                 pending = u64::from_str_radix(digits, 16).ok();
             } else if let Some((file, _)) = line.rsplit_once(':')
-                && let Ok(file) = Path::new(file).strip_prefix(root)
+                && let Ok(file) = normalize(file).strip_prefix(root)
                 && let Some(address) = pending.take()
             {
                 files.entry(file.to_owned()).or_default().insert(address);
@@ -79,9 +79,32 @@ impl EdgeMap {
     }
 }
 
+/// Resolves each `..`, which the debug information keeps for a module with a `#[path]` attribute.
+fn normalize(file: &str) -> PathBuf {
+    let mut path = PathBuf::new();
+    for component in Path::new(file).components() {
+        if component == Component::ParentDir {
+            path.pop();
+        } else {
+            path.push(component);
+        }
+    }
+    path
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_included_file_counts_under_its_own_path() {
+        let frames = "0x0a\n/repo/test/src/../../io/a.rs:2\n0x0b\n/repo/io/../../other/a.rs:2\n";
+        let map = EdgeMap::parse(Path::new("/repo"), frames.as_bytes()).unwrap();
+        assert_eq!(
+            map.coverage("a 1\nb 1\n", &["io".to_owned()]),
+            [FileCoverage { path: "io/a.rs".into(), covered: 1, total: 1 }]
+        );
+    }
 
     #[test]
     fn an_edge_counts_for_its_innermost_frame_in_the_repository() {
