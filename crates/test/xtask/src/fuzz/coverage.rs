@@ -23,13 +23,38 @@ pub(super) struct FileCoverage {
 }
 
 impl EdgeMap {
-    /// Looks up every edge of a report. `scratch` is a path for a temporary file.
-    pub(super) fn resolve(
+    /// Looks up every edge of a report, or reads the result that an earlier run of the same driver
+    /// has saved. `scratch` is a path for a temporary file on the driver's file system.
+    pub(super) fn load(
         root: &Path,
         driver: &Path,
         report: &str,
         scratch: &Path,
     ) -> Result<Self, Failure> {
+        let cache = driver.with_extension("edges");
+        let header = format!("{:?} {}\n", fs::metadata(driver)?.modified()?, root.display());
+        let saved = fs::read_to_string(&cache).unwrap_or_default();
+        if let Some(frames) = saved.strip_prefix(header.as_str()) {
+            return Self::parse(root, frames.as_bytes());
+        }
+        let map = Self::resolve(root, driver, report, scratch)?;
+        // A concurrent run must not read a partial file.
+        fs::write(scratch, format!("{header}{}", map.frames(root)))?;
+        fs::rename(scratch, cache)?;
+        Ok(map)
+    }
+
+    /// The map in the format that [`Self::parse`] reads.
+    fn frames(&self, root: &Path) -> String {
+        let mut text = String::new();
+        for (file, edges) in &self.0 {
+            let file = root.join(file);
+            text.extend(edges.iter().map(|edge| format!("{edge:#x}\n{}:0\n", file.display())));
+        }
+        text
+    }
+
+    fn resolve(root: &Path, driver: &Path, report: &str, scratch: &Path) -> Result<Self, Failure> {
         fs::write(scratch, report.replace(" 0\n", "\n").replace(" 1\n", "\n"))?;
         let mut command = Command::new("addr2line");
         command.args(["--addresses", "--inlines", "--exe"]).arg(driver);
@@ -95,6 +120,13 @@ fn normalize(file: &str) -> PathBuf {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_saved_map_is_read_back() {
+        let root = Path::new("/repo");
+        let map = EdgeMap(BTreeMap::from([(PathBuf::from("io/a.rs"), BTreeSet::from([10, 32]))]));
+        assert_eq!(EdgeMap::parse(root, map.frames(root).as_bytes()).unwrap().0, map.0);
+    }
 
     #[test]
     fn an_included_file_counts_under_its_own_path() {

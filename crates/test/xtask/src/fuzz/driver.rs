@@ -26,7 +26,7 @@ const TARGET_VARIABLE: &str = "SYSTOLE_FUZZ_TARGET";
 const TICKS_PER_SECOND: u64 = 100;
 
 pub(super) struct FuzzDriver<'a> {
-    workspace: &'a Workspace,
+    pub(super) workspace: &'a Workspace,
     program: PathBuf,
     edges: OnceLock<Result<EdgeMap, Failure>>,
 }
@@ -59,7 +59,7 @@ impl<'a> FuzzDriver<'a> {
         target: &FuzzTarget,
         measured: &mut Measurements,
     ) -> Result<(), Failure> {
-        let directory = self.workspace.target().join("fuzz/runs").join(&target.name);
+        let directory = super::run_directory(self.workspace, &target.name);
         fs::create_dir_all(directory.join("corpus"))?;
         let log_path = directory.join("log");
         let mut command = self.command(target, &directory);
@@ -100,7 +100,7 @@ impl<'a> FuzzDriver<'a> {
         run_program(self.command(target, directory).env("SYSTOLE_FUZZ_COVERAGE", &path))?;
         let report = fs::read_to_string(&path)?;
         fs::remove_file(&path)?;
-        let resolve = || EdgeMap::resolve(&self.workspace.root, &self.program, &report, &path);
+        let resolve = || EdgeMap::load(&self.workspace.root, &self.program, &report, &path);
         let edges = self.edges.get_or_init(resolve).as_ref().map_err(Failure::clone)?;
         let files = edges.coverage(&report, &target.sources);
         let mut text = String::new();

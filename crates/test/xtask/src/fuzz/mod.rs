@@ -4,7 +4,9 @@ mod coverage;
 mod driver;
 pub(crate) mod targets;
 
+use std::fs;
 use std::num::{NonZeroU64, NonZeroUsize};
+use std::path::PathBuf;
 use std::str::FromStr;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
@@ -51,6 +53,15 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
     if failures.is_empty() { Ok(()) } else { Err(Failure::already_reported()) }
 }
 
+/// The file that has the measurements of a target's latest run, on one line.
+pub(crate) fn summary_path(workspace: &Workspace, target: &str) -> PathBuf {
+    run_directory(workspace, target).join("summary.txt")
+}
+
+fn run_directory(workspace: &Workspace, target: &str) -> PathBuf {
+    workspace.target().join("fuzz/runs").join(target)
+}
+
 fn take_number<T: FromStr>(args: &mut Vec<String>, option: &str) -> Result<Option<T>, Failure> {
     let number = take_option(args, option).map(|value| value.parse::<T>()).transpose();
     number.map_err(|_| Failure(format!("{option} needs a positive number")))
@@ -91,7 +102,10 @@ fn fuzz_one(driver: &FuzzDriver<'_>, target: &FuzzTarget) -> Result<(), Failure>
         &edges,
         if result.is_ok() { "passed" } else { "FAILED" },
     ]);
-    result
+    let (cpu, executions) = (measured.cpu_seconds, number(measured.executions));
+    let summary = format!("{cpu} CPU s, {executions} executions, edges {edges}\n");
+    let saved = fs::write(summary_path(driver.workspace, &target.name), summary);
+    result.and(saved.map_err(Failure::from))
 }
 
 fn print_row([target, cpu, executions, memory, edges, result]: [&str; 6]) {

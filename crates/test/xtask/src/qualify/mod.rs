@@ -11,7 +11,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Instant;
 
-use crate::fuzz::targets;
+use crate::fuzz::{self, targets};
 use crate::run::{Failure, capture, run as run_program, take_flag};
 use crate::workspace::Workspace;
 use parts::Part;
@@ -19,7 +19,7 @@ use product::Checkout;
 use records::RunRecord;
 use status::PartStatus;
 
-pub(crate) const ARGUMENTS: &str = "[--status | --list] [PART ...]";
+pub(crate) const ARGUMENTS: &str = "[--status | --list] [PART | PREFIX* ...]";
 
 /// Patterns of the environment variables that make tests do less. Parts run without them.
 const TEST_SETTINGS: &[&str] = &[
@@ -35,7 +35,8 @@ const TEST_SETTINGS: &[&str] = &[
     "WHOLE_",
 ];
 
-/// Runs the named parts, or all that have not passed, and prints their status.
+/// Runs the selected parts and prints their status. A part that has passed runs again only if it is
+/// named in full.
 ///
 /// # Errors
 /// Unless all selected parts have passed on the current product code.
@@ -44,10 +45,10 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
     let (only_status, list) = (take_flag(&mut names, "--status"), take_flag(&mut names, "--list"));
     let checkout = Checkout::read(workspace)?;
     let mut parts = parts::all(checkout.fingerprint, &targets::read(&workspace.root)?);
-    if let Some(name) = names.iter().find(|name| parts.iter().all(|part| part.name != **name)) {
+    if let Some(name) = names.iter().find(|name| parts.iter().all(|part| !part.matches(name))) {
         return Err(Failure(format!("unknown part {name:?}; --list shows the parts")));
     }
-    parts.retain(|part| names.is_empty() || names.contains(&part.name));
+    parts.retain(|part| names.is_empty() || names.iter().any(|name| part.matches(name)));
     if list {
         for part in &parts {
             println!("{:<24} {}", part.name, part.command_line());
@@ -55,7 +56,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
         return Ok(());
     }
     if !only_status {
-        run_parts(workspace, &parts, checkout.fingerprint, !names.is_empty())?;
+        run_parts(workspace, &parts, checkout.fingerprint, &names)?;
     }
     print_status(workspace, &parts, &checkout)
 }
@@ -64,13 +65,13 @@ fn run_parts(
     workspace: &Workspace,
     parts: &[Part],
     fingerprint: u64,
-    repeat_passed: bool,
+    names: &[String],
 ) -> Result<(), Failure> {
     let mut pending = Vec::new();
     for part in parts {
         let runs = records::read(&workspace.root, &part.name)?;
         let known_runs = runs.len();
-        if repeat_passed || !PartStatus::new(part, fingerprint, runs).has_passed() {
+        if names.contains(&part.name) || !PartStatus::new(part, fingerprint, runs).has_passed() {
             pending.push((part, known_runs));
         }
     }
@@ -111,12 +112,16 @@ fn run_part(workspace: &Workspace, part: &Part, fingerprint: u64) -> Result<(), 
         return Err(Failure(format!("{path} is not committed; only a clean tree is qualified")));
     }
     println!("\n##### {}: {}", part.name, part.command_line());
+    let summary = part.fuzz_target().map(|target| fuzz::summary_path(workspace, target));
+    // If the driver does not build, an earlier run's measurements must not be recorded.
+    summary.iter().filter(|path| path.exists()).try_for_each(fs::remove_file)?;
     let (machine, start) = (machine()?, Instant::now());
     let result = part.commands.iter().try_for_each(|args| run_program(&mut xtask(workspace, args)));
     if let Err(failure) = &result {
         println!("{failure}");
     }
     unchanged_checkout(workspace, fingerprint)?;
+    let summary = summary.filter(|path| path.exists()).map(fs::read_to_string).transpose()?;
     let record = RunRecord {
         part: part.name.clone(),
         passed: result.is_ok(),
@@ -126,6 +131,7 @@ fn run_part(workspace: &Workspace, part: &Part, fingerprint: u64) -> Result<(), 
         seconds: start.elapsed().as_secs(),
         command_line: part.command_line(),
         machine,
+        measurements: summary.map(|text| text.trim().to_owned()),
     };
     println!("##### {record}\n");
     records::append(&workspace.root, &record)
@@ -162,11 +168,16 @@ fn print_status(workspace: &Workspace, parts: &[Part], checkout: &Checkout) -> R
     let Checkout { commit, fingerprint, .. } = checkout;
     println!("{}", PartStatus::heading());
     let (mut passed, total) = (0, parts.len());
+    let mut measurements = Vec::<String>::new();
     for part in parts {
         let runs = records::read(&workspace.root, &part.name)?;
         let status = PartStatus::new(part, *fingerprint, runs);
         passed += usize::from(status.has_passed());
         println!("{}", status.row());
+        measurements.extend(status.measurements());
+    }
+    if !measurements.is_empty() {
+        println!("\n{}", measurements.join("\n"));
     }
     println!(
         "\n{passed} of {total} parts passed on the product code of {commit} ({fingerprint:016x})"
@@ -184,7 +195,7 @@ mod tests {
     #[test]
     fn a_second_invocation_takes_the_next_free_part() {
         let directory = tempfile::tempdir().unwrap();
-        let take = || lock_any(directory.path(), &["tests", "tests", "fuzz-1"]).unwrap();
+        let take = || lock_any(directory.path(), &["tests", "tests", "fuzz-xml"]).unwrap();
         let (first, second) = (take(), take());
         assert_eq!((first.0, second.0), (0, 2));
     }

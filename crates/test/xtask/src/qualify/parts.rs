@@ -20,8 +20,7 @@ const SEEDS: &[(&str, u64)] = &[
     ("forecasts", 6_000),
 ];
 
-/// The CPU time of one fuzz part. On two cores, it leaves half an hour to build the driver.
-const FUZZ_PART_SECONDS: u64 = 80 * 60;
+const FUZZ_PREFIX: &str = "fuzz-";
 
 /// The lock of the parts that share the installation tree, nextest's reports and the lab.
 const TESTS_LOCK: &str = "tests";
@@ -45,6 +44,15 @@ impl Part {
         Self { name: name.to_owned(), commands, lock: TESTS_LOCK.to_owned() }
     }
 
+    /// Whether `pattern` is the part's name, or a prefix of it followed by `*`.
+    pub(super) fn matches(&self, pattern: &str) -> bool {
+        pattern.strip_suffix('*').map_or(self.name == pattern, |start| self.name.starts_with(start))
+    }
+
+    pub(super) fn fuzz_target(&self) -> Option<&str> {
+        self.name.strip_prefix(FUZZ_PREFIX)
+    }
+
     /// The commands on one line, as they are recorded.
     pub(super) fn command_line(&self) -> String {
         self.commands.join("; ")
@@ -62,7 +70,7 @@ pub(super) fn all(fingerprint: u64, targets: &[FuzzTarget]) -> Vec<Part> {
         Part::independent("source", "release source target/qualify/source --verify".to_owned()),
     ]);
     parts.extend(simulations(fingerprint));
-    parts.extend(fuzzing(targets));
+    parts.extend(targets.iter().map(fuzzing));
     parts
 }
 
@@ -81,21 +89,9 @@ fn simulations(fingerprint: u64) -> Vec<Part> {
     parts
 }
 
-fn fuzzing(targets: &[FuzzTarget]) -> Vec<Part> {
-    let mut batches = Vec::<(u64, Vec<&str>)>::new();
-    for target in targets {
-        match batches.last_mut() {
-            Some((seconds, names)) if *seconds + target.cpu_seconds <= FUZZ_PART_SECONDS => {
-                *seconds += target.cpu_seconds;
-                names.push(&target.name);
-            }
-            _ => batches.push((target.cpu_seconds, vec![target.name.as_str()])),
-        }
-    }
-    let parts = batches.iter().enumerate().map(|(index, (_, names))| {
-        Part::independent(&format!("fuzz-{}", index + 1), format!("fuzz {}", names.join(" ")))
-    });
-    parts.collect()
+fn fuzzing(target: &FuzzTarget) -> Part {
+    let name = &target.name;
+    Part::independent(&format!("{FUZZ_PREFIX}{name}"), format!("fuzz {name}"))
 }
 
 #[cfg(test)]
@@ -122,10 +118,22 @@ mod tests {
     }
 
     #[test]
-    fn fuzz_targets_fill_parts_up_to_the_time_limit() {
-        let network = ["b", "c", "d", "e", "f"].map(|name| format!("{name} network 1 x\n"));
-        let targets = targets::parse(&(network.concat() + "a local 1 x")).unwrap();
-        let commands: Vec<String> = fuzzing(&targets).iter().map(Part::command_line).collect();
-        assert_eq!(commands, ["fuzz b c d e", "fuzz f a"]);
+    fn each_fuzz_target_is_a_part_with_its_own_lock() {
+        let mut parts = all(0, &targets::parse("a local 1 x\nb network 1 x").unwrap());
+        parts.retain(|part| part.fuzz_target().is_some());
+        assert_eq!(parts.iter().map(Part::command_line).collect::<Vec<_>>(), ["fuzz b", "fuzz a"]);
+        assert_eq!((parts[0].name.as_str(), parts[0].fuzz_target()), ("fuzz-b", Some("b")));
+        assert_ne!(parts[0].lock, parts[1].lock);
+    }
+
+    #[test]
+    fn only_a_final_asterisk_selects_by_prefix() {
+        let part = Part::independent("fuzz-xml", String::new());
+        for pattern in ["fuzz-xml", "fuzz-xml*", "fuzz-*", "*"] {
+            assert!(part.matches(pattern), "{pattern}");
+        }
+        for pattern in ["fuzz-", "sim-*", "*xml", "xml*"] {
+            assert!(!part.matches(pattern), "{pattern}");
+        }
     }
 }

@@ -20,6 +20,8 @@ pub(super) struct RunRecord {
     pub(super) seconds: u64,
     pub(super) command_line: String,
     pub(super) machine: String,
+    /// The CPU time, executions and coverage of a fuzz target.
+    pub(super) measurements: Option<String>,
 }
 
 /// The runs of a part, the oldest first, in whichever order a merge has left their lines.
@@ -50,7 +52,7 @@ fn path(root: &Path, part: &str) -> PathBuf {
 }
 
 fn parse(line: &str) -> Option<RunRecord> {
-    let mut fields = line.splitn(8, " | ");
+    let mut fields = line.splitn(9, " | ");
     Some(RunRecord {
         part: fields.next()?.to_owned(),
         passed: match fields.next()? {
@@ -64,15 +66,19 @@ fn parse(line: &str) -> Option<RunRecord> {
         seconds: fields.next()?.strip_suffix(" s")?.parse().ok()?,
         command_line: fields.next()?.to_owned(),
         machine: fields.next()?.to_owned(),
+        measurements: fields.next().map(str::to_owned),
     })
 }
 
 impl fmt::Display for RunRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { part, passed, commit, fingerprint, date, seconds, command_line, machine } = self;
+        let Self {
+            part, passed, commit, fingerprint, date, seconds, command_line, machine, ..
+        } = self;
         let result = if *passed { "passed" } else { "failed" };
         write!(f, "{part} | {result} | {commit} | {fingerprint:016x} | {date} | {seconds} s")?;
-        write!(f, " | {command_line} | {machine}")
+        write!(f, " | {command_line} | {machine}")?;
+        self.measurements.iter().try_for_each(|text| write!(f, " | {text}"))
     }
 }
 
@@ -85,7 +91,9 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let root = directory.path();
         let failed = parse("a | failed | c1 | 1f | 2026-01-01T00:00:00Z | 5 s | x | y").unwrap();
-        let passed = parse("a | passed | c2 | 2f | 2026-01-02T00:00:00Z | 9 s | x | y").unwrap();
+        let passed =
+            parse("a | passed | c2 | 2f | 2026-01-02T00:00:00Z | 9 s | x | y | z").unwrap();
+        assert_eq!(passed.measurements.as_deref(), Some("z"));
         assert!(read(root, "a").unwrap().is_empty());
         append(root, &passed).unwrap();
         append(root, &failed).unwrap();

@@ -24,7 +24,7 @@ impl<'a> PartStatus<'a> {
     }
 
     pub(super) fn row(&self) -> String {
-        let Some(run) = self.current().or(self.runs.last()) else {
+        let Some(run) = self.shown() else {
             return format_row([&self.part.name, "not run", "", "", "", ""]);
         };
         let outcome = if run.passed { "passed" } else { "FAILED" };
@@ -36,6 +36,16 @@ impl<'a> PartStatus<'a> {
         let day = run.date.split('T').next().unwrap_or_default();
         let minutes = run.seconds.div_ceil(60).to_string();
         format_row([&self.part.name, &result, &run.commit, day, &minutes, &self.failures()])
+    }
+
+    /// The measurements of the run in [`Self::row`], with its commit.
+    pub(super) fn measurements(&self) -> Option<String> {
+        let run = self.shown()?;
+        Some(format!("{:<24} {:<11} {}", self.part.name, run.commit, run.measurements.as_ref()?))
+    }
+
+    fn shown(&self) -> Option<&RunRecord> {
+        self.current().or(self.runs.last())
     }
 
     /// The latest run of the part's present commands on the present product code.
