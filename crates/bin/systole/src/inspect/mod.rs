@@ -15,6 +15,7 @@ mod saved_inputs;
 mod settings;
 pub(crate) mod stack;
 mod startable;
+mod syntax;
 pub(crate) mod timeline;
 pub(crate) mod times;
 pub(crate) mod why;

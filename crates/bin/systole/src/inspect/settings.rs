@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use corosync_conf::{AccountNames, Document, Files, Host};
 
-use super::InspectError;
 use super::cib::read_at_most;
+use super::{InspectError, syntax};
 
 const COROSYNC_CONF: &str = "/etc/corosync/corosync.conf";
 const FILE_MAX: usize = 16 << 20;
@@ -50,13 +50,7 @@ pub(super) fn text(path: &Path) -> Result<String, InspectError> {
 }
 
 pub(super) fn environment(path: &Path) -> Result<BTreeMap<String, String>, InspectError> {
-    let text = text(path)?;
-    let assignments = text.split(['\n', '\r']).filter_map(|line| {
-        let (name, value) = line.trim().trim_start_matches("export ").split_once('=')?;
-        let value = value.split(" #").next()?.split("\t#").next()?.trim().trim_matches(['"', '\'']);
-        Some((name.trim().to_owned(), value.to_owned()))
-    });
-    Ok(assignments.collect())
+    Ok(syntax::environment(&text(path)?))
 }
 
 /// The value of `PCMK_<name>` from the environment, else from Pacemaker's environment file, else

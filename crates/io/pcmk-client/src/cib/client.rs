@@ -4,12 +4,13 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use ha_xml::{Document, ParseOptions};
+use ha_xml::Document;
 use messaging::ipc::Flags;
 use pcmk_proto::cib::{self, Call, CallOptions, Incoming, Reply, registration, subscription};
 
 use crate::cib::error::{Error, ReplyError};
 use crate::cib::remote::{RemoteError, RemoteLink, RemoteServer};
+use crate::cib::reply_text;
 
 /// How long a call waits for its reply by default, as in `cibadmin`.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -249,29 +250,17 @@ impl Client {
     }
 }
 
-/// Splits a reply that holds a large CIB into the parsed envelope and the CIB's position in `text`,
-/// so that the CIB need not be copied out of the envelope. Returns `None` for any other reply.
 fn split_large_reply(text: &[u8]) -> Option<(Document, Range<usize>)> {
     const MIN_LARGE_BYTES: usize = 1 << 20;
-    let text = str::from_utf8(Some(text).filter(|text| text.len() >= MIN_LARGE_BYTES)?).ok()?;
-    let (before, rest) = text.split_once("<cib_calldata>")?;
-    let (output, after) = rest.rsplit_once("</cib_calldata>")?;
-    let start = text.len() - rest.len();
-    let envelope = parse([before, after].concat().as_bytes()).ok()?;
-    output.ends_with("</cib>").then_some((envelope, start..start + output.len()))
+    if text.len() < MIN_LARGE_BYTES { None } else { reply_text::split(text) }
 }
 
-/// Parses a part of a reply without copying it. The text before the range is overwritten with
-/// spaces, which XML allows in front of the root element.
-fn parse_range(mut text: Vec<u8>, range: Range<usize>) -> Result<Document, ReplyError> {
-    text.truncate(range.end);
-    text[..range.start].fill(b' ');
-    Document::adopt(text, ParseOptions::keeping_text()).or_else(|text| parse(&text))
+fn parse_range(text: Vec<u8>, range: Range<usize>) -> Result<Document, ReplyError> {
+    Ok(reply_text::parse_range(text, range)?)
 }
 
-/// Parses a message. Text nodes are kept, because a tool prints what a query found.
 fn parse(text: &[u8]) -> Result<Document, ReplyError> {
-    Ok(Document::parse_with(text, ParseOptions::keeping_text())?)
+    Ok(reply_text::parse(text)?)
 }
 
 #[cfg(test)]

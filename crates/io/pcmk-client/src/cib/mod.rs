@@ -8,6 +8,7 @@
 mod client;
 mod error;
 mod remote;
+mod reply_text;
 
 pub use client::{Channel, Client};
 pub use error::{Error, ReplyError};

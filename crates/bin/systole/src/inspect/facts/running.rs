@@ -1,7 +1,6 @@
 //! Compares this node's files with what its daemons run.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
 
 use corosync_conf::Keys;
 use inspect::audit::{FencingResult, HostsFacts, UnloadedSetting};
@@ -75,12 +74,7 @@ pub(super) fn hosts(keys: &Keys) -> Option<HostsFacts> {
     let names = crate::inspect::startable::link_addresses(keys).map(|(_, name)| name);
     for name in names.filter(|it| has_peers && corosync_conf::host::parse_ip_literal(it).is_none())
     {
-        let address = text.split(['\n', '\r']).find_map(|line| {
-            let mut words = line.split('#').next()?.split_whitespace();
-            let address: IpAddr = words.next()?.parse().ok()?;
-            words.any(|word| word.eq_ignore_ascii_case(name)).then_some(address)
-        });
-        match address {
+        match crate::inspect::syntax::host_address(&text, name) {
             None => facts.missing.push(name.to_owned()),
             Some(address) if address.is_loopback() => facts.loopback.push(name.to_owned()),
             Some(_) => {}

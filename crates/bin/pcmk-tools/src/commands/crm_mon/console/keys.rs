@@ -38,7 +38,7 @@ pub(super) fn read_keys() -> Option<Vec<Key>> {
 }
 
 /// Decodes keys. Also returns whether the input ends with a complete one.
-fn decode(mut input: &[u8]) -> (Vec<Key>, bool) {
+pub(super) fn decode(mut input: &[u8]) -> (Vec<Key>, bool) {
     let mut keys = Vec::new();
     while let [first, rest @ ..] = input {
         input = rest;
