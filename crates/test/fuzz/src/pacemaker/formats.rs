@@ -102,7 +102,7 @@ pub(super) fn stored_records(bytes: &[u8]) -> bool {
     .contains(&true)
 }
 
-fn claim(bytes: &[u8]) -> Option<claims::Claim> {
+pub(super) fn claim(bytes: &[u8]) -> Option<claims::Claim> {
     let document = Document::parse(bytes).ok()?;
     _ = claims::xml::read_page(document.root(), &mut claims::Ledger::default());
     let (rsc, claim) = claims::xml::read(document.root())?;

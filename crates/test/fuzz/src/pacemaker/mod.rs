@@ -12,6 +12,7 @@ mod script;
 mod servers;
 #[cfg(test)]
 mod tests;
+mod tools;
 
 // These parsers are private to their crates and use nothing else from them.
 #[allow(dead_code, reason = "only the decoder is fuzzed")]
@@ -22,6 +23,15 @@ mod env_file;
 #[allow(dead_code, reason = "only the text format is fuzzed")]
 #[path = "../../../../bin/systole/src/record.rs"]
 mod install_record;
+#[allow(dead_code, reason = "only the decoder is fuzzed")]
+#[path = "../../../../bin/pcmk-tools/src/commands/crm_mon/console/keys.rs"]
+mod keys;
+#[path = "../../../../io/pcmk-client/src/cib/reply_text.rs"]
+mod reply_text;
+#[path = "../../../../bin/systole/src/inspect/syntax.rs"]
+mod syntax;
+#[path = "../../../../bin/pcmk-tools/src/arguments.rs"]
+mod tool_arguments;
 
 use pcmk_types::time::LocalClock;
 
@@ -42,10 +52,12 @@ pub(crate) const TARGETS: &[Target] = &[
     ("peer_query", |bytes| _ = daemons::peer_query(bytes)),
     ("remote_cib", |bytes| _ = daemons::cib_manager(bytes)),
     ("remoted", |bytes| _ = daemons::remote_executor(bytes)),
+    ("replies", |bytes| _ = tools::replies(bytes)),
     ("rules", |bytes| _ = documents::rules_and_alerts(bytes)),
     ("scheduler_input", |bytes| _ = documents::scheduler_input(bytes)),
     ("schedulerd", |bytes| _ = daemons::scheduler_daemon(bytes)),
     ("stored_records", |bytes| _ = formats::stored_records(bytes)),
+    ("tool_input", |bytes| _ = tools::user_input(bytes)),
     ("transition_graph", |bytes| _ = documents::transition_graph(bytes)),
     ("values", |bytes| _ = formats::values(bytes)),
 ];

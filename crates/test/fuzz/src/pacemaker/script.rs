@@ -5,6 +5,8 @@
 //! | `root XML`, `member XML` | a request from a privileged or an unprivileged local client |
 //! | `service NAME` | selects the daemon's service that new local clients connect to |
 //! | `peer XML` | a message from the same daemon on `n2` |
+//! | `hold XML` | encodes such a message for later `fragment` steps |
+//! | `fragment KIND START END TOTAL PID` | a byte range of it as a CPG fragment; the defaults are its length and its sender |
 //! | `membership` | `n2` leaves the cluster, or rejoins it |
 //! | `stream XML` | a message on the TCP connection, which is accepted first if necessary |
 //! | `event SERVICE XML` | an event from another local daemon |
@@ -19,7 +21,7 @@
 //! In XML, `$(NAME)` stands for the value that the daemon last sent in the attribute `NAME`. A
 //! fuzzer could not guess session IDs and references.
 
-use corosync_proto::cpg::Reason;
+use corosync_proto::cpg::{Delivery, Fragment, FragmentKind, GroupName, Reason};
 use messaging::cluster::{DaemonType, Destination, Message, Sender};
 use messaging::ipc::{Codec, Flags};
 use sansio::edge::{Conn, Credentials, Frame, Input, Output, UnitAnswer, UnitState};
@@ -48,7 +50,8 @@ pub(super) fn run<C: Core<Input = Input<J::Outcome>, Output = Output<J>>, J: Job
         driver.wait(MAX_STARTUP_S);
     }
     assert!(driver.phase == Phase::Ready, "the daemon did not start: {:#?}", driver.sent);
-    let mut script = Script { driver, kind, services, service: 0, line: 0, has_peer: true };
+    let mut script =
+        Script { driver, kind, services, service: 0, line: 0, has_peer: true, held: Vec::new() };
     for (text, line) in String::from_utf8_lossy(bytes).lines().zip(1..=MAX_LINES) {
         script.line = line;
         script.step(text);
@@ -63,6 +66,8 @@ struct Script<C, J: Job> {
     service: usize,
     line: u16,
     has_peer: bool,
+    /// The encoded message of the last `hold` step.
+    held: Vec<u8>,
 }
 
 impl<C: Core<Input = Input<J::Outcome>, Output = Output<J>>, J: Job> Script<C, J> {
@@ -76,6 +81,8 @@ impl<C: Core<Input = Input<J::Outcome>, Output = Output<J>>, J: Job> Script<C, J
                 self.service = self.services.iter().position(|it| *it == rest).unwrap_or(0);
             }
             "peer" if self.has_peer => self.peer_message(xml),
+            "hold" => self.held = self.encode_from_peer(xml).unwrap_or_default(),
+            "fragment" if self.has_peer => self.fragment(rest),
             "membership" => self.toggle_peer(),
             STREAM => self.stream_message(xml),
             "event" => self.event(&xml),
@@ -151,6 +158,23 @@ impl<C: Core<Input = Input<J::Outcome>, Output = Output<J>>, J: Job> Script<C, J
     }
 
     fn peer_message(&mut self, xml: String) {
+        if let Some(bytes) = self.encode_from_peer(xml) {
+            self.driver.receive("cpg", corosync::delivery(PEER, &bytes));
+        }
+    }
+
+    fn fragment(&mut self, text: &str) {
+        let len = u32::try_from(self.held.len()).expect("a script is short");
+        let mut numbers = text.split(' ').map(|word| word.parse::<u32>().ok());
+        let [kind, start, end, total_len, pid] =
+            [0, 0, len, len, PID].map(|default| numbers.next().flatten().unwrap_or(default));
+        let payload = self.held.get(start as usize..end.min(len) as usize).unwrap_or_default();
+        let fragment = Some(Fragment { total_len, kind: FragmentKind(kind) });
+        let frame = Delivery { node: PEER, pid, payload, fragment }.encode(&GroupName::default());
+        self.driver.receive("cpg", frame);
+    }
+
+    fn encode_from_peer(&self, xml: String) -> Option<Vec<u8>> {
         let message = Message {
             number: self.line.into(),
             from: Sender { kind: self.kind, pid: PID, name: "n2".into() },
@@ -158,9 +182,7 @@ impl<C: Core<Input = Input<J::Outcome>, Output = Output<J>>, J: Job> Script<C, J
             kind: self.kind,
             text: xml.into_bytes(),
         };
-        if let Ok(bytes) = message.encode() {
-            self.driver.receive("cpg", corosync::delivery(PEER, &bytes));
-        }
+        message.encode().ok()
     }
 
     fn toggle_peer(&mut self) {

@@ -1,7 +1,7 @@
 //! Checks that the seeds get past the parsers, so that fuzzing starts from valid inputs.
 
 use super::driver::Transcript;
-use super::{daemons, documents, formats};
+use super::{daemons, documents, formats, tools};
 
 fn seed(path: &str) -> Vec<u8> {
     std::fs::read(testkit::checkout().join("tests/fuzz/corpus").join(path)).expect(path)
@@ -27,6 +27,24 @@ fn assert_accepts(target: fn(&[u8]) -> bool, directory: &str, names: &[&str]) {
 fn attrd_stores_values_from_clients_and_peers() {
     assert_sends(daemons::attribute_manager, "attrd/clients", &[("root", "attr_value=\"7\"")]);
     assert_sends(daemons::attribute_manager, "attrd/peer", &[("root", "attr_value=\"9\"")]);
+}
+
+#[test]
+fn cpg_fragments_are_reassembled_or_dropped() {
+    assert_sends(daemons::attribute_manager, "attrd/fragments", &[("root", "attr_value=\"5\"")]);
+    let errors = [("log", "message is incomplete"), ("log", "exceeds its announced size")];
+    assert_sends(daemons::attribute_manager, "attrd/bad-fragments", &errors);
+}
+
+#[test]
+fn each_reader_of_the_tools_accepts_its_seed() {
+    for name in ["options", "time", "keys", "environment", "hosts"] {
+        assert!(tools::user_input(&seed(&format!("tool_input/{name}"))).contains(&name), "{name}");
+    }
+    let xml = ["attributes", "cib", "claim", "devices", "fencing", "history", "refusal"];
+    for name in xml.into_iter().chain(["events", "facts"]) {
+        assert!(tools::replies(&seed(&format!("replies/{name}"))).contains(&name), "{name}");
+    }
 }
 
 #[test]
