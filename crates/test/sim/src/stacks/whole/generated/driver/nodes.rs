@@ -254,9 +254,15 @@ impl Driver {
         self.world.nodes().into_iter().find(hosts)
     }
 
+    /// Until a lost host is fenced, the status shows the connection on both it and its successor.
     fn is_connected(&self, remote: Node) -> bool {
-        self.host_of(remote).is_some_and(|host| {
-            self.truth.nodes[&host].is_quorate && self.world.reaches(host, remote)
+        let Some(status) = self.dc().and_then(|dc| check::Status::on(&self.world, dc)) else {
+            return false;
+        };
+        self.world.nodes().into_iter().any(|host| {
+            status.role(host, &remote.to_string()) == Some(Role::Started)
+                && self.truth.nodes[&host].is_quorate
+                && self.world.reaches(host, remote)
         })
     }
 }
