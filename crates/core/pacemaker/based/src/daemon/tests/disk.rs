@@ -49,6 +49,18 @@ pub(super) fn checking() -> (Kit, Conn) {
     (kit, conn)
 }
 
+/// A daemon that has loaded an archive, and could not set the damaged `cib.xml` aside.
+pub(super) fn with_writes_disabled() -> Kit {
+    let (mut kit, conn) = configured();
+    assert_eq!(code(&kit.call(conn, &property("1"))), Some(0));
+    kit.pass(Duration::from_secs(1));
+    kit.folder.put("cib.xml", b"");
+    kit.folder.faults.fail_name = true;
+    let kit = Kit::in_folder(kit.folder, |config| config.files.writes = true);
+    assert!(kit.cib().contains("<nvpair"), "the archive was not loaded");
+    kit
+}
+
 fn journal(folder: &SimDirectory) -> Option<&[u8]> {
     folder.content("cib.journal")
 }
@@ -344,10 +356,7 @@ fn a_start_on_a_full_disk_serves_the_status() {
 
 #[test]
 fn changes_are_refused_if_the_start_could_not_set_a_damaged_file_aside() {
-    let mut folder = configured().0.folder;
-    folder.put("cib.xml", b"");
-    folder.faults.fail_name = true;
-    let mut kit = Kit::in_folder(folder, |config| config.files.writes = true);
+    let mut kit = with_writes_disabled();
     let (conn, daemon) = (kit.connect("cib_rw", ROOT), daemon(&mut kit));
     assert_eq!(code(&kit.call(conn, &property("a"))), Some(EIO));
     assert_eq!(code(&kit.call(conn, &state(1))), Some(0));
