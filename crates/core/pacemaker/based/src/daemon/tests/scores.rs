@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sansio::edge::Conn;
 
-use super::disk::{EIO, ENOSPC, checking, file, started_on};
+use super::disk::{EIO, ENOSPC, checking, file, started_on, with_writes_disabled};
 use super::kit::{Kit, ROOT, SYNC, code, request};
 
 const ETIME: i32 = -62;
@@ -122,10 +122,7 @@ fn a_request_that_changes_more_than_scores_is_refused() {
 
 #[test]
 fn a_score_is_not_acknowledged_if_writes_were_disabled_by_a_fault() {
-    let mut folder = checking().0.folder;
-    folder.put("cib.xml", b"");
-    folder.faults.fail_name = true;
-    let mut kit = Kit::in_folder(folder, |config| config.files.writes = true);
+    let mut kit = with_writes_disabled();
     kit.message("n2", &on_nodes("cib_create", &node(1, STANDBY)));
     let conn = kit.connect("cib_rw", ROOT);
     for _ in 0..2 {

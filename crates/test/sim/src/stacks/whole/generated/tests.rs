@@ -294,6 +294,9 @@ fn the_guarantees_hold_in_rare_situations() {
         (100_754, "[PLAN-4] a promoted remote node is lost without fencing"),
         (100_349, "[CLAIM-10] a promoted instance stops in another partition"),
         (104_704, "[PLAN-12] a migration's source is lost without fencing"),
+        (110_122, "a new DC with a watchdog is never idle before a delayed promotion"),
+        (110_389, "[FENCE-29] a node is fenced again while the first agent still runs"),
+        (110_402, "[SCHED-60] the DC changes during a migrate_to"),
     ] {
         let case = draw::case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
@@ -320,6 +323,7 @@ fn forecasts_hold_in_rare_situations() {
         (100_365, "[SCHED-42] a promoted remote node dies without fencing"),
         (100_503, "[PLAN-9] a resource migrates off a standby node and is deleted"),
         (6428, "four nodes try to reach a dead remote node without fencing"),
+        (6556, "another host reconnects a remote node before sbd resets it"),
     ] {
         let case = draw::forecast_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
