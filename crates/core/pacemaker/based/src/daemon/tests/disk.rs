@@ -52,12 +52,17 @@ pub(super) fn checking() -> (Kit, Conn) {
 /// A daemon that has loaded an archive, and could not set the damaged `cib.xml` aside.
 pub(super) fn with_writes_disabled() -> Kit {
     let (mut kit, conn) = configured();
-    assert_eq!(code(&kit.call(conn, &property("1"))), Some(0));
-    kit.pass(Duration::from_secs(1));
+    // The daemon refuses to start from an archive without resources.
+    let resource = r#"<primitive id="db" class="ocf" provider="heartbeat" type="Dummy"/>"#;
+    let create = request("cib_create", SYNC, r#"cib_section="resources""#, resource);
+    for change in [create, property("1")] {
+        assert_eq!(code(&kit.call(conn, &change)), Some(0));
+        kit.pass(Duration::from_secs(1));
+    }
     kit.folder.put("cib.xml", b"");
     kit.folder.faults.fail_name = true;
     let kit = Kit::in_folder(kit.folder, |config| config.files.writes = true);
-    assert!(kit.cib().contains("<nvpair"), "the archive was not loaded");
+    assert!(kit.cib().contains(resource), "the archive was not loaded");
     kit
 }
 
