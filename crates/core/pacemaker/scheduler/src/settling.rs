@@ -1,7 +1,8 @@
 //! [SCHED-52] Plans directly for the placement that later transitions would end in.
 //!
-//! With capacities or optional colocations, a resource's best node can depend on where it and
-//! others are active. One transition's result is then moved again by the next, sometimes forever.
+//! With capacities, optional colocations or dependents without influence, a resource's best node
+//! can depend on where it and others are active. One transition's result is then moved again by the
+//! next, sometimes forever.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -28,9 +29,17 @@ pub(crate) fn may_be_needed(cluster: &Cluster) -> bool {
     let constraints = constraints.and_then(|it| it.child("constraints"));
     cluster.verdict.is_planned
         && (cluster.options.placement != PlacementStrategy::Default
-            || constraints.is_some_and(|it| it.child("rsc_colocation").is_some()))
+            || constraints.is_some_and(|it| it.child("rsc_colocation").is_some())
+            || has_noncritical_member(cluster))
         && cluster.resources.iter().all(|rsc| rsc.kind() != ResourceKind::Bundle)
         && !mutant::active("SCHED-52/remove")
+}
+
+/// Whether a group has a member whose implicit colocation has no influence.
+fn has_noncritical_member(cluster: &Cluster) -> bool {
+    let groups = cluster.resources.iter().filter(|rsc| rsc.kind() == ResourceKind::Group);
+    let mut dependents = groups.flat_map(|group| group.children.iter().skip(1));
+    dependents.any(|member| !cluster[*member].is(RscFlags::CRITICAL))
 }
 
 /// Simulates the following transitions, and plans for the placement that they end in. If they form
@@ -39,7 +48,7 @@ pub(crate) fn plan(cluster: &Cluster, log_options: ScoreLogOptions) -> Plan {
     let first = revision::plan(cluster, log_options, &Layout::new());
     let is_optional = |score: i32| score.abs() < INFINITY;
     let may_change = first.options.placement != PlacementStrategy::Default
-        || first.constraints.colocations.iter().any(|it| is_optional(it.score));
+        || first.constraints.colocations.iter().any(|it| is_optional(it.score) || !it.influence);
     let current = first.layout(|rsc| first[rsc].running_on.clone(), |rsc| cluster[rsc].role);
     if !may_change || has_same_nodes(&first.outcome(), &current) {
         return first;

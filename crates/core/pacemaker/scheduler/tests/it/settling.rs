@@ -28,6 +28,30 @@ fn a_resource_starts_where_it_will_stay() {
 }
 
 #[test]
+fn an_indirect_dependent_without_influence_does_not_cause_a_second_start() {
+    let base = [primitive("fs", &[], ""), primitive("db", &[], "")].concat();
+    let app = primitive("app", &[("critical", "false")], "");
+    let all = format!("{base}{app}");
+    let colocation = |rsc: &str, primary: &str| {
+        format!("<rsc_colocation id='c-{rsc}' rsc='{rsc}' with-rsc='{primary}' score='INFINITY'/>")
+    };
+    for (resources, constraints) in [
+        ([collective("group", "g", &[], &base), app].concat(), colocation("app", "g")),
+        (collective("group", "g", &[], &all), String::new()),
+        (all, [colocation("app", "db"), colocation("db", "fs")].concat()),
+    ] {
+        let small = without_probes(2)
+            .resource(&resources)
+            .constraint(&constraints)
+            .constraint(&location("fs", "two", "50"))
+            .constraint(&location("app", "one", "200"));
+        assert_eq!(changes(&small), ["app_start_0 one", "db_start_0 one", "fs_start_0 one"]);
+        let planned = small.status(PLANNED);
+        assert_eq!(changes(&planned), ["app_start_0 two", "db_start_0 two", "fs_start_0 two"]);
+    }
+}
+
+#[test]
 fn a_placement_that_would_return_is_kept() {
     // Node one has room for one instance. The clone that is not active there is assigned first.
     let small = |holder| {
