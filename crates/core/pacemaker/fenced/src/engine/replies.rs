@@ -138,7 +138,11 @@ impl Engine {
         }
         let is_from_target = requester.peer.as_deref().zip(command.target.as_deref());
         let is_from_target = is_from_target.is_some_and(|(a, b)| a.eq_ignore_ascii_case(b));
-        if is_fencing(&command.action) && is_from_target && !self.is_part_of_level(command) {
+        if is_fencing(&command.action)
+            && is_from_target
+            && !self.is_part_of_level(command)
+            && !self.has_failed_own_level(command, result)
+        {
             reply.set("subt", "broadcast").set("st_op", "st_notify");
             return self.out.push(EngineOutput::Send { to: None, text: reply.to_xml() });
         }
@@ -156,6 +160,13 @@ impl Engine {
         let levels = self.levels_for(target);
         let mut levels = levels.into_iter().flat_map(std::collections::BTreeMap::values);
         levels.any(|devices| devices.len() > 1 && devices.contains(device))
+    }
+
+    /// Whether this node has failed to fence itself with a device of its topology. That result is
+    /// not final, because the node still runs and can try the next level.
+    fn has_failed_own_level(&self, command: &Command, result: &ActionResult) -> bool {
+        let target = command.target.as_deref().filter(|target| self.is_local(target));
+        !result.is_ok() && target.is_some_and(|target| self.levels_for(target).is_some())
     }
 
     /// Notifies clients of a command's result in stand-alone mode, where there is no operation

@@ -219,6 +219,21 @@ fn failures_that_outlast_the_timeout_are_a_timeout() {
 }
 
 #[test]
+fn a_node_that_fails_to_fence_itself_tries_the_next_level() {
+    for action in ["off", "reboot"] {
+        let mut bench = Bench::new();
+        for (index, id) in [(1, "a"), (2, "b")] {
+            bench.register(id, &format!("fence_{id}"), "mode='fail'");
+            let level =
+                format!("<fencing-level id='{index}' index='{index}' target='n1' devices='{id}'/>");
+            assert!(bench.request("st_level_add", "", &level).is_ok());
+        }
+        assert!(!bench.fence("n1", action, "st_timeout='60'").is_ok());
+        assert!(bench.last_run().starts_with(&format!("/usr/sbin/fence_b action={action}")));
+    }
+}
+
+#[test]
 fn each_step_of_a_remapped_and_delayed_reboot_is_logged() {
     let mut bench = Bench::new();
     bench.register("a", "fence_x", "pcmk_delay_base='1'");
