@@ -297,6 +297,8 @@ fn the_guarantees_hold_in_rare_situations() {
         (110_122, "a new DC with a watchdog is never idle before a delayed promotion"),
         (110_389, "[FENCE-29] a node is fenced again while the first agent still runs"),
         (110_402, "[SCHED-60] the DC changes during a migrate_to"),
+        (112_183, "[SCHED-52] a dependent without influence attracts a stopped group"),
+        (112_567, "the last node fences itself, and its first level fails"),
     ] {
         let case = draw::case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
