@@ -320,10 +320,13 @@ impl ActionScheduler<'_> {
 
     /// [SCHED-48] Whether `remove-after-stop` deletes the resource's history after its stop. A
     /// migratable resource is exempt, because after a migration the source's history may be the
-    /// only record that it is active on the target.
+    /// only record that it is active on the target. So is an instance of a promotable clone, because
+    /// the history decides on which nodes its promotion score counts.
     pub(super) fn removes_after_stop(&self, rsc: RscIdx) -> bool {
-        self.cluster.options.remove_after_stop
-            && !(self.cluster.verdict.is_planned && self.cluster[rsc].is(RscFlags::MIGRATABLE))
+        let needs_history = self.cluster[rsc].is(RscFlags::MIGRATABLE)
+            || self.cluster[self.cluster.uber_parent(rsc)].is(RscFlags::PROMOTABLE);
+        let is_exempt = self.cluster.verdict.is_planned && needs_history;
+        self.cluster.options.remove_after_stop && !is_exempt
     }
 
     /// Whether a resource counts as promoted only because its promotion is pending.
