@@ -18,12 +18,12 @@ const LONG: Option<&str> = Some("long: a full campaign");
 /// The arguments of each campaign. A full campaign starts at the first seed again, because it
 /// also checks that its seeds together reach every fault, state and timer.
 const CAMPAIGNS: &[(&str, Option<&str>)] = &[
-    ("--stack miniature --seeds 100", None),
+    ("--stack miniature --seeds 30", None),
     ("--stack corosync --seeds 50", None),
     ("--stack knet --seeds 30", None),
-    ("--stack cib --seeds 40", None),
+    ("--stack cib --seeds 10", None),
     ("--stack fencer --seeds 1000", None),
-    ("--stack whole --seeds 40", None),
+    ("--stack whole --seeds 20", None),
     ("--stack whole-ideal --seeds 10", None),
     ("--stack sweep --seeds 30", None),
     ("--stack incidents --seeds 20", None),

@@ -1,0 +1,8 @@
+#!/bin/sh
+# Compiles test binaries without optimization, which halves their build time. A cargo profile
+# cannot do that without also compiling their dependencies again.
+case "${CARGO_PKG_NAME-}: $* " in
+sim:*) exec "$@" ;; # The simulator's tests would lose more time than their build saves.
+*" --test "*) exec "$@" -C opt-level=0 ;;
+*) exec "$@" ;;
+esac
