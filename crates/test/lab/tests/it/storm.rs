@@ -18,6 +18,12 @@ const NODES: u32 = 3;
 const MAX_MESSAGE_SIZE: u32 = 900 * 1024;
 const TIMEOUT: Duration = Duration::from_secs(120);
 
+/// Over knet, upstream's totem messages hold 64 KB, so the token queues behind up to 3 MB that
+/// every node must encrypt or decrypt. On a busy machine that takes longer than the lab's usual
+/// token timeout, also in a ring without Systole. Upstream's main thread adds to the delay, because
+/// it spins while it throttles its clients.
+const KNET_TOKEN_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// Messages of each client.
 const MESSAGES: u32 = 3000;
 
@@ -62,7 +68,9 @@ impl Storm {
     fn wait_for_all_of(&self, nodes: &[u32]) {
         let wanted = self.on(nodes).len();
         let enough = |client: &&Client| {
-            let counts = client.events().counts();
+            let events = client.events();
+            assert_eq!(events.first_error(), None, "of {}", client.log.display());
+            let counts = events.counts();
             let full = counts
                 .iter()
                 .filter(|((node, _), count)| nodes.contains(node) && **count == MESSAGES);
@@ -74,7 +82,7 @@ impl Storm {
         };
         let mut behind: Vec<String> = Vec::new();
         let mut last_progress = std::time::Instant::now();
-        // Upstream's knet keeps a core busy on each node, so only a standstill is a failure.
+        // Throughput depends on the machine's load, so only a standstill is a failure.
         while last_progress.elapsed() < TIMEOUT {
             let previous = std::mem::replace(&mut behind, missing());
             if behind.is_empty() {
@@ -83,9 +91,22 @@ impl Storm {
             if behind != previous {
                 last_progress = std::time::Instant::now();
             }
-            std::thread::sleep(Duration::from_millis(100));
+            std::thread::sleep(Duration::from_millis(500));
         }
         panic!("not all was delivered: {behind:#?}");
+    }
+}
+
+impl Drop for Storm {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            for client in &self.clients {
+                let lines = client.events().lines.into_iter().enumerate();
+                let rings: Vec<_> = lines.filter(|(_, line)| line.starts_with('T')).collect();
+                eprintln!("ring changes of {}, by event number: {rings:?}", client.log.display());
+            }
+            eprintln!("{}", lab::diagnosis::collect(&self.lab));
+        }
     }
 }
 
@@ -124,6 +145,11 @@ impl EventLog {
         EventLog { lines }
     }
 
+    /// The first message that is damaged or follows a gap (`X`), or the first libcpg error (`E`).
+    fn first_error(&self) -> Option<&String> {
+        self.lines.iter().find(|line| line.starts_with(['X', 'E']))
+    }
+
     /// The number of messages from each sender, by node and process ID.
     fn counts(&self) -> BTreeMap<(u32, String), u32> {
         let mut counts = BTreeMap::new();
@@ -147,8 +173,7 @@ impl EventLog {
 #[track_caller]
 fn assert_same_events(clients: &[&Client]) -> EventLog {
     let first = clients[0].events().until_last_message();
-    let damaged = first.lines.iter().find(|line| line.starts_with('X') || line.starts_with('E'));
-    assert_eq!(damaged, None, "of {}", clients[0].log.display());
+    assert_eq!(first.first_error(), None, "of {}", clients[0].log.display());
     for client in &clients[1..] {
         let other = client.events().until_last_message();
         let pairs = first.lines.iter().zip(&other.lines).enumerate();
@@ -168,6 +193,9 @@ fn ring(mix: &str, transport: &str) -> (Lab, lab::layout::MachineLock) {
     let mut spec = Spec::new(NODES);
     spec.pacemaker = false;
     spec.transport = transport.into();
+    if transport == "knet" {
+        spec.corosync.push(("totem.token".into(), KNET_TOKEN_TIMEOUT.as_millis().to_string()));
+    }
     spec.mix = Mix::parse(mix).unwrap();
     spec.dist = mix.contains("ours").then(tree);
     let (lab, machine) = light(spec);
