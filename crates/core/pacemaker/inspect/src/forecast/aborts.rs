@@ -74,9 +74,10 @@ pub(super) fn first_actions(plan: &Plan) -> BTreeSet<u32> {
     first.initiated
 }
 
-/// The actions that wait for an agent which itself waits for a deletion that aborts.
+/// The actions that wait for an agent which begins no earlier than a deletion that aborts.
 fn after_deletions(plan: &Plan, actions: &Actions<'_>) -> BTreeSet<u32> {
-    let mut agents = all_successors(plan.graph(), aborting_deletions(actions));
+    let deletions = aborting_deletions(actions).into_iter();
+    let mut agents: BTreeSet<u32> = deletions.flat_map(|id| not_before(plan.graph(), id)).collect();
     agents.retain(|id| !is_immediate(plan, actions[id]));
     all_successors(plan.graph(), agents)
 }
@@ -89,6 +90,16 @@ fn aborting_deletions(actions: &Actions<'_>) -> BTreeSet<u32> {
             && instance_of(action).is_some_and(|it| started.contains(it))
     };
     actions.values().copied().filter(aborts).map(|it| it.header.id).collect()
+}
+
+/// The actions that wait for every input of the action `id`, and so cannot begin before it.
+/// An action without inputs yields none, because [`after_immediate_abort`] covers it.
+fn not_before(graph: &Graph, id: u32) -> BTreeSet<u32> {
+    let own = graph.synapses.iter().filter(|it| it.actions.iter().any(|it| it.header.id == id));
+    own.flat_map(|it| &it.inputs)
+        .map(|input| all_successors(graph, BTreeSet::from([input.id()])))
+        .reduce(|common, next| &common & &next)
+        .unwrap_or_default()
 }
 
 /// The actions that wait for one of `sources`, directly or indirectly.
