@@ -101,6 +101,57 @@ fn killed_hung_and_orphaned_daemons_are_recovered() {
     wait_for("the end of pacemakerd", TIMEOUT, || pid(&lab, "pacemakerd").is_none());
 }
 
+/// Makes the fencer take 45 s to start, which is longer than five liveness checks.
+const DELAY_FENCER: &str = "program=/usr/lib/pacemaker/pacemaker-fenced && \
+    touch /run/pacemaker-fenced && mount --bind $program /run/pacemaker-fenced && \
+    printf '#!/bin/sh\\nsleep 45\\nexec /run/pacemaker-fenced\\n' >/run/delayed && \
+    chmod 755 /run/delayed && mount --bind /run/delayed $program";
+
+fn count_log_lines(lab: &Lab, pattern: &str) -> usize {
+    let script = format!("grep '{pattern}' /var/log/pacemaker/pacemaker.log | wc -l");
+    shell(lab, &script).parse().unwrap()
+}
+
+/// [PCMKD-6] All daemons are Systole's, because Debian's executor blocks while it has no fencer.
+#[test]
+fn daemons_that_start_slowly_or_answer_late_are_not_killed() {
+    let (lab, _machine) = start_node("ours");
+    wait_for("the node", TIMEOUT, || shell(&lab, "crm_mon -1").contains("Online: [ n1 ]"));
+    let scheduler = pid(&lab, "pacemaker-schedulerd").unwrap();
+    lab.run_in(1, &["sh", "-c", DELAY_FENCER]).unwrap();
+    shell(&lab, "kill -9 $(pidof pacemaker-fenced)");
+
+    // The scheduler runs only between the timeout of one check and the start of the next.
+    let failed_checks = || count_log_lines(&lab, "schedulerd.*is unresponsive");
+    for _ in 0..6 {
+        let before = failed_checks();
+        shell(&lab, &format!("kill -STOP {scheduler}"));
+        wait_for("a failed check", TIMEOUT, || failed_checks() > before);
+        shell(&lab, &format!("kill -CONT {scheduler}; sleep 1"));
+        assert_eq!(pid(&lab, "pacemaker-schedulerd"), Some(scheduler));
+    }
+    wait_for("the fencer", TIMEOUT, || lab.run_in(1, &["stonith_admin", "-L"]).is_ok());
+    assert!(count_log_lines(&lab, "fenced.*is still starting") >= 5);
+    assert_eq!(count_log_lines(&lab, "Respawning pacemaker-"), 1);
+}
+
+/// [PCMKD-7] The second exit interrupts upstream's connection attempt, which it never repeats.
+#[test]
+fn a_second_exit_while_corosync_is_slow_does_not_prevent_a_respawn() {
+    let (lab, _machine) = start_node("ours");
+    wait_for("the node", TIMEOUT, || shell(&lab, "crm_mon -1").contains("Online: [ n1 ]"));
+    shell(&lab, "kill -STOP $(pidof corosync)");
+    for daemon in ["pacemaker-attrd", "pacemaker-schedulerd"] {
+        shell(&lab, &format!("kill -9 $(pidof {daemon})"));
+        let exit = format!("{daemon}.*terminated with signal 9");
+        wait_for(&exit, TIMEOUT, || count_log_lines(&lab, &exit) > 0);
+    }
+    shell(&lab, "kill -CONT $(pidof corosync)");
+    let is_respawned = || lab.run_in(1, &["attrd_updater", "-n", "test", "-U", "1"]).is_ok();
+    wait_for("a new attribute manager", TIMEOUT, is_respawned);
+    assert_eq!(count_log_lines(&lab, "Respawning pacemaker-attrd"), 1);
+}
+
 #[test]
 fn an_attribute_manager_that_dies_during_a_shutdown_is_respawned() {
     let (lab, _machine) = start_node(OURS);
