@@ -288,6 +288,18 @@ fn install_failing_attrd(lab: &Lab, status: u8) {
     );
 }
 
+/// Delays the controller's start until the log has this text. It needs the overlay of
+/// [`install_failing_attrd`].
+fn delay_controller_until(lab: &Lab, text: &str) {
+    let script = format!(
+        "cd /usr/lib/pacemaker; mkdir -p real; test -e real/pacemaker-controld || \
+         mv pacemaker-controld real; printf '%s\\n' '#!/bin/sh' \
+         'until grep -q \"{text}\" /var/log/pacemaker/pacemaker.log; do sleep 0.2; done' \
+         \"exec $PWD/real/pacemaker-controld\" >pacemaker-controld; chmod 755 pacemaker-controld"
+    );
+    lab.run_in(1, &["sh", "-ec", &script]).unwrap();
+}
+
 /// Stops Pacemaker, and starts corosync if it is not running.
 fn leave_only_corosync(lab: &Lab) {
     shell(lab, "pacemakerd --shutdown");
@@ -310,6 +322,8 @@ fn check_fatal_subdaemon_exit(mix: &str) {
     ] {
         leave_only_corosync(&lab);
         install_failing_attrd(&lab, status);
+        // Otherwise the controller's own fatal exit would race with attrd's 100 respawns.
+        delay_controller_until(&lab, message);
         shell(&lab, "rm -f /tmp/ended; : >/var/log/pacemaker/pacemaker.log");
         shell(&lab, START_RECORDING_STATUS);
         // This runs Debian's controller, which cannot work without attrd.
