@@ -327,6 +327,7 @@ fn forecasts_hold_in_rare_situations() {
         (6428, "four nodes try to reach a dead remote node without fencing"),
         (6556, "another host reconnects a remote node before sbd resets it"),
         (112_063, "[SCHED-48] a promotable clone restarts with remove-after-stop"),
+        (112_412, "remove-after-stop aborts a transition during a demotion"),
     ] {
         let case = draw::forecast_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
