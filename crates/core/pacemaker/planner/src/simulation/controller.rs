@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use cib_status::{Entry, History, NodeState};
 use ha_xml::{EditError, NodeId, NodeRef};
-use pcmk_types::key::{clone_strip, op_key, transition_magic};
+use pcmk_types::key::{clone_strip, last_entry_id, op_key, transition_magic};
 use pcmk_types::{ExecStatus, Task, ocf};
 use transition::{
     Action, ActionIndex, ActionKind, ActionResource, Executor, Graph, GraphExecution,
@@ -15,7 +15,7 @@ use transition::{
 use super::cib::{NodeChange, SimulatedCib};
 use super::error::SimulationError;
 use super::execute::run_to_end;
-use super::history::OpResult;
+use super::history::{OpResult, ResourceHistory};
 
 /// How far a transition gets. Actions are given by their IDs in the graph.
 #[derive(Debug, Default)]
@@ -185,13 +185,7 @@ impl SimulatedCib {
             exit_reason: "",
             action: Some(action),
         };
-        self.record_result(history, &result, now_s)?;
-        // The overwritten entry may have a restart digest of the old parameters. The new digest of
-        // all parameters is enough, because the configuration does not change again.
-        let entries = History(self.document.node(history.element)).entries();
-        if let Some(entry) = entries.max_by_key(|it| it.call_id()).map(|it| it.0.id()) {
-            self.document.remove_attr(entry, "op-restart-digest");
-        }
+        self.record_with_digests(history, &result, now_s)?;
         if *task == Task::Stop {
             // A stop ends the monitors. Old releases also kept an entry for each other action.
             let is_obsolete = |it: Entry<'_>| {
@@ -201,6 +195,33 @@ impl SimulatedCib {
         }
         if History(self.document.node(history.element)).is_connection() {
             self.update_remote_state(&resource.id, task)?;
+        }
+        Ok(())
+    }
+
+    /// Records a result with the digests of the parameters that the agent would have received.
+    fn record_with_digests(
+        &mut self,
+        history: ResourceHistory,
+        result: &OpResult<'_>,
+        now_s: i64,
+    ) -> Result<(), EditError> {
+        // [LRM-6] A demotion gets the parameters of the active instance, so a restart or reload
+        // that was due before it is still due afterwards.
+        let kept = History(self.document.node(history.element))
+            .entry(&last_entry_id(result.rsc))
+            .filter(|it| *result.task == Task::Demote && it.task() != Task::Stop)
+            .and_then(|it| Some((it.0.id(), it.0.attr("op-digest")?.to_owned())));
+        self.record_result(history, result, now_s)?;
+        if let Some((entry, digest)) = kept {
+            self.document.set_attr(entry, "op-digest", &digest)?;
+            return Ok(());
+        }
+        // The overwritten entry may have a restart digest of the old parameters. The new digest of
+        // all parameters is enough, because the configuration does not change again.
+        let entries = History(self.document.node(history.element)).entries();
+        if let Some(entry) = entries.max_by_key(|it| it.call_id()).map(|it| it.0.id()) {
+            self.document.remove_attr(entry, "op-restart-digest");
         }
         Ok(())
     }

@@ -1,5 +1,6 @@
 use ha_xml::Document;
 use pcmk_types::{FeatureSet, Task};
+use transition::Graph;
 
 use super::history::{AgentSpec, OpResult};
 use super::{NodeChange, SimulatedCib, TicketChange};
@@ -84,4 +85,29 @@ fn tickets_and_fail_counts() {
     assert_eq!(cib.fail_count(state, "fail-count-db#start_0"), 3);
     let pair = cib.document().root().descendants().find(|node| node.is("nvpair"));
     assert_eq!(pair.unwrap().attr("id"), Some("1-fail-count-db.start_0"));
+}
+
+#[test]
+fn a_demotion_keeps_the_digests_of_the_active_instance() {
+    let keeps_digests = |task: &str| {
+        let mut cib = one_node_cib();
+        start(&mut cib, 0, 7);
+        let entry =
+            cib.document().root().descendants().find(|it| it.is("lrm_rsc_op")).unwrap().id();
+        let digests = [("op-digest", "old"), ("op-restart-digest", "old")];
+        cib.set_attrs(entry, &digests).unwrap();
+        let text = format!(
+            "<transition_graph transition_id='0' cluster-delay='60s'><synapse id='0'><action_set>\
+             <rsc_op id='1' operation='{task}' operation_key='db_{task}_0' on_node='one' \
+             on_node_uuid='1'><primitive id='db' class='ocf' provider='systole' type='Nothing'/>\
+             <attributes port='2'/></rsc_op></action_set><inputs/></synapse></transition_graph>"
+        );
+        let graph = Graph::read(Document::parse(text.as_bytes()).unwrap().root()).unwrap();
+        cib.run_transition(&graph, 8, &|_| true).unwrap();
+        let entry = cib.document().node(entry);
+        assert_eq!(entry.attr("operation"), Some(task));
+        digests.map(|(name, value)| entry.attr(name) == Some(value))
+    };
+    assert_eq!(keeps_digests("demote"), [true, true]);
+    assert_eq!(keeps_digests("start"), [false, false]);
 }
