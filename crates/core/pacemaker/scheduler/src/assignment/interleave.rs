@@ -90,11 +90,13 @@ impl Assigner<'_> {
 
     /// [SCHED-23] The instance of `clone` that an interleaved dependent is colocated with. The
     /// choice ties the dependent to one node, which its other colocations must therefore permit.
+    /// [SCHED-43] The node must also have the capacity for the dependent.
     pub(super) fn colocation_partner(&self, dependent: RscIdx, clone: RscIdx) -> Option<RscIdx> {
         let best = compatible_instance(self.cluster, dependent, clone, Role::Unknown, false)?;
         let colocations = self.this_with(self.cluster.uber_parent(dependent));
         let is_permitted = |node: NodeIdx| {
-            !colocations.iter().any(|index| self.excludes(&self.colocations[*index], node))
+            !self.is_too_full(node, dependent)
+                && !colocations.iter().any(|index| self.excludes(&self.colocations[*index], node))
         };
         if !self.cluster[dependent].is(RscFlags::UNASSIGNED)
             || self.cluster.location(best, LocationKind::Assigned).is_some_and(is_permitted)

@@ -36,10 +36,7 @@ impl Assigner<'_> {
     /// there were any. Doing this early keeps an optional colocation from ruling out all the nodes
     /// that do have the capacity.
     pub(super) fn ban_full_nodes(&mut self, rsc: RscIdx) -> bool {
-        let is_skipped = mutant::active("SCHED-43/remove") || mutant::active("SCHED-43/weaken");
-        let applies = self.cluster.options.placement != PlacementStrategy::Default
-            && self.cluster.verdict.is_planned;
-        if !applies || !self.cluster[rsc].is(RscFlags::MANAGED) || is_skipped {
+        if !self.checks_capacity_early(rsc) {
             return false;
         }
         let needed = self.cluster[rsc].utilization.clone();
@@ -51,6 +48,20 @@ impl Assigner<'_> {
             self.cluster.add_score(rsc, node, -INFINITY);
         }
         !full.is_empty()
+    }
+
+    /// [SCHED-43] Whether a node lacks the capacity for the resource alone, and must therefore not
+    /// be chosen for it by a colocation.
+    pub(super) fn is_too_full(&self, node: NodeIdx, rsc: RscIdx) -> bool {
+        self.checks_capacity_early(rsc) && !self.has_capacity(node, &self.cluster[rsc].utilization)
+    }
+
+    fn checks_capacity_early(&self, rsc: RscIdx) -> bool {
+        let is_skipped = mutant::active("SCHED-43/remove") || mutant::active("SCHED-43/weaken");
+        self.cluster.options.placement != PlacementStrategy::Default
+            && self.cluster.verdict.is_planned
+            && self.cluster[rsc].is(RscFlags::MANAGED)
+            && !is_skipped
     }
 
     /// Bans the nodes that cannot hold the resource together with those that must run with it. If

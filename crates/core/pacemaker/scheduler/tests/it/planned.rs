@@ -515,3 +515,22 @@ fn a_resource_does_not_migrate_into_a_restarting_guest() {
     assert_sequence(&planned, &["box_stop_0", "box_start_0", "guest_start_0", "app_start_0"]);
     assert_sequence(&planned, &["app_stop_0", "app_start_0"]);
 }
+
+#[test]
+fn an_interleaved_instance_is_not_paired_on_a_full_node() {
+    let db = primitive("db", &[], &cpu("db", 2));
+    let starts_db = |planner| {
+        let small = without_probes(2)
+            .option("placement-strategy", "utilization")
+            .node_set(0, &cpu("one", 1))
+            .node_set(1, &cpu("two", 9))
+            .resource(&collective("clone", "bases", &[], &primitive("base", &[], "")))
+            .resource(&collective("clone", "dbs", &[("interleave", "true")], &db))
+            .constraint("<rsc_colocation id='c' rsc='dbs' with-rsc='bases' score='INFINITY'/>")
+            .constraint(&location("dbs", "one", "100"))
+            .status(planner);
+        changes(&small).iter().any(|it| it.starts_with("db") && it.ends_with("_start_0 two"))
+    };
+    assert!(!starts_db(""));
+    assert!(starts_db(PLANNED));
+}
