@@ -299,6 +299,7 @@ fn the_guarantees_hold_in_rare_situations() {
         (110_402, "[SCHED-60] the DC changes during a migrate_to"),
         (112_183, "[SCHED-52] a dependent without influence attracts a stopped group"),
         (112_567, "the last node fences itself, and its first level fails"),
+        (114_491, "[SCHED-43] an interleaved instance prefers a full node"),
     ] {
         let case = draw::case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
