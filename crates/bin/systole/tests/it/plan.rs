@@ -175,16 +175,15 @@ fn an_instance_on_a_lost_node_does_not_keep_a_clone_available() {
 fn unfencing_and_a_new_agent_take_effect_once() {
     let scratch = Scratch::new("plan-once");
     let unfencing = r#"s|<instance_attributes id="pdu-params">|<meta_attributes id="u"><nvpair id="u1" name="provides" value="unfencing"/></meta_attributes>&|"#;
-    for (edit, part) in
-        [(unfencing, "would be unfenced"), ("s/heartbeat/pacemaker/", "db would restart")]
+    // The unfencing aborts a transition, and so does the deletion of each resource's history.
+    for (edit, part, transitions) in
+        [(unfencing, "would be unfenced", 2), ("s/heartbeat/pacemaker/", "db would restart", 3)]
     {
         let command = format!("sed '{edit}' cib.xml | systole plan - -x cib.xml --verbose");
         let (_, text) = run(&scratch, STARTED, &command);
         assert!(text.contains(part) && text.matches("start db on").count() == 1, "{text}");
-        assert!(
-            text.matches("unfence n1").count() <= 1 && !text.contains("Transition 3"),
-            "{text}"
-        );
+        assert!(text.matches("unfence n1").count() <= 1, "{text}");
+        assert_eq!(text.matches("\nTransition ").count(), transitions, "{text}");
     }
 }
 
