@@ -219,13 +219,17 @@ impl CibCopy {
             }
             return;
         }
+        // A document frees the text that edits have replaced only at a commit [XML-15].
+        document.begin();
         // The copy has missed the status changes, which only `num_updates` counts.
         let source = patch.child("version").and_then(|version| version.child("source"));
         if let Some(count) = source.and_then(|source| source.attr("num_updates")) {
             let _ = document.set_attr(document.root().id(), "num_updates", count);
         }
         let check = ApplyChecks { version: true, digest: None };
-        match patchset::apply(document, patch, check) {
+        let result = patchset::apply(document, patch, check);
+        document.commit();
+        match result {
             Ok(()) => self.report_change(touches_configuration(patch)),
             Err(PatchError::TooOld { .. }) => {}
             Err(why) => {

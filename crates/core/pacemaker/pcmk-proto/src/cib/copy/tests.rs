@@ -147,6 +147,24 @@ fn changes_are_followed() {
 }
 
 #[test]
+fn replaced_text_is_freed() {
+    let mut harness = Harness::with(CIB);
+    let padding = "x".repeat(10_000);
+    for epoch in 1..1000 {
+        let next = epoch + 1;
+        let version = format!("admin_epoch='0' epoch='{next}' num_updates='0'");
+        harness.notify(&format!(
+            "<diff format='2'><version><source admin_epoch='0' epoch='{epoch}' num_updates='0'/>\
+             <target {version}/></version><change operation='modify' path='/cib'><change-result>\
+             <cib {version} update-client='{next}{padding}'/></change-result></change></diff>"
+        ));
+    }
+    let cib = harness.copy.document().expect("retrieved");
+    assert_eq!(cib.root().attr("epoch"), Some("1000"));
+    assert!(cib.memory() < 4_000_000, "{} bytes", cib.memory());
+}
+
+#[test]
 fn the_copy_is_kept_while_reconnecting() {
     let mut harness = Harness::with(CIB);
     let conn = harness.conn();
