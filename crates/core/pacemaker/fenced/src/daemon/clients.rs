@@ -53,11 +53,13 @@ impl Sessions {
     }
 
     /// Evicts a client that does not read its messages, because its queue would grow without limit.
-    pub(super) fn on_blocked(&self, conn: Conn, out: &mut Outputs) {
+    pub(super) fn on_blocked(&mut self, conn: Conn, out: &mut Outputs) {
         if self.by_conn.contains_key(&conn) {
             let label = self.label(conn);
             let reason = "it is not reading its messages".to_owned();
             log(out, Level::Warning, format!("Evicting client {label}: {reason}"));
+            // The driver does not report a connection that the core has closed.
+            self.on_closed(conn);
             out.push(Output::Close { conn, why: reason });
         }
     }

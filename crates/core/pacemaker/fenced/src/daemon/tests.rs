@@ -158,6 +158,14 @@ fn a_blocked_client_is_evicted() {
 }
 
 #[test]
+fn the_session_of_an_evicted_client_is_dropped() {
+    let mut fencer = Harness::new().fencer;
+    assert_eq!(fencer.sessions.count(), 2);
+    fencer.handle(NOW, Input::Blocked(MEMBER));
+    assert_eq!(fencer.sessions.count(), 1);
+}
+
+#[test]
 fn self_fencing_follows_the_panic_action() {
     let mut fencer = Harness::new().fencer;
     (fencer.config.reset, fencer.config.flush) = (Reset::CrashNow, true);
