@@ -206,10 +206,20 @@ impl Cluster {
     /// Whether this partition can fence a node. A guest node is fenced by stopping its container,
     /// so each host of the container must be online or fenceable.
     pub fn can_fence(&self, node: NodeIdx) -> bool {
-        if let Some(container) = self.guest_container(node) {
-            let hosts = &self[container].running_on;
-            return hosts.iter().all(|host| self[*host].online || self.can_fence(*host));
+        // The history can show a container as active on its own guest node.
+        let (mut worklist, mut seen) = (vec![node], BTreeSet::new());
+        while let Some(target) = worklist.pop() {
+            if let Some(container) = self.guest_container(target) {
+                let hosts = self[container].running_on.iter().copied();
+                worklist.extend(hosts.filter(|host| !self[*host].online && seen.insert(*host)));
+            } else if !self.can_fence_with_device(target) {
+                return false;
+            }
         }
+        true
+    }
+
+    fn can_fence_with_device(&self, node: NodeIdx) -> bool {
         self.options.fencing_enabled
             && self.options.has_fence_device
             && (self.quorate

@@ -93,7 +93,7 @@ impl Cluster {
             && found.count > 0
             && found.last > 0
             && timeout != 0
-            && self.now > found.last + timeout
+            && self.now > found.last.saturating_add(timeout)
         {
             found.count = 0;
         }

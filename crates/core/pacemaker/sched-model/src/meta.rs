@@ -260,7 +260,7 @@ impl Cluster {
         if interval == 0 {
             return None;
         }
-        let elapsed = (self.now - origin) % interval;
+        let elapsed = self.now.saturating_sub(origin) % interval;
         let delay = if elapsed <= 0 { -elapsed } else { interval - elapsed };
         Some(delay * 1000)
     }

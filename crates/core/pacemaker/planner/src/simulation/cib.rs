@@ -312,12 +312,12 @@ impl SimulatedCib {
 
     /// Increments the version for a change of the status section.
     pub(super) fn bump_num_updates(&mut self) -> Result<(), EditError> {
-        self.set_version("num_updates", self.version("num_updates") + 1)
+        self.set_version("num_updates", self.version("num_updates").saturating_add(1))
     }
 
     /// Increments the version for a change of the configuration.
     fn bump_epoch(&mut self) -> Result<(), EditError> {
-        self.set_version("epoch", self.version("epoch") + 1)?;
+        self.set_version("epoch", self.version("epoch").saturating_add(1))?;
         self.set_version("num_updates", 0)
     }
 

@@ -129,7 +129,8 @@ impl SimulatedCib {
     ) -> Result<(), EditError> {
         let element = self.document.node(history.element);
         let call_ids = element.elements().filter_map(|op| op.attr("call-id")?.parse::<i64>().ok());
-        let call_id = call_ids.max().filter(|_| !history.resets_call_id).unwrap_or(0).max(0) + 1;
+        let highest = call_ids.max().filter(|_| !history.resets_call_id).unwrap_or(0);
+        let call_id = highest.max(0).saturating_add(1);
         let entries = HistoryEntries::for_result(result);
         let node = History(element).node().map(|state| state.name().to_owned()).unwrap_or_default();
         let digest = result.action.map(|action| {

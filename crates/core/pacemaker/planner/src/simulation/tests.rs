@@ -46,6 +46,21 @@ fn a_result_is_in_the_history_of_its_node() {
 }
 
 #[test]
+fn counters_at_their_maximum_do_not_overflow() {
+    let max = i64::MAX.to_string();
+    let text = format!(
+        "<cib epoch='{max}' num_updates='{max}'><configuration><nodes><node id='1' uname='one'/>\
+         </nodes></configuration><status><node_state id='1' uname='one'><lrm id='1'>\
+         <lrm_resources><lrm_resource id='db'><lrm_rsc_op id='db_last_0' call-id='{max}'/>\
+         </lrm_resource></lrm_resources></lrm></node_state></status></cib>"
+    );
+    let mut cib = SimulatedCib::new(Document::parse(text.as_bytes()).unwrap(), FeatureSet::DEFAULT);
+    start(&mut cib, 0, 7);
+    assert_eq!(entries(&cib)[0][1], Some(max.as_str()));
+    assert_eq!(cib.document().root().attr("num_updates"), Some(max.as_str()));
+}
+
+#[test]
 fn a_failure_has_an_entry_of_its_own() {
     let mut cib = one_node_cib();
     start(&mut cib, 1, 7);

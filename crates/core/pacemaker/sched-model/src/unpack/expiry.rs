@@ -32,7 +32,7 @@ impl Cluster {
                 && !self.awaits_recovery(op);
             let failures = self.fail_count(node, rsc, effective, Some(entry));
             unexpired = failures.count;
-            let until = failures.last + self[rsc].failure_timeout + 1;
+            let until = failures.last.saturating_add(self[rsc].failure_timeout + 1);
             if unexpired != 0 && self.now < until {
                 self.recheck_at(until);
             }

@@ -2,6 +2,7 @@
 
 mod bundles;
 mod claims;
+mod containers;
 mod expiry;
 mod failure;
 mod history_entry;

@@ -121,9 +121,11 @@ impl Cluster {
             && self.options.stop_removed
             && self.is_unique_clone(clone)
             && self[clone].parent.is_none();
-        let total = self[clone].as_clone().filter(|_| applies)?.total;
-        let missing = number.saturating_sub(i64::from(total) - 1);
-        for _ in 0..(missing <= MAX_SURPLUS).then_some(missing)? {
+        let data = self[clone].as_clone().copied().filter(|_| applies)?;
+        if number >= i64::from(data.max) + MAX_SURPLUS {
+            return None;
+        }
+        for _ in i64::from(data.total)..=number {
             self.add_instance(clone).ok()?;
         }
         self.find(name)

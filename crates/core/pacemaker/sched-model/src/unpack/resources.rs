@@ -90,8 +90,8 @@ impl Cluster {
                 Err(InvalidResource) => self.ignore_resource(&definition.element, &definition.id),
             }
         }
+        self.link_containers();
         for rsc in self.top_level.clone() {
-            self.link_container(rsc);
             self.link_remote_node(rsc);
         }
         let by_priority = |a: RscIdx, b: RscIdx| self[b].priority.cmp(&self[a].priority);
@@ -462,32 +462,6 @@ impl Cluster {
         }
         set_attr(&mut self[instance].meta, "clone-max", &data.max.to_string());
         Ok(instance)
-    }
-
-    /// Links a resource, or each of its descendants, to the container that its meta-attributes
-    /// name.
-    fn link_container(&mut self, rsc: RscIdx) {
-        if !self[rsc].children.is_empty() {
-            for child in self[rsc].children.clone() {
-                self.link_container(child);
-            }
-            return;
-        }
-        let Some(container) = self[rsc].meta("container") else { return };
-        if container.eq_ignore_ascii_case(&self[rsc].id) {
-            return;
-        }
-        let found = self.find(container);
-        if found.is_none() {
-            let text =
-                format!("Resource {}: Unknown resource container ({container})", self[rsc].id);
-            self.reports.config_error("setup_container", text);
-        }
-        if let Some(container) = found {
-            self[rsc].container = Some(container);
-            self[container].flags.insert(RscFlags::HAS_FILLER);
-            self[container].fillers.push(rsc);
-        }
     }
 
     /// Links a remote connection to its node.

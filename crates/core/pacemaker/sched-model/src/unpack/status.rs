@@ -284,8 +284,7 @@ impl Cluster {
                 continue;
             };
             if self[rsc].container.is_none() && self[rsc].is(RscFlags::REMOVED_FILLER) {
-                self[rsc].container = Some(container);
-                self[container].fillers.push(rsc);
+                self.try_set_container(rsc, container);
             }
         }
     }

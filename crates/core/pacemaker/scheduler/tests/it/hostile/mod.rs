@@ -6,6 +6,8 @@
 #![allow(clippy::disallowed_methods, reason = "a test reads its cases")]
 #![allow(clippy::disallowed_types, reason = "a test takes the time")]
 
+mod corpus;
+
 use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
