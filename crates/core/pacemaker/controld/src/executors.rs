@@ -21,7 +21,7 @@ use self::metadata::{Completed, MetadataQueries};
 use crate::fsm::{Fsm, State};
 use crate::links::attrd::AttrdLink;
 use crate::links::cib::{CibLink, CibRequest, HistoryUpdate, Purpose};
-use crate::links::ipc::{IpcLink, LinkInput, QUICK_ATTEMPTS};
+use crate::links::ipc::{IpcLink, LinkInput, QUICK_ATTEMPTS, STARTUP_ATTEMPTS};
 use crate::message::system;
 use crate::nodes::status::{erase_entries, remote_state};
 use crate::nodes::{LocalNode, Nodes};
@@ -29,7 +29,7 @@ use crate::options::Options;
 use crate::runtime::{LinkId, Runtime, Timer};
 use crate::xml::set_root;
 
-const ATTEMPTS: u32 = QUICK_ATTEMPTS + 30;
+const ATTEMPTS: u32 = QUICK_ATTEMPTS + STARTUP_ATTEMPTS;
 /// Replaces the reply to a request that is too large to send: EMSGSIZE.
 const TOO_LARGE: &[u8] = b"<lrmd_reply lrmd_rc='-90'/>";
 

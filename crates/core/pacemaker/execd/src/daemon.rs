@@ -84,6 +84,8 @@ enum Timer {
     UnitPoll(OpId),
     /// An action on a systemd unit has timed out.
     UnitDeadline(OpId),
+    /// An action has waited too long for the connection to the fencer.
+    FencerDeadline(OpId),
     /// The next attempt to connect to the fencer is due.
     FencerRetry,
     /// The wait for running alerts at shutdown has timed out.
@@ -280,6 +282,7 @@ impl Executor {
             Timer::Interval(op) => self.queue_next_run(now, op),
             Timer::UnitPoll(op) => self.on_unit_poll_timer(now, op),
             Timer::UnitDeadline(op) => self.on_unit_timeout(now, op),
+            Timer::FencerDeadline(id) => self.on_fencer_deadline(now, id),
             Timer::FencerRetry => self.retry_fencer_connection(),
             Timer::AlertDrain => self.abandon_alerts(),
         }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use messaging::ipc::STARTUP_TIMEOUT_S;
 use sansio::Now;
 use sansio::edge::{Account, Level};
 
@@ -14,15 +15,16 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// no other one terminates a stopped process.
 const MAX_FAILURES: u32 = 5;
 /// This many checks do not count while a new process has no endpoint. It may be reading a slow disk,
-/// or waiting for another subdaemon, and a replacement would have to begin again.
-const STARTUP_CHECKS: u32 = 15;
+/// or waiting for another subdaemon, and a replacement would have to begin again. Together with the
+/// failures that follow, they take [`STARTUP_TIMEOUT_S`].
+const STARTUP_CHECKS: usize = STARTUP_TIMEOUT_S as usize / SUBDAEMONS.len() - MAX_FAILURES as usize;
 
 #[derive(Clone, Copy, Debug, Default)]
 struct CheckHistory {
     /// The number of consecutive failed checks.
     failures: u32,
     /// What is left of [`STARTUP_CHECKS`].
-    startup_checks: u32,
+    startup_checks: usize,
     /// Whether the subdaemon has refused a check for lack of memory, and has accepted none since.
     lacks_memory: bool,
 }

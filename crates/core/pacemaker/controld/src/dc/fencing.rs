@@ -17,6 +17,7 @@ use crate::fsm::{Fsm, Signal};
 use crate::links::attrd::AttrdLink;
 use crate::links::cib::CibLink;
 use crate::links::fencer::{CLIENT_NAME, FenceRequest, FenceResult, FencerLink};
+use crate::links::ipc::STARTUP_ATTEMPTS;
 use crate::nodes::status::{Fields, node_state, remote_state, unseen_state, write_down};
 use crate::nodes::{Expected, JoinPhase, Nodes};
 use crate::options::Options;
@@ -27,7 +28,7 @@ pub(crate) use self::notification::send_alert;
 
 /// Queued requests fail each time that this many further attempts to connect to the fencer have
 /// failed.
-const CONNECT_ATTEMPTS: u32 = 30;
+const CONNECT_ATTEMPTS: u32 = STARTUP_ATTEMPTS;
 /// How long after the fencing timeout the fencer itself is considered to have failed.
 const GRACE: Duration = Duration::from_secs(60);
 /// The delay before an unfencing that found no device is retried.

@@ -3,16 +3,16 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use messaging::ipc::{Codec, Flags};
+use messaging::ipc::{Codec, Flags, STARTUP_TIMEOUT_S};
 use pcmk_proto::attrd::{self, FailureFilter, INSTANCE_ATTRIBUTES, Request, SERVICE, Sender};
 use pcmk_types::Task;
+use sansio::Mono;
 use sansio::edge::{Channel, Frame, Level};
 
 use super::ipc::{IpcLink, LinkInput};
 use crate::runtime::{LinkId, Runtime, Timer};
 
 const RETRY: Duration = Duration::from_secs(1);
-const ATTEMPTS: u32 = 60;
 const QUEUE_MAX: usize = 10_000;
 
 #[derive(Debug)]
@@ -32,6 +32,9 @@ struct Update {
 #[derive(Debug)]
 pub(crate) struct AttrdLink {
     ipc: IpcLink,
+    /// Since when updates have been waiting for a connection. Each update causes an attempt to
+    /// connect, so the number of attempts does not measure this time.
+    waiting_since: Option<Mono>,
     queued: VecDeque<Update>,
     /// Updates that are sent but not acknowledged, with their request numbers, oldest first.
     in_flight: VecDeque<(i32, Update)>,
@@ -40,7 +43,7 @@ pub(crate) struct AttrdLink {
 impl AttrdLink {
     pub(crate) fn new(codec: Codec) -> Self {
         let ipc = IpcLink::new(LinkId::Attrd, SERVICE, "the attribute manager", codec);
-        Self { ipc, queued: VecDeque::new(), in_flight: VecDeque::new() }
+        Self { ipc, waiting_since: None, queued: VecDeque::new(), in_flight: VecDeque::new() }
     }
 
     pub(crate) fn connect(&mut self, rt: &mut Runtime) {
@@ -102,6 +105,7 @@ impl AttrdLink {
         match input {
             LinkInput::Connected => {
                 self.ipc.mark_ready();
+                self.waiting_since = None;
                 for update in std::mem::take(&mut self.queued) {
                     self.send(rt, update);
                 }
@@ -129,7 +133,9 @@ impl AttrdLink {
         if self.queued.is_empty() {
             return None;
         }
-        if self.ipc.attempts() >= ATTEMPTS {
+        let now = rt.now().mono;
+        let waited = now.since(*self.waiting_since.get_or_insert(now));
+        if waited.as_secs() >= u64::from(STARTUP_TIMEOUT_S) {
             return Some(AttrdEvent::Unreachable { reason: reason.to_owned() });
         }
         rt.arm(Timer::AttrdRetry, RETRY);

@@ -25,12 +25,12 @@ use self::mirror::CibMirror;
 pub(crate) use self::purpose::Purpose;
 pub(crate) use self::replacements::Replacement;
 use self::replacements::Replacements;
-use super::ipc::{IpcLink, LinkInput, QUICK_ATTEMPTS, Stage};
+use super::ipc::{IpcLink, LinkInput, QUICK_ATTEMPTS, STARTUP_ATTEMPTS, Stage};
 use crate::fsm::Fsm;
 use crate::runtime::{LinkId, Runtime, Timer};
 
 /// The attempts to connect before the controller exits.
-const ATTEMPTS: u32 = QUICK_ATTEMPTS + 30;
+const ATTEMPTS: u32 = QUICK_ATTEMPTS + STARTUP_ATTEMPTS;
 /// The timeout of a request grows with the cluster.
 const TIMEOUT_MIN: Duration = Duration::from_secs(30);
 const TIMEOUT_PER_NODE: Duration = Duration::from_secs(10);

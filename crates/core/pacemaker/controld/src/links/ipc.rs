@@ -4,13 +4,15 @@ use std::fmt;
 use std::time::Duration;
 
 use ha_xml::{Document, ParseError};
-use messaging::ipc::{Codec, Flags, IpcError};
+use messaging::ipc::{Codec, Flags, IpcError, STARTUP_TIMEOUT_S};
 use sansio::edge::{Channel, Conn, Frame, Level, Output};
 
 use crate::runtime::{LinkId, Runtime};
 
 /// How many failed attempts to connect are retried after a short delay.
 pub(crate) const QUICK_ATTEMPTS: u32 = 10;
+/// How many attempts to connect, one second apart, span the time that a daemon may take to start.
+pub(crate) const STARTUP_ATTEMPTS: u32 = STARTUP_TIMEOUT_S + 1;
 
 /// What the driver reports about a connection.
 #[derive(Clone, Copy, Debug)]

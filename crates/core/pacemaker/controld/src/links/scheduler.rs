@@ -7,11 +7,10 @@ use ha_xml::delta::{self, Baseline};
 use messaging::ipc::{Codec, Flags, IpcError};
 use sansio::edge::{Channel, Level};
 
-use super::ipc::{IpcLink, LinkInput};
+use super::ipc::{IpcLink, LinkInput, STARTUP_ATTEMPTS};
 use crate::message::CrmMessage;
 use crate::runtime::{LinkId, Runtime, Timer};
 
-const ATTEMPTS: u32 = 30;
 const RETRY: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
@@ -100,8 +99,9 @@ impl SchedulerLink {
             let text =
                 format!("Lost connection to the scheduler (will attempt to reconnect): {reason}");
             rt.log(Level::Critical, text);
-        } else if self.ipc.attempts() >= ATTEMPTS {
-            let text = format!("Could not connect to the scheduler {ATTEMPTS} times: {reason}");
+        } else if self.ipc.attempts() >= STARTUP_ATTEMPTS {
+            let text =
+                format!("Could not connect to the scheduler {STARTUP_ATTEMPTS} times: {reason}");
             rt.fail(Level::Error, text);
             return None;
         }

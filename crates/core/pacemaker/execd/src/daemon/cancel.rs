@@ -70,6 +70,7 @@ impl Executor {
         if let Some((child, _)) = children.find(|(_, owner)| **owner == ChildOwner::Op(id)) {
             self.out.push(Output::Kill(*child));
         }
+        self.abandon_fencer_wait(now, id);
         // A call to the fencer or to systemd cannot be withdrawn, so the action waits for its
         // reply.
     }

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use agents::standard::Outcome;
 use ha_xml::Document;
-use messaging::ipc::{Codec, Flags, IpcError};
+use messaging::ipc::{Codec, Flags, IpcError, STARTUP_TIMEOUT_S};
 use pcmk_proto::fencer::{
     Command, EventKind, Incoming, Request, SERVICE, Sender, options, registration,
 };
@@ -23,8 +23,6 @@ use sansio::edge::{Conn, Frame, Level, Output};
 
 use super::{Executor, OpId, Timer};
 
-/// How many connection attempts are made before the waiting actions fail.
-const MAX_CONNECT_ATTEMPTS: u32 = 10;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// The state of a fence device as of its last start or stop. A probe reports it without contacting
@@ -44,6 +42,8 @@ pub(super) struct Fencer {
     codec: Codec,
     conn: Conn,
     state: State,
+    /// Why the latest attempt to connect failed.
+    last_error: Option<String>,
     /// Actions that wait for the connection.
     waiting: VecDeque<OpId>,
     /// The synchronous requests that await a response, by IPC message ID.
@@ -58,7 +58,7 @@ pub(super) struct Fencer {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
     Off,
-    Connecting { attempts: u32 },
+    Connecting,
     Registering,
     Ready,
 }
@@ -77,6 +77,7 @@ impl Fencer {
             codec,
             conn: Conn(0),
             state: State::Off,
+            last_error: None,
             waiting: VecDeque::new(),
             pending_requests: BTreeMap::new(),
             pending_calls: BTreeMap::new(),
@@ -114,6 +115,8 @@ impl Executor {
             return self.complete_device_action(now, id, probe_result(probe));
         }
         if self.fencer.state != State::Ready {
+            let deadline = op.started_at.unwrap_or(now.mono) + connect_timeout(op.timeout_ms);
+            self.arm(deadline, Timer::FencerDeadline(id));
             self.fencer.waiting.push_back(id);
             return self.ensure_fencer_connection();
         }
@@ -131,24 +134,51 @@ impl Executor {
 
     fn ensure_fencer_connection(&mut self) {
         if self.fencer.state == State::Off {
-            self.connect_fencer(1);
+            self.connect_fencer();
         }
     }
 
-    fn connect_fencer(&mut self, attempts: u32) {
+    fn connect_fencer(&mut self) {
         self.fencer.conn = Conn(self.fencer.conn.0 + 1);
-        self.fencer.state = State::Connecting { attempts };
+        self.fencer.state = State::Connecting;
         self.out.push(Output::Connect { conn: self.fencer.conn, service: SERVICE.into() });
     }
 
     pub(super) fn retry_fencer_connection(&mut self) {
-        if let State::Connecting { attempts } = self.fencer.state {
-            self.connect_fencer(attempts + 1);
+        if self.fencer.state != State::Connecting {
+            return;
+        }
+        if self.fencer.waiting.is_empty() {
+            self.fencer.state = State::Off;
+        } else {
+            self.connect_fencer();
+        }
+    }
+
+    pub(super) fn on_fencer_deadline(&mut self, now: Now, id: OpId) {
+        let Some(op) = self.ops.get(&id) else { return };
+        let text = format!(
+            "Could not connect to fencer in time for {} of {}: {}",
+            op.action,
+            op.rsc,
+            self.fencer.last_error.as_deref().unwrap_or("no response")
+        );
+        self.log(Level::Error, text);
+        self.abandon_fencer_wait(now, id);
+    }
+
+    /// Fails an action if it is waiting for the connection.
+    pub(super) fn abandon_fencer_wait(&mut self, now: Now, id: OpId) {
+        if self.fencer.waiting.contains(&id) {
+            self.fencer.waiting.retain(|other| *other != id);
+            self.disarm(Timer::FencerDeadline(id));
+            self.complete_device_action(now, id, not_connected("No connection to fencer"));
         }
     }
 
     pub(super) fn on_fencer_connected(&mut self) {
         self.fencer.state = State::Registering;
+        self.fencer.last_error = None;
         self.send_to_fencer(&registration("pacemaker-execd"), Some(Purpose::RegisterClient))
             .expect("the registration is a short, constant text");
     }
@@ -210,7 +240,12 @@ impl Executor {
 
     fn monitor_device(&mut self, now: Now, id: OpId) {
         let Some(op) = self.ops.get(&id) else { return };
-        let (name, timeout_s) = (op.rsc.clone(), op.timeout_ms / 1000);
+        let (name, mut timeout_s) = (op.rsc.clone(), op.timeout_ms / 1000);
+        if timeout_s > 0 {
+            // The wait for the fencer counts against the timeout. Zero would select its default.
+            let waited_s = op.started_at.map_or(0, |at| now.mono.since(at).as_secs());
+            timeout_s = (timeout_s - i32::try_from(waited_s).unwrap_or(i32::MAX)).max(1);
+        }
         let command = Command::Execute { device: &name, action: "monitor" };
         let (call, text) = self.call(command, 0, timeout_s);
         if let Err(error) = self.send_to_fencer(&text, None) {
@@ -253,6 +288,7 @@ impl Executor {
                 self.fencer.state = State::Ready;
                 self.log(Level::Debug, "Connected to the fencer".into());
                 for id in std::mem::take(&mut self.fencer.waiting) {
+                    self.disarm(Timer::FencerDeadline(id));
                     self.launch_device_action(now, id);
                 }
             }
@@ -281,9 +317,8 @@ impl Executor {
     /// Handles a failed connection attempt or a lost connection. After a loss, the results of
     /// pending requests are unknown, and so is whether the fencer still has the devices.
     pub(super) fn on_fencer_closed(&mut self, now: Now, why: &str) {
-        if let State::Connecting { attempts } = self.fencer.state
-            && attempts < MAX_CONNECT_ATTEMPTS
-        {
+        if self.fencer.state == State::Connecting {
+            self.fencer.last_error = Some(why.to_owned());
             return self.arm(now.mono + RETRY_DELAY, Timer::FencerRetry);
         }
         let was_ready = self.fencer.state == State::Ready;
@@ -292,11 +327,9 @@ impl Executor {
         self.fencer.pending_calls.clear();
         let waiting = std::mem::take(&mut self.fencer.waiting);
         if !was_ready {
-            self.log(
-                Level::Error,
-                format!("Could not connect to fencer in {MAX_CONNECT_ATTEMPTS} attempts: {why}"),
-            );
+            self.log(Level::Error, format!("Could not register with the fencer: {why}"));
             for id in waiting {
+                self.disarm(Timer::FencerDeadline(id));
                 self.complete_device_action(now, id, not_connected("No connection to fencer"));
             }
             return;
@@ -361,6 +394,13 @@ impl Executor {
         }
         self.complete_op(now, id, outcome);
     }
+}
+
+/// How long an action with this timeout waits for the connection to the fencer.
+fn connect_timeout(timeout_ms: i32) -> Duration {
+    let startup = Duration::from_secs(STARTUP_TIMEOUT_S.into());
+    let timeout_ms = u64::try_from(timeout_ms).ok().filter(|ms| *ms > 0);
+    timeout_ms.map_or(startup, |ms| startup.min(Duration::from_millis(ms)))
 }
 
 fn is_namespace(name: &str) -> bool {

@@ -30,5 +30,9 @@ pub use clients::{Client, Clients, Users};
 pub use codec::{BUFFER_DEFAULT, BUFFER_MIN, Codec, Flags, IpcError, IpcMessage, uncompressed};
 pub use parts::{HeaderFormat, MultipartCodec, sender_accepts_parts};
 
+/// How long a daemon may take to open its IPC endpoint, in seconds. pacemakerd kills it only after
+/// this time, so the daemons that need it keep trying to connect for as long.
+pub const STARTUP_TIMEOUT_S: u32 = 120;
+
 /// The mutants of this module's safety requirements.
 pub const MUTANTS: &[&str] = &["IPC-1/remove", "IPC-1/weaken"];

@@ -248,10 +248,47 @@ fn an_unreachable_fencer_ends_the_transition() {
     kit.absent = "stonith-ng";
     kit.disconnect("stonith-ng");
     kit.plan(&plan(50, &(fence("") + &start(2, 2, "1"))));
+    kit.advance(115);
     assert_eq!(kit.state(), State::Transition);
-    kit.advance(40);
+    kit.advance(15);
     assert_eq!((&kit.state(), kit.count("peer", &START)), (&State::Idle, 0));
     assert_eq!(kit.count("log", &["for n3 failed: cannot connect to pacemaker-fenced"]), 1);
+}
+
+fn assert_exits_after_two_minutes(kit: &mut Kit) {
+    kit.advance(115);
+    assert_eq!(kit.exit, None);
+    assert_eq!(kit.count("log", &["Could not", "nobody serves"]), 0);
+    kit.advance(40);
+    assert!(kit.exit.is_some(), "{:?}", kit.sent.last());
+}
+
+#[test]
+fn the_cib_manager_has_two_minutes_to_start() {
+    let mut kit = Kit::starting();
+    kit.absent = "cib_shm";
+    kit.reconnect_cib();
+    assert_exits_after_two_minutes(&mut kit);
+}
+
+#[test]
+fn the_scheduler_has_two_minutes_to_start() {
+    let mut kit = Kit::idle_dc();
+    kit.absent = "pengine";
+    kit.disconnect("pengine");
+    assert_exits_after_two_minutes(&mut kit);
+}
+
+#[test]
+fn the_attribute_manager_has_two_minutes_to_start_however_many_updates_wait() {
+    let mut kit = Kit::idle_dc();
+    kit.absent = "attrd";
+    kit.disconnect("attrd");
+    for _ in 0..200 {
+        kit.core.attrd.set(&mut kit.core.rt, "n1", "a", None);
+        kit.run();
+    }
+    assert_exits_after_two_minutes(&mut kit);
 }
 
 #[test]

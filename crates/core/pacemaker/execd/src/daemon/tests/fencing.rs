@@ -29,6 +29,16 @@ impl Bench {
         found
     }
 
+    /// Refuses every connection for this long, during which no action may complete.
+    fn refuse_connections(&mut self, seconds: u32) {
+        for _ in 0..seconds {
+            let conn = self.take_connect().expect("an attempt to connect");
+            assert_eq!(self.results(), [""; 0]);
+            self.input(Input::Closed { conn, why: "refused".into() });
+            self.advance(1000);
+        }
+    }
+
     fn send_fencer_response(&mut self, conn: Conn, number: i32, text: &str) {
         let frame = self.codec.response(number, Flags::NONE, text.as_bytes()).expect("short");
         self.input(Input::Frame { conn, frame });
@@ -163,18 +173,39 @@ fn recurring_monitors_outlive_the_fencer() {
 }
 
 #[test]
-fn connecting_to_the_fencer_is_attempted_ten_times() {
+fn the_wait_for_the_fencer_ends_with_the_action_timeout_or_the_startup_timeout() {
+    for (timeout_ms, wait_s) in [("5000", 5), ("20000", 20), ("600000", 120), ("0", 120)] {
+        let mut bench = Bench::new();
+        bench.register("f", "stonith", "fence_x");
+        let call = bench.request(&exec("f", "start", 0).replace("20000", timeout_ms));
+        bench.refuse_connections(wait_s);
+        assert_eq!(bench.results(), [format!("start {call} 1/4 0")]);
+        assert_eq!(bench.take_connect(), None);
+    }
+}
+
+#[test]
+fn a_fencer_that_starts_slowly_gets_the_rest_of_the_timeout() {
     let mut bench = Bench::new();
     bench.register("f", "stonith", "fence_x");
-    let call = bench.exec("f", "start", 0);
-    for _ in 0..10 {
-        let conn = bench.take_connect().expect("it tries");
-        assert_eq!(bench.results(), [""; 0]);
-        bench.input(Input::Closed { conn, why: "refused".into() });
-        bench.advance(1000);
-    }
-    assert_eq!(bench.results(), [format!("start {call} 1/4 0")]);
-    assert_eq!(bench.take_connect(), None);
+    bench.exec("f", "monitor", 10_000);
+    bench.refuse_connections(15);
+    let conn = bench.take_connect().expect("an attempt to connect");
+    bench.input(Input::Connected { conn, peer: Credentials { pid: 1, uid: 0, gid: 0 } });
+    let (_, number, _) = bench.fencer_requests().remove(0);
+    bench.send_fencer_response(conn, number, "<stonith_command st_op='register' st_clientid='x'/>");
+    let (_, _, text) = bench.fencer_requests().remove(0);
+    assert!(text.contains("st_timeout=\"5\""), "{text}");
+}
+
+#[test]
+fn a_cancelled_monitor_stops_waiting_for_the_fencer() {
+    let mut bench = Bench::new();
+    bench.register("f", "stonith", "fence_x");
+    bench.exec("f", "monitor", 10_000);
+    bench.refuse_connections(1);
+    bench.cancel("f", "monitor", 10_000);
+    assert_eq!(bench.results().len(), 1);
 }
 
 #[test]
