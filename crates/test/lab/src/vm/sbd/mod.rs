@@ -51,7 +51,6 @@ const LOCATION_CONSTRAINT: &str =
 const BOOT_TIMEOUT: Duration = Duration::from_secs(400);
 /// How long the guest's shell may take to run a command.
 const SHELL_TIMEOUT: Duration = Duration::from_secs(60);
-const MAX_BOOT_ATTEMPTS: usize = 4;
 /// The limit from the fault to the reset, which covers detection, sbd's timeout and the watchdog.
 const RESET_TIMEOUT: Duration = Duration::from_secs(180);
 /// The limit from the reset until fencing is reported, and again until the service has moved.
@@ -193,19 +192,21 @@ impl SbdCluster {
         ))
     }
 
-    /// Boots the guest, and waits until it runs the service. This retries, because the watchdog may
-    /// reset a guest that gets too little CPU time.
+    /// Boots the guest, and waits until it runs the service.
     fn join(&self) -> Result<Child, String> {
-        for _ in 0..MAX_BOOT_ATTEMPTS {
-            let mut guest = self.boot()?;
-            if !poll_until(BOOT_TIMEOUT, || has_exited(&mut guest) || self.runs_on(&[GUEST])) {
-                return Err("the guest does not join, or has no service".into());
-            }
-            if !has_exited(&mut guest) {
-                return Ok(guest);
-            }
+        // The other nodes start without the guest, and therefore fence it. A guest that joined
+        // while that fencing is pending would be reset by it.
+        if !poll_until(BOOT_TIMEOUT, || self.fence_count() > 0 && self.runs_on(&[1, 2])) {
+            return Err("the other nodes do not fence the absent guest and run the service".into());
         }
-        Err("the guest ends before anything is done to it: this machine is too busy".into())
+        let mut guest = self.boot()?;
+        if !poll_until(BOOT_TIMEOUT, || has_exited(&mut guest) || self.runs_on(&[GUEST])) {
+            return Err("the guest does not join, or has no service".into());
+        }
+        if has_exited(&mut guest) {
+            return Err("the guest exited before the fault was injected".into());
+        }
+        Ok(guest)
     }
 
     /// Starts qemu inside the node, so that it is killed with the lab.
