@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use super::{Job, Names, split};
+use super::{Format, Job, Names, packages_in, split};
 use crate::dist::{Profile, notices, within};
 use crate::run::{Failure, capture, run as run_program};
 
@@ -53,7 +53,22 @@ pub(super) fn pack(job: &Job<'_>) -> Result<(), Failure> {
         // Tests build these packages often, and xz would take most of the time.
         build.env("DPKG_DEB_COMPRESSOR_TYPE", "none");
     }
-    capture(&mut build).map(drop)
+    capture(&mut build)?;
+    if job.names == Names::Distribution {
+        for file in packages_in(&job.work, Format::Deb)? {
+            let name = file.file_name().unwrap_or_default().to_string_lossy();
+            fs::rename(&file, job.work.join(without_commit_time(&name)))?;
+        }
+    }
+    Ok(())
+}
+
+/// Shortens a file name, which with upstream's version and Systole's would exceed Debian's limit
+/// of 80 characters. The commit's ID keeps it unique, and apt reads the version from the package.
+fn without_commit_time(name: &str) -> String {
+    name.split_once("+git")
+        .and_then(|(start, rest)| Some(format!("{start}+{}", rest.split_once('.')?.1)))
+        .unwrap_or_else(|| name.to_owned())
 }
 
 /// Maps a file to its Debian package and path, where these differ from the table.
@@ -134,6 +149,19 @@ fn changelog(job: &Job<'_>) -> Result<String, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_longest_file_name_is_within_lintians_limit() {
+        // lintian counts the longest name of any architecture.
+        let name = |commit: &str| {
+            let release = crate::dist::RELEASE;
+            format!("pacemaker-resource-agents_2.1.9+systole{release}{commit}_kfreebsd-amd64.deb")
+        };
+        let short = without_commit_time(&name("+git20270101060000.0123456789ab"));
+        assert_eq!(short, name("+0123456789ab"));
+        assert!(short.len() <= 80, "{short}");
+        assert_eq!(without_commit_time(&name("")), name(""));
+    }
 
     #[test]
     fn files_are_in_the_same_packages_as_debians() {
