@@ -188,6 +188,14 @@ fn unfencing_and_a_new_agent_take_effect_once() {
 }
 
 #[test]
+fn unfencing_needs_a_device_for_the_node() {
+    let edit = r#"s|<instance_attributes id="pdu-params">|<meta_attributes id="u"><nvpair id="u1" name="provides" value="unfencing"/></meta_attributes>&|; s/n1:1;//"#;
+    let command = format!("sed '{edit}' cib.xml | systole plan - -x cib.xml --verbose");
+    let (_, text) = run(&Scratch::new("plan-no-device"), STARTED, &command);
+    assert!(text.contains("unfence n2") && !text.contains("unfence n1"), "{text}");
+}
+
+#[test]
 fn work_that_would_remain_undone_is_named() {
     let scratch = Scratch::new("plan-blocked");
     let unmanaged = r#"s/target-role" value="Started/is-managed" value="false/"#;

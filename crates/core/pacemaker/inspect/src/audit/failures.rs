@@ -46,6 +46,10 @@ impl Environment for Evidence {
         names(plan, &fencing::check(self, plan, &unusable, &mut Report::default()))
     }
 
+    fn device_targets(&self, plan: &Plan) -> BTreeSet<String> {
+        fencing::device_targets(self, plan)
+    }
+
     fn has_failed_to_fence(&self, node: &str) -> bool {
         let results = self.nodes.values().flat_map(|facts| facts.fencing.iter().flatten());
         let mut latest = FencingResult::latest(results.cloned()).into_iter();

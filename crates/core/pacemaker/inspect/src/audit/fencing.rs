@@ -90,6 +90,16 @@ pub(crate) fn check(
     unfenceable
 }
 
+/// The nodes for which an online node has a device. The target's own devices count, because a node
+/// can unfence itself. A watchdog does not.
+pub(crate) fn device_targets(evidence: &Evidence, plan: &Plan) -> BTreeSet<String> {
+    let failed = FailedDevices::new();
+    let mut configs = Fencers::read(evidence, plan, &failed).by_node;
+    configs.retain(|name, _| plan.node_named(name).is_some_and(|node| plan[node].online));
+    let has_device = |name: &str| configs.values().any(|it| !it.devices_for(name).is_empty());
+    plan.nodes.iter().filter(|it| has_device(&it.name)).map(|it| it.name.to_string()).collect()
+}
+
 /// Warns about fencing levels that name an unknown device or apply to no node. A working later
 /// level would hide such an error until that level fails too.
 fn check_levels(evidence: &Evidence, plan: &Plan, report: &mut Report) {

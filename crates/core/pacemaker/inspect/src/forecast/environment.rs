@@ -14,6 +14,9 @@ pub trait Environment {
     /// The names of the nodes that no online node can fence in this state.
     fn unfenceable(&self, plan: &mut Plan) -> BTreeSet<String>;
 
+    /// The names of the nodes for which an online node has a fence device, as unfencing requires.
+    fn device_targets(&self, plan: &Plan) -> BTreeSet<String>;
+
     /// Whether the latest attempt to fence a node has failed.
     fn has_failed_to_fence(&self, node: &str) -> bool;
 

@@ -240,12 +240,15 @@ impl<'a> Simulation<'a> {
 
         let (unfenced, down) = (self.unfenced.clone(), self.down.clone());
         let aborted = aborted_actions(plan, &actions, &down);
-        // A watchdog cannot unfence a node.
-        let can_unfence = plan.resources.iter().any(|rsc| rsc.is(RscFlags::FENCE_DEVICE));
+        let device_targets = if actions.values().copied().any(is_unfencing) {
+            self.environment.device_targets(plan)
+        } else {
+            BTreeSet::new()
+        };
         let can_succeed = |action: &Action| match (fence_target(action), &action.header.node) {
             _ if aborted.contains(&action.header.id) => false,
             _ if started_connection(plan, action).is_some_and(|id| down.contains(id)) => false,
-            _ if is_unfencing(action) => can_unfence,
+            (_, Some(node)) if is_unfencing(action) => device_targets.contains(&*node.name),
             (Some(target), _) => !unfenced.contains(target),
             (None, Some(node)) if action.header.kind == ActionKind::Resource => {
                 !down.contains(&*node.name)
