@@ -196,6 +196,19 @@ fn unfencing_needs_a_device_for_the_node() {
 }
 
 #[test]
+fn each_host_tries_to_reach_a_dead_remote_node() {
+    let remote = concat!(
+        r#"s|</resources>|<primitive id="far" class="ocf" provider="pacemaker" type="remote"/>&|; "#,
+        r#"s|</constraints>|<rsc_location id="f" rsc="far" node="n1" score="100"/>"#,
+        r#"<rsc_location id="w" rsc="web" node="n2" score="5"/>"#,
+        r#"<rsc_colocation id="c" rsc="web" with-rsc="far" score="-INFINITY"/>&|; s/n2:2/&;far:3/"#,
+    );
+    let present = format!("{STARTED}; {remote}");
+    let parts = ["stop web on n2", "start web on n1"];
+    assert_plan(&Scratch::new("plan-attempts"), [&present, "", "--fail far --verbose"], 1, &parts);
+}
+
+#[test]
 fn work_that_would_remain_undone_is_named() {
     let scratch = Scratch::new("plan-blocked");
     let unmanaged = r#"s/target-role" value="Started/is-managed" value="false/"#;

@@ -42,6 +42,8 @@ pub(crate) struct Simulation<'a> {
     pub(super) down: BTreeSet<String>,
     /// The dead remote nodes for which a failed attempt to connect fences the cluster node.
     pub(super) fatal_connections: BTreeSet<String>,
+    /// The attempts to connect to dead remote nodes, each as the connection and its host.
+    failed_connections: BTreeSet<(String, String)>,
     /// The nodes that reset themselves, each with the reason.
     pub(super) self_fenced: BTreeMap<String, &'static str>,
     /// The nodes whose fencing the last transition waits for in vain.
@@ -83,6 +85,7 @@ impl<'a> Simulation<'a> {
             failed_targets: BTreeSet::new(),
             down: BTreeSet::new(),
             fatal_connections: BTreeSet::new(),
+            failed_connections: BTreeSet::new(),
             self_fenced: BTreeMap::new(),
             unfenced: BTreeSet::new(),
             stuck: BTreeSet::new(),
@@ -150,7 +153,10 @@ impl<'a> Simulation<'a> {
     /// Executes transitions until one has no effect on the next.
     pub(crate) fn settle(&mut self) -> Result<(), ForecastError> {
         let mut previous = Vec::new();
-        for _ in 0..TRANSITIONS_MAX {
+        let mut rounds = 0;
+        // Each host's attempt to reach a dead remote node takes a transition, but is no cycle.
+        while rounds < TRANSITIONS_MAX + self.failed_connections.len() {
+            rounds += 1;
             let mut plan = self.schedule()?;
             if !plan.nodes.iter().any(|node| node.online && !node.pending && !node.is_remote()) {
                 return Ok(());
@@ -218,8 +224,9 @@ impl<'a> Simulation<'a> {
         }
     }
 
-    /// Gives up the connections to dead remote nodes that `plan` has tried to start. Until then, they
-    /// count in the load of their hosts. Returns whether there was one.
+    /// Bans each connection to a dead remote node from the host on which `plan` has tried it. It
+    /// then counts in the load of the next host, which can move other resources.
+    /// Returns whether there was one.
     fn ban_failed_connections(&mut self, plan: &Plan) -> Result<bool, ForecastError> {
         let actions = plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
         let starts = actions.filter_map(|it| Some((started_connection(plan, it)?, it)));
@@ -228,7 +235,11 @@ impl<'a> Simulation<'a> {
             if plan.options.fencing_enabled && start.meta("on_fail") == Some("fence") {
                 self.fatal_connections.insert(id.to_owned());
             }
-            self.edit(|cib| cib.ban_connection(plan, id))?;
+            if let Some(host) = &start.header.node
+                && self.failed_connections.insert((id.to_owned(), host.name.to_string()))
+            {
+                self.edit(|cib| cib.ban_connection(id, &host.name))?;
+            }
         }
         Ok(!failed.is_empty())
     }

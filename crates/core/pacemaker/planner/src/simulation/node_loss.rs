@@ -81,18 +81,15 @@ impl SimulatedCib {
         Ok(self.remove_children(state, |it| it.is("lrm"))?)
     }
 
-    /// Keeps the connection to a remote node from starting. A real cluster reaches that state after
-    /// one failed start on each node.
+    /// Keeps the connection to a remote node from starting on `host`, as a failed start does.
     ///
     /// # Errors
     /// The document has reached a size limit.
-    pub fn ban_connection(&mut self, cluster: &Cluster, rsc: &str) -> Result<(), SimulationError> {
+    pub fn ban_connection(&mut self, rsc: &str, host: &str) -> Result<(), SimulationError> {
         let constraints = self.section("constraints")?;
-        for host in cluster.nodes.iter().filter(|node| !node.is_remote()) {
-            let id = format!("{rsc}-is-unreachable-from-{}", host.name);
-            let ban = [("id", &*id), ("rsc", rsc), ("node", &host.name), ("score", "-INFINITY")];
-            self.add_child(constraints, "rsc_location", &ban)?;
-        }
+        let id = format!("{rsc}-is-unreachable-from-{host}");
+        let ban = [("id", &*id), ("rsc", rsc), ("node", host), ("score", "-INFINITY")];
+        self.add_child(constraints, "rsc_location", &ban)?;
         Ok(())
     }
 
