@@ -25,13 +25,17 @@ impl Driver {
         if self.is_world_busy() {
             self.wait.progress_at = now;
         }
+        if self.pending_calls().next().is_some() {
+            self.wait.acted_at = now;
+        }
         let (waited, stalled) = (now - self.wait.began_at, now - self.wait.progress_at);
         if waited > self.shortest_wait_ns() {
             let text = format!("the cluster is still busy after {} s", waited / SECOND);
             let violation = Violation::new(Checker::Convergence, text);
+            let is_overdue = waited > bounds::convergence_ns(&self.truth);
             if check::is_exempt(&self.truth, &violation) {
-                return true;
-            } else if waited > bounds::convergence_ns(&self.truth) {
+                return is_overdue || !self.is_forecast_in_progress();
+            } else if is_overdue {
                 self.violation = Some(violation);
                 return false;
             }
@@ -42,7 +46,7 @@ impl Driver {
         // The full check is expensive, so it runs less often the longer nothing happens.
         self.wait.check_at = now + (stalled / 8).min(10 * SECOND);
         let open = check::at_rest(&self.truth, &self.world, self.wait.progress_at);
-        if open.is_empty() && now - self.wait.busy_at >= SECOND {
+        if open.is_empty() && now - self.wait.busy_at >= SECOND && !self.is_forecast_in_progress() {
             self.begin_episode();
             return true;
         }
@@ -76,6 +80,19 @@ impl Driver {
             episode.configs.push(Rc::clone(&versions[version]));
             episode.affects_all = true;
         }
+    }
+
+    /// Whether the cluster may still be executing what was forecast. The checkers cannot tell, because
+    /// an exemption can excuse a busy DC. A transition also waits for the first run of a monitor.
+    fn is_forecast_in_progress(&self) -> bool {
+        if self.prediction.is_none() {
+            return false;
+        }
+        let has_transition =
+            self.truth.nodes.values().any(|it| it.controller_state == "S_TRANSITION_ENGINE");
+        let has_agent = self.children.values().any(|it| matches!(it.work, Work::Agent(_)));
+        (has_transition && has_agent)
+            || self.truth.now < self.wait.acted_at + bounds::quiet_ns(&self.truth)
     }
 
     /// A forecast describes the state after each cluster node has tried to reach a dead remote node.
