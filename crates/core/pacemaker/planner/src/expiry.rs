@@ -119,9 +119,11 @@ fn is_failed_action(entry: Entry<'_>) -> bool {
 }
 
 /// Whether the failure may have left the resource active. A recurring monitor changes nothing, and
-/// some results of a probe mean that the agent cannot run on the node.
+/// the scheduler takes three results of a probe to mean that the resource is stopped.
 fn may_leave_active(entry: Entry<'_>) -> bool {
-    entry.task() != Task::Monitor || entry.is_probe() && !matches!(entry.rc(), Some(2..=7))
+    let is_stopped =
+        matches!(entry.rc(), Some(ocf::INVALID_PARAM | ocf::NOT_INSTALLED | ocf::NOT_RUNNING));
+    entry.task() != Task::Monitor || entry.is_probe() && !is_stopped
 }
 
 /// Whether `entry` is the result of an action that ran after `failure`.
@@ -176,6 +178,16 @@ pub(crate) mod tests {
         assert_eq!(postponed(&[failure("monitor", 1), last("monitor", 5, 1)]), both);
         assert_eq!(postponed(&[failure("monitor", 5), last("monitor", 5, 5)]), [""; 0]);
         assert_eq!(postponed(&[last("start", 4, 0)]), [""; 0]);
+    }
+
+    #[test]
+    fn a_failed_probe_that_needs_a_stop_does_not_expire_before_it() {
+        for (rc, kept) in [(2, 0), (3, 2), (4, 2), (5, 0), (6, 2), (7, 0)] {
+            let probe = |id| entry(id, "monitor", 5, rc, 1);
+            assert_eq!(postponed(&[probe("last_failure_0"), probe("last_0")]).len(), kept, "{rc}");
+            let stop = entry("last_0", "stop", 6, 0, 2);
+            assert_eq!(postponed(&[probe("last_failure_0"), stop]), [""; 0], "{rc}");
+        }
     }
 
     #[test]
