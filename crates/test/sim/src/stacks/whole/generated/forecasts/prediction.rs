@@ -28,6 +28,9 @@ pub(in super::super) struct Prediction {
     /// What `check` lists for the node that crashes.
     failure: Option<FailureImpact>,
     working: BTreeSet<Service>,
+    /// The primitives whose instances have numbers. From feature set 3.20.0, `clone-node-max` can
+    /// make a clone globally unique without the meta-attribute.
+    numbered: BTreeSet<String>,
     interrupted: BTreeSet<Service>,
     executed: BTreeSet<String>,
     /// A forecast assumes that the agents leave their promotion scores alone.
@@ -58,10 +61,12 @@ impl Prediction {
             }
         }
         let request = Request { proposal: proposal.as_ref(), standby: Vec::new(), fail };
+        let numbered = truth.instances.iter().filter(|(id, _)| id.number.is_some());
         Ok(Self {
             plan: request.forecast(evidence, present).map_err(|it| it.to_string())?,
             failure,
             working: working(truth),
+            numbered: numbered.map(|(_, it)| it.rsc.clone()).collect(),
             interrupted: BTreeSet::new(),
             executed: BTreeSet::new(),
             has_score_change: false,
@@ -159,7 +164,8 @@ impl Prediction {
         let listed: BTreeSet<Service> = recovered.chain(stops.iter().cloned()).collect();
         // A globally unique clone also stops if only one of its instances does.
         let is_single = |(rsc, _): &&Service| {
-            truth.config().member(rsc).is_some_and(|it| !it.is_clone_with("globally-unique"))
+            !self.numbered.contains(rsc)
+                && truth.config().member(rsc).is_some_and(|it| !it.is_clone_with("globally-unique"))
         };
         let wrong = (lost.difference(&stops).chain(stops.difference(lost).filter(is_single)))
             .chain(self.interrupted.difference(&listed));
