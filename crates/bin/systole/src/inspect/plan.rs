@@ -191,6 +191,10 @@ fn headline(forecast: &Forecast) -> String {
     }
     if !sentences.is_empty() {
         sentences.join(" ")
+    } else if forecast.changes.iter().all(|it| it.impact < forecast.impact)
+        && forecast.impact != Impact::None
+    {
+        "Services may be interrupted. See the warnings.".into()
     } else if forecast.anyway.iter().any(|change| change.impact != Impact::None) {
         "No service would be interrupted, apart from what would happen anyway.".into()
     } else {

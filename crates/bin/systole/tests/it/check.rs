@@ -108,6 +108,27 @@ fn check_finds_references_to_unknown_nodes() {
     assert_findings(&scratch, third, CHECK, (1, "unlisted-node"));
 }
 
+/// After the abort, the group from the remote node is placed as a stopped one, and displaces d.
+#[test]
+fn a_fail_count_may_abort_the_recovery_of_a_remote_node() {
+    let scratch = Scratch::new("check-abort");
+    let [first, second, single, displaced] = ["a", "b", "c", "d"].map(|id| {
+        format!(r#"<primitive id="{id}" class="ocf" provider="heartbeat" type="Dummy"/>"#)
+    });
+    let services = format!(
+        r#"<group id="g">{first}{second}</group>{single}<group id="h">{displaced}</group>"#
+    );
+    let remote = r#"<primitive id="n102" class="ocf" provider="pacemaker" type="remote"/>"#;
+    let edit = format!(
+        "/<status/,/<.status/d; /<primitive id=.db/,/<primitive id=.web/d; /<rsc_/d; \
+         s/n2:2/&;n102:3/; s|<resources>|&{services}|; s|</resources>|{remote}&|"
+    );
+    for command in ["check", "plan --fail n102"] {
+        let (_, text) = run(&scratch, &edit, &format!("systole {command} -x cib.xml"));
+        assert!(text.contains("d may be interrupted"), "{text}");
+    }
+}
+
 #[test]
 fn check_simulates_the_failure_of_a_guest_and_of_its_host() {
     let scratch = Scratch::new("check-guest");

@@ -87,8 +87,13 @@ fn fail_each_node(
         let name = &*plan[node].name;
         let mut recovery = present.clone();
         recovery.fail(&[name.to_owned()])?;
+        let aborted = recovery.settled_after_abort()?;
         recovery.settle()?;
-        let impact = summarize(plan, name, &recovery, &baseline);
+        let mut impact = summarize(plan, name, &recovery, &baseline);
+        if let Some(aborted) = aborted {
+            let affected = summarize(plan, name, &aborted, &baseline).affected();
+            impact.at_risk = Vec::from_iter(&affected - &impact.affected());
+        }
         let is_blocked = unfenceable.contains(&node) || !recovery.unfenced.is_empty();
         let waits_in_loop = |id| has_loop && !is_blocked && recovery.stuck.contains(id);
         if !impact.stops.iter().all(waits_in_loop) {
@@ -151,6 +156,7 @@ fn summarize(
         restarts: Vec::from_iter(&restarts - &moves),
         stops: Vec::from_iter(stops),
         moves: Vec::from_iter(moves),
+        at_risk: Vec::new(),
     }
 }
 

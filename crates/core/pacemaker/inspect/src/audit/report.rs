@@ -1,6 +1,7 @@
 //! The result of the checks. Its field names are those of `systole check --json`.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use serde::Serialize;
 
@@ -58,6 +59,9 @@ pub struct FailureImpact {
     pub moves: Vec<String>,
     /// The resources that would be restarted where they are.
     pub restarts: Vec<String>,
+    /// The further resources that are affected if a new fail count aborts the recovery.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub at_risk: Vec<String>,
 }
 
 impl Report {
@@ -102,12 +106,20 @@ impl FailureImpact {
     pub fn summary(&self) -> String {
         let stops = if self.stops.is_empty() { "nothing".to_owned() } else { list(&self.stops) };
         let quorum = if self.keeps_quorum { "" } else { "there would be no quorum; " };
-        let others = [(&self.moves, "move"), (&self.restarts, "restart")]
-            .into_iter()
-            .filter(|(names, _)| !names.is_empty());
+        let others = [
+            (&self.moves, "would move"),
+            (&self.restarts, "would restart"),
+            (&self.at_risk, "may be interrupted"),
+        ]
+        .into_iter()
+        .filter(|(names, _)| !names.is_empty());
         let others: String =
-            others.map(|(names, verb)| format!("; {} would {verb}", list(names))).collect();
+            others.map(|(names, verb)| format!("; {} {verb}", list(names))).collect();
         format!("{quorum}{stops} would stop{others}")
+    }
+
+    pub(super) fn affected(&self) -> BTreeSet<String> {
+        self.stops.iter().chain(&self.moves).chain(&self.restarts).cloned().collect()
     }
 }
 

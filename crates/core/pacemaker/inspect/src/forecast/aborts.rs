@@ -17,15 +17,21 @@ use super::simulation::{is_unfencing, resource_of, started_connection};
 type Actions<'a> = BTreeMap<u32, &'a Action>;
 
 /// The IDs of the actions that an abort rules out, however fast the agents are. `down` has the
-/// nodes that cannot be reached.
+/// nodes that cannot be reached. With `is_aborted`, an outside event aborts the transition as soon
+/// as it has begun.
 pub(super) fn aborted_actions(
     plan: &Plan,
     actions: &Actions<'_>,
     down: &BTreeSet<String>,
+    is_aborted: bool,
 ) -> BTreeSet<u32> {
     let mut aborted = direct_successors(plan, actions);
     let mut late = after_immediate_abort(plan, actions, down);
     late.extend(after_deletions(plan, actions));
+    if is_aborted {
+        let first = first_actions(plan);
+        late.extend(actions.keys().copied().filter(|id| !first.contains(id)));
+    }
     let migrating = resources_with(actions, &Task::MigrateFrom);
     // [CTRL-70] A migration that has begun is completed.
     let survives = |action: &Action| match action.header.operation {

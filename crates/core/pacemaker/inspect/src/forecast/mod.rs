@@ -92,7 +92,9 @@ impl Request<'_> {
         }
         let request = self.with_names_of(&new)?;
         baseline.settle()?;
-        let simulation = request.simulate(environment, cib)?;
+        let mut simulation = request.apply(environment, cib)?;
+        let aborted = simulation.settled_after_abort()?;
+        simulation.settle()?;
         let parameters = reasons::changed_parameters(&mut old, &mut new);
         let explainer = Explainer::new(&simulation, &request.fail, &parameters)?;
 
@@ -119,6 +121,9 @@ impl Request<'_> {
             end: explainer.end.plan(),
         };
         (forecast.warnings, forecast.assumptions) = (caveats.warnings(), caveats.assumptions());
+        if let Some(aborted) = aborted {
+            warn_of_abort(&mut forecast, &aborted.changes(&baseline));
+        }
         forecast.set_may_run_twice(caveats.may_run_twice());
         if !simulation.fatal_connections.is_subset(&baseline.fatal_connections) {
             forecast.impact = Impact::Outage;
@@ -166,6 +171,17 @@ impl Request<'_> {
         environment: &'a dyn Environment,
         cib: &Document,
     ) -> Result<Simulation<'a>, ForecastError> {
+        let mut simulation = self.apply(environment, cib)?;
+        simulation.settle()?;
+        Ok(simulation)
+    }
+
+    /// The cluster just after the last event of the request.
+    fn apply<'a>(
+        &self,
+        environment: &'a dyn Environment,
+        cib: &Document,
+    ) -> Result<Simulation<'a>, ForecastError> {
         let mut simulation = Simulation::new(environment, cib)?;
         if !self.standby.is_empty() {
             simulation.put_in_standby(&self.standby)?;
@@ -176,7 +192,6 @@ impl Request<'_> {
             }
             simulation.fail(&self.fail)?;
         }
-        simulation.settle()?;
         Ok(simulation)
     }
 
@@ -218,6 +233,22 @@ impl Request<'_> {
             keeps_quorum: simulation.is_quorate(),
             ..Forecast::default()
         }
+    }
+}
+
+/// Adds the services that are interrupted only among the changes of an `aborted` recovery.
+fn warn_of_abort(forecast: &mut Forecast, aborted: &[Change]) {
+    let interrupted = |changes: &[Change]| -> BTreeSet<String> {
+        changes.iter().filter(|it| it.impact > Impact::None).map(|it| it.subject.clone()).collect()
+    };
+    let known = &interrupted(&forecast.changes) | &interrupted(&forecast.anyway);
+    let others = &interrupted(aborted) - &known;
+    if !others.is_empty() {
+        forecast.impact = forecast.impact.max(Impact::Interruption);
+        forecast.warnings.push(format!(
+            "{} may be interrupted, if the new fail count aborts the first transition.",
+            list(others)
+        ));
     }
 }
 

@@ -8,7 +8,7 @@ use serde::Serialize;
 /// What the cluster would do.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Forecast {
-    /// The worst impact of `changes`, or [`Impact::Outage`] if a resource may run twice.
+    /// The worst impact of `changes` and `warnings`, or [`Impact::Outage`] if a resource may run twice.
     pub impact: Impact,
     /// The resources that would start while a node that is not fenced may still run them.
     pub may_run_twice: Vec<String>,

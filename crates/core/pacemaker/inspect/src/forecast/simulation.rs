@@ -55,6 +55,8 @@ pub(crate) struct Simulation<'a> {
     /// The actions that were in flight at the beginning.
     pub(super) in_flight: Vec<String>,
     pub(super) is_settled: bool,
+    /// Whether the loss of a remote or guest node has raised a fail count.
+    has_new_fail_count: bool,
 }
 
 /// A transition that has changed the state of a resource or node.
@@ -92,6 +94,7 @@ impl<'a> Simulation<'a> {
             unnoticed: Vec::new(),
             in_flight: Vec::new(),
             is_settled: true,
+            has_new_fail_count: false,
         };
         // The planner would take every later state for a saved input, and not renew its holds.
         new.cib.remove_attr(cib.root().id(), "execution-date");
@@ -152,6 +155,22 @@ impl<'a> Simulation<'a> {
 
     /// Executes transitions until one has no effect on the next.
     pub(crate) fn settle(&mut self) -> Result<(), ForecastError> {
+        self.run_transitions(false)
+    }
+
+    /// The other outcome of a race after [`Self::fail`]: the new fail count reaches the CIB only
+    /// when the recovery has begun, and aborts it. `None` if no fail count has changed.
+    pub(crate) fn settled_after_abort(&self) -> Result<Option<Self>, ForecastError> {
+        if !self.has_new_fail_count {
+            return Ok(None);
+        }
+        let mut aborted = self.clone();
+        aborted.run_transitions(true)?;
+        Ok(Some(aborted))
+    }
+
+    /// With `is_aborted`, the first transition is aborted as soon as it has begun.
+    fn run_transitions(&mut self, mut is_aborted: bool) -> Result<(), ForecastError> {
         let mut previous = Vec::new();
         let mut rounds = 0;
         // Each host's attempt to reach a dead remote node takes a transition, but is no cycle.
@@ -164,7 +183,10 @@ impl<'a> Simulation<'a> {
             self.unfenced = self.futile_targets(&mut plan);
             self.take_down_remote_targets(&plan);
             let count = self.transitions.len();
-            let keys = self.execute(&plan)?;
+            let keys = self.execute(&plan, is_aborted)?;
+            if std::mem::take(&mut is_aborted) {
+                continue;
+            }
             let has_banned = self.ban_failed_connections(&plan)?;
             if !has_banned
                 && self.transitions.len() == count
@@ -245,12 +267,12 @@ impl<'a> Simulation<'a> {
     }
 
     /// Executes one transition, and returns the keys of its probes and other one-time actions.
-    fn execute(&mut self, plan: &Plan) -> Result<Vec<String>, ForecastError> {
+    fn execute(&mut self, plan: &Plan, is_aborted: bool) -> Result<Vec<String>, ForecastError> {
         let actions = plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
         let actions: BTreeMap<u32, &Action> = actions.map(|it| (it.header.id, it)).collect();
 
         let (unfenced, down) = (self.unfenced.clone(), self.down.clone());
-        let aborted = aborted_actions(plan, &actions, &down);
+        let aborted = aborted_actions(plan, &actions, &down, is_aborted);
         let device_targets = if actions.values().copied().any(is_unfencing) {
             self.environment.device_targets(plan)
         } else {
@@ -319,7 +341,10 @@ impl<'a> Simulation<'a> {
         let (rsc, interval_ms) =
             watching_monitor(cluster, node).unwrap_or((connection, ASSUMED_MONITOR_MS));
         match cluster.current_node(rsc) {
-            Some(host) => self.edit(|cib| cib.fail_monitor(cluster, rsc, interval_ms, host)),
+            Some(host) => {
+                self.has_new_fail_count = true;
+                self.edit(|cib| cib.fail_monitor(cluster, rsc, interval_ms, host))
+            }
             None => Ok(()),
         }
     }

@@ -160,7 +160,9 @@ impl Prediction {
         lost: &BTreeSet<Service>,
     ) -> Result<(), String> {
         let stops: BTreeSet<Service> = failure.stops.iter().map(|it| service_of(it)).collect();
-        let recovered = failure.moves.iter().chain(&failure.restarts).map(|it| service_of(it));
+        let at_risk = failure.at_risk.iter().filter(|_| self.has_abort);
+        let recovered =
+            failure.moves.iter().chain(&failure.restarts).chain(at_risk).map(|it| service_of(it));
         let listed: BTreeSet<Service> = recovered.chain(stops.iter().cloned()).collect();
         // A globally unique clone also stops if only one of its instances does.
         let is_single = |(rsc, _): &&Service| {
