@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use agents::alerts::AlertInvocation;
-use messaging::ipc::{Codec, Flags, IpcError};
+use messaging::ipc::{Codec, Flags, IpcError, STARTUP_TIMEOUT_S};
 use pcmk_proto::executor::{self, Request};
 use sansio::edge::{Channel, Conn, Input, Level, Output};
 use sansio::{Mono, NoJob, Now};
@@ -14,7 +14,8 @@ use crate::outputs::Outputs;
 const CLIENT_NAME: &str = "attrd";
 /// Further alerts are dropped while this many are waiting for the connection.
 const MAX_QUEUED: usize = 1000;
-const MAX_CONNECT_ATTEMPTS: u32 = 10;
+/// One second apart, the attempts span the time that the executor may take to start.
+const MAX_CONNECT_ATTEMPTS: u32 = STARTUP_TIMEOUT_S + 1;
 const RECONNECT_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
