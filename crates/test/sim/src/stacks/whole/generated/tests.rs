@@ -300,6 +300,7 @@ fn the_guarantees_hold_in_rare_situations() {
         (112_183, "[SCHED-52] a dependent without influence attracts a stopped group"),
         (112_567, "the last node fences itself, and its first level fails"),
         (114_491, "[SCHED-43] an interleaved instance prefers a full node"),
+        (117_015, "[CTRL-40] a failed probe expires before its stop"),
     ] {
         let case = draw::case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
@@ -329,6 +330,12 @@ fn forecasts_hold_in_rare_situations() {
         (6556, "another host reconnects a remote node before sbd resets it"),
         (112_063, "[SCHED-48] a promotable clone restarts with remove-after-stop"),
         (112_412, "remove-after-stop aborts a transition during a demotion"),
+        (115_388, "the attempts to reach a dead remote node move another connection"),
+        (115_389, "a transition waits for the first monitor of a guest's container"),
+        (115_483, "slow agents outlast the wait of a cluster that need not settle"),
+        (115_621, "no node may use the device that an unfencing needs"),
+        (117_121, "a clone that clone-node-max makes unique loses an instance"),
+        (117_359, "a remote node's fail count aborts its recovery"),
     ] {
         let case = draw::forecast_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
