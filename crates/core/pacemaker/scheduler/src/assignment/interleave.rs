@@ -90,7 +90,8 @@ impl Assigner<'_> {
 
     /// [SCHED-23] The instance of `clone` that an interleaved dependent is colocated with. The
     /// choice ties the dependent to one node, which its other colocations must therefore permit.
-    /// [SCHED-43] The node must also have the capacity for the dependent.
+    /// [SCHED-43] The node must also have the capacity for the dependent, and if possible for its
+    /// whole group.
     pub(super) fn colocation_partner(&self, dependent: RscIdx, clone: RscIdx) -> Option<RscIdx> {
         let best = compatible_instance(self.cluster, dependent, clone, Role::Unknown, false)?;
         let colocations = self.this_with(self.cluster.uber_parent(dependent));
@@ -98,8 +99,11 @@ impl Assigner<'_> {
             !self.is_too_full(node, dependent)
                 && !colocations.iter().any(|index| self.excludes(&self.colocations[*index], node))
         };
+        let fits_group = |node: NodeIdx| !self.truncates_group(node, dependent);
+        let best_node =
+            self.cluster.location(best, LocationKind::Assigned).filter(|node| is_permitted(*node));
         if !self.cluster[dependent].is(RscFlags::UNASSIGNED)
-            || self.cluster.location(best, LocationKind::Assigned).is_some_and(is_permitted)
+            || best_node.is_some_and(fits_group)
             || mutant::active("SCHED-23/remove")
         {
             return Some(best);
@@ -114,7 +118,12 @@ impl Assigner<'_> {
                 instance_matches(self.cluster, *instance, node, Role::Unknown, false)
             })
         };
-        preferred_nodes(self.cluster, allowed, None).into_iter().find_map(partner_on).or(Some(best))
+        let nodes = preferred_nodes(self.cluster, allowed, None);
+        let for_group = nodes.iter().copied().filter(|node| fits_group(*node)).find_map(partner_on);
+        for_group
+            .or(best_node.and(Some(best)))
+            .or_else(|| nodes.into_iter().find_map(partner_on))
+            .or(Some(best))
     }
 
     /// Whether a mandatory colocation with an assigned primary keeps its dependent off a node.

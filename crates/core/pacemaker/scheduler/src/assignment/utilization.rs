@@ -11,7 +11,7 @@ use sched_model::{Cluster, NodeIdx, ResourceKind, RscFlags, RscIdx};
 use super::Assigner;
 use crate::causes;
 use crate::common::nodes::{capacity_of, compare_capacities};
-use crate::common::resources::is_colocated_group;
+use crate::common::resources::{is_colocated_group, is_fully_managed};
 
 fn add_capacity(capacity: &mut Capacity, utilization: &Capacity) {
     for (name, value) in utilization {
@@ -54,6 +54,24 @@ impl Assigner<'_> {
     /// be chosen for it by a colocation.
     pub(super) fn is_too_full(&self, node: NodeIdx, rsc: RscIdx) -> bool {
         self.checks_capacity_early(rsc) && !self.has_capacity(node, &self.cluster[rsc].utilization)
+    }
+
+    /// [SCHED-43] Whether `rsc` chooses the node for a group, and only a part of that group could
+    /// run on `node`. Free capacity is of no use to a member that is banned there.
+    pub(super) fn truncates_group(&self, node: NodeIdx, rsc: RscIdx) -> bool {
+        let group = self.cluster[rsc].parent.filter(|parent| {
+            self.checks_capacity_early(rsc)
+                && self.cluster[*parent].kind() == ResourceKind::Group
+                && self.cluster[*parent].children.first() == Some(&rsc)
+                && is_fully_managed(self.cluster, *parent)
+        });
+        let Some(group) = group else { return false };
+        let is_banned = |member: &RscIdx| {
+            self.cluster[*member].allowed.get(node).is_none_or(|entry| entry.score <= -INFINITY)
+        };
+        let mut needed = Capacity::new();
+        self.add_utilization(group, &[], &mut needed);
+        !self.has_capacity(node, &needed) || self.cluster[group].children.iter().any(is_banned)
     }
 
     fn checks_capacity_early(&self, rsc: RscIdx) -> bool {

@@ -534,3 +534,29 @@ fn an_interleaved_instance_is_not_paired_on_a_full_node() {
     assert!(!starts_db(""));
     assert!(starts_db(PLANNED));
 }
+
+/// [SCHED-43]
+#[test]
+fn an_interleaved_group_is_paired_where_all_its_members_fit() {
+    let members = primitive("fs", &[], &cpu("fs", 1)) + &primitive("db", &[], &cpu("db", 2));
+    let group = collective("group", "pair", &[], &members);
+    let meta = [("interleave", "true"), ("clone-max", "1")];
+    // If the whole group fits nowhere, its first member still starts.
+    for (one, two, count, node) in
+        [(2, 3, 2, "two"), (3, 3, 2, "one"), (2, 2, 1, "one"), (0, 2, 1, "two")]
+    {
+        let small = without_probes(2)
+            .option("placement-strategy", "utilization")
+            .node_set(0, &cpu("one", one))
+            .node_set(1, &cpu("two", two))
+            .resource(&collective("clone", "bases", &[], &primitive("base", &[], "")))
+            .resource(&collective("clone", "pairs", &meta, &group))
+            .constraint("<rsc_colocation id='c' rsc='pairs' with-rsc='bases' score='INFINITY'/>")
+            .constraint(&location("pairs", "one", "100"))
+            .status(PLANNED);
+        let mut starts = changes(&small);
+        starts.retain(|it| !it.starts_with("base"));
+        assert_eq!(starts.len(), count, "{one}, {two}: {starts:?}");
+        assert!(starts.iter().all(|it| it.ends_with(node)), "{one}, {two}: {starts:?}");
+    }
+}
