@@ -32,7 +32,7 @@ pub(super) fn aborted_actions(
         let first = first_actions(plan);
         late.extend(actions.keys().copied().filter(|id| !first.contains(id)));
     }
-    let migrating = resources_with(actions, &Task::MigrateFrom);
+    let migrating = resources_with(actions, &Task::MigrateFrom, instance_of);
     // [CTRL-70] A migration that has begun is completed.
     let survives = |action: &Action| match action.header.operation {
         Task::MigrateFrom | Task::Notify => true,
@@ -90,10 +90,10 @@ fn after_deletions(plan: &Plan, actions: &Actions<'_>) -> BTreeSet<u32> {
 
 /// [CTRL-72] A deletion aborts only a transition that also starts the resource.
 fn aborting_deletions(actions: &Actions<'_>) -> BTreeSet<u32> {
-    let started = resources_with(actions, &Task::Start);
+    let started = resources_with(actions, &Task::Start, history_id);
     let aborts = |action: &&Action| {
         action.header.operation == Task::Delete
-            && instance_of(action).is_some_and(|it| started.contains(it))
+            && history_id(action).is_some_and(|it| started.contains(it))
     };
     actions.values().copied().filter(aborts).map(|it| it.header.id).collect()
 }
@@ -133,9 +133,18 @@ fn is_immediate(plan: &Plan, action: &Action) -> bool {
 }
 
 /// The resources whose agents are to execute `task`.
-fn resources_with<'a>(actions: &Actions<'a>, task: &Task) -> BTreeSet<&'a str> {
+fn resources_with<'a>(
+    actions: &Actions<'a>,
+    task: &Task,
+    id_of: fn(&Action) -> Option<&str>,
+) -> BTreeSet<&'a str> {
     let matching = actions.values().copied().filter(|it| it.header.operation == *task);
-    matching.filter_map(instance_of).collect()
+    matching.filter_map(id_of).collect()
+}
+
+/// The ID by which the DC matches a deletion. All instances of an anonymous clone share it.
+fn history_id(action: &Action) -> Option<&str> {
+    action.resource.as_ref().map(|it| &*it.id)
 }
 
 fn instance_of(action: &Action) -> Option<&str> {
@@ -157,5 +166,33 @@ impl Executor for FirstActions<'_> {
     fn initiate(&mut self, _: &Graph, _: ActionIndex, action: &Action) -> InitiateOutcome {
         self.initiated.insert(action.header.id);
         if is_immediate(self.plan, action) { InitiateOutcome::Done } else { InitiateOutcome::Sent }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ha_xml::Document;
+
+    use super::{Actions, Graph, aborting_deletions};
+
+    /// [CTRL-72]
+    #[test]
+    fn a_deletion_aborts_if_another_anonymous_instance_starts() {
+        for (deleted, started, aborts) in [
+            ("id='db' long-id='db:0'", "id='db' long-id='db:1'", true),
+            ("id='db:0'", "id='db:1'", false),
+        ] {
+            let xml = format!(
+                "<transition_graph transition_id='1' cluster-delay='60s'><synapse id='0'>\
+                 <action_set><rsc_op id='1' operation='delete'><primitive {deleted}/></rsc_op>\
+                 <rsc_op id='2' operation='start'><primitive {started}/></rsc_op>\
+                 </action_set></synapse></transition_graph>"
+            );
+            let document = Document::parse(xml.as_bytes()).unwrap();
+            let graph = Graph::read(document.root()).unwrap();
+            let actions: Actions<'_> =
+                graph.synapses[0].actions.iter().map(|it| (it.header.id, it)).collect();
+            assert_eq!(aborting_deletions(&actions).contains(&1), aborts, "{deleted}");
+        }
     }
 }
