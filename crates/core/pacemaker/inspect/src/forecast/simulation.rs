@@ -20,6 +20,8 @@ use super::{Change, ChangeKind, ForecastError, Step, quorum};
 
 /// A cluster that is still busy after this many transitions is taken to be in a cycle.
 pub(super) const TRANSITIONS_MAX: usize = 20;
+/// Each attempt to reach a dead remote node costs a scheduler run, so later ones are not simulated.
+const CONNECTION_ATTEMPTS_MAX: usize = 4;
 /// The interval of the failed monitor of a connection that has none configured.
 const ASSUMED_MONITOR_MS: u32 = 60_000;
 
@@ -257,10 +259,18 @@ impl<'a> Simulation<'a> {
             if plan.options.fencing_enabled && start.meta("on_fail") == Some("fence") {
                 self.fatal_connections.insert(id.to_owned());
             }
-            if let Some(host) = &start.header.node
-                && self.failed_connections.insert((id.to_owned(), host.name.to_string()))
-            {
-                self.edit(|cib| cib.ban_connection(id, &host.name))?;
+            let Some(tried) = &start.header.node else { continue };
+            if !self.failed_connections.insert((id.to_owned(), tried.name.to_string())) {
+                continue;
+            }
+            let attempts = self.failed_connections.iter().filter(|it| it.0 == id).count();
+            for host in plan.nodes.iter().filter(|node| !node.is_remote()) {
+                let key = (id.to_owned(), host.name.to_string());
+                let is_skipped =
+                    attempts >= CONNECTION_ATTEMPTS_MAX && !self.failed_connections.contains(&key);
+                if *host.name == *tried.name || is_skipped {
+                    self.edit(|cib| cib.ban_connection(id, &host.name))?;
+                }
             }
         }
         Ok(!failed.is_empty())
