@@ -66,8 +66,10 @@ impl Shutdown {
                 return rt.log(Level::Info, text);
             }
             if !status.active.is_empty() && step == Stopping::Resources {
-                let active = status.active.join(" ");
-                rt.log(Level::Error, format!("Resources are still active at shutdown: {active}"));
+                // Log filters written for upstream match this wording.
+                let (count, active) = (status.active.len(), status.active.join(" "));
+                let subject = if count == 1 { "resource was" } else { "resources were" };
+                rt.log(Level::Error, format!("{count} {subject} active at shutdown: {active}"));
             }
             if executors.has_unwritten() && !mutant::active("CTRL-31/weaken") {
                 return fsm.set_step(State::Stopping(Stopping::Results));
