@@ -288,8 +288,17 @@ impl<'a> Simulation<'a> {
         } else {
             BTreeSet::new()
         };
+        // A failed start leaves the connection failed, although its stop has succeeded. Without
+        // fencing, the remote node's resources then stay blocked until the last attempt.
+        let starts = actions.values().filter_map(|it| started_connection(plan, it));
+        let failing: BTreeSet<&str> =
+            starts.filter(|id| !plan.options.fencing_enabled && down.contains(*id)).collect();
+        let is_undone = |action: &Action| {
+            (action.header.kind, &action.header.operation) == (ActionKind::Resource, &Task::Stop)
+                && resource_of(plan, action).is_some_and(|rsc| failing.contains(&*plan[rsc].id))
+        };
         let can_succeed = |action: &Action| match (fence_target(action), &action.header.node) {
-            _ if aborted.contains(&action.header.id) => false,
+            _ if aborted.contains(&action.header.id) || is_undone(action) => false,
             _ if started_connection(plan, action).is_some_and(|id| down.contains(id)) => false,
             (_, Some(node)) if is_unfencing(action) => device_targets.contains(&*node.name),
             (Some(target), _) => !unfenced.contains(target),
