@@ -85,8 +85,8 @@ pub(super) fn graceful_stop(pair: Pair) {
     lab.assert_no_respawn();
 }
 
-/// A clean shutdown leaves the connection stopped until the next transition, whatever causes it.
-/// The cluster then reconnects, and fences the node if it does not answer.
+/// After a clean shutdown, upstream reconnects at the next transition, and fences the node if it
+/// does not answer. [REM-28] Systole leaves the node alone until it listens again.
 pub(super) fn reconnect_after_shutdown(pair: Pair) {
     let mut spec = pair.spec();
     spec.cib.properties.push(("stonith-action".into(), "off".into()));
@@ -110,7 +110,15 @@ pub(super) fn reconnect_after_shutdown(pair: Pair) {
 
     shut_down();
     lab.ok(1, "crm_attribute --name unrelated --update 2");
-    lab.wait(1, "stonith_admin --history n3 --output-as=xml | grep 'status=\"success\"'");
-    assert_eq!(lab.history()[5..8], ["stop n3", "start n2", "fence n3"]);
+    if pair.cluster == Stack::Ours {
+        lab.settle(1);
+        lab.ok(1, "cibadmin --query >/tmp/cib && ! grep fail-count /tmp/cib");
+        lab.order(&["start", "3"]);
+        lab.wait_until_on(1, "service", "n3");
+        assert_eq!(lab.history()[5..], ["stop n3", "start n2", "stop n2", "start n3"]);
+    } else {
+        lab.wait(1, "stonith_admin --history n3 --output-as=xml | grep 'status=\"success\"'");
+        assert_eq!(lab.history()[5..8], ["stop n3", "start n2", "fence n3"]);
+    }
     lab.assert_no_respawn();
 }

@@ -78,7 +78,7 @@ macro_rules! cluster {
                 a_cut_off_node_resets_itself_with_sbd: watchdog::cut_off,
                 an_idle_node_is_released_from_sbd: watchdog::released,
                 full_nodes_are_removed_while_connected: shells::pcs_while_connected,
-                any_transition_reconnects_after_a_shutdown: basics::reconnect_after_shutdown
+                the_cluster_reconnects_after_a_shutdown: basics::reconnect_after_shutdown
             );
         }
     };
