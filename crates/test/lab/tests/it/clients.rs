@@ -97,10 +97,7 @@ fn collect_outputs(nodes: u32, mix: &str) -> (Vec<String>, Vec<String>) {
     let mut spec = Spec::new(nodes);
     spec.pacemaker = false;
     spec.mix = Mix::parse(mix).unwrap();
-    // Both daemons need the same file, and the lab adds these lines only for upstream's.
-    spec.corosync = [("system.sched_rr", "no"), ("system.priority", "max")]
-        .map(|(name, value)| (name.to_owned(), value.to_owned()))
-        .into();
+    crate::support::use_same_corosync_conf(&mut spec);
     spec.dist = Some(tree());
     let (lab, _machine) = light(spec);
     let tools = lab.dir().path().join("share/tools");

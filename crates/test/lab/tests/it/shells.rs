@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use lab::{Lab, Mix, Spec};
 
-use crate::support::{light, tree, wait_for};
+use crate::support::{light, tree, use_same_corosync_conf, wait_for};
 
 /// Commands that query or reconfigure corosync, in the order in which they run.
 const COMMANDS: &[&str] = &[
@@ -36,6 +36,7 @@ fn run_commands(mix: &str) -> Vec<String> {
     spec.mix = Mix::parse(mix).unwrap();
     // Otherwise the node that is shut down would be fenced and rebooted.
     spec.cib.fencing = false;
+    use_same_corosync_conf(&mut spec);
     spec.dist = mix.contains("ours").then(tree);
     let (lab, _machine) = light(spec);
     lab.start_stack(&[1, 2, 3]).unwrap();

@@ -153,3 +153,9 @@ pub(crate) fn wait_for(what: &str, timeout: Duration, mut done: impl FnMut() -> 
         std::thread::sleep(Duration::from_millis(20));
     }
 }
+
+/// Gives both stacks the lines that the lab otherwise adds only for upstream's corosync.
+pub(crate) fn use_same_corosync_conf(spec: &mut Spec) {
+    let lines = [("system.sched_rr", "no"), ("system.priority", "max")];
+    spec.corosync.extend(lines.map(|(name, value)| (name.to_owned(), value.to_owned())));
+}
