@@ -242,7 +242,8 @@ impl AttributeManager {
                 self.exit(Exit::Ok, Level::Info, "Disconnected from Corosync process group");
             }
             cpg::Event::Lost { why } => {
-                let text = format!("Lost connection to cluster layer, shutting down: {why}");
+                let text =
+                    format!("Lost connection to Corosync process group, shutting down: {why}");
                 self.exit(Exit::Disconnect, Level::Critical, &text);
             }
             cpg::Event::Left => self.exit(Exit::Ok, Level::Info, "Left the Corosync process group"),

@@ -42,7 +42,7 @@ impl CfgClient {
         self.conn = None;
         if std::mem::take(&mut self.connected) {
             let text =
-                format!("Lost connection to Corosync's CFG service ({reason}), reconnecting");
+                format!("Lost connection to cluster layer (Corosync CFG: {reason}), reconnecting");
             shared.log(Level::Warning, text);
         }
         shared.timers.arm(Timer::Cfg, now.mono + RECONNECT_DELAY);

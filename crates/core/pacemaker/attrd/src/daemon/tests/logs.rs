@@ -45,6 +45,18 @@ fn requests_are_logged_as_upstream_logs_them() {
 }
 
 #[test]
+fn the_loss_of_corosync_is_logged_as_upstream_logs_it() {
+    let mut world = World::new(1);
+    let now = world.now();
+    let lost = messaging::cpg::Event::Lost { why: "closed".into() };
+    world.members.get_mut(&1).expect("running").attrs.on_cluster_event(now, lost);
+    world.pump(1);
+    let logs = &world.members[&1].logs;
+    let prefix = "Lost connection to Corosync process group";
+    assert!(logs.iter().any(|line| line.starts_with(prefix)), "{logs:?}");
+}
+
+#[test]
 fn an_alert_has_the_id_of_a_node_that_the_update_names() {
     let mut world = World::with_alert();
     world.request(1, r#"<x task="update" attr_name="a" attr_value="1" attr_host="N1"/>"#);

@@ -186,6 +186,8 @@ fn without_corosync_its_clients_wait_for_it() {
     machine.advance(20_000);
     let waits = "Not respawning pacemaker-based subdaemon until cluster returns";
     assert_eq!(machine.log.iter().filter(|line| *line == waits).count(), 1);
+    let lost = "Lost connection to cluster layer";
+    assert!(machine.log.iter().any(|line| line.starts_with(lost)), "{:?}", machine.log);
     machine.set_corosync(true);
     machine.advance(10_000);
     assert_eq!(machine.alive().len(), SUBDAEMONS.len());
