@@ -96,6 +96,18 @@ fn start_cluster(lab: &Lab) {
     );
 }
 
+/// Prints the end of the node's log if the test fails.
+struct LogOnFailure<'a>(&'a Lab);
+
+impl Drop for LogOnFailure<'_> {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            let script = "crm_mon -1; grep -v info: /var/log/pacemaker/pacemaker.log | tail -60";
+            eprintln!("{}", self.0.run_in(1, &["sh", "-c", script]).unwrap_or_default());
+        }
+    }
+}
+
 /// Each key, with the text that it toggles.
 const KEYS: &[(&str, &str)] = &[
     ("n", "* Resources:"),
@@ -115,6 +127,7 @@ fn a_person_sees_the_same_in_our_crm_mon_as_in_debians() {
     let mut spec = Spec::new(1);
     spec.cib.fencing = false;
     let (lab, _machine) = light(spec);
+    let _log = LogOnFailure(&lab);
     start_cluster(&lab);
     let program = format!("{}/usr/sbin/crm_mon", tree_in_nodes(&lab));
     let theirs = Terminal::open(&lab, "theirs", "crm_mon");
