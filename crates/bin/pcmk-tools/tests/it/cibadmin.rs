@@ -312,3 +312,20 @@ fn lines_from_seeds_on_a_file() {
     }
     assert!(different.is_empty(), "{} differ:\n{}", different.len(), different.join("\n"));
 }
+
+#[test]
+fn a_verbose_upgrade_lists_what_it_drops() {
+    let both = both();
+    let ours = &both.0[0];
+    ours.put(
+        "cib.xml",
+        "<cib validate-with='pacemaker-2.10' epoch='1' num_updates='0' admin_epoch='0'>\
+         <configuration><crm_config><cluster_property_set id='options'>\
+         <nvpair id='old' name='notification-agent' value='/bin/true'/></cluster_property_set>\
+         </crm_config><nodes/><resources/><constraints/></configuration><status/></cib>",
+    );
+    let upgrade = ours.run("cibadmin", &words("--upgrade --force --verbose"), "");
+    assert!(upgrade.err.contains("notification-agent"), "{upgrade:?}");
+    let query = ours.run("cibadmin", &words("--query"), "");
+    assert!(query.out.contains("crm_config") && !query.out.contains("notification-agent"));
+}

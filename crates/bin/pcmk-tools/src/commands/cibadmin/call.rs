@@ -4,6 +4,7 @@ use ha_xml::xpath::XPath;
 use ha_xml::{Document, EditError, Form, NodeRef};
 use pcmk_proto::cib::{Call, CallOptions, Operation, Reply};
 use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
+use schema::{UpgradeError, UpgradeReport};
 
 use super::access;
 use super::error::CibadminError;
@@ -41,7 +42,15 @@ pub(super) fn execute(
         user: user.filter(|_| !shows_access),
         ..Call::new(operation)
     };
+    let lists_changes =
+        operation == Operation::Upgrade && modifiers.call_options.contains(CallOptions::VERBOSE);
+    let preview = if lists_changes { upgrade_copy(&mut cib, call) } else { None };
     let reply = cib.call(call);
+    if let Some(Ok(report)) = preview.filter(|_| reply.code.0 >= 0) {
+        for note in &report.notes {
+            output.error(&format!("cibadmin: {note}"));
+        }
+    }
     if reply.code.0 < 0 && modifiers.has_xpath() {
         explain_xpath(operation, modifiers, reply.code.modern(), cib.is_live(), output);
     }
@@ -131,8 +140,9 @@ fn report_sync_result(
     let subject = if output.is_xml() { "cibadmin: CIB API call" } else { "Call" };
     output.error(&format!("{subject} failed: {}", code.text()));
     if code == ReturnCode::SCHEMA_VALIDATION && is_upgrade {
-        let query = Call { operation: Operation::Query.name(), data: None, section: None, ..call };
-        explain_failed_upgrade(cib.call(query), output);
+        if let Some(Err(error)) = upgrade_copy(cib, call) {
+            output.error(&format!("cibadmin: {error}"));
+        }
     } else if code == ReturnCode::SCHEMA_VALIDATION
         && let Some(refused) = reply.output()
         && let Validation::Invalid(violations) = schemas::validate(&Document::from_node(refused))
@@ -147,15 +157,18 @@ fn report_upgrade_unnecessary(output: &mut Output) -> ExitCode {
     ExitCode::OK
 }
 
-/// The refusal of an upgrade is only a code, so this repeats the upgrade on a copy of the CIB to
-/// get the reason.
-fn explain_failed_upgrade(query_reply: Reply, output: &mut Output) {
-    let (code, cib) = (query_reply.code, query_reply.into_output());
-    let Some(mut cib) = cib.filter(|_| code == LegacyCode(0)) else { return };
-    let newest = schemas::newest_for(cib.root());
-    if let Err(error) = schema::upgrade(&mut cib, newest) {
-        output.error(&format!("cibadmin: {error}"));
-    }
+/// The reply to an upgrade is only a code. Upgrading a copy of the CIB shows what is dropped, or why
+/// the upgrade fails. Returns `None` if the CIB cannot be read.
+fn upgrade_copy(
+    cib: &mut CibSource,
+    call: Call<'_>,
+) -> Option<Result<UpgradeReport, UpgradeError>> {
+    let query = Call { operation: Operation::Query.name(), data: None, section: None, ..call };
+    let reply = cib.call(query);
+    let code = reply.code;
+    let mut copy = reply.into_output().filter(|_| code == LegacyCode(0))?;
+    let newest = schemas::newest_for(copy.root());
+    Some(schema::upgrade(&mut copy, newest))
 }
 
 /// Prints the reply's XML. With `--node-path`, text output has only the path of each match, which

@@ -14,7 +14,7 @@ use crate::tool::{OUTPUT_AS, OUTPUT_TO, OutputOptions};
 const GENERAL: &[Opt] = &[
     Opt::new("help", '?', "Print this help"),
     Opt::new("version", '$', "Print the version"),
-    Opt::new("verbose", 'V', "Accepted for compatibility; has no effect"),
+    Opt::new("verbose", 'V', "With --upgrade, list what is renamed, moved or dropped"),
 ];
 
 const COMMANDS: &[Opt] = &[
