@@ -48,6 +48,12 @@ fn run_commands(mix: &str) -> Vec<String> {
     wait_for("three nodes online", timeout, || online(&lab, "n1 n2 n3"));
     let mut outputs = Vec::new();
     for command in COMMANDS {
+        // Systole refuses to reload a token timeout that differs between the members' files.
+        if command.starts_with("crm corosync set") {
+            for node in [2, 3] {
+                lab.run_in(node, &["sh", "-c", command]).unwrap();
+            }
+        }
         let text = lab.run_in(1, &["sh", "-c", &format!("{command} 2>&1; echo \"status $?\"")]);
         let lines = text.unwrap();
         let lines = lines.lines().map(|line| {
