@@ -146,7 +146,20 @@ impl SbdCluster {
         };
         create("resources", SERVICE)?;
         create("constraints", LOCATION_CONSTRAINT)?;
+        cluster.await_startup_fencing()?;
         Ok(cluster)
+    }
+
+    /// Waits until the guest, which has not booted yet, counts as fenced. Systole does not rely on
+    /// the watchdog of a node that it has never seen, so an administrator must confirm that.
+    fn await_startup_fencing(&self) -> Result<(), String> {
+        if !poll_until(BOOT_TIMEOUT, || self.fence_count() + self.history_count("failed") > 0) {
+            return Err("the other nodes do not try to fence the absent guest".into());
+        }
+        if self.fence_count() == 0 {
+            self.lab.run_in(1, &["stonith_admin", "--confirm", "n3"])?;
+        }
+        Ok(())
     }
 
     /// Boots the guest, injects the fault and checks the recovery. Returns a summary of the
@@ -194,8 +207,7 @@ impl SbdCluster {
 
     /// Boots the guest, and waits until it runs the service.
     fn join(&self) -> Result<Child, String> {
-        // The other nodes start without the guest, and therefore fence it. A guest that joined
-        // while that fencing is pending would be reset by it.
+        // A guest that joined while its fencing is pending would be reset by it.
         if !poll_until(BOOT_TIMEOUT, || self.fence_count() > 0 && self.runs_on(&[1, 2])) {
             return Err("the other nodes do not fence the absent guest and run the service".into());
         }
@@ -246,11 +258,16 @@ impl SbdCluster {
         output.map_err(|e| format!("the guest's shell: {e}"))
     }
 
-    /// How often the guest has been fenced. The history lists each time only with --verbose.
+    /// How often the guest has been fenced.
     fn fence_count(&self) -> usize {
+        self.history_count("successful")
+    }
+
+    /// How many fencings of the guest had this result. The history lists each only with --verbose.
+    fn history_count(&self, result: &str) -> usize {
         let words = ["stonith_admin", "--history", "n3", "--verbose"];
         let output = self.lab.run_in(1, &words).unwrap_or_default();
-        output.lines().filter(|line| line.contains(" of n3 successful")).count()
+        output.lines().filter(|line| line.contains(&format!(" of n3 {result}"))).count()
     }
 
     /// Whether the service runs on one of these nodes.
