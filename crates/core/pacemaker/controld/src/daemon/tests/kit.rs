@@ -404,7 +404,7 @@ impl Kit {
     fn perform(&mut self, output: Output<NoJob>) {
         match output {
             Output::Connect { conn, service } if self.absent == service => {
-                self.feed(Input::Closed { conn, why: "nobody serves".into() });
+                self.feed(Input::Closed { conn, why: "connection refused".into() });
             }
             Output::Connect { conn, service } if service != "cmap" => {
                 self.conns.insert(conn, service);

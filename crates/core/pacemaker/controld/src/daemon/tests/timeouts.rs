@@ -258,7 +258,7 @@ fn an_unreachable_fencer_ends_the_transition() {
 fn assert_exits_after_two_minutes(kit: &mut Kit) {
     kit.advance(115);
     assert_eq!(kit.exit, None);
-    assert_eq!(kit.count("log", &["Could not", "nobody serves"]), 0);
+    assert_eq!(kit.count("log", &["Could not", "connection refused"]), 0);
     kit.advance(40);
     assert!(kit.exit.is_some(), "{:?}", kit.sent.last());
 }

@@ -257,7 +257,7 @@ impl Machine {
     }
 
     fn connect(&mut self, conn: Conn, service: String) {
-        let closed = Input::Closed { conn, why: "nobody serves it".into() };
+        let closed = Input::Closed { conn, why: "connection refused".into() };
         if matches!(service.as_str(), "cmap" | "cfg" | "cpg") {
             if !self.corosync {
                 return self.inputs.push_back(closed);
