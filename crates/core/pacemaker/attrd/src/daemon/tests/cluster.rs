@@ -80,6 +80,8 @@ pub(super) struct World {
     pub(super) is_cib_stalled: bool,
     /// The executor answers no request.
     pub(super) is_executor_stalled: bool,
+    /// Connections to the executor are refused until [`World::ms`] reaches this time.
+    pub(super) executor_starts_at_ms: u64,
 }
 
 impl World {
@@ -101,6 +103,7 @@ impl World {
             nameless: false,
             is_cib_stalled: false,
             is_executor_stalled: false,
+            executor_starts_at_ms: 0,
         };
         for node in nodes {
             world.start(node);
@@ -319,6 +322,12 @@ impl World {
                 self.post(node, &to, kind, &text);
             }
             match output {
+                Some(Output::Connect { conn, service })
+                    if service == pcmk_proto::executor::SERVICE
+                        && self.ms < self.executor_starts_at_ms =>
+                {
+                    self.input(node, Input::Closed { conn, why: "connection refused".into() });
+                }
                 Some(Output::Connect { conn, .. }) if conn.0 > messaging::cpg::CONN_RANGE => {
                     self.input(node, Input::Connected { conn, peer: Credentials::default() });
                 }

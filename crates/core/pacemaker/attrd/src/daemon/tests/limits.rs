@@ -35,6 +35,35 @@ fn pending_access_checks_are_limited() {
     assert!(world.replies(1, conns[1000]).concat().contains(r#"status="75""#));
 }
 
+/// The cluster 120 s after an alert, with an executor that takes `startup_s` seconds to start.
+fn two_minutes_after_an_alert(startup_s: u64) -> World {
+    let mut world = World::with_alert();
+    world.executor_starts_at_ms = world.ms + startup_s * 1000;
+    world.request(1, r#"<x task="update" attr_name="a" attr_value="1"/>"#);
+    world.deliver_all();
+    for second in 0..120 {
+        assert_eq!(world.members[&1].to_executor, [""; 0], "after {second} s");
+        assert_eq!(count_logged(&world, "Dropping"), 0, "after {second} s");
+        world.advance(1000);
+    }
+    world
+}
+
+#[test]
+fn an_alert_waits_two_minutes_for_the_executor_to_start() {
+    let world = two_minutes_after_an_alert(120);
+    let sent = world.members[&1].to_executor.concat();
+    assert_eq!(sent.matches(r#"CRM_alert_attribute_name="a""#).count(), 1, "{sent}");
+}
+
+#[test]
+fn an_alert_is_dropped_if_the_executor_takes_longer_to_start() {
+    let mut world = two_minutes_after_an_alert(121);
+    assert_eq!(count_logged(&world, "could not connect to the executor: connection refused"), 1);
+    world.settle();
+    assert_eq!(world.members[&1].to_executor, [""; 0]);
+}
+
 #[test]
 fn queued_alerts_are_limited() {
     let mut world = World::with_alert();

@@ -120,14 +120,19 @@ impl Kit {
     /// A connected controller that is waiting for a DC.
     pub(super) fn new() -> Self {
         let mut kit = Self::starting();
-        kit.core.on_joined(LocalNode { id: 1, name: "n1".into() });
-        for node in 1..=3 {
-            kit.add_node(node);
-        }
-        kit.core.on_view(true, 1);
-        kit.run();
+        kit.join_cpg_group();
         assert_eq!(kit.state(), State::Pending);
         kit
+    }
+
+    /// Joins a quorate cluster of three nodes. The controller then connects to the executor.
+    pub(super) fn join_cpg_group(&mut self) {
+        self.core.on_joined(LocalNode { id: 1, name: "n1".into() });
+        for node in 1..=3 {
+            self.add_node(node);
+        }
+        self.core.on_view(true, 1);
+        self.run();
     }
 
     /// A controller that has not joined the CPG group yet.

@@ -271,6 +271,29 @@ fn the_cib_manager_has_two_minutes_to_start() {
     assert_exits_after_two_minutes(&mut kit);
 }
 
+/// [CTRL-32]
+#[test]
+fn the_executor_has_two_minutes_to_start() {
+    let mut kit = Kit::starting();
+    kit.absent = "lrmd";
+    kit.join_cpg_group();
+    assert_exits_after_two_minutes(&mut kit);
+    assert_eq!(kit.count("log", &["Failed to connect to the local executor"]), 1);
+}
+
+/// [CTRL-32]
+#[test]
+fn the_startup_completes_when_a_slow_executor_has_started() {
+    let mut kit = Kit::starting();
+    kit.absent = "lrmd";
+    kit.join_cpg_group();
+    kit.advance(119);
+    assert_eq!((kit.exit, kit.state()), (None, State::Starting));
+    kit.absent = "";
+    kit.advance(1);
+    assert_eq!((kit.exit, kit.state()), (None, State::Pending));
+}
+
 #[test]
 fn the_scheduler_has_two_minutes_to_start() {
     let mut kit = Kit::idle_dc();
