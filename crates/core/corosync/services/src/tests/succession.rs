@@ -126,8 +126,8 @@ fn an_update_from_an_earlier_ring_does_not_end_the_wait_for_all() {
 
 /// One or two nodes move to another of three partitions in each step. Before that, each node is
 /// paused with `pause_chance` in a thousand.
-fn wander(nodes: u32, config: &Config, (seed, pause_chance): (u64, u32)) {
-    let (mut rng, mut model) = (Rng::new(seed), after(nodes, config.clone(), &[]));
+fn wander(nodes: u32, config: &Config, mut model: Model, (seed, pause_chance): (u64, u32)) {
+    let mut rng = Rng::new(seed);
     let (mut sides, mut history) = (vec![0; nodes as usize], Vec::new());
     let mut pauses = Rng::new(!seed);
     for _ in 0..10 {
@@ -153,25 +153,29 @@ fn wander(nodes: u32, config: &Config, (seed, pause_chance): (u64, u32)) {
     }
 }
 
-fn wander_in_all_configurations(seeds: std::ops::Range<u64>) {
-    for run in seeds.flat_map(|seed| [(seed, 0), (seed, 200)]) {
-        for nodes in 3..=6 {
-            wander(nodes, &tie_breaker(nodes), run);
-            for list in ["2 1", "3", "3 1 2"] {
-                wander(nodes, &listed(nodes, list), run);
+fn wander_in_all_configurations(seeds: impl Iterator<Item = u64>) {
+    let runs: Vec<_> = seeds.flat_map(|seed| [(seed, 0), (seed, 200)]).collect();
+    for nodes in 3..=6 {
+        for config in [
+            tie_breaker(nodes),
+            listed(nodes, "2 1"),
+            listed(nodes, "3"),
+            listed(nodes, "3 1 2"),
+            last_man(nodes),
+            Config { auto_tie_breaker: true, ..last_man(nodes) },
+        ] {
+            // The cluster forms in the same way for every seed.
+            let formed = after(nodes, config.clone(), &[]);
+            for run in &runs {
+                wander(nodes, &config, formed.clone(), *run);
             }
-            wander(nodes, &last_man(nodes), run);
-            wander(nodes, &Config { auto_tie_breaker: true, ..last_man(nodes) }, run);
         }
     }
 }
 
 #[test]
 fn no_sequence_of_partitions_makes_two_of_them_quorate() {
-    wander_in_all_configurations(0..100);
-    for seed in [512, 558, 563, 1459, 2429] {
-        wander_in_all_configurations(seed..seed + 1);
-    }
+    wander_in_all_configurations((0..100).chain([512, 558, 563, 1459, 2429]));
 }
 
 #[test]
