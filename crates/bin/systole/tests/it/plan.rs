@@ -209,6 +209,20 @@ fn each_host_tries_to_reach_a_dead_remote_node() {
 }
 
 #[test]
+fn attempts_to_connect_that_disable_their_hosts_are_an_outage() {
+    let scratch = Scratch::new("plan-fatal-attempts");
+    for (on_fail, effect) in [("fence", "far would be fenced"), ("standby", "go into standby")] {
+        let start = format!(r#"<op id="s" name="start" interval="0" on-fail="{on_fail}"/>"#);
+        let remote = r#"<primitive id="far" class="ocf" provider="pacemaker" type="remote">"#;
+        let present = format!(
+            "{STARTED}; s/n2:2/&;far:3/; \
+             s|</resources>|{remote}<operations>{start}</operations></primitive>&|"
+        );
+        assert_plan(&scratch, [&present, "", "--fail far"], 2, &["tries to connect", effect]);
+    }
+}
+
+#[test]
 fn work_that_would_remain_undone_is_named() {
     let scratch = Scratch::new("plan-blocked");
     let unmanaged = r#"s/target-role" value="Started/is-managed" value="false/"#;

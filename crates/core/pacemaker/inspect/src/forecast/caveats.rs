@@ -98,10 +98,11 @@ impl Caveats<'_> {
                 ));
             }
         }
-        all.extend(simulation.fatal_connections.iter().map(|name| {
+        all.extend(simulation.fatal_connections.iter().map(|(name, on_fail)| {
+            let effect = if on_fail == "fence" { "be fenced" } else { "go into standby" };
             format!(
-                "Each cluster node that tries to connect to {name} would be fenced, because the \
-                 start of the connection has on-fail=fence."
+                "Each cluster node that tries to connect to {name} would {effect}, because the \
+                 start of the connection has on-fail={on_fail}."
             )
         }));
         if !self.exposed.is_empty() {

@@ -42,8 +42,9 @@ pub(crate) struct Simulation<'a> {
     failed_targets: BTreeSet<String>,
     /// The cluster and remote nodes that have gone down. They do not return.
     pub(super) down: BTreeSet<String>,
-    /// The dead remote nodes for which a failed attempt to connect fences the cluster node.
-    pub(super) fatal_connections: BTreeSet<String>,
+    /// The dead remote nodes for which a failed attempt to connect takes the cluster node out of
+    /// service, each with the `on-fail` of its start.
+    pub(super) fatal_connections: BTreeSet<(String, String)>,
     /// The attempts to connect to dead remote nodes, each as the connection and its host.
     failed_connections: BTreeSet<(String, String)>,
     /// The nodes that reset themselves, each with the reason.
@@ -256,8 +257,9 @@ impl<'a> Simulation<'a> {
         let starts = actions.filter_map(|it| Some((started_connection(plan, it)?, it)));
         let failed = Vec::from_iter(starts.filter(|(id, _)| self.down.contains(*id)));
         for &(id, start) in &failed {
-            if plan.options.fencing_enabled && start.meta("on_fail") == Some("fence") {
-                self.fatal_connections.insert(id.to_owned());
+            let on_fail = start.meta("on_fail").unwrap_or_default().to_ascii_lowercase();
+            if on_fail == "standby" || (on_fail == "fence" && plan.options.fencing_enabled) {
+                self.fatal_connections.insert((id.to_owned(), on_fail));
             }
             let Some(tried) = &start.header.node else { continue };
             if !self.failed_connections.insert((id.to_owned(), tried.name.to_string())) {
@@ -534,4 +536,44 @@ pub(super) fn is_unfencing(action: &Action) -> bool {
 fn fence_target(action: &Action) -> Option<&str> {
     let needs_device = is_fencing(action) && action.header.kind != ActionKind::Pseudo;
     action.header.node.as_ref().filter(|_| needs_device).map(|node| &*node.name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::audit::Evidence;
+    use crate::forecast::assumed_state;
+
+    #[test]
+    fn at_most_four_attempts_to_reach_a_dead_remote_node_are_simulated() {
+        let evidence = Evidence {
+            cib: None,
+            unpack_options: UnpackOptions { now: 1_000_000, ..UnpackOptions::default() },
+            matches: |_, _| None,
+            nodes: BTreeMap::new(),
+            is_live: false,
+            unanswered: BTreeMap::new(),
+            metadata: BTreeMap::new(),
+        };
+        for (hosts, attempts) in [(3, 3), (4, 4), (7, 4)] {
+            let nodes = (1..=hosts).map(|id| format!("<node id='{id}' uname='n{id}'/>"));
+            let cib = format!(
+                "<cib><configuration><crm_config><cluster_property_set id='o'><nvpair id='f' \
+                 name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
+                 <nodes>{}</nodes><resources><primitive id='far' class='ocf' provider='pacemaker' \
+                 type='remote'/><primitive id='db' class='lsb' type='db'/></resources>\
+                 <constraints><rsc_location id='l' rsc='db' node='far' score='100'/></constraints>\
+                 </configuration><status/></cib>",
+                Vec::from_iter(nodes).concat()
+            );
+            let cib = Document::parse(cib.as_bytes()).expect("XML");
+            let cib = assumed_state(&evidence, &cib).expect("a forecast").expect("no status");
+            let mut simulation = Simulation::new(&evidence, &cib).expect("a valid CIB");
+            simulation.fail(&["far".to_owned()]).expect("a known node");
+            simulation.settle().expect("a forecast");
+            assert_eq!(simulation.failed_connections.len(), attempts, "{hosts} hosts");
+            assert!(simulation.is_settled, "{hosts} hosts");
+            assert_eq!(simulation.placement.nodes_of("db").count(), 1, "{hosts} hosts");
+        }
+    }
 }
