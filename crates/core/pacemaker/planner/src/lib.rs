@@ -16,6 +16,7 @@ mod future;
 mod guard;
 mod guests;
 mod lost_probes;
+mod masked_probes;
 mod members;
 mod migrations;
 mod notable;
@@ -93,6 +94,7 @@ pub struct Input {
 pub struct Planner {
     unseen: unseen::UnseenRemotes,
     future_failures: future::FutureFailures,
+    masked_probes: masked_probes::MaskedProbes,
     permitted: reach::Permitted,
     notable: Notable,
     /// The instances that the guard has found in the way of an action.
@@ -172,6 +174,7 @@ impl Planner {
         expiry::postpone(input, &self.notable, unpack_options.now);
         corrections::share_restart_digests(input, &self.notable);
         self.future_failures.backdate(input, &self.notable, unpack_options.now);
+        self.masked_probes.postdate(input, &self.notable, unpack_options.now);
         doubts.verdict().write(input);
     }
 
