@@ -20,6 +20,8 @@ pub struct Verdict {
     pub idle_nodes: BTreeSet<String>,
     /// For each remote node in doubt, the primitives that cannot have been started there.
     pub banned: BTreeMap<String, BTreeSet<String>>,
+    /// [PLAN-14] The remote nodes that count as down and empty until they are connected.
+    pub unreachable: BTreeSet<String>,
 }
 
 /// An instruction to keep some actions out of the graph while a node's state is unknown.
@@ -122,6 +124,7 @@ impl Verdict {
         let element = cib.child("status").and_then(|status| status.child("planner"));
         let holds = element.into_iter().flat_map(NodeRef::elements).filter_map(Hold::read);
         let idle_nodes = element.and_then(|element| element.attr("idle-nodes")).map(words);
+        let unreachable = element.and_then(|element| element.attr("unreachable")).map(words);
         let bans = element.into_iter().flat_map(NodeRef::elements).filter(|it| it.is("banned"));
         let ban =
             |it: NodeRef<'_>| Some((it.attr("node")?.to_owned(), words(it.attr("resources")?)));
@@ -130,6 +133,7 @@ impl Verdict {
             is_planned: element.is_some(),
             holds: holds.collect(),
             idle_nodes: idle_nodes.unwrap_or_default(),
+            unreachable: unreachable.unwrap_or_default(),
         }
     }
 
@@ -143,6 +147,9 @@ impl Verdict {
             let _ = input.remove(other);
         }
         let element = add(input, status, "planner", &[("idle-nodes", &joined(&self.idle_nodes))]);
+        if !self.unreachable.is_empty() {
+            crate::set(input, element, "unreachable", &joined(&self.unreachable));
+        }
         for (node, ids) in self.banned.iter().filter(|(_, ids)| !ids.is_empty()) {
             add(input, element, "banned", &[("node", node), ("resources", &joined(ids))]);
         }
@@ -193,6 +200,7 @@ mod tests {
             is_planned: true,
             holds,
             idle_nodes: words("n3"),
+            unreachable: words("gone"),
             banned: [("far".into(), words("a"))].into(),
         };
         let mut input =

@@ -10,7 +10,7 @@ use crate::absences::{self, Absence};
 use crate::notable::Notable;
 use crate::reach::{Constraints, Permitted};
 use crate::remotes::Remotes;
-use crate::{guests, members};
+use crate::{guests, members, unreachable};
 
 /// What the history leaves open about members without a controller and remote nodes without a host.
 #[derive(Debug, Default)]
@@ -36,12 +36,13 @@ impl Doubts {
     ) -> Self {
         let constraints = Constraints::new(cib, unpack_options);
         let mut verdict = members::verdict(cib.root(), &constraints);
+        verdict.unreachable = unreachable::find(cib, unpack_options);
         let mut banned_from = |node: &str| {
             let banned = permitted.banned_from(node, &constraints);
             verdict.banned.insert(node.to_owned(), banned.clone());
             banned
         };
-        let remotes = Remotes::read(cib.root(), unseen, &mut banned_from);
+        let remotes = Remotes::read(cib.root(), unseen, &verdict.unreachable, &mut banned_from);
         permitted.retain(|node| remotes.has_no_host(node));
         verdict.holds.extend(remotes.holds(members::unprobed(cib.root())));
         let absences = absences::find(cib.root(), &remotes);

@@ -28,6 +28,7 @@ pub mod simulation;
 mod status;
 mod unprobed;
 mod unprobed_targets;
+mod unreachable;
 mod unseen;
 mod version;
 

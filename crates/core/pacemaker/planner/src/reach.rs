@@ -61,7 +61,7 @@ impl Permitted {
 }
 
 /// A CIB with an empty status section.
-fn without_status(cib: &Document) -> Document {
+pub(crate) fn without_status(cib: &Document) -> Document {
     let mut copy = Document::new("cib").expect("a valid name");
     let root = copy.root().id();
     cib.root().attrs().for_each(|it| cib_status::set(&mut copy, root, it.name, it.value));

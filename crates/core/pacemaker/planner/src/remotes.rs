@@ -35,10 +35,13 @@ impl Remotes {
     pub(crate) fn read(
         cib: NodeRef<'_>,
         unseen: BTreeSet<String>,
+        unreachable: &BTreeSet<String>,
         banned_from: &mut dyn FnMut(&str) -> BTreeSet<String>,
     ) -> Self {
         let may_run = |node: &NodeState<'_>| {
-            node.is_member() || was_stopped_unprobed(*node) || has_failed_reconnect(cib, *node)
+            node.is_member()
+                || was_stopped_unprobed(*node)
+                || (has_failed_reconnect(cib, *node) && !unreachable.contains(node.id()))
         };
         let remotes: Vec<_> = nodes(cib).filter(|node| node.is_remote()).filter(may_run).collect();
         if remotes.is_empty() && unseen.is_empty() {

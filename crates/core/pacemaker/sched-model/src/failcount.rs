@@ -2,13 +2,14 @@
 //! resource instances.
 
 use std::ops::Bound;
+use std::sync::Arc;
 
-use pcmk_types::FeatureSet;
 use pcmk_types::key::{clone_strip, last_failure_id, op_key};
 use pcmk_types::number::integer;
-use pcmk_types::score::{add_scores, parse_score_with};
+use pcmk_types::score::{INFINITY, add_scores, parse_score_with};
+use pcmk_types::{FeatureSet, Task};
 
-use crate::attributes::Attrs;
+use crate::attributes::{Attrs, get_attr};
 use crate::cluster::Cluster;
 use crate::definition::{OpConfig, ResourceKind};
 use crate::flags::RscFlags;
@@ -67,6 +68,24 @@ fn is_operation_suffix(rest: &str) -> bool {
 }
 
 impl Cluster {
+    /// [PLAN-14] Whether a remote node counts as unreachable after one failed attempt to connect.
+    /// That is so if neither a fencing nor the fail counts would end the attempts.
+    pub fn is_retried_endlessly(&mut self, name: &str) -> bool {
+        let node = self.node_named(name).filter(|node| self.is_remote_node(*node));
+        let connection = node.and_then(|node| self[node].connection);
+        let Some(rsc) = connection.filter(|_| !self.options.fencing_enabled) else { return false };
+        let def = Arc::clone(&self[rsc].def);
+        let meta = self.op_meta(rsc, None, &Task::Start, 0, def.op(&Task::Start, 0, false));
+        let attempt_s = get_attr(&meta, "timeout").and_then(integer).unwrap_or(0) / 1000;
+        let hosts = self.nodes.iter().filter(|host| !host.is_remote());
+        let round_s = hosts.fold(0_i64, |sum, _| sum.saturating_add(attempt_s));
+        let resource = &self[rsc];
+        resource.remote_reconnect_ms != 0
+            || (1..=round_s).contains(&resource.failure_timeout)
+            || resource.migration_threshold == 0
+            || (resource.migration_threshold >= INFINITY && !self.options.start_failure_fatal)
+    }
+
     /// The fail count of a resource on a node.
     ///
     /// If the failed operation has `on-fail=block`, this also disables the resource's

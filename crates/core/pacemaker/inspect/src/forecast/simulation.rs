@@ -44,9 +44,11 @@ pub(crate) struct Simulation<'a> {
     pub(super) down: BTreeSet<String>,
     /// The dead remote nodes for which a failed attempt to connect takes the cluster node out of
     /// service, each with the `on-fail` of its start.
-    pub(super) fatal_connections: BTreeSet<(String, String)>,
+    pub(crate) fatal_connections: BTreeSet<(String, String)>,
     /// The attempts to connect to dead remote nodes, each as the connection and its host.
     failed_connections: BTreeSet<(String, String)>,
+    /// [PLAN-14] The dead remote nodes for which nothing waits after the first attempt.
+    unreachable: BTreeSet<String>,
     /// The nodes that reset themselves, each with the reason.
     pub(super) self_fenced: BTreeMap<String, &'static str>,
     /// The nodes whose fencing the last transition waits for in vain.
@@ -91,6 +93,7 @@ impl<'a> Simulation<'a> {
             down: BTreeSet::new(),
             fatal_connections: BTreeSet::new(),
             failed_connections: BTreeSet::new(),
+            unreachable: BTreeSet::new(),
             self_fenced: BTreeMap::new(),
             unfenced: BTreeSet::new(),
             stuck: BTreeSet::new(),
@@ -185,6 +188,8 @@ impl<'a> Simulation<'a> {
             }
             self.unfenced = self.futile_targets(&mut plan);
             self.take_down_remote_targets(&plan);
+            self.unreachable
+                .extend(self.down.iter().filter(|it| plan.is_retried_endlessly(it)).cloned());
             let count = self.transitions.len();
             let keys = self.execute(&plan, is_aborted)?;
             if std::mem::take(&mut is_aborted) {
@@ -266,10 +271,10 @@ impl<'a> Simulation<'a> {
                 continue;
             }
             let attempts = self.failed_connections.iter().filter(|it| it.0 == id).count();
+            let is_last = attempts >= CONNECTION_ATTEMPTS_MAX || self.unreachable.contains(id);
             for host in plan.nodes.iter().filter(|node| !node.is_remote()) {
                 let key = (id.to_owned(), host.name.to_string());
-                let is_skipped =
-                    attempts >= CONNECTION_ATTEMPTS_MAX && !self.failed_connections.contains(&key);
+                let is_skipped = is_last && !self.failed_connections.contains(&key);
                 if *host.name == *tried.name || is_skipped {
                     self.edit(|cib| cib.ban_connection(id, &host.name))?;
                 }
@@ -293,6 +298,7 @@ impl<'a> Simulation<'a> {
         // A failed start leaves the connection failed, although its stop has succeeded. Without
         // fencing, the remote node's resources then stay blocked until the last attempt.
         let starts = actions.values().filter_map(|it| started_connection(plan, it));
+        let starts = starts.filter(|id| !self.unreachable.contains(*id));
         let failing: BTreeSet<&str> =
             starts.filter(|id| !plan.options.fencing_enabled && down.contains(*id)).collect();
         let is_undone = |action: &Action| {
@@ -318,8 +324,8 @@ impl<'a> Simulation<'a> {
         for action in progress.completed.iter().map(|id| actions[id]) {
             self.follow(plan, action);
             // [REM-4] Without fencing, the history may still show the resources of the last boot.
-            if let Some(guest) = booted_guest(plan, action) {
-                self.edit(|cib| cib.erase_history(&plan[guest]))?;
+            if let Some(node) = booted_node(plan, action) {
+                self.edit(|cib| cib.erase_history(&plan[node]))?;
             }
             steps.extend(step(plan, action).map(|it| (it, resource_of(plan, action))));
             if action.header.kind != ActionKind::Pseudo && action.interval_ms() == 0 {
@@ -495,10 +501,11 @@ pub(super) fn started_connection<'a>(plan: &'a Plan, action: &Action) -> Option<
     rsc.is_remote_connection.then_some(&*rsc.id)
 }
 
-/// The guest node that an action connects to, if its container was stopped before the transition.
-fn booted_guest(plan: &Plan, action: &Action) -> Option<NodeIdx> {
+/// The node that an action connects to, if it was unreachable or its container was stopped.
+fn booted_node(plan: &Plan, action: &Action) -> Option<NodeIdx> {
     let node = plan.node_named(started_connection(plan, action)?)?;
-    plan[plan.guest_container(node)?].running_on.is_empty().then_some(node)
+    let was_stopped = plan.guest_container(node).is_some_and(|it| plan[it].running_on.is_empty());
+    (was_stopped || plan.verdict.unreachable.contains(&*plan[node].name)).then_some(node)
 }
 
 /// Describes an action that changes the state of a resource or node.
@@ -555,11 +562,13 @@ mod tests {
             unanswered: BTreeMap::new(),
             metadata: BTreeMap::new(),
         };
-        for (hosts, attempts) in [(3, 3), (4, 4), (7, 4)] {
+        for (hosts, is_fatal, attempts) in [(3, true, 3), (4, true, 4), (7, true, 4), (3, false, 1)]
+        {
             let nodes = (1..=hosts).map(|id| format!("<node id='{id}' uname='n{id}'/>"));
             let cib = format!(
                 "<cib><configuration><crm_config><cluster_property_set id='o'><nvpair id='f' \
-                 name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
+                 name='stonith-enabled' value='false'/><nvpair id='s' value='{is_fatal}' \
+                 name='start-failure-is-fatal'/></cluster_property_set></crm_config>\
                  <nodes>{}</nodes><resources><primitive id='far' class='ocf' provider='pacemaker' \
                  type='remote'/><primitive id='db' class='lsb' type='db'/></resources>\
                  <constraints><rsc_location id='l' rsc='db' node='far' score='100'/></constraints>\

@@ -191,7 +191,12 @@ impl Cluster {
             connection.is_some_and(|rsc| started(self[rsc].role)) && started(self[container].role)
         } else if self[node].is_remote() {
             self[node].connection.is_some_and(|rsc| {
-                started(self[rsc].role) || options.shutdown_lock && self.has_read_all_hosts()
+                // [PLAN-14] A failed start leaves the connection active until it is stopped.
+                let is_down = self[rsc].is(RscFlags::FAILED)
+                    && self[rsc].is(RscFlags::MANAGED)
+                    && self.verdict.unreachable.contains(&*self[node].name);
+                started(self[rsc].role) && !is_down
+                    || options.shutdown_lock && self.has_read_all_hosts()
             })
         } else {
             options.fencing_enabled || options.shutdown_lock || self[node].online

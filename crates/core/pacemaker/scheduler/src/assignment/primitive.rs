@@ -273,12 +273,16 @@ impl Assigner<'_> {
     /// has a fail count. Resources that were assigned to such a node would be down during every
     /// attempt to connect.
     fn may_fail_to_connect(&mut self, connection: RscIdx, node: NodeIdx) -> bool {
-        let is_empty = !self.cluster[node].unseen && self.cluster[node].running.is_empty();
+        // [PLAN-14] Without fencing, every disconnected remote node is unseen.
+        let is_unreachable = self.cluster.verdict.unreachable.contains(&*self.cluster[node].name);
+        let is_empty =
+            (is_unreachable || !self.cluster[node].unseen) && self.cluster[node].running.is_empty();
         if !self.cluster.verdict.is_planned || !is_empty || self.cluster.is_guest(node) {
             return false;
         }
         let mut hosts = self.cluster.node_order.clone().into_iter();
-        self.cluster[node].remote_was_fenced
+        is_unreachable
+            || self.cluster[node].remote_was_fenced
             || hosts.any(|host| {
                 self.cluster.fail_count(host, connection, FailCountOptions::default(), None).count
                     > 0

@@ -61,6 +61,31 @@ fn a_resource_does_not_wait_for_a_fenced_remote_node() {
     assert_eq!(start(0, PLANNED), "db_start_0 far");
 }
 
+/// [PLAN-14]
+#[test]
+fn a_resource_leaves_an_unreachable_remote_node() {
+    let state = format!(
+        "<node_state id='far' uname='far' remote_node='true' in_ccm='false'><lrm><lrm_resources>\
+         {}</lrm_resources></lrm></node_state>",
+        entry("db", "start", 0)
+    );
+    for (task, rc) in [("start", 1), ("stop", 0)] {
+        let is_recovered = |planner| {
+            let small = without_probes(1)
+                .resource(FAR)
+                .primitive("db", &[], "")
+                .constraint(&location("db", "far", "100"))
+                .history(0, connection("far", task, rc))
+                .status(&state);
+            let actions = small.status(planner).actions();
+            assert!(actions.contains(&"far_start_0 one".to_owned()), "{actions:?}");
+            actions.contains(&"db_start_0 one".to_owned())
+        };
+        assert!(!is_recovered(PLANNED), "{task}");
+        assert!(is_recovered("<planner unreachable='far'/>"), "{task}");
+    }
+}
+
 /// [SCHED-55]
 #[test]
 fn a_stop_does_not_wait_for_the_unfencing_of_a_dependents_probe() {

@@ -1,0 +1,89 @@
+//! [PLAN-14] Remote nodes that a cluster without fencing would otherwise wait for forever.
+
+use std::collections::BTreeSet;
+
+use cib_status::{Entry, NodeState, cluster_nodes, nodes};
+use ha_xml::{Document, NodeRef};
+use pcmk_types::Task;
+use sched_model::{Cluster, UnpackOptions};
+
+use crate::reach::without_status;
+use crate::status::runs_on_a_member;
+
+pub(crate) fn find(cib: &Document, unpack_options: UnpackOptions) -> BTreeSet<String> {
+    let down = nodes(cib.root())
+        .filter(|node| node.is_remote() && !node.is_member() && !node.is_in_maintenance());
+    let failed = down.map(NodeState::id).filter(|id| has_last_attempt_failed(cib.root(), id));
+    let failed: Vec<&str> = failed.collect();
+    if failed.is_empty() || crate::options_of(cib, unpack_options).fencing_enabled {
+        return BTreeSet::new();
+    }
+    let Ok(mut cluster) = Cluster::unpack_with_options(&without_status(cib), unpack_options) else {
+        return BTreeSet::new();
+    };
+    failed.into_iter().filter(|id| cluster.is_retried_endlessly(id)).map(str::to_owned).collect()
+}
+
+/// Whether a start of the connection has failed, and nothing shows that it has worked since. A
+/// later failure of another action, such as a monitor, does show that.
+fn has_last_attempt_failed(cib: NodeRef<'_>, connection: &str) -> bool {
+    let failures = cluster_nodes(cib).filter_map(|host| host.history(connection)?.last_failure());
+    let (starts, others): (Vec<_>, Vec<_>) = failures.partition(|it| it.task() == Task::Start);
+    starts.iter().any(|start| others.iter().all(|other| is_earlier(*other, *start)))
+        && !runs_on_a_member(cib, connection)
+}
+
+/// The hosts' clocks decide only if different DCs have requested the actions.
+fn is_earlier(entry: Entry<'_>, other: Entry<'_>) -> bool {
+    match entry.transition().zip(other.transition()) {
+        Some(((number, dc), (other_number, other_dc))) if dc == other_dc => number < other_number,
+        _ => entry.changed_s() <= other.changed_s(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Doubts;
+
+    /// The start on n1 has failed in transition 5, and the monitor on n2 was from transition 2.
+    const CIB: &str = "<cib><configuration><crm_config><cluster_property_set id='o'>\
+        <nvpair id='f' name='stonith-enabled' value='false'/>\
+        <nvpair id='s' name='start-failure-is-fatal' value='true'/></cluster_property_set>\
+        </crm_config><nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources>\
+        <primitive id='far' class='ocf' provider='pacemaker' type='remote'>\
+        <instance_attributes id='i'><nvpair id='r' name='parameter' value='600'/>\
+        </instance_attributes><meta_attributes id='m'><nvpair id='t' name='meta' value='30'/>\
+        </meta_attributes></primitive></resources></configuration><status>\
+        <node_state id='1' uname='n1' in_ccm='5' crmd='5'><lrm><lrm_resources>\
+        <lrm_resource id='far'><lrm_rsc_op id='far_last_failure_0' operation='start' interval='0' \
+        rc-code='1' transition-key='1:5:0:x'/></lrm_resource></lrm_resources></lrm></node_state>\
+        <node_state id='2' uname='n2' in_ccm='5' crmd='5'><lrm><lrm_resources>\
+        <lrm_resource id='far'><lrm_rsc_op id='far_last_failure_0' operation='monitor' \
+        interval='9000' rc-code='1' transition-key='1:2:0:x'/></lrm_resource></lrm_resources></lrm>\
+        </node_state><node_state id='far' remote_node='true' in_ccm='0' node_fenced='0'/>\
+        </status></cib>";
+
+    /// [PLAN-14]
+    #[test]
+    fn no_start_waits_for_endless_attempts_to_connect() {
+        let reconnect = ("'parameter'", "'reconnect_interval'");
+        let expiry = ("'meta'", "'failure-timeout'");
+        for (edits, is_unreachable) in [
+            (vec![], false),
+            (vec![reconnect], true),
+            (vec![expiry], true),
+            (vec![expiry, ("'30'", "'1h'")], false),
+            (vec![("'meta' value='30'", "'migration-threshold' value='0'")], true),
+            (vec![("value='true'", "value='false'")], true),
+            (vec![reconnect, ("value='false'", "value='true'")], false),
+            (vec![reconnect, ("1:2:0:x", "1:6:0:x")], false),
+            (vec![reconnect, ("in_ccm='0'", "in_ccm='5'")], false),
+        ] {
+            let cib = edits.iter().fold(CIB.to_owned(), |cib, &(old, new)| cib.replace(old, new));
+            let doubts = Doubts::of(&Document::parse(cib.as_bytes()).expect("XML"));
+            assert_eq!(doubts.verdict().unreachable.contains("far"), is_unreachable, "{edits:?}");
+            assert_eq!(doubts.may_be_on("far", "db", false), !is_unreachable, "{edits:?}");
+        }
+    }
+}
