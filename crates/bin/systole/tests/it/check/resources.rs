@@ -70,6 +70,17 @@ fn a_remote_start_that_fences() {
 }
 
 #[test]
+fn a_remote_start_that_puts_its_host_in_standby() {
+    let remote = resource("pacemaker", "remote", "");
+    let edits = format!(
+        r#"{remote}; s/id="x-start"/& on-fail="standby"/; s/n2:2/&;x:3/; /<status/,/<.status/d"#
+    );
+    let (_, text) = run(&Scratch::new("check-remote-standby"), &edits, CHECK);
+    let has_finding = findings(&text).join(" ").contains("remote-start-standby:x");
+    assert!(has_finding && text.contains("at_risk"), "{text}");
+}
+
+#[test]
 fn monitors_and_orders() {
     let stateful = &resource("pacemaker", "Stateful", "");
     let promotable = r#"s|<clone id="xs">|&<meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/></meta_attributes>|"#;

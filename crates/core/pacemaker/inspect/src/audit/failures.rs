@@ -90,7 +90,10 @@ fn fail_each_node(
         let aborted = recovery.settled_after_abort()?;
         recovery.settle()?;
         let mut impact = summarize(plan, name, &recovery, &baseline);
-        if let Some(aborted) = aborted {
+        if !recovery.fatal_connections.is_subset(&baseline.fatal_connections) {
+            // The attempts to connect take one cluster node after another out of service.
+            impact.at_risk = Vec::from_iter(&all_services(&baseline) - &impact.affected());
+        } else if let Some(aborted) = aborted {
             let affected = summarize(plan, name, &aborted, &baseline).affected();
             impact.at_risk = Vec::from_iter(&affected - &impact.affected());
         }
@@ -158,6 +161,16 @@ fn summarize(
         moves: Vec::from_iter(moves),
         at_risk: Vec::new(),
     }
+}
+
+/// The active services and promoted roles, named as in [`summarize`].
+fn all_services(simulation: &Simulation<'_>) -> BTreeSet<String> {
+    let mut all = BTreeSet::new();
+    for (service, is_promoted) in simulation.placement.active_services() {
+        all.insert(service.to_owned());
+        all.extend(is_promoted.then(|| format!("{service} (promoted)")));
+    }
+    all
 }
 
 /// Why the resources would not be recovered, and what to do about it.

@@ -60,13 +60,17 @@ fn check_remote_start(plan: &mut Plan, primitive: &Primitive<'_>, report: &mut R
     let def = Arc::clone(&plan[rsc].def);
     let start = def.ops.iter().find(|op| op.enabled && op.name == Some(Task::Start));
     let meta = plan.op_meta(rsc, None, &Task::Start, 0, start);
-    if plan.options.fencing_enabled && get_attr(&meta, "on-fail") == Some("fence") {
-        let message = format!(
-            "The start of the connection to {id} has on-fail=fence. While {id} is down, each cluster \
-             node that tries to connect is fenced."
-        );
-        report.warn("remote-start-fences", id, message, "Give its start on-fail=restart.");
-    }
+    let on_fail = get_attr(&meta, "on-fail").unwrap_or_default().to_ascii_lowercase();
+    let (code, effect) = match on_fail.as_str() {
+        "fence" if plan.options.fencing_enabled => ("remote-start-fences", "is fenced"),
+        "standby" => ("remote-start-standby", "goes into standby"),
+        _ => return,
+    };
+    let message = format!(
+        "The start of the connection to {id} has on-fail={on_fail}. While {id} is down, each \
+         cluster node that tries to connect {effect}."
+    );
+    report.warn(code, id, message, "Give its start on-fail=restart.");
 }
 
 fn check_intervals(primitive: &Primitive<'_>, report: &mut Report) {

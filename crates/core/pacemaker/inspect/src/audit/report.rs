@@ -59,7 +59,8 @@ pub struct FailureImpact {
     pub moves: Vec<String>,
     /// The resources that would be restarted where they are.
     pub restarts: Vec<String>,
-    /// The further resources that are affected if a new fail count aborts the recovery.
+    /// The further resources that are affected if a new fail count aborts the recovery, or if
+    /// the attempts to connect to the node take cluster nodes out of service.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub at_risk: Vec<String>,
 }

@@ -169,6 +169,13 @@ impl Placement {
         self.resources.get(rsc)?.service.as_deref()
     }
 
+    /// The service of each active instance, and whether that instance is promoted.
+    pub(crate) fn active_services(&self) -> impl Iterator<Item = (&str, bool)> {
+        let services = self.resources.values().filter_map(|it| Some((it.service.as_deref()?, it)));
+        services
+            .flat_map(|(name, tracked)| tracked.now.values().map(move |it| (name, it.is_promoted)))
+    }
+
     /// The resources that are active on a node.
     pub(super) fn active_on(&self, node: &str) -> Vec<&str> {
         let active = self.resources.iter().filter(|(_, it)| it.now.contains_key(node));

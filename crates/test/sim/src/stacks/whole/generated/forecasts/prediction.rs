@@ -104,6 +104,11 @@ impl Prediction {
         if has_warned && has(&missing, "fence") && self.plan.impact == Impact::Outage {
             return Ok("exempt: fencing after a failed connection, of which plan has warned");
         }
+        let disables_hosts = self.plan.warnings.iter().any(|it| it.ends_with("on-fail=standby."));
+        if disables_hosts && self.plan.impact == Impact::Outage {
+            let counter = "exempt: standby after a failed connection, of which plan has warned";
+            return self.compare_risks().map(|()| counter);
+        }
         if self.has_abort && has(&needless, "migrate_to") {
             return Ok("exempt: a restart instead of a migration after an attribute change");
         }
@@ -116,6 +121,19 @@ impl Prediction {
             false => return Err(format!("plan wrongly lists {needless:?}, and omits {missing:?}")),
         };
         self.compare_impact(truth).map(|()| counter)
+    }
+
+    /// While hosts enter and leave standby, the services that are down change with time. `check`
+    /// must still have named each of them.
+    fn compare_risks(&self) -> Result<(), String> {
+        let Some(failure) = &self.failure else { return Ok(()) };
+        let lists = [&failure.stops, &failure.moves, &failure.restarts, &failure.at_risk];
+        let named: BTreeSet<Service> =
+            lists.into_iter().flatten().map(|it| service_of(it)).collect();
+        match self.interrupted.difference(&named).next() {
+            Some(service) => Err(format!("check omits {service:?}: {failure:?}")),
+            None => Ok(()),
+        }
     }
 
     /// How far a node gets with its stops depends on the speed of the agents.
