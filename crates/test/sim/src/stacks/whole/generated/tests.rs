@@ -336,6 +336,7 @@ fn forecasts_hold_in_rare_situations() {
         (115_621, "no node may use the device that an unfencing needs"),
         (117_121, "a clone that clone-node-max makes unique loses an instance"),
         (117_359, "a remote node's fail count aborts its recovery"),
+        (118_135, "[PLAN-14] a dead remote node is retried endlessly without fencing"),
     ] {
         let case = draw::forecast_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
