@@ -105,11 +105,12 @@ impl<'a> Course<'a> {
 
         let (dc_log, target_log) = (self.follow_log(dc), self.follow_log(target));
         self.constrain(request, target);
+        // A separate thread writes the log, so the kill would lose a line that is still queued.
+        wait_for("the DC's request", TIMEOUT, || dc_log().contains("Initiating promote"));
         let begin = "Requesting local execution of promote operation for db";
         wait_for(begin, TIMEOUT, || target_log().contains(begin));
         self.lab.order(&["kill", &dc.to_string()]);
         assert!(!target_log().contains("Result of promote"), "the promotion was not pending");
-        assert!(dc_log().contains("Initiating promote"), "n{dc} did not initiate the promotion");
 
         self.checker.expect_fencing(dc);
         let status = self.checker.verify("the loss of the DC", &survivors);
