@@ -76,7 +76,7 @@ struct Wait {
     empty_transitions: u64,
     /// When an agent last worked, or a fault began or ended.
     progress_at: u64,
-    /// When an action other than a recurring monitor was last seen in flight.
+    /// When an action that a transition may wait for was last seen in flight.
     acted_at: u64,
     /// When a controller last changed its state.
     busy_at: u64,

@@ -25,7 +25,7 @@ impl Driver {
         if self.is_world_busy() {
             self.wait.progress_at = now;
         }
-        if self.pending_calls().next().is_some() {
+        if self.has_action_in_flight() {
             self.wait.acted_at = now;
         }
         let (waited, stalled) = (now - self.wait.began_at, now - self.wait.progress_at);
@@ -83,16 +83,18 @@ impl Driver {
     }
 
     /// Whether the cluster may still be executing what was forecast. The checkers cannot tell, because
-    /// an exemption can excuse a busy DC. A transition also waits for the first run of a monitor.
+    /// an exemption can excuse a busy DC.
     fn is_forecast_in_progress(&self) -> bool {
-        if self.prediction.is_none() {
-            return false;
-        }
+        self.prediction.is_some()
+            && self.truth.now < self.wait.acted_at + bounds::quiet_ns(&self.truth)
+    }
+
+    /// A recurring monitor counts during a transition, which may be waiting for its first run.
+    fn has_action_in_flight(&self) -> bool {
         let has_transition =
             self.truth.nodes.values().any(|it| it.controller_state == "S_TRANSITION_ENGINE");
         let has_agent = self.children.values().any(|it| matches!(it.work, Work::Agent(_)));
-        (has_transition && has_agent)
-            || self.truth.now < self.wait.acted_at + bounds::quiet_ns(&self.truth)
+        (has_transition && has_agent) || self.pending_calls().next().is_some()
     }
 
     /// A forecast describes the state after each cluster node has tried to reach a dead remote node.
