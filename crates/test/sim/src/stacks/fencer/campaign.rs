@@ -215,3 +215,19 @@ impl PlanBuilder {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::FencerCampaign;
+    use crate::TraceRetention;
+    use crate::campaign::Subject;
+    use crate::stacks::fencer::run_plan;
+
+    /// [FENCE-7] Regression seed: a request is merged with a relayed one, for which the partitioned
+    /// target has already reported a failure.
+    #[test]
+    fn a_relayed_operation_outlasts_the_reply_to_its_client() {
+        let plan = FencerCampaign.plan(119_405_007_096, None);
+        assert_eq!(run_plan(&plan, plan.shape.get(), TraceRetention::Hash).fault, None);
+    }
+}

@@ -198,6 +198,10 @@ pub(super) struct FencerCluster {
     seed: u64,
     /// The most recently started operation.
     pub(super) last_operation: ObservedOperation,
+    /// The call ID of each relayed request that a peer has begun and not ended, by relay ID.
+    relayed_calls: BTreeMap<String, String>,
+    /// When the peer sent the final result of each relayed request, by call ID.
+    pub(super) relay_ends: BTreeMap<String, Mono>,
     pub(super) trace: Trace,
     pub(super) counters: Counters,
 }
@@ -262,6 +266,8 @@ impl FencerCluster {
             calls: 0,
             seed,
             last_operation: ObservedOperation::default(),
+            relayed_calls: BTreeMap::new(),
+            relay_ends: BTreeMap::new(),
             trace: Trace::new(keep),
             counters: Counters::default(),
         };

@@ -315,12 +315,14 @@ impl<'a> PlanRunner<'a> {
     }
 
     /// The requests that `request` may have been merged with, including itself. A request that has
-    /// timed out still counts, because its agent may keep running.
+    /// timed out still counts, because its agent may keep running. A relayed request counts until
+    /// the peer ends its operation, even if the target has lost that peer and reported a failure.
     fn overlapping(&self, request: &FencingRequest) -> impl Iterator<Item = &FencingRequest> {
         let completed_at = |call: &str| {
             self.cluster.reply(call).map(|reply| {
                 let has_timed_out = reply.reason.contains("did not complete");
-                if has_timed_out { reply.at + AGENT_OVERRUN } else { reply.at }
+                let at = if has_timed_out { reply.at + AGENT_OVERRUN } else { reply.at };
+                self.cluster.relay_ends.get(call).map_or(at, |end| at.max(*end))
             })
         };
         let request = request.clone();

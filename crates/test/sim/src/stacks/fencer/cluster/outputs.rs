@@ -68,7 +68,9 @@ impl FencerCluster {
 
     /// Sends a message to one node, or to all nodes of the sender's partition.
     pub(in crate::stacks::fencer) fn send(&mut self, from: &str, to: Option<&str>, text: &str) {
-        self.track_operation(to, text);
+        let message = Message::parse(text.as_bytes()).expect("peers write XML");
+        self.track_operation(to, &message);
+        self.track_relay(&message);
         let Some(part) = self.nodes.get(from).map(|node| node.partition) else { return };
         let recipients: Vec<(String, u32)> = self
             .nodes
@@ -83,8 +85,7 @@ impl FencerCluster {
     }
 
     /// Tracks the latest operation, so that plans can forge messages about it.
-    fn track_operation(&mut self, to: Option<&str>, text: &str) {
-        let message = Message::parse(text.as_bytes()).expect("peers write XML");
+    fn track_operation(&mut self, to: Option<&str>, message: &Message) {
         let attr = |what: &str| message.attr(what).unwrap_or_default().to_owned();
         let id = attr("st_remote_op");
         match message.attr("st_op") {
@@ -95,6 +96,22 @@ impl FencerCluster {
             }
             Some("st_fence") if id == self.last_operation.id => {
                 self.last_operation.delegates.extend(to.map(str::to_owned));
+            }
+            _ => {}
+        }
+    }
+
+    /// Records when the operation for a relayed request ends.
+    fn track_relay(&mut self, message: &Message) {
+        let Some(relay) = message.attr("st_remote_op_relay") else { return };
+        match (message.attr("st_op"), message.attr("st_callid")) {
+            (Some("st_query"), Some(call)) => {
+                self.relayed_calls.insert(relay.to_owned(), call.to_owned());
+            }
+            (Some("st_notify"), _) => {
+                if let Some(call) = self.relayed_calls.remove(relay) {
+                    self.relay_ends.insert(call, self.now);
+                }
             }
             _ => {}
         }
