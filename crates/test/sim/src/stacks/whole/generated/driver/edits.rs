@@ -69,14 +69,6 @@ impl Driver {
                 known.all(|it| stem(it) != stem(resource)).then_some(())?;
                 self.truth.episode.affected.extend(resource.members.iter().map(|it| it.id.clone()));
                 config.resources.push(resource.clone());
-                // One resource that requires unfencing changes the default of all the others.
-                let unfences = |config: &Config| {
-                    config.members().any(|it| it.has_meta("requires", "unfencing"))
-                };
-                if unfences(&config) && !unfences(self.truth.config()) {
-                    let changed = config.members().filter(|it| it.meta("requires").is_none());
-                    self.truth.episode.affected.extend(changed.map(|it| it.id().to_owned()));
-                }
             }
             Edit::Delete(which) => {
                 let id = self.edited(&mut config, which)?.id.clone();
@@ -88,6 +80,15 @@ impl Driver {
                 let ops = &mut self.edited_primitive(&mut config, which)?.ops;
                 ops.iter_mut().filter(|op| op.interval_s > 0).for_each(|op| op.interval_s += 3);
             }
+        }
+        // One resource that requires unfencing changes the default of all the others.
+        let unfences = |config: &Config| {
+            config.fencing == Fencing::Unfencing
+                || config.members().any(|it| it.has_meta("requires", "unfencing"))
+        };
+        if unfences(&config) && !unfences(self.truth.config()) {
+            let changed = config.members().filter(|it| it.meta("requires").is_none());
+            self.truth.episode.affected.extend(changed.map(|it| it.id().to_owned()));
         }
         self.write_config(config)
     }
