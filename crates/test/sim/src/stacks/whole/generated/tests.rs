@@ -337,6 +337,8 @@ fn forecasts_hold_in_rare_situations() {
         (117_121, "a clone that clone-node-max makes unique loses an instance"),
         (117_359, "a remote node's fail count aborts its recovery"),
         (118_135, "[PLAN-14] a dead remote node is retried endlessly without fencing"),
+        (119_064, "an edit that makes one resource require unfencing restarts the others"),
+        (119_081, "the result of a slow first monitor has not reached the DC yet"),
     ] {
         let case = draw::forecast_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
