@@ -8,15 +8,14 @@
 //! [`simulation`] predicts the CIB that results from an event or from a transition.
 
 mod absences;
+mod clock_skew;
 mod connection_hosts;
 mod corrections;
 mod doubts;
 mod expiry;
-mod future;
 mod guard;
 mod guests;
 mod lost_probes;
-mod masked_probes;
 mod members;
 mod migrations;
 mod notable;
@@ -94,8 +93,7 @@ pub struct Input {
 #[derive(Debug, Default)]
 pub struct Planner {
     unseen: unseen::UnseenRemotes,
-    future_failures: future::FutureFailures,
-    masked_probes: masked_probes::MaskedProbes,
+    failures: clock_skew::SeenFailures,
     permitted: reach::Permitted,
     notable: Notable,
     /// The instances that the guard has found in the way of an action.
@@ -174,8 +172,7 @@ impl Planner {
         self.notable.update(input);
         expiry::postpone(input, &self.notable, unpack_options.now);
         corrections::share_restart_digests(input, &self.notable);
-        self.future_failures.backdate(input, &self.notable, unpack_options.now);
-        self.masked_probes.postdate(input, &self.notable, unpack_options.now);
+        self.failures.correct_times(input, &self.notable, unpack_options.now);
         doubts.verdict().write(input);
     }
 
