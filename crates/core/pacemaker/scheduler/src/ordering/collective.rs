@@ -86,10 +86,12 @@ impl Orderer<'_> {
         if let Some(first_rsc) = self.interleaves(first, then, rsc) {
             return self.update_interleaved(first, then, (first_rsc, rsc), node, filter, relation);
         }
-        let instances = instances_of(self.cluster, rsc);
         let mut changed = self.update_own_ordered(first, then, flags, filter, relation);
+        if !self.tallies.tally(self.cluster, rsc, then, node).shares_task {
+            return changed;
+        }
         let task = self.cluster.actions[then].task.clone();
-        for instance in instances {
+        for instance in instances_of(self.cluster, rsc) {
             let Some(found) = self.cluster.latest_action(instance, &task, node) else { continue };
             if !action_flags(self.cluster, self.tallies, instance, found, node)
                 .contains(ActionFlags::RUNNABLE)

@@ -6,7 +6,7 @@ use pcmk_types::key::split_op_key;
 use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, ResourceKind, RscIdx};
 
 use super::members::MemberTallies;
-use crate::common::resources::{instances_of, member_task};
+use crate::common::resources::member_task;
 
 /// The flags of a pseudo-action until a member's action clears one of them.
 const INITIAL_FLAGS: ActionFlags =
@@ -24,10 +24,7 @@ pub(crate) fn action_flags(
     match cluster[rsc].kind() {
         ResourceKind::Primitive => cluster.actions[action].flags,
         ResourceKind::Group => group_action_flags(cluster, tallies, rsc, action, node),
-        ResourceKind::Clone => {
-            let instances = cluster[rsc].children.clone();
-            collective_action_flags(cluster, tallies, action, &instances, node)
-        }
+        ResourceKind::Clone => collective_action_flags(cluster, tallies, rsc, action, node),
         ResourceKind::Bundle => bundle_action_flags(cluster, tallies, rsc, action, node),
     }
 }
@@ -76,35 +73,39 @@ fn bundle_action_flags(
             Task::Demoted,
         ];
         if of_inner.contains(&task) {
-            let instances = cluster[inner].children.clone();
-            return collective_action_flags(cluster, tallies, action, &instances, node);
+            return collective_action_flags(cluster, tallies, inner, action, node);
         }
     }
-    let containers = instances_of(cluster, rsc);
-    collective_action_flags(cluster, tallies, action, &containers, node)
+    collective_action_flags(cluster, tallies, rsc, action, node)
 }
 
 /// The action of a clone or bundle is required if that of any instance is, and likewise runnable.
 fn collective_action_flags(
     cluster: &mut Cluster,
     tallies: &mut MemberTallies,
+    rsc: RscIdx,
     action: ActionIdx,
-    instances: &[RscIdx],
     node: Option<NodeIdx>,
 ) -> ActionFlags {
-    let mut any_runnable = false;
-    let task = task_of_instance(cluster, action);
-    let mut flags = INITIAL_FLAGS;
-    for instance in instances.iter().copied() {
-        let primitive = cluster[instance].kind() == ResourceKind::Primitive;
-        let on = node.filter(|_| primitive);
-        let Some(found) = cluster.latest_action(instance, &task, on) else { continue };
-        let of_instance = action_flags(cluster, tallies, instance, found, node);
-        if flags.contains(ActionFlags::OPTIONAL) && !of_instance.contains(ActionFlags::OPTIONAL) {
-            flags.remove(ActionFlags::OPTIONAL);
-            cluster.actions.set_flag(action, ActionFlags::OPTIONAL, false);
+    let (mut any_required, mut any_runnable) = (false, false);
+    let first = cluster[rsc].children.first();
+    if first.is_some_and(|first| cluster[*first].kind() == ResourceKind::Group) {
+        // Deriving a group's flags also updates its action, so no instance may be skipped.
+        let task = task_of_instance(cluster, action);
+        for group in cluster[rsc].children.clone() {
+            let Some(found) = cluster.latest_action(group, &task, None) else { continue };
+            let of_group = group_action_flags(cluster, tallies, group, found, node);
+            any_required |= !of_group.contains(ActionFlags::OPTIONAL);
+            any_runnable |= of_group.contains(ActionFlags::RUNNABLE);
         }
-        any_runnable |= of_instance.contains(ActionFlags::RUNNABLE);
+    } else {
+        let instances = tallies.tally(cluster, rsc, action, node);
+        (any_required, any_runnable) = (instances.required > 0, instances.runnable > 0);
+    }
+    let mut flags = INITIAL_FLAGS;
+    if any_required {
+        flags.remove(ActionFlags::OPTIONAL);
+        cluster.actions.set_flag(action, ActionFlags::OPTIONAL, false);
     }
     if !any_runnable {
         flags.remove(ActionFlags::RUNNABLE);

@@ -1,8 +1,11 @@
-//! Finds the inputs of a group's action that need to be evaluated again.
+//! Finds the inputs of an action that need to be evaluated again.
 //!
 //! A group's "running" and "stopped" actions follow all members, so a change of any member causes
 //! them to be evaluated again. Evaluating all their inputs each time would take quadratic time.
 //! Evaluating an unchanged input has no effect, so skipping it gives the same plan.
+//!
+//! Likewise, each instance of an ordered clone, such as the clone in a bundle, follows all earlier
+//! instances. Evaluating all their inputs would take cubic time.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -67,18 +70,26 @@ impl Orderer<'_> {
         next
     }
 
-    /// The member tally of `then`, if that action completes a task of a large group, and otherwise
-    /// `None`. The inputs of a group's start or stop are not tracked, because the group passes them
-    /// on to its members.
+    /// The member tally of `then`, if that action completes a task of a large group, or an empty
+    /// tally if it belongs to a primitive instance of an ordered clone. The inputs of a group's
+    /// start or stop are not tracked, because the group passes them on to its members.
     fn tally_if_tracked(&mut self, then: ActionIdx) -> Option<MemberTally> {
         let action = &self.cluster.actions[then];
-        let group = action.rsc.filter(|rsc| {
-            action.before.len() >= MANY_INPUTS
-                && self.cluster.actions.tracks_changes()
-                && self.cluster[*rsc].kind() == ResourceKind::Group
-                && self.cluster[*rsc].children.len() >= MANY_INPUTS
-        })?;
-        Some(self.tallies.tally(self.cluster, group, then, None)).filter(|tally| !tally.shares_task)
+        if action.before.len() < MANY_INPUTS || !self.cluster.actions.tracks_changes() {
+            return None;
+        }
+        let rsc = action.rsc?;
+        match self.cluster[rsc].kind() {
+            ResourceKind::Primitive => {
+                let clone = self.cluster[self.cluster[rsc].parent?].as_clone()?;
+                clone.ordered.then(MemberTally::default)
+            }
+            ResourceKind::Group if self.cluster[rsc].children.len() >= MANY_INPUTS => {
+                Some(self.tallies.tally(self.cluster, rsc, then, None))
+                    .filter(|tally| !tally.shares_task)
+            }
+            _ => None,
+        }
     }
 
     fn all_inputs(&self, then: ActionIdx) -> TrackedInputs {

@@ -1,26 +1,29 @@
 //! Counts the flags of a group's members as they change.
 //!
 //! Every member is ordered with the group's own actions, and each of those relations needs the
-//! flags of all members. Reading them each time would take quadratic time.
+//! flags of all members. Reading them each time would take quadratic time. The same holds for the
+//! instances of a clone and the containers of a bundle, which count as its members here.
 
 use std::collections::BTreeMap;
 
 use pcmk_types::Task;
-use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, ResourceKind, RscIdx};
 
-use crate::common::resources::member_task;
+use super::flags::task_of_instance;
+use crate::common::resources::{instances_of, member_task};
 
-/// Counts of the members' actions that correspond to one action of their group.
+/// Counts of the members' actions that correspond to one action of their parent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct MemberTally {
     pub(super) required: i32,
+    pub(super) runnable: i32,
     /// The number of unrunnable actions. An action is not counted if the tally was incomplete when
     /// its member was reached.
     pub(super) unrunnable: i32,
     /// Whether the last member that lacks the action makes the group's action unrunnable. A missing
     /// stop or demotion does not.
     pub(super) is_incomplete: bool,
-    /// Some member has an action with the same task as the group's action.
+    /// Some member has an action with the same task as the parent's action.
     pub(super) shares_task: bool,
 }
 
@@ -33,19 +36,26 @@ struct CountedAction {
 impl MemberTally {
     fn count(&mut self, CountedAction { flags, can_block }: CountedAction, step: i32) {
         self.required += step * i32::from(!flags.contains(ActionFlags::OPTIONAL));
+        self.runnable += step * i32::from(flags.contains(ActionFlags::RUNNABLE));
         self.unrunnable += step * i32::from(can_block && !flags.contains(ActionFlags::RUNNABLE));
     }
 }
 
+/// The parent whose members are counted, the action, and the node that the count is limited to.
+type TallyKey = (RscIdx, ActionIdx, Option<NodeIdx>);
+
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MemberTallies {
-    /// The total number of actions when the tallies were made. A new action invalidates them.
-    actions: usize,
+    /// The task and node of every action. They alone decide which actions a tally counts, so the
+    /// tallies are dropped whenever this list changes.
+    tasks_and_nodes: Vec<(Task, Option<NodeIdx>)>,
     /// How many entries of [`sched_model::action::Actions::changes`] have been counted.
     changes_seen: usize,
-    by_group_action: BTreeMap<ActionIdx, MemberTally>,
-    /// For each member's action, the group's actions that count it, with the flags as counted.
-    counted: BTreeMap<ActionIdx, Vec<(ActionIdx, CountedAction)>>,
+    cached: BTreeMap<TallyKey, MemberTally>,
+    /// For each member's action, the tallies that count it, with the flags as counted.
+    counted: BTreeMap<ActionIdx, Vec<(TallyKey, CountedAction)>>,
+    #[cfg(test)]
+    pub(super) cache_misses: usize,
 }
 
 /// The minimum size of a group whose tallies are cached. Counting a smaller group is faster than a
@@ -53,28 +63,31 @@ pub(crate) struct MemberTallies {
 const LARGE_GROUP: usize = 4;
 
 impl MemberTallies {
-    /// Counts the members' actions for an action of their group, from the cache where possible.
+    /// Counts the members' actions for an action of their parent, from the cache where possible.
     pub(super) fn tally(
         &mut self,
         cluster: &Cluster,
-        group: RscIdx,
+        parent: RscIdx,
         action: ActionIdx,
         node: Option<NodeIdx>,
     ) -> MemberTally {
-        let is_large = cluster[group].children.len() >= LARGE_GROUP;
-        if node.is_some() || !is_large || !cluster.actions.tracks_changes() {
-            return read_members(cluster, group, action, node, |_, _| {});
+        let is_large = cluster[parent].children.len() >= LARGE_GROUP;
+        if !is_large || !cluster.actions.tracks_changes() {
+            return read_members(cluster, parent, action, node, |_, _| {});
         }
         self.catch_up(cluster);
-        if let Some(tally) = self.by_group_action.get(&action) {
+        let key = (parent, action, node);
+        if let Some(tally) = self.cached.get(&key) {
             return *tally;
         }
-        let mut counted = std::mem::take(&mut self.counted);
-        let tally = read_members(cluster, group, action, None, |found, counted_as| {
-            counted.entry(found).or_default().push((action, counted_as));
+        #[cfg(test)]
+        {
+            self.cache_misses += 1;
+        }
+        let tally = read_members(cluster, parent, action, node, |found, counted_as| {
+            self.counted.entry(found).or_default().push((key, counted_as));
         });
-        self.counted = counted;
-        self.by_group_action.insert(action, tally);
+        self.cached.insert(key, tally);
         tally
     }
 
@@ -82,14 +95,24 @@ impl MemberTallies {
     fn catch_up(&mut self, cluster: &Cluster) {
         let actions = &cluster.actions;
         let unseen = &actions.changes()[self.changes_seen..];
-        if self.actions != actions.len() {
-            *self = MemberTallies { actions: actions.len(), ..MemberTallies::default() };
+        let task_and_node = |idx: ActionIdx| (actions[idx].task.clone(), actions[idx].node);
+        let added = self.tasks_and_nodes.len()..actions.len();
+        let mut is_stale = !added.is_empty();
+        self.tasks_and_nodes.extend(added.map(ActionIdx::new).map(task_and_node));
+        for touched in unseen.iter().copied() {
+            let (old, new) = (&mut self.tasks_and_nodes[touched.index()], task_and_node(touched));
+            is_stale |= *old != new;
+            *old = new;
+        }
+        if is_stale {
+            self.cached.clear();
+            self.counted.clear();
         }
         self.changes_seen = actions.changes().len();
         for touched in unseen.iter().copied() {
             let flags = actions[touched].flags;
-            for (group_action, old) in self.counted.get_mut(&touched).into_iter().flatten() {
-                let tally = self.by_group_action.entry(*group_action).or_default();
+            for (key, old) in self.counted.get_mut(&touched).into_iter().flatten() {
+                let tally = self.cached.entry(*key).or_default();
                 tally.count(*old, -1);
                 debug_assert!(
                     tally.required >= 0 && tally.unrunnable >= 0,
@@ -104,14 +127,20 @@ impl MemberTallies {
 
 fn read_members(
     cluster: &Cluster,
-    group: RscIdx,
+    parent: RscIdx,
     action: ActionIdx,
     node: Option<NodeIdx>,
     mut on_found: impl FnMut(ActionIdx, CountedAction),
 ) -> MemberTally {
     let (task, mut tally) = (&cluster.actions[action].task, MemberTally::default());
-    let member_task = member_task(task, true);
-    for member in &cluster[group].children {
+    let instances;
+    let (members, member_task) = if cluster[parent].kind() == ResourceKind::Group {
+        (&cluster[parent].children, member_task(task, true))
+    } else {
+        instances = instances_of(cluster, parent);
+        (&instances, task_of_instance(cluster, action))
+    };
+    for member in members {
         tally.shares_task =
             tally.shares_task || cluster.latest_action(*member, task, node).is_some();
         match cluster.latest_action(*member, &member_task, node) {

@@ -21,6 +21,8 @@ mod pending;
 mod probes;
 mod resolve;
 mod roles;
+#[cfg(test)]
+mod tests;
 mod update;
 
 use std::collections::{BTreeMap, BTreeSet};
