@@ -77,3 +77,31 @@ pub(super) fn reconnect_interval(pair: Pair) {
     let delay = Duration::from_nanos(back.at - lost.at);
     assert!(delay + Duration::from_secs(2) >= INTERVAL, "reconnected after {delay:?}");
 }
+
+/// [PLAN-14] The attempts to connect never end. Systole recovers the service meanwhile, and uses
+/// the node again when it returns. Upstream leaves the service down.
+pub(super) fn retried_without_fencing(pair: Pair) {
+    const OPS: &str = "<op id='n3-monitor' name='monitor' interval='1s' timeout='5s'/>\
+        <op id='n3-start' name='start' interval='0s' timeout='5s'/>";
+    let mut spec = pair.spec();
+    spec.cib.fencing = false;
+    spec.cib.properties.push(("start-failure-is-fatal".into(), "false".into()));
+    let lab = RemoteLab::start(spec);
+    lab.add_connection("", OPS);
+    lab.add_service();
+    lab.ok(1, "crm_resource --ban --resource service --node n1");
+
+    lab.order(&["kill", "3"]);
+    if pair.cluster == Stack::Ours {
+        lab.wait_until_on(1, "service", "n2");
+        assert_eq!(lab.history(), ["start n3", "start n2"]);
+        lab.order(&["boot", "3"]);
+        lab.wait_until_on(1, "service", "n3");
+        assert_eq!(lab.history(), ["start n3", "start n2", "stop n2", "start n3"]);
+    } else {
+        // Three attempts are more than one for each cluster node.
+        lab.wait_for_xpath(1, "//nvpair[@name='fail-count-n3#start_0'][@value>=3]");
+        assert_eq!(lab.history(), ["start n3"]);
+    }
+    lab.assert_no_respawn();
+}
