@@ -10,7 +10,7 @@ use scheduler::Plan;
 use super::environment::Environment;
 use super::reasons::ChangedParameters;
 use super::simulation::{Simulation, TRANSITIONS_MAX, watching_monitor};
-use super::{Request, list, primitives, section};
+use super::{HostLoss, Request, list, primitives, section};
 
 /// A finished simulation, and the states at its two ends.
 pub(super) struct Caveats<'a> {
@@ -98,8 +98,11 @@ impl Caveats<'_> {
                 ));
             }
         }
-        all.extend(simulation.fatal_connections.iter().map(|(name, on_fail)| {
-            let effect = if on_fail == "fence" { "be fenced" } else { "go into standby" };
+        all.extend(simulation.fatal_connections.iter().map(|(name, loss)| {
+            let (effect, on_fail) = match loss {
+                HostLoss::Fence => ("be fenced", "fence"),
+                HostLoss::Standby => ("go into standby", "standby"),
+            };
             format!(
                 "Each cluster node that tries to connect to {name} would {effect}, because the \
                  start of the connection has on-fail={on_fail}."

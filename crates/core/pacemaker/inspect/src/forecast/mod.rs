@@ -27,7 +27,7 @@ use self::edits::Edit;
 pub use self::environment::Environment;
 pub use self::proposal::{Proposal, ProposalError};
 use self::reasons::Explainer;
-pub use self::report::{Change, ChangeKind, Forecast, Impact, Step};
+pub use self::report::{Change, ChangeKind, Forecast, HostLoss, Impact, Step};
 pub(crate) use self::simulation::Simulation;
 
 /// Each edit needs a simulation of its own to find its effects. This limits the product of the
@@ -231,6 +231,7 @@ impl Request<'_> {
                 .map(|it| it.steps.iter().map(|it| it.0.clone()).collect())
                 .collect(),
             keeps_quorum: simulation.is_quorate(),
+            host_losses: simulation.fatal_connections.iter().map(|(_, loss)| *loss).collect(),
             ..Forecast::default()
         }
     }

@@ -28,6 +28,17 @@ pub struct Forecast {
     pub warnings: Vec<String>,
     /// What the forecast relies on, but cannot know.
     pub assumptions: Vec<String>,
+    /// What happens to the cluster nodes that try to connect to a dead remote node. `changes` and
+    /// `transitions` omit this and its consequences. In JSON, only `warnings` has it.
+    #[serde(skip)]
+    pub host_losses: BTreeSet<HostLoss>,
+}
+
+/// How the `on-fail` of a remote connection's start takes its host out of service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum HostLoss {
+    Fence,
+    Standby,
 }
 
 /// What the users of a service would notice.

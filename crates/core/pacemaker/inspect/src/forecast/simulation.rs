@@ -16,7 +16,7 @@ use transition::{Action, ActionKind};
 use super::aborts::{aborted_actions, first_actions};
 use super::environment::Environment;
 use super::placement::Placement;
-use super::{Change, ChangeKind, ForecastError, Step, quorum};
+use super::{Change, ChangeKind, ForecastError, HostLoss, Step, quorum};
 
 /// A cluster that is still busy after this many transitions is taken to be in a cycle.
 pub(super) const TRANSITIONS_MAX: usize = 20;
@@ -44,7 +44,7 @@ pub(crate) struct Simulation<'a> {
     pub(super) down: BTreeSet<String>,
     /// The dead remote nodes for which a failed attempt to connect takes the cluster node out of
     /// service, each with the `on-fail` of its start.
-    pub(crate) fatal_connections: BTreeSet<(String, String)>,
+    pub(crate) fatal_connections: BTreeSet<(String, HostLoss)>,
     /// The attempts to connect to dead remote nodes, each as the connection and its host.
     failed_connections: BTreeSet<(String, String)>,
     /// [PLAN-14] The dead remote nodes for which nothing waits after the first attempt.
@@ -263,9 +263,12 @@ impl<'a> Simulation<'a> {
         let failed = Vec::from_iter(starts.filter(|(id, _)| self.down.contains(*id)));
         for &(id, start) in &failed {
             let on_fail = start.meta("on_fail").unwrap_or_default().to_ascii_lowercase();
-            if on_fail == "standby" || (on_fail == "fence" && plan.options.fencing_enabled) {
-                self.fatal_connections.insert((id.to_owned(), on_fail));
-            }
+            let loss = match on_fail.as_str() {
+                "fence" if plan.options.fencing_enabled => Some(HostLoss::Fence),
+                "standby" => Some(HostLoss::Standby),
+                _ => None,
+            };
+            self.fatal_connections.extend(loss.map(|it| (id.to_owned(), it)));
             let Some(tried) = &start.header.node else { continue };
             if !self.failed_connections.insert((id.to_owned(), tried.name.to_string())) {
                 continue;

@@ -336,13 +336,22 @@ fn forecasts_hold_in_rare_situations() {
         (115_621, "no node may use the device that an unfencing needs"),
         (117_121, "a clone that clone-node-max makes unique loses an instance"),
         (117_359, "a remote node's fail count aborts its recovery"),
-        (118_135, "[PLAN-14] a dead remote node is retried endlessly without fencing"),
+        (118_135, "attempts to reach a dead remote node put their hosts in standby"),
         (119_064, "an edit that makes one resource require unfencing restarts the others"),
         (119_081, "the result of a slow first monitor has not reached the DC yet"),
     ] {
         let case = draw::forecast_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
     }
+}
+
+/// [PLAN-14] The seed's `on-fail=standby` would exempt the forecast from the comparison.
+#[test]
+fn resources_leave_a_remote_node_that_is_retried_endlessly() {
+    let seed = 118_135;
+    let mut case = draw::forecast_case(seed, draw::node_count(seed));
+    assert_eq!(case.config.op_defaults.remove("on-fail").as_deref(), Some("standby"));
+    assert_eq!(verdict(&case, &case.config), None);
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ha_xml::Document;
 use inspect::audit::{Evidence, FailureImpact};
-use inspect::forecast::{Forecast, Impact, Proposal, Request};
+use inspect::forecast::{Forecast, HostLoss, Impact, Proposal, Request};
 use sansio::observe::Node;
 
 use crate::stacks::whole::generated::config::{Role, Verb};
@@ -100,13 +100,12 @@ impl Prediction {
         let predicted = self.predicted_actions(truth);
         let (needless, missing) = (&predicted - &self.executed, &self.executed - &predicted);
         let has = |actions: &BTreeSet<String>, verb| actions.iter().any(|it| it.starts_with(verb));
-        let has_warned = self.plan.warnings.iter().any(|it| it.ends_with("on-fail=fence."));
-        if has_warned && has(&missing, "fence") && self.plan.impact == Impact::Outage {
-            return Ok("exempt: fencing after a failed connection, of which plan has warned");
-        }
-        let disables_hosts = self.plan.warnings.iter().any(|it| it.ends_with("on-fail=standby."));
-        if disables_hosts && self.plan.impact == Impact::Outage {
-            let counter = "exempt: standby after a failed connection, of which plan has warned";
+        // A standby is no action, so the truth has no record of it.
+        let may_have_occurred =
+            |loss: &HostLoss| *loss == HostLoss::Standby || has(&missing, "fence");
+        if self.plan.impact == Impact::Outage && self.plan.host_losses.iter().any(may_have_occurred)
+        {
+            let counter = "exempt: a failed connection disables its host, of which plan has warned";
             return self.compare_risks().map(|()| counter);
         }
         if self.has_abort && has(&needless, "migrate_to") {
@@ -123,8 +122,8 @@ impl Prediction {
         self.compare_impact(truth).map(|()| counter)
     }
 
-    /// While hosts enter and leave standby, the services that are down change with time. `check`
-    /// must still have named each of them.
+    /// While failed connections disable their hosts, the services that are down change with time.
+    /// `check` must still have named each of them.
     fn compare_risks(&self) -> Result<(), String> {
         let Some(failure) = &self.failure else { return Ok(()) };
         let lists = [&failure.stops, &failure.moves, &failure.restarts, &failure.at_risk];
