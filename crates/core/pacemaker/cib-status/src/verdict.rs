@@ -20,7 +20,8 @@ pub struct Verdict {
     pub idle_nodes: BTreeSet<String>,
     /// For each remote node in doubt, the primitives that cannot have been started there.
     pub banned: BTreeMap<String, BTreeSet<String>>,
-    /// [PLAN-14] The remote nodes that count as down and empty until they are connected.
+    /// [PLAN-14] The remote nodes that are retried endlessly. They are fenced, or without fencing
+    /// count as down and empty until they are connected.
     pub unreachable: BTreeSet<String>,
 }
 

@@ -36,13 +36,15 @@ impl Doubts {
     ) -> Self {
         let constraints = Constraints::new(cib, unpack_options);
         let mut verdict = members::verdict(cib.root(), &constraints);
-        verdict.unreachable = unreachable::find(cib, unpack_options);
+        let unreachable = unreachable::find(cib, unpack_options, &unseen);
+        verdict.unreachable = &unreachable.assumed_empty | &unreachable.to_fence;
         let mut banned_from = |node: &str| {
             let banned = permitted.banned_from(node, &constraints);
             verdict.banned.insert(node.to_owned(), banned.clone());
             banned
         };
-        let remotes = Remotes::read(cib.root(), unseen, &verdict.unreachable, &mut banned_from);
+        let remotes =
+            Remotes::read(cib.root(), unseen, &unreachable.assumed_empty, &mut banned_from);
         permitted.retain(|node| remotes.has_no_host(node));
         verdict.holds.extend(remotes.holds(members::unprobed(cib.root())));
         let absences = absences::find(cib.root(), &remotes);

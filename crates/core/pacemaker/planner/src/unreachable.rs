@@ -1,4 +1,4 @@
-//! [PLAN-14] Remote nodes that a cluster without fencing would otherwise wait for forever.
+//! [PLAN-14] Remote nodes that the cluster would otherwise wait for forever.
 
 use std::collections::BTreeSet;
 
@@ -10,18 +10,38 @@ use sched_model::{Cluster, UnpackOptions};
 use crate::reach::without_status;
 use crate::status::runs_on_a_member;
 
-pub(crate) fn find(cib: &Document, unpack_options: UnpackOptions) -> BTreeSet<String> {
+#[derive(Debug, Default)]
+pub(crate) struct Unreachable {
+    /// Without fencing, the nodes that count as empty.
+    pub(crate) assumed_empty: BTreeSet<String>,
+    /// With fencing, the nodes that may run resources until they are fenced.
+    pub(crate) to_fence: BTreeSet<String>,
+}
+
+/// `unseen` are the remote nodes that may run resources from before the cluster restarted.
+pub(crate) fn find(
+    cib: &Document,
+    unpack_options: UnpackOptions,
+    unseen: &BTreeSet<String>,
+) -> Unreachable {
     let down = nodes(cib.root())
         .filter(|node| node.is_remote() && !node.is_member() && !node.is_in_maintenance());
-    let failed = down.map(NodeState::id).filter(|id| has_last_attempt_failed(cib.root(), id));
-    let failed: Vec<&str> = failed.collect();
-    if failed.is_empty() || crate::options_of(cib, unpack_options).fencing_enabled {
-        return BTreeSet::new();
+    let mut failed: Vec<_> =
+        down.filter(|it| has_last_attempt_failed(cib.root(), it.id())).collect();
+    let has_fencing = !failed.is_empty() && crate::options_of(cib, unpack_options).fencing_enabled;
+    if has_fencing {
+        // Nothing waits for a node that was fenced, or that the administrator has just added.
+        failed.retain(|node| node.is_fenced() == Some(false) || unseen.contains(node.id()));
     }
-    let Ok(mut cluster) = Cluster::unpack_with_options(&without_status(cib), unpack_options) else {
-        return BTreeSet::new();
-    };
-    failed.into_iter().filter(|id| cluster.is_retried_endlessly(id)).map(str::to_owned).collect()
+    let mut found = Unreachable::default();
+    if !failed.is_empty()
+        && let Ok(mut cluster) = Cluster::unpack_with_options(&without_status(cib), unpack_options)
+    {
+        let ids = failed.into_iter().map(NodeState::id);
+        let set = if has_fencing { &mut found.to_fence } else { &mut found.assumed_empty };
+        set.extend(ids.filter(|id| cluster.is_retried_endlessly(id)).map(str::to_owned));
+    }
+    found
 }
 
 /// Whether a start of the connection has failed, and nothing shows that it has worked since. A
@@ -76,7 +96,6 @@ mod tests {
             (vec![expiry, ("'30'", "'1h'")], false),
             (vec![("'meta' value='30'", "'migration-threshold' value='0'")], true),
             (vec![("value='true'", "value='false'")], true),
-            (vec![reconnect, ("value='false'", "value='true'")], false),
             (vec![reconnect, ("1:2:0:x", "1:6:0:x")], false),
             (vec![reconnect, ("in_ccm='0'", "in_ccm='5'")], false),
         ] {
@@ -84,6 +103,19 @@ mod tests {
             let doubts = Doubts::of(&Document::parse(cib.as_bytes()).expect("XML"));
             assert_eq!(doubts.verdict().unreachable.contains("far"), is_unreachable, "{edits:?}");
             assert_eq!(doubts.may_be_on("far", "db", false), !is_unreachable, "{edits:?}");
+        }
+    }
+
+    /// [PLAN-14]
+    #[test]
+    fn with_fencing_starts_wait_until_an_unreachable_node_is_fenced() {
+        let cib = CIB.replace("'parameter'", "'reconnect_interval'");
+        let cib = cib.replace("value='false'", "value='true'");
+        for (state, needs_fencing) in [("node_fenced='0'", true), ("node_fenced='9'", false)] {
+            let cib = cib.replace("node_fenced='0'", state);
+            let doubts = Doubts::of(&Document::parse(cib.as_bytes()).expect("XML"));
+            assert_eq!(doubts.verdict().unreachable.contains("far"), needs_fencing, "{state}");
+            assert_eq!(doubts.may_be_on("far", "db", false), needs_fencing, "{state}");
         }
     }
 }

@@ -69,11 +69,10 @@ fn is_operation_suffix(rest: &str) -> bool {
 
 impl Cluster {
     /// [PLAN-14] Whether a remote node counts as unreachable after one failed attempt to connect.
-    /// That is so if neither a fencing nor the fail counts would end the attempts.
+    /// That is so if the fail counts would not end the attempts.
     pub fn is_retried_endlessly(&mut self, name: &str) -> bool {
         let node = self.node_named(name).filter(|node| self.is_remote_node(*node));
-        let connection = node.and_then(|node| self[node].connection);
-        let Some(rsc) = connection.filter(|_| !self.options.fencing_enabled) else { return false };
+        let Some(rsc) = node.and_then(|node| self[node].connection) else { return false };
         let def = Arc::clone(&self[rsc].def);
         let meta = self.op_meta(rsc, None, &Task::Start, 0, def.op(&Task::Start, 0, false));
         let attempt_s = get_attr(&meta, "timeout").and_then(integer).unwrap_or(0) / 1000;

@@ -188,8 +188,10 @@ impl<'a> Simulation<'a> {
             }
             self.unfenced = self.futile_targets(&mut plan);
             self.take_down_remote_targets(&plan);
-            self.unreachable
-                .extend(self.down.iter().filter(|it| plan.is_retried_endlessly(it)).cloned());
+            if !plan.options.fencing_enabled {
+                let retried = self.down.iter().filter(|it| plan.is_retried_endlessly(it));
+                self.unreachable.extend(retried.cloned());
+            }
             let count = self.transitions.len();
             let keys = self.execute(&plan, is_aborted)?;
             if std::mem::take(&mut is_aborted) {

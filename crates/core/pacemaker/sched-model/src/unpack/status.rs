@@ -45,7 +45,19 @@ impl Cluster {
             if !self[node].unpacked {
                 self.determine_remote_online(node);
             }
+            if self.options.fencing_enabled && self.is_unreachable(node) {
+                self.fence_node(node, "the connection cannot be started", false);
+            }
         }
+    }
+
+    /// [PLAN-14] Whether a remote node is retried endlessly, and its connection is failed now. An
+    /// old failure of a connection that has been stopped since does not count.
+    fn is_unreachable(&self, node: NodeIdx) -> bool {
+        self.verdict.unreachable.contains(&*self[node].name)
+            && self[node].connection.is_some_and(|rsc| {
+                self[rsc].is(RscFlags::FAILED) && self[rsc].is(RscFlags::MANAGED)
+            })
     }
 
     fn unpack_tickets(&mut self) {
@@ -192,9 +204,7 @@ impl Cluster {
         } else if self[node].is_remote() {
             self[node].connection.is_some_and(|rsc| {
                 // [PLAN-14] A failed start leaves the connection active until it is stopped.
-                let is_down = self[rsc].is(RscFlags::FAILED)
-                    && self[rsc].is(RscFlags::MANAGED)
-                    && self.verdict.unreachable.contains(&*self[node].name);
+                let is_down = !options.fencing_enabled && self.is_unreachable(node);
                 started(self[rsc].role) && !is_down
                     || options.shutdown_lock && self.has_read_all_hosts()
             })

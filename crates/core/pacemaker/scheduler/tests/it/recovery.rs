@@ -86,6 +86,27 @@ fn a_resource_leaves_an_unreachable_remote_node() {
     }
 }
 
+/// [PLAN-14]
+#[test]
+fn an_unreachable_remote_node_without_resources_is_fenced() {
+    let is_fenced = |task, rc, planner| {
+        let plan = without_probes(1)
+            .fencing()
+            .resource(DEVICE)
+            .resource(FAR)
+            .history(0, connection("far", task, rc))
+            .status("<node_state id='far' uname='far' remote_node='true' in_ccm='false'/>")
+            .status(planner)
+            .plan();
+        let mut actions = plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
+        actions.any(|action| action.header.operation == pcmk_types::Task::Stonith)
+    };
+    let unreachable = "<planner unreachable='far'/>";
+    assert!(!is_fenced("start", 1, PLANNED));
+    assert!(is_fenced("start", 1, unreachable));
+    assert!(!is_fenced("stop", 0, unreachable));
+}
+
 /// [SCHED-55]
 #[test]
 fn a_stop_does_not_wait_for_the_unfencing_of_a_dependents_probe() {

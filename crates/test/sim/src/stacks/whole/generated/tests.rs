@@ -243,6 +243,19 @@ fn a_remote_node_that_is_lost_during_its_probes_restarts_nothing() {
     assert_eq!(verdict(&case, &case.config), None);
 }
 
+/// [PLAN-14] Each failed start expires during the next attempt.
+#[test]
+fn an_empty_remote_node_that_is_lost_with_its_host_is_fenced() {
+    let far = Node(101);
+    let mut case = case(&[Action::PowerOffWithHost(far)]);
+    case.config.nodes.insert(far, NodeConfig::new(far, NodeKind::Remote { reconnect_s: 20 }));
+    case.config.resources[2] = Resource::primitive("c");
+    case.config.constraints.push(locate("c", 3, 100));
+    let mut driver = Driver::new(&case, &case.config, TraceRetention::Hash);
+    assert!(driver.run(&case).is_ok());
+    assert!(driver.story.iter().any(|it| it.ends_with("the fencing of n101 succeeded")));
+}
+
 /// [FENCE-34]
 #[test]
 fn a_watchdog_fences_a_connected_remote_node_after_a_failed_stop() {
