@@ -24,6 +24,9 @@ pub(crate) const ENVIRONMENT: &[(&str, &str)] = &[
 ];
 
 const START_TIMEOUT: Duration = Duration::from_secs(30);
+/// Before it listens, upstream's pacemaker-remoted searches for a random Diffie-Hellman prime. That
+/// takes a varying number of CPU seconds.
+const PRIME_SEARCH_TIMEOUT: Duration = Duration::from_secs(80);
 const STOP_TIMEOUT: Duration = Duration::from_secs(120);
 /// Delays Pacemaker at boot. A light node can reboot within 50 ms, early enough to receive the
 /// notification of its own fencing. The controller of either stack then exits permanently.
@@ -116,7 +119,10 @@ fn start_remoted() -> Result<(), String> {
         spawn_daemon(REMOTED.path, &[], "/var/log/pacemaker-remoted.out", &settings)?;
     }
     let listens = || tool::run("ss", &["-Hltn", "sport = :3121"]).is_ok_and(|s| !s.is_empty());
-    if procs::wait_until(START_TIMEOUT, listens) {
+    let has_exited = || pids_of(REMOTED.name).is_empty();
+    if procs::wait_until(START_TIMEOUT, listens)
+        || (!has_exited() && procs::wait_until(PRIME_SEARCH_TIMEOUT, listens))
+    {
         return Ok(());
     }
     Err("pacemaker-remoted does not listen; see /var/log/pacemaker in the node".into())
