@@ -106,7 +106,7 @@ fn rustfmt(workspace: &Workspace) -> Outcome {
 }
 
 fn clippy(workspace: &Workspace) -> Outcome {
-    outcome(run_program(workspace.cargo().args([
+    outcome(run_program(workspace.cargo_for_tests().args([
         "clippy",
         "--locked",
         "--workspace",

@@ -72,6 +72,17 @@ impl Workspace {
         cargo
     }
 
+    /// Like [`Self::cargo`], with a wrapper that shortens a dev build. Cargo's fingerprints omit
+    /// the wrapper, so other cargo commands reuse the build.
+    pub(crate) fn cargo_for_tests(&self) -> Command {
+        let mut cargo = self.cargo();
+        if std::env::var_os("RUSTC_WRAPPER").is_none() {
+            let wrapper = self.root.join("crates/test/xtask/src/test/rustc-wrapper.sh");
+            cargo.env("RUSTC_WRAPPER", wrapper);
+        }
+        cargo
+    }
+
     /// A command that runs in the root directory.
     pub(crate) fn program(&self, program: &Path) -> Command {
         let mut command = Command::new(program);

@@ -65,6 +65,7 @@ fn a_seed_is_one_trace() {
 }
 
 #[test]
+#[ignore = "long: the simulation tier runs a campaign too"]
 fn a_short_campaign_finds_nothing() {
     let summary = campaign::campaign(subject(), 5001, CampaignExtent::Seeds(12), None, |_| {});
     assert_eq!((summary.seeds, summary.failed), (12, vec![]));

@@ -8,9 +8,6 @@ use serde_json::Value;
 use crate::run::{Failure, capture, run as run_program};
 use crate::workspace::Workspace;
 
-/// Cargo's fingerprints omit the wrapper, so other cargo commands reuse the build.
-const RUSTC_WRAPPER: &str = "crates/test/xtask/src/test/rustc-wrapper.sh";
-
 /// All tests of the workspace.
 #[derive(Debug)]
 pub(super) struct Catalog {
@@ -41,11 +38,7 @@ impl TestCase {
 impl Catalog {
     /// Builds every program and test in one cargo invocation.
     pub(super) fn build(workspace: &Workspace) -> Result<Self, Failure> {
-        let mut build = workspace.cargo();
-        if std::env::var_os("RUSTC_WRAPPER").is_none() {
-            build.env("RUSTC_WRAPPER", workspace.root.join(RUSTC_WRAPPER));
-        }
-        run_program(build.arg("build").args(super::nextest::TARGETS))?;
+        run_program(workspace.cargo_for_tests().arg("build").args(super::nextest::TARGETS))?;
         let mut list = workspace.cargo();
         list.args(["nextest", "list", "--cargo-quiet", "--message-format=json"]);
         let listed = capture(list.args(super::nextest::TARGETS))?;

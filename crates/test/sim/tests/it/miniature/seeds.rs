@@ -24,6 +24,7 @@ fn a_seed_is_one_trace() {
 }
 
 #[test]
+#[ignore = "long: the simulation tier runs a campaign too"]
 fn a_short_campaign_finds_nothing() {
     let summary = campaign::campaign(subject(), 1001, CampaignExtent::Seeds(40), None, |_| {});
     assert_eq!(summary.seeds, 40);
