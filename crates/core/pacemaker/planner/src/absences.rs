@@ -6,8 +6,10 @@ use cib_status::{Held, History, Hold, NodeState, Selection, cluster_nodes, nodes
 use ha_xml::NodeRef;
 use pcmk_types::{Task, ocf};
 
+use crate::guests::{guest_name, setting};
 use crate::remotes::Remotes;
 use crate::status::{is_running, may_be_active};
+use crate::unreachable::is_earlier;
 
 /// A remote node that is down, and whose connection no graph would start.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,23 +50,25 @@ pub(crate) fn find(cib: NodeRef<'_>, remotes: &Remotes) -> Vec<Absence> {
 
 fn absence_of(cib: NodeRef<'_>, node: NodeState<'_>, remotes: &Remotes) -> Option<Absence> {
     let configuration = cib.child("configuration")?;
-    let mut resources = configuration.child("resources")?.descendants().map(History);
-    let primitive = resources.find(|it| it.is_connection() && it.id() == node.id())?.0;
+    let resources = configuration.child("resources")?;
     let connections: Vec<_> = cluster_nodes(cib).filter_map(|it| it.history(node.id())).collect();
     if connections.iter().copied().any(is_running) {
         return None;
     }
-    let parameters = Parameters::of(primitive)?;
     let is_empty = !remotes.has_no_host(node.id()) && !node.histories().any(may_be_active);
     let has_shut_down = node.has_shut_down() && is_empty;
+    let is_connection = |it: &History<'_>| it.is_connection() && it.id() == node.id();
+    let Some(History(primitive)) = resources.descendants().map(History).find(is_connection) else {
+        return if has_shut_down { absence_of_guest(cib, resources, node.id()) } else { None };
+    };
+    let parameters = Parameters::of(primitive)?;
     // The scheduler retries after `reconnect_interval`, and `on-fail` may ask for no retry.
     let is_retried = parameters.get("reconnect_interval").is_none_or(is_zero)
         && !configuration.child("op_defaults").into_iter().chain([primitive]).any(forbids_retry);
     let failed = connections.into_iter().filter(|it| is_retried && has_failed_start(*it));
     let failed_hosts: Vec<_> = failed.filter_map(|it| Some(it.node()?.name().to_owned())).collect();
     let server = parameters.get("addr").or(parameters.get("server")).unwrap_or(node.id());
-    let port =
-        parameters.get("port").and_then(|port| port.trim().parse().ok()).filter(|it| *it > 0);
+    let port = parameters.get("port").and_then(parse_port);
     (has_shut_down || !failed_hosts.is_empty()).then(|| Absence {
         node: node.id().to_owned(),
         server: server.to_owned(),
@@ -72,6 +76,47 @@ fn absence_of(cib: NodeRef<'_>, node: NodeState<'_>, remotes: &Remotes) -> Optio
         has_shut_down,
         failed_hosts,
     })
+}
+
+/// The absence of a guest that has shut down its remote executor, but not its virtual machine.
+fn absence_of_guest(cib: NodeRef<'_>, resources: NodeRef<'_>, guest: &str) -> Option<Absence> {
+    let machine = resources.descendants().find(|it| guest_name(*it) == Some(guest))?;
+    // Without a monitor, only an attempt to connect reveals that the guest has powered off.
+    let id = machine.xml_id().filter(|_| has_monitor(resources, machine))?;
+    let mut hosts = cluster_nodes(cib).filter(|host| host.is_member());
+    hosts.any(|host| has_kept_running(host, id, guest)).then(|| Absence {
+        node: guest.to_owned(),
+        server: setting(machine, "remote-addr").unwrap_or(guest).to_owned(),
+        port: setting(machine, "remote-port").and_then(parse_port),
+        has_shut_down: true,
+        failed_hosts: Vec::new(),
+    })
+}
+
+/// Whether a virtual machine runs on `host`, and has not started since its connection
+/// stopped.
+fn has_kept_running(host: NodeState<'_>, machine: &str, guest: &str) -> bool {
+    let Some(history) = host.history(machine) else { return false };
+    let start = history.last_action().filter(|entry| entry.task() == Task::Start);
+    let stop = host.history(guest).and_then(History::last_action);
+    is_running(history) && start.zip(stop).is_none_or(|(start, stop)| is_earlier(start, stop))
+}
+
+/// Whether a primitive or its template has a recurring monitor for the running resource.
+fn has_monitor(resources: NodeRef<'_>, primitive: NodeRef<'_>) -> bool {
+    let template =
+        primitive.attr("template").and_then(|id| resources.child_with_id("template", id));
+    let lists = template.into_iter().chain([primitive]).filter_map(|it| it.child("operations"));
+    lists.flat_map(NodeRef::elements).any(|op| {
+        op.attr("name") == Some("monitor")
+            && !op.attr("interval").is_none_or(is_zero)
+            && op.attr("enabled").is_none_or(pcmk_types::boolean::is_true)
+            && op.attr("role") != Some("Stopped")
+    })
+}
+
+fn parse_port(text: &str) -> Option<u16> {
+    text.trim().parse().ok().filter(|port| *port > 0)
 }
 
 fn is_zero(interval: &str) -> bool {
@@ -181,6 +226,39 @@ mod tests {
             let doubts = doubts(&pairs, &entries, "in_ccm='0' node_fenced='9'", "");
             let hosts: Vec<_> = doubts.absences().iter().flat_map(|it| &it.failed_hosts).collect();
             assert_eq!(hosts, expected, "{pairs} {task} {rc}");
+        }
+    }
+
+    #[test]
+    fn a_guest_is_held_only_while_its_monitored_machine_keeps_running() {
+        let cib = "<cib><configuration><resources><primitive id='vm'><meta_attributes id='m'>\
+            <nvpair id='n' name='remote-node' value='far'/>\
+            <nvpair id='a' name='remote-addr' value='192.0.2.7'/>\
+            <nvpair id='p' name='remote-port' value='99'/></meta_attributes><operations>\
+            <op id='o' name='monitor' interval='10s'/></operations></primitive></resources>\
+            </configuration><status><node_state id='2' uname='n2' in_ccm='5' crmd='5'><lrm>\
+            <lrm_resources><lrm_resource id='vm'><lrm_rsc_op id='vm_last_0' operation='start' \
+            interval='0' rc-code='0' transition-key='1:2:0:x'/></lrm_resource>\
+            <lrm_resource id='far'><lrm_rsc_op id='far_last_0' operation='stop' interval='0' \
+            rc-code='0' transition-key='1:5:0:x'/></lrm_resource></lrm_resources></lrm>\
+            </node_state><node_state id='far' remote_node='true' in_ccm='0' node_shut_down='1'/>\
+            </status></cib>";
+        for (old, new, is_held) in [
+            ("", "", true),
+            ("'start'", "'migrate_from'", true),
+            ("'start'", "'stop'", false),
+            ("1:2:0:x", "1:5:0:x", false),
+            ("1:2:0:x", "1:6:0:x", false),
+            ("'10s'", "'0'", false),
+            ("in_ccm='5' crmd='5'", "in_ccm='0' crmd='0'", false),
+            ("node_shut_down='1'", "", false),
+        ] {
+            let cib = cib.replace(old, new);
+            let doubts = Doubts::of(&ha_xml::Document::parse(cib.as_bytes()).expect("XML"));
+            let has_hold = doubts.holds().iter().any(|hold| hold.covers(&Task::Connect, "far"));
+            let watched = doubts.absences().first().map(|it| (it.server.as_str(), it.port));
+            let expected = is_held.then_some(("192.0.2.7", Some(99)));
+            assert_eq!((has_hold, watched), (is_held, expected), "{old} {new}");
         }
     }
 }

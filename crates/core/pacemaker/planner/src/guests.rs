@@ -19,11 +19,15 @@ pub(crate) fn containers(cib: NodeRef<'_>) -> BTreeMap<String, String> {
     replicas.chain(machines).map(|(guest, container)| (guest.to_owned(), container)).collect()
 }
 
-/// The `remote-node` of a primitive. The scheduler applies no rules or templates to it either.
-fn guest_name(primitive: NodeRef<'_>) -> Option<&str> {
+pub(crate) fn guest_name(primitive: NodeRef<'_>) -> Option<&str> {
+    setting(primitive, "remote-node")
+}
+
+/// A meta-attribute that defines a guest. The scheduler applies no rules or templates to it either.
+pub(crate) fn setting<'a>(primitive: NodeRef<'a>, name: &str) -> Option<&'a str> {
     let sets = primitive.elements().filter(|set| set.is("meta_attributes"));
     let pairs = sets.flat_map(NodeRef::elements);
-    pairs.filter(|pair| pair.attr("name") == Some("remote-node")).last()?.attr("value")
+    pairs.filter(|pair| pair.attr("name") == Some(name)).last()?.attr("value")
 }
 
 /// The node `web-2` of the bundle `web` is in the container `web-podman-2`.

@@ -54,7 +54,7 @@ fn has_last_attempt_failed(cib: NodeRef<'_>, connection: &str) -> bool {
 }
 
 /// The hosts' clocks decide only if different DCs have requested the actions.
-fn is_earlier(entry: Entry<'_>, other: Entry<'_>) -> bool {
+pub(crate) fn is_earlier(entry: Entry<'_>, other: Entry<'_>) -> bool {
     match entry.transition().zip(other.transition()) {
         Some(((number, dc), (other_number, other_dc))) if dc == other_dc => number < other_number,
         _ => entry.changed_s() <= other.changed_s(),

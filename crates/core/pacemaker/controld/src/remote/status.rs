@@ -54,6 +54,8 @@ impl RemoteStatus<'_> {
         if !mutant::active("REM-4/weaken") {
             set_root(&mut state, "node_fenced", "0");
         }
+        // [REM-28] A guest that was restarted is connected without a check of its port.
+        set_root(&mut state, NodeState::SHUT_DOWN, "0");
         self.write(name, &state);
     }
 

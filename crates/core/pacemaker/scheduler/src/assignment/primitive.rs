@@ -196,8 +196,12 @@ impl Assigner<'_> {
 
     /// Whether a node is a guest, which comes online when its container starts. [SCHED-50] A guest
     /// in standby or maintenance does not count, because starting its container does not end that.
+    /// [REM-28] Nor does a guest whose connection is held.
     fn may_become_available(&self, node: NodeIdx) -> bool {
-        let is_withdrawn = self.cluster[node].standby || self.cluster[node].maintenance;
+        let mut holds = self.cluster.verdict.holds.iter();
+        let is_withdrawn = self.cluster[node].standby
+            || self.cluster[node].maintenance
+            || holds.any(|hold| hold.covers(&Task::Connect, &self.cluster[node].name));
         self.cluster.is_guest(node) && !(self.cluster.verdict.is_planned && is_withdrawn)
     }
 

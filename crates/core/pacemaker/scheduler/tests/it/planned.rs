@@ -560,3 +560,21 @@ fn an_interleaved_group_is_paired_where_all_its_members_fit() {
         assert!(starts.iter().all(|it| it.ends_with(node)), "{one}, {two}: {starts:?}");
     }
 }
+
+/// [REM-28]
+#[test]
+fn a_held_guest_keeps_its_machine_and_gets_no_resources() {
+    let small = without_probes(1)
+        .primitive("box", &[("remote-node", "guest")], "")
+        .primitive("app", &[], "")
+        .constraint(&location("app", "one", "-INFINITY"))
+        .ran(0, "box", "start", 0)
+        .status(
+            "<node_state id='guest' uname='guest' remote_node='true' in_ccm='false'/><planner>\
+             <hold operation='connect' resources='guest' node='guest' reason='r' remedy='r'/>\
+             </planner>",
+        );
+    assert_eq!(changes(&small), [""; 0]);
+    let plan = small.plan();
+    assert!(plan[plan.find("app").unwrap()].assigned_node().is_none());
+}

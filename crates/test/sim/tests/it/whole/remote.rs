@@ -63,3 +63,18 @@ fn a_lost_remote_node_is_fenced_and_its_resources_move() {
         assert!(is_fenced(&seen) && starts_elsewhere(&seen), "{faults:?}");
     }
 }
+
+/// [REM-28] The run's checkers also require that the guest is connected again after the healing.
+#[test]
+fn a_clean_stop_in_a_guest_leaves_its_machine_running() {
+    let guest = Node(111);
+    let has_one_guest = |seed: &u64| {
+        let nodes = RemoteCampaign.stack(&RemoteCampaign.plan(*seed, Some(3))).remote_nodes();
+        nodes.last().is_some_and(|last| last.node == guest)
+    };
+    let seed = (1..100).find(has_one_guest).expect("a seed with a guest");
+    let seen = after(seed, &[Fault::Stop(guest)]);
+    let stops =
+        |id: &str| seen.iter().any(|it| matches!(&it.event, Event::Stop { rsc, .. } if rsc == id));
+    assert!(stops("svc111") && !stops("box111"));
+}

@@ -121,7 +121,9 @@ fn a_start_erases_the_history_and_a_stop_keeps_it() {
     let position = |kit: &Kit, word: &str| {
         kit.sent.iter().rposition(|(to, text)| to == "cib_shm" && text.contains(word)).expect(word)
     };
-    for earlier in [ENTRIES, ATTRIBUTES, "node_fenced=\"0\"", "nodes-far-standby"] {
+    for earlier in
+        [ENTRIES, ATTRIBUTES, "node_fenced=\"0\"", "shut_down=\"0\"", "nodes-far-standby"]
+    {
         assert!(position(&kit, earlier) < position(&kit, "far_start_0"), "{earlier}");
     }
     assert_eq!(results(&kit, "far_start_0", 0, 0), 1);
