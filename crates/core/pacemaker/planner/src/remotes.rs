@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cib_status::{Held, History, Hold, NodeState, Selection, cluster_nodes, nodes};
 use ha_xml::NodeRef;
-use pcmk_types::{Task, ocf};
+use pcmk_types::ocf;
 use sansio::mutant;
 
 use crate::members::ids;
 use crate::placeholders;
-use crate::status::{connections, is_unprobed, running_on};
+use crate::status::{connections, is_current_failed_start, is_unprobed, running_on};
 
 #[derive(Debug, Default)]
 pub(crate) struct Remotes {
@@ -135,7 +135,8 @@ impl Hostless {
 fn has_failed_reconnect(cib: NodeRef<'_>, remote: NodeState<'_>) -> bool {
     let mut failures =
         cluster_nodes(cib).filter_map(|host| host.history(remote.id())?.last_failure());
-    remote.is_fenced() == Some(false) && failures.any(|failure| failure.task() == Task::Start)
+    remote.is_fenced() == Some(false)
+        && failures.any(|failure| is_current_failed_start(failure, remote))
 }
 
 /// Whether a connection was stopped between its start and the probes, as when quorum is lost.

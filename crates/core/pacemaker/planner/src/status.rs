@@ -41,6 +41,19 @@ pub(crate) fn runs_on_a_member(cib: NodeRef<'_>, rsc: &str) -> bool {
     members.filter_map(|node| node.history(rsc)).any(is_running)
 }
 
+/// Whether a connection's failure is a start, and its node is not known to have answered since.
+/// Clocks differ and transition numbers can restart, so both must show that a result is later.
+pub(crate) fn is_current_failed_start(failure: Entry<'_>, remote: NodeState<'_>) -> bool {
+    let is_later_result = |entry: Entry<'_>| {
+        let transitions = failure.transition().zip(entry.transition());
+        transitions.is_some_and(|((first, dc), (then, other_dc))| dc == other_dc && first < then)
+            && failure.changed_s() <= entry.changed_s()
+            && matches!(entry.rc(), Some(ocf::OK | ocf::NOT_RUNNING))
+    };
+    failure.task() == Task::Start
+        && !remote.histories().flat_map(History::entries).any(is_later_result)
+}
+
 /// The resources whose latest action on one of these nodes has left them running.
 pub(crate) fn running_on<'a>(
     nodes: impl Iterator<Item = NodeState<'a>>,

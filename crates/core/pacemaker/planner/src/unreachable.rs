@@ -8,7 +8,7 @@ use pcmk_types::Task;
 use sched_model::{Cluster, UnpackOptions};
 
 use crate::reach::without_status;
-use crate::status::runs_on_a_member;
+use crate::status::{is_current_failed_start, runs_on_a_member};
 
 #[derive(Debug, Default)]
 pub(crate) struct Unreachable {
@@ -26,8 +26,7 @@ pub(crate) fn find(
 ) -> Unreachable {
     let down = nodes(cib.root())
         .filter(|node| node.is_remote() && !node.is_member() && !node.is_in_maintenance());
-    let mut failed: Vec<_> =
-        down.filter(|it| has_last_attempt_failed(cib.root(), it.id())).collect();
+    let mut failed: Vec<_> = down.filter(|it| has_last_attempt_failed(cib.root(), *it)).collect();
     let has_fencing = !failed.is_empty() && crate::options_of(cib, unpack_options).fencing_enabled;
     if has_fencing {
         // Nothing waits for a node that was fenced, or that the administrator has just added.
@@ -46,10 +45,12 @@ pub(crate) fn find(
 
 /// Whether a start of the connection has failed, and nothing shows that it has worked since. A
 /// later failure of another action, such as a monitor, does show that.
-fn has_last_attempt_failed(cib: NodeRef<'_>, connection: &str) -> bool {
+fn has_last_attempt_failed(cib: NodeRef<'_>, remote: NodeState<'_>) -> bool {
+    let connection = remote.id();
     let failures = cluster_nodes(cib).filter_map(|host| host.history(connection)?.last_failure());
     let (starts, others): (Vec<_>, Vec<_>) = failures.partition(|it| it.task() == Task::Start);
-    starts.iter().any(|start| others.iter().all(|other| is_earlier(*other, *start)))
+    let mut current = starts.into_iter().filter(|start| is_current_failed_start(*start, remote));
+    current.any(|start| others.iter().all(|other| is_earlier(*other, start)))
         && !runs_on_a_member(cib, connection)
 }
 
@@ -116,6 +117,25 @@ mod tests {
             let doubts = Doubts::of(&Document::parse(cib.as_bytes()).expect("XML"));
             assert_eq!(doubts.verdict().unreachable.contains("far"), needs_fencing, "{state}");
             assert_eq!(doubts.may_be_on("far", "db", false), needs_fencing, "{state}");
+        }
+    }
+
+    /// [REM-28]
+    #[test]
+    fn a_failed_start_does_not_count_once_the_node_has_answered() {
+        let cib = CIB.replace("'parameter'", "'reconnect_interval'");
+        let cib = cib.replace("value='false'", "value='true'");
+        for (key, is_held) in [("1:6:0:x", true), ("1:5:0:x", false), ("1:6:0:y", false)] {
+            let state = format!(
+                "node_fenced='0' node_shut_down='1'><lrm><lrm_resources><lrm_resource id='db'>\
+                 <lrm_rsc_op id='db_last_0' operation='stop' interval='0' rc-code='0' \
+                 transition-key='{key}'/></lrm_resource></lrm_resources></lrm></node_state>"
+            );
+            let cib = cib.replace("node_fenced='0'/>", &state);
+            let doubts = Doubts::of(&Document::parse(cib.as_bytes()).expect("XML"));
+            let has_hold = doubts.holds().iter().any(|hold| hold.covers(&Task::Connect, "far"));
+            assert_eq!(has_hold, is_held, "{key}");
+            assert_eq!(doubts.verdict().unreachable.contains("far"), !is_held, "{key}");
         }
     }
 }
