@@ -87,6 +87,7 @@ fn main() -> ExitCode {
     };
     config.warnings.extend(skipped_files);
     config.warnings.extend(blackbox_warning(&config));
+    config.warnings.extend(key.as_ref().and_then(|key| key.warning.clone()));
     for error in logs::unopenable_files(&process::settings(&config, true)) {
         // These lines ignore the `logging` section, because syslog may be the only log that works.
         if !error.is_disk_fault() {
@@ -102,7 +103,6 @@ fn main() -> ExitCode {
         host::log_before_start(&process::settings(&config, true), "MAIN", &lines);
         return ExitCode::SUCCESS;
     }
-    config.warnings.extend(key.as_ref().and_then(|key| key.warning.clone()));
     // The daemon changes to its state directory, and must still find these files.
     let absolute = |path: PathBuf| std::path::absolute(&path).unwrap_or(path);
     let key = key.map(|loaded| loaded.key);

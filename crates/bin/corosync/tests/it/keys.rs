@@ -85,6 +85,17 @@ fn a_key_that_upstream_accepts_causes_only_a_warning() {
 }
 
 #[test]
+fn the_configuration_test_warns_of_an_unsafe_key() {
+    let text = session_output(
+        r#"protect 'secauth: on'
+        head -c 256 /dev/zero >$key; chmod 400 $key
+        : >/run/log; $DAEMON -t; echo "test $?"; cat /run/log
+        "#,
+    );
+    assert!(text.contains("is one byte repeated") && text.contains("test 0\n"), "{text}");
+}
+
+#[test]
 fn a_reload_that_changes_crypto_settings_is_refused() {
     let text = session_output(
         r#"protect 'crypto_hash: sha1'
