@@ -147,13 +147,21 @@ pub(crate) fn notices(
     notices
 }
 
-/// Warns of an unrecognized `secauth` value, which may have been meant as "on" [CONF-4].
+/// Warns if `secauth` may not give the protection that it was meant to [CONF-4].
 fn secauth_warning(document: &Document, totem: &Totem) -> Option<String> {
     let key = "totem.secauth";
-    if Secauth::of(document) != Some(Secauth::Unrecognized) {
-        return None;
-    }
     let (file, line, value) = (&document.file, document.keys.line(key)?, document.keys.value(key)?);
+    match Secauth::of(document)? {
+        Secauth::On if totem.protection.hash == Hash::None => {
+            return Some(format!(
+                "{file}:{line}: 'crypto_hash: none' overrides 'secauth: on': cluster traffic is \
+                 sent in clear text, unauthenticated. To protect it, remove crypto_hash and \
+                 crypto_cipher on all nodes"
+            ));
+        }
+        Secauth::On | Secauth::Off => return None,
+        Secauth::Unrecognized => {}
+    }
     let outcome = match (totem.protection.cipher, totem.protection.hash) {
         (Cipher::None, Hash::None) => "cluster traffic is sent in clear text, unauthenticated",
         (Cipher::None, _) => "cluster traffic is authenticated, but sent in clear text",
@@ -209,7 +217,7 @@ fn why_ineffective(
         Ignored::WithoutKnet => (lacks_knet, NEEDS_KNET),
         Ignored::IfYesWithoutKnet => (lacks_knet && text == "yes", NEEDS_KNET),
         Ignored::WithoutCrypto => {
-            (totem.protection.key.is_none(), "neither secauth nor crypto_hash is on")
+            (totem.protection.key.is_none(), "cluster traffic is not authenticated")
         }
         Ignored::WithMaxPause => (totem.max_pause_ms.is_some(), "max_pause sets the timeouts"),
         Ignored::Obsolete => (true, OBSOLETE),

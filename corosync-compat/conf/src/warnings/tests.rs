@@ -22,6 +22,17 @@ fn secauth_is_enabled_only_by_the_value_that_upstream_accepts() {
 }
 
 #[test]
+fn secauth_that_other_options_override_causes_a_warning() {
+    let load_with = |hash: &str| {
+        load(with_totem(&format!("secauth: on\n crypto_cipher: none\n crypto_hash: {hash}")))
+    };
+    let config = load_with("none").unwrap();
+    let [warning] = config.warnings.as_slice() else { panic!("{:?}", config.warnings) };
+    assert!(warning.starts_with("c:5: 'crypto_hash: none' overrides 'secauth: on'"), "{warning}");
+    assert_eq!(load_with("sha256").unwrap().warnings, [""; 0]);
+}
+
+#[test]
 fn values_that_upstream_starts_with_are_accepted() {
     let config = load(with_totem("config_version: -1")).unwrap();
     assert_eq!(config.totem.config_version, u64::MAX);
