@@ -15,6 +15,8 @@ pub(crate) struct Workspace {
     pub(crate) root: PathBuf,
     /// The architecture of the programs to install, unless it is this machine's.
     pub(crate) foreign: Option<Architecture>,
+    /// The target directory, unless it is cargo's own choice.
+    target: Option<PathBuf>,
 }
 
 impl Workspace {
@@ -33,7 +35,13 @@ impl Workspace {
     }
 
     pub(crate) fn at(root: impl Into<PathBuf>) -> Self {
-        Self { root: root.into(), foreign: None }
+        Self { root: root.into(), foreign: None, target: None }
+    }
+
+    /// The same workspace, with a target directory for programs in another layout than Debian 12's.
+    /// The layout is compiled in, so a build in the usual directory would invalidate every test.
+    pub(crate) fn for_other_layouts(&self) -> Self {
+        Self { target: Some(self.target().join("other-layouts")), ..self.clone() }
     }
 
     /// The same workspace, with programs for this architecture.
@@ -41,7 +49,7 @@ impl Workspace {
     /// # Errors
     /// When the name is unknown.
     pub(crate) fn for_architecture(&self, name: &str) -> Result<Self, Failure> {
-        Ok(Self { root: self.root.clone(), foreign: Architecture::foreign(name)? })
+        Ok(Self { foreign: Architecture::foreign(name)?, ..self.clone() })
     }
 
     /// Removes `--arch NAME` from a command line, and applies it.
@@ -65,6 +73,7 @@ impl Workspace {
         {
             cargo.env_remove(name);
         }
+        cargo.envs(self.target.as_ref().map(|target| ("CARGO_TARGET_DIR", target)));
         if is_ci() {
             // CI builds only once, and incremental data would take a third of the disk.
             cargo.env("CARGO_INCREMENTAL", "0");
@@ -92,8 +101,8 @@ impl Workspace {
 
     /// Cargo's target directory.
     pub(crate) fn target(&self) -> PathBuf {
-        std::env::var_os("CARGO_TARGET_DIR")
-            .map_or_else(|| self.root.join("target"), |directory| self.root.join(directory))
+        let configured = || std::env::var_os("CARGO_TARGET_DIR").map(PathBuf::from);
+        self.root.join(self.target.clone().or_else(configured).unwrap_or_else(|| "target".into()))
     }
 
     /// The directory in which cargo puts the programs of a profile, such as `debug`.

@@ -23,17 +23,21 @@ const INPUTS: &[(&str, &[&str], Builder)] = &[
         released::tree(workspace, "549456fe")
     }),
     ("SYSTOLE_INSTALLER", &["packages::full_nodes_install_from"], installer),
-    ("SYSTOLE_RPMS", &["_rpms_"], |workspace| build_for_tests(workspace, Format::Rpm)),
+    ("SYSTOLE_RPMS", &["_rpms_"], |workspace| {
+        build_for_tests(&workspace.for_other_layouts(), Format::Rpm)
+    }),
     ("SYSTOLE_PACKAGES", &["debs_", "libvirt::"], |workspace| {
         build_for_tests(workspace, Format::Deb)
     }),
     ("SYSTOLE_AARCH64_PACKAGES", &["aarch64::"], build_aarch64_for_tests),
-    ("SYSTOLE_DEBIAN13_PACKAGES", &["debian13::packages_"], build_debian_13_for_tests),
+    ("SYSTOLE_DEBIAN13_PACKAGES", &["debian13::packages_"], |workspace| {
+        build_debian_13_for_tests(&workspace.for_other_layouts())
+    }),
     ("SYSTOLE_REPOSITORY", &["guides::", "repository::"], |workspace| {
         repository::build_for_tests(workspace, Format::Deb, "debian")
     }),
     ("SYSTOLE_DEBIAN13_REPOSITORY", &["debian13::packages_"], |workspace| {
-        repository::build_for_tests(workspace, Format::Deb, "debian13")
+        repository::build_for_tests(&workspace.for_other_layouts(), Format::Deb, "debian13")
     }),
 ];
 
