@@ -161,10 +161,12 @@ impl Cluster {
         let defaults = |section: Option<NodeRef<'_>>, name: &str| {
             section.map(|s| AttrSets::read(&document, s, name)).unwrap_or_default()
         };
+        let next_rule_change = crate::rules::NextRuleChange::default();
         let context = RuleContext {
             now,
             utc_offset_s,
             reports: Some(&reports),
+            next_change: Some(&next_rule_change),
             feature_set,
             ..RuleContext::default()
         };
@@ -204,7 +206,7 @@ impl Cluster {
             param_checks: Vec::new(),
             digest_cache: DigestCache::default(),
             recheck_by: None,
-            next_rule_change: crate::rules::NextRuleChange::default(),
+            next_rule_change,
             messages: Vec::new(),
             reasons,
             document: Arc::clone(&document),

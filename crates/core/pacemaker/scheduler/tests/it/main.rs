@@ -14,6 +14,7 @@ mod nodes;
 mod orders;
 mod paths;
 mod planned;
+mod recheck;
 mod recovery;
 mod recurring;
 mod relations;
