@@ -53,27 +53,26 @@ pub(crate) enum Validation {
 
 /// Validates a document against its own schema, which must be installed.
 pub(crate) fn validate(document: &Document) -> Validation {
-    validate_up_to(document, newest_for(document.root()))
-}
-
-/// Validates a document against its own schema, which must not be newer than `newest`.
-pub(crate) fn validate_up_to(document: &Document, newest: Version) -> Validation {
     let Some(name) = document.root().attr("validate-with") else {
         return Validation::Unchecked;
     };
     if schema::disables_validation(name) {
         return Validation::Unchecked;
     }
-    let version = match name {
-        "pacemaker-next" => Some(newest.min(Version::V3_10)),
-        _ => Version::from_name(name).filter(|v| VERSIONS.contains(v) && *v <= newest),
-    };
-    match version {
+    match named(name, newest_for(document.root())) {
         Some(version) => match Validator::new(version).validate(document) {
             Ok(_) => Validation::Valid,
             Err(violations) => Validation::Invalid(violations),
         },
         None => Validation::UnknownSchema(name.into()),
+    }
+}
+
+/// The schema that a `validate-with` selects, unless it is unknown or newer than `newest`.
+pub(crate) fn named(name: &str, newest: Version) -> Option<Version> {
+    match name {
+        "pacemaker-next" => Some(newest.min(Version::V3_10)),
+        _ => Version::from_name(name).filter(|v| VERSIONS.contains(v) && *v <= newest),
     }
 }
 

@@ -113,6 +113,26 @@ fn a_cib_without_a_schema_is_simulated_without_validation() {
 }
 
 #[test]
+fn a_view_that_an_acl_has_made_invalid_can_be_read() {
+    let cib = "<cib crm_feature_set='3.19.6' validate-with='pacemaker-3.9' admin_epoch='0' \
+        epoch='1' num_updates='0'><configuration><crm_config><cluster_property_set id='o'>\
+        <nvpair id='e' name='enable-acl' value='true'/></cluster_property_set></crm_config><nodes/>\
+        <resources><primitive id='shown' class='lsb' type='a'/>\
+        <primitive id='hidden' class='lsb' type='b'/></resources><constraints>\
+        <rsc_order id='order' first='hidden' then='shown'/></constraints><acls><acl_role id='r'>\
+        <acl_permission id='all' kind='read' xpath='/cib'/>\
+        <acl_permission id='one' kind='deny' reference='hidden'/></acl_role>\
+        <acl_target id='ann'><role id='r'/></acl_target></acls></configuration><status/></cib>";
+    let mut place = place(cib);
+    place.set("CIB_user", "ann");
+    for line in ["crm_mon -1 -r", "crm_resource -L", "crm_simulate -L"] {
+        let did = run(&place, line, "");
+        assert_eq!(did.code, Some(0), "{line}: {did:?}");
+        assert!(did.out.contains("shown") && !did.out.contains("hidden"), "{line}: {did:?}");
+    }
+}
+
+#[test]
 fn an_empty_variable_counts_as_unset() {
     let mut place = Sandbox::live(Side::Ours, |files| Setup::reference(Mode::Cluster, files));
     for name in ["CIB_file", "CIB_shadow", "CIB_port", "CIB_user"] {

@@ -13,7 +13,7 @@ use super::args::Format;
 use super::error::StatusError;
 use super::html::{PageHeader, page};
 use super::settings::Settings;
-use crate::commands::crm_simulate::upgrade_and_validate;
+use crate::commands::crm_simulate::upgrade_queried;
 use crate::reports::print_reports;
 use crate::times::CLOCK;
 use crate::{explain, resources};
@@ -46,7 +46,7 @@ pub(super) fn render(
     snapshot: Snapshot,
 ) -> Result<Rendered, StatusError> {
     let clock = crate::times::local_now();
-    let cib = upgrade_and_validate("crm_mon", snapshot.cib, None)?;
+    let cib = upgrade_queried("crm_mon", snapshot.cib)?;
     let (now, utc_offset_s) = (clock.epoch_s, clock.utc_offset_s);
     let unpack_options = UnpackOptions { now, utc_offset_s, ..crate::planning::unpack_options() };
     let observed = snapshot.is_live.then(|| planner::observed(&cib, unpack_options));

@@ -9,7 +9,7 @@ use super::args::Args;
 use super::command::{ClusterCommand, Command};
 use super::error::{CommandError, ENXIO, UsageError};
 use crate::cib_source::CibSource;
-use crate::commands::crm_simulate::upgrade_and_validate;
+use crate::commands::crm_simulate::{InvalidCib, upgrade_and_validate, upgrade_queried};
 use crate::input;
 use crate::resources::find;
 
@@ -39,7 +39,10 @@ impl Session {
             }
         };
         let stored = document.snapshot();
-        let cluster = unpack(document)?;
+        let cluster = match args.xml_file {
+            None => unpack(document)?,
+            Some(_) => unpack_upgraded(upgrade_and_validate(TOOL, document, None))?,
+        };
         crate::reports::print_reports(&cluster.reports, args.verbosity);
         let rsc = find_resource(&cluster, &args.command)?;
         let node = args.node.as_ref().map(|name| {
@@ -149,9 +152,14 @@ pub(super) fn current_unpack_options() -> UnpackOptions {
     }
 }
 
-/// Upgrades, validates and unpacks a CIB. Validation errors go to stderr in any output format.
+/// Upgrades and unpacks a CIB that was queried.
 pub(super) fn unpack(document: Document) -> Result<Cluster, CommandError> {
-    let document = upgrade_and_validate(TOOL, document, None).map_err(|error| {
+    unpack_upgraded(upgrade_queried(TOOL, document))
+}
+
+/// The errors of an upgrade or a validation go to stderr in any output format.
+fn unpack_upgraded(upgraded: Result<Document, InvalidCib>) -> Result<Cluster, CommandError> {
+    let document = upgraded.map_err(|error| {
         crate::print::print_error(&format!("{error}\n"));
         CommandError::Failed(error.exit_code())
     })?;

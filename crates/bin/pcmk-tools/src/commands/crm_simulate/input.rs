@@ -6,7 +6,7 @@ use schema::{VERSIONS, Version};
 
 use super::args::Source;
 use super::error::CommandError;
-use super::validate::upgrade_and_validate;
+use super::validate::{upgrade_and_validate, upgrade_queried};
 use crate::cib_source;
 use crate::input::XmlSource;
 use crate::print::print_error;
@@ -22,7 +22,7 @@ pub(super) fn read(
         Source::Live => {
             let live = cib_source::read_cib(TOOL);
             let live = live.map_err(CommandError::QueryCib)?;
-            return Ok(upgrade_and_validate(TOOL, live, None)?);
+            return Ok(upgrade_queried(TOOL, live)?);
         }
         Source::Stdin => (XmlSource::Stdin, None),
         Source::File(file) => (XmlSource::File(file.clone()), Some(file.as_str())),

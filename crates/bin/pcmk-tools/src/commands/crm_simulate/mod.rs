@@ -20,7 +20,7 @@ use pcmk_types::codes::ExitCode;
 
 use self::args::{Args, Command, Source};
 use self::printer::Printer;
-pub(crate) use self::validate::{InvalidCib, upgrade_and_validate};
+pub(crate) use self::validate::{InvalidCib, upgrade_and_validate, upgrade_queried};
 use crate::print::print_error;
 use crate::tool::{Invocation, Tool};
 

@@ -2,10 +2,10 @@
 
 use ha_xml::{Document, EditError};
 use pcmk_types::codes::{ExitCode, ReturnCode};
-use schema::{UpgradeError, Version, Violation};
+use schema::{UpgradeError, Validator, Version, Violation};
 
 use crate::print::print_error;
-use crate::schemas::{self, Validation};
+use crate::schemas;
 
 const NOT_VALIDATED_WARNING: &str = "Schema validation of configuration is disabled (support for \
      validate-with set to \"none\" is deprecated and will be removed in a future release)\n";
@@ -53,13 +53,38 @@ fn one_per_line(violations: &[Violation]) -> String {
     violations.iter().map(|violation| format!("{violation}\n")).collect()
 }
 
-/// Adds a missing status section, upgrades a CIB whose schema is too old for the scheduler, and
-/// validates the result. `tool` and `file` are for the error message.
+/// Like [`upgrade_queried`], and validates the result. `file` is for the error message.
 pub(crate) fn upgrade_and_validate(
     tool: &'static str,
-    mut document: Document,
+    document: Document,
     file: Option<&str>,
 ) -> Result<Document, InvalidCib> {
+    let (document, schema) = prepare(tool, document)?;
+    match schema.map(|version| Validator::new(version).validate(&document)) {
+        Some(Err(violations)) => {
+            let file = file.unwrap_or("the input").to_owned();
+            Err(InvalidCib::Violations { tool, file, violations })
+        }
+        Some(Ok(_)) | None => Ok(document),
+    }
+}
+
+/// Adds a missing status section, and upgrades a CIB whose schema is too old for the scheduler.
+///
+/// The CIB is not validated, because its source has done that. The view of a user whose ACL hides
+/// some elements need not be valid at all.
+pub(crate) fn upgrade_queried(
+    tool: &'static str,
+    document: Document,
+) -> Result<Document, InvalidCib> {
+    prepare(tool, document).map(|(document, _)| document)
+}
+
+/// Returns the upgraded CIB, and the schema with which it can be validated.
+fn prepare(
+    tool: &'static str,
+    mut document: Document,
+) -> Result<(Document, Option<Version>), InvalidCib> {
     let root = document.root().id();
     if document.root().child("status").is_none() {
         let status = document.add_element(root, "status");
@@ -69,26 +94,23 @@ pub(crate) fn upgrade_and_validate(
         // No schema means no validation. An old syntax is still upgraded if possible.
         print_error(NOT_VALIDATED_WARNING);
         let _ = schema::upgrade(&mut document, Version::V3_10);
-        return Ok(document);
+        return Ok((document, None));
     };
     if schema::disables_validation(&schema) {
         print_error(NOT_VALIDATED_WARNING);
-        return Ok(document);
+        return Ok((document, None));
     }
     if Version::from_name(&schema).is_some_and(|version| version < MIN_SCHEMA) {
         upgrade(tool, &mut document, schema)?;
     }
     // The CIB may come from a cluster whose schema is newer than those installed here.
-    match schemas::validate_up_to(&document, Version::V4_0) {
-        Validation::Valid | Validation::Unchecked => Ok(document),
-        Validation::UnknownSchema(name) => Err(match cib::too_new(document.root()) {
+    let name = document.root().attr("validate-with").unwrap_or_default();
+    match schemas::named(name, Version::V4_0) {
+        Some(version) => Ok((document, Some(version))),
+        None => Err(match cib::too_new(document.root()) {
             Some(description) => InvalidCib::TooNew { tool, description },
-            None => InvalidCib::UnknownSchema { tool, name },
+            None => InvalidCib::UnknownSchema { tool, name: name.to_owned() },
         }),
-        Validation::Invalid(violations) => {
-            let file = file.unwrap_or("the input").to_owned();
-            Err(InvalidCib::Violations { tool, file, violations })
-        }
     }
 }
 
