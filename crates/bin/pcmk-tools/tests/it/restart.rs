@@ -66,3 +66,13 @@ fn roles_and_constraints_are_as_before() {
         );
     }
 }
+
+#[test]
+fn a_resource_that_would_not_stop_is_not_reported_as_restarted() {
+    let place = place();
+    let resource = |line: &str| place.run("crm_resource", &words(line), "");
+    assert_eq!(resource("-r y2 --meta -p is-managed -v false").code, Some(0));
+    let did = resource("-T 100ms --restart -r y1");
+    assert!(did.code != Some(0) && did.err.contains("would not stop it"), "{did:?}");
+    assert!(!place.run("cibadmin", &words("-Q -o resources"), "").out.contains("stopped"));
+}

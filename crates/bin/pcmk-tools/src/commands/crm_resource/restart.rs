@@ -151,6 +151,14 @@ impl Restart<'_> {
         let predicted = after_transition(&self.session.cluster)?;
         let staying = self.active_ids(&predicted, self.host.as_deref());
         let remaining = difference(active_before, &staying);
+        if remaining.is_empty() {
+            self.output.error(&format!(
+                "{} cannot be restarted, because the cluster would not stop it. Check whether it or \
+                 a resource that depends on it is unmanaged, blocked or in maintenance.",
+                self.id
+            ));
+            return Err(EAGAIN);
+        }
         self.output.info(&format!("Waiting for {} resources to stop:", remaining.len()));
         self.print_ids(&remaining);
         self.wait_for(remaining, "Could not complete shutdown of", |restart| {
