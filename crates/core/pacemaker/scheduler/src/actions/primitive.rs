@@ -353,6 +353,9 @@ pub(super) fn schedule_cleanup(
         if optional { OrderingFlags::FIRST_IMPLIES_THEN } else { OrderingFlags::ORDERED };
     cluster.task_action(rsc, Task::Delete, Some(node), optional);
     let end = |task| Endpoint::of_task(rsc, task);
-    orderings.add(cluster, end(Task::Stop), end(Task::Delete), relation);
+    // [SCHED-61] The history of a resource that cannot stop is the record that it still runs.
+    let mut after_stop = relation;
+    after_stop.set(OrderingFlags::UNRUNNABLE_FIRST_BLOCKS, cluster.verdict.is_planned);
+    orderings.add(cluster, end(Task::Stop), end(Task::Delete), after_stop);
     orderings.add(cluster, end(Task::Delete), end(Task::Start), relation);
 }

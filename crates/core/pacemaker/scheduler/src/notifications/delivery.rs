@@ -38,6 +38,8 @@ pub(super) fn notify_instances(
         Task::Start => env.start.is_empty(),
         Task::Promote => env.promote.is_empty(),
         Task::Demote => env.demote.is_empty(),
+        // [SCHED-62] A stop that is implied by fencing has no pre-notification and no list.
+        _ if cluster.verdict.is_planned => env.stop.is_empty() && events.pre.is_some(),
         _ => env.stop.is_empty() && has_owed_stop(cluster, events),
     };
     if nothing {

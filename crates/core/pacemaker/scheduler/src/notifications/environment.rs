@@ -81,7 +81,9 @@ pub(super) fn collect_instances(
         let Some(node) = action.node.filter(|_| !action.is(ActionFlags::OPTIONAL)) else {
             continue;
         };
-        let stops_unclean = action.task == Task::Stop && cluster[node].unclean;
+        // [SCHED-62] Only a fencing stops a resource on an unclean node.
+        let may_fence = cluster.options.fencing_enabled || !cluster.verdict.is_planned;
+        let stops_unclean = action.task == Task::Stop && cluster[node].unclean && may_fence;
         if !stops_unclean && !action.is(ActionFlags::RUNNABLE) {
             continue;
         }
