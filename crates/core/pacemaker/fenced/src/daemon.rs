@@ -437,6 +437,8 @@ impl Core for Fencer {
             && is_due(cib.poll_timeout())
         {
             cib.handle_timeout(now);
+        } else if is_due(self.config_loader.poll_timeout()) {
+            self.config_loader.check_expiry(now);
         } else if let Some(engine) = &mut self.engine {
             engine.handle_timeout(now);
         }
@@ -451,7 +453,7 @@ impl Core for Fencer {
         let cluster = self.cluster.as_ref().and_then(Cluster::poll_timeout);
         let cib = self.cib.as_ref().and_then(CibCopy::poll_timeout);
         let engine = self.engine.as_ref().and_then(Engine::poll_timeout);
-        cluster.into_iter().chain(cib).chain(engine).min()
+        cluster.into_iter().chain(cib).chain(engine).chain(self.config_loader.poll_timeout()).min()
     }
 }
 

@@ -79,6 +79,7 @@ impl Job for ReadConfigJob {
         for rsc in cluster.top_level.clone() {
             self.collect_devices(&mut cluster, rsc, &mut config);
         }
+        config.expires_at = cluster.next_rule_change.get().filter(|at| *at > now);
         Ok(config)
     }
 }
@@ -246,6 +247,17 @@ mod tests {
     #[test]
     fn a_watchdog_timeout_equal_to_that_of_sbd_is_doubled() {
         assert_eq!(read("5s", "", "").watchdog_ms, 10_000);
+    }
+
+    /// [FENCE-10]
+    #[test]
+    fn the_configuration_expires_with_a_ban_of_a_device() {
+        let device = "<primitive id='f' class='stonith' type='fence_x'/>";
+        let ban = "<rsc_location id='l' rsc='f'><rule id='r' score='-INFINITY'><date_expression \
+                   id='d' operation='lt' end='1970-01-01 00:01:00Z'/></rule></rsc_location>";
+        let config = read("0", device, ban);
+        assert_eq!((config.devices.len(), config.expires_at), (0, Some(60)));
+        assert_eq!(read("0", device, "").expires_at, None);
     }
 
     #[test]

@@ -211,8 +211,15 @@ fn write_optional(w: &mut Writer, text: Option<&String>) {
 }
 
 fn write_config(w: &mut Writer, config: &FencingConfig) {
-    let FencingConfig { devices, levels, watchdog_ms, nodes, ignored_devices, feature_set } =
-        config;
+    let FencingConfig {
+        devices,
+        levels,
+        watchdog_ms,
+        nodes,
+        ignored_devices,
+        feature_set,
+        expires_at,
+    } = config;
     write_count(w, devices.len());
     for device in devices {
         w.text(&device.id).text(&device.agent).u8(device.provides_unfencing.into());
@@ -244,8 +251,11 @@ fn write_config(w: &mut Writer, config: &FencingConfig) {
         write_pairs(w, attributes.iter().map(|(name, value)| (name, value)));
     }
     write_texts(w, ignored_devices.iter());
-    if *feature_set != FeatureSet::DEFAULT {
+    if *feature_set != FeatureSet::DEFAULT || expires_at.is_some() {
         w.text(&feature_set.to_string());
+    }
+    if let Some(at) = expires_at {
+        w.u64(at.cast_unsigned());
     }
 }
 
@@ -293,9 +303,18 @@ fn read_config(r: &mut Reader<'_>) -> Result<FencingConfig, Malformed> {
     // The default is not written, so that recordings of the first format read the same.
     let feature_set =
         if r.remaining() > 0 { FeatureSet::parse(&text(r)?) } else { FeatureSet::DEFAULT };
+    let expires_at = if r.remaining() > 0 { Some(r.u64("a time")?.cast_signed()) } else { None };
     r.end()?;
     let nodes = CibNodes { names, attributes };
-    Ok(FencingConfig { devices, levels, watchdog_ms, nodes, ignored_devices, feature_set })
+    Ok(FencingConfig {
+        devices,
+        levels,
+        watchdog_ms,
+        nodes,
+        ignored_devices,
+        feature_set,
+        expires_at,
+    })
 }
 
 #[cfg(test)]
@@ -417,6 +436,7 @@ mod tests {
             ],
             watchdog_ms: 10_000,
             feature_set: FeatureSet::HIGHEST,
+            expires_at: Some(1_800_000_000),
             nodes: CibNodes {
                 names: BTreeMap::from([(1, text("n1"))]),
                 attributes: BTreeMap::from([(text("n1"), vec![(text("rack"), text("7"))])]),

@@ -1,12 +1,17 @@
 //! Runs the job that reads the configuration after each change, and gives its result to the engine.
 
+use std::time::Duration;
+
 use ha_xml::Document;
 use sansio::edge::{Level, Output};
-use sansio::{JobId, JobSlot, Now};
+use sansio::{JobId, JobSlot, Mono, Now};
 
 use super::{Outputs, log};
 use crate::engine::{Engine, FencingConfig};
 use crate::read_config::{ReadConfigError, ReadConfigJob};
+
+/// The longest wait for a date rule before the wall clock is read again, because it can be stepped.
+const CLOCK_CHECK: Duration = Duration::from_secs(60);
 
 /// Schedules the jobs that read the configuration. At most one job runs at a time, and changes
 /// during a job cause one further job.
@@ -16,6 +21,9 @@ pub(super) struct ConfigLoader {
     job: JobSlot,
     /// Whether the configuration has changed since the latest job started.
     is_outdated: bool,
+    /// When a date rule may change the configuration, in seconds since the epoch, and when to check
+    /// whether that time has come.
+    expiry: Option<(i64, Mono)>,
     /// The latest log lines about ignored devices. They are logged again only if they change.
     ignored_devices: Vec<String>,
 }
@@ -27,6 +35,28 @@ impl ConfigLoader {
 
     pub(super) fn invalidate(&mut self) {
         self.is_outdated = true;
+    }
+
+    /// [FENCE-10] Invalidates the configuration if the time of a date rule has come.
+    pub(super) fn check_expiry(&mut self, now: Now) {
+        if let Some((at, _)) = self.expiry.take() {
+            self.expire_at(now, at);
+        }
+    }
+
+    pub(super) fn poll_timeout(&self) -> Option<Mono> {
+        self.expiry.map(|(_, check_at)| check_at)
+    }
+
+    fn expire_at(&mut self, now: Now, epoch_s: i64) {
+        let left_ns = epoch_s.saturating_mul(1_000_000_000).saturating_sub(now.wall.0);
+        match u64::try_from(left_ns) {
+            Ok(left_ns @ 1..) => {
+                let wait = Duration::from_nanos(left_ns).min(CLOCK_CHECK);
+                self.expiry = Some((epoch_s, now.mono + wait));
+            }
+            _ => self.is_outdated = true,
+        }
     }
 
     /// Returns whether the configuration has changed and no job is running, and if so clears
@@ -68,6 +98,10 @@ impl ConfigLoader {
         if !self.job.finish(id, 0) {
             return;
         }
+        self.expiry = None;
+        if let Ok(FencingConfig { expires_at: Some(at), .. }) = outcome {
+            self.expire_at(now, at);
+        }
         match &outcome {
             Ok(config) if config.ignored_devices == self.ignored_devices => {}
             Ok(config) => {
@@ -85,6 +119,36 @@ impl ConfigLoader {
         }
         if let Some(engine) = engine {
             engine.apply_config(now, outcome.ok());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use sansio::Wall;
+
+    use super::*;
+
+    fn at(mono_s: u64, wall_s: i64) -> Now {
+        let mono = Mono(0) + Duration::from_secs(mono_s);
+        Now { mono, wall: Wall(wall_s * 1_000_000_000), utc_offset_s: 0 }
+    }
+
+    /// [FENCE-10]
+    #[test]
+    fn a_date_rule_causes_one_reload_even_if_the_clock_is_stepped() {
+        for end in [at(100, 100), at(61, 5000)] {
+            let mut loader = ConfigLoader::default();
+            let id = loader.job.start(0).expect("no job runs");
+            let config = FencingConfig { expires_at: Some(100), ..FencingConfig::default() };
+            loader.on_job_done(at(0, 0), id, Ok(config), None, &mut Outputs::with_bound(8));
+            assert_eq!(loader.poll_timeout(), Some(at(60, 0).mono));
+            loader.check_expiry(at(60, 60));
+            assert_eq!(loader.poll_timeout(), Some(at(100, 0).mono));
+            assert!(!loader.take_pending_reload());
+            loader.check_expiry(end);
+            assert!(loader.take_pending_reload());
+            assert_eq!(loader.poll_timeout(), None);
         }
     }
 }

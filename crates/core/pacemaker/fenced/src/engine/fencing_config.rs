@@ -23,6 +23,8 @@ pub struct FencingConfig {
     pub ignored_devices: Vec<String>,
     /// The feature set whose defaults apply to devices.
     pub feature_set: FeatureSet,
+    /// When a date rule may next change the configuration, in seconds since the epoch.
+    pub expires_at: Option<i64>,
 }
 
 /// A device that may be able to fence a target.
