@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use messaging::cluster::MembershipState;
-use pcmk_types::ExecStatus;
 use pcmk_types::score::INFINITY;
+use pcmk_types::{ExecStatus, Task};
 use sansio::edge::Level;
 use sansio::{Mono, mutant};
 use transition::{Action, ActionIndex, NextStep};
@@ -33,6 +33,8 @@ const CONNECT_ATTEMPTS: u32 = STARTUP_ATTEMPTS;
 const GRACE: Duration = Duration::from_secs(60);
 /// The delay before an unfencing that found no device is retried.
 const UNFENCING_RETRY: Duration = Duration::from_secs(30);
+/// The delay before a fencing that found no device is retried, if its transition starts a device.
+const NEW_DEVICE_RETRY: Duration = Duration::from_secs(1);
 
 /// A request that the fencer has not answered.
 #[derive(Debug)]
@@ -325,8 +327,12 @@ impl Fencing<'_> {
         // [CTRL-37] Promotions may have been held back for the first attempt to unfence.
         let gives_up =
             result.status() == ExecStatus::NoFenceDevice && !(is_unfencing && count == 1);
-        if gives_up && is_unfencing && count < self.options.fencing_max_attempts {
-            self.state.retry_delay = Some(UNFENCING_RETRY);
+        if gives_up && count < self.options.fencing_max_attempts {
+            if is_unfencing {
+                self.state.retry_delay = Some(UNFENCING_RETRY);
+            } else if self.starts_fence_device() {
+                self.state.retry_delay = Some(NEW_DEVICE_RETRY);
+            }
         }
         let (level, next, consequence) = if gives_up {
             (Level::Warning, NextStep::Wait, "giving up for now")
@@ -336,6 +342,15 @@ impl Fencing<'_> {
         self.rt
             .log(level, format!("Fence operation for {target} failed: {result} ({consequence})"));
         self.fail_action(index, next, Some(target));
+    }
+
+    /// [CTRL-56] Whether the transition starts a device, which registers it with that node's fencer.
+    fn starts_fence_device(&self) -> bool {
+        let mut actions = self.transition.execution().into_iter().flat_map(|it| it.actions());
+        actions.any(|(_, action)| {
+            let class = action.resource.as_ref().and_then(|it| it.class.as_deref());
+            action.header.operation == Task::Start && class == Some("stonith")
+        })
     }
 
     /// Fails a fencing action and aborts the transition. After `stonith-max-attempts` failures,

@@ -120,6 +120,22 @@ fn an_unfencing_without_a_device_is_retried_until_the_attempts_are_used_up() {
     assert_eq!((kit.state(), kit.count("stonith-ng", &["\"st_fence\""])), (State::Idle, 10));
 }
 
+/// [CTRL-56]
+#[test]
+fn a_fencing_without_a_device_is_retried_only_if_its_transition_starts_one() {
+    for (class, attempts) in [("ocf", 1), ("stonith", 2)] {
+        let start = action(2, "start", "id='r2'", 2, "").replace("\"ocf\"", &format!("'{class}'"));
+        let mut kit = Kit::idle_dc();
+        kit.plan(&plan(50, &(fence("") + &start)));
+        report(&mut kit, 2, 7);
+        kit.graphs.push_back(plan(51, &fence("")));
+        let status = format!("op-status=\"{}\"", pcmk_types::ExecStatus::NoFenceDevice.number());
+        kit.event("stonith-ng", &fenced(last_call(&kit), 1).replace("op-status=\"0\"", &status));
+        kit.advance(2);
+        assert_eq!(kit.count("stonith-ng", &["\"st_fence\""]), attempts, "{class}");
+    }
+}
+
 /// [CTRL-58]
 #[test]
 fn only_probes_continue_after_a_probe_finds_an_active_resource() {
