@@ -29,8 +29,8 @@ impl LocalResources {
 
     /// Handles the CIB manager's reply: 0, or a negative legacy return code.
     pub(crate) fn on_cib_reply(&mut self, now: Now, id: u64, rc: i32) {
-        if let Some(deletion) = self.cib_requests.complete(id) {
-            return self.on_permission_checked(now, deletion, rc);
+        if let Some(request) = self.cib_requests.complete(id) {
+            return self.on_permission_checked(now, request, rc);
         }
         if rc < 0 {
             let reason = LegacyCode(rc).text();

@@ -12,6 +12,7 @@ use sansio::edge::Level;
 
 use crate::local_resources::op::{ActiveOp, Op, agent_of};
 use crate::local_resources::output::{CibCall, DirectReply, Output};
+use crate::local_resources::pending::UncheckedRequest;
 use crate::local_resources::request::{Deletion, QueuedRequest, Requester};
 use crate::local_resources::resources::LocalResources;
 use crate::local_resources::xpath::quoted;
@@ -41,7 +42,7 @@ impl LocalResources {
         };
         // A dry run of the deletion makes the CIB manager check the user's ACLs.
         let id = self.send_cib_request(call, queued.requester.user.clone(), true);
-        self.cib_requests.await_permission(id, deletion);
+        self.cib_requests.await_permission(id, UncheckedRequest::Deletion(Box::new(deletion)));
     }
 
     fn unregister(&mut self, now: Now, deletion: Deletion) {
@@ -103,11 +104,17 @@ impl LocalResources {
         self.send_cib_request(CibCall::DeletePath { xpath, multiple }, user, false);
     }
 
-    /// Continues a deletion after the dry run that has checked the user's permission.
-    pub(crate) fn on_permission_checked(&mut self, now: Now, deletion: Deletion, rc: i32) {
-        if rc == 0 {
-            return self.unregister(now, deletion);
+    /// Continues a request after the dry run that has checked the user's permission.
+    pub(crate) fn on_permission_checked(&mut self, now: Now, request: UncheckedRequest, rc: i32) {
+        match (request, rc) {
+            (UncheckedRequest::Deletion(deletion), 0) => self.unregister(now, *deletion),
+            (UncheckedRequest::Deletion(deletion), _) => self.refuse_deletion(*deletion, rc),
+            (UncheckedRequest::Reprobe(requester), 0) => self.reprobe(now, &requester),
+            (UncheckedRequest::Reprobe(requester), _) => self.refuse_reprobe(&requester, rc),
         }
+    }
+
+    fn refuse_deletion(&mut self, deletion: Deletion, rc: i32) {
         let Some((requester, mut op)) = deletion.reply_to else { return };
         let exit =
             if rc == PERMISSION_DENIED { ocf::INSUFFICIENT_PRIV } else { ocf::UNKNOWN_ERROR };
@@ -192,8 +199,28 @@ impl LocalResources {
         }
     }
 
+    /// [LRM-8] Starts a reprobe, if the user may delete the history of all resources.
+    pub(crate) fn request_reprobe(&mut self, now: Now, requester: Requester) {
+        if requester.is_privileged() {
+            return self.reprobe(now, &requester);
+        }
+        let Some(xpath) = self.history_path(None) else {
+            return self.refuse_reprobe(&requester, PERMISSION_DENIED);
+        };
+        let call = CibCall::DeletePath { xpath, multiple: true };
+        let id = self.send_cib_request(call, requester.user.clone(), true);
+        self.cib_requests.await_permission(id, UncheckedRequest::Reprobe(requester));
+    }
+
+    /// The reply to a reprobe has no result, so only the log shows the refusal.
+    fn refuse_reprobe(&mut self, requester: &Requester, rc: i32) {
+        let (user, reason) = (requester.user.as_deref().unwrap_or_default(), LegacyCode(rc).text());
+        self.log(Level::Error, format!("Not reprobing {} for {user}: {reason}", self.node.name));
+        self.acknowledge_reprobe(requester);
+    }
+
     /// Deletes the history of all resources, so that the scheduler probes each of them again.
-    pub(crate) fn reprobe(&mut self, now: Now, requester: &Requester) {
+    fn reprobe(&mut self, now: Now, requester: &Requester) {
         // The history of a lost remote node is the only reason to fence it before a recovery.
         if self.node.is_remote && !self.is_ready() {
             let text = format!("Not reprobing {}: the node is not connected here", self.node.name);

@@ -31,7 +31,9 @@ impl LocalResources {
         let operation = action.and_then(|action| action.attr("operation")).map(Task::from);
         let kind = match (task, operation) {
             ("lrm_refresh", _) | (_, Some(Task::ProbeComplete)) => return,
-            ("reprobe", _) | (_, Some(Task::Reprobe)) => return self.reprobe(now, &requester),
+            ("reprobe", _) | (_, Some(Task::Reprobe)) => {
+                return self.request_reprobe(now, requester);
+            }
             (EXPECT_ARRIVAL, _) => return self.expect_arrival(action),
             ("lrm_fail", _) => RequestKind::Fail,
             ("lrm_delete", _) | (_, Some(Task::Delete)) => RequestKind::Delete,

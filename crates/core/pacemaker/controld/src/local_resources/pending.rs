@@ -4,7 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use agents::AgentName;
 
-use crate::local_resources::request::Deletion;
+use crate::local_resources::request::{Deletion, Requester};
+
+/// A request that waits for the CIB manager to check its user's ACLs.
+#[derive(Clone, Debug)]
+pub(crate) enum UncheckedRequest {
+    Deletion(Box<Deletion>),
+    Reprobe(Requester),
+}
 
 /// The requests to the CIB manager that have no reply yet.
 #[derive(Clone, Debug, Default)]
@@ -13,8 +20,8 @@ pub(crate) struct CibRequests {
     last_id: u64,
     /// The requests that change the CIB.
     pending: BTreeSet<u64>,
-    /// The dry runs that check whether a user may delete a resource's history.
-    permission_checks: BTreeMap<u64, Deletion>,
+    /// The dry runs that check whether a user may delete history entries.
+    permission_checks: BTreeMap<u64, UncheckedRequest>,
 }
 
 impl CibRequests {
@@ -27,13 +34,13 @@ impl CibRequests {
         self.last_id
     }
 
-    /// Holds a deletion until the dry run `id` has its reply.
-    pub(crate) fn await_permission(&mut self, id: u64, deletion: Deletion) {
-        self.permission_checks.insert(id, deletion);
+    /// Holds a request until the dry run `id` has its reply.
+    pub(crate) fn await_permission(&mut self, id: u64, request: UncheckedRequest) {
+        self.permission_checks.insert(id, request);
     }
 
-    /// Removes a request that has its reply, and returns the deletion that waited for it, if any.
-    pub(crate) fn complete(&mut self, id: u64) -> Option<Deletion> {
+    /// Removes a request that has its reply, and returns the one that waited for it, if any.
+    pub(crate) fn complete(&mut self, id: u64) -> Option<UncheckedRequest> {
         self.pending.remove(&id);
         self.permission_checks.remove(&id)
     }

@@ -117,6 +117,22 @@ fn a_reprobe_clears_the_history_of_all_resources() {
     assert!(bench.outputs().last().is_some_and(|line| line.contains("web_last_0 monitor")));
 }
 
+/// [LRM-8]
+#[test]
+fn a_reprobe_is_subject_to_the_users_acls() {
+    for (rc, erases) in [(-13, false), (0, true)] {
+        let mut bench = stopped();
+        bench.send("reprobe", "crm_resource", Some("joe"), "<rsc_op/>");
+        let outputs = bench.outputs();
+        assert!(matches!(&outputs[..], [it] if it.starts_with("cib-delete as joe perhaps")));
+        let id = *bench.written.last().expect("a request");
+        bench.resources.on_cib_reply(bench.now, id, rc);
+        let outputs = bench.outputs();
+        assert_eq!(outputs.iter().any(|it| it.starts_with("cib-delete")), erases, "{outputs:?}");
+        assert_eq!(outputs.last().map(String::as_str), Some("tell crm_resource@n2 "));
+    }
+}
+
 #[test]
 fn names_with_quotes_are_no_expressions() {
     let mut bench = Bench::new();
