@@ -1,7 +1,7 @@
 //! Replaces the history of a node that has joined.
 
 use cib::CallOptions;
-use cib_status::{History, NodeState};
+use cib_status::{History, NodeState, OwedNotification};
 use ha_xml::{Document, NodeRef};
 use sansio::edge::Level;
 use sansio::mutant;
@@ -56,6 +56,9 @@ impl DcJoin<'_> {
                 continue;
             };
             let outdated = node_history.map(|history| history.0.id());
+            // [CLAIM-10] The node reports each of them only once.
+            let owed = node_history.into_iter().flat_map(History::owed_notifications);
+            let owed = Vec::from_iter(owed.map(|it| (it.task, it.nodes.to_owned())));
             let list = state.root().child("lrm").and_then(|lrm| lrm.child("lrm_resources"));
             let Some(list) = list.map(NodeRef::id) else { continue };
             // Only the root element cannot be removed.
@@ -63,6 +66,9 @@ impl DcJoin<'_> {
             let attributes = Vec::from_iter(cib_history.0.attrs().map(|it| (it.name, it.value)));
             let history = add(&mut state, list, "lrm_resource", &attributes);
             claim.write(&mut state, history, cib_history.id(), name, self.rt.epoch_s());
+            for (task, nodes) in owed {
+                OwedNotification { task, nodes: &nodes }.write(&mut state, history);
+            }
         }
         self.replace_history(name, &state);
     }
