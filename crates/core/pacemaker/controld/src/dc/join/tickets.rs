@@ -14,6 +14,7 @@ use super::DcJoin;
 use crate::fsm::{Finalizing, State};
 use crate::join::KEPT_QUORUM;
 use crate::links::cib::{CibReply, CibRequest, Purpose};
+use crate::nodes::{JoinPhase, Nodes};
 
 const TICKETS: &str = "/cib/status/tickets";
 /// The result of a query that matches nothing.
@@ -35,10 +36,15 @@ impl TicketSources {
     }
 
     /// A node that has kept quorum, if `source` has not. Its tickets must replace those of
-    /// `source`.
-    fn better_than(&self, source: &str) -> Option<&str> {
+    /// `source`. A round lasts until the next election, so a node that is not admitted now may
+    /// have restarted since its request.
+    fn better_than(&self, source: &str, nodes: &Nodes) -> Option<&str> {
         self.has_kept_quorum.get(source).filter(|it| !**it)?;
-        self.has_kept_quorum.iter().find(|(_, it)| **it).map(|(node, _)| node.as_str())
+        let is_admitted = |name: &str| {
+            nodes.id_of(name).is_some_and(|it| nodes.roster().get(it).join >= JoinPhase::Integrated)
+        };
+        let mut requests = self.has_kept_quorum.iter();
+        requests.find(|(name, it)| **it && is_admitted(name)).map(|(name, _)| name.as_str())
     }
 }
 
@@ -46,7 +52,7 @@ impl DcJoin<'_> {
     /// Starts the sync of the CIB of `source`, or first queries a node with better ticket states.
     /// The tickets are corrected before the sync, because an election may follow the sync at once.
     pub(super) fn sync_with_tickets(&mut self, source: &str) {
-        let host = self.round.tickets.better_than(source);
+        let host = self.round.tickets.better_than(source, self.nodes);
         if host.is_none() || mutant::active("CTRL-69/remove") {
             return self.sync_from(source);
         }
