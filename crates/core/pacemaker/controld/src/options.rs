@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use agents::alerts::Alert;
 use cib::CallOptions;
-use ha_xml::NodeRef;
+use ha_xml::{Document, NodeRef};
 use pcmk_types::FeatureSet;
 use pcmk_types::options::{cluster as spec, resolve_names};
 use pcmk_types::time::{LocalClock, Time};
@@ -22,6 +22,9 @@ use crate::xml::{add, element};
 
 /// The property set that takes precedence, and to which new options are added.
 const BOOTSTRAP: &str = "cib-bootstrap-options";
+/// The options that a new DC writes.
+const DC_OPTIONS: [&str; 4] =
+    ["have-watchdog", "dc-version", "cluster-infrastructure", "cluster-name"];
 const EACCES: i32 = -13;
 const SCHEMA_VALIDATION: i32 = -203;
 
@@ -53,13 +56,14 @@ pub(crate) struct Options {
     /// `load-threshold` as a fraction. With 0, the system load is ignored.
     pub(crate) load_threshold: f64,
     pub(crate) node_action_limit: u32,
-    pub(crate) has_cluster_name: bool,
     /// `dc-version` is that of a Systole up to release 549456fe.
     pub(crate) has_early_systole_dc: bool,
     /// `stonith-watchdog-timeout`, as it was written.
     pub(crate) watchdog_timeout: Option<String>,
     /// A warning for each invalid value of an option or an alert.
     invalid: Vec<String>,
+    /// The [`DC_OPTIONS`] that are set.
+    dc_values: BTreeMap<String, String>,
     /// For each option, the IDs of its set and of its `nvpair`.
     nvpair_ids: BTreeMap<String, (String, String)>,
     /// The feature set with which the options were read.
@@ -78,6 +82,7 @@ impl Options {
         nvpair_ids: BTreeMap<String, (String, String)>,
     ) -> Self {
         let mut read = OptionReader::new(values);
+        let dc_values = values.iter().filter(|(name, _)| DC_OPTIONS.contains(&name.as_str()));
         let quorum_policy = read.choice(&spec::NO_QUORUM_POLICY);
         Self {
             dc_deadtime: read.timeout(&spec::DC_DEADTIME),
@@ -98,10 +103,10 @@ impl Options {
             fences_unseen: read.boolean(&spec::STARTUP_FENCING),
             load_threshold: read.fraction(&spec::LOAD_THRESHOLD),
             node_action_limit: read.limit(&spec::NODE_ACTION_LIMIT),
-            has_cluster_name: values.contains_key("cluster-name"),
             has_early_systole_dc: values.get("dc-version").is_some_and(|it| it == "2.1.9-0.1.0"),
             watchdog_timeout: read.watchdog_timeout(),
             invalid: read.into_warnings(),
+            dc_values: dc_values.map(|(name, value)| (name.clone(), value.clone())).collect(),
             nvpair_ids,
             feature_set: FeatureSet::DEFAULT,
         }
@@ -191,8 +196,22 @@ impl Options {
         Some(alerts.unwrap_or_default())
     }
 
-    /// Sets options in the CIB, each in the set that has it already.
+    /// The value of an option that a new DC writes, or `None` if it is not set.
+    pub(crate) fn dc_value(&self, name: &str) -> Option<&str> {
+        debug_assert!(DC_OPTIONS.contains(&name));
+        self.dc_values.get(name).map(String::as_str)
+    }
+
+    /// Sets options in the CIB.
     pub(crate) fn write(&self, rt: &mut Runtime, cib: &mut CibLink, values: &[(&str, &str)]) {
+        let names: Vec<&str> = values.iter().map(|(name, _)| *name).collect();
+        let section = self.section_with(values);
+        let request = CibRequest::modify("crm_config", &section);
+        cib.update(rt, request, format!("Update of {}", names.join(", ")));
+    }
+
+    /// An update of `crm_config` that has each option in the set that has it already.
+    pub(crate) fn section_with(&self, values: &[(&str, &str)]) -> Document {
         let mut section = element("crm_config", &[]);
         let root = section.root().id();
         let mut sets = BTreeMap::new();
@@ -204,9 +223,7 @@ impl Options {
             });
             add(&mut section, node, "nvpair", &[("id", &id), ("name", name), ("value", value)]);
         }
-        let names: Vec<&str> = values.iter().map(|(name, _)| *name).collect();
-        let request = CibRequest::modify("crm_config", &section);
-        cib.update(rt, request, format!("Update of {}", names.join(", ")));
+        section
     }
 
     /// Changes `last-lrm-refresh`, so that the DC schedules again after a cleanup.

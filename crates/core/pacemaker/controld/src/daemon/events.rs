@@ -151,6 +151,7 @@ impl Controller {
         match purpose {
             Purpose::FeatureSet => feature_set::adopt_initial(fsm, reply),
             Purpose::Options => self.on_options(reply),
+            Purpose::DcOptions => self.on_dc_options_written(reply),
             Purpose::NodesForRaise => {
                 let response = self.feature_set_raise.on_node_list(rt, fsm, nodes, cib, reply);
                 self.route_response(response);

@@ -12,7 +12,7 @@ use crate::dc::join::RestartRound;
 use crate::dc::transition::{Abort, Limits, Order};
 use crate::dc::{feature_set, scheduling};
 use crate::fsm::{Finalizing, Scheduling, Signal, State, Stopping};
-use crate::links::cib::{CibRequest, Purpose};
+use crate::links::cib::{CibReply, CibRequest, Purpose};
 use crate::options::Options;
 use crate::runtime::{Exit, Timer};
 use crate::shutdown;
@@ -134,11 +134,29 @@ impl Controller {
             ("dc-version", version.as_str()),
             ("cluster-infrastructure", "corosync"),
         ];
-        let name = self.nodes.cluster_name().filter(|_| !options.has_cluster_name);
+        let name = self.nodes.cluster_name().filter(|_| options.dc_value("cluster-name").is_none());
         values.extend(name.map(|name| ("cluster-name", name)));
-        options.write(rt, cib, &values);
+        if values.iter().all(|(name, value)| options.dc_value(name) == Some(value)) {
+            // The CIBs of the other nodes may still differ.
+            options.write(rt, cib, &values);
+        } else {
+            let section = options.section_with(&values);
+            cib.send(rt, CibRequest::modify("crm_config", &section), Purpose::DcOptions);
+        }
         Options::query(rt, cib);
         self.scheduler.connect(rt);
+    }
+
+    /// [CTRL-78] The new DC's options have raised the epoch of every CIB. Some nodes may have
+    /// reported their version before that and others afterwards, so they report it again.
+    pub(super) fn on_dc_options_written(&mut self, reply: &CibReply) {
+        if !reply.is_ok() {
+            let text = format!("{} failed: {}", Purpose::DcOptions, reply.error());
+            self.rt.log(Level::Warning, text);
+        }
+        if matches!(self.fsm.state(), State::Integration | State::Finalizing(_)) {
+            self.start_round("DC options changed");
+        }
     }
 
     fn resign(&mut self) {

@@ -14,6 +14,7 @@ mod results;
 mod returns;
 mod roll_call;
 mod rules;
+mod takeover;
 mod throttle;
 mod tickets;
 mod timeouts;

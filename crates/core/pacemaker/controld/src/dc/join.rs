@@ -84,6 +84,8 @@ impl JoinRound {
         let is_empty = |phase| nodes.roster().count(phase) == 0;
         let outstanding = [JoinPhase::Welcomed, JoinPhase::Integrated, JoinPhase::Finalized];
         match fsm.state() {
+            // [CTRL-78] The reply starts the round again.
+            State::Integration if cib.is_pending(&Purpose::DcOptions) => {}
             State::Integration if is_empty(JoinPhase::Welcomed) => {
                 fsm.raise_first(Signal::Integrated);
             }

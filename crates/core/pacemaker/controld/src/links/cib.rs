@@ -134,6 +134,10 @@ impl CibLink {
             || self.pending.values().any(|call| call.purpose.affects_scheduling())
     }
 
+    pub(crate) fn is_pending(&self, purpose: &Purpose) -> bool {
+        self.pending.values().any(|call| call.purpose == *purpose)
+    }
+
     /// Scales the timeout of later requests.
     pub(crate) fn set_active_nodes(&mut self, count: usize) {
         self.active_nodes = u32::try_from(count).unwrap_or(u32::MAX);

@@ -503,8 +503,14 @@ impl Kit {
             let nodes = Document::parse(whole.as_bytes()).expect("XML").count() - 1;
             format!("<systole_delta base='{base}' nodes='{nodes}'/>")
         });
+        let options = format!(
+            "<crm_config><cluster_property_set id='o'><nvpair id='v' name='dc-version' value='{}'/>\
+             <nvpair id='w' name='have-watchdog' value='false'/><nvpair id='i' \
+             name='cluster-infrastructure' value='corosync'/></cluster_property_set></crm_config>",
+            planner::dc_version(self.core.fsm.feature_set())
+        );
         let data = match attr(text, "cib_op").as_deref() {
-            Some("cib_query") if text.contains("crm_config") => "<crm_config/>",
+            Some("cib_query") if text.contains("crm_config") => &options,
             Some("cib_query") if text.contains("cib_section=\"nodes\"") => NODES,
             Some("cib_query") if text.contains("@in_ccm") => &*self.states,
             Some("cib_query") if text.contains("/lrm_resource[") => &*self.shown_history,

@@ -8,6 +8,8 @@ pub(crate) enum Purpose {
     FeatureSet,
     /// Query the cluster options and alerts.
     Options,
+    /// Change the options that describe the DC, such as `dc-version`, after an election.
+    DcOptions,
     /// Query the nodes that would have to support a higher feature set.
     NodesForRaise,
     RaiseFeatureSet,
@@ -66,6 +68,7 @@ impl Purpose {
             | Self::NameConflicts => false,
             // The reply to this query decides which nodes are fenced.
             Self::ExpectedStates
+            | Self::DcOptions
             | Self::Tickets(_)
             | Self::Sync(_)
             | Self::RaiseFeatureSet
@@ -85,6 +88,7 @@ impl fmt::Display for Purpose {
             Self::FeatureSet => f.write_str("Query of the feature set"),
             Self::JoinedNodes => f.write_str("Query of the joined nodes"),
             Self::Options => f.write_str("Query of the cluster options"),
+            Self::DcOptions => f.write_str("Update of the DC's cluster options"),
             Self::NodesForRaise => f.write_str("Query of the nodes before raising the feature set"),
             Self::RaiseFeatureSet => f.write_str("Update of the feature set"),
             Self::Generation(join) => write!(f, "Query of the CIB version for join-{join}"),
