@@ -314,6 +314,12 @@ fn the_guarantees_hold_in_rare_situations() {
         (112_567, "the last node fences itself, and its first level fails"),
         (114_491, "[SCHED-43] an interleaved instance prefers a full node"),
         (117_015, "[CTRL-40] a failed probe expires before its stop"),
+        (50_767_073_226, "the only other member runs no Pacemaker, so a fencing fails"),
+        (50_767_073_531, "[CLAIM-10] a start outlives the executor and the controller"),
+        (50_767_074_748, "[SCHED-61] a stop is blocked with remove-after-stop"),
+        (50_767_075_085, "on-fail=ignore hides the loss of a remote node until a refresh"),
+        (50_767_076_059, "[SCHED-62] a clone's stop on a lost node is blocked"),
+        (50_767_077_003, "[CTRL-69] a node has rebooted since it reported that it kept quorum"),
     ] {
         let case = draw::case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");

@@ -337,7 +337,9 @@ fn is_unmanaged(truth: &Truth, member: Member<'_>) -> bool {
 
 fn cannot_fence(truth: &Truth, member: Member<'_>) -> bool {
     // No node can use its own device, and a partition without quorum may not be allowed to fence.
-    let is_alone = truth.nodes.values().any(|node| node.is_dc() && node.ring.len() == 1);
+    let has_fencer = |id: &&Node| truth.nodes[*id].has_pacemaker();
+    let is_alone =
+        truth.nodes.values().any(|it| it.is_dc() && it.ring.iter().filter(has_fencer).count() == 1);
     !member.config.is_on(&STONITH_ENABLED)
         || member.config.fencing == Fencing::PerNode && is_alone
         || truth.has_inquorate_dc()

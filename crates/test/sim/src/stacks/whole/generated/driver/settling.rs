@@ -130,8 +130,13 @@ impl Driver {
             return;
         }
         for (id, node) in &mut self.truth.nodes {
+            // With on-fail=ignore, a remote node is shown as online although it has no connection.
+            let has_reconnected = || {
+                self.truth.now >= self.truth.remotes_recover_at
+                    && !self.world.connected_to(*id).is_empty()
+            };
             if node.is_up()
-                && (!is_remote(*id) || self.truth.now >= self.truth.remotes_recover_at)
+                && (!is_remote(*id) || has_reconnected())
                 && dc.is_some_and(|dc| self.world.reaches(dc, *id))
                 && status.is_online(*id)
                 && status.failed(*id).next().is_none()
