@@ -7,14 +7,12 @@ mkdir -p "$1"
 cd "$1"
 image=$2
 shift 2
+# The host's package index may be of another suite, or older than the image's packages.
 apt_get() {
-    if [ "$(cut -d . -f 1 "$image/etc/debian_version")" != "$(cut -d . -f 1 /etc/debian_version)" ]; then
-        # The image of another suite has its own package index.
-        set -- -o Dir::Etc::sourcelist="$image/etc/apt/sources.list" -o Dir::Etc::sourceparts=- \
-            -o Dir::State::lists="$image/var/lib/apt/lists" -o Dir::Cache::pkgcache= \
-            -o Dir::Cache::srcpkgcache= "$@"
-    fi
-    apt-get -o Dir::State::status="$image/var/lib/dpkg/status" "$@"
+    apt-get -o Dir::Etc::sourcelist="$image/etc/apt/sources.list" \
+        -o Dir::Etc::sourceparts="$image/etc/apt/sources.list.d" \
+        -o Dir::State::lists="$image/var/lib/apt/lists" -o Dir::Cache::pkgcache= \
+        -o Dir::Cache::srcpkgcache= -o Dir::State::status="$image/var/lib/dpkg/status" "$@"
 }
 packages=$({
     printf '%s\n' "$@"
