@@ -76,3 +76,15 @@ fn a_resource_that_would_not_stop_is_not_reported_as_restarted() {
     assert!(did.code != Some(0) && did.err.contains("would not stop it"), "{did:?}");
     assert!(!place.run("cibadmin", &words("-Q -o resources"), "").out.contains("stopped"));
 }
+
+#[test]
+fn a_clone_with_a_node_in_maintenance_waits_for_its_other_instances() {
+    let place = place();
+    assert_eq!(
+        place.run("crm_attribute", &words("-N n2 -n maintenance -v true"), "").code,
+        Some(0)
+    );
+    let restart = |line: &str| place.run("crm_resource", &words(line), "").code;
+    assert_eq!(restart("-T 100ms --restart -r c"), Some(124));
+    assert_eq!(restart("-T 100ms --restart -r c -N n2"), Some(113));
+}

@@ -92,9 +92,9 @@ enum SavedConfig {
 impl Restart<'_> {
     fn run(&mut self) -> Result<(), ReturnCode> {
         let active = self.active_ids(&self.session.cluster, self.host.as_deref());
-        let bundled = self.started_in_bundle();
+        let (bundled, instances) = (self.started_in_bundle(), count_active(&self.session.cluster));
         let saved = self.request_stop().inspect_err(|code| self.print_failure("set", *code))?;
-        let stopped = self.wait_for_stops(&active);
+        let stopped = self.wait_for_stops(&active, instances);
         // The configuration is restored even if the resource has not stopped.
         let restored = self.restore(saved);
         stopped?;
@@ -146,11 +146,29 @@ impl Restart<'_> {
     }
 
     /// Waits until only those resources are active that the simulated transition leaves active.
-    fn wait_for_stops(&mut self, active_before: &[String]) -> Result<(), ReturnCode> {
+    /// `instances_before` is the result of [`count_active`] before the stop was requested.
+    fn wait_for_stops(
+        &mut self,
+        active_before: &[String],
+        instances_before: usize,
+    ) -> Result<(), ReturnCode> {
         self.reload("would be stopped")?;
         let predicted = after_transition(&self.session.cluster)?;
         let staying = self.active_ids(&predicted, self.host.as_deref());
         let remaining = difference(active_before, &staying);
+        if remaining.is_empty() && count_active(&predicted) < instances_before {
+            // A clone stays active if one of its nodes is in maintenance, but its other instances stop.
+            return self.wait_for(
+                vec![self.id.clone()],
+                "Could not complete shutdown of",
+                |restart| {
+                    restart.reload("were stopped")?;
+                    let is_stopping =
+                        count_active(&restart.session.cluster) > count_active(&predicted);
+                    Ok(Vec::from_iter(is_stopping.then(|| restart.id.clone())))
+                },
+            );
+        }
         if remaining.is_empty() {
             self.output.error(&format!(
                 "{} cannot be restarted, because the cluster would not stop it. Check whether it or \
@@ -332,6 +350,12 @@ fn active_among(cluster: &Cluster, resources: &[RscIdx], host: Option<&str>) -> 
         }
     }
     ids
+}
+
+/// The number of active primitives, including the instances of clones.
+fn count_active(cluster: &Cluster) -> usize {
+    let primitives = cluster.resources.iter().filter(|it| it.kind() == ResourceKind::Primitive);
+    primitives.map(|it| it.running_on.len()).sum()
 }
 
 fn difference(ids: &[String], excluded: &[String]) -> Vec<String> {
