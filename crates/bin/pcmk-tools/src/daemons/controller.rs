@@ -7,9 +7,9 @@ use std::time::Instant;
 
 use ha_xml::{Document, EditError, Form, NodeRef};
 use pcmk_client::ipc::{Client, Error};
-use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use pcmk_types::key::transition_key;
+use pcmk_types::{FeatureSet, ocf};
 
 use super::{IPC_TIMEOUT, connect_error_code, message, request_error_code};
 use crate::errno::{EINVAL, EPROTO};
@@ -61,6 +61,8 @@ pub(crate) struct Controller {
     requests_sent: u32,
     /// The number of requests whose reply has not been read.
     pub(crate) pending_replies: u32,
+    /// Whether a request was refused because of the user's privileges.
+    pub(crate) was_denied: bool,
 }
 
 /// An operation on one resource on one node.
@@ -86,7 +88,13 @@ pub(crate) struct ResourceOperation<'a> {
 impl Controller {
     /// Connects and registers under the tool's name.
     pub(crate) fn connect(tool: &'static str) -> Result<Self, ReturnCode> {
-        Ok(Self { client: Self::register(tool)?, tool, requests_sent: 0, pending_replies: 0 })
+        Ok(Self {
+            client: Self::register(tool)?,
+            tool,
+            requests_sent: 0,
+            pending_replies: 0,
+            was_denied: false,
+        })
     }
 
     /// Requests an operation, without waiting for its result.
@@ -125,6 +133,7 @@ impl Controller {
             let reply = Document::parse(&event.text).map_err(|_| ExitCode::PROTOCOL)?;
             if !reply.root().is("ack") {
                 self.pending_replies = self.pending_replies.saturating_sub(1);
+                self.was_denied |= is_denial(reply.root());
                 return Ok(());
             }
         }
@@ -187,4 +196,25 @@ fn operation_xml(operation: ResourceOperation<'_>) -> Result<Document, EditError
         }
     }
     Ok(data)
+}
+
+/// Whether a reply has the result with which the controller refuses an unprivileged user.
+fn is_denial(reply: NodeRef<'_>) -> bool {
+    let mut results = reply.descendants().filter(|element| element.is("lrm_rsc_op"));
+    results
+        .any(|it| it.attr("rc-code").and_then(|rc| rc.parse().ok()) == Some(ocf::INSUFFICIENT_PRIV))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_insufficient_privileges_are_a_denial() {
+        let is_denied = |rc: &str| {
+            let text = format!("<r><crm_xml><lrm><lrm_rsc_op rc-code='{rc}'/></lrm></crm_xml></r>");
+            is_denial(Document::parse(text.as_bytes()).expect("XML").root())
+        };
+        assert_eq!(["0", "1", "4"].map(is_denied), [false, false, true]);
+    }
 }

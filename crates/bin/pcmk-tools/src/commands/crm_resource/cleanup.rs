@@ -96,6 +96,9 @@ impl<'a> Cleaner<'a> {
                 Err(code) => return Err(CommandError::Failed(code)),
             }
         }
+        if controller.was_denied {
+            return Err(CommandError::Failed(ExitCode::INSUFFICIENT_PRIV));
+        }
         Ok(())
     }
 

@@ -108,18 +108,21 @@ impl LocalResources {
     pub(crate) fn on_permission_checked(&mut self, now: Now, request: UncheckedRequest, rc: i32) {
         match (request, rc) {
             (UncheckedRequest::Deletion(deletion), 0) => self.unregister(now, *deletion),
-            (UncheckedRequest::Deletion(deletion), _) => self.refuse_deletion(*deletion, rc),
+            (UncheckedRequest::Deletion(deletion), _) => {
+                if let Some((requester, op)) = deletion.reply_to {
+                    self.refuse_deletion(&requester, op, rc);
+                }
+            }
             (UncheckedRequest::Reprobe(requester), 0) => self.reprobe(now, &requester),
             (UncheckedRequest::Reprobe(requester), _) => self.refuse_reprobe(&requester, rc),
         }
     }
 
-    fn refuse_deletion(&mut self, deletion: Deletion, rc: i32) {
-        let Some((requester, mut op)) = deletion.reply_to else { return };
+    fn refuse_deletion(&mut self, requester: &Requester, mut op: Op, rc: i32) {
         let exit =
             if rc == PERMISSION_DENIED { ocf::INSUFFICIENT_PRIV } else { ocf::UNKNOWN_ERROR };
         op.set_result(exit, ExecStatus::Error, None);
-        self.reply(&requester, &op, None);
+        self.reply(requester, &op, None);
     }
 
     /// Handles the executor's reply to an unregistration.
@@ -212,11 +215,11 @@ impl LocalResources {
         self.cib_requests.await_permission(id, UncheckedRequest::Reprobe(requester));
     }
 
-    /// The reply to a reprobe has no result, so only the log shows the refusal.
     fn refuse_reprobe(&mut self, requester: &Requester, rc: i32) {
         let (user, reason) = (requester.user.as_deref().unwrap_or_default(), LegacyCode(rc).text());
         self.log(Level::Error, format!("Not reprobing {} for {user}: {reason}", self.node.name));
-        self.acknowledge_reprobe(requester);
+        let op = Op { rsc: self.node.name.clone(), action: Task::Reprobe, ..Op::default() };
+        self.refuse_deletion(requester, op, rc);
     }
 
     /// Deletes the history of all resources, so that the scheduler probes each of them again.

@@ -129,7 +129,8 @@ fn a_reprobe_is_subject_to_the_users_acls() {
         bench.resources.on_cib_reply(bench.now, id, rc);
         let outputs = bench.outputs();
         assert_eq!(outputs.iter().any(|it| it.starts_with("cib-delete")), erases, "{outputs:?}");
-        assert_eq!(outputs.last().map(String::as_str), Some("tell crm_resource@n2 "));
+        let reply = outputs.last().filter(|it| it.starts_with("tell crm_resource@n2 "));
+        assert_eq!(reply.map(|it| it.ends_with(" 4:4")), Some(!erases), "{outputs:?}");
     }
 }
 
