@@ -10,7 +10,7 @@ use pcmk_types::score::INFINITY;
 use pcmk_types::{ExecStatus, Task};
 use sansio::edge::Level;
 use sansio::{Mono, mutant};
-use transition::{Action, ActionIndex, NextStep};
+use transition::{Action, ActionIndex, GraphExecution, NextStep};
 
 use super::transition::{Abort, ActionRef, PlannedDown, Transition, is_unfencing, target};
 use crate::fsm::{Fsm, Signal};
@@ -346,7 +346,7 @@ impl Fencing<'_> {
 
     /// [CTRL-56] Whether the transition starts a device, which registers it with that node's fencer.
     fn starts_fence_device(&self) -> bool {
-        let mut actions = self.transition.execution().into_iter().flat_map(|it| it.actions());
+        let mut actions = self.transition.execution().into_iter().flat_map(GraphExecution::actions);
         actions.any(|(_, action)| {
             let class = action.resource.as_ref().and_then(|it| it.class.as_deref());
             action.header.operation == Task::Start && class == Some("stonith")

@@ -162,14 +162,9 @@ impl Cluster {
             section.map(|s| AttrSets::read(&document, s, name)).unwrap_or_default()
         };
         let next_rule_change = crate::rules::NextRuleChange::default();
-        let context = RuleContext {
-            now,
-            utc_offset_s,
-            reports: Some(&reports),
-            next_change: Some(&next_rule_change),
-            feature_set,
-            ..RuleContext::default()
-        };
+        let next_change = Some(&next_rule_change);
+        let base = RuleContext { now, utc_offset_s, feature_set, ..RuleContext::default() };
+        let context = RuleContext { reports: Some(&reports), next_change, ..base };
         let mut cluster = Self {
             now,
             utc_offset_s,

@@ -1,5 +1,6 @@
 //! Tests of the scheduler's decisions on small clusters.
 
+mod blocked_stops;
 mod chains;
 mod claims;
 mod clones;
