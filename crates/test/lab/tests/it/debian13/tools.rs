@@ -14,9 +14,27 @@ use crate::support::{tests, tree};
 /// shows a resource as started on a node where a later probe found it stopped [MIGRATE-1].
 const MISREAD_CASE: &str = "utilization-order4.xml";
 
-/// The one generated cluster for which upstream's graph has a loop, so that its simulation fails.
-/// A remote connection's restart waits for a stop, which waits for a probe on that remote node.
-const LOOPING_SEED: u64 = 243;
+/// The generated clusters that meet a deliberate difference of `docs/spec/scheduler.md`, each with
+/// the first part of the output that differs.
+const DIFFERING_SEEDS: &[(u64, &str)] = &[
+    (43, "graph"),   // SCHED-19
+    (66, "graph"),   // SCHED-37
+    (67, "graph"),   // SCHED-41
+    (75, "dot"),     // SCHED-38
+    (86, "graph"),   // SCHED-20
+    (131, "graph"),  // SCHED-20
+    (147, "graph"),  // SCHED-20, SCHED-41
+    (217, "exit"),   // SCHED-41
+    (233, "exit"),   // SCHED-29
+    (235, "graph"),  // SCHED-20
+    (239, "graph"),  // SCHED-35
+    (243, "exit"),   // Upstream's graph has a loop through a remote connection's restart.
+    (267, "status"), // SCHED-26
+    (283, "graph"),  // SCHED-30
+    (294, "graph"),  // SCHED-27
+    (345, "graph"),  // SCHED-30
+    (387, "status"), // SCHED-15, SCHED-26
+];
 
 /// The difference that a scheduler case must have.
 fn known_difference(case: &Path) -> Option<Difference> {
@@ -119,7 +137,10 @@ fn generated(suite: Suite) {
         }
     };
     let counts = campaign.run(0..400, None, &mut record).unwrap();
-    let fails = Difference { part: "exit", theirs: "Exit(1) ".into(), ours: "Exit(0) ".into() };
-    assert_eq!(found, [(LOOPING_SEED, fails)]);
+    let parts = Vec::from_iter(found.iter().map(|(seed, difference)| (*seed, difference.part)));
+    assert_eq!(parts, DIFFERING_SEEDS, "{found:#?}");
+    for (seed, difference) in found.iter().filter(|(_, difference)| difference.part == "exit") {
+        assert_eq!(difference.ours, "Exit(0) ", "only upstream's simulation may fail: {seed}");
+    }
     assert!(counts.same > 350, "{counts:?}");
 }
