@@ -163,7 +163,8 @@ impl Grouper {
         match event {
             Event::Membership(change) => {
                 let joined = change.joined.iter().map(name_of).filter(|node| node != recorder);
-                joined.for_each(|node| self.on_ring_join(entry, node));
+                let count = joined.clone().count();
+                joined.for_each(|node| self.on_ring_join(entry, node, count));
             }
             Event::NodeState { node, id: None, is_member: false } => self.on_remote_lost(now, node),
             Event::NodeState { node, id: None, is_member: true } => {

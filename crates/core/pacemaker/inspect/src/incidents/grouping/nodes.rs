@@ -162,12 +162,15 @@ impl Grouper {
         self.assign_outages(draft);
     }
 
-    pub(super) fn on_ring_join(&mut self, entry: &Entry, node: String) {
+    /// `node` is one of `joined` nodes that have entered the ring of the entry's node together.
+    pub(super) fn on_ring_join(&mut self, entry: &Entry, node: String, joined: usize) {
         let has_merged = [&entry.node, &node].iter().all(|it| self.controllers.contains(*it));
         self.on_member_back(entry, &node);
         // If two partitions merge, the one without quorum joins the other, or else the smaller one.
-        let is_smaller = self.partition_sizes.get(&entry.node) < self.partition_sizes.get(&node)
-            && !self.is_in_minority(&node);
+        let own_size = self.partition_sizes.get(&entry.node);
+        // The other node's records may be missing.
+        let other_size = self.partition_sizes.get(&node).or(own_size.and(Some(&joined)));
+        let is_smaller = own_size < other_size && !self.is_in_minority(&node);
         if has_merged && !self.is_in_minority(&entry.node) && !is_smaller {
             self.add_once(entry.time_ms, Cause::NodeJoined { node });
         }
