@@ -140,6 +140,25 @@ fn a_false_prediction_is_caught() {
     assert_eq!(found, Some(Checker::Prediction));
 }
 
+/// [SCHED-46] With this mutant, the failure of a monitor that is no longer configured is cleared
+/// before the stop, and that aborts the recovery.
+#[cfg(debug_assertions)]
+#[test]
+fn a_failure_that_is_cleared_too_early_is_caught() {
+    let b = || Which::Id("b".into());
+    let mut case =
+        case(&[Action::Edit(Edit::ChangeInterval(b())), Action::Crash(b(), NOT_RUNNING)]);
+    let members = ["a", "b", "c"].map(|id| Resource::primitive(id).members).concat();
+    case.config.resources = vec![Resource { members, ..Resource::cloned("all") }];
+    case.config.constraints.clear();
+    set_property(&mut case.config, "stop-orphan-actions", "false");
+    assert_eq!(verdict(&case, &case.config), None);
+    sansio::mutant::set(Some("SCHED-46/remove"));
+    let found = verdict(&case, &case.config);
+    sansio::mutant::set(None);
+    assert_eq!(found, Some(Checker::Status));
+}
+
 /// [CTRL-40] The failed stop expires neither for the DC nor for the tools.
 #[test]
 fn the_tools_predict_no_start_after_a_failed_stop() {
