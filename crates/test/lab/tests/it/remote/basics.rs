@@ -66,10 +66,13 @@ fn use_tools(lab: &RemoteLab) {
 pub(super) fn graceful_stop(pair: Pair) {
     let lab = RemoteLab::with_service(pair.spec());
     lab.ok(1, "crm_resource --ban --resource service --node n1");
-    lab.order(&["stop", "3"]);
+    // pacemaker-remoted 2.1.5 exits before its resources are stopped, so it must be fenced. That
+    // can kill the command that waits on the node for the exit.
+    if let Err(error) = lab.lab.request(&["stop", "3"]) {
+        assert!(pair.remoted != Stack::Ours && error.contains("SIGKILL"), "{error}");
+    }
     lab.wait_until_on(1, "service", "n2");
     lab.wait_for_node(1, "n3", "online=\"false\"");
-    // pacemaker-remoted 2.1.5 exits before its resources are stopped, so it must be fenced.
     let release = if pair.remoted == Stack::Ours { "stop n3" } else { "fence n3" };
     assert_eq!(lab.history()[..3], ["start n3", release, "start n2"]);
 
