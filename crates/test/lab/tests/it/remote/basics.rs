@@ -68,7 +68,7 @@ pub(super) fn graceful_stop(pair: Pair) {
     lab.ok(1, "crm_resource --ban --resource service --node n1");
     // pacemaker-remoted 2.1.5 exits before its resources are stopped, so it must be fenced. That
     // can kill the command that waits on the node for the exit.
-    if let Err(error) = lab.lab.request(&["stop", "3"]) {
+    if let Err(error) = lab.try_order(&["stop", "3"]) {
         assert!(pair.remoted != Stack::Ours && error.contains("SIGKILL"), "{error}");
     }
     lab.wait_until_on(1, "service", "n2");

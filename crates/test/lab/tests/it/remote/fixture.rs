@@ -130,7 +130,11 @@ impl RemoteLab {
 
     #[track_caller]
     pub(super) fn order(&self, words: &[&str]) {
-        self.lab.request(words).unwrap();
+        self.try_order(words).unwrap();
+    }
+
+    pub(super) fn try_order(&self, words: &[&str]) -> Result<String, String> {
+        self.lab.request(words)
     }
 
     /// Runs a shell command. The error has its exit status and its stderr.
