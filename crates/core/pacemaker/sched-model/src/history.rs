@@ -16,6 +16,9 @@ use pcmk_types::{FeatureSet, Task};
 use crate::attributes::{AttrSets, SharedElement};
 use crate::sort::merge_sort;
 
+/// Transition numbers wrap within 31 bits.
+const TRANSITION_NUMBERS: i64 = 1 << 31;
+
 pub use read::read;
 
 /// The attributes that name a resource's agent.
@@ -135,6 +138,12 @@ impl HistoryEntry {
         };
         let history = failure.0.parent().filter(|_| self.is_last_failure && self.interval_ms > 0);
         history.is_some_and(|history| !cib_status::History(history).entries().any(supersedes))
+    }
+
+    /// The number of the transition that requested the operation, and the UUID of its DC.
+    fn transition(&self) -> Option<(i64, String)> {
+        let (_, transition, _, uuid) = parse_transition_key(key_of_magic(self.magic()?)?)?;
+        Some((transition, uuid.to_ascii_lowercase()))
     }
 
     pub fn is_probe(&self) -> bool {
@@ -352,6 +361,23 @@ impl Histories {
         }
     }
 
+    /// [MIGRATE-2] Whether `one` is newer than `two`. The clocks of two nodes may differ, and count
+    /// whole seconds, so the order of one DC's transitions takes precedence between nodes. A
+    /// recurring monitor keeps its first transition, which says nothing about its latest result.
+    pub fn is_requested_after(&self, one: EntryId, two: EntryId, same_node: bool) -> bool {
+        let (a, b) = (&self[one], &self[two]);
+        let is_comparable = a.on_node().zip(b.on_node()).is_some_and(|(x, y)| x != y)
+            && a.interval_ms == 0
+            && b.interval_ms == 0;
+        let transitions = a.transition().zip(b.transition()).filter(|_| is_comparable);
+        match transitions {
+            Some(((x, dc), (y, other_dc))) if dc == other_dc && x != y && x.min(y) >= 0 => {
+                (x - y).rem_euclid(TRANSITION_NUMBERS) < TRANSITION_NUMBERS / 2
+            }
+            _ => self.compare(one, two, same_node).is_gt(),
+        }
+    }
+
     /// The positions in `sorted` of the last start and of the last completed stop, or -1 for none.
     /// Without a start, the last promotion, demotion or successful monitor counts as one.
     pub fn active_range(&self, sorted: &[EntryId]) -> (i64, i64) {
@@ -377,12 +403,7 @@ impl Histories {
 
 /// Compares two entries, of which one is pending, by the transitions that requested them.
 fn compare_transitions(a: &HistoryEntry, b: &HistoryEntry) -> Ordering {
-    let of = |entry: &HistoryEntry| -> Option<(i64, String)> {
-        let key = key_of_magic(entry.magic()?)?;
-        let (_, transition, _, uuid) = parse_transition_key(key)?;
-        Some((transition, uuid.to_ascii_lowercase()))
-    };
-    let (Some((a_id, a_uuid)), Some((b_id, b_uuid))) = (of(a), of(b)) else {
+    let (Some((a_id, a_uuid)), Some((b_id, b_uuid))) = (a.transition(), b.transition()) else {
         return Ordering::Equal;
     };
     if a_uuid != b_uuid || a_id == b_id {

@@ -122,18 +122,18 @@ impl Cluster {
                     task,
                     Some(Task::Start | Task::Stop | Task::MigrateTo | Task::MigrateFrom)
                 )
-                && self.histories.compare(other, entry, same_node).is_gt()
+                && self.histories.is_requested_after(other, entry, same_node)
         })
     }
 
-    /// [MIGRATE-1] Whether the source has started the resource again after the migration, which
-    /// implies that it was stopped on the target. Upstream looks only for a newer entry on the
-    /// target. Clock skew can hide that entry, and upstream then tries to complete an obsolete
-    /// migration.
+    /// [MIGRATE-1] Whether the resource has started on the source or migrated back to it after the
+    /// migration, which implies that it has left the target. Upstream looks only for a newer entry
+    /// on the target. Clock skew can hide that entry, and upstream then tries to complete an
+    /// obsolete migration.
     fn source_restarted_after(&self, rsc: &str, source: &str, migrate_to: EntryId) -> bool {
         let mut entries = self.histories.for_resource(source, rsc).flat_map(RscHistory::entries);
         entries.any(|entry| {
-            self.histories[entry].task == Some(Task::Start)
+            matches!(self.histories[entry].task, Some(Task::Start | Task::MigrateFrom))
                 && self.histories.compare(entry, migrate_to, true).is_gt()
         })
     }
@@ -144,7 +144,7 @@ impl Cluster {
             let recorded = &self.histories[monitor];
             recorded.rc == Some(ocf::NOT_RUNNING)
                 && recorded.status == Some(ExecStatus::Done)
-                && self.histories.compare(monitor, entry, same_node).is_gt()
+                && self.histories.is_requested_after(monitor, entry, same_node)
         })
     }
 

@@ -92,6 +92,59 @@ fn an_abandoned_migration_does_not_continue() {
     }
 }
 
+/// The history of `vm` on `node`, from each operation's task, transition and other node. The clock
+/// of node two is behind.
+fn migrations(node: &str, operations: &[(&str, i64, &str)]) -> String {
+    let entry = |(call, (task, transition, peer)): (usize, &(&str, i64, &str))| {
+        let id = if *task == "stop" { "last" } else { task };
+        let (source, target) = if *task == "migrate_to" { (node, *peer) } else { (*peer, node) };
+        let at = if node == "two" { 1_699_990_000 } else { 1_699_999_000 };
+        let key = format!("1:{transition}:0:0f0f0f0f-0000-0000-0000-000000000000");
+        format!(
+            r#"<lrm_rsc_op id="vm_{id}_0" operation_key="vm_{task}_0" operation="{task}"
+            interval="0" call-id="1{call}" rc-code="0" op-status="0" crm_feature_set="3.19.6"
+            op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8" last-rc-change="{at}" on_node="{node}"
+            migrate_source="{source}" migrate_target="{target}" transition-key="{key}"
+            transition-magic="0:0;{key}"/>"#
+        )
+    };
+    let entries: String = operations.iter().enumerate().map(entry).collect();
+    format!(
+        r#"<lrm_resource id="vm" class="ocf" provider="systole" type="Nothing">{entries}
+        </lrm_resource>"#
+    )
+}
+
+/// [MIGRATE-1] A join has reduced the history on node two to its stop. The transition numbers do
+/// not order the two nodes' entries here.
+#[test]
+fn a_resource_that_has_migrated_back_migrates_again_in_full() {
+    let there_and_back = [("migrate_to", 6, "two"), ("migrate_from", 9, "two")];
+    let small = TestCluster::of(2)
+        .primitive("vm", &[("allow-migrate", "true")], "")
+        .history(0, migrations("one", &there_and_back))
+        .history(1, migrations("two", &[("stop", -1, "one")]))
+        .constraint(r#"<rsc_location id="l" rsc="vm" node="two" score="INFINITY"/>"#);
+    assert_eq!(
+        small.actions(),
+        ["vm_migrate_from_0 two", "vm_migrate_to_0 one", "vm_start_0", "vm_stop_0 one"]
+    );
+}
+
+/// [MIGRATE-2] The resource has migrated from node one through two to three. In the second case,
+/// the transition number has wrapped meanwhile.
+#[test]
+fn a_resource_that_has_migrated_on_is_left_alone() {
+    for (first, second) in [(6, 9), (i64::from(i32::MAX), 1)] {
+        let small = TestCluster::of(3)
+            .primitive("vm", &[("allow-migrate", "true")], "")
+            .history(0, migrations("one", &[("migrate_to", first, "two"), ("stop", first, "two")]))
+            .history(1, migrations("two", &[("stop", second, "three")]))
+            .history(2, migrations("three", &[("migrate_from", second, "two")]));
+        assert_eq!(small.actions(), Vec::<String>::new(), "transitions {first} and {second}");
+    }
+}
+
 #[test]
 fn a_failed_start_is_not_tried_again_there() {
     let small = TestCluster::of(2)

@@ -319,3 +319,13 @@ fn a_reboot_during_a_migration_is_noticed_by_the_uptime() {
         []
     );
 }
+
+/// A resource had migrated away and back. With unequal clocks its first migration seemed
+/// unfinished, so the next one skipped `migrate_to`.
+#[test]
+fn a_resource_that_has_returned_does_not_continue_its_old_migration() {
+    assert_eq!(
+        campaign(&WholeCampaign, 393_505_047_484, CampaignExtent::Seeds(1), None, |_| {}).failed,
+        []
+    );
+}
