@@ -333,6 +333,7 @@ fn the_guarantees_hold_in_rare_situations() {
         (112_567, "the last node fences itself, and its first level fails"),
         (114_491, "[SCHED-43] an interleaved instance prefers a full node"),
         (117_015, "[CTRL-40] a failed probe expires before its stop"),
+        (122_967, "[FENCE-34] the CIB still shows the connection of a remote node being fenced"),
         (50_767_073_226, "the only other member runs no Pacemaker, so a fencing fails"),
         (50_767_073_531, "[CLAIM-10] a start outlives the executor and the controller"),
         (50_767_074_748, "[SCHED-61] a stop is blocked with remove-after-stop"),

@@ -254,15 +254,9 @@ impl Driver {
         self.world.nodes().into_iter().find(hosts)
     }
 
-    /// Until a lost host is fenced, the status shows the connection on both it and its successor.
+    /// Whether sbd on a remote node can read a CIB with quorum through a controller's connection.
     fn is_connected(&self, remote: Node) -> bool {
-        let Some(status) = self.dc().and_then(|dc| check::Status::on(&self.world, dc)) else {
-            return false;
-        };
-        self.world.nodes().into_iter().any(|host| {
-            status.role(host, &remote.to_string()) == Some(Role::Started)
-                && self.truth.nodes[&host].is_quorate
-                && self.world.reaches(host, remote)
-        })
+        let mut hosts = self.world.connected_to(remote).into_iter();
+        hosts.any(|host| self.truth.nodes[&host].is_quorate && self.world.reaches(host, remote))
     }
 }
