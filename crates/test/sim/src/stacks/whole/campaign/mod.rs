@@ -286,13 +286,14 @@ const FAULTS: &[&str] = &[
     "order: ticket",
 ];
 
-/// Timers that no plan reaches: no node has sbd, actions complete before the controller's own
-/// timeout, and a controller exits when it loses Corosync.
+/// Timers that no plan reaches: no node has sbd or is remote, actions complete before the
+/// controller's own timeout, and a controller exits when it loses Corosync.
 const UNREACHABLE: &[(&str, &str)] = &[
     (CONTROLLER, "exit"),
     (CONTROLLER, "group"),
     (CONTROLLER, "leave"),
     (CONTROLLER, "names"),
+    (CONTROLLER, "remote-check"),
     (CONTROLLER, "resend"),
     (CONTROLLER, "stuck"),
     (CONTROLLER, "watch"),
