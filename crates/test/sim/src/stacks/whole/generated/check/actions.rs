@@ -97,6 +97,21 @@ fn is_per_node(member: Member<'_>, order: &Order) -> bool {
     })
 }
 
+/// With `clone-min`, the instances on any nodes satisfy an order, also for an interleaved clone.
+/// `leaving` of them do not count.
+fn has_minimum(
+    truth: &Truth,
+    first: Member<'_>,
+    then: Member<'_>,
+    role: Role,
+    leaving: usize,
+) -> bool {
+    let least = first.meta("clone-min").and_then(|it| it.parse::<usize>().ok());
+    let active = truth.instances_of(first.id()).filter(|(_, it)| it.role >= role).count();
+    first.resource.id != then.resource.id
+        && least.is_some_and(|it| it > 0 && active >= it + leaving)
+}
+
 fn missing_prerequisite(
     truth: &Truth,
     member: Member<'_>,
@@ -109,20 +124,13 @@ fn missing_prerequisite(
         let is_unpaired = !order.is_symmetrical
             && is_per_node(*first, order)
             && partners(truth, *first, call, order).next().is_none();
-        // With clone-min, the instances on any nodes satisfy the order.
-        let has_minimum = first.resource.id != member.resource.id
-            && first.meta("clone-min").and_then(|it| it.parse().ok()).is_some_and(|least| {
-                least > 0
-                    && truth.instances_of(first.id()).filter(|(_, it)| it.role >= role).count()
-                        >= least
-            });
         // The cluster may not have noticed a failure yet, unless it is already recovering from it.
         let seems_met = truth.episode.lost.contains(first.id())
             && partners(truth, *first, call, order)
                 .all(|(_, it)| it.pending != Some(order.first.0));
         !seems_met
             && !is_unpaired
-            && !has_minimum
+            && !has_minimum(truth, *first, member, role, 0)
             && partners(truth, *first, call, order).all(|(_, it)| it.role < role)
     })?;
     Some(format!("{} has not completed its {}", first.id(), order.first.0.name()))
@@ -156,7 +164,11 @@ fn running_dependent(
     {
         return None;
     }
-    member.config.members_of(&order.then.1).find_map(|then| {
+    let mut dependents = member.config.members_of(&order.then.1);
+    dependents.find_map(|then| {
+        if has_minimum(truth, member, then, role, 1) {
+            return None;
+        }
         let (node, _) = partners(truth, then, call, order).find(|(node, it)| {
             it.held >= order.then.0.role() && are_in_touch(truth, *node, call.id.node)
         })?;
