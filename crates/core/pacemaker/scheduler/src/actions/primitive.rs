@@ -320,11 +320,12 @@ impl ActionScheduler<'_> {
 
     /// [SCHED-48] Whether `remove-after-stop` deletes the resource's history after its stop. A
     /// migratable resource is exempt, because after a migration the source's history may be the
-    /// only record that it is active on the target. So is an instance of a promotable clone, because
-    /// the history decides on which nodes its promotion score counts.
+    /// only record that it is active on the target. So is a resource that starts again, because the
+    /// deletion would abort its move or restart.
     pub(super) fn removes_after_stop(&self, rsc: RscIdx) -> bool {
-        let needs_history = self.cluster[rsc].is(RscFlags::MIGRATABLE)
-            || self.cluster[self.cluster.uber_parent(rsc)].is(RscFlags::PROMOTABLE);
+        let resource = &self.cluster[rsc];
+        let starts_again = resource.assigned.is_some() && resource.next_role != Role::Stopped;
+        let needs_history = resource.is(RscFlags::MIGRATABLE) || starts_again;
         let is_exempt = self.cluster.verdict.is_planned && needs_history;
         self.cluster.options.remove_after_stop && !is_exempt
     }

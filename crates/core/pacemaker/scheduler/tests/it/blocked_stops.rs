@@ -1,6 +1,6 @@
 //! What an input from the planner leaves out together with a stop that cannot run.
 
-use crate::cluster::{LOST, primitive};
+use crate::cluster::{LOST, entry, primitive};
 use crate::planned::{PLANNED, collective, without_probes};
 
 /// [SCHED-61]
@@ -13,6 +13,23 @@ fn a_blocked_stop_blocks_the_deletion_of_the_history() {
             .primitive("top", &[], "")
             .constraint("<rsc_order id='o' first='base' then='top'/>")
             .ran(0, "base", "start", 0)
+            .ran(0, "top", "stop", 1);
+        let actions = small.status(status).actions();
+        assert!(!actions.contains(&"base_stop_0 one".to_owned()), "{actions:?}");
+        actions.contains(&"base_delete_0 one".to_owned())
+    };
+    assert_eq!([deletes(""), deletes(PLANNED)], [true, false]);
+}
+
+/// [SCHED-61]
+#[test]
+fn a_blocked_stop_keeps_the_history_of_a_changed_agent() {
+    let deletes = |status| {
+        let small = without_probes(2)
+            .primitive("base", &[], "")
+            .primitive("top", &[], "")
+            .constraint("<rsc_order id='o' first='base' then='top'/>")
+            .history(0, entry("base", "start", 0).replace("Nothing", "Former"))
             .ran(0, "top", "stop", 1);
         let actions = small.status(status).actions();
         assert!(!actions.contains(&"base_stop_0 one".to_owned()), "{actions:?}");

@@ -5,6 +5,7 @@ mod chains;
 mod claims;
 mod clones;
 mod cluster;
+mod deletions;
 mod detail_log;
 mod explain;
 mod hostile;

@@ -305,35 +305,6 @@ fn a_dependent_on_a_node_without_a_host_does_not_delay_a_stop_without_quorum() {
 }
 
 #[test]
-fn the_history_of_a_migratable_resource_outlasts_its_stop() {
-    let deletes = |migrates| {
-        let small = without_probes(2)
-            .option("remove-after-stop", "true")
-            .primitive("vm", &[("allow-migrate", migrates)], "")
-            .attribute(0, "standby", "true")
-            .ran(0, "vm", "start", 0);
-        small.status(PLANNED).actions().contains(&"vm_delete_0 one".to_owned())
-    };
-    assert_eq!([deletes("false"), deletes("true")], [true, false]);
-}
-
-#[test]
-fn the_history_of_a_promotable_instance_outlasts_its_stop() {
-    let deletes = |promotable, status| {
-        let meta = [("promotable", promotable)];
-        let small = without_probes(2)
-            .option("remove-after-stop", "true")
-            .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], "")))
-            .attribute(0, "standby", "true")
-            .ran(0, "db", "start", 0);
-        small.status(status).actions().iter().any(|it| it.ends_with("_delete_0 one"))
-    };
-    assert!(deletes("false", PLANNED));
-    assert!(deletes("true", ""));
-    assert!(!deletes("true", PLANNED));
-}
-
-#[test]
 fn a_surplus_instance_stops_with_its_clones_notifications() {
     let meta = [("globally-unique", "true"), ("clone-max", "1"), ("notify", "true")];
     let running = |id: &str| entry(id, "start", 0).replace("id=\"db\"", &format!("id='{id}'"));

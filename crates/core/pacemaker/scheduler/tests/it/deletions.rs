@@ -1,0 +1,44 @@
+//! Which stops `remove-after-stop` follows with a deletion of the history.
+
+use crate::cluster::{TestCluster, primitive};
+use crate::planned::{PLANNED, collective, without_probes};
+
+/// Whether upstream's input and the planner's lead to a deletion on node one.
+fn deletes(cluster: impl Fn() -> TestCluster) -> [bool; 2] {
+    ["", PLANNED].map(|status| {
+        let actions = cluster().option("remove-after-stop", "true").status(status).actions();
+        actions.iter().any(|it| it.ends_with("_delete_0 one"))
+    })
+}
+
+/// [SCHED-48]
+#[test]
+fn the_history_of_a_migratable_resource_outlasts_its_stop() {
+    for (migrates, expected) in [("false", [true, true]), ("true", [true, false])] {
+        let meta = [("allow-migrate", migrates), ("target-role", "Stopped")];
+        let small = || without_probes(2).primitive("vm", &meta, "").ran(0, "vm", "start", 0);
+        assert_eq!(deletes(small), expected, "allow-migrate={migrates}");
+    }
+}
+
+/// [SCHED-48]
+#[test]
+fn a_move_deletes_no_history() {
+    let small = || {
+        let small = without_probes(2).primitive("db", &[], "");
+        small.attribute(0, "standby", "true").ran(0, "db", "start", 0)
+    };
+    assert_eq!(deletes(small), [true, false]);
+}
+
+/// [SCHED-48]
+#[test]
+fn only_an_instance_that_stays_stopped_loses_its_history() {
+    let clone = || {
+        let dbs = collective("clone", "dbs", &[("promotable", "true")], &primitive("db", &[], ""));
+        without_probes(2).resource(&dbs).ran(0, "db", "start", 0).ran(1, "db", "start", 0)
+    };
+    assert_eq!(deletes(|| clone().attribute(0, "standby", "true")), [true, true]);
+    let order = "<rsc_order id='o' first='base' then='dbs'/>";
+    assert_eq!(deletes(|| clone().primitive("base", &[], "").constraint(order)), [true, false]);
+}
