@@ -1,6 +1,7 @@
 //! Fencing: the DC's requests and their results, and notifications of any client's fencing.
 
 mod notification;
+mod ticket_fallback;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,6 +13,7 @@ use sansio::edge::Level;
 use sansio::{Mono, mutant};
 use transition::{Action, ActionIndex, GraphExecution, NextStep};
 
+use self::ticket_fallback::TicketFallback;
 use super::transition::{Abort, ActionRef, PlannedDown, Transition, is_unfencing, target};
 use crate::fsm::{Fsm, Signal};
 use crate::links::attrd::AttrdLink;
@@ -79,6 +81,7 @@ pub(crate) struct FencingState {
     /// When this controller started, if no resource was active on its node then.
     empty_at: Option<Mono>,
     fallback: Fallback,
+    pub(crate) ticket_fallback: TicketFallback,
 }
 
 impl FencingState {
@@ -92,6 +95,7 @@ impl FencingState {
             retry_delay: None,
             empty_at: None,
             fallback: Fallback::Unneeded,
+            ticket_fallback: TicketFallback::default(),
         }
     }
 
@@ -111,8 +115,9 @@ impl FencingState {
     }
 
     /// Records that a graph has completed. Returns whether it was the graph that stopped the
-    /// resources in place of self-fencing.
+    /// resources in place of self-fencing without quorum.
     pub(crate) fn finish_fallback(&mut self) -> bool {
+        self.ticket_fallback.on_transition_complete();
         let was_due = matches!(self.fallback, Fallback::Due(_));
         self.fallback = if was_due { Fallback::Done } else { self.fallback };
         was_due
@@ -372,6 +377,12 @@ impl Fencing<'_> {
             let text = "Stopping resources because this partition could not fence itself";
             self.rt.log(Level::Warning, text);
             (self.state.fallback, next) = (Fallback::Due(cause), NextStep::Restart);
+        }
+        let is_fencing = self.transition.action(index).is_some_and(|it| !is_unfencing(it));
+        if is_fencing && self.state.ticket_fallback.on_fencing_failed() {
+            let text = "Stopping any resources of a lost ticket because a fencing has failed";
+            self.rt.log(Level::Warning, text);
+            next = NextStep::Restart;
         }
         let abort = Abort::new(next, "Stonith failed").by(target);
         self.transition.abort(

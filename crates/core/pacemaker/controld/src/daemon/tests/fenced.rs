@@ -247,6 +247,31 @@ fn a_failed_fencing_without_quorum_is_held_for_one_transition() {
     assert_eq!(holds(&kit), 1);
 }
 
+/// [CTRL-79]
+#[test]
+fn a_failed_fencing_stops_the_resources_of_a_lost_ticket() {
+    let mut kit = Kit::idle_dc();
+    kit.configuration = "<constraints>\
+        <rsc_ticket id='lost' rsc='db' ticket='a' loss-policy='fence'/>\
+        <rsc_ticket id='held' rsc='web' ticket='b' loss-policy='fence'/></constraints>";
+    kit.states = "<tickets><ticket_state id='b' granted='true'/></tickets>".into();
+    let fallbacks =
+        |kit: &Kit| kit.count("pengine", &["ticket=\"a\"/>", "ticket=\"b\" loss-policy=\"fence\""]);
+    kit.plan(&plan(50, &fence("")));
+    assert_eq!(fallbacks(&kit), 0);
+    kit.event("stonith-ng", &fenced(last_call(&kit), 1));
+    assert_eq!(fallbacks(&kit), 1);
+
+    // That transition has completed, so the policy applies again.
+    kit.plan(&plan(60, &fence("")));
+    assert_eq!(fallbacks(&kit), 1);
+    kit.graphs.push_back(plan(61, &fence("")));
+    kit.event("stonith-ng", &fenced(last_call(&kit), 1));
+    assert_eq!(fallbacks(&kit), 2);
+    kit.event("stonith-ng", &fenced(last_call(&kit), 1));
+    assert_eq!(fallbacks(&kit), 2, "the fencing has another cause");
+}
+
 /// [CTRL-74]
 #[test]
 fn the_scheduler_runs_again_after_a_fencing() {
