@@ -29,6 +29,8 @@ pub(crate) struct Order {
     /// For each pair of consecutive rings, the nodes that moved from the first to the second, with
     /// the trace index of the new view.
     moves: BTreeMap<(RingId, RingId), Vec<(Node, usize)>>,
+    /// The skips whose sender is in the observer's next view, with the observer's move to it.
+    undecided: Vec<(Skip, (RingId, RingId))>,
 }
 
 /// Identifies a message: group, sender, the sender's epoch and the message number.
@@ -83,7 +85,21 @@ impl Order {
             rings: BTreeMap::new(),
             nodes: BTreeMap::new(),
             moves: BTreeMap::new(),
+            undecided: Vec::new(),
         }
+    }
+
+    /// Whether a skip fits the transitional configuration of a ring that ended during its
+    /// synchronization, so that no client was notified of it. The skipped sender has then reached
+    /// the observer's next ring through another one, and the later senders have not.
+    fn was_separated(&self, skip: &Skip, (from, to): (RingId, RingId)) -> bool {
+        let origins = |node: Node| {
+            let moves = self.moves.iter().filter(|((_, next), _)| *next == to);
+            let own = moves.filter(move |(_, movers)| movers.iter().any(|(it, _)| *it == node));
+            own.map(|((origin, _), _)| *origin)
+        };
+        origins(skip.skipped).any(|origin| origin != from)
+            && skip.senders.iter().all(|node| origins(*node).eq([from]))
     }
 }
 
@@ -102,7 +118,8 @@ impl Checker for Order {
             Event::View { ring, members } => {
                 let incarnation = self.nodes.entry(node).or_default();
                 let skip = incarnation.skip.take().filter(|skip| !skip.is_transitional(members));
-                skip.into_iter().for_each(|skip| report.add(skip.finding));
+                let before = incarnation.ring.map_or(*ring, |(before, _)| before);
+                self.undecided.extend(skip.map(|skip| (skip, (before, *ring))));
                 if let Some((before, _)) = incarnation.ring.filter(|(before, _)| before != ring) {
                     self.moves.entry((before, *ring)).or_default().push((node, index));
                 }
@@ -130,6 +147,11 @@ impl Checker for Order {
     fn finish(&mut self, at: u64, report: &mut Reporter<'_>) {
         let skips = self.nodes.values_mut().filter_map(|incarnation| incarnation.skip.take());
         skips.for_each(|skip| report.add(skip.finding));
+        for (skip, rings) in std::mem::take(&mut self.undecided) {
+            if !self.was_separated(&skip, rings) {
+                report.add(skip.finding);
+            }
+        }
         for ((from, to), movers) in &self.moves {
             let Some(ring) = self.rings.get(from) else { continue };
             if let Some(finding) = ring.check_same_prefix(movers, self.late_observers) {
@@ -334,7 +356,10 @@ mod tests {
         assert_eq!(late_verdict("5 n2 view 2.2 2\n"), [""; 0]);
         assert_eq!(verdict(&format!("{skipped}5 n2 view 2.2 2\n")), ["order"]);
         let from_the_lost = "4 n2 deliver 1.1 n1 8 1 g\n5 n2 view 2.2 2\n";
-        for end in ["", "5 n2 view 1.2 1,2\n", "5 n2 ring-up\n", from_the_lost] {
+        let rejoined = "5 n1 view 1.2 1,3\n6 n1 view 1.3 1,2,3\n6 n2 view 1.3 1,2,3\n";
+        assert_eq!(late_verdict(rejoined), [""; 0]);
+        let from_the_rejoined = &format!("4 n2 deliver 1.1 n1 8 1 g\n{rejoined}");
+        for end in ["", "5 n2 view 1.2 1,2\n", "5 n2 ring-up\n", from_the_lost, from_the_rejoined] {
             assert_eq!(late_verdict(end), ["order"], "{end}");
         }
     }
