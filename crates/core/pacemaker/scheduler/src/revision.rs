@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
+use pcmk_types::score::INFINITY;
 use sansio::mutant;
 use sched_model::options::PlacementStrategy;
 use sched_model::{
@@ -41,7 +42,8 @@ pub(crate) fn may_be_needed(cluster: &Cluster) -> bool {
 }
 
 /// Computes a plan, and revises it until it yields no new exclusions. The first plan, which is the
-/// one that upstream computes, is returned unless the revised one has different actions.
+/// one that upstream computes, is returned unless the revised one has different actions. Moves that
+/// gain nothing do not count.
 pub(crate) fn plan(cluster: &Cluster, log_options: ScoreLogOptions, pins: &Layout) -> Plan {
     let mut exclusions = Exclusions { pins: pins.clone(), ..Exclusions::default() };
     let first = phases::run(cluster.clone(), log_options, &exclusions);
@@ -57,10 +59,43 @@ pub(crate) fn plan(cluster: &Cluster, log_options: ScoreLogOptions, pins: &Layou
         }
         revised = Some(phases::run(cluster.clone(), log_options, &exclusions));
     }
-    revised.filter(|revised| revised.real_actions() != first.real_actions()).unwrap_or(first)
+    let is_better = |revised: &Plan| {
+        revised.real_actions() != first.real_actions()
+            && !(revised.only_moves_more_than(&first) && first.is_valid_despite(&exclusions))
+    };
+    revised.filter(is_better).unwrap_or(first)
 }
 
 impl Plan {
+    /// Whether this plan moves resources although `other` stops none, without starting or promoting
+    /// more. A blocked resource's preferences apply again while its prerequisite is stopped, so an
+    /// abort during such a move would reverse it.
+    fn only_moves_more_than(&self, other: &Self) -> bool {
+        let stops = |plan: &Self| {
+            let mut actions = plan.graph.synapses.iter().flat_map(|synapse| &synapse.actions);
+            actions.any(|it| it.header.node.is_some() && it.header.operation == Task::Stop)
+        };
+        stops(self)
+            && !stops(other)
+            && self.outcome().values().zip(other.outcome().values()).all(|(own, other)| {
+                own.nodes.len() == other.nodes.len() && own.promoted.len() <= other.promoted.len()
+            })
+    }
+
+    /// Whether this plan needs none of the exclusions to meet the mandatory constraints: they only
+    /// ban or defer blocked resources, with which no other resource must be colocated.
+    fn is_valid_despite(&self, exclusions: &Exclusions) -> bool {
+        let blocked = exclusions.blocked.keys().filter_map(|(id, _)| self.first_instances.get(id));
+        let blocked: BTreeSet<_> = blocked.map(|rsc| self.uber_parent(*rsc)).collect();
+        let blocked = &blocked | &exclusions.deferred;
+        let is_blocked = |rsc| blocked.contains(&self.uber_parent(rsc));
+        let mut mandatory = self.constraints.colocations.iter().filter(|it| it.score >= INFINITY);
+        exclusions.unmigratable.is_empty()
+            && exclusions.restarted.is_empty()
+            && exclusions.unreachable.is_empty()
+            && !mandatory.any(|it| is_blocked(it.primary) && !is_blocked(it.dependent))
+    }
+
     /// Removes the bans in `exclusions.blocked` whose prerequisite has its role in this plan. The
     /// affected top-level resources are added to `exclusions.deferred`, so each is readmitted at
     /// most once.

@@ -97,7 +97,7 @@ fn simulate_transitions(cluster: &Cluster, first: &Plan) -> (Vec<Layout>, usize)
 
 impl Plan {
     /// The placement after this plan's transition.
-    fn outcome(&self) -> Layout {
+    pub(crate) fn outcome(&self) -> Layout {
         self.layout(|rsc| self.nodes_afterwards(rsc), |rsc| self[rsc].next_role)
     }
 

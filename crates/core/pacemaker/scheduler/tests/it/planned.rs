@@ -341,6 +341,21 @@ fn no_instance_is_notified_of_a_start_that_cannot_run() {
     }
 }
 
+/// [SCHED-39] While `base` is stopped, the preference of `blocked` would send it back.
+#[test]
+fn a_blocked_resource_is_no_reason_for_a_move() {
+    let small = without_probes(2)
+        .primitive("off", &[("target-role", "Stopped")], "")
+        .primitive("base", &[], "")
+        .primitive("blocked", &[], "")
+        .constraint("<rsc_order id='o' first='off' then='blocked'/>")
+        .constraint("<rsc_colocation id='c' rsc='blocked' with-rsc='base' score='INFINITY'/>")
+        .constraint(&location("blocked", "one", "300"))
+        .constraint(&location("base", "two", "200"))
+        .ran(0, "base", "start", 0);
+    assert_eq!(changes(&small.status(PLANNED)), Vec::<String>::new());
+}
+
 #[test]
 fn a_dependent_does_not_pull_its_prerequisite_out_of_its_role() {
     let meta = [("promotable", "true"), ("clone-max", "1")];
