@@ -9,6 +9,7 @@ const SCRIPT: &str = "ps -eo pid,ppid,stat,etimes,times,args | grep -v ']$' | cu
     test -e /sys/fs/selinux/enforce && journalctl -b | grep -o 'denied.*' | \
         sed -E 's/ (pid|ino)=[0-9]+//g' | sort -u; \
     grep -hE '(notice|warning|error|crit)\\b' /var/log/corosync/corosync.log | tail -n 15; \
+    grep -hE ' pacemakerd .*(warning|error|crit|[Rr]espawn)' /var/log/pacemaker/pacemaker.log | tail -n 15; \
     grep -hE '(notice|warning|error|crit):' /var/log/pacemaker/pacemaker.log | tail -n 80";
 
 /// The processes of each running node, its SELinux denials, and the last messages of its logs.

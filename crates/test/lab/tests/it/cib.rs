@@ -29,8 +29,20 @@ matrix! {
     files {
         writers: "cib/01-writers.scn",
         most_are_lost: "cib/02-most-are-lost.scn",
-        daemon_killed: "cib/03-daemon-killed.scn",
     }
+}
+
+// Several daemons exit together with the CIB manager, and Debian's pacemakerd can then fail to
+// respawn one of them (docs/spec/pacemakerd.md).
+matrix! {
+    run clients_write;
+    mixes {
+        supervised_upstream: "all:pacemakerd=ours",
+        supervised_on_one_node: "all:pacemakerd=ours,n1:pacemaker-based=ours",
+        supervised_on_two_nodes: "all:pacemakerd=ours,n1:pacemaker-based=ours,n2:pacemaker-based=ours",
+        supervised_on_all_nodes: "all:pacemakerd=ours,all:pacemaker-based=ours",
+    }
+    files { daemon_killed: "cib/03-daemon-killed.scn", }
 }
 
 fn clients_write(file: &str, mix: &str) {
