@@ -8,6 +8,12 @@ fn keeps_claim(task: &str, status: i32, reported: &str, flag: &str) -> bool {
 }
 
 fn keeps_claim_on(mut kit: Kit, task: &str, status: i32, reported: &str, flag: &str) -> bool {
+    join(&mut kit, task, status, reported, flag);
+    kit.count("cib_shm", &["uname=\"n2\"", "crm-debug-origin=\"claim\""]) > 0
+}
+
+/// Node 2 joins with the history `reported`, while the CIB shows this action of `db`.
+fn join(kit: &mut Kit, task: &str, status: i32, reported: &str, flag: &str) {
     kit.shown_history = format!(
         "<lrm_resource id='db' class='ocf'><lrm_rsc_op id='db_last_0' operation='{task}' \
          interval='0' op-status='{status}' rc-code='0' transition-key='1:9:0:{UUID}'/></lrm_resource>"
@@ -21,7 +27,15 @@ fn keeps_claim_on(mut kit: Kit, task: &str, status: i32, reported: &str, flag: &
         move |round| message("join_confirm", &format!("{head} join_id='{round}'"), &state)
     }));
     kit.receive(2, &message("join_announce", "crm_sys_to='dc' crm_sys_from='crmd'", ""));
-    kit.count("cib_shm", &["uname=\"n2\"", "crm-debug-origin=\"claim\""]) > 0
+}
+
+/// [CLAIM-10]
+#[test]
+fn a_claim_keeps_the_owed_notifications() {
+    let mut kit = Kit::idle_dc();
+    let owed = "<lrm_resource id='db'><owed_notification id='start' nodes='n2'/></lrm_resource>";
+    join(&mut kit, "start", -1, owed, "");
+    assert_eq!(kit.count("cib_shm", &["crm-debug-origin=\"claim\"", "<owed_notification"]), 1);
 }
 
 #[test]

@@ -33,3 +33,24 @@ pub(super) fn the_quorate_partition_keeps_its_tickets() {
     assert_eq!(requests(lost, lost, granted), ["sync"]);
     assert_eq!(requests(kept, "", granted), ["sync"], "upstream reports nothing");
 }
+
+#[test]
+fn the_request_of_a_lost_node_does_not_count() {
+    let queries = |is_lost: bool| {
+        let mut kit = Kit::new();
+        kit.silent.extend([2, 3]);
+        kit.win_election();
+        let round = kit.core.round.id().to_string();
+        for (node, epoch, has_kept_quorum) in [(2, 80, true), (3, 90, false)] {
+            let request = join_request(&round, &format!("0\" epoch=\"{epoch}\" num_updates=\"1"));
+            let flag = format!(" kept_quorum='{has_kept_quorum}'><crm_xml>");
+            kit.receive(node, &request.replace("><crm_xml>", &flag));
+            if is_lost && node == 2 {
+                kit.lose_node(2);
+            }
+        }
+        assert_eq!(kit.count("cib_shm", &["cib_sync", "cib_host=\"n3\""]), 1);
+        kit.count("cib_shm", &["/tickets", "cib_host=\"n2\""])
+    };
+    assert_eq!([queries(false), queries(true)], [1, 0]);
+}
