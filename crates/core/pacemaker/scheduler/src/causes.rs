@@ -308,7 +308,7 @@ pub(crate) fn colocation_cause(
 pub(crate) fn location_cause(cluster: &Cluster, location: &Location) -> Cause {
     let Some(source) = location.source else {
         let mut cause = Cause::new("health", "node health")
-            .with_remedy("Check the #health attributes with `crm_mon -1 -A`.");
+            .with_remedy("List the #health attributes with `cibadmin --query | grep '#health'`.");
         for (node, _) in &location.nodes {
             cause = cause.with_node_origin(cluster, *node);
         }

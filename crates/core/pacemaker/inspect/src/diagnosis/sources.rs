@@ -9,6 +9,7 @@ use pcmk_types::key::clone_strip;
 use pcmk_types::ocf::agent_status_text;
 use pcmk_types::{ExecStatus, Task};
 use sched_model::reasons::{self, Origin};
+use sched_model::rules::{self, RuleContext};
 use sched_model::{NodeIdx, RscIdx};
 
 use crate::diagnosis::redact::MASK;
@@ -72,6 +73,7 @@ impl Diagnosis {
             );
         }
         scopes.extend(self.section("crm_config").into_iter().flat_map(NodeRef::elements));
+        scopes.retain(|set| !self.is_out_of_date(*set));
         let is_mentioned = |pair: &NodeRef<'_>| match pair.attr("name") {
             Some("shutdown") if pair.attr("value") == Some("0") => false,
             Some(name) => {
@@ -86,6 +88,15 @@ impl Diagnosis {
             std::iter::once(pair).chain(rule.into_iter().flat_map(NodeRef::descendants))
         });
         with_rules.filter(|node| node.is_element()).chain(minimum).collect()
+    }
+
+    /// Whether a set's rules test only dates, and are not satisfied now.
+    fn is_out_of_date(&self, set: NodeRef<'_>) -> bool {
+        let tests_more = |it: NodeRef<'_>| {
+            it.attr("id-ref").is_some() || it.is("expression") || it.is("rsc_expression")
+        };
+        let context = RuleContext { reports: None, next_change: None, ..self.plan.rule_context() };
+        !set.descendants().any(tests_more) && !rules::applies(set, &context)
     }
 
     /// The operation or default that sets `on-fail` for a failed history entry.

@@ -84,3 +84,30 @@ fn golden_cases_end_in_a_cause() {
     println!("{actions} actions and {stopped} stopped resources");
     assert!(faults.is_empty(), "{} have no cause:\n{}", faults.len(), faults.join("\n"));
 }
+
+#[test]
+fn a_default_whose_date_has_passed_is_not_cited() {
+    let defaults = |id: &str, operation: &str| {
+        format!(
+            "<meta_attributes id='{id}-set'><rule id='{id}-rule' score='INFINITY'><date_expression \
+             id='{id}-date' operation={operation}='2020-01-01'/></rule><nvpair id='{id}' \
+             name='target-role' value='Stopped'/></meta_attributes>"
+        )
+    };
+    let cib = format!(
+        "<cib have-quorum='1' crm_feature_set='3.19.6'><configuration><crm_config>\
+         <cluster_property_set id='o'><nvpair id='f' name='stonith-enabled' value='false'/>\
+         </cluster_property_set></crm_config><nodes><node \
+         id='1' uname='n1'/></nodes><resources><primitive id='web' class='lsb' type='web'/>\
+         </resources><constraints/><rsc_defaults>{}{}</rsc_defaults></configuration><status>\
+         <node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' \
+         expected='member'/></status></cib>",
+        defaults("past", "'lt' end"),
+        defaults("current", "'gt' start"),
+    );
+    let diagnosis = diagnose(&Document::parse(cib.as_bytes()).unwrap());
+    let answer = diagnosis.explain(Subject::Resource(diagnosis.primitives().next().unwrap()));
+    let sources = answer.causes.iter().flat_map(|cause| &cause.sources);
+    let ids: Vec<_> = sources.filter_map(|source| source.id.as_deref()).collect();
+    assert_eq!(ids, ["current", "current-date"], "{}", answer.answer);
+}
