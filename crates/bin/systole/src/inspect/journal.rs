@@ -38,9 +38,16 @@ pub(super) fn events(since: Option<i64>, until: Option<i64>) -> Result<LoggedEve
             other => other?,
         },
     };
+    let is_full = describe_full_disk(pacemaker).is_some();
+    found.unrecorded = unrecorded(&controller, is_full);
     found.records = [corosync, controller].concat();
     for daemon in PACEMAKER_DAEMONS {
-        found.records.extend(read(pacemaker, daemon, &mut gaps));
+        let records = read(pacemaker, daemon, &mut gaps);
+        // The CIB manager records the results of the other nodes.
+        if daemon == "pacemaker-based" {
+            found.unrecorded.extend(unrecorded(&records, is_full));
+        }
+        found.records.extend(records);
     }
     found.gaps.extend(gaps);
     found
@@ -51,6 +58,14 @@ pub(super) fn events(since: Option<i64>, until: Option<i64>) -> Result<LoggedEve
     inspect::incidents::drop_routine_probes(&mut found.records);
     found.keep_newest(RECORDS_MAX);
     Ok(found)
+}
+
+/// The periods in which a daemon has dropped events, or may be dropping them on a full disk.
+fn unrecorded(records: &[Record], is_disk_full: bool) -> Vec<(i64, i64)> {
+    let pairs = records.iter().zip(records.iter().skip(1));
+    let dropped = pairs.filter(|(_, next)| matches!(next.event, Event::EventsDropped { .. }));
+    let open = records.last().filter(|_| is_disk_full).map(|last| (last.time_ms, i64::MAX));
+    dropped.map(|(previous, next)| (previous.time_ms, next.time_ms)).chain(open).collect()
 }
 
 /// The period in which the controller has kept its journal, in milliseconds since the epoch.
@@ -171,6 +186,15 @@ fn describe_gaps(path: &Path, contents: &Contents) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn dropped_events_follow_the_previous_record() {
+        let records =
+            [(1, Event::DcIdle), (5, Event::EventsDropped { count: 3 }), (6, Event::DcIdle)];
+        let records = records.map(|(time_ms, event)| Record { time_ms, event });
+        assert_eq!(unrecorded(&records, false), [(1, 5)]);
+        assert_eq!(unrecorded(&records, true), [(1, 5), (6, i64::MAX)]);
+    }
 
     #[test]
     fn both_generations_are_read_and_damage_is_reported() {

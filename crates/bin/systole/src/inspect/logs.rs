@@ -26,6 +26,10 @@ pub(super) struct LoggedEvents {
     /// The records of the event journal. `events` then covers only the time without them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) records: Vec<Record>,
+    /// The periods in which results may not have reached the journal, in milliseconds since the
+    /// epoch.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) unrecorded: Vec<(i64, i64)>,
 }
 
 /// Extracts the events between `since` and `until` from the logs of Pacemaker and Corosync. Without

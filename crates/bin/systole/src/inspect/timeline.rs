@@ -103,6 +103,11 @@ pub(crate) fn collect(
             entries.extend(incidents::from_log(corrected(time_ms), &node, event));
         }
         let node = recorded_name(&found.records).unwrap_or(node);
+        entries.extend(found.unrecorded.into_iter().map(|(from_ms, until_ms)| Entry {
+            time_ms: corrected(from_ms),
+            node: node.clone(),
+            fact: Fact::Unrecorded { until_ms: corrected(until_ms) },
+        }));
         entries.extend(found.records.into_iter().map(|record| Entry {
             time_ms: corrected(record.time_ms),
             node: node.clone(),

@@ -17,6 +17,8 @@ pub(super) struct Coverage {
     is_partial: bool,
     /// The periods in which an answering node had a controller with quorum, by their beginning.
     watched: Vec<(i64, i64)>,
+    /// By node, the periods in which it may have failed to write its journal.
+    unrecorded: BTreeMap<String, Vec<(i64, i64)>>,
 }
 
 #[derive(Default)]
@@ -31,25 +33,36 @@ struct Watcher {
 impl Coverage {
     pub(super) fn of(entries: &[Entry], is_partial: bool) -> Self {
         let (mut this, mut watchers) = (Self::default(), BTreeMap::<&str, Watcher>::new());
+        let mut watched = Vec::new();
         for entry in entries {
             let watcher = watchers.entry(&entry.node).or_default();
+            if let Fact::Unrecorded { until_ms } = entry.fact {
+                let periods = this.unrecorded.entry(entry.node.clone()).or_default();
+                periods.push((entry.time_ms, until_ms));
+            }
             let Some(event) = entry.event() else { continue };
             if let Event::NodeState { node, id: Some(_), .. } = event {
                 this.silent.insert(node.clone());
             }
             if matches!(entry.fact, Fact::Event(_)) {
-                this.watched.extend(watcher.apply(entry.time_ms, event));
+                watched.extend(watcher.apply(entry.time_ms, event).map(|it| (&*entry.node, it)));
             }
         }
         this.silent.retain(|node| !watchers.contains_key(node.as_str()));
-        this.watched.extend(watchers.values().filter_map(|it| Some((it.since_ms?, i64::MAX))));
+        let open = watchers.iter().filter_map(|(node, it)| Some((*node, (it.since_ms?, i64::MAX))));
+        for (node, period) in watched.into_iter().chain(open) {
+            let gaps = this.unrecorded.get(node).into_iter().flatten();
+            this.watched.extend(without(period, gaps));
+        }
         this.watched.sort_unstable();
         this.is_partial = is_partial || !this.silent.is_empty();
         this
     }
 
-    pub(super) fn is_silent(&self, node: &str) -> bool {
-        self.silent.contains(node)
+    /// Whether records of the node may be missing between these times.
+    pub(super) fn is_silent(&self, node: &str, from_ms: i64, to_ms: i64) -> bool {
+        let mut gaps = self.unrecorded.get(node).into_iter().flatten();
+        self.silent.contains(node) || gaps.any(|(from, to)| *from < to_ms && *to > from_ms)
     }
 
     /// Whether the entries have become blind between these times. Logs alone are blind from the
@@ -61,13 +74,36 @@ impl Coverage {
 
     /// The first time from `time_ms` on at which the entries are blind, or `i64::MAX`.
     pub(super) fn blind_from(&self, time_ms: i64) -> i64 {
-        if !self.is_partial {
-            return i64::MAX;
+        if self.is_partial {
+            return self.unwatched_from(time_ms);
         }
+        let gaps = self.unrecorded.values().flatten();
+        let blind = gaps.filter_map(|(from, to)| {
+            Some(self.unwatched_from(time_ms.max(*from))).filter(|blind_ms| blind_ms < to)
+        });
+        blind.min().unwrap_or(i64::MAX)
+    }
+
+    fn unwatched_from(&self, time_ms: i64) -> i64 {
         let extend =
             |end: i64, (from, to): &(i64, i64)| if *from <= end { end.max(*to) } else { end };
         self.watched.iter().fold(time_ms, extend)
     }
+}
+
+/// The parts of a period that lie outside the gaps, which are sorted by their beginning.
+fn without<'a>(
+    (mut from_ms, to_ms): (i64, i64),
+    gaps: impl Iterator<Item = &'a (i64, i64)>,
+) -> Vec<(i64, i64)> {
+    let mut parts = Vec::new();
+    for (gap_from, gap_to) in gaps {
+        parts.push((from_ms, to_ms.min(*gap_from)));
+        from_ms = from_ms.max(*gap_to);
+    }
+    parts.push((from_ms, to_ms));
+    parts.retain(|(from, to)| from <= to);
+    parts
 }
 
 impl Watcher {

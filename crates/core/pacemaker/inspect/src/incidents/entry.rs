@@ -21,13 +21,17 @@ pub enum Fact {
     Converted(Event),
     /// A log line for which the journal has no equivalent.
     Logged(ClusterEvent),
+    /// The node may have failed to write its journal from this entry's time until `until_ms`.
+    Unrecorded {
+        until_ms: i64,
+    },
 }
 
 impl Entry {
     pub(super) fn event(&self) -> Option<&Event> {
         match &self.fact {
             Fact::Event(event) | Fact::Converted(event) => Some(event),
-            Fact::Logged(_) => None,
+            Fact::Logged(_) | Fact::Unrecorded { .. } => None,
         }
     }
 }

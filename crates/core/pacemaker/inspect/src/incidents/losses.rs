@@ -163,7 +163,7 @@ impl Observer {
                 let silence_ms = timeout_ms.map(|ms| ms + ms * LOGGED_ROTATION_PERCENT / 100);
                 return self.logged_rotation_ms = silence_ms.map(|ms| before(now, ms));
             }
-            Fact::Logged(_) => return,
+            Fact::Logged(_) | Fact::Unrecorded { .. } => return,
         };
         match event {
             Event::Membership(change) => self.on_ring_change(entry, change),

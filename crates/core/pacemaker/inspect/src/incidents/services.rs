@@ -225,8 +225,8 @@ impl Services {
             return;
         }
         self.snapshot_ms = now;
-        self.listed_ms.insert(node.clone(), now);
-        if self.coverage.is_silent(node) {
+        let previous_ms = self.listed_ms.insert(node.clone(), now).unwrap_or(i64::MIN);
+        if self.coverage.is_silent(node, previous_ms, now) {
             let promoted = snapshot.promoted.iter().map(|id| (id, true));
             for (id, is_promoted) in snapshot.started.iter().map(|id| (id, false)).chain(promoted) {
                 let service =
@@ -442,7 +442,8 @@ impl Services {
             // A node without records may have lost the service while no other node was watching.
             let seen_ms = self.listed_ms.get(node).map_or(since_ms, |it| since_ms.max(*it));
             let is_missed = self.coverage.has_lapsed(seen_ms, healthy.time_ms);
-            healthy.is_certain &= !(is_missed && self.coverage.is_silent(node));
+            healthy.is_certain &=
+                !(is_missed && self.coverage.is_silent(node, seen_ms, healthy.time_ms));
             service.last_healthy = service.last_healthy.max(Some(healthy));
             let began = service.last_healthy.unwrap_or(healthy);
             self.begin_outage(id, node, began);

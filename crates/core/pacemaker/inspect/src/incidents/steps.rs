@@ -75,6 +75,7 @@ impl<'a> Builder<'a> {
     fn add(&mut self, entry: &'a Entry) {
         let event = match &entry.fact {
             Fact::Event(event) | Fact::Converted(event) => event,
+            Fact::Unrecorded { .. } => return,
             Fact::Logged(logged) => {
                 self.push(entry, logged_kind(logged), logged);
                 return;

@@ -1,8 +1,8 @@
 //! Incidents from staged journals and logs. The simulator's stack `incidents` covers random faults.
 
-use event_journal::{Action, ActionResult, Event, Fencing, RingChange, RingMember};
+use event_journal::{Action, ActionResult, Event, Fencing, NodeServices, RingChange, RingMember};
 use inspect::failover::parse_log;
-use inspect::incidents::{self, Entry, Fact, Incident, Outcome};
+use inspect::incidents::{self, Entry, Fact, Incident, Outcome, ServiceState};
 use pcmk_types::{ExecStatus, ocf};
 
 #[derive(Default)]
@@ -108,6 +108,34 @@ fn an_isolated_node_blames_no_other_and_does_not_know_the_outcome() {
     let incident = journals.only_incident();
     assert_eq!(incident.cause.to_string(), "n2 lost contact with n1 and had no quorum");
     assert_eq!((incident.outcome, incident.services[0].min_ms), (Outcome::Unknown, 0));
+}
+
+/// [JOURNAL-7] `web` fails and is stopped. Its node cannot write its journal from then on.
+#[test]
+fn a_start_that_a_full_disk_may_have_hidden_leaves_the_state_unknown() {
+    let state = |until_ms, later: &dyn Fn(&mut Journals)| {
+        let mut journals = Journals::with_web_on_n2();
+        journals.action(100, "n2", "monitor", ocf::UNKNOWN_ERROR);
+        journals.action(102, "n2", "stop", ocf::OK);
+        let fact = Fact::Unrecorded { until_ms };
+        journals.0.push(Entry { time_ms: 103_000, node: "n2".into(), fact });
+        later(&mut journals);
+        journals.incidents()[0].services[0].state
+    };
+    assert_eq!(state(103_000, &|_| {}), ServiceState::Down);
+    assert_eq!(state(i64::MAX, &|_| {}), ServiceState::Unknown);
+    let has_witness = |journals: &mut Journals| journals.add(110, "n1", Event::DcIdle);
+    assert_eq!(state(i64::MAX, &has_witness), ServiceState::Down);
+    for (started, expected) in [(&["web"][..], ServiceState::Recovered), (&[], ServiceState::Down)]
+    {
+        let lists = |journals: &mut Journals| {
+            let started = started.iter().map(ToString::to_string).collect();
+            let node =
+                NodeServices { node: "n2".into(), is_online: true, started, promoted: vec![] };
+            journals.add(160, "n2", Event::Services { nodes: vec![node], fence_devices: vec![] });
+        };
+        assert_eq!(state(150_000, &lists), expected);
+    }
 }
 
 #[test]
