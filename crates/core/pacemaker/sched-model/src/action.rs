@@ -181,11 +181,20 @@ impl Actions {
     /// Orders `first` before `then`, and returns whether an ordering was added. None is added if
     /// the pair already has any of these flags.
     pub fn order(&mut self, first: ActionIdx, then: ActionIdx, relation: OrderingFlags) -> bool {
-        if relation.is_empty() {
-            return false;
-        }
+        let existing = self.pairs.get(&(first, then));
+        !existing.is_some_and(|it| it.intersects(relation))
+            && self.order_fully(first, then, relation)
+    }
+
+    /// As [`Self::order`], but adds the ordering unless the pair already has all of these flags.
+    pub fn order_fully(
+        &mut self,
+        first: ActionIdx,
+        then: ActionIdx,
+        relation: OrderingFlags,
+    ) -> bool {
         let existing = self.pairs.entry((first, then)).or_default();
-        if existing.intersects(relation) {
+        if existing.contains(relation) {
             return false;
         }
         existing.insert(relation);

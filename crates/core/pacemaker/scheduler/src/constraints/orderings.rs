@@ -14,6 +14,8 @@ pub(crate) struct ActionOrdering {
     /// Whether this is the inverse of a mandatory order constraint. The resource of `first` then
     /// depends on that of `then`.
     pub(crate) is_dependency: bool,
+    /// [SCHED-63] Whether it applies even if a weaker ordering already relates the same actions.
+    pub(crate) overrides: bool,
 }
 
 /// One side of an ordering: an existing action, or all actions of a resource for a task.
@@ -63,6 +65,7 @@ impl Orderings {
             first: complete(first),
             then: complete(then),
             is_dependency: false,
+            overrides: false,
         };
         self.all.push(order.clone());
         self.order_migrations(cluster, &order);
@@ -79,6 +82,15 @@ impl Orderings {
         let index = self.all.len();
         self.add(cluster, first, then, relation);
         self.all[index].is_dependency = relation.contains(OrderingFlags::THEN_IMPLIES_FIRST);
+    }
+
+    /// [SCHED-63] Lets the mandatory ones among the orderings so far override weaker ones.
+    pub(super) fn enforce_mandatory(&mut self) {
+        let mandatory = OrderingFlags::FIRST_IMPLIES_THEN
+            | OrderingFlags::THEN_IMPLIES_FIRST
+            | OrderingFlags::UNRUNNABLE_FIRST_BLOCKS
+            | OrderingFlags::ASYMMETRIC;
+        self.all.iter_mut().for_each(|it| it.overrides = it.relation.intersects(mandatory));
     }
 
     pub(crate) fn as_slice(&self) -> &[ActionOrdering] {

@@ -1,6 +1,7 @@
 //! Turns orderings, which may name the tasks of resources, into edges between actions.
 
 use pcmk_types::Task;
+use sched_model::action::Actions;
 use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, Role, RscIdx};
 
 use crate::constraints::{ActionOrdering, Endpoint};
@@ -85,7 +86,8 @@ fn order_to(cluster: &mut Cluster, first: Option<ActionIdx>, rsc: RscIdx, order:
     if action.rsc == Some(rsc) && action.is(ActionFlags::MIGRATION_ABORT) {
         relation.remove(OrderingFlags::FIRST_IMPLIES_THEN);
     }
+    let add = if order.overrides { Actions::order_fully } else { Actions::order };
     for then in thens {
-        cluster.actions.order(first, then, relation);
+        add(&mut cluster.actions, first, then, relation);
     }
 }

@@ -3,6 +3,7 @@
 use transition::{Graph, Synapse};
 
 use crate::cluster::{TestCluster, entry, primitive};
+use crate::planned::{PLANNED, changes, without_probes};
 
 /// One node with the promotable clone `dbs`, and `app`, which an order puts after it.
 fn database(notify: bool, order: &str) -> TestCluster {
@@ -143,4 +144,19 @@ fn every_mutant_is_found() {
         sansio::mutant::set(None);
         assert!(is_found, "{mutant} survives");
     }
+}
+
+/// [SCHED-63]
+#[test]
+fn an_earlier_optional_order_does_not_disable_a_mandatory_one() {
+    let changes = |status| {
+        let small = without_probes(2)
+            .primitive("base", &[("target-role", "Stopped")], "")
+            .primitive("app", &[], "")
+            .constraint("<rsc_order id='weak' first='base' then='app' kind='Optional'/>")
+            .constraint("<rsc_order id='strong' first='base' then='app' kind='Mandatory'/>");
+        changes(&small.status(status))
+    };
+    assert_eq!(changes(""), ["app_start_0 one"]);
+    assert_eq!(changes(PLANNED), Vec::<String>::new());
 }

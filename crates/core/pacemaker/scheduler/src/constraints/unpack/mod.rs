@@ -26,6 +26,9 @@ pub(crate) fn unpack_constraints(cluster: &mut Cluster) -> Constraints {
     let mut unpacker = ConstraintUnpacker { cluster, constraints };
     unpacker.apply_node_health();
     unpacker.unpack_section();
+    if unpacker.cluster.verdict.is_planned {
+        unpacker.constraints.orderings.enforce_mandatory();
+    }
     unpacker.constraints
 }
 
