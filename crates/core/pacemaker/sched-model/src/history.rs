@@ -364,16 +364,17 @@ impl Histories {
     /// [MIGRATE-2] Whether `one` is newer than `two`. The clocks of two nodes may differ, and count
     /// whole seconds, so the order of one DC's transitions takes precedence between nodes. A
     /// recurring monitor keeps its first transition, which says nothing about its latest result.
+    ///
+    /// Only the caller knows whether the node is the same: a remote node's entries name its host.
     pub fn is_requested_after(&self, one: EntryId, two: EntryId, same_node: bool) -> bool {
         let (a, b) = (&self[one], &self[two]);
-        let is_comparable = a.on_node().zip(b.on_node()).is_some_and(|(x, y)| x != y)
-            && a.interval_ms == 0
-            && b.interval_ms == 0;
-        let transitions = a.transition().zip(b.transition()).filter(|_| is_comparable);
-        match transitions {
+        let is_comparable = !same_node && a.interval_ms == 0 && b.interval_ms == 0;
+        let shares_host = !same_node && a.on_node().is_some() && a.on_node() == b.on_node();
+        match a.transition().zip(b.transition()).filter(|_| is_comparable) {
             Some(((x, dc), (y, other_dc))) if dc == other_dc && x != y && x.min(y) >= 0 => {
                 (x - y).rem_euclid(TRANSITION_NUMBERS) < TRANSITION_NUMBERS / 2
             }
+            _ if shares_host && a.call_id.min(b.call_id) >= 0 => a.last_change > b.last_change,
             _ => self.compare(one, two, same_node).is_gt(),
         }
     }

@@ -145,6 +145,21 @@ fn a_resource_that_has_migrated_on_is_left_alone() {
     }
 }
 
+/// [MIGRATE-2] Node one stands for a remote node, whose entries name its host, node two. Their
+/// executors count calls separately.
+#[test]
+fn call_ids_do_not_order_a_remote_node_and_its_host() {
+    let source = migrations("one", &[("migrate_to", 6, "two"), ("stop", 7, "two")])
+        .replace("on_node=\"one\"", "on_node=\"two\"")
+        .replace("call-id=\"1", "call-id=\"9");
+    let small = TestCluster::of(3)
+        .primitive("vm", &[("allow-migrate", "true")], "")
+        .history(0, source)
+        .history(1, migrations("two", &[("stop", 7, "one")]))
+        .history(2, migrations("three", &[("migrate_from", 8, "two")]));
+    assert_eq!(small.actions(), Vec::<String>::new());
+}
+
 #[test]
 fn a_failed_start_is_not_tried_again_there() {
     let small = TestCluster::of(2)
