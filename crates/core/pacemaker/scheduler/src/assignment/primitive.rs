@@ -273,15 +273,16 @@ impl Assigner<'_> {
         }
     }
 
-    /// [SCHED-54] Whether a remote node runs no resources, and either was fenced or its connection
-    /// has a fail count. Resources that were assigned to such a node would be down during every
-    /// attempt to connect.
+    /// [SCHED-54] Whether a disconnected remote node runs no resources, and either was fenced or
+    /// its connection has a fail count. Resources that were assigned to such a node would be down
+    /// during every attempt to connect.
     fn may_fail_to_connect(&mut self, connection: RscIdx, node: NodeIdx) -> bool {
         // [PLAN-14] Without fencing, every disconnected remote node is unseen.
         let is_unreachable = self.cluster.verdict.unreachable.contains(&*self.cluster[node].name);
         let is_empty =
             (is_unreachable || !self.cluster[node].unseen) && self.cluster[node].running.is_empty();
-        if !self.cluster.verdict.is_planned || !is_empty || self.cluster.is_guest(node) {
+        let is_exempt = self.cluster[node].online || self.cluster.is_guest(node);
+        if !self.cluster.verdict.is_planned || !is_empty || is_exempt {
             return false;
         }
         let mut hosts = self.cluster.node_order.clone().into_iter();

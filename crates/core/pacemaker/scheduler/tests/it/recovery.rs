@@ -61,6 +61,20 @@ fn a_resource_does_not_wait_for_a_fenced_remote_node() {
     assert_eq!(start(0, PLANNED), "db_start_0 far");
 }
 
+/// [SCHED-54] Otherwise the placement would change whenever the remote node becomes empty.
+#[test]
+fn a_working_connection_counts_in_its_hosts_load_despite_a_fail_count() {
+    let small = without_probes(2)
+        .resource(FAR)
+        .primitive("db", &[], "")
+        .constraint(&location("db", "far", "-INFINITY"))
+        .history(0, connection("far", "start", 0))
+        .attribute(1, "fail-count-far#start_0", "INFINITY")
+        .status("<node_state id='far' uname='far' remote_node='true' in_ccm='true'/>");
+    let actions = small.status(PLANNED).actions();
+    assert!(actions.contains(&"db_start_0 two".to_owned()), "{actions:?}");
+}
+
 /// [PLAN-14]
 #[test]
 fn a_resource_leaves_an_unreachable_remote_node() {
