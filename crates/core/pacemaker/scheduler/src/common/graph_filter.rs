@@ -55,8 +55,12 @@ pub(crate) fn input_belongs_in_graph(cluster: &mut Cluster, idx: ActionIdx, inpu
     let runnable = other.is(ActionFlags::RUNNABLE);
     let migratable = other.is(ActionFlags::MIGRATABLE);
     let stops = other.key.ends_with("_stop_0");
+    // [SCHED-64] This flag only limits an edge to a start that is not replaced by a migration.
+    let mut order_only = ORDER_ONLY;
+    let is_planned_start = cluster.verdict.is_planned && other.task == Task::Start;
+    order_only.set(OrderingFlags::IF_FIRST_UNMIGRATABLE, is_planned_start);
     let blocks =
-        !relation.difference(ORDER_ONLY).is_empty() && !is_only_serialized(relation, &other.task);
+        !relation.difference(order_only).is_empty() && !is_only_serialized(relation, &other.task);
     let is_ignorable = !runnable
         && (!blocks
             || relation

@@ -3,7 +3,7 @@
 use transition::{Graph, Synapse};
 
 use crate::cluster::{TestCluster, entry, primitive};
-use crate::planned::{PLANNED, changes, without_probes};
+use crate::planned::{PLANNED, changes, location, without_probes};
 
 /// One node with the promotable clone `dbs`, and `app`, which an order puts after it.
 fn database(notify: bool, order: &str) -> TestCluster {
@@ -159,4 +159,29 @@ fn an_earlier_optional_order_does_not_disable_a_mandatory_one() {
     };
     assert_eq!(changes(""), ["app_start_0 one"]);
     assert_eq!(changes(PLANNED), Vec::<String>::new());
+}
+
+/// [SCHED-64]
+#[test]
+fn only_a_mandatory_order_stops_a_migration_after_a_start_that_cannot_run() {
+    let changes = |kind: &str| {
+        let small = without_probes(2)
+            .primitive("base", &[("allow-migrate", "true")], "")
+            .primitive("vm", &[("allow-migrate", "true")], "")
+            .constraint(&format!("<rsc_order id='o' first='base' then='vm' kind='{kind}'/>"))
+            .constraint(&location("base", "two", "-INFINITY"))
+            .attribute(0, "standby", "true")
+            .ran(1, "base", "start", 0)
+            .ran(0, "vm", "start", 0);
+        let mut changes = changes(&small.status(PLANNED));
+        changes.retain(|it| it.starts_with("vm_"));
+        changes
+    };
+    for kind in ["Optional", "Serialize"] {
+        assert_eq!(
+            changes(kind),
+            ["vm_migrate_from_0 two", "vm_migrate_to_0 one", "vm_stop_0 one"]
+        );
+    }
+    assert_eq!(changes("Mandatory"), ["vm_stop_0 one"]);
 }

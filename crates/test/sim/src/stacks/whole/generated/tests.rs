@@ -338,6 +338,7 @@ fn the_guarantees_hold_in_rare_situations() {
         (130_305, "[SCHED-63] an optional order precedes a mandatory set"),
         (131_434, "[MIGRATE-2] a migration from a remote node to its host is interrupted"),
         (132_337, "[SCHED-54] a reconnected remote node becomes empty during a move"),
+        (132_395, "[SCHED-64] a migration is serialized after a start that cannot run"),
         (50_767_078_999, "[SCHED-39] a blocked dependent and an anti-colocation"),
         (50_767_080_134, "[CTRL-79] a single node cannot fence itself for a lost ticket"),
         (50_767_080_677, "[SCHED-48] remove-after-stop and a move to a remote node"),
