@@ -281,7 +281,8 @@ impl Assigner<'_> {
         let is_unreachable = self.cluster.verdict.unreachable.contains(&*self.cluster[node].name);
         let is_empty =
             (is_unreachable || !self.cluster[node].unseen) && self.cluster[node].running.is_empty();
-        let is_exempt = self.cluster[node].online || self.cluster.is_guest(node);
+        let is_connected = self.cluster[node].online && !self.cluster[node].remote_was_fenced;
+        let is_exempt = is_connected || self.cluster.is_guest(node);
         if !self.cluster.verdict.is_planned || !is_empty || is_exempt {
             return false;
         }
