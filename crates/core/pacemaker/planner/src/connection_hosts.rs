@@ -55,6 +55,20 @@ pub(crate) fn contested(input: NodeRef<'_>, doubts: &Doubts) -> BTreeSet<String>
     found
 }
 
+/// [REM-17] The remote nodes whose connection may be active on a lost node, and is on no member.
+pub(crate) fn hosted_elsewhere(input: NodeRef<'_>, doubts: &Doubts) -> BTreeSet<String> {
+    let on_members: BTreeSet<&str> =
+        cluster_nodes(input).filter(|node| node.is_member()).flat_map(active).collect();
+    let on_lost: BTreeSet<&str> =
+        cluster_nodes(input).filter(|node| is_lost(*node)).flat_map(active).collect();
+    let remotes = nodes(input).filter(|node| node.is_remote()).map(NodeState::id);
+    remotes
+        .filter(|id| doubts.container_of(id).is_none())
+        .filter(|id| on_lost.contains(id) && !on_members.contains(id))
+        .map(str::to_owned)
+        .collect()
+}
+
 /// The resources that may be active on a node.
 fn active(node: NodeState<'_>) -> impl Iterator<Item = &str> {
     node.histories().filter(|history| may_be_active(*history)).map(History::id)
@@ -108,6 +122,29 @@ mod tests {
             let cib = cib(state, "remote", &[last]);
             let found = contested(cib.root(), &Doubts::default());
             assert_eq!(found.contains("far"), is_contested, "{state} {last:?}");
+        }
+    }
+
+    #[test]
+    fn a_partition_without_quorum_does_not_fence_the_remote_node_of_a_lost_host() {
+        for (quorum, policy, host, is_held) in [
+            ("0", "stop", "in_ccm='0'", true),
+            ("0", "demote", "in_ccm='0'", true),
+            ("0", "stop", "in_ccm='5'", false),
+            ("0", "ignore", "in_ccm='0'", false),
+            ("1", "stop", "in_ccm='0'", false),
+        ] {
+            let text = cib(host, "remote", &[("start", 5, 0)]).to_text(ha_xml::Form::default());
+            let head = format!(
+                "<cib have-quorum='{quorum}'><configuration><crm_config><cluster_property_set \
+                 id='s'><nvpair id='p' name='no-quorum-policy' value='{policy}'/>\
+                 </cluster_property_set></crm_config></configuration>"
+            );
+            let cib = Document::parse(text.replace("<cib>", &head).as_bytes()).expect("XML");
+            let input = crate::Planner::default().prepare(cib, Default::default());
+            let mut holds = input.doubts.holds().iter();
+            let found = holds.any(|it| it.held == crate::Held::Fencing && it.node == "far");
+            assert_eq!(found, is_held, "{quorum} {policy} {host}");
         }
     }
 

@@ -62,7 +62,7 @@ impl Doubts {
         self.verdict.holds.extend(nodes.into_iter().map(|node| Hold {
             held: Held::Fencing,
             resources: Selection::Only(BTreeSet::new()),
-            reason: "another partition without quorum may be managing it".to_owned(),
+            reason: "another partition may be managing it".to_owned(),
             remedy: "Restore quorum.".to_owned(),
             node,
         }));

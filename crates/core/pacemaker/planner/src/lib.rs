@@ -162,6 +162,11 @@ impl Planner {
         }
         if is_frozen {
             doubts.hold_fencing_of(connection_hosts::contested(input.root(), &doubts));
+        } else if lacks_quorum
+            && options.fencing_enabled
+            && options.no_quorum != NoQuorumPolicy::Ignore
+        {
+            doubts.hold_fencing_of(connection_hosts::hosted_elsewhere(input.root(), &doubts));
         }
         (input, doubts)
     }
