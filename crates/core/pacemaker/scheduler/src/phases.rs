@@ -51,7 +51,7 @@ pub(crate) fn run(
     run_deferred_checks(cluster, orderings);
     let claim_probes = schedule_probes(cluster, orderings);
     clear_removed_failures(cluster, orderings);
-    let ResourceActions { notifications, unpromoted_ops } =
+    let ResourceActions { notifications, fallback_ops } =
         schedule_resource_actions(cluster, orderings);
     order_remote_connections(cluster, orderings);
     schedule_fencing_and_shutdowns(cluster, orderings);
@@ -60,7 +60,7 @@ pub(crate) fn run(
     // Ordering.
     let mut tallies = MemberTallies::default();
     let OrderingOutcome { held_actions, unpaired } =
-        apply_orderings(cluster, &constraints, &claim_probes, unpromoted_ops, &mut tallies);
+        apply_orderings(cluster, &constraints, &claim_probes, fallback_ops, &mut tallies);
 
     // [LOG-1] Listing the changes gives a node to actions that have none, which the graph shows.
     let changes = resource_changes(cluster);

@@ -130,8 +130,14 @@ impl Plan {
                     && (action.task == Task::Start && self[rsc].running_on.is_empty()
                         || action.task == Task::Promote && self[rsc].role != Role::Promoted)
             });
-            let key = (Arc::clone(&action.key), action.node);
-            exclusions.unreachable.extend(is_new.then(|| (key, action.reason.clone())));
+            // [SCHED-66] Such a resource keeps running, and may need monitors.
+            let keeps_running = action.rsc.is_some_and(|rsc| {
+                action.task == Task::Stop
+                    && self[rsc].children.is_empty()
+                    && self[rsc].def.ops.iter().any(|op| op.interval_ms > 0)
+            });
+            let (key, matters) = ((Arc::clone(&action.key), action.node), is_new || keeps_running);
+            exclusions.unreachable.extend(matters.then(|| (key, action.reason.clone())));
         }
         let all = primitives(self).into_iter();
         exclusions.unmigratable.extend(all.filter(|rsc| self.abandons_migration(*rsc)));
@@ -222,15 +228,17 @@ impl Plan {
                     owner.is_some() && owner == action.rsc.map(|it| self.uber_parent(it));
                 let is_stop =
                     matches!(next.task, Task::Stop | Task::Stopped | Task::Demote | Task::Demoted);
+                // A group that lacks a member blocks itself, which must not hide its prerequisite.
+                let blocks_itself = owner == Some(first.0);
                 if is_stop
                     || !(is_internal || then.relation.intersects(blocks))
-                    || !seen.insert(then.action)
+                    || !seen.insert((then.action, blocks_itself))
                 {
                     continue;
                 }
                 worklist.push((then.action, first));
                 let rsc = next.rsc.filter(|rsc| {
-                    next.task == Task::Start && owner != Some(first.0) && self.ends_up_stopped(*rsc)
+                    next.task == Task::Start && !blocks_itself && self.ends_up_stopped(*rsc)
                 });
                 found.extend(rsc.and_then(|rsc| Some((rsc, self[rsc].assigned_node()?, first))));
             }

@@ -171,7 +171,7 @@ impl Cluster {
         if found.is_none() && !skip_inactive {
             found = inactive;
         }
-        let lost = !self[node].online || self[node].unclean;
+        let lost = (!self[node].online || self[node].unclean) && !self.awaits_disconnect(node);
         let has_instance_per_node = self[clone]
             .as_clone()
             .is_some_and(|data| usize::try_from(data.max).is_ok_and(|max| max == self.nodes.len()));
@@ -187,6 +187,15 @@ impl Cluster {
             let orphan = self.add_instance(clone).ok()?;
             self.find_in_instance(orphan, name)
         })
+    }
+
+    /// [SCHED-65] Whether `node` is a remote node that cannot be fenced, and whose connection has
+    /// yet to be stopped.
+    fn awaits_disconnect(&self, node: NodeIdx) -> bool {
+        let is_connected = |rsc: RscIdx| self[rsc].running_on.iter().any(|it| self[*it].online);
+        self.verdict.is_planned
+            && !self.options.fencing_enabled
+            && self[node].connection.is_some_and(is_connected)
     }
 
     /// Creates an orphan: a resource that has history but is not configured.

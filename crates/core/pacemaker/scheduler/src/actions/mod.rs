@@ -5,6 +5,7 @@
 
 mod collective;
 pub(crate) mod config_changes;
+pub(crate) mod fallback_ops;
 pub(crate) mod fencing;
 mod migration;
 mod primitive;
@@ -14,7 +15,7 @@ pub(crate) mod remote;
 
 use sched_model::{ActionIdx, Cluster, NodeIdx, OrderingFlags, ResourceKind, RscFlags, RscIdx};
 
-use self::recurring::UnpromotedOp;
+use self::fallback_ops::FallbackOps;
 use crate::constraints::{AddOrderings, Endpoint, Orderings};
 use crate::notifications::Notifications;
 
@@ -22,7 +23,7 @@ use crate::notifications::Notifications;
 /// themselves.
 pub(crate) struct ResourceActions {
     pub(crate) notifications: Notifications,
-    pub(crate) unpromoted_ops: Vec<UnpromotedOp>,
+    pub(crate) fallback_ops: FallbackOps,
 }
 
 /// Creates the actions that take each resource from its current node and role to the assigned ones.
@@ -34,20 +35,20 @@ pub(crate) fn schedule_resource_actions(
         cluster,
         orderings,
         notifications: Notifications::default(),
-        unpromoted_ops: Vec::new(),
+        fallback_ops: FallbackOps::default(),
     };
     for rsc in scheduler.cluster.top_level.clone() {
         scheduler.create_actions(rsc);
     }
-    let ActionScheduler { notifications, unpromoted_ops, .. } = scheduler;
-    ResourceActions { notifications, unpromoted_ops }
+    let ActionScheduler { notifications, fallback_ops, .. } = scheduler;
+    ResourceActions { notifications, fallback_ops }
 }
 
 struct ActionScheduler<'a> {
     cluster: &'a mut Cluster,
     orderings: &'a mut Orderings,
     notifications: Notifications,
-    unpromoted_ops: Vec<UnpromotedOp>,
+    fallback_ops: FallbackOps,
 }
 
 impl AddOrderings for ActionScheduler<'_> {

@@ -9,32 +9,32 @@ use sched_model::{
 };
 
 use super::ActionScheduler;
-use crate::common::graph_filter::belongs_in_graph;
+use super::fallback_ops::{MissingOp, UnpromotedOp};
 use crate::constraints::{AddOrderings, Endpoint};
 
 /// A valid recurring operation from a resource's configuration.
 #[derive(Debug, Clone)]
-struct RecurringOp {
-    name: Task,
-    key: String,
+pub(super) struct RecurringOp {
+    pub(super) name: Task,
+    pub(super) key: String,
     role: Role,
     interval_ms: u32,
 }
 
-/// A recurring operation that an instance needs only if its promotion turns out to be blocked.
-#[derive(Debug)]
-pub(crate) struct UnpromotedOp {
-    rsc: RscIdx,
-    start: ActionIdx,
-    op: RecurringOp,
-    /// The operation is already running, and nothing else requires it to be restarted.
-    is_active: bool,
+impl RecurringOp {
+    pub(super) fn is_for(&self, role: Role) -> bool {
+        match self.role {
+            Role::Unknown => role != Role::Promoted,
+            own => own == role,
+        }
+    }
 }
 
 const STARTED_FIRST: OrderingFlags =
     OrderingFlags::FIRST_IMPLIES_THEN.union(OrderingFlags::UNRUNNABLE_FIRST_BLOCKS);
 
-const AFTER: OrderingFlags = OrderingFlags::ORDERED.union(OrderingFlags::UNRUNNABLE_FIRST_BLOCKS);
+pub(super) const AFTER: OrderingFlags =
+    OrderingFlags::ORDERED.union(OrderingFlags::UNRUNNABLE_FIRST_BLOCKS);
 
 const NON_RECURRING_TASKS: [Task; 7] = [
     Task::Stop,
@@ -59,6 +59,11 @@ impl ActionScheduler<'_> {
         let def = std::sync::Arc::clone(&self.cluster[rsc].def);
         for op in &def.ops {
             let Some(op) = self.validate_recurring(rsc, op, &def.ops) else { continue };
+            if let [node] = self.cluster[rsc].running_on[..]
+                && self.actions_with_key(rsc, &op.key, Some(node)).is_empty()
+            {
+                self.fallback_ops.missing.push(MissingOp { rsc, node, op: op.clone() });
+            }
             if let Some(start) = start {
                 self.schedule_on_active_node(rsc, start, node, &op);
             }
@@ -170,13 +175,9 @@ impl ActionScheduler<'_> {
                 .iter()
                 .any(|existing| self.cluster.actions[*existing].is(ActionFlags::RESCHEDULE));
         let next_role = self.cluster[rsc].next_role;
-        let matches_role = match op.role {
-            Role::Unknown => next_role != Role::Promoted,
-            role => next_role == role,
-        };
-        if !matches_role {
+        if !op.is_for(next_role) {
             if next_role == Role::Promoted && matches!(op.role, Role::Unknown | Role::Unpromoted) {
-                self.unpromoted_ops.push(UnpromotedOp {
+                self.fallback_ops.unpromoted.push(UnpromotedOp {
                     rsc,
                     start,
                     op: op.clone(),
@@ -295,50 +296,6 @@ impl ActionScheduler<'_> {
                 );
             }
         }
-    }
-}
-
-/// [SCHED-21] Keeps or starts the unpromoted role's recurring operations where a promotion is
-/// blocked, which is known only after the orderings have been applied. An instance that has yet to
-/// start gets them only in an input from the planner, because SCHED-3 requires any other graph to
-/// equal upstream's.
-pub(crate) fn monitor_blocked_promotions(cluster: &mut Cluster, unpromoted_ops: Vec<UnpromotedOp>) {
-    for UnpromotedOp { rsc, start, op, is_active } in unpromoted_ops {
-        let node = cluster[rsc].assigned_node();
-        let demote = cluster
-            .latest_action(rsc, &Task::Demote, None)
-            .filter(|idx| belongs_in_graph(cluster, *idx));
-        let is_blocked = |idx: ActionIdx| !cluster.actions[idx].is(ActionFlags::RUNNABLE);
-        if !cluster.latest_action(rsc, &Task::Promote, node).is_some_and(is_blocked)
-            || is_blocked(start)
-            || (cluster[rsc].running_on.is_empty()
-                && !(cluster.verdict.is_planned && belongs_in_graph(cluster, start)))
-            || !cluster[rsc].is(RscFlags::MANAGED)
-            || (cluster[rsc].role == Role::Promoted && demote.is_none())
-            || mutant::active("SCHED-21/remove")
-            || (is_active && mutant::active("SCHED-21/weaken"))
-        {
-            continue;
-        }
-        let monitor = cluster.rsc_action(rsc, &op.key, op.name.clone(), node, true);
-        let action = &mut cluster.actions[monitor];
-        if let Some(task) = action.cancel_task.take() {
-            action.task = task;
-            std::sync::Arc::make_mut(&mut action.meta).remove("operation");
-            // The cancellation may precede the demotion, but the operation follows it.
-            for then in std::mem::take(&mut action.after) {
-                cluster.actions[then.action].before.retain(|input| input.action != monitor);
-            }
-        }
-        let reload = cluster.latest_action(rsc, &Task::ReloadAgent, node);
-        let mut continues = is_active;
-        for first in [Some(start), demote, reload].into_iter().flatten() {
-            if belongs_in_graph(cluster, first) {
-                cluster.actions.order(first, monitor, AFTER);
-                continues = false;
-            }
-        }
-        cluster.actions.set_flag(monitor, ActionFlags::OPTIONAL, continues);
     }
 }
 

@@ -42,7 +42,7 @@ use self::migration::{cancel_looping_migration, cancel_migration_to_restarting_g
 use self::pending::order_after_pending_starts;
 use self::probes::order_probes;
 use self::resolve::resolve_ordering;
-use crate::actions::recurring::{UnpromotedOp, monitor_blocked_promotions};
+use crate::actions::fallback_ops::FallbackOps;
 use crate::constraints::{Colocations, Constraints, Orderings};
 use crate::exclusions::BlockedAssignment;
 
@@ -73,7 +73,7 @@ pub(crate) fn apply_orderings(
     cluster: &mut Cluster,
     constraints: &Constraints,
     claim_probes: &[ActionIdx],
-    unpromoted_ops: Vec<UnpromotedOp>,
+    fallback_ops: FallbackOps,
     tallies: &mut MemberTallies,
 ) -> OrderingOutcome {
     let Constraints { colocations, orderings, .. } = constraints;
@@ -106,7 +106,7 @@ pub(crate) fn apply_orderings(
     // These steps depend on which actions have turned out to be required and runnable.
     name_missing_probes(orderer.cluster, &mut held_actions);
     skip_unreachable_dependents(orderer.cluster);
-    monitor_blocked_promotions(orderer.cluster, unpromoted_ops);
+    fallback_ops.schedule(orderer.cluster);
     order_after_pending_starts(orderer.cluster);
     disable_invalid_orderings(orderer.cluster);
     while cancel_looping_migration(orderer.cluster) {

@@ -1,7 +1,8 @@
 //! What an input from the planner leaves out together with a stop that cannot run.
 
-use crate::cluster::{LOST, entry, primitive};
-use crate::planned::{PLANNED, collective, without_probes};
+use crate::cluster::{LOST, TestCluster, entry, primitive};
+use crate::orders::assert_sequence;
+use crate::planned::{FAR, PLANNED, collective, connection, without_probes};
 
 /// [SCHED-61]
 #[test]
@@ -51,4 +52,85 @@ fn no_instance_is_notified_of_a_stop_that_cannot_run() {
         small.status(status).actions().iter().any(|it| it.ends_with("_notify_stop_0 one"))
     };
     assert_eq!([is_notified(""), is_notified(PLANNED)], [true, false]);
+}
+
+/// The instance `db` on node one with this history. It must restart, but an instance of its dependent
+/// is on a lost node that cannot be fenced.
+fn blocked_restart(score: &str, history: String) -> TestCluster {
+    let ops = "<operations><op id='u' name='monitor' interval='2s'/>\
+        <op id='p' name='monitor' interval='9s' role='Promoted'/></operations>";
+    without_probes(2)
+        .option("shutdown-lock", "true")
+        .primitive("base", &[], "")
+        .resource(&collective(
+            "clone",
+            "dbs",
+            &[("promotable", "true")],
+            &primitive("db", &[], ops),
+        ))
+        .resource(&collective("clone", "top", &[], &primitive("app", &[], "")))
+        .constraint("<rsc_order id='a' first='base' then='dbs'/>")
+        .constraint("<rsc_order id='b' first='dbs' then='top'/>")
+        .attribute(0, "master-db", score)
+        .history(0, history)
+        .ran(1, "base", "start", 0)
+        .ran(1, "db", "start", 0)
+        .ran(1, "app", "start", 0)
+        .state(1, LOST)
+}
+
+/// The actions that start or cancel a monitor.
+fn monitors(small: &TestCluster) -> Vec<String> {
+    Vec::from_iter(small.actions().into_iter().filter(|it| it.contains("_monitor_")))
+}
+
+/// [SCHED-66]
+#[test]
+fn an_instance_whose_stop_is_blocked_gets_its_monitor() {
+    for (score, last) in [("5", "start"), ("-1", "start"), ("5", "promote")] {
+        let small = |status| blocked_restart(score, entry("db", last, 0)).status(status);
+        assert_eq!(monitors(&small("")), [""; 0], "{score} {last}");
+        assert_eq!(monitors(&small(PLANNED)), ["db_monitor_2000 one"], "{score} {last}");
+    }
+    let promoted = blocked_restart("5", entry("db", "promote", 0)).status(PLANNED);
+    assert_sequence(&promoted, &["db_demote_0", "db_monitor_2000"]);
+}
+
+/// [SCHED-21]
+#[test]
+fn an_instance_whose_stop_and_promotion_are_blocked_keeps_its_monitor() {
+    let monitor = "<lrm_rsc_op id='db_monitor_2000' operation_key='db_monitor_2000' \
+        operation='monitor' interval='2000' call-id='3' rc-code='0' op-status='0' \
+        op-digest='f2317cad3d54cec5d7d7aa7d0bf35cf8' last-rc-change='1699999020' \
+        transition-key='2:1:0:x' transition-magic='0:0;2:1:0:x'/>";
+    let history = entry("db", "start", 0).replace("</l", &format!("{monitor}</l"));
+    let small = |status| blocked_restart("5", history.clone()).status(status);
+    assert_eq!(monitors(&small("")), ["db_monitor_2000 one"], "upstream cancels it");
+    assert_eq!(monitors(&small(PLANNED)), [""; 0]);
+}
+
+/// [SCHED-65]
+#[test]
+fn an_instance_on_a_connected_remote_node_is_not_replaced_without_fencing() {
+    let starts = |status| {
+        let dbs = collective("clone", "dbs", &[("clone-max", "1")], &primitive("db", &[], ""));
+        let interval = "><instance_attributes id='i'><nvpair id='r' name='reconnect_interval' \
+            value='20'/></instance_attributes><operations><op id='m' name='monitor' \
+            interval='10s'/></operations></primitive>";
+        let failure = "<lrm_rsc_op id='far_last_failure_0' operation_key='far_monitor_10000' \
+            operation='monitor' interval='10000' call-id='3' rc-code='1' op-status='4' \
+            last-rc-change='1699999999' transition-key='2:1:0:x' transition-magic='4:1;2:1:0:x'/>";
+        let small = without_probes(2)
+            .resource(&FAR.replace("/>", interval))
+            .resource(&dbs)
+            .history(0, connection("far", "start", 0))
+            .history(1, connection("far", "start", 0).replace("</l", &format!("{failure}</l")))
+            .status(&format!(
+                "<node_state id='far' uname='far' remote_node='true' in_ccm='true'><lrm id='far'>\
+                 <lrm_resources>{}</lrm_resources></lrm></node_state>",
+                entry("db", "start", 0)
+            ));
+        small.status(status).actions().iter().any(|it| it.starts_with("db:0_start_0"))
+    };
+    assert_eq!([starts(""), starts(PLANNED)], [true, false]);
 }

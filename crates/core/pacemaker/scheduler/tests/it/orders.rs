@@ -3,7 +3,7 @@
 use transition::{Graph, Synapse};
 
 use crate::cluster::{TestCluster, entry, primitive};
-use crate::planned::{PLANNED, changes, location, without_probes};
+use crate::planned::{PLANNED, changes, collective, cpu, location, without_probes};
 
 /// One node with the promotable clone `dbs`, and `app`, which an order puts after it.
 fn database(notify: bool, order: &str) -> TestCluster {
@@ -159,6 +159,40 @@ fn an_earlier_optional_order_does_not_disable_a_mandatory_one() {
     };
     assert_eq!(changes(""), ["app_start_0 one"]);
     assert_eq!(changes(PLANNED), Vec::<String>::new());
+}
+
+/// [SCHED-63]
+#[test]
+fn an_earlier_one_way_order_does_not_disable_a_symmetrical_one() {
+    let changes = |status| {
+        let small = without_probes(1)
+            .primitive("base", &[], "")
+            .primitive("app", &[], "")
+            .constraint("<rsc_order id='weak' first='base' then='app' symmetrical='false'/>")
+            .constraint("<rsc_order id='strong' first='base' then='app'/>")
+            .ran(0, "app", "start", 0);
+        changes(&small.status(status))
+    };
+    assert_eq!(changes(""), ["base_start_0 one"]);
+    assert!(changes(PLANNED).contains(&"app_stop_0 one".to_owned()), "{:?}", changes(PLANNED));
+}
+
+/// [SCHED-39]
+#[test]
+fn a_blocked_group_that_does_not_fit_leaves_its_capacity_to_others() {
+    let changes = |status| {
+        let members = primitive("a", &[], &cpu("a", 1)) + &primitive("b", &[], &cpu("b", 1));
+        let small = without_probes(1)
+            .option("placement-strategy", "utilization")
+            .node_set(0, &cpu("one", 1))
+            .primitive("base", &[], &cpu("base", 2))
+            .resource(&collective("group", "apps", &[], &members))
+            .primitive("other", &[], &cpu("other", 1))
+            .constraint("<rsc_order id='o' first='base' then='apps'/>");
+        changes(&small.status(status))
+    };
+    assert_eq!(changes(""), [""; 0]);
+    assert_eq!(changes(PLANNED), ["other_start_0 one"]);
 }
 
 /// [SCHED-64]

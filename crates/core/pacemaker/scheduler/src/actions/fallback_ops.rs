@@ -1,0 +1,137 @@
+//! Keeps a resource monitored if the orderings block the change that was planned for it.
+
+use pcmk_types::Task;
+use sansio::mutant;
+use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, Role, RscFlags, RscIdx};
+
+use super::recurring::{AFTER, RecurringOp};
+use crate::common::graph_filter::belongs_in_graph;
+
+/// The recurring operations whose need is known only after the orderings have been applied.
+#[derive(Debug, Default)]
+pub(crate) struct FallbackOps {
+    pub(super) unpromoted: Vec<UnpromotedOp>,
+    pub(super) missing: Vec<MissingOp>,
+}
+
+/// A recurring operation that an instance needs only if its promotion turns out to be blocked.
+#[derive(Debug)]
+pub(super) struct UnpromotedOp {
+    pub(super) rsc: RscIdx,
+    pub(super) start: ActionIdx,
+    pub(super) op: RecurringOp,
+    /// The operation is already running, and nothing else requires it to be restarted.
+    pub(super) is_active: bool,
+}
+
+/// A recurring operation of an active resource that is not running on the resource's node.
+#[derive(Debug)]
+pub(super) struct MissingOp {
+    pub(super) rsc: RscIdx,
+    pub(super) node: NodeIdx,
+    pub(super) op: RecurringOp,
+}
+
+impl FallbackOps {
+    pub(crate) fn schedule(self, cluster: &mut Cluster) {
+        monitor_blocked_promotions(cluster, self.unpromoted);
+        monitor_blocked_stops(cluster, self.missing);
+    }
+}
+
+/// [SCHED-21] Keeps or starts the unpromoted role's recurring operations where a promotion is
+/// blocked, which is known only after the orderings have been applied. An instance that has yet to
+/// start gets them only in an input from the planner, because SCHED-3 requires any other graph to
+/// equal upstream's.
+fn monitor_blocked_promotions(cluster: &mut Cluster, unpromoted_ops: Vec<UnpromotedOp>) {
+    for UnpromotedOp { rsc, start, op, is_active } in unpromoted_ops {
+        let node = cluster[rsc].assigned_node();
+        let demote = cluster
+            .latest_action(rsc, &Task::Demote, None)
+            .filter(|idx| belongs_in_graph(cluster, *idx));
+        let is_blocked = |idx: ActionIdx| !cluster.actions[idx].is(ActionFlags::RUNNABLE);
+        if !cluster.latest_action(rsc, &Task::Promote, node).is_some_and(is_blocked)
+            || (is_blocked(start) && !(is_active && has_blocked_stop(cluster, rsc)))
+            || (cluster[rsc].running_on.is_empty()
+                && !(cluster.verdict.is_planned && belongs_in_graph(cluster, start)))
+            || !cluster[rsc].is(RscFlags::MANAGED)
+            || (cluster[rsc].role == Role::Promoted && demote.is_none())
+            || mutant::active("SCHED-21/remove")
+            || (is_active && mutant::active("SCHED-21/weaken"))
+        {
+            continue;
+        }
+        let monitor = cluster.rsc_action(rsc, &op.key, op.name.clone(), node, true);
+        let action = &mut cluster.actions[monitor];
+        if let Some(task) = action.cancel_task.take() {
+            action.task = task;
+            std::sync::Arc::make_mut(&mut action.meta).remove("operation");
+            // The cancellation may precede the demotion, but the operation follows it.
+            for then in std::mem::take(&mut action.after) {
+                cluster.actions[then.action].before.retain(|input| input.action != monitor);
+            }
+        }
+        let reload = cluster.latest_action(rsc, &Task::ReloadAgent, node);
+        let mut continues = is_active;
+        for first in [Some(start), demote, reload].into_iter().flatten() {
+            if belongs_in_graph(cluster, first) {
+                cluster.actions.order(first, monitor, AFTER);
+                continues = false;
+            }
+        }
+        cluster.actions.set_flag(monitor, ActionFlags::OPTIONAL, continues);
+    }
+}
+
+/// [SCHED-66] Starts the missing operations of a resource whose stop is blocked.
+fn monitor_blocked_stops(cluster: &mut Cluster, missing_ops: Vec<MissingOp>) {
+    for MissingOp { rsc, node, op } in missing_ops {
+        if !has_blocked_stop(cluster, rsc) {
+            continue;
+        }
+        let demote = cluster.latest_action(rsc, &Task::Demote, None);
+        let demote = demote.filter(|idx| belongs_in_graph(cluster, *idx));
+        let role = if demote.is_some() { Role::Unpromoted } else { cluster[rsc].role };
+        if !op.is_for(role) {
+            continue;
+        }
+        let monitor = cluster.rsc_action(rsc, &op.key, op.name, Some(node), false);
+        // In a restart, the operation exists already and waits for the start.
+        let inputs = cluster.actions[monitor].before.iter().map(|input| input.action);
+        for input in Vec::from_iter(inputs.filter(|idx| !belongs_in_graph(cluster, *idx))) {
+            cluster.actions[input].after.retain(|then| then.action != monitor);
+            cluster.actions[monitor].before.retain(|first| first.action != input);
+        }
+        if let Some(demote) = demote {
+            cluster.actions.order(demote, monitor, AFTER);
+        }
+        if role == Role::Promoted {
+            cluster.actions[monitor].expected_rc = Some("8");
+        }
+    }
+}
+
+/// Whether a healthy resource keeps running on a node that can monitor it, because its stop is
+/// blocked. This counts only in an input from the planner.
+fn has_blocked_stop(cluster: &Cluster, rsc: RscIdx) -> bool {
+    let resource = &cluster[rsc];
+    let [node] = resource.running_on[..] else { return false };
+    let is_blocked = |idx: ActionIdx| {
+        !cluster.actions[idx].flags.intersects(ActionFlags::RUNNABLE | ActionFlags::OPTIONAL)
+    };
+    let migration = || cluster.latest_action(rsc, &Task::MigrateTo, None);
+    let is_connected = cluster[node].connection.is_none_or(|connection| {
+        let hosts = &cluster[connection].running_on;
+        cluster[connection].assigned_node().is_some_and(|host| *hosts == [host])
+    });
+    cluster.verdict.is_planned
+        && cluster.latest_action(rsc, &Task::Stop, Some(node)).is_some_and(is_blocked)
+        && !migration().is_some_and(|idx| belongs_in_graph(cluster, idx))
+        && resource.is(RscFlags::MANAGED)
+        && !resource.flags.intersects(RscFlags::FAILED | RscFlags::REMOVED)
+        && resource.pending_task.is_none()
+        && !cluster.is_claimed_on(rsc, node)
+        && cluster[node].online
+        && !(cluster[node].unclean || cluster[node].shutdown || cluster[node].pending)
+        && is_connected
+}
