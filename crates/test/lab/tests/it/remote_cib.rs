@@ -25,6 +25,9 @@ echo CIB_pam_service=cib >>/etc/default/pacemaker
 useradd -M -G haclient alice; useradd -M -G haclient expired; useradd -M outsider
 "#;
 
+/// The condition in [`PAM_SERVICE`] that requires the client's address.
+const HAS_ADDRESS: &str = " rhost =~ *[.:]*";
+
 const ACLS: &str = r#"
 crm_attribute -n hidden -v swordfish
 cibadmin -C -o configuration -X '<acls><acl_role id="r"><acl_permission id="r1" kind="read" xpath="/cib"/><acl_permission id="r2" kind="deny" reference="cib-bootstrap-options-hidden"/></acl_role><acl_target id="alice"><role id="r"/></acl_target></acls>'
@@ -137,7 +140,9 @@ fn tools_work(mix: &str) {
 }
 
 fn acls_apply(mix: &str) {
-    let site = Site::start(mix, PAM_SERVICE);
+    // Upstream's server does not pass the client's address to PAM.
+    let condition = if mix == "n2:tools=ours" { "" } else { HAS_ADDRESS };
+    let site = Site::start(mix, &PAM_SERVICE.replace(HAS_ADDRESS, condition));
     site.server(ACLS);
     assert!(site.client("cibadmin -Q", 0).contains("swordfish"));
     let view = site.client("CIB_user=alice cibadmin -Q", 0);

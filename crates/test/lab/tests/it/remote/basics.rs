@@ -74,14 +74,14 @@ pub(super) fn graceful_stop(pair: Pair) {
     lab.wait_until_on(1, "service", "n2");
     lab.wait_for_node(1, "n3", "online=\"false\"");
     let release = if pair.remoted == Stack::Ours { "stop n3" } else { "fence n3" };
-    assert_eq!(lab.history()[..3], ["start n3", release, "start n2"]);
+    assert_eq!(lab.recovery_history(pair.cluster)[..3], ["start n3", release, "start n2"]);
 
     lab.order(&["boot", "3"]);
     lab.order(&["start", "3"]);
     // A clean shutdown leaves no failure for `--cleanup`, which would then do nothing.
     lab.ok(1, "crm_resource --refresh --resource n3");
     lab.wait_until_on(1, "service", "n3");
-    let mut history = lab.history().split_off(3);
+    let mut history = lab.recovery_history(pair.cluster).split_off(3);
     // Failed attempts to reconnect get a node fenced again, unless it shut down cleanly.
     history.retain(|event| event != "fence n3" || pair.remoted == Stack::Ours);
     assert_eq!(history, ["stop n2", "start n3"]);

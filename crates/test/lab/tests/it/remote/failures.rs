@@ -25,7 +25,7 @@ pub(super) fn fenced_after(pair: Pair, fault: &[&str]) {
 
     lab.order(fault);
     lab.wait_until_on(1, "service", "n2");
-    assert_eq!(lab.history()[..3], ["start n3", "fence n3", "start n2"]);
+    assert_eq!(lab.recovery_history(pair.cluster)[..3], ["start n3", "fence n3", "start n2"]);
     assert!(lab.run(REMOTE, "true").unwrap_err().contains("n3 has no power"));
     lab.assert_no_respawn();
 }

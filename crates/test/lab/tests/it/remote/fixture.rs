@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use lab::layout::MachineLock;
-use lab::{Lab, Mix, Spec};
+use lab::{Lab, Mix, Spec, Stack};
 use sansio::observe::{Event, Node, Observation, Step};
 
 use super::Pair;
@@ -208,6 +208,16 @@ impl RemoteLab {
             _ => None,
         };
         self.lab.observations().unwrap().into_iter().filter_map(describe).collect()
+    }
+
+    /// As [`Self::history`]. If upstream is the DC, consecutive fencings of a node count as one,
+    /// because it fences a remote node again when no host can reconnect to it (SCHED-58).
+    pub(super) fn recovery_history(&self, cluster: Stack) -> Vec<String> {
+        let mut history = self.history();
+        if cluster != Stack::Ours {
+            history.dedup_by(|next, last| next == last && next.starts_with("fence"));
+        }
+        history
     }
 
     /// Every start that an agent began, every stop that it completed and every fencing, in order,
