@@ -232,6 +232,14 @@ impl Disk {
         }
     }
 
+    /// Makes all directory entries durable, as a file system does after some time.
+    #[cfg(test)]
+    pub(crate) fn write_back(&mut self) {
+        for directory in self.directories.values_mut() {
+            directory.perform(&FileStep::SyncDirectory, &mut |_| {}).expect("it cannot fail");
+        }
+    }
+
     /// Handles a power loss. Each directory falls back to one of the states that the loss permits,
     /// and a lying disk may also lose or tear acknowledged writes.
     pub(crate) fn power_lost(&mut self, rng: &mut Rng) -> CrashEffects {

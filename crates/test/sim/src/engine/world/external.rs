@@ -49,6 +49,13 @@ impl World {
         self.journal.clear();
     }
 
+    /// Makes the directory entries of all disks durable. The scheduler never syncs its saved inputs,
+    /// and a power loss builds several copies of a directory for each entry that is not durable.
+    #[cfg(test)]
+    pub(crate) fn write_back_disks(&mut self) {
+        self.nodes.values_mut().for_each(|node| node.disk.write_back());
+    }
+
     /// Adds a line to the trace.
     pub fn annotate(&mut self, node: Node, text: fmt::Arguments<'_>) {
         self.trace_line(node, format_args!("== {text}"));

@@ -106,7 +106,7 @@ fn call_ids_of_a_resource_increase_across_the_wrap() {
 #[ignore = "long: a full campaign"]
 fn counters_wrap_in_random_clusters() {
     let mut failures = Vec::new();
-    for stack in ["corosync", "knet", "whole", "remote", "generated"] {
+    for stack in ["corosync", "knet", "fencer", "whole", "remote", "generated"] {
         let subject = crate::stacks::find(stack).expect("the stack exists");
         for seed in 1..=40_u32 {
             start_near_limits(seed * seed / 8);
@@ -297,6 +297,7 @@ impl Driver {
                 self.assert_no_violation(self.violation.as_ref());
             }
             self.world.discard_records();
+            self.world.write_back_disks();
             self.observed = 0;
         }
     }
