@@ -31,6 +31,8 @@ pub struct LabCluster {
     pub(crate) nodelists: Vec<(u64, usize)>,
     /// When the scenario killed the CIB manager of a node.
     pub(crate) cib_restarts: Vec<(u64, Node)>,
+    /// Whether the scenario has healed a partition.
+    has_merged: bool,
     pub(crate) observer: Option<Observer>,
 }
 
@@ -46,6 +48,7 @@ impl LabCluster {
             unable: Vec::new(),
             nodelists: Vec::new(),
             cib_restarts: Vec::new(),
+            has_merged: false,
             observer: None,
         }
     }
@@ -119,7 +122,10 @@ impl Cluster for LabCluster {
                 self.nodelists.push((journal::now(), n.len()));
                 self.request(&["reload", &node_list(n)])
             }
-            Action::Heal => self.request(&["heal"]),
+            Action::Heal => {
+                self.has_merged = true;
+                self.request(&["heal"])
+            }
             Action::Loss(per_mille) => self.request(&["loss", &per_mille.to_string()]),
             Action::Slow(ms) => self.request(&["slow", &ms.to_string()]),
             Action::Power(mode, n) => {
@@ -152,6 +158,18 @@ impl Cluster for LabCluster {
             }
             std::thread::sleep(procs::POLL_INTERVAL);
         }
+    }
+
+    /// After a merge, upstream's DC may hold an older status than a peer, which refuses its copy.
+    /// That is tolerated only if no Systole daemon takes part in the replication.
+    fn status_converges(&self) -> bool {
+        let takes_part = |row: &str| {
+            matches!(
+                row.split_whitespace().collect::<Vec<_>>()[..],
+                [_, "corosync" | "pacemaker-based" | "pacemaker-controld", _, "ours", ..]
+            )
+        };
+        !self.has_merged || self.audit_table.lines().any(takes_part)
     }
 
     fn verify(&mut self) -> Result<(), String> {

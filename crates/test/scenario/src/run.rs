@@ -28,6 +28,12 @@ pub trait Cluster {
     fn verify(&mut self) -> Result<(), String> {
         Ok(())
     }
+
+    /// Whether the nodes' copies of the status must converge. If not, `agree` compares only the
+    /// versions of their configurations.
+    fn status_converges(&self) -> bool {
+        true
+    }
 }
 
 /// Why a scenario failed.
@@ -65,6 +71,7 @@ pub fn run(scenario: &Scenario, cluster: &mut dyn Cluster) -> Report {
         state: ObservedState::default(),
         names: BTreeMap::new(),
         kept: NodeSet::new(),
+        compares_status: true,
         report: Report { trace: Vec::new(), failure: None, must_catch: Vec::new() },
     };
     for step in &scenario.steps {
@@ -84,12 +91,14 @@ struct Run<'a> {
     names: BTreeMap<String, NodeSet>,
     /// The nodes of the last `keep` step, whose active resources must keep running.
     kept: NodeSet,
+    compares_status: bool,
     report: Report,
 }
 
 impl Run<'_> {
     fn step(&mut self, cluster: &mut dyn Cluster, step: &Step) -> Result<(), String> {
         self.drain(cluster)?;
+        self.compares_status = cluster.status_converges();
         let text = step.text.clone();
         let mark = Observation { at: cluster.now(), node: Node(0), event: Event::Mark { text } };
         self.report.trace.push(mark);
@@ -319,7 +328,12 @@ impl Run<'_> {
             Condition::Agree(nodes) => {
                 let nodes = self.resolve(nodes)?;
                 let states: Vec<_> = nodes.iter().map(|n| state.state(*n)).collect();
-                let same = states.windows(2).all(|pair| pair[0] == pair[1]);
+                let epochs = states.iter().flatten().map(|((admin, epoch, _), _)| (admin, epoch));
+                let same = if self.compares_status {
+                    states.windows(2).all(|pair| pair[0] == pair[1])
+                } else {
+                    epochs.collect::<BTreeSet<_>>().len() <= 1
+                };
                 let known = states.iter().all(Option::is_some);
                 Ok((!same || !known).then(|| format!("states differ or are unknown: {states:?}")))
             }

@@ -92,12 +92,15 @@ fn installed_schemas_are_read_by_xmllint_and_crmsh() {
 #[test]
 fn a_node_with_a_full_disk_stays_in_the_cluster() {
     let mut spec = Spec::new(3);
-    spec.mix = Mix::parse("n1:pacemaker-based=ours").unwrap();
+    // The test kills CIB managers, so it needs Systole's pacemakerd, like `daemon_killed`.
+    spec.mix = Mix::parse("all:pacemakerd=ours,n1:pacemaker-based=ours").unwrap();
     spec.dist = Some(tree());
     let (lab, _machine) = light(spec);
     let run = |node, script: &str| lab.run_in(node, &["sh", "-c", script]);
     let wait_until = |what: &str, node, script: &str| {
-        wait_for(what, Duration::from_secs(180), || run(node, script).is_ok());
+        let wait = || wait_for(what, Duration::from_secs(180), || run(node, script).is_ok());
+        let outcome = std::panic::catch_unwind(std::panic::AssertUnwindSafe(wait));
+        assert!(outcome.is_ok(), "{what}\n{}", lab::diagnosis::collect(&lab));
     };
     let cib = "/var/lib/pacemaker/cib";
     let small = format!(

@@ -20,22 +20,12 @@ matrix! {
     files {
         frozen: "fence/01-frozen.scn",
         by_hand: "fence/02-by-hand.scn",
+        two_nodes: "fence/03-two-nodes.scn",
         levels: "fence/04-levels.scn",
         banned: "fence/05-banned.scn",
         suicide: "fence/06-suicide.scn",
+        priority: "fence/07-priority.scn",
     }
-}
-
-// These scenarios end with a merge of two partitions, after which Debian's CIB managers can stay
-// apart, whatever the fencers are.
-matrix! {
-    run on_ours;
-    mixes {
-        race_upstream: "all:pacemaker-based=ours",
-        race_on_all_nodes: "all:pacemaker-based=ours,all:pacemaker-fenced=ours",
-        race_on_one_node: "all:pacemaker-based=ours,n1:pacemaker-fenced=ours",
-    }
-    files { two_nodes: "fence/03-two-nodes.scn", priority: "fence/07-priority.scn", }
 }
 
 matrix! {
