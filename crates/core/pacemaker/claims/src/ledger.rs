@@ -61,13 +61,15 @@ impl Ledger {
 
     /// [CLAIM-1] Records what an action may do, before it runs.
     pub fn begin(&mut self, call: &Call<'_>) {
-        let activates = match call.action {
+        let creates_claim = match call.action {
             Task::Start | Task::Promote => true,
             Task::MigrateFrom => !mutant::active("CLAIM-1/weaken"),
-            Task::Stop | Task::Demote | Task::MigrateTo => false,
+            // The target of an interrupted migration has the resource without a claim.
+            Task::Stop => !self.0.contains_key(call.rsc),
+            Task::Demote | Task::MigrateTo => false,
             _ => return,
         };
-        if activates && !mutant::active("CLAIM-1/remove") {
+        if creates_claim && !mutant::active("CLAIM-1/remove") {
             self.claim(call);
         }
         let Some(claim) = self.0.get_mut(call.rsc) else { return };

@@ -58,7 +58,9 @@ fn a_claim_precedes_the_action() {
     assert_eq!(after("migrate_from"), "Started migrate_from");
     assert_eq!(after("start=0 promote"), "Promoted promote");
     assert_eq!(after("monitor=8"), "Promoted");
-    assert_eq!(after("monitor=7 stop=1"), "none");
+    assert_eq!(after("monitor=7 stop"), "Started stop");
+    assert_eq!(after("monitor=7 stop=0"), "none");
+    assert_eq!(after("monitor=1 stop=1 refresh monitor=7"), "none");
 }
 
 #[test]

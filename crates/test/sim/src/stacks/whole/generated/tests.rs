@@ -343,6 +343,7 @@ fn the_guarantees_hold_in_rare_situations() {
         (133_037, "[REM-17] a partition without quorum cannot host a remote node"),
         (133_792, "[SCHED-65] another host takes over a remote node without fencing"),
         (50_767_080_487, "[SCHED-66] the restart of a demoted instance is blocked"),
+        (782_557_089_665, "[CLAIM-1] the DC is fenced during the stop on a migration's target"),
         (50_767_078_999, "[SCHED-39] a blocked dependent and an anti-colocation"),
         (50_767_080_134, "[CTRL-79] a single node cannot fence itself for a lost ticket"),
         (50_767_080_677, "[SCHED-48] remove-after-stop and a move to a remote node"),
