@@ -3,6 +3,7 @@
 use crate::cluster::{LOST, TestCluster, entry, primitive};
 use crate::orders::assert_sequence;
 use crate::planned::{FAR, PLANNED, collective, connection, without_probes};
+use crate::roles::monitored;
 
 /// [SCHED-61]
 #[test]
@@ -99,12 +100,7 @@ fn an_instance_whose_stop_is_blocked_gets_its_monitor() {
 /// [SCHED-21]
 #[test]
 fn an_instance_whose_stop_and_promotion_are_blocked_keeps_its_monitor() {
-    let monitor = "<lrm_rsc_op id='db_monitor_2000' operation_key='db_monitor_2000' \
-        operation='monitor' interval='2000' call-id='3' rc-code='0' op-status='0' \
-        op-digest='f2317cad3d54cec5d7d7aa7d0bf35cf8' last-rc-change='1699999020' \
-        transition-key='2:1:0:x' transition-magic='0:0;2:1:0:x'/>";
-    let history = entry("db", "start", 0).replace("</l", &format!("{monitor}</l"));
-    let small = |status| blocked_restart("5", history.clone()).status(status);
+    let small = |status| blocked_restart("5", monitored("start", 2000, 0)).status(status);
     assert_eq!(monitors(&small("")), ["db_monitor_2000 one"], "upstream cancels it");
     assert_eq!(monitors(&small(PLANNED)), [""; 0]);
 }

@@ -25,7 +25,7 @@ fn database(meta: (&str, &str)) -> String {
 }
 
 /// The history of `db` after a task, with an active monitor.
-fn monitored(task: &str, interval_ms: u32, rc: i32) -> String {
+pub(crate) fn monitored(task: &str, interval_ms: u32, rc: i32) -> String {
     let monitor = format!(
         "<lrm_rsc_op id='db_monitor_{interval_ms}' operation='monitor' interval='{interval_ms}'
         call-id='4' rc-code='{rc}' op-status='0' op-digest='4811cef7f7f94e3a35a70be7916cb2fd'
