@@ -26,6 +26,9 @@ pub struct Settings {
     pub quorum_changes: Vec<(u64, u32)>,
     /// Whether an option permits two partitions to be quorate at the same time.
     pub may_split: bool,
+    /// Whether the configuration expects fewer votes than the nodes have, so that partitions can be
+    /// quorate at the same time until all nodes have met.
+    pub expects_too_few: bool,
     /// Whether quorum first requires all nodes to be present (see votequorum(5)).
     pub wait_for_all: bool,
     /// Times at which the cluster had been free of faults long enough for every partition to have
@@ -79,6 +82,7 @@ impl Settings {
             quorum: count / 2 + 1,
             quorum_changes: Vec::new(),
             may_split: false,
+            expects_too_few: false,
             wait_for_all: false,
             settled_at: Vec::new(),
             paused: Vec::new(),

@@ -194,7 +194,7 @@ impl Command {
             let which: Vec<String> =
                 summary.failed.iter().take(10).map(|(seed, _)| format!(" {seed}")).collect();
             let took = summary.elapsed.as_secs_f64();
-            eprintln!("sim: {seeds} seeds in {took:.0} s, {failed} failed{}", which.concat());
+            println!("sim: {seeds} seeds in {took:.0} s, {failed} failed{}", which.concat());
         };
         let summary = campaign::campaign(
             self.subject(),

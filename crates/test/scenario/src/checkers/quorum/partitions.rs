@@ -19,6 +19,8 @@ pub(crate) struct Partitions {
     unavailable: Vec<crate::checkers::Interval>,
     nodes: BTreeMap<Node, NodeQuorum>,
     members: BTreeMap<RingId, BTreeSet<Node>>,
+    /// While the configuration permits a split, the size of the ring that ends this.
+    awaited_size: Option<usize>,
 }
 
 /// A node's latest ring and quorum state, since its membership service last started.
@@ -42,6 +44,7 @@ impl Partitions {
             unavailable,
             nodes: BTreeMap::new(),
             members: BTreeMap::new(),
+            awaited_size: settings.expects_too_few.then_some(settings.votes.len()),
         }
     }
 
@@ -67,7 +70,7 @@ impl Partitions {
         rings: &BTreeMap<RingId, (Node, usize)>,
         report: &mut Reporter<'_>,
     ) {
-        if rings.len() < 2 {
+        if rings.len() < 2 || self.awaited_size.is_some() {
             return;
         }
         let claims = rings.iter().map(|(ring, (node, _))| format!("{node} calls {ring} quorate"));
@@ -127,6 +130,8 @@ impl Checker for Partitions {
                     NodeQuorum { ring, quorate, reported_ring: Some(ring), index },
                 );
                 if quorate {
+                    let size = self.members.get(&ring).map_or(0, BTreeSet::len);
+                    self.awaited_size.take_if(|awaited| size >= *awaited);
                     self.check_intact_rings(observation.at, report);
                 }
             }
@@ -168,6 +173,14 @@ mod tests {
         assert_eq!(caught(&by_options(2), &fine), [""; 0]);
         let two = format!("{BOTH}{apart}8 n2 quorum 2.5 yes\n");
         assert_eq!(caught(&by_options(2), &two), ["quorum"]);
+    }
+
+    #[test]
+    fn too_few_expected_votes_permit_a_split_only_until_all_nodes_have_met() {
+        let settings = Settings { expects_too_few: true, ..by_options(2) };
+        let split = "5 n1 view 1.5 1\n6 n1 quorum 1.5 yes\n7 n2 view 2.5 2\n8 n2 quorum 2.5 yes\n";
+        assert_eq!(caught(&settings, split), [""; 0]);
+        assert_eq!(caught(&settings, &format!("{BOTH}{split}")), ["quorum"]);
     }
 
     #[test]

@@ -89,6 +89,7 @@ impl Subject for KnetCampaign {
             ("corosync", "cfg-shutdown"),
             ("corosync", "stopped"),
             ("corosync", "rewrite"),
+            ("corosync", "reload-vote"),
         ]
     }
 

@@ -81,6 +81,7 @@ impl Recovery for CorosyncCampaign {
         let is_simple_majority = shape.quorum.is_empty() && !removes_node(plan);
         settings.quorum = if is_simple_majority { total / 2 + 1 } else { 0 };
         settings.may_split = may_split(plan, shape);
+        settings.expects_too_few = shape.has("expected_votes: 2") && plan.nodes > 3;
         settings.wait_for_all = waits_for_all(plan, shape);
         settings.separate_observers = true;
         settings.may_restart_lower = settings.votes.keys().copied().collect();
