@@ -126,6 +126,13 @@ pub fn parse_transition_key(key: &str) -> Option<(i64, i64, i32, &str)> {
     Some((action, transition, target_rc, parts.next()?))
 }
 
+/// Orders two transitions of one DC. Their numbers wrap within 31 bits. A negative number belongs
+/// to no transition, and is less than the others.
+pub fn compare_transition_numbers(one: i64, other: i64) -> std::cmp::Ordering {
+    let has_wrapped = one.min(other) >= 0 && one.abs_diff(other) > 1 << 30;
+    if has_wrapped { other.cmp(&one) } else { one.cmp(&other) }
+}
+
 /// The transition magic of a result.
 pub fn transition_magic(status: ExecStatus, rc: i32, key: &str) -> String {
     format!("{}:{rc};{key}", status.number())
@@ -146,6 +153,16 @@ pub fn key_of_magic(magic: &str) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn transitions_are_ordered_across_the_wrap() {
+        let max = i64::from(i32::MAX);
+        for (earlier, later) in [(0, 1), (max - 1, max), (max, 1), (-1, 0), (-1, max)] {
+            assert!(compare_transition_numbers(earlier, later).is_lt(), "{earlier} {later}");
+            assert!(compare_transition_numbers(later, earlier).is_gt(), "{earlier} {later}");
+            assert!(compare_transition_numbers(later, later).is_eq(), "{later}");
+        }
+    }
 
     #[test]
     fn resources_and_tasks_may_contain_underscores() {

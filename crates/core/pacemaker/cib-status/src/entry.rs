@@ -1,8 +1,11 @@
 //! Reads `<lrm_rsc_op>`, an entry of a resource's history.
 
+use std::cmp::Ordering;
+
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::key::{
-    key_of_magic, last_entry_id, op_key, parse_transition_key, unplanned_transition_key,
+    compare_transition_numbers, key_of_magic, last_entry_id, op_key, parse_transition_key,
+    unplanned_transition_key,
 };
 use pcmk_types::{ExecStatus, Task, ocf};
 
@@ -134,6 +137,12 @@ impl<'a> Entry<'a> {
     /// The number of the transition that requested the action, and the UUID of its DC.
     pub fn transition(self) -> Option<(i64, &'a str)> {
         parse_transition_key(self.transition_key()?).map(|(_, number, _, dc)| (number, dc))
+    }
+
+    /// The order of the transitions of two entries. `None` unless the same DC has numbered both.
+    pub fn transition_order(self, other: Entry<'_>) -> Option<Ordering> {
+        let ((number, dc), (other_number, other_dc)) = self.transition().zip(other.transition())?;
+        (dc == other_dc).then(|| compare_transition_numbers(number, other_number))
     }
 
     /// The node that a migration leaves.

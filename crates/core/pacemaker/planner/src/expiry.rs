@@ -134,9 +134,7 @@ fn is_later(entry: Entry<'_>, failure: Entry<'_>) -> bool {
     }
     // The DC recorded this failure when no result came, so only its transition orders it. A new
     // DC replaces the history of every node that joins, and the failure with it.
-    let transitions = entry.transition().zip(failure.transition());
-    transitions
-        .is_some_and(|((number, dc), (failed, failed_dc))| dc == failed_dc && number > failed)
+    entry.transition_order(failure) == Some(std::cmp::Ordering::Greater)
 }
 
 #[cfg(test)]

@@ -42,7 +42,7 @@ pub(crate) fn drop_stale_migrate_from(input: &mut Document) {
             continue;
         };
         let is_last = source.last_action().is_some_and(|last| last.task() == Task::MigrateTo);
-        let is_outdated = match order_of_transitions(migrate_from, migrate_to) {
+        let is_outdated = match migrate_from.transition_order(migrate_to) {
             Some(order) => order.is_lt(),
             None => {
                 !mutant::active("PLAN-8/weaken")
@@ -51,7 +51,8 @@ pub(crate) fn drop_stale_migrate_from(input: &mut Document) {
         };
         if is_outdated && !mutant::active("PLAN-8/remove") {
             outdated.push(migrate_from.0.id());
-            let is_new = |it| order_of_transitions(it, migrate_to).is_some_and(Ordering::is_gt);
+            let is_new =
+                |it: Entry<'_>| it.transition_order(migrate_to).is_some_and(Ordering::is_gt);
             let is_open = is_last && !target_history.last_action().is_some_and(is_new);
             open.extend(time_after(target_history, migrate_to).filter(|_| is_open));
         }
@@ -73,7 +74,7 @@ pub(crate) fn unfinished_targets<'a>(
         let migrate_to =
             source.last_action().filter(|last| last.is_success_of(&Task::MigrateTo))?;
         let last = on_target(cib, source, migrate_to)?.last_action()?;
-        let is_open = order_of_transitions(last, migrate_to)?.is_lt();
+        let is_open = last.transition_order(migrate_to)?.is_lt();
         Some((migrate_to.migration_target()?, source.id())).filter(|_| is_open)
     });
     open.collect()
@@ -94,12 +95,6 @@ fn on_target<'a>(
     migrate_to: Entry<'_>,
 ) -> Option<History<'a>> {
     nodes(cib).find(|it| Some(it.name()) == migrate_to.migration_target())?.history(source.id())
-}
-
-/// The order of the transitions of two entries. `None` unless the same DC has numbered both.
-fn order_of_transitions(one: Entry<'_>, other: Entry<'_>) -> Option<Ordering> {
-    let ((number, dc), (other_number, other_dc)) = one.transition().zip(other.transition())?;
-    (dc == other_dc).then(|| number.cmp(&other_number))
 }
 
 /// The element of a `migrate_to`, and a time that puts it after all entries of its target. `None`
@@ -127,7 +122,7 @@ pub(crate) fn settle_unanswered(input: &mut Document) {
                 || last.is_probe() && last.rc() == Some(ocf::NOT_RUNNING)
         });
         let is_earlier =
-            |entry| order_of_transitions(entry, migrate_to).is_some_and(Ordering::is_le);
+            |entry: Entry<'_>| entry.transition_order(migrate_to).is_some_and(Ordering::is_le);
         if has_left && is_running(target_history) {
             finished.push(migrate_to.0.id());
         } else if target_history.last_action().is_some_and(is_earlier) {
@@ -178,7 +173,7 @@ pub(crate) fn assume_left_unfenced_source(input: &mut Document) {
 
 /// Whether an entry of a migration's target is later than the `migrate_to`.
 fn follows(entry: Entry<'_>, migrate_to: Entry<'_>) -> bool {
-    match order_of_transitions(entry, migrate_to) {
+    match entry.transition_order(migrate_to) {
         Some(order) => order.is_gt(),
         None => entry.changed_s() >= migrate_to.changed_s(),
     }

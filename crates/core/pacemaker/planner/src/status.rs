@@ -45,8 +45,7 @@ pub(crate) fn runs_on_a_member(cib: NodeRef<'_>, rsc: &str) -> bool {
 /// Clocks differ and transition numbers can restart, so both must show that a result is later.
 pub(crate) fn is_current_failed_start(failure: Entry<'_>, remote: NodeState<'_>) -> bool {
     let is_later_result = |entry: Entry<'_>| {
-        let transitions = failure.transition().zip(entry.transition());
-        transitions.is_some_and(|((first, dc), (then, other_dc))| dc == other_dc && first < then)
+        failure.transition_order(entry) == Some(std::cmp::Ordering::Less)
             && failure.changed_s() <= entry.changed_s()
             && matches!(entry.rc(), Some(ocf::OK | ocf::NOT_RUNNING))
     };
@@ -112,11 +111,9 @@ pub fn carried_claim(
 
 /// Whether an entry is older than a pending one of the same node.
 fn precedes(entry: Entry<'_>, pending: Entry<'_>) -> bool {
-    let is_later = match entry.transition().zip(pending.transition()) {
-        Some(((number, dc), (pending_number, pending_dc))) if dc == pending_dc => {
-            number > pending_number
-        }
-        _ => entry.changed_s() > pending.changed_s() && !entry.is_recurring(),
+    let is_later = match entry.transition_order(pending) {
+        Some(order) => order.is_gt(),
+        None => entry.changed_s() > pending.changed_s() && !entry.is_recurring(),
     };
     !is_later && entry.transition_key() != pending.transition_key()
 }

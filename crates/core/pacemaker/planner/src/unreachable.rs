@@ -56,9 +56,9 @@ fn has_last_attempt_failed(cib: NodeRef<'_>, remote: NodeState<'_>) -> bool {
 
 /// The hosts' clocks decide only if different DCs have requested the actions.
 pub(crate) fn is_earlier(entry: Entry<'_>, other: Entry<'_>) -> bool {
-    match entry.transition().zip(other.transition()) {
-        Some(((number, dc), (other_number, other_dc))) if dc == other_dc => number < other_number,
-        _ => entry.changed_s() <= other.changed_s(),
+    match entry.transition_order(other) {
+        Some(order) => order.is_lt(),
+        None => entry.changed_s() <= other.changed_s(),
     }
 }
 

@@ -9,15 +9,12 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use cib_status::{ClaimEntry, OwedNotification};
-use pcmk_types::key::{key_of_magic, parse_transition_key};
+use pcmk_types::key::{compare_transition_numbers, key_of_magic, parse_transition_key};
 use pcmk_types::{ExecStatus, ocf};
 use pcmk_types::{FeatureSet, Task};
 
 use crate::attributes::{AttrSets, SharedElement};
 use crate::sort::merge_sort;
-
-/// Transition numbers wrap within 31 bits.
-const TRANSITION_NUMBERS: i64 = 1 << 31;
 
 pub use read::read;
 
@@ -372,7 +369,7 @@ impl Histories {
         let shares_host = !same_node && a.on_node().is_some() && a.on_node() == b.on_node();
         match a.transition().zip(b.transition()).filter(|_| is_comparable) {
             Some(((x, dc), (y, other_dc))) if dc == other_dc && x != y && x.min(y) >= 0 => {
-                (x - y).rem_euclid(TRANSITION_NUMBERS) < TRANSITION_NUMBERS / 2
+                compare_transition_numbers(x, y).is_gt()
             }
             _ if shares_host && a.call_id.min(b.call_id) >= 0 => a.last_change > b.last_change,
             _ => self.compare(one, two, same_node).is_gt(),
@@ -415,7 +412,7 @@ fn compare_transitions(a: &HistoryEntry, b: &HistoryEntry) -> Ordering {
         } else {
             Ordering::Equal
         }
-    } else if (a_id >= 0 && a_id < b_id) || b_id == -1 {
+    } else if (a_id >= 0 && compare_transition_numbers(a_id, b_id).is_lt()) || b_id == -1 {
         Ordering::Less
     } else {
         Ordering::Greater
