@@ -163,13 +163,7 @@ impl Cluster for LabCluster {
     /// After a merge, upstream's DC may hold an older status than a peer, which refuses its copy.
     /// That is tolerated only if no Systole daemon takes part in the replication.
     fn status_converges(&self) -> bool {
-        let takes_part = |row: &str| {
-            matches!(
-                row.split_whitespace().collect::<Vec<_>>()[..],
-                [_, "corosync" | "pacemaker-based" | "pacemaker-controld", _, "ours", ..]
-            )
-        };
-        !self.has_merged || self.audit_table.lines().any(takes_part)
+        !self.has_merged || systole_replicates(&self.audit_table)
     }
 
     fn verify(&mut self) -> Result<(), String> {
@@ -192,11 +186,41 @@ impl Cluster for LabCluster {
     }
 }
 
+/// Whether an audit's table has a Systole daemon that takes part in the replication of the CIB.
+fn systole_replicates(audit_table: &str) -> bool {
+    audit_table.lines().any(|row| {
+        matches!(
+            row.split_whitespace().collect::<Vec<_>>()[..],
+            [_, "corosync" | "pacemaker-based" | "pacemaker-controld", _, "ours", ..]
+        )
+    })
+}
+
 fn power_mode_name(mode: PowerMode) -> &'static str {
     match mode {
         PowerMode::Ok => "ok",
         PowerMode::Fail => "fail",
         PowerMode::Hang => "hang",
         PowerMode::Lie => "lie",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mix::Stack;
+
+    #[test]
+    fn one_systole_daemon_in_the_replication_requires_the_status_to_converge() {
+        for (daemon, stack, replicates) in [
+            ("corosync", Stack::Ours, true),
+            ("pacemaker-based", Stack::Ours, true),
+            ("pacemaker-controld", Stack::Ours, true),
+            ("pacemaker-based", Stack::Reference, false),
+            ("pacemaker-fenced", Stack::Ours, false),
+        ] {
+            let table = format!("n1 no power\nn1 tools of ours: crm_mon\nn2 {daemon} 7 {stack} ab");
+            assert_eq!(systole_replicates(&table), replicates, "{table}");
+        }
     }
 }

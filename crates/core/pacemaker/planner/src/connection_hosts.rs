@@ -33,11 +33,7 @@ pub(crate) fn drop_finished(input: &mut Document) {
 /// or container may be active on a lost node, or is active on no member. The input already shows a
 /// migration towards a lost node as a start there (CTRL-44).
 pub(crate) fn contested(input: NodeRef<'_>, doubts: &Doubts) -> BTreeSet<String> {
-    let hosts = || cluster_nodes(input);
-    let mut in_partition: BTreeSet<&str> =
-        hosts().filter(|node| node.is_member()).flat_map(active).collect();
-    let mut elsewhere: BTreeSet<&str> =
-        hosts().filter(|node| is_lost(*node)).flat_map(active).collect();
+    let [mut in_partition, mut elsewhere] = active_on_members_and_lost_nodes(input);
     // Remote nodes come first, because the containers of bundles can run on them.
     let mut remotes: Vec<_> = nodes(input).filter(|node| node.is_remote()).collect();
     remotes.sort_by_key(|node| doubts.container_of(node.id()).is_some());
@@ -57,16 +53,18 @@ pub(crate) fn contested(input: NodeRef<'_>, doubts: &Doubts) -> BTreeSet<String>
 
 /// [REM-17] The remote nodes whose connection may be active on a lost node, and is on no member.
 pub(crate) fn hosted_elsewhere(input: NodeRef<'_>, doubts: &Doubts) -> BTreeSet<String> {
-    let on_members: BTreeSet<&str> =
-        cluster_nodes(input).filter(|node| node.is_member()).flat_map(active).collect();
-    let on_lost: BTreeSet<&str> =
-        cluster_nodes(input).filter(|node| is_lost(*node)).flat_map(active).collect();
+    let [on_members, on_lost] = active_on_members_and_lost_nodes(input);
     let remotes = nodes(input).filter(|node| node.is_remote()).map(NodeState::id);
     remotes
         .filter(|id| doubts.container_of(id).is_none())
         .filter(|id| on_lost.contains(id) && !on_members.contains(id))
         .map(str::to_owned)
         .collect()
+}
+
+fn active_on_members_and_lost_nodes(input: NodeRef<'_>) -> [BTreeSet<&str>; 2] {
+    [NodeState::is_member, is_lost]
+        .map(|selects| cluster_nodes(input).filter(|it| selects(*it)).flat_map(active).collect())
 }
 
 /// The resources that may be active on a node.
