@@ -1,5 +1,7 @@
 //! Reads `<lrm_resource>`, the history of a resource on a node.
 
+use std::cmp::Ordering;
+
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::{ExecStatus, Task};
 
@@ -66,10 +68,16 @@ impl<'a> History<'a> {
     }
 
     /// The latest entry that is not recurring. One without a call ID is pending or lost, and
-    /// counts as the latest.
+    /// counts as the latest, unless it is lost and the same DC has requested another action since.
     pub fn last_action(self) -> Option<Entry<'a>> {
-        let actions = self.entries().filter(|entry| !entry.is_recurring());
-        actions.max_by_key(|entry| entry.call_id().unwrap_or(u32::MAX))
+        let actions = || self.entries().filter(|entry| !entry.is_recurring());
+        let is_superseded = |entry: &Entry<'_>| {
+            entry.call_id().is_none()
+                && !entry.is_pending()
+                && actions().any(|it| it.transition_order(*entry).is_some_and(Ordering::is_gt))
+        };
+        let current = actions().filter(|entry| !is_superseded(entry));
+        current.max_by_key(|entry| entry.call_id().unwrap_or(u32::MAX))
     }
 
     /// Whether the only result is that of a probe that failed because its executor was not

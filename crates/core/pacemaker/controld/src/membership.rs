@@ -290,11 +290,18 @@ impl Membership<'_> {
                 }
             }
             None => {
-                let text = format!("Stonith/shutdown of node {name} was not expected");
-                self.rt.log(Level::Warning, text);
+                // [CTRL-34] The node may obey an earlier transition than the current one.
+                let reason = if self.nodes.roster().get(node).expected == Some(Expected::Down) {
+                    fields = fields | Fields::JOIN | Fields::EXPECTED;
+                    "Peer Halt"
+                } else {
+                    let text = format!("Stonith/shutdown of node {name} was not expected");
+                    self.rt.log(Level::Warning, text);
+                    "Node failure"
+                };
                 self.nodes.roster_mut().set_join(node, JoinPhase::None);
                 self.round.check(self.fsm, self.nodes, self.cib);
-                self.transition.abort(self.rt, self.fsm, Abort::restart("Node failure"));
+                self.transition.abort(self.rt, self.fsm, Abort::restart(reason));
                 self.transition.fail_actions_on(self.rt, self.fsm, self.nodes, &node_id);
             }
         }

@@ -288,6 +288,19 @@ pub(crate) mod tests {
     }
 
     #[test]
+    fn a_lost_result_holds_the_resource_until_a_later_transition_has_stopped_it() {
+        for (transition, holds) in [(1, true), (3, false)] {
+            let entries = format!(
+                "operation='stop' rc-code='0' transition-key='1:{transition}:0:dc'/><lrm_rsc_op \
+                 id='db_last_failure_0' operation='start' interval='0' call-id='-1' rc-code='198' \
+                 op-status='2' transition-key='1:2:0:dc'"
+            );
+            let start = action("rsc_op", "start", "n1", "");
+            assert_eq!(guard(JOINED, &entries, "", true).objection(&start).is_some(), holds);
+        }
+    }
+
+    #[test]
     fn a_failed_stop_holds_the_resource_unless_it_is_ignored() {
         let (failed, start) = ("operation='stop' rc-code='1'", action("rsc_op", "start", "n1", ""));
         assert!(guard(JOINED, failed, "", false).objection(&start).is_some());

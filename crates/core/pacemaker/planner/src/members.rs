@@ -51,7 +51,7 @@ fn unjoined(cib: NodeRef<'_>) -> impl Iterator<Item = NodeState<'_>> {
 }
 
 /// [PLAN-3] Whether a member has had no controller since it was fenced, shut down cleanly or booted.
-fn is_idle(node: NodeState<'_>) -> bool {
+pub(crate) fn is_idle(node: NodeState<'_>) -> bool {
     let is_down = node.expected() == Some("down") || mutant::active("PLAN-1/weaken");
     is_down && !node.has_controller()
 }

@@ -9,6 +9,7 @@ use pcmk_types::key::{clone_strip, op_key, unplanned_transition_key};
 use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::mutant;
 
+use crate::members::is_idle;
 use crate::migrations::entries;
 use crate::placeholders::limits_probes;
 use crate::status::runs_on_a_member;
@@ -40,7 +41,9 @@ pub(crate) fn assume_reached(input: &mut Document) {
 impl UnprobedTarget {
     fn find(input: &Document, source: History<'_>, migrate_to: Entry<'_>) -> Option<Self> {
         let is_target = |node: &NodeState<'_>| Some(node.name()) == migrate_to.migration_target();
-        let target = nodes(input.root()).find(is_target).filter(|node| node.is_member())?;
+        let target = nodes(input.root())
+            .find(is_target)
+            .filter(|node| node.is_member() && !is_idle(*node))?;
         let is_known = target.history(source.id()).is_some_and(|it| it.entries().next().is_some());
         let is_abandoned = source.last_action()?.task() != Task::MigrateTo;
         // A `migrate_to` stays in the history long after the resource has been recovered.
@@ -108,6 +111,10 @@ pub(crate) mod tests {
     }
 
     fn assumed_with(resources: &str, option: &str, last: &str) -> Option<String> {
+        assumed_on("", resources, option, last)
+    }
+
+    fn assumed_on(target: &str, resources: &str, option: &str, last: &str) -> Option<String> {
         let entry = |task: &str, call: u32| {
             format!(
                 "<lrm_rsc_op id='vm_{call}' operation='{task}' interval='0' call-id='{call}' \
@@ -120,7 +127,7 @@ pub(crate) mod tests {
              <resources>{resources}</resources></configuration><status>\
              <node_state uname='n1' in_ccm='true'><lrm><lrm_resources><lrm_resource id='vm'>\
              {entries}</lrm_resource></lrm_resources></lrm></node_state>\
-             <node_state uname='n2' in_ccm='true'/></status></cib>"
+             <node_state uname='n2' in_ccm='true' {target}/></status></cib>"
         );
         let mut cib = Document::parse(cib.as_bytes()).expect("XML");
         assume_reached(&mut cib);
@@ -133,6 +140,12 @@ pub(crate) mod tests {
         assert_eq!(assumed("enable-startup-probes", "stop").as_deref(), Some("start"));
         assert_eq!(assumed("enable-startup-probes", "start"), None, "it is back on the source");
         assert_eq!(assumed("stonith-enabled", "migrate_to"), None, "a probe will find it");
+    }
+
+    #[test]
+    fn nothing_is_assumed_on_a_target_that_is_idle_since_its_fencing() {
+        let (idle, vm) = ("crmd='0' expected='down'", "<primitive id='vm'/>");
+        assert_eq!(assumed_on(idle, vm, "enable-startup-probes", "stop"), None);
     }
 
     #[test]

@@ -30,16 +30,18 @@ impl LocalResources {
     }
 
     /// Removes the parameters of a migration that was announced to this node, and returns them if
-    /// `task` is the `migrate_from` or a stop. A start only discards them.
+    /// `task` is the `migrate_from` or a stop. A start only discards them. A repeated `migrate_from`
+    /// gets the parameters of the first, which has claimed the service.
     pub(crate) fn take_migration_parameters(
         &mut self,
         rsc: &str,
         task: &Task,
     ) -> Option<Parameters> {
         let ends_migration = matches!(task, Task::MigrateFrom | Task::Stop | Task::Start);
-        ends_migration
-            .then(|| self.incoming_migrations.remove(rsc))?
-            .filter(|_| *task != Task::Start)
+        let announced = ends_migration.then(|| self.incoming_migrations.remove(rsc))?;
+        let arrived =
+            self.claims.get(rsc).filter(|it| *task == Task::MigrateFrom && it.migration.is_none());
+        announced.filter(|_| *task != Task::Start).or_else(|| Some(arrived?.parameters.clone()))
     }
 
     /// Reads a page of the executor's claims. The connection is ready after the last one.
@@ -201,7 +203,10 @@ impl LocalResources {
         };
         match outcome(op) {
             None => self.claims.begin(&call),
-            Some(outcome) => self.claims.complete(&call, outcome),
+            Some(outcome) => {
+                self.timeouts_at_refresh_ms.remove(&op.rsc);
+                self.claims.complete(&call, outcome);
+            }
         }
         // The controller itself is the agent of a connection, so nothing is left behind.
         if agent.is_connection() && found_nothing(op) {
@@ -295,14 +300,20 @@ impl LocalResources {
         let queued_ms = earlier
             .fold(0, |sum: i32, op| sum.saturating_add(op.timeout_ms).saturating_add(op.delay_ms));
         // Only the claim shows an action that an earlier controller has requested.
-        let inherited_ms = match self.claims.get(&request.rsc).map(|claim| &claim.state) {
-            Some(State::Unfinished { timeout_ms, .. }) => i32::try_from(*timeout_ms).unwrap_or(0),
-            _ => 0,
-        };
+        let inherited_ms = self.unfinished_timeout_ms(&request.rsc).unwrap_or(0);
         if queued_ms.max(inherited_ms) > 0 && request.transition_key.is_some() {
             let mut pending = Op { queue_ms: queued_ms.max(inherited_ms), ..request.clone() };
             mark_pending(&mut pending, seconds(now));
             self.reply_to_dc(&pending, None);
+        }
+    }
+
+    /// The timeout of an action that may still be running, according to the resource's claim.
+    pub(crate) fn unfinished_timeout_ms(&self, rsc: &str) -> Option<i32> {
+        match self.claims.get(rsc)?.state {
+            State::Unfinished { timeout_ms, .. } => i32::try_from(timeout_ms).ok(),
+            State::Refreshed => self.timeouts_at_refresh_ms.get(rsc).copied(),
+            State::Settled => None,
         }
     }
 

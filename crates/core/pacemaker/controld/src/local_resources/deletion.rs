@@ -75,6 +75,8 @@ impl LocalResources {
                 && (matches!(claim.state, State::Unfinished { .. }) || self.is_lost_connection(rsc))
         });
         if is_refresh && !is_broken_connection {
+            let timeout_ms = self.unfinished_timeout_ms(rsc);
+            self.timeouts_at_refresh_ms.extend(timeout_ms.map(|it| (rsc.to_owned(), it)));
             self.claims.refresh(rsc);
         } else {
             self.claims.release(rsc);

@@ -83,6 +83,8 @@ pub(crate) struct LocalResources {
     pub(crate) deferred_results: Vec<DeferredResult>,
     pub(crate) history: BTreeMap<String, ResourceHistory>,
     pub(crate) claims: Ledger,
+    /// The timeouts of the actions that were running when their claims were refreshed, by resource.
+    pub(crate) timeouts_at_refresh_ms: BTreeMap<String, i32>,
     /// The parameters of the services that are migrating here, by resource.
     pub(crate) incoming_migrations: BTreeMap<String, Parameters>,
     /// The awaited notifications that the CIB shows, by resource and task, with their nodes.
@@ -132,6 +134,7 @@ impl LocalResources {
             deferred_results: Vec::new(),
             history: BTreeMap::new(),
             claims: Ledger::default(),
+            timeouts_at_refresh_ms: BTreeMap::new(),
             incoming_migrations: BTreeMap::new(),
             reported_notifications: BTreeMap::new(),
             executor_keeps_claims: false,
@@ -282,7 +285,22 @@ impl LocalResources {
             }
             return self.early_results.push(op);
         }
+        if self.is_forgotten_monitor(&op) {
+            let text = format!("Cancelling {}, which a previous host has started", op.op_key());
+            self.log(Level::Info, text);
+            return self.link.cancel(&mut self.out, &op);
+        }
         self.on_result(now, op, None, None);
+    }
+
+    /// [REM-33] Whether a result is that of a previous host's monitor on a remote node, which the
+    /// scheduler has not requested again since this host probed the resource or changed its role.
+    fn is_forgotten_monitor(&self, op: &Op) -> bool {
+        self.node.is_remote
+            && op.interval_ms > 0
+            && !op.is_cancelled()
+            && self.last_result(&op.rsc).is_some_and(|last| last.call_id > op.call_id)
+            && self.in_flight(&op.rsc).all(|own| own.op_key() != op.op_key())
     }
 
     /// Replaces the configured alerts, after a change of the CIB or of a rule's result. `zone_name`

@@ -61,6 +61,21 @@ fn an_earlier_controllers_shutdown_request_keeps_no_node_down() {
     assert!(kit.exit.is_some_and(|status| status != Exit::Fatal as u8), "{:?}", kit.exit);
 }
 
+/// [CTRL-34]
+#[test]
+fn a_node_may_exit_after_the_transition_that_has_shut_it_down() {
+    let mut kit = Kit::idle_dc();
+    let shutdown = "<synapse id='1'><action_set><crm_event id='1' operation='do_shutdown' \
+        on_node='n2' on_node_uuid='2'><attributes CRM_meta_op_no_wait='true'/></crm_event>\
+        </action_set><inputs/></synapse>";
+    kit.plan(&plan(50, shutdown));
+    kit.plan(&plan(51, ""));
+    let is_down = ["uname=\"n2\"", "expected=\"down\""];
+    assert_eq!((kit.count("peer", &["do_shutdown"]), kit.count("cib_shm", &is_down)), (1, 0));
+    kit.exit_controller(2);
+    assert_eq!((kit.count("log", &["not expected"]), kit.count("cib_shm", &is_down)), (0, 1));
+}
+
 #[test]
 fn an_unapproved_shutdown_does_not_leave_the_group_cleanly() {
     let mut kit = Kit::member();

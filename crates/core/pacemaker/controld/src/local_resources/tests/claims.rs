@@ -102,3 +102,50 @@ fn an_arriving_service_keeps_its_parameters() {
         assert!(environment.contains(&("OCF_RESKEY_port".into(), port.into())), "{task}");
     }
 }
+
+/// [CLAIM-12]
+#[test]
+fn a_repeated_migrate_from_keeps_the_parameters_of_the_first() {
+    let mut bench = Bench::new();
+    bench.execute("migrate_from", "port='80'");
+    bench.complete_metadata(AGENT);
+    bench.execute("migrate_from", "port='81'");
+    bench.exit_agent(0);
+    assert_eq!(port_of_next_agent(&mut bench), "80");
+}
+
+/// [CLAIM-11]
+#[test]
+fn a_probe_announces_its_wait_behind_an_inherited_start_after_a_refresh() {
+    let mut bench = Bench::new();
+    bench.execute("start", "port='80'");
+    bench.complete_metadata(AGENT);
+    bench.restart_controller();
+    bench.send("lrm_delete", "crm_resource", None, &super::bench::action("web", "delete", 0, ""));
+    bench.outputs();
+    bench.execute("monitor", "probe port='80'");
+    bench.complete_metadata(AGENT);
+    let outputs = bench.outputs();
+    let is_announcement = |line: &String| line.starts_with("tell") && line.contains("-1:193");
+    assert!(outputs.iter().any(is_announcement), "{outputs:?}");
+}
+
+/// [REM-33]
+#[test]
+fn a_previous_hosts_monitor_is_cancelled_after_the_role_has_changed() {
+    let mut bench = Bench::new();
+    bench.resources.node.is_remote = true;
+    bench.execute("monitor", "probe CRM_meta_interval='17000'");
+    bench.complete_metadata(AGENT);
+    bench.exit_agent(7);
+    // The host that has taken the connection over knows nothing of the monitor.
+    bench.resources.active.clear();
+    bench.resources.history.clear();
+    let mut bench = bench.running();
+    bench.advance(17_000);
+    bench.exit_agent(0);
+    let outputs = bench.outputs();
+    assert!(outputs.iter().all(|line| !line.contains("last_failure")), "{outputs:?}");
+    bench.advance(60_000);
+    assert!(bench.agents.is_empty());
+}
