@@ -62,6 +62,8 @@ bitflags::bitflags! {
         const CRITICAL = 1 << 27;
         /// With `multiple-active=stop_unexpected`, only the unexpected instances are stopped.
         const STOP_UNEXPECTED = 1 << 28;
+        /// The history has a demotion that failed while the instance was active.
+        const DEMOTION_FAILED = 1 << 29;
     }
 }
 

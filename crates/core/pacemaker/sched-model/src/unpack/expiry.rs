@@ -211,8 +211,11 @@ impl Cluster {
                 if is_probe || expected || !self[rsc].is(RscFlags::MANAGED) {
                     op.status = ExecStatus::Done;
                     self[rsc].role = Role::Stopped;
-                    *on_fail = OnFail::Ignore;
-                    self[rsc].next_role = Role::Unknown;
+                    // [SCHED-72] A monitor for the `Stopped` role resolves no more than a stop does.
+                    if !(self.verdict.is_planned && expected && op.interval_ms > 0) {
+                        *on_fail = OnFail::Ignore;
+                        self[rsc].next_role = Role::Unknown;
+                    }
                 }
             }
             ocf::PROMOTED => {

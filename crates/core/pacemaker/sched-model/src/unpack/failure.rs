@@ -5,6 +5,7 @@ use pcmk_types::{Task, ocf};
 
 use super::history_entry::RecordedOp;
 use crate::cluster::Cluster;
+use crate::flags::RscFlags;
 use crate::history::EntryId;
 use crate::ids::RscIdx;
 use crate::reasons::Cause;
@@ -31,7 +32,12 @@ impl Cluster {
             *on_fail = strategy;
         }
         match op.task {
-            Task::Stop => self.add_score(rsc, op.node, -INFINITY),
+            Task::Stop => {
+                // [SCHED-68] Another anonymous instance would start the same service there.
+                let top = self.uber_parent(rsc);
+                let bans_clone = self.verdict.is_planned && self.is_anonymous_clone(top);
+                self.add_score(if bans_clone { top } else { rsc }, op.node, -INFINITY);
+            }
             Task::MigrateTo => self.unpack_migrate_to_failure(op),
             Task::MigrateFrom => self.unpack_migrate_from_failure(op),
             Task::Promote => self[rsc].role = Role::Promoted,
@@ -40,7 +46,10 @@ impl Cluster {
                 self[rsc].next_role = Role::Stopped;
             }
             Task::Demote if op.rc == ocf::NOT_RUNNING => self[rsc].role = Role::Stopped,
-            Task::Demote => self[rsc].role = Role::Unpromoted,
+            Task::Demote => {
+                self[rsc].role = Role::Unpromoted;
+                self[rsc].flags.insert(RscFlags::DEMOTION_FAILED);
+            }
             _ => {}
         }
         if not_installed && self.histories[op.entry].is_probe() {

@@ -320,7 +320,13 @@ impl Cluster {
                 return false;
             }
         };
-        self[rsc].role = role;
+        let resource = &mut self[rsc];
+        resource.role = role;
+        // [SCHED-73] If a monitor's first run fails, its pending entry stays. This action has
+        // cancelled that monitor.
+        if resource.pending_task == Some(Task::Monitor) && resource.pending_node == Some(op.node) {
+            (resource.pending_task, resource.pending_node) = (None, None);
+        }
         clears_failure
     }
 

@@ -111,17 +111,16 @@ impl Cluster {
         !entries.any(|entry| self.histories[entry].rc.is_some_and(|rc| rc != ocf::UNKNOWN))
     }
 
-    /// Whether a node's history has a start, stop or migration that is newer than `entry`.
+    /// Whether a node's history has a change of the role or a migration that is newer than `entry`.
     fn non_monitor_after(&self, rsc: &str, node: &str, entry: EntryId, same_node: bool) -> bool {
         let mut histories = self.histories.for_resource(node, rsc);
         let (Some(history), None) = (histories.next(), histories.next()) else { return false };
         history.entries().any(|other| {
             let task = self.histories[other].task.as_ref();
             other != entry
-                && matches!(
-                    task,
-                    Some(Task::Start | Task::Stop | Task::MigrateTo | Task::MigrateFrom)
-                )
+                && task.is_some_and(|it| {
+                    follows_arrival(it) || matches!(it, Task::Stop | Task::MigrateTo)
+                })
                 && self.histories.is_requested_after(other, entry, same_node)
         })
     }
@@ -133,7 +132,7 @@ impl Cluster {
     fn source_restarted_after(&self, rsc: &str, source: &str, migrate_to: EntryId) -> bool {
         let mut entries = self.histories.for_resource(source, rsc).flat_map(RscHistory::entries);
         entries.any(|entry| {
-            matches!(self.histories[entry].task, Some(Task::Start | Task::MigrateFrom))
+            self.histories[entry].task.as_ref().is_some_and(follows_arrival)
                 && self.histories.compare(entry, migrate_to, true).is_gt()
         })
     }
@@ -267,6 +266,12 @@ impl Cluster {
             }
         }
     }
+}
+
+/// Whether a task shows that the resource has started on its node or migrated there. The entry of a
+/// promotion or demotion replaces that of the start.
+fn follows_arrival(task: &Task) -> bool {
+    matches!(task, Task::Start | Task::MigrateFrom | Task::Promote | Task::Demote)
 }
 
 /// Whether an `in_ccm` value means membership. The value is a boolean, or the time since which the

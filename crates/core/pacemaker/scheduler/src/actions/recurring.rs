@@ -210,7 +210,10 @@ impl ActionScheduler<'_> {
             self.order_before(rsc, Task::Start, monitor, STARTED_FIRST);
             self.order_before(rsc, Task::ReloadAgent, monitor, STARTED_FIRST);
             if next_role == Role::Promoted {
-                self.order_before(rsc, Task::Promote, monitor, AFTER);
+                // [SCHED-70] An order can require the promotion of a promoted instance, and that
+                // cancels the operation.
+                let relation = if self.cluster.verdict.is_planned { STARTED_FIRST } else { AFTER };
+                self.order_before(rsc, Task::Promote, monitor, relation);
             } else if self.cluster[rsc].role == Role::Promoted {
                 self.order_before(rsc, Task::Demote, monitor, AFTER);
             }
@@ -244,10 +247,7 @@ impl ActionScheduler<'_> {
             if node == Some(other) {
                 if !self.actions_with_key(rsc, &op.key, node).is_empty() {
                     let cancel = cancel_action(self.cluster, rsc, &op.name, op.interval_ms, node);
-                    if matches!(self.cluster[rsc].next_role, Role::Started | Role::Unpromoted) {
-                        let relation = OrderingFlags::UNRUNNABLE_FIRST_BLOCKS;
-                        self.order_action(cancel, rsc, Task::Start, relation);
-                    }
+                    self.order_before_arrival(cancel, rsc);
                 }
                 continue;
             }
@@ -272,6 +272,19 @@ impl ActionScheduler<'_> {
                 || self.cluster[other].shutdown
             {
                 self.cluster.actions[monitor].flags.remove(ActionFlags::RUNNABLE);
+            }
+        }
+    }
+
+    /// Cancels an operation for the `Stopped` role before the resource becomes active on its node.
+    fn order_before_arrival(&mut self, cancel: ActionIdx, rsc: RscIdx) {
+        if matches!(self.cluster[rsc].next_role, Role::Started | Role::Unpromoted) {
+            self.order_action(cancel, rsc, Task::Start, OrderingFlags::UNRUNNABLE_FIRST_BLOCKS);
+        }
+        // [SCHED-71] The resource also arrives by a migration, or by a start for a promotion.
+        if self.cluster.verdict.is_planned {
+            for task in [Task::Start, Task::MigrateTo] {
+                self.order_action(cancel, rsc, task, OrderingFlags::ORDERED);
             }
         }
     }

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use pcmk_types::Task;
-use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, RscIdx};
 
-use super::inputs_through;
+use super::{inputs_through, order_unless_loop};
 use crate::common::graph_filter::belongs_in_graph;
 
 /// Orders the probe of each claimed resource before that resource's other actions, and before the
@@ -35,9 +35,7 @@ pub(super) fn order_after_claim_probes(cluster: &mut Cluster, claim_probes: &[Ac
             relied_on.extend(implied.into_iter().filter_map(|it| cluster.actions[it].rsc));
         }
         for probe in relied_on.iter().filter_map(|rsc| probes.get(rsc)).flatten().copied() {
-            if !inputs_through(cluster, probe, |it| belongs_in_graph(cluster, it)).contains(&then) {
-                cluster.actions.order(probe, then, OrderingFlags::ORDERED);
-            }
+            order_unless_loop(cluster, probe, then);
         }
     }
 }

@@ -20,6 +20,7 @@ pub(super) fn cancel_looping_migration(cluster: &mut Cluster) -> bool {
                 .any(|input| has_loop(cluster, idx, idx, input))
             && cancel_migration(cluster, rsc)
         {
+            start_after_connection(cluster, rsc);
             return true;
         }
     }
@@ -45,18 +46,18 @@ pub(super) fn cancel_migration_to_restarting_guest(cluster: &mut Cluster) -> boo
             let migrating = action.rsc.filter(|_| action.task == Task::MigrateTo);
             migrating.is_some_and(|rsc| {
                 is_doomed(cluster, rsc)
-                    && (cancel_migration(cluster, rsc) | start_after_guest(cluster, rsc))
+                    && (cancel_migration(cluster, rsc) | start_after_connection(cluster, rsc))
             })
         })
 }
 
-/// Orders the start that replaces a migration after the guest's connection, and returns whether that
+/// Orders the start that replaces a migration after the target's connection, and returns whether that
 /// edge is new. The start was a pseudo-action when the actions on remote nodes were ordered.
-fn start_after_guest(cluster: &mut Cluster, rsc: RscIdx) -> bool {
-    let guest = cluster[rsc].assigned_node();
-    let Some(connection) = guest.and_then(|node| cluster[node].connection) else { return false };
-    // The restart must not wait for the `migrate_from`, which will never run.
-    let abandoned = cluster.latest_action(rsc, &Task::MigrateFrom, guest);
+fn start_after_connection(cluster: &mut Cluster, rsc: RscIdx) -> bool {
+    let target = cluster[rsc].assigned_node();
+    let Some(connection) = target.and_then(|node| cluster[node].connection) else { return false };
+    // The connection's stop must not wait for the `migrate_from`, which will never run.
+    let abandoned = cluster.latest_action(rsc, &Task::MigrateFrom, target);
     for stop in cluster.actions_for(connection, &Task::Stop, None) {
         for input in &mut cluster.actions[stop].before {
             if Some(input.action) == abandoned {
@@ -65,7 +66,7 @@ fn start_after_guest(cluster: &mut Cluster, rsc: RscIdx) -> bool {
         }
     }
     let first = cluster.latest_action(connection, &Task::Start, None);
-    let then = cluster.latest_action(rsc, &Task::Start, guest);
+    let then = cluster.latest_action(rsc, &Task::Start, target);
     let relation = OrderingFlags::GUEST_ALLOWED | OrderingFlags::UNRUNNABLE_FIRST_BLOCKS;
     first.zip(then).is_some_and(|(first, then)| cluster.actions.order(first, then, relation))
 }

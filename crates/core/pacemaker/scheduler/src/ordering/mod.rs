@@ -13,6 +13,7 @@ mod demotion;
 mod dependents;
 pub(crate) mod flags;
 pub(crate) mod holds;
+mod implied;
 mod inputs;
 mod invalid;
 pub(crate) mod members;
@@ -27,7 +28,7 @@ mod update;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sched_model::{ActionIdx, Cluster};
+use sched_model::{ActionIdx, Cluster, OrderingFlags};
 
 use self::blocked::BlockingSearch;
 use self::claims::order_after_claim_probes;
@@ -35,6 +36,7 @@ use self::clearing::order_clearing_after_stops;
 use self::demotion::require_promotions_after_restarts;
 use self::dependents::{interrupt_dependents, skip_unreachable_dependents};
 use self::holds::{HeldActions, apply_holds, name_missing_probes};
+use self::implied::{order_after_failed_demotions, order_dependents_after_unfencing};
 use self::inputs::TrackedInputs;
 use self::invalid::disable_invalid_orderings;
 use self::members::MemberTallies;
@@ -43,6 +45,7 @@ use self::pending::order_after_pending_starts;
 use self::probes::order_probes;
 use self::resolve::resolve_ordering;
 use crate::actions::fallback_ops::FallbackOps;
+use crate::common::graph_filter::belongs_in_graph;
 use crate::constraints::{Colocations, Constraints, Orderings};
 use crate::exclusions::BlockedAssignment;
 
@@ -114,6 +117,10 @@ pub(crate) fn apply_orderings(
     }
     chains.order_deferred_probes(orderer.cluster);
     order_after_claim_probes(orderer.cluster, claim_probes);
+    if orderer.cluster.verdict.is_planned {
+        order_after_failed_demotions(orderer.cluster, orderings);
+        order_dependents_after_unfencing(orderer.cluster, colocations);
+    }
     OrderingOutcome { held_actions, unpaired: orderer.unpaired }
 }
 
@@ -148,6 +155,13 @@ impl Orderer<'_> {
     fn track_changes(&mut self, is_on: bool) {
         self.cluster.actions.track_changes(is_on);
         (*self.tallies, self.tracked_inputs, self.last_blocking) = Default::default();
+    }
+}
+
+/// Makes `then` wait for `first`, unless `first` already waits for `then` in the graph.
+fn order_unless_loop(cluster: &mut Cluster, first: ActionIdx, then: ActionIdx) {
+    if !inputs_through(cluster, first, |it| belongs_in_graph(cluster, it)).contains(&then) {
+        cluster.actions.order(first, then, OrderingFlags::ORDERED);
     }
 }
 

@@ -31,8 +31,8 @@ pub(super) fn order_after_pending_starts(cluster: &mut Cluster) {
     }
 }
 
-/// The required actions that follow a start through optional `running` pseudo-actions of the
-/// resource's ancestors.
+/// The required actions that follow a start through optional pseudo-actions: the `running` of the
+/// resource's ancestors, and those that stand for `clone-min` or `require-all=false`.
 fn dependents_of_parents(cluster: &Cluster, rsc: RscIdx, start: ActionIdx) -> Vec<ActionIdx> {
     let (mut events, mut dependents) = (vec![start], Vec::new());
     let mut visited = 0;
@@ -40,10 +40,11 @@ fn dependents_of_parents(cluster: &Cluster, rsc: RscIdx, start: ActionIdx) -> Ve
         visited += 1;
         for next in cluster.actions[event].after.iter().map(|related| related.action) {
             let action = &cluster.actions[next];
+            let is_running_event = action.key.ends_with("_running_0")
+                && action.rsc.is_some_and(|parent| cluster.is_inside(rsc, parent));
             if !action.is(ActionFlags::OPTIONAL) {
                 dependents.extend((event != start).then_some(next));
-            } else if action.key.ends_with("_running_0")
-                && action.rsc.is_some_and(|parent| cluster.is_inside(rsc, parent))
+            } else if (is_running_event || action.is(ActionFlags::MIN_RUNNABLE))
                 && !events.contains(&next)
             {
                 events.push(next);

@@ -37,6 +37,11 @@ fn waits_for(graph: &Graph, then: &Synapse, first: &Synapse) -> bool {
 
 /// Asserts that the graph has these actions, and that each waits for the one before it.
 pub(crate) fn assert_sequence(small: &TestCluster, keys: &[&str]) {
+    assert!(is_sequence(small, keys), "{keys:?}");
+}
+
+/// Whether each of these actions waits for the previous one. All must be in the graph.
+pub(crate) fn is_sequence(small: &TestCluster, keys: &[&str]) -> bool {
     let plan = small.plan();
     let graph = plan.graph();
     let find = |key: &str| {
@@ -47,9 +52,7 @@ pub(crate) fn assert_sequence(small: &TestCluster, keys: &[&str]) {
         // Neither a missing input nor a loop may keep the action from ever running.
         assert!(!waits_for(graph, find(key), find(key)), "{key} is in a loop");
     }
-    for pair in keys.windows(2) {
-        assert!(waits_for(graph, find(pair[1]), find(pair[0])), "{pair:?}");
-    }
+    keys.windows(2).all(|pair| waits_for(graph, find(pair[1]), find(pair[0])))
 }
 
 #[test]

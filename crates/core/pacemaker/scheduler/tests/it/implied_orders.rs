@@ -1,0 +1,112 @@
+//! Orders that matter only after a failure, during a pending action, or for a repeated action.
+
+use crate::cluster::{TestCluster, entry, primitive};
+use crate::orders::{assert_sequence, is_sequence};
+use crate::planned::{FAR, PLANNED, collective, connection, without_probes};
+use crate::roles::{ban, does, monitored};
+
+const PROMOTABLE: (&str, &str) = ("promotable", "true");
+const STOPPED_MONITOR: &str =
+    "<operations><op id='s' name='monitor' interval='17' role='Stopped'/></operations>";
+
+/// [SCHED-15]
+#[test]
+fn a_dependent_waits_for_the_pending_start_that_meets_clone_min() {
+    let pending = entry("db", "start", 193).replace("op-status=\"0\"", "op-status=\"-1\"");
+    let small = without_probes(1)
+        .resource(&collective("clone", "dbs", &[("clone-min", "1")], &primitive("db", &[], "")))
+        .primitive("app", &[], "")
+        .constraint("<rsc_order id='o' first='dbs' then='app'/>")
+        .history(0, pending);
+    assert_sequence(&small, &["db_start_0", "app_start_0"]);
+}
+
+/// [SCHED-67]
+#[test]
+fn a_prerequisite_outlasts_an_instance_whose_demotion_has_failed() {
+    let waits = |planner| {
+        let small = without_probes(1)
+            .resource(&collective("clone", "dbs", &[PROMOTABLE], &primitive("db", &[], "")))
+            .primitive("disk", &[("target-role", "Stopped")], "")
+            .constraint("<rsc_order id='o' first='disk' then='dbs' then-action='promote'/>")
+            .ran(0, "disk", "start", 0)
+            .ran(0, "db", "demote", 1);
+        is_sequence(&small.status(planner), &["db_stop_0", "disk_stop_0"])
+    };
+    assert_eq!([waits(""), waits(PLANNED)], [false, true]);
+}
+
+/// [SCHED-69]
+#[test]
+fn a_dependent_waits_for_the_unfencing_that_its_primary_waits_for() {
+    let waits = |planner| {
+        let small = TestCluster::of(1)
+            .fencing()
+            .option("enable-startup-probes", "false")
+            .resource("<primitive id='power' class='stonith' type='fence_dummy'/>")
+            .primitive("disk", &[("requires", "unfencing")], "")
+            .primitive("db", &[("requires", "fencing")], "")
+            .primitive("address", &[("requires", "fencing")], "")
+            .constraint("<rsc_order id='o' first='disk' then='db'/>")
+            .constraint("<rsc_colocation id='c' rsc='address' with-rsc='db' score='INFINITY'/>");
+        is_sequence(&small.status(planner), &["stonith-one-on", "address_start_0"])
+    };
+    assert_eq!([waits(""), waits(PLANNED)], [false, true]);
+}
+
+/// [SCHED-70]
+#[test]
+fn a_repeated_promotion_is_followed_by_its_monitor() {
+    let ops = "<operations><op id='p' name='monitor' interval='10' role='Promoted'/></operations>";
+    let is_monitored = |planner| {
+        let small = without_probes(1)
+            .resource(&collective("clone", "dbs", &[PROMOTABLE], &primitive("db", &[], ops)))
+            .primitive("disk", &[], "")
+            .constraint("<rsc_order id='o' first='disk' then='dbs' then-action='promote'/>")
+            .attribute(0, "master-db", "10")
+            .history(0, monitored("promote", 10_000, 8))
+            .status(planner);
+        assert!(does(&small, "db_promote_0 one"), "{:?}", small.actions());
+        does(&small, "db_monitor_10000 one")
+    };
+    assert_eq!([is_monitored(""), is_monitored(PLANNED)], [false, true]);
+}
+
+/// [SCHED-71]
+#[test]
+fn the_monitor_of_the_stopped_role_ends_before_a_migration_begins() {
+    let waits = |planner| {
+        let small = without_probes(2)
+            .primitive("db", &[("allow-migrate", "true")], STOPPED_MONITOR)
+            .constraint(&ban("db", "one"))
+            .ran(0, "db", "start", 0)
+            .history(1, monitored("stop", 17_000, 7));
+        let plan = small.status(planner).plan();
+        let synapses = &plan.graph().synapses;
+        let find = |task: &str| {
+            synapses.iter().find(|it| it.actions[0].header.operation.as_str() == task).unwrap()
+        };
+        let cancel = find("cancel").actions[0].header.id;
+        find("migrate_to").inputs.iter().any(|input| input.id() == cancel)
+    };
+    assert_eq!([waits(""), waits(PLANNED)], [false, true]);
+}
+
+/// [SCHED-27] The cancellation on the remote node waits for its connection, which waits for the
+/// migration.
+#[test]
+fn a_replaced_migration_does_not_block_the_move_of_its_targets_connection() {
+    let history = monitored("stop", 17_000, 7);
+    let small = without_probes(2)
+        .resource(FAR)
+        .primitive("db", &[("allow-migrate", "true")], STOPPED_MONITOR)
+        .constraint(&(ban("db", "one") + &ban("db", "two") + &ban("far", "one")))
+        .ran(0, "db", "start", 0)
+        .history(0, connection("far", "start", 0))
+        .status(&format!(
+            "<node_state id='far' uname='far' remote_node='true' in_ccm='true'><lrm id='far'>\
+             <lrm_resources>{history}</lrm_resources></lrm></node_state>{PLANNED}"
+        ));
+    assert_sequence(&small, &["far_migrate_from_0", "db_start_0"]);
+    assert!(does(&small, "db_start_0 far") && does(&small, "far_stop_0 one"));
+}
