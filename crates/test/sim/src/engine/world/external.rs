@@ -22,13 +22,14 @@ impl World {
     }
 
     /// Delivers an input to the daemon that started with this [`crate::BootContext::epoch`], unless it has
-    /// exited.
-    pub fn deliver(&mut self, node: Node, epoch: u64, input: Input<NoJob>) {
+    /// exited. Returns whether it was delivered.
+    pub fn deliver(&mut self, node: Node, epoch: u64, input: Input<NoJob>) -> bool {
         let slots = 0..self.stack.daemons().len();
         let found = slots.filter_map(|slot| self.pid(node, slot)).find(|pid| pid.life == epoch);
         if let Some(pid) = found {
             self.deliver_input(pid, input);
         }
+        found.is_some()
     }
 
     /// The core of type `D` that runs on the node.

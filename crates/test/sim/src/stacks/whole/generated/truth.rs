@@ -94,6 +94,10 @@ pub(super) struct Episode {
     /// An earlier fault has left a remote connection with a failure. When that expires or is
     /// cleaned up, the connection has another possible host, which may change the placement.
     pub has_failed_connection: bool,
+    /// A shutdown lock may reach `shutdown-lock-limit`, which may change the placement.
+    pub has_expiring_lock: bool,
+    /// When the earlier episode began in which a shutdown was requested that is still pending.
+    pub shutdown_since: Option<u64>,
     /// Each node with each member that it has seen leave.
     pub departures: BTreeSet<(Node, Node)>,
     pub has_daemon_fault: bool,
@@ -135,6 +139,11 @@ impl Truth {
     pub(super) fn may_have_failed(&self, member: Member<'_>) -> bool {
         self.failures_of(member.id()).next().is_some()
             || self.nodes.values().any(|node| node.may_have_lost_results)
+    }
+
+    /// Tickets are part of the status, so a restart of all nodes loses them.
+    pub(super) fn may_have_lost_ticket(&self) -> bool {
+        self.has_revoked_ticket || self.has_lost_status
     }
 
     pub(super) fn has_inquorate_dc(&self) -> bool {

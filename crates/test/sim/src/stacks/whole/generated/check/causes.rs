@@ -67,6 +67,7 @@ pub(super) fn needless_stop(truth: &Truth, member: Member<'_>, call: &Call) -> O
         || !episode.affected.is_empty()
         || !truth.failures.is_empty()
         || episode.has_failed_connection
+        || episode.has_expiring_lock
         || truth.nodes.values().any(|node| node.is_suspect);
     let has_cause = episode.affects_all
         || node.is_suspect

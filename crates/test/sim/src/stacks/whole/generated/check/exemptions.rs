@@ -250,17 +250,19 @@ const EXEMPTIONS: &[Exemption] = &[
         gives_up: &[Availability, Monitor, Prediction],
         scope: Scope::Cluster,
         applies: |truth, it| {
-            let is_alone =
-                it.config.cluster_nodes().filter(|it| truth.nodes[it].is_up()).count() < 2;
+            let is_alone = it.config.cluster_nodes().filter(|it| truth.nodes[it].is_up()).count()
+                < 2
+                || has_lone_dc(truth);
             let fencing = it.config.fencing;
             let is_inherited = has_default(it, "requires", "unfencing") && it.config.has_remotes();
             (it.has_meta("requires", "unfencing") || is_inherited)
                 && (fencing == Fencing::Watchdog || fencing == Fencing::PerNode && is_alone)
         },
     },
-    // container-attribute-target=host makes a guest count as its host.
+    // container-attribute-target=host makes a guest count as its host, so the members of a group
+    // instance may run on both.
     Exemption {
-        gives_up: &[Availability, Colocation],
+        gives_up: &[Availability, Colocation, Order],
         scope: Scope::Related,
         applies: |_, it| {
             it.has_meta("container-attribute-target", "host")
@@ -332,17 +334,20 @@ fn is_unmanaged(truth: &Truth, member: Member<'_>) -> bool {
         || member.has_meta("is-managed", "false")
         || member.has_meta("maintenance", "true")
         || truth.has_run.iter().any(|(rsc, node)| rsc == member.id() && in_maintenance(*node))
-        || member.ticket() == Some("freeze") && truth.has_revoked_ticket
+        || member.ticket() == Some("freeze") && truth.may_have_lost_ticket()
 }
 
 fn cannot_fence(truth: &Truth, member: Member<'_>) -> bool {
     // No node can use its own device, and a partition without quorum may not be allowed to fence.
-    let has_fencer = |id: &&Node| truth.nodes[*id].has_pacemaker();
-    let is_alone =
-        truth.nodes.values().any(|it| it.is_dc() && it.ring.iter().filter(has_fencer).count() == 1);
     !member.config.is_on(&STONITH_ENABLED)
-        || member.config.fencing == Fencing::PerNode && is_alone
+        || member.config.fencing == Fencing::PerNode && has_lone_dc(truth)
         || truth.has_inquorate_dc()
+}
+
+/// Whether a DC has the only fencer in its partition.
+fn has_lone_dc(truth: &Truth) -> bool {
+    let has_fencer = |id: &&Node| truth.nodes[*id].has_pacemaker();
+    truth.nodes.values().any(|it| it.is_dc() && it.ring.iter().filter(has_fencer).count() == 1)
 }
 
 fn is_blocked(truth: &Truth, member: Member<'_>) -> bool {
@@ -372,7 +377,7 @@ fn ignores_failure(truth: &Truth, member: Member<'_>) -> bool {
 
 fn asks_for_fencing(truth: &Truth, member: Member<'_>) -> bool {
     fails_with(truth, member, "fence")
-        || member.ticket() == Some("fence") && truth.has_revoked_ticket
+        || member.ticket() == Some("fence") && truth.may_have_lost_ticket()
         || fences_without_quorum(member) && truth.episode.affects_all
         || has_escalated(truth, member)
         || fences_pending_node(truth, member)
@@ -425,7 +430,9 @@ fn has_default(member: Member<'_>, name: &str, value: &str) -> bool {
 
 fn has_escalated(truth: &Truth, member: Member<'_>) -> bool {
     let limit_ns = member.config.time_ns(&SHUTDOWN_ESCALATION);
-    truth.episode.has_node_change && truth.now - truth.episode.began_at >= limit_ns * 99 / 100
+    let episode = &truth.episode;
+    let since = episode.shutdown_since.or(episode.has_node_change.then_some(episode.began_at));
+    since.is_some_and(|since| truth.now - since >= limit_ns * 99 / 100)
 }
 
 fn fences_pending_node(truth: &Truth, member: Member<'_>) -> bool {

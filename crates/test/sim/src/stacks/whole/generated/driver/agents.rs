@@ -35,6 +35,8 @@ pub(super) struct Agents {
 pub(super) struct Run {
     pub call: Call,
     pub hangs: bool,
+    /// This is the first probe of its instance after a refresh.
+    pub ends_refresh: bool,
     injected_code: Option<i32>,
 }
 
@@ -67,9 +69,13 @@ impl Driver {
             }
             self.report(check::before_action(&self.truth, &call));
         }
+        let is_refreshed = |it: &Self| Some(it.truth.instances.get(&call.id)?.is_refreshed);
+        let was_refreshed = is_refreshed(self);
         self.begin_effect(&call);
+        let ends_refresh = was_refreshed == Some(true) && is_refreshed(self) == Some(false);
         let fault = self.agents.armed.remove(&(call.rsc.clone(), call.verb));
-        let run = Run { call, hangs: fault == Some(None), injected_code: fault.flatten() };
+        let run =
+            Run { call, hangs: fault == Some(None), ends_refresh, injected_code: fault.flatten() };
         let duration_ns = (!run.hangs).then_some(duration_ns);
         (Work::Agent(Box::new(run)), duration_ns)
     }

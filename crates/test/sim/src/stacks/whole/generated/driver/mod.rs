@@ -334,13 +334,22 @@ impl Driver {
 
     fn end_child(&mut self, key: u64, killed: Option<ChildEvent>) {
         let Some(ChildProcess { parent, child, work }) = self.children.remove(&key) else { return };
+        let probed = match &work {
+            Work::Agent(run) if run.ends_refresh => Some(run.call.id.clone()),
+            _ => None,
+        };
         let (code, stdout) = match work {
             Work::Agent(run) => (self.end_agent(&run, killed.as_ref()), Vec::new()),
             Work::Reply(code, text) => (code, text.into_bytes()),
         };
         let printed = ChildOutput { stdout, ..ChildOutput::default() };
         let event = killed.unwrap_or(ChildEvent::Exited { code, output: printed });
-        self.world.deliver(parent.node, parent.epoch, Input::Child { child, event });
+        let is_received =
+            self.world.deliver(parent.node, parent.epoch, Input::Child { child, event });
+        // If the executor has died during the probe, the refresh applies to the next one.
+        if let Some(instance) = probed.and_then(|id| self.truth.instances.get_mut(&id)) {
+            instance.is_refreshed |= !is_received;
+        }
     }
 
     /// The resource actions in flight, without recurring monitors.

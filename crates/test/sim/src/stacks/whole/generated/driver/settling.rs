@@ -5,10 +5,12 @@
 
 use std::rc::Rc;
 
+use pcmk_types::options::cluster::{SHUTDOWN_LOCK, SHUTDOWN_LOCK_LIMIT};
+
 use super::{Driver, Timer, Work};
 use crate::stacks::whole::generated::check::{self, Checker, Status, Violation, bounds};
 use crate::stacks::whole::generated::config::{Config, SECOND};
-use crate::stacks::whole::generated::truth::Episode;
+use crate::stacks::whole::generated::truth::{Episode, Truth};
 use crate::stacks::whole::generated::xml::CONNECTION_TIMES_S;
 use crate::stacks::whole::remotes::is_remote;
 
@@ -149,7 +151,17 @@ impl Driver {
         }
         self.saved_cib = Some(status.root().document().snapshot());
         let configs = vec![self.truth.versions[status.version()].clone()];
-        self.truth.episode = Episode { began_at: self.truth.now, configs, ..Episode::default() };
+        let Truth { episode, nodes, stopped_by_shutdown, now, .. } = &mut self.truth;
+        let is_stopping = nodes.values().any(|node| node.is_stopping);
+        *episode = Episode {
+            began_at: *now,
+            has_expiring_lock: configs[0].is_on(&SHUTDOWN_LOCK)
+                && configs[0].time_ns(&SHUTDOWN_LOCK_LIMIT) > 0
+                && !stopped_by_shutdown.is_empty(),
+            shutdown_since: is_stopping.then(|| episode.shutdown_since.unwrap_or(episode.began_at)),
+            configs,
+            ..Episode::default()
+        };
         let is_connection = |id: &str| self.truth.node_named(id).is_some_and(is_remote);
         let has_failed = self.truth.nodes.keys().any(|it| status.failed(*it).any(is_connection));
         self.truth.episode.has_failed_connection = has_failed && self.truth.has_disturbed_remote;
