@@ -342,6 +342,7 @@ fn the_guarantees_hold_in_rare_situations() {
         (131_699, "[SCHED-39] a blocked group has capacity for its first member only"),
         (133_037, "[REM-17] a partition without quorum cannot host a remote node"),
         (133_792, "[SCHED-65] another host takes over a remote node without fencing"),
+        (151_597, "a second fencing switches both feeds off before the node boots"),
         (50_767_080_487, "[SCHED-66] the restart of a demoted instance is blocked"),
         (782_557_089_665, "[CLAIM-1] the DC is fenced during the stop on a migration's target"),
         (782_557_074_038, "[SCHED-69] a prerequisite's unfencing always fails"),

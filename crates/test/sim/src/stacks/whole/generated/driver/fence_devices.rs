@@ -97,8 +97,7 @@ impl Driver {
             if device.starts_with("feed") && action == "off" {
                 feeds_off.insert(feed);
             }
-            let off = feeds_off.iter().filter(|(node, _)| node == target).count();
-            if device.starts_with("feed") && off < 2 {
+            if device.starts_with("feed") && !self.has_both_feeds_off(*target) {
                 return;
             }
             self.truth.node(*target).is_unfenced = false;
@@ -121,6 +120,10 @@ impl Driver {
         for node in self.world.nodes() {
             self.abort_transition(node);
         }
+    }
+
+    pub(super) fn has_both_feeds_off(&self, node: Node) -> bool {
+        self.devices.feeds_off.iter().filter(|(other, _)| *other == node).count() >= 2
     }
 
     pub(super) fn restore_feeds(&mut self, node: Node) {

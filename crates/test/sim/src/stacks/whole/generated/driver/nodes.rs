@@ -187,7 +187,8 @@ impl Driver {
     }
 
     pub(super) fn boot_after_reset(&mut self, node: Node) {
-        if self.world.has_power(node) {
+        // Another fencing may have switched the feeds off again.
+        if self.world.has_power(node) || self.has_both_feeds_off(node) {
             return;
         }
         // With this policy, separated nodes that start at boot would fence each other forever.
