@@ -320,11 +320,15 @@ impl Cluster {
                 return false;
             }
         };
+        let is_planned = self.verdict.is_planned;
         let resource = &mut self[rsc];
         resource.role = role;
         // [SCHED-73] If a monitor's first run fails, its pending entry stays. This action has
         // cancelled that monitor.
-        if resource.pending_task == Some(Task::Monitor) && resource.pending_node == Some(op.node) {
+        if is_planned
+            && resource.pending_task == Some(Task::Monitor)
+            && resource.pending_node == Some(op.node)
+        {
             (resource.pending_task, resource.pending_node) = (None, None);
         }
         clears_failure

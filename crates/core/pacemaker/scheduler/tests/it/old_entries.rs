@@ -59,7 +59,8 @@ fn the_pending_entry_of_a_cancelled_monitor_takes_no_instance() {
         .resource(&collective("clone", "dbs", &[("clone-max", "1")], &primitive("db", &[], "")))
         .constraint(&ban("dbs", "one"))
         .history(0, joined(&pending, &numbered("last_0", "stop", 0, 3)))
-        .ran(1, "db", "start", 0);
+        .ran(1, "db", "start", 0)
+        .status(PLANNED);
     assert_eq!(changes(&small), [""; 0]);
 }
 
