@@ -230,8 +230,11 @@ pub(crate) fn check_version(document: &Document) -> Result<(), ConfigError> {
     Err(document.error_at(ErrorKind::Totem, "totem.version", reason))
 }
 
-/// The value of `netmtu`, whose default depends on the transport.
+/// The value of `netmtu`, up to the largest packet that the transport can send.
 pub(crate) fn net_mtu(document: &Document, transport: Transport) -> u32 {
-    let default = if transport == Transport::Knet { KNET_MTU } else { UDP_MTU };
-    OptionValues::new(&document.keys).optional_u32(&options::NETMTU).unwrap_or(default)
+    let (default, limit) = match transport {
+        Transport::Knet => (KNET_MTU, KNET_MTU),
+        Transport::Udp | Transport::Udpu => (UDP_MTU, u16::MAX.into()),
+    };
+    OptionValues::new(&document.keys).optional_u32(&options::NETMTU).unwrap_or(default).min(limit)
 }

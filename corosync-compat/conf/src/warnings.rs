@@ -57,6 +57,7 @@ pub(crate) fn warnings(
     warnings.extend(secauth_warning(document, totem));
     warnings.extend(window_warning(totem));
     warnings.extend(knet_warnings(document, totem));
+    warnings.extend(mtu_warning(document, totem));
     warnings.extend(document.warnings.iter().cloned());
     warnings.extend(ineffective_options(document, totem));
     warnings.extend(renamed_options(document));
@@ -68,6 +69,13 @@ fn window_warning(totem: &Totem) -> Option<String> {
     let (configured, effective) = (totem.timing.window_size, totem.timing.effective_window_size());
     (configured > effective)
         .then(|| format!("window_size {configured} is above the limit: using {effective}"))
+}
+
+fn mtu_warning(document: &Document, totem: &Totem) -> Option<String> {
+    let configured = OptionValues::new(&document.keys).optional_u32(&options::NETMTU)?;
+    let effective = totem.net_mtu;
+    (configured > effective)
+        .then(|| format!("netmtu {configured} is above the limit: using {effective}"))
 }
 
 /// A larger sum of `token` and `consensus` causes a warning. Watchdogs commonly wait 60 s, and

@@ -133,6 +133,19 @@ fn a_key_with_a_space_is_refused_with_the_characters_that_are_allowed() {
 }
 
 #[test]
+fn netmtu_is_limited_to_the_largest_packet() {
+    for (transport, limit) in [("udpu", 65_535), ("knet", 65_536)] {
+        for netmtu in [limit, limit + 1, u32::MAX] {
+            let text = with_totem(&format!("netmtu: {netmtu}")).replace("udpu", transport);
+            let config = load(text).unwrap();
+            let warning = format!("netmtu {netmtu} is above the limit: using {limit}");
+            assert_eq!(config.totem.net_mtu, limit);
+            assert_eq!(config.warnings.contains(&warning), netmtu > limit);
+        }
+    }
+}
+
+#[test]
 fn an_impossible_knet_mtu_is_ignored_with_a_warning() {
     let config = load(with_totem("knet_mtu: 70000").replace("udpu", "knet")).unwrap();
     assert_eq!(config.totem.knet.fixed_mtu, None);

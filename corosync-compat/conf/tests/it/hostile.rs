@@ -19,7 +19,14 @@ fn validate(bytes: &[u8]) -> Result<Config, ConfigError> {
 #[test]
 fn the_corpus_is_read_or_refused_as_meant() {
     let files = corpus();
-    let good = ["everything", "knet", "member-list-1x", "multicast-1x", "redundant-rings-1x"];
+    let good = [
+        "everything",
+        "huge-netmtu",
+        "knet",
+        "member-list-1x",
+        "multicast-1x",
+        "redundant-rings-1x",
+    ];
     for (name, bytes) in &files {
         let outcome = validate(bytes);
         let is_valid = good.contains(&name.as_str());
