@@ -116,6 +116,14 @@ impl SetLocation {
     }
 }
 
+/// The XPath expressions that select the transient attributes with these `nvpair` IDs.
+pub(crate) fn deletions_by_id(ids: &BTreeSet<&str>) -> Vec<String> {
+    let path =
+        |id: &&str| format!("/cib/status/*/transient_attributes/*/nvpair{}", predicate("id", id));
+    let paths: Vec<String> = ids.iter().map(path).collect();
+    paths.chunks(MAX_PATHS_PER_DELETION).map(|paths| paths.join("|")).collect()
+}
+
 /// The ID of the set that holds a node's attributes unless they name another.
 pub(crate) fn default_set_id(uuid: &str) -> String {
     sanitize_id(&format!("status-{uuid}"))

@@ -1,5 +1,8 @@
 //! Decides what a notification from the CIB manager means for the attribute manager.
 
+use std::collections::BTreeSet;
+
+use cib::Operation;
 use ha_xml::NodeRef;
 use pcmk_proto::cib::Incoming;
 
@@ -59,10 +62,31 @@ pub(crate) fn overwriter(notification: Incoming<'_>) -> Option<String> {
     if notification.reports_replacement(SECTION_NODES | SECTION_STATUS) {
         return Some("a node join or a replace operation".to_owned());
     }
-    let client = notification.client_name()?;
-    let is_aware = ATTRIBUTE_AWARE_CLIENTS.iter().any(|name| name.eq_ignore_ascii_case(client));
-    let overwrites = !is_aware && notification.patchset().is_some_and(touches_nodes_or_status);
-    overwrites.then(|| client.to_owned())
+    let client = unaware_client(notification)?;
+    notification.patchset().is_some_and(touches_nodes_or_status).then(|| client.to_owned())
+}
+
+/// [ATTR-24] The IDs of the transient attributes that an unaware client's replacement has added.
+pub(crate) fn restored_ids(notification: Incoming<'_>) -> BTreeSet<&str> {
+    let is_replacement = notification.operation() == Some(Operation::Replace.name())
+        && unaware_client(notification).is_some();
+    let changes = notification.patchset().filter(|_| is_replacement).into_iter();
+    let mut ids = BTreeSet::new();
+    let changes = changes.flat_map(NodeRef::elements);
+    for change in changes.filter(|it| it.attr("operation") == Some("create")) {
+        let is_inside = change.attr("path").is_some_and(|it| it.contains("/transient_attributes"));
+        let sections = change.descendants().filter(|it| it.is("transient_attributes"));
+        let roots = sections.chain(Some(change).filter(|_| is_inside));
+        let pairs = roots.flat_map(NodeRef::descendants).filter(|it| it.is("nvpair"));
+        ids.extend(pairs.filter_map(|pair| pair.attr("id")));
+    }
+    ids
+}
+
+fn unaware_client(notification: Incoming<'_>) -> Option<&str> {
+    let is_aware =
+        |client: &str| ATTRIBUTE_AWARE_CLIENTS.iter().any(|name| name.eq_ignore_ascii_case(client));
+    notification.client_name().filter(|client| !is_aware(client))
 }
 
 /// Whether a patchset may change the `alerts` section. Only format 2 lists its paths, so any other

@@ -212,6 +212,7 @@ impl AttributeManager {
         {
             let text = format!("Updating all attributes after {origin} changed the CIB");
             self.out.log(Level::Notice, text);
+            self.cib_writer(now).delete_unknown(cib_notification::restored_ids(notification));
             self.cib_writer(now).write_all();
         }
     }

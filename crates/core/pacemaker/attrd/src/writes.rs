@@ -14,7 +14,7 @@ use sansio::edge::Level;
 use sansio::{Mono, Now};
 
 use crate::alerts::Alerts;
-use crate::batch::Batch;
+use crate::batch::{Batch, deletions_by_id, nvpair_id};
 use crate::cib_link::{CibLink, EACCES};
 use crate::dampening::DampeningTimers;
 use crate::outputs::Outputs;
@@ -118,6 +118,23 @@ impl CibWriter<'_> {
             }
         }
         self.start_round();
+    }
+
+    /// [ATTR-24] Deletes the `nvpair`s with these IDs, except those of values in the table.
+    pub(crate) fn delete_unknown(&mut self, mut ids: BTreeSet<&str>) {
+        if ids.is_empty() {
+            return;
+        }
+        for (name, attribute) in self.table.iter() {
+            for uuid in attribute.values().filter_map(|value| self.cluster.uuid_of(value)) {
+                ids.remove(&*nvpair_id(attribute.set_id.as_deref(), &uuid, name));
+            }
+        }
+        for expression in deletions_by_id(&ids) {
+            let options = CallOptions::XPATH.union(CallOptions::MULTIPLE);
+            let call = Call { section: Some(&expression), options, ..Call::new(Operation::Delete) };
+            self.cib.call(self.now, call);
+        }
     }
 
     /// Writes all attributes without waiting for any dampening.

@@ -286,7 +286,12 @@ impl World {
         }
         // Every node is notified that its CIB was replaced.
         let notice = r#"<notify t="cib_notify" subt="cib_refresh_notify" cib_change_section="7"/>"#;
-        for node in nodes {
+        self.notify_all(notice);
+    }
+
+    /// Sends a notification of the CIB manager to every node.
+    pub(super) fn notify_all(&mut self, notice: &str) {
+        for node in Vec::from_iter(self.members.keys().copied()) {
             self.send_from_cib(node, Channel::Event, 0, notice);
             self.pump(node);
         }

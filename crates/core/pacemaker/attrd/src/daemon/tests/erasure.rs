@@ -1,4 +1,4 @@
-//! [ATTR-20] The writer erases the attributes of nodes that have left.
+//! [ATTR-20] The writer erases the attributes of nodes that have left, and keeps them erased.
 
 use pcmk_types::FeatureSet;
 
@@ -37,4 +37,45 @@ fn a_node_whose_controller_runs_keeps_its_attributes() {
 #[test]
 fn erasure_is_left_to_the_dc_below_3_20_5() {
     assert_eq!(remaining(FeatureSet::PACEMAKER_3, 2, "0"), 3);
+}
+
+/// The attributes in the CIB after a client's request has added `stale` and `kept` to node 2, of
+/// which the attribute managers know only `kept`.
+fn after_restoration(client: &str, operation: &str, path: &str, wrapper: &[&str]) -> Vec<String> {
+    let mut world = World::new(2);
+    world.request(2, r#"<x task="update" attr_name="kept" attr_value="1"/>"#);
+    world.settle();
+    let pairs =
+        ["kept", "stale"].map(|it| format!("<nvpair id='status-2-{it}' name='{it}' value='1'/>"));
+    let wrap = |elements: &[&str]| {
+        elements.iter().rev().fold(pairs.concat(), |inner, name| {
+            let id = if *name == "instance_attributes" { "status-2" } else { "2" };
+            format!("<{name} id='{id}'>{inner}</{name}>")
+        })
+    };
+    let state = wrap(&["node_state", "transient_attributes", "instance_attributes"]);
+    world.modify_cib("status", &format!("<status>{state}</status>"));
+    world.notify_all(&format!(
+        "<notify t='cib_notify' subt='cib_diff_notify' cib_op='{operation}' cib_rc='0' \
+         cib_clientname='{client}'><cib_update_result><diff format='2'><change operation='create' \
+         path=\"{path}\">{}</change></diff></cib_update_result></notify>",
+        wrap(wrapper)
+    ));
+    world.settle();
+    world.in_cib(0).into_keys().map(|(name, _)| name).collect()
+}
+
+/// [ATTR-24]
+#[test]
+fn a_replaced_cib_does_not_restore_forgotten_attributes() {
+    let node = "/cib/status/node_state[@id='2']";
+    let section = format!("{node}/transient_attributes[@id='2']");
+    let elements = ["node_state", "transient_attributes", "instance_attributes"];
+    for (depth, path) in ["/cib/status", node, &section].into_iter().enumerate() {
+        let after =
+            |client, operation| after_restoration(client, operation, path, &elements[depth..]);
+        assert_eq!(after("cibadmin", "cib_replace"), ["kept"], "{path}");
+        assert_eq!(after("cibadmin", "cib_modify"), ["kept", "stale"], "{path}");
+        assert_eq!(after("crmd", "cib_replace"), ["kept", "stale"], "{path}");
+    }
 }
