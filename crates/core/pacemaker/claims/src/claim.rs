@@ -1,6 +1,6 @@
 //! What is recorded about one resource.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::Task;
 
@@ -62,6 +62,33 @@ pub struct Claim {
     /// The clone actions that were announced to the instance, and whose post-notifications it has
     /// not received. Each has the names of its nodes, separated by spaces.
     pub awaited_notifications: BTreeMap<Task, String>,
+    /// The other instances of the clone, as the notifications have described them.
+    pub peers: Peers,
+}
+
+/// The nodes on which an instance expects its clone to run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Peers {
+    /// The names of the nodes with an active instance.
+    pub active: BTreeSet<String>,
+    /// The names of the nodes with a promoted instance.
+    pub promoted: BTreeSet<String>,
+}
+
+impl Claim {
+    /// Adds nodes to those for which the instance awaits the post-notification of a task.
+    pub(crate) fn await_notification<'a>(
+        &mut self,
+        task: &Task,
+        nodes: impl IntoIterator<Item = &'a str>,
+    ) {
+        let earlier = self.awaited_notifications.get(task).cloned().unwrap_or_default();
+        let mut all: BTreeSet<&str> = earlier.split_whitespace().collect();
+        nodes.into_iter().for_each(|node| _ = all.insert(node));
+        if !all.is_empty() {
+            self.awaited_notifications.insert(task.clone(), Vec::from_iter(all).join(" "));
+        }
+    }
 }
 
 /// Whether two sets of parameters name the same service. `crm_feature_set` and `OCF_CHECK_LEVEL`

@@ -1,12 +1,13 @@
 //! The rules by which actions create, change and release claims.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::str::SplitWhitespace;
 
 use pcmk_types::boolean::is_true;
 use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::mutant;
 
-use crate::{Agent, Claim, Migration, Parameters, Role, State, same_parameters};
+use crate::{Agent, Claim, Migration, Parameters, Peers, Role, State, same_parameters};
 
 const META: &str = "CRM_meta_";
 /// The meta-attribute that marks a second probe, which follows a probe with other parameters that
@@ -80,7 +81,7 @@ impl Ledger {
             claim.role = Role::Promoted;
         } else if *call.action == Task::Start && call.meta("notify").is_some_and(is_true) {
             // A starting instance gets no pre-notification.
-            call.announce(&Task::Start, claim);
+            claim.await_notification(&Task::Start, call.notified_nodes("start"));
         }
     }
 
@@ -116,6 +117,19 @@ impl Ledger {
         }
     }
 
+    /// [CLAIM-13] Makes each instance that expects a peer on a returning node await the
+    /// notifications of that peer's demotion and stop, which another partition may have executed.
+    pub fn on_node_returned(&mut self, node: &str) {
+        for claim in self.0.values_mut() {
+            if claim.peers.promoted.contains(node) {
+                claim.await_notification(&Task::Demote, [node]);
+            }
+            if claim.peers.active.contains(node) {
+                claim.await_notification(&Task::Stop, [node]);
+            }
+        }
+    }
+
     /// Removes a claim, because the resource has stopped, the node was fenced, or the cluster no
     /// longer manages the resource.
     pub fn release(&mut self, rsc: &str) {
@@ -135,6 +149,7 @@ impl Ledger {
             state: State::Settled,
             migration: None,
             awaited_notifications: BTreeMap::new(),
+            peers: Peers::default(),
         });
         if *call.action != Task::Promote {
             (claim.agent, claim.parameters) = (call.agent.clone(), call.agent_parameters());
@@ -197,8 +212,9 @@ impl Ledger {
         if call.meta("notify_type") == Some("post") {
             claim.awaited_notifications.remove(&task);
         } else {
-            call.announce(&task, claim);
+            claim.await_notification(&task, call.notified_nodes(task.as_str()));
         }
+        call.update_peers(&task, &mut claim.peers);
     }
 }
 
@@ -222,16 +238,25 @@ impl Call<'_> {
         Some(Migration { source, target, began_s: self.began_s })
     }
 
-    /// Adds the nodes of a clone action to those for which the instance awaits a notification.
-    fn announce(&self, task: &Task, claim: &mut Claim) {
-        let earlier = claim.awaited_notifications.get(task).map(String::as_str);
-        let lists = [earlier, self.meta(&format!("notify_{task}_uname"))];
-        let nodes: BTreeSet<&str> =
-            lists.into_iter().flatten().flat_map(str::split_whitespace).collect();
-        if !nodes.is_empty() {
-            let nodes = Vec::from_iter(nodes).join(" ");
-            claim.awaited_notifications.insert(task.clone(), nodes);
+    /// The nodes in one of a notification's lists, such as `active` or `stop`.
+    fn notified_nodes(&self, list: &str) -> SplitWhitespace<'_> {
+        self.meta(&format!("notify_{list}_uname")).unwrap_or_default().split_whitespace()
+    }
+
+    /// [CLAIM-13] Applies a notification of `task` to what an instance knows of its peers.
+    fn update_peers(&self, task: &Task, peers: &mut Peers) {
+        let list = |name: &str| self.notified_nodes(name).map(str::to_owned);
+        peers.active.extend(list("active").chain(list("start")));
+        if *task == Task::Stop {
+            list("stop").for_each(|node| _ = peers.active.remove(&node));
         }
+        // Any list of promoted instances replaces the last one. After another instance's promotion,
+        // a late post-demote would make agents end their replication.
+        if self.meta("notify_active_uname").is_some() {
+            peers.promoted = list("promoted").collect();
+        }
+        list("demote").chain(list("stop")).for_each(|node| _ = peers.promoted.remove(&node));
+        peers.promoted.extend(list("promote"));
     }
 
     /// Whether a stop counts as successful. With `on-fail=ignore`, every stop does.

@@ -3,7 +3,7 @@
 
 mod metadata;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::local_resources::{
     CibCall, ConnectionRequest, ControllerState, DirectReply, Invocation, LocalResources, Node,
@@ -86,6 +86,8 @@ pub(crate) struct Executors {
     /// The nodes, in lower case, that were fenced and have not returned since. The value is whether
     /// a controller has started on the node since the fencing.
     fenced: BTreeMap<String, bool>,
+    /// The nodes that were lost while their controller ran, until a controller returns there.
+    lost: BTreeSet<String>,
 }
 
 impl Executors {
@@ -100,6 +102,7 @@ impl Executors {
             alerts: Vec::new(),
             metadata: MetadataQueries::default(),
             fenced: BTreeMap::new(),
+            lost: BTreeSet::new(),
         }
     }
 
@@ -155,6 +158,10 @@ impl Executors {
     /// Records that a node's controller has joined or left the group. Only the DC sees a node's
     /// join, so the other nodes forget a fencing once the first controller after it has left again.
     pub(crate) fn note_controller(&mut self, name: &str, is_online: bool) {
+        // [CLAIM-13] The join that follows reports the notifications that instances have missed.
+        if is_online && self.lost.remove(name) {
+            self.all().for_each(|resources| resources.claims.on_node_returned(name));
+        }
         let has_started = self.fenced.get_mut(&name.to_ascii_lowercase());
         if has_started.is_some_and(|has_started| std::mem::replace(has_started, is_online)) {
             self.note_return(name);
@@ -165,6 +172,10 @@ impl Executors {
     /// returned.
     pub(crate) fn note_return(&mut self, name: &str) -> bool {
         self.fenced.remove(&name.to_ascii_lowercase()).is_some()
+    }
+
+    pub(crate) fn note_loss(&mut self, name: &str) {
+        self.lost.insert(name.to_owned());
     }
 
     /// The resources of each executor that is connected, with its key.

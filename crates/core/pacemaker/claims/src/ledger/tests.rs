@@ -35,6 +35,55 @@ fn after(steps: &str) -> String {
     })
 }
 
+/// The notifications that an instance awaits when n2 returns. Each post-notification that it has
+/// received is given by its lists, of which the last names its task.
+fn awaited_after_return(notifications: &[&[(&str, &str)]]) -> Vec<String> {
+    let agent = Agent { class: "ocf".into(), provider: Some("p".into()), name: "db".into() };
+    let start = Call {
+        rsc: "db",
+        agent: &agent,
+        action: &Task::Start,
+        parameters: &[],
+        timeout_ms: 1,
+        began_s: 0,
+    };
+    let mut ledger = Ledger::default();
+    ledger.begin(&start);
+    for lists in notifications {
+        let mut parameters = vec![
+            (format!("{META}notify_type"), "post".to_owned()),
+            (format!("{META}notify_operation"), lists[lists.len() - 1].0.to_owned()),
+        ];
+        for (list, nodes) in *lists {
+            parameters.push((format!("{META}notify_{list}_uname"), (*nodes).to_owned()));
+        }
+        let call = Call { action: &Task::Notify, parameters: &parameters, ..start };
+        ledger.complete(&call, Outcome { status: ExecStatus::Done, exit: 0 });
+    }
+    ledger.on_node_returned("n2");
+    let awaited = &ledger.get("db").unwrap().awaited_notifications;
+    let mut awaited = Vec::from_iter(awaited.iter().map(|(task, nodes)| format!("{task} {nodes}")));
+    awaited.sort();
+    awaited
+}
+
+/// [CLAIM-13]
+#[test]
+fn a_returning_node_may_have_stopped_the_peers_that_were_last_announced() {
+    let started = &[("active", " "), ("start", "n1 n2")];
+    let promoted = &[("active", "n1 n2"), ("promote", "n2")];
+    let demoted = &[("active", "n1 n2"), ("promoted", "n2"), ("demote", "n2")];
+    let fenced = &[("active", "n1 n2"), ("promoted", "n2"), ("stop", "n2")];
+    assert_eq!(awaited_after_return(&[started]), ["stop n2"]);
+    assert_eq!(awaited_after_return(&[started, promoted]), ["demote n2", "stop n2"]);
+    assert_eq!(awaited_after_return(&[promoted, demoted]), ["stop n2"]);
+    assert_eq!(awaited_after_return(&[started, &[("stop", "n3")]]), ["stop n2"]);
+    assert_eq!(awaited_after_return(&[promoted, fenced]), [""; 0]);
+    let replaced = &[("active", "n1 n3"), ("promote", "n3")];
+    assert_eq!(awaited_after_return(&[promoted, replaced]), ["stop n2"]);
+    assert_eq!(awaited_after_return(&[replaced]), [""; 0]);
+}
+
 #[test]
 fn an_announcement_does_not_replace_one_that_is_still_open() {
     let agent = Agent { class: "ocf".into(), provider: Some("p".into()), name: "db".into() };

@@ -79,6 +79,8 @@ impl Controller {
             // After a lost node, the election is checked when the new view arrives.
             if leaving.reason != ChangeReason::NodeDown {
                 self.election.check(&self.fsm, &self.nodes);
+            } else if let Some(name) = self.nodes.name_of(leaving.member.node.0) {
+                self.executors.note_loss(&name);
             }
         }
     }
