@@ -278,14 +278,15 @@ impl ActionScheduler<'_> {
 
     /// Cancels an operation for the `Stopped` role before the resource becomes active on its node.
     fn order_before_arrival(&mut self, cancel: ActionIdx, rsc: RscIdx) {
+        // [SCHED-71] The resource also arrives by a migration, or by a start for a promotion.
+        let is_planned = self.cluster.verdict.is_planned;
         if matches!(self.cluster[rsc].next_role, Role::Started | Role::Unpromoted) {
             self.order_action(cancel, rsc, Task::Start, OrderingFlags::UNRUNNABLE_FIRST_BLOCKS);
+        } else if is_planned {
+            self.order_action(cancel, rsc, Task::Start, OrderingFlags::ORDERED);
         }
-        // [SCHED-71] The resource also arrives by a migration, or by a start for a promotion.
-        if self.cluster.verdict.is_planned {
-            for task in [Task::Start, Task::MigrateTo] {
-                self.order_action(cancel, rsc, task, OrderingFlags::ORDERED);
-            }
+        if is_planned {
+            self.order_action(cancel, rsc, Task::MigrateTo, OrderingFlags::ORDERED);
         }
     }
 

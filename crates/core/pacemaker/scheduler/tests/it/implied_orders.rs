@@ -21,6 +21,23 @@ fn a_dependent_waits_for_the_pending_start_that_meets_clone_min() {
     assert_sequence(&small, &["db_start_0", "app_start_0"]);
 }
 
+/// [SCHED-15]
+#[test]
+fn a_dependent_waits_for_the_pending_start_that_meets_a_set_without_require_all() {
+    let pending = entry("db", "start", 193).replace("op-status=\"0\"", "op-status=\"-1\"");
+    let small = without_probes(1)
+        .resource(&collective("group", "dbs", &[], &primitive("db", &[], "")))
+        .primitive("spare", &[("target-role", "Stopped")], "")
+        .primitive("app", &[], "")
+        .constraint(
+            "<rsc_order id='o'><resource_set id='a' sequential='false' require-all='false'>
+             <resource_ref id='dbs'/><resource_ref id='spare'/></resource_set>
+             <resource_set id='b'><resource_ref id='app'/></resource_set></rsc_order>",
+        )
+        .history(0, pending);
+    assert_sequence(&small, &["db_start_0", "app_start_0"]);
+}
+
 /// [SCHED-67]
 #[test]
 fn a_prerequisite_outlasts_an_instance_whose_demotion_has_failed() {
@@ -72,6 +89,31 @@ fn a_repeated_promotion_is_followed_by_its_monitor() {
     assert_eq!([is_monitored(""), is_monitored(PLANNED)], [false, true]);
 }
 
+fn waits_for_cancellation(cluster: &TestCluster, task: &str) -> bool {
+    let plan = cluster.plan();
+    let synapses = &plan.graph().synapses;
+    let find = |task: &str| {
+        let actions = synapses.iter().map(|it| (&it.actions[0], &it.inputs));
+        let mut of_primitives = actions.filter(|(it, _)| it.resource.is_some());
+        of_primitives.find(|(it, _)| it.header.operation.as_str() == task).unwrap()
+    };
+    find(task).1.iter().any(|input| input.id() == find("cancel").0.header.id)
+}
+
+/// [SCHED-71]
+#[test]
+fn the_monitor_of_the_stopped_role_ends_before_a_start_for_a_promotion() {
+    let waits = |planner| {
+        let db = primitive("db", &[], STOPPED_MONITOR);
+        let small = without_probes(1)
+            .resource(&collective("clone", "dbs", &[PROMOTABLE, ("globally-unique", "true")], &db))
+            .attribute(0, "master-db:0", "10")
+            .history(0, monitored("stop", 17_000, 7).replace("\"db", "\"db:0"));
+        waits_for_cancellation(&small.status(planner), "start")
+    };
+    assert_eq!([waits(""), waits(PLANNED)], [false, true]);
+}
+
 /// [SCHED-71]
 #[test]
 fn the_monitor_of_the_stopped_role_ends_before_a_migration_begins() {
@@ -81,13 +123,7 @@ fn the_monitor_of_the_stopped_role_ends_before_a_migration_begins() {
             .constraint(&ban("db", "one"))
             .ran(0, "db", "start", 0)
             .history(1, monitored("stop", 17_000, 7));
-        let plan = small.status(planner).plan();
-        let synapses = &plan.graph().synapses;
-        let find = |task: &str| {
-            synapses.iter().find(|it| it.actions[0].header.operation.as_str() == task).unwrap()
-        };
-        let cancel = find("cancel").actions[0].header.id;
-        find("migrate_to").inputs.iter().any(|input| input.id() == cancel)
+        waits_for_cancellation(&small.status(planner), "migrate_to")
     };
     assert_eq!([waits(""), waits(PLANNED)], [false, true]);
 }

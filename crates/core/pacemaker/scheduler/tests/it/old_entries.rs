@@ -32,19 +32,27 @@ fn no_other_instance_starts_where_a_stop_has_failed() {
 
 /// [SCHED-72]
 #[test]
-fn a_monitor_of_the_stopped_role_does_not_end_a_standby() {
-    let ops = "<operations><op id='a' name='start' interval='0' on-fail='standby'/>
-        <op id='s' name='monitor' interval='17' role='Stopped'/></operations>";
+fn a_monitor_of_the_stopped_role_does_not_end_the_effect_of_on_fail() {
     let failed = numbered("last_failure_0", "start", 1, 2);
     let monitor = numbered("monitor_17000", "monitor", 7, 4)
         .replace("monitor_0", "monitor_17000")
         .replace("interval=\"0\"", "interval=\"17000\"");
     let history = joined(&joined(&failed, &numbered("last_0", "stop", 0, 3)), &monitor);
-    let starts = |planner| {
-        let small = without_probes(1).primitive("db", &[], ops).history(0, history.clone());
-        does(&small.status(planner), "db_start_0 one")
+    let device = "<primitive id='power' class='stonith' type='fence_dummy'/>";
+    let has_action = |on_fail: &str, action: &str| {
+        let ops = format!(
+            "<operations><op id='a' name='start' interval='0' on-fail='{on_fail}'/>
+             <op id='s' name='monitor' interval='17' role='Stopped'/></operations>"
+        );
+        ["", PLANNED].map(|planner| {
+            let small = without_probes(1).primitive("db", &[], &ops);
+            let small = if on_fail == "fence" { small.fencing().resource(device) } else { small };
+            does(&small.history(0, history.clone()).status(planner), action)
+        })
     };
-    assert_eq!([starts(""), starts(PLANNED)], [true, false]);
+    assert_eq!(has_action("standby", "db_start_0 one"), [true, false]);
+    assert_eq!(has_action("fence", "stonith-one-reboot"), [false, true]);
+    assert_eq!(has_action("stop", "db_start_0 one"), [false, false]);
 }
 
 /// [SCHED-73]
@@ -76,4 +84,19 @@ fn a_promotion_on_the_source_ends_an_interrupted_migration() {
         .attribute(0, "master-db", "10")
         .history(0, joined(&migration, &numbered("last_0", "promote", 0, 5)));
     assert_eq!(changes(&small), [""; 0]);
+}
+
+/// [MIGRATE-1] The source has never stopped, and the resource has been promoted on the target.
+#[test]
+fn a_promotion_on_the_target_leaves_only_the_stop_on_the_source() {
+    let ends = "migrate_source='one' migrate_target='two' interval=";
+    let migration = numbered("migrate_to_0", "migrate_to", 0, 2).replace("interval=", ends);
+    let arrival = numbered("migrate_from_0", "migrate_from", 0, 3).replace("interval=", ends);
+    let meta = [("promotable", "true"), ("clone-max", "1"), ("allow-migrate", "true")];
+    let small = without_probes(2)
+        .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], "")))
+        .attribute(1, "master-db", "10")
+        .history(0, migration)
+        .history(1, joined(&arrival, &numbered("last_0", "promote", 0, 5)));
+    assert!(does(&small, "stop_0 one") && !does(&small, "stop_0 two"), "{:?}", small.actions());
 }
