@@ -31,7 +31,10 @@ pub(super) struct Truth {
     pub left_behind: BTreeSet<String>,
     /// The node whose shutdown stopped a primitive, until the primitive starts again.
     pub stopped_by_shutdown: BTreeMap<String, Node>,
-    pub has_revoked_ticket: bool,
+    /// The ticket has been granted at some time.
+    pub has_granted_ticket: bool,
+    /// The ticket has been revoked, or lost with the status when Pacemaker was down on all nodes.
+    pub has_lost_ticket: bool,
     /// Pacemaker has been down on all nodes since a resource first ran.
     pub has_lost_status: bool,
     /// A node without claims has run.
@@ -139,11 +142,6 @@ impl Truth {
     pub(super) fn may_have_failed(&self, member: Member<'_>) -> bool {
         self.failures_of(member.id()).next().is_some()
             || self.nodes.values().any(|node| node.may_have_lost_results)
-    }
-
-    /// Tickets are part of the status, so a restart of all nodes loses them.
-    pub(super) fn may_have_lost_ticket(&self) -> bool {
-        self.has_revoked_ticket || self.has_lost_status
     }
 
     pub(super) fn has_inquorate_dc(&self) -> bool {

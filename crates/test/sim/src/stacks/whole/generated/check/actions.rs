@@ -4,7 +4,9 @@ use pcmk_types::options::cluster::STONITH_ENABLED;
 use sansio::observe::Node;
 
 use super::{Checker, Violation, causes};
-use crate::stacks::whole::generated::config::{Fencing, Member, Order, Role, Verb};
+use crate::stacks::whole::generated::config::{
+    Fencing, Member, NodeConfig, NodeKind, Order, Role, Verb,
+};
 use crate::stacks::whole::generated::service::{Call, Instance};
 use crate::stacks::whole::generated::truth::Truth;
 
@@ -131,9 +133,25 @@ fn missing_prerequisite(
         !seems_met
             && !is_unpaired
             && !has_minimum(truth, *first, member, role, 0)
+            && !is_met_through_guest(truth, [*first, member], call, role)
             && partners(truth, *first, call, order).all(|(_, it)| it.role < role)
     })?;
     Some(format!("{} has not completed its {}", first.id(), order.first.0.name()))
+}
+
+/// With `container-attribute-target=host`, a guest and its host count as one node.
+fn is_met_through_guest(truth: &Truth, pair: [Member<'_>; 2], call: &Call, role: Role) -> bool {
+    let first = pair[0];
+    let is_host_of = |host: Node, guest: Node| match first.config.nodes.get(&guest) {
+        Some(NodeConfig { kind: NodeKind::Guest { container }, .. }) => {
+            truth.instances_of(container).any(|(node, _)| node == host)
+        }
+        _ => false,
+    };
+    pair.iter().any(|it| it.has_meta("container-attribute-target", "host"))
+        && truth.instances_of(first.id()).any(|(node, it)| {
+            it.role >= role && (is_host_of(node, call.id.node) || is_host_of(call.id.node, node))
+        })
 }
 
 fn unfinished_predecessor(

@@ -16,7 +16,7 @@ use super::Checker::{
 use super::{Checker, Violation};
 use crate::stacks::whole::generated::case::Software;
 use crate::stacks::whole::generated::config::{Fencing, Member, NodeKind, Resource, Role, Verb};
-use crate::stacks::whole::generated::truth::Truth;
+use crate::stacks::whole::generated::truth::{NodeTruth, Truth};
 use crate::stacks::whole::remotes::is_remote;
 
 struct Exemption {
@@ -252,7 +252,7 @@ const EXEMPTIONS: &[Exemption] = &[
         applies: |truth, it| {
             let is_alone = it.config.cluster_nodes().filter(|it| truth.nodes[it].is_up()).count()
                 < 2
-                || has_lone_dc(truth);
+                || lone_dcs(truth).any(|dc| dc.is_quorate);
             let fencing = it.config.fencing;
             let is_inherited = has_default(it, "requires", "unfencing") && it.config.has_remotes();
             (it.has_meta("requires", "unfencing") || is_inherited)
@@ -262,7 +262,7 @@ const EXEMPTIONS: &[Exemption] = &[
     // container-attribute-target=host makes a guest count as its host, so the members of a group
     // instance may run on both.
     Exemption {
-        gives_up: &[Availability, Colocation, Order],
+        gives_up: &[Availability, Colocation],
         scope: Scope::Related,
         applies: |_, it| {
             it.has_meta("container-attribute-target", "host")
@@ -334,20 +334,21 @@ fn is_unmanaged(truth: &Truth, member: Member<'_>) -> bool {
         || member.has_meta("is-managed", "false")
         || member.has_meta("maintenance", "true")
         || truth.has_run.iter().any(|(rsc, node)| rsc == member.id() && in_maintenance(*node))
-        || member.ticket() == Some("freeze") && truth.may_have_lost_ticket()
+        || member.ticket() == Some("freeze") && truth.has_lost_ticket
 }
 
 fn cannot_fence(truth: &Truth, member: Member<'_>) -> bool {
     // No node can use its own device, and a partition without quorum may not be allowed to fence.
     !member.config.is_on(&STONITH_ENABLED)
-        || member.config.fencing == Fencing::PerNode && has_lone_dc(truth)
+        || member.config.fencing == Fencing::PerNode && lone_dcs(truth).next().is_some()
         || truth.has_inquorate_dc()
 }
 
-/// Whether a DC has the only fencer in its partition.
-fn has_lone_dc(truth: &Truth) -> bool {
+/// The DCs that have the only fencer in their partition.
+fn lone_dcs(truth: &Truth) -> impl Iterator<Item = &NodeTruth> {
     let has_fencer = |id: &&Node| truth.nodes[*id].has_pacemaker();
-    truth.nodes.values().any(|it| it.is_dc() && it.ring.iter().filter(has_fencer).count() == 1)
+    let dcs = truth.nodes.values().filter(|it| it.is_dc());
+    dcs.filter(move |it| it.ring.iter().filter(has_fencer).count() == 1)
 }
 
 fn is_blocked(truth: &Truth, member: Member<'_>) -> bool {
@@ -377,7 +378,7 @@ fn ignores_failure(truth: &Truth, member: Member<'_>) -> bool {
 
 fn asks_for_fencing(truth: &Truth, member: Member<'_>) -> bool {
     fails_with(truth, member, "fence")
-        || member.ticket() == Some("fence") && truth.may_have_lost_ticket()
+        || member.ticket() == Some("fence") && truth.has_lost_ticket
         || fences_without_quorum(member) && truth.episode.affects_all
         || has_escalated(truth, member)
         || fences_pending_node(truth, member)

@@ -183,7 +183,7 @@ impl Driver {
             saved.child("status")?.to_text(Form::UNFORMATTED),
         );
         // Restoring a status from before a grant revokes the ticket.
-        self.truth.has_revoked_ticket |= Status(root).has_ticket() && !Status(saved).has_ticket();
+        self.truth.has_lost_ticket |= Status(root).has_ticket() && !Status(saved).has_ticket();
         self.world.counters.count("administrator: replace the CIB");
         self.truth.episode.has_replaced_cib = true;
         self.call_cib(
@@ -201,7 +201,8 @@ impl Driver {
         let call =
             Call { section: Some("status"), data: Some(&*data), ..Call::new(Operation::Modify) };
         self.call_cib(self.console()?, "crm_ticket", call.with(CallOptions::CAN_CREATE));
-        self.truth.has_revoked_ticket |= !is_granted;
+        self.truth.has_granted_ticket |= is_granted;
+        self.truth.has_lost_ticket |= !is_granted;
         let config = self.truth.config().clone();
         let dependents = config.members().filter(|it| it.ticket().is_some());
         self.truth.episode.affected.extend(dependents.map(|it| it.id().to_owned()));

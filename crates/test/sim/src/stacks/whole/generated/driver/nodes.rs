@@ -96,9 +96,11 @@ impl Driver {
 
     pub(super) fn on_daemon_start(&mut self, process: Process) {
         let Process { node, daemon, .. } = process;
-        self.truth.has_lost_status |= daemon == BASED
+        let loses_status = daemon == BASED
             && !self.truth.has_run.is_empty()
             && self.truth.nodes.values().all(|it| !it.daemons.contains(BASED));
+        self.truth.has_lost_status |= loses_status;
+        self.truth.has_lost_ticket |= loses_status && self.truth.has_granted_ticket;
         self.truth.node(node).daemons.insert(daemon);
         self.truth.has_upstream_peer |= self.site.has(Trait::UpstreamPeer(node));
         let requested_at = self.devices.unanswered.get(&node).copied();
