@@ -117,9 +117,9 @@ impl SetLocation {
 }
 
 /// The XPath expressions that select the transient attributes with these `nvpair` IDs.
-pub(crate) fn deletions_by_id(ids: &BTreeSet<&str>) -> Vec<String> {
+pub(crate) fn deletions_by_id(ids: &BTreeSet<String>) -> Vec<String> {
     let path =
-        |id: &&str| format!("/cib/status/*/transient_attributes/*/nvpair{}", predicate("id", id));
+        |id: &String| format!("/cib/status/*/transient_attributes/*/nvpair{}", predicate("id", id));
     let paths: Vec<String> = ids.iter().map(path).collect();
     paths.chunks(MAX_PATHS_PER_DELETION).map(|paths| paths.join("|")).collect()
 }

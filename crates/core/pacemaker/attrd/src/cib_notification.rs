@@ -83,6 +83,10 @@ pub(crate) fn restored_ids(notification: Incoming<'_>) -> BTreeSet<&str> {
     ids
 }
 
+pub(crate) fn is_from_attribute_manager(notification: Incoming<'_>) -> bool {
+    matches!(notification.client_name(), Some("attrd" | "pacemaker-attrd"))
+}
+
 fn unaware_client(notification: Incoming<'_>) -> Option<&str> {
     let is_aware =
         |client: &str| ATTRIBUTE_AWARE_CLIENTS.iter().any(|name| name.eq_ignore_ascii_case(client));

@@ -206,13 +206,13 @@ impl AttributeManager {
         if let Some(patch) = notification.patchset() {
             self.eraser(now).erase_after_patch(patch);
         }
+        self.cib_writer(now).queue.track_restored_ids(notification);
         if !self.is_shutting_down
             && self.election.is_writer()
             && let Some(origin) = cib_notification::overwriter(notification)
         {
             let text = format!("Updating all attributes after {origin} changed the CIB");
             self.out.log(Level::Notice, text);
-            self.cib_writer(now).delete_unknown(cib_notification::restored_ids(notification));
             self.cib_writer(now).write_all();
         }
     }

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use cib::{CallOptions, Operation};
+use pcmk_proto::cib::Incoming;
 use pcmk_proto::cib::session::Call;
 use pcmk_types::codes::LegacyCode;
 use sansio::edge::Level;
@@ -16,6 +17,7 @@ use sansio::{Mono, Now};
 use crate::alerts::Alerts;
 use crate::batch::{Batch, deletions_by_id, nvpair_id};
 use crate::cib_link::{CibLink, EACCES};
+use crate::cib_notification::{is_from_attribute_manager, restored_ids};
 use crate::dampening::DampeningTimers;
 use crate::outputs::Outputs;
 use crate::peers::ClusterLink;
@@ -49,12 +51,23 @@ pub(crate) struct WriteQueue {
     deleting: Vec<(String, String)>,
     /// Whether an attribute may be waiting for a node's ID. It saves a scan of all attributes.
     may_lack_node_ids: bool,
+    /// The `nvpair` IDs that a replacement of the CIB has added, until a writer has checked them.
+    restored_ids: BTreeSet<String>,
 }
 
 impl WriteQueue {
     /// Holds back writes of an attribute until `deadline`, replacing any earlier deadline.
     pub(crate) fn dampen(&mut self, name: &str, deadline: Mono) {
         self.timers.start(name, deadline);
+    }
+
+    /// [ATTR-24] Every node keeps the restored IDs, because the writer may be lost before it has
+    /// deleted them.
+    pub(crate) fn track_restored_ids(&mut self, notification: Incoming<'_>) {
+        if is_from_attribute_manager(notification) {
+            self.restored_ids.clear();
+        }
+        self.restored_ids.extend(restored_ids(notification).into_iter().map(str::to_owned));
     }
 
     pub(crate) fn cancel_dampening(&mut self, name: &str) {
@@ -108,6 +121,7 @@ impl CibWriter<'_> {
 
     /// Writes all attributes, except those that are being dampened.
     pub(crate) fn write_all(&mut self) {
+        self.delete_restored();
         self.table.clear_deleted_in_cib();
         for (name, attribute) in self.table.iter() {
             if attribute.force_write {
@@ -120,14 +134,15 @@ impl CibWriter<'_> {
         self.start_round();
     }
 
-    /// [ATTR-24] Deletes the `nvpair`s with these IDs, except those of values in the table.
-    pub(crate) fn delete_unknown(&mut self, mut ids: BTreeSet<&str>) {
+    /// [ATTR-24] Deletes the restored `nvpair`s, except those of values in the table.
+    fn delete_restored(&mut self) {
+        let mut ids = std::mem::take(&mut self.queue.restored_ids);
         if ids.is_empty() {
             return;
         }
         for (name, attribute) in self.table.iter() {
             for uuid in attribute.values().filter_map(|value| self.cluster.uuid_of(value)) {
-                ids.remove(&*nvpair_id(attribute.set_id.as_deref(), &uuid, name));
+                ids.remove(&nvpair_id(attribute.set_id.as_deref(), &uuid, name));
             }
         }
         for expression in deletions_by_id(&ids) {

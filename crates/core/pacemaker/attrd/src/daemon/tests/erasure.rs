@@ -45,6 +45,12 @@ fn after_restoration(client: &str, operation: &str, path: &str, wrapper: &[&str]
     let mut world = World::new(2);
     world.request(2, r#"<x task="update" attr_name="kept" attr_value="1"/>"#);
     world.settle();
+    restore(&mut world, client, operation, path, wrapper);
+    world.settle();
+    world.in_cib(0).into_keys().map(|(name, _)| name).collect()
+}
+
+fn restore(world: &mut World, client: &str, operation: &str, path: &str, wrapper: &[&str]) {
     let pairs =
         ["kept", "stale"].map(|it| format!("<nvpair id='status-2-{it}' name='{it}' value='1'/>"));
     let wrap = |elements: &[&str]| {
@@ -61,8 +67,6 @@ fn after_restoration(client: &str, operation: &str, path: &str, wrapper: &[&str]
          path=\"{path}\">{}</change></diff></cib_update_result></notify>",
         wrap(wrapper)
     ));
-    world.settle();
-    world.in_cib(0).into_keys().map(|(name, _)| name).collect()
 }
 
 /// [ATTR-24]
@@ -78,4 +82,18 @@ fn a_replaced_cib_does_not_restore_forgotten_attributes() {
         assert_eq!(after("cibadmin", "cib_modify"), ["kept", "stale"], "{path}");
         assert_eq!(after("crmd", "cib_replace"), ["kept", "stale"], "{path}");
     }
+}
+
+/// [ATTR-24]
+#[test]
+fn the_next_writer_deletes_what_was_restored_without_a_writer() {
+    let mut world = World::new(3);
+    world.settle();
+    world.crash(world.writers()[0]);
+    assert_eq!(world.writers(), [0; 0]);
+    let elements = ["node_state", "transient_attributes", "instance_attributes"];
+    restore(&mut world, "cibadmin", "cib_replace", "/cib/status", &elements);
+    assert_eq!(world.in_cib(0).len(), 2);
+    world.settle();
+    assert_eq!(world.in_cib(0).len(), 0);
 }
