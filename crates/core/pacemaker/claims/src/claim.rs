@@ -60,19 +60,11 @@ pub struct Claim {
     /// Set from `migrate_to` until the next stop or start.
     pub migration: Option<Migration>,
     /// The clone actions that were announced to the instance, and whose post-notifications it has
-    /// not received. Each has the names of its nodes, separated by spaces.
+    /// not received. Each has the names of its nodes, separated by spaces. `stopped` has the peers
+    /// that may have stopped without an announcement.
     pub awaited_notifications: BTreeMap<Task, String>,
-    /// The other instances of the clone, as the notifications have described them.
-    pub peers: Peers,
-}
-
-/// The nodes on which an instance expects its clone to run.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Peers {
-    /// The names of the nodes with an active instance.
-    pub active: BTreeSet<String>,
-    /// The names of the nodes with a promoted instance.
-    pub promoted: BTreeSet<String>,
+    /// The nodes on which notifications have shown the clone as active, and have announced no stop.
+    pub peers: BTreeSet<String>,
 }
 
 impl Claim {

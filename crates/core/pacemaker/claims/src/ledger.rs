@@ -1,13 +1,13 @@
 //! The rules by which actions create, change and release claims.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::str::SplitWhitespace;
 
 use pcmk_types::boolean::is_true;
 use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::mutant;
 
-use crate::{Agent, Claim, Migration, Parameters, Peers, Role, State, same_parameters};
+use crate::{Agent, Claim, Migration, Parameters, Role, State, same_parameters};
 
 const META: &str = "CRM_meta_";
 /// The meta-attribute that marks a second probe, which follows a probe with other parameters that
@@ -117,17 +117,11 @@ impl Ledger {
         }
     }
 
-    /// [CLAIM-13] Makes each instance that expects a peer on a returning node await the
-    /// notifications of that peer's demotion and stop, which another partition may have executed.
-    pub fn on_node_returned(&mut self, node: &str) {
-        for claim in self.0.values_mut() {
-            if claim.peers.promoted.contains(node) {
-                claim.await_notification(&Task::Demote, [node]);
-            }
-            if claim.peers.active.contains(node) {
-                claim.await_notification(&Task::Stop, [node]);
-            }
-        }
+    /// [CLAIM-13] Makes each instance that has a peer on a returning node ask for a post-stop, in
+    /// case that peer has stopped. Returns whether there is such an instance.
+    pub fn on_node_returned(&mut self, node: &str) -> bool {
+        let claims = self.0.values_mut().filter(|claim| claim.peers.contains(node));
+        claims.map(|claim| claim.await_notification(&Task::Stopped, [node])).count() > 0
     }
 
     /// Removes a claim, because the resource has stopped, the node was fenced, or the cluster no
@@ -149,7 +143,7 @@ impl Ledger {
             state: State::Settled,
             migration: None,
             awaited_notifications: BTreeMap::new(),
-            peers: Peers::default(),
+            peers: BTreeSet::new(),
         });
         if *call.action != Task::Promote {
             (claim.agent, claim.parameters) = (call.agent.clone(), call.agent_parameters());
@@ -211,6 +205,9 @@ impl Ledger {
         };
         if call.meta("notify_type") == Some("post") {
             claim.awaited_notifications.remove(&task);
+            if task == Task::Stop {
+                claim.awaited_notifications.remove(&Task::Stopped);
+            }
         } else {
             claim.await_notification(&task, call.notified_nodes(task.as_str()));
         }
@@ -244,19 +241,14 @@ impl Call<'_> {
     }
 
     /// [CLAIM-13] Applies a notification of `task` to what an instance knows of its peers.
-    fn update_peers(&self, task: &Task, peers: &mut Peers) {
-        let list = |name: &str| self.notified_nodes(name).map(str::to_owned);
-        peers.active.extend(list("active").chain(list("start")));
+    fn update_peers(&self, task: &Task, peers: &mut BTreeSet<String>) {
+        // The active instances are those at the beginning of the transition.
+        let stopping: BTreeSet<&str> = self.notified_nodes("stop").collect();
+        let staying = self.notified_nodes("active").filter(|node| !stopping.contains(node));
+        peers.extend(staying.chain(self.notified_nodes("start")).map(str::to_owned));
         if *task == Task::Stop {
-            list("stop").for_each(|node| _ = peers.active.remove(&node));
+            peers.retain(|node| !stopping.contains(&**node));
         }
-        // Any list of promoted instances replaces the last one. After another instance's promotion,
-        // a late post-demote would make agents end their replication.
-        if self.meta("notify_active_uname").is_some() {
-            peers.promoted = list("promoted").collect();
-        }
-        list("demote").chain(list("stop")).for_each(|node| _ = peers.promoted.remove(&node));
-        peers.promoted.extend(list("promote"));
     }
 
     /// Whether a stop counts as successful. With `on-fail=ignore`, every stop does.

@@ -5,7 +5,7 @@ use pcmk_proto::executor::DataElement;
 use pcmk_proto::xml::XmlBuilder;
 use pcmk_types::Task;
 
-use crate::{Agent, Claim, Ledger, Migration, Peers, Role, State};
+use crate::{Agent, Claim, Ledger, Migration, Role, State};
 
 /// The name of a claim's element.
 pub const ELEMENT: &str = "claim";
@@ -37,10 +37,8 @@ pub fn write(text: &mut XmlBuilder, element: NodeId, rsc: &str, claim: &Claim) {
         set("migrate_target", target);
         set("migrate_time", &began_s.to_string());
     }
-    for (name, nodes) in [("active_peers", &peers.active), ("promoted_peers", &peers.promoted)] {
-        if !nodes.is_empty() {
-            set(name, &Vec::from_iter(nodes.iter().map(String::as_str)).join(" "));
-        }
+    if !peers.is_empty() {
+        set("peers", &Vec::from_iter(peers.iter().map(String::as_str)).join(" "));
     }
     text.add_parameters(element, &Vec::from_iter(parameters.clone()));
     for (task, nodes) in awaited_notifications {
@@ -66,8 +64,7 @@ pub fn read(element: NodeRef<'_>) -> Option<(String, Claim)> {
     let began_s = data.attr("migrate_time").and_then(|time| time.parse().ok()).unwrap_or(0);
     let notifications =
         element.elements().filter(|child| child.is("notification")).map(DataElement::new);
-    let nodes =
-        |name| data.attr(name).unwrap_or_default().split_whitespace().map(str::to_owned).collect();
+    let peers = data.attr("peers").unwrap_or_default().split_whitespace();
     let claim = Claim {
         agent: Agent { class, provider: data.owned_attr("provider"), name },
         parameters: data.parameters().into_iter().collect(),
@@ -77,7 +74,7 @@ pub fn read(element: NodeRef<'_>) -> Option<(String, Claim)> {
         awaited_notifications: notifications
             .filter_map(|it| it.attr("operation").map(Task::from).zip(it.owned_attr("nodes")))
             .collect(),
-        peers: Peers { active: nodes("active_peers"), promoted: nodes("promoted_peers") },
+        peers: peers.map(str::to_owned).collect(),
     };
     Some((data.owned_attr("id")?, claim))
 }
@@ -89,7 +86,7 @@ pub fn write_page(reply: &mut XmlBuilder, ledger: &Ledger, after: &str) {
         let element = reply.add_element(reply.root(), ELEMENT);
         write(reply, element, rsc, claim);
         let parameters = claim.parameters.iter().map(|(name, value)| name.len() + value.len() + 4);
-        let peers = claim.peers.active.iter().chain(&claim.peers.promoted).map(|it| it.len() + 1);
+        let peers = claim.peers.iter().map(|it| it.len() + 1);
         bytes += 256 + parameters.chain(peers).sum::<usize>();
         if bytes >= PAGE_BYTES {
             reply.set(NEXT_PAGE, rsc);
@@ -123,10 +120,7 @@ mod tests {
             state: State::Unfinished { action: "stop".into(), timeout_ms: 9 },
             migration: Some(Migration { source: "a".into(), target: "b".into(), began_s: 7 }),
             awaited_notifications: [("promote".into(), "n1 n2".into())].into(),
-            peers: Peers {
-                active: ["n1".into(), "n2".into()].into(),
-                promoted: ["n1".into()].into(),
-            },
+            peers: ["n1".into(), "n2".into()].into(),
         }
     }
 
@@ -153,7 +147,7 @@ mod tests {
             migrate_time='7'><attributes port='1'><param name='1st' value='&lt;'/></attributes>\
             <notification operation='promote' nodes='n1 n2'/></claim>";
         let document = Document::parse(text.as_bytes()).unwrap();
-        let expected = Claim { peers: Peers::default(), ..claim(1) };
+        let expected = Claim { peers: [].into(), ..claim(1) };
         assert_eq!(read(document.root()), Some(("db".into(), expected)));
     }
 

@@ -158,9 +158,13 @@ impl Executors {
     /// Records that a node's controller has joined or left the group. Only the DC sees a node's
     /// join, so the other nodes forget a fencing once the first controller after it has left again.
     pub(crate) fn note_controller(&mut self, name: &str, is_online: bool) {
-        // [CLAIM-13] The join that follows reports the notifications that instances have missed.
+        // [CLAIM-13] This node need not join again, so it reports the notifications at once.
         if is_online && self.lost.remove(name) {
-            self.all().for_each(|resources| resources.claims.on_node_returned(name));
+            for (_, resources) in self.connected() {
+                if resources.claims.on_node_returned(name) {
+                    resources.report_owed_notifications();
+                }
+            }
         }
         let has_started = self.fenced.get_mut(&name.to_ascii_lowercase());
         if has_started.is_some_and(|has_started| std::mem::replace(has_started, is_online)) {

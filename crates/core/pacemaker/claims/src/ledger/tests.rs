@@ -71,17 +71,15 @@ fn awaited_after_return(notifications: &[&[(&str, &str)]]) -> Vec<String> {
 #[test]
 fn a_returning_node_may_have_stopped_the_peers_that_were_last_announced() {
     let started = &[("active", " "), ("start", "n1 n2")];
-    let promoted = &[("active", "n1 n2"), ("promote", "n2")];
-    let demoted = &[("active", "n1 n2"), ("promoted", "n2"), ("demote", "n2")];
-    let fenced = &[("active", "n1 n2"), ("promoted", "n2"), ("stop", "n2")];
-    assert_eq!(awaited_after_return(&[started]), ["stop n2"]);
-    assert_eq!(awaited_after_return(&[started, promoted]), ["demote n2", "stop n2"]);
-    assert_eq!(awaited_after_return(&[promoted, demoted]), ["stop n2"]);
-    assert_eq!(awaited_after_return(&[started, &[("stop", "n3")]]), ["stop n2"]);
-    assert_eq!(awaited_after_return(&[promoted, fenced]), [""; 0]);
-    let replaced = &[("active", "n1 n3"), ("promote", "n3")];
-    assert_eq!(awaited_after_return(&[promoted, replaced]), ["stop n2"]);
-    assert_eq!(awaited_after_return(&[replaced]), [""; 0]);
+    let fenced = &[("active", "n1 n2"), ("stop", "n2")];
+    let promoted_after_fencing = &[("active", "n1 n2"), ("stop", "n2"), ("promote", "n1")];
+    let promoted_without_peer = &[("active", "n1 n3"), ("promote", "n3")];
+    assert_eq!(awaited_after_return(&[started]), ["stopped n2"]);
+    assert_eq!(awaited_after_return(&[started, &[("stop", "n3")]]), ["stopped n2"]);
+    assert_eq!(awaited_after_return(&[started, promoted_without_peer]), ["stopped n2"]);
+    assert_eq!(awaited_after_return(&[promoted_without_peer]), [""; 0]);
+    assert_eq!(awaited_after_return(&[started, fenced]), [""; 0]);
+    assert_eq!(awaited_after_return(&[started, fenced, promoted_after_fencing]), [""; 0]);
 }
 
 #[test]

@@ -33,6 +33,9 @@ pub(super) fn find_owed(cluster: &Cluster, clone: RscIdx, task: &Task) -> OwedNo
     // The stop of a promoted instance is announced only after its demotion. If its node was cut
     // off, it may have stopped before that.
     let may_follow_demotion = *task == Task::Stop && cluster[clone].is(RscFlags::PROMOTABLE);
+    // [CLAIM-13] A node's name does not show which instance of a unique clone has run there.
+    let reports_missed_stops = *task == Task::Stop && !cluster[clone].is(RscFlags::UNIQUE);
+    let has_stopped = |node: &NodeIdx| subject_on(cluster, &instances, *node, task).is_some();
     let mut announced = BTreeSet::new();
     for (node, history) in &cluster.owed_notifications {
         let is_receiver = |rsc: &&RscIdx| {
@@ -47,9 +50,10 @@ pub(super) fn find_owed(cluster: &Cluster, clone: RscIdx, task: &Task) -> OwedNo
             if notification.task == *task {
                 awaited.extend(nodes);
             } else if notification.task == Task::Demote && may_follow_demotion {
-                awaited.extend(
-                    nodes.filter(|it| subject_on(cluster, &instances, *it, task).is_some()),
-                );
+                awaited.extend(nodes.filter(has_stopped));
+            } else if notification.task == Task::Stopped && reports_missed_stops {
+                // An absent node may still run its instance.
+                awaited.extend(nodes.filter(|it| cluster[*it].online).filter(has_stopped));
             }
         }
         if let Some(rsc) = instances.iter().find(is_receiver).filter(|_| !awaited.is_empty()) {

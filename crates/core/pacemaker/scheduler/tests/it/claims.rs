@@ -95,6 +95,31 @@ fn a_stop_after_an_announced_demotion_is_notified() {
     }
 }
 
+/// [CLAIM-13]
+#[test]
+fn a_missed_stop_is_notified_only_if_its_node_is_online_without_an_instance() {
+    let is_notified = |unique, state, last| {
+        let id = if unique == "true" { "db:0" } else { "db" };
+        let mut history = Document::parse(entry(id, "start", 0).as_bytes()).unwrap();
+        let root = history.root().id();
+        OwedNotification { task: Task::Stopped, nodes: "two" }.write(&mut history, root);
+        let meta = [("notify", "true"), ("globally-unique", unique), ("clone-node-max", "1")];
+        let actions = TestCluster::of(2)
+            .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], "")))
+            .state(1, state)
+            .history(0, history.to_text(Form::UNFORMATTED))
+            .ran(1, &id.replace('0', "1"), last, 0)
+            .actions();
+        actions.iter().any(|it| it.ends_with("_post_notify_stop_0 one"))
+    };
+    let online = "in_ccm='true' crmd='online' join='member' expected='member'";
+    let absent = "in_ccm='false' crmd='offline' join='down' expected='down'";
+    assert!(is_notified("false", online, "stop"));
+    assert!(!is_notified("false", online, "start"));
+    assert!(!is_notified("false", absent, "stop"));
+    assert!(!is_notified("true", online, "stop"));
+}
+
 #[test]
 fn an_owed_notification_is_sent() {
     let actions = owed_start(entry("db", "start", 0)).actions();
