@@ -4,8 +4,8 @@ use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use sched_model::reasons::Cause;
 use sched_model::{
-    ActionFlags, ActionIdx, LocationKind, NodeIdx, OrderingFlags, ResourceKind, Role, RscFlags,
-    RscIdx,
+    ActionFlags, ActionIdx, Cluster, LocationKind, NodeIdx, OrderingFlags, ResourceKind, Role,
+    RscFlags, RscIdx,
 };
 
 use super::flags::{action_flags, task_of_instance};
@@ -264,4 +264,22 @@ impl Orderer<'_> {
             None => self.cluster.latest_action(instance, task, node),
         }
     }
+}
+
+/// [SCHED-74] The optional starts in interleaved clones. An order makes such a start required without
+/// changing the clone's own actions, so the clone's dependents are not evaluated again.
+pub(super) fn optional_interleaved_starts(cluster: &Cluster) -> Vec<ActionIdx> {
+    let is_interleaved = |rsc| is_true(cluster[cluster.uber_parent(rsc)].meta("interleave"));
+    let is_wanted = |idx: &ActionIdx| {
+        let action = &cluster.actions[*idx];
+        action.task == Task::Start
+            && action.is(ActionFlags::OPTIONAL)
+            && action.node.is_some()
+            && action.rsc.is_some_and(is_interleaved)
+    };
+    cluster
+        .actions
+        .latest_first()
+        .filter(|it| cluster.verdict.is_planned && is_wanted(it))
+        .collect()
 }

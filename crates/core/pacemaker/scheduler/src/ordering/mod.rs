@@ -28,11 +28,12 @@ mod update;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sched_model::{ActionIdx, Cluster, OrderingFlags};
+use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags};
 
 use self::blocked::BlockingSearch;
 use self::claims::order_after_claim_probes;
 use self::clearing::order_clearing_after_stops;
+use self::collective::optional_interleaved_starts;
 use self::demotion::require_promotions_after_restarts;
 use self::dependents::{interrupt_dependents, skip_unreachable_dependents};
 use self::holds::{HeldActions, apply_holds, name_missing_probes};
@@ -136,11 +137,15 @@ struct Orderer<'a> {
 }
 
 impl Orderer<'_> {
-    /// Propagates flags until the rules SCHED-16 and SCHED-18 require no further action.
+    /// Propagates flags until the rules SCHED-16, SCHED-18 and SCHED-74 require no further action.
     fn evaluate_orders(&mut self) {
         loop {
+            let unchanged = optional_interleaved_starts(self.cluster);
             for action in self.cluster.actions.latest_first() {
                 self.update_for_orderings(action);
+            }
+            if unchanged.iter().any(|it| !self.cluster.actions[*it].is(ActionFlags::OPTIONAL)) {
+                continue;
             }
             if !require_promotions_after_restarts(self.cluster, self.orderings)
                 && !interrupt_dependents(self.cluster, self.orderings)

@@ -38,6 +38,29 @@ fn a_dependent_waits_for_the_pending_start_that_meets_a_set_without_require_all(
     assert_sequence(&small, &["db_start_0", "app_start_0"]);
 }
 
+/// [SCHED-74]
+#[test]
+fn the_restart_of_an_interleaved_instance_restarts_the_dependents_of_its_clone() {
+    let restarts = |planner| {
+        let clone = |id, meta, member| collective("clone", id, meta, &primitive(member, &[], ""));
+        let small = without_probes(1)
+            .primitive("disk", &[], "")
+            .resource(&clone("locks", &[], "lock"))
+            .resource(&clone("mounts", &[("interleave", "true")], "mount"))
+            .resource(&clone("dbs", &[], "db"))
+            .constraint("<rsc_order id='a' first='disk' then='locks'/>")
+            .constraint("<rsc_order id='b' first='locks' then='mounts'/>")
+            .constraint("<rsc_order id='c' first='mounts' then='dbs'/>")
+            .ran(0, "lock", "start", 0)
+            .ran(0, "mount", "start", 0)
+            .ran(0, "db", "start", 0)
+            .status(planner);
+        assert!(does(&small, "mount_stop_0"), "{:?}", small.actions());
+        does(&small, "db_stop_0") && is_sequence(&small, &["db_stop_0", "mount_stop_0"])
+    };
+    assert_eq!([restarts(""), restarts(PLANNED)], [false, true]);
+}
+
 /// [SCHED-67]
 #[test]
 fn a_prerequisite_outlasts_an_instance_whose_demotion_has_failed() {
