@@ -227,7 +227,7 @@ pub(in crate::stacks::whole::generated) fn fencing_result(
     let is_empty = here.all(|(_, it)| it.held == Role::Stopped || needs_nothing(&it.rsc));
     let has_watchdog = truth.config().fencing.has_watchdog();
     let is_inert =
-        has_watchdog && is_empty && (!node.had_quorum_since_boot || node.daemons.is_empty());
+        has_watchdog && is_empty && (!node.had_quorum_since_boot || !node.has_pacemaker());
     let text = format!("the fencer reports {target} as fenced, but the node has kept running");
     (!has_rebooted && !is_inert).then(|| Violation::new(Checker::FencingResult, text))
 }
