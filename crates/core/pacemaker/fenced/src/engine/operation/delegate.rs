@@ -1,5 +1,6 @@
 //! Selects a delegate for an operation's next action, and sends it the request (FENCE-20).
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use agents::fence::DeviceSupport;
@@ -25,11 +26,14 @@ enum Candidates {
 
 impl Operation {
     /// The index of the first capable peer in `candidates` that can execute the next action.
-    fn find_delegate(&self, candidates: Candidates) -> Option<usize> {
+    /// [FENCE-21] A peer that has replied to the query may no longer be among the `active` ones.
+    fn find_delegate(&self, candidates: Candidates, active: &BTreeSet<String>) -> Option<usize> {
+        let lost = self.progress.expected_replies.difference(active);
         let device = self.progress.current_device();
         let is_suitable = |peer: &CapablePeer| {
             let is_target = peer.name.eq_ignore_ascii_case(self.target_name());
-            if is_target != (candidates == Candidates::Target) {
+            let has_left = lost.clone().any(|name| name.eq_ignore_ascii_case(&peer.name));
+            if has_left || is_target != (candidates == Candidates::Target) {
                 return false;
             }
             let verified = candidates == Candidates::Verified;
@@ -50,8 +54,8 @@ impl Engine {
     /// peer is capable, or if a peer with a verified device may still reply.
     fn select_delegate(&mut self, id: &Arc<str>) -> Option<usize> {
         loop {
-            let operation = self.operations.get(id)?;
-            if let Some(index) = operation.find_delegate(Candidates::Verified) {
+            let (operation, active) = (self.operations.get(id)?, self.nodes.peers());
+            if let Some(index) = operation.find_delegate(Candidates::Verified, active) {
                 return Some(index);
             }
             if self.awaits_query_replies(operation) {
@@ -60,10 +64,11 @@ impl Engine {
             // A node that has just been switched off cannot switch itself on.
             let find_target = || {
                 (operation.progress.phase != Phase::On)
-                    .then(|| operation.find_delegate(Candidates::Target))
+                    .then(|| operation.find_delegate(Candidates::Target, active))
             };
-            if let Some(index) =
-                operation.find_delegate(Candidates::Others).or_else(|| find_target().flatten())
+            if let Some(index) = operation
+                .find_delegate(Candidates::Others, active)
+                .or_else(|| find_target().flatten())
             {
                 return Some(index);
             }

@@ -69,6 +69,33 @@ fn an_operation_that_took_over_keeps_its_timeout_when_the_original_ends() {
     assert_eq!((after_result, after_loss), (true, true));
 }
 
+/// [FENCE-21]
+#[test]
+fn a_peer_that_has_left_since_its_reply_is_not_asked() {
+    let is_asked = |remaining: &[&str]| {
+        let mut bench = Bench::new();
+        bench.set_peers(&["n1", "n2", "n4"]);
+        let id = bench.begin_fencing("n3");
+        let reply = format!(
+            "<st-reply st_op='st_query' st_remote_op='{id}' st_output=''><st_calldata>\
+             <st_query_result st_target='n3' st-available-devices='1'><st_device_id id='g'/>\
+             </st_query_result></st_calldata></st-reply>"
+        );
+        bench.receive("n2", &reply);
+        bench.set_peers(remaining);
+        let mut is_asked = false;
+        while let Some(output) = bench.engine.poll_output() {
+            match output {
+                EngineOutput::Send { to: Some(to), .. } if to == "n2" => is_asked = true,
+                output => bench.perform(output),
+            }
+        }
+        (is_asked, bench.engine.operations[&id].state.is_complete())
+    };
+    assert_eq!(is_asked(&["n1", "n2"]), (true, false));
+    assert_eq!(is_asked(&["n1"]), (false, true));
+}
+
 /// [FENCE-29]
 #[test]
 fn a_running_agent_does_not_cover_a_request_made_after_its_target_returned() {

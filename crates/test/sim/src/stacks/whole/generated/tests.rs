@@ -348,6 +348,7 @@ fn the_guarantees_hold_in_rare_situations() {
         (782_557_073_547, "[ATTR-24] a replaced CIB has an old record of an unfencing"),
         (170_448, "a node reboots before its watchdog fencing, and runs only Corosync yet"),
         (170_933, "[SCHED-74] a chain of orders passes through an interleaved clone"),
+        (172_446, "[FENCE-21] a capable peer is lost before it is asked"),
         (151_597, "a second fencing switches both feeds off before the node boots"),
         (50_767_080_487, "[SCHED-66] the restart of a demoted instance is blocked"),
         (782_557_089_665, "[CLAIM-1] the DC is fenced during the stop on a migration's target"),
