@@ -149,3 +149,23 @@ fn a_previous_hosts_monitor_is_cancelled_after_the_role_has_changed() {
     bench.advance(60_000);
     assert!(bench.agents.is_empty());
 }
+
+/// [CLAIM-13]
+#[test]
+fn a_post_stop_withdraws_what_a_previous_host_has_reported_of_a_peer() {
+    let notification = |task: &str, lists: &str| {
+        format!("CRM_meta_notify_type='post' CRM_meta_notify_operation='{task}' {lists}")
+    };
+    let mut bench = Bench::new().running();
+    bench.execute("notify", &notification("start", "CRM_meta_notify_start_uname='n1 n2'"));
+    bench.exit_agent(0);
+    bench.resources.adopt_claims(bench.resources.claims.clone());
+    bench.outputs();
+    bench.execute("notify", &notification("stop", "CRM_meta_notify_stop_uname='n2'"));
+    bench.exit_agent(0);
+    let outputs = bench.outputs();
+    assert!(
+        outputs.iter().any(|it| it.contains("owed_notification[@id='stopped']")),
+        "{outputs:?}"
+    );
+}
