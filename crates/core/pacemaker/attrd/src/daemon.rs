@@ -206,7 +206,7 @@ impl AttributeManager {
         if let Some(patch) = notification.patchset() {
             self.eraser(now).erase_after_patch(patch);
         }
-        self.cib_writer(now).queue.track_restored_ids(notification);
+        self.writes.track_restored_ids(notification);
         if !self.is_shutting_down
             && self.election.is_writer()
             && let Some(origin) = cib_notification::overwriter(notification)

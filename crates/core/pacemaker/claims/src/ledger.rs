@@ -120,8 +120,12 @@ impl Ledger {
     /// [CLAIM-13] Makes each instance that has a peer on a returning node ask for a post-stop, in
     /// case that peer has stopped. Returns whether there is such an instance.
     pub fn on_node_returned(&mut self, node: &str) -> bool {
-        let claims = self.0.values_mut().filter(|claim| claim.peers.contains(node));
-        claims.map(|claim| claim.await_notification(&Task::Stopped, [node])).count() > 0
+        let mut has_peer = false;
+        for claim in self.0.values_mut().filter(|claim| claim.peers.contains(node)) {
+            claim.await_notification(&Task::Stopped, [node]);
+            has_peer = true;
+        }
+        has_peer
     }
 
     /// Removes a claim, because the resource has stopped, the node was fenced, or the cluster no
