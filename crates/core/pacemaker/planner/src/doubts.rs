@@ -20,8 +20,8 @@ pub struct Doubts {
     absences: Vec<Absence>,
     /// For each guest node, the resource that contains it.
     containers: BTreeMap<String, String>,
-    /// The resources with a pending `migrate_to`.
-    migrating: BTreeSet<String>,
+    /// The resource and the target of each pending `migrate_to`.
+    migrating: Vec<(String, String)>,
 }
 
 impl Doubts {
@@ -74,7 +74,12 @@ impl Doubts {
 
     /// Whether an earlier transition has begun a migration of the resource that has no result yet.
     pub fn is_migrating(&self, rsc: &str) -> bool {
-        self.migrating.contains(rsc)
+        self.migrating.iter().any(|(id, _)| id == rsc)
+    }
+
+    /// Whether such a migration has this node as its target.
+    pub fn is_migrating_to(&self, rsc: &str, node: &str) -> bool {
+        self.migrating.iter().any(|(id, target)| id == rsc && target == node)
     }
 
     /// The actions that must wait.

@@ -45,8 +45,7 @@ impl Guard {
         let ignores_failures = LazyCell::new(|| {
             configured_with(input, "on-fail", |it| it.eq_ignore_ascii_case("ignore"))
         });
-        let needs_no_fencing =
-            LazyCell::new(|| configured_with(input, "requires", |it| !it.ends_with("fencing")));
+        let needs_no_fencing = LazyCell::new(|| without_fencing(input));
         let migration_targets =
             crate::migrations::unfinished_targets(input, notable.histories(input));
         let mut guard = Self::default();
@@ -191,6 +190,11 @@ fn is_configured(cib: NodeRef<'_>, node: NodeState<'_>) -> bool {
     let list = cib.child("configuration").and_then(|all| all.child("nodes"));
     let entry = list.and_then(|list| list.child_with_id("node", node.id()));
     entry.is_some_and(|entry| entry.attr("uname") == Some(node.name()))
+}
+
+/// The primitives that may be configured to start without a fencing.
+pub(crate) fn without_fencing(cib: NodeRef<'_>) -> Selection {
+    configured_with(cib, "requires", |it| !it.ends_with("fencing"))
 }
 
 /// The primitives for which `option` may have a value that `selects` accepts. Rules are not

@@ -15,6 +15,7 @@ mod doubts;
 mod expiry;
 mod guard;
 mod guests;
+mod late_arrivals;
 mod lost_probes;
 mod members;
 mod migrations;
@@ -70,6 +71,8 @@ pub const MUTANTS: &[&str] = &[
     "PLAN-8/weaken",
     "PLAN-9/remove",
     "PLAN-9/weaken",
+    "PLAN-15/remove",
+    "PLAN-15/weaken",
     "REM-8/remove",
     "REM-8/weaken",
     "REM-16/remove",
@@ -138,6 +141,9 @@ impl Planner {
         if options.fencing_enabled && !is_frozen {
             doubts.add_holds(lost_probes::holds(cib.root(), &self.notable));
         }
+        if options.fencing_enabled && has_migrations {
+            doubts.add_holds(late_arrivals::holds(cib.root(), &self.notable));
+        }
         let mut input = cib;
         corrections::drop_unfinished_shutdowns(&mut input, &doubts);
         corrections::drop_idle_histories(&mut input, &doubts);
@@ -160,6 +166,8 @@ impl Planner {
                 migrations::suspend_until_fencing(&mut input);
             }
         }
+        self.notable.update(&input);
+        late_arrivals::claim_on_targets(&mut input, &self.notable, &doubts);
         if is_frozen {
             doubts.hold_fencing_of(connection_hosts::contested(input.root(), &doubts));
         } else if lacks_quorum
@@ -236,13 +244,14 @@ fn options_of(cib: &Document, unpack_options: UnpackOptions) -> ClusterOptions {
 #[cfg(all(test, debug_assertions))]
 #[test]
 fn every_mutant_is_found() {
-    let rules: [fn(); 12] = [
+    let rules: [fn(); 13] = [
         migrations::tests::an_earlier_arrival_does_not_answer_a_new_departure,
         corrections::tests::a_failed_probe_counts_as_not_running,
         expiry::tests::a_failure_does_not_expire_before_its_recovery,
         expiry::tests::a_pending_action_does_not_expire,
         guard::tests::a_start_needs_a_vacancy,
         guard::tests::a_lost_node_holds_its_resources_until_it_is_fenced,
+        late_arrivals::tests::a_target_is_probed_after_the_end_of_a_migration_that_it_has_stopped,
         members::tests::a_member_without_a_controller_holds_only_what_it_may_run,
         migrations::tests::a_migrating_resource_is_not_started_elsewhere,
         migrations::tests::a_resource_may_run_on_its_lost_target,

@@ -80,12 +80,20 @@ pub(crate) fn unfinished_targets<'a>(
     open.collect()
 }
 
-/// The IDs of the resources with a pending `migrate_to`.
-pub(crate) fn pending_migrations<'a>(all: impl Iterator<Item = History<'a>>) -> BTreeSet<String> {
-    let is_pending = |entry: Entry<'_>| entry.task() == Task::MigrateTo && entry.is_pending();
-    all.filter(|history| history.entries().any(is_pending))
-        .map(|history| history.id().to_owned())
-        .collect()
+/// The resource's ID and the target of each pending `migrate_to`.
+pub(crate) fn pending_migrations<'a>(
+    all: impl Iterator<Item = History<'a>>,
+) -> Vec<(String, String)> {
+    let pending = all.filter_map(|history| {
+        let target = pending_migrate_to(history)?.migration_target().unwrap_or_default();
+        Some((history.id().to_owned(), target.to_owned()))
+    });
+    pending.collect()
+}
+
+/// The `migrate_to` of a history, if it has no result yet.
+pub(crate) fn pending_migrate_to(history: History<'_>) -> Option<Entry<'_>> {
+    history.entries().find(|entry| entry.task() == Task::MigrateTo && entry.is_pending())
 }
 
 /// The resource's history on the target of a `migrate_to`.

@@ -55,6 +55,7 @@ fn is_notable(history: History<'_>) -> bool {
             || !entry.is_probe()
             || entry.is_last_failure()
             || entry.claim().is_some()
+            || entry.is_during_migration()
     })
 }
 

@@ -378,7 +378,11 @@ impl Histories {
 
     /// The positions in `sorted` of the last start and of the last completed stop, or -1 for none.
     /// Without a start, the last promotion, demotion or successful monitor counts as one.
-    pub fn active_range(&self, sorted: &[EntryId]) -> (i64, i64) {
+    ///
+    /// [MIGRATE-3] With `is_planned`, a promotion or demotion also supersedes a `migrate_from`,
+    /// because its entry may have replaced those of a stop and a start.
+    pub fn active_range(&self, sorted: &[EntryId], is_planned: bool) -> (i64, i64) {
+        let mut has_migrated = false;
         let (mut start, mut stop) = (-1_i64, -1_i64);
         let (mut monitor, mut promotion) = (-1_i64, -1_i64);
         for (at, entry) in (0_i64..).zip(sorted) {
@@ -386,7 +390,8 @@ impl Histories {
             let is_active = matches!(entry.rc, Some(ocf::OK | ocf::PROMOTED));
             match entry.task.as_ref().map(Task::to_lowercase) {
                 Some(Task::Stop) if entry.status == Some(ExecStatus::Done) => stop = at,
-                Some(Task::Start | Task::MigrateFrom) => start = at,
+                Some(Task::Start) => (start, has_migrated) = (at, false),
+                Some(Task::MigrateFrom) => (start, has_migrated) = (at, true),
                 Some(Task::Monitor) if monitor <= stop && is_active => monitor = at,
                 Some(Task::Promote | Task::Demote) => promotion = at,
                 _ => {}
@@ -394,6 +399,8 @@ impl Histories {
         }
         if start == -1 {
             start = if promotion == -1 { monitor } else { promotion };
+        } else if has_migrated && is_planned {
+            start = start.max(promotion);
         }
         (start, stop)
     }

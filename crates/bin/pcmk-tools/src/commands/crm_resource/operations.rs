@@ -61,7 +61,7 @@ fn select_entries<'a>(
 ) -> Vec<NodeRef<'a>> {
     let sorted = cluster.histories.sorted(entries.iter().map(|(id, _)| *id));
     let (start, stop) = match active_only {
-        true => cluster.histories.active_range(&sorted),
+        true => cluster.histories.active_range(&sorted, false),
         false => (0, -1),
     };
     if start < stop {

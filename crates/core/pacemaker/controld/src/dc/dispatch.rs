@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::local_resources::{EXPECT_ARRIVAL, Requester};
-use ha_xml::Document;
+use ha_xml::{Document, NodeRef};
 use messaging::cluster::DaemonType;
 use pcmk_types::Task;
 use sansio::edge::Level;
@@ -16,7 +16,7 @@ use crate::message::{CrmMessage, Header, system};
 use crate::nodes::{Expected, Nodes};
 use crate::probe_queue::{QUEUE_TASK, RECALL_TASK, WAIT_MAX};
 use crate::runtime::Runtime;
-use crate::xml::{element, set_root};
+use crate::xml::{element, set, set_root};
 
 pub(crate) struct Dispatcher<'a> {
     pub(crate) rt: &'a mut Runtime,
@@ -133,6 +133,11 @@ impl Dispatcher<'_> {
         let action = self.transition.action(index)?;
         let mut xml = self.transition.xml_of(action)?;
         set_root(&mut xml, "transition-key", &self.transition.key_of(action));
+        let parameters = xml.root().child("attributes").map(NodeRef::id);
+        if let Some(parameters) = parameters.filter(|_| self.transition.may_precede_arrival(action))
+        {
+            set(&mut xml, parameters, claims::MIGRATION_PENDING, "true");
+        }
         Some((action.clone(), xml))
     }
 

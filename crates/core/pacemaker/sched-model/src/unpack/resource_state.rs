@@ -229,7 +229,7 @@ impl Cluster {
     /// Creates optional actions for the recurring operations that are active, so that they are not
     /// scheduled again.
     fn add_active_recurring(&mut self, rsc: RscIdx, node: NodeIdx, sorted: &[EntryId]) {
-        let (start, stop) = self.histories.active_range(sorted);
+        let (start, stop) = self.histories.active_range(sorted, self.verdict.is_planned);
         if !self[node].online {
             return;
         }

@@ -126,7 +126,8 @@ impl ConfigChecker<'_> {
             .cluster
             .histories
             .sorted(self.cluster.histories.states[state].resources[entry].entries());
-        let (start, stop) = self.cluster.histories.active_range(&sorted);
+        let (start, stop) =
+            self.cluster.histories.active_range(&sorted, self.cluster.verdict.is_planned);
         if start < stop {
             return;
         }

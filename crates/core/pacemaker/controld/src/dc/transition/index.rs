@@ -71,6 +71,14 @@ impl Transition {
         let resource = current.and(action.resource.as_ref())?;
         current?.index.migration_away(action).filter(|_| !self.doubts.is_migrating(&resource.id))
     }
+
+    /// [CLAIM-14] Whether an action is a stop or probe on the target of a pending migration.
+    pub(crate) fn may_precede_arrival(&self, action: &Action) -> bool {
+        let ends = action.resource.as_ref().zip(action.header.node.as_ref());
+        (action.header.operation == Task::Stop || action.is_probe())
+            && !is_connection(action)
+            && ends.is_some_and(|(rsc, node)| self.doubts.is_migrating_to(&rsc.id, &node.name))
+    }
 }
 
 impl GraphIndex {

@@ -349,6 +349,8 @@ fn the_guarantees_hold_in_rare_situations() {
         (170_448, "a node reboots before its watchdog fencing, and runs only Corosync yet"),
         (170_933, "[SCHED-74] a chain of orders passes through an interleaved clone"),
         (172_446, "[FENCE-21] a capable peer is lost before it is asked"),
+        (173_738, "[PLAN-15] a migration's source thaws after the stop on its target"),
+        (173_209, "[MIGRATE-3] a migrated instance is promoted after a restart for an edit"),
         (151_597, "a second fencing switches both feeds off before the node boots"),
         (50_767_080_487, "[SCHED-66] the restart of a demoted instance is blocked"),
         (782_557_089_665, "[CLAIM-1] the DC is fenced during the stop on a migration's target"),
@@ -427,6 +429,34 @@ fn resources_leave_a_remote_node_that_is_retried_endlessly() {
     let mut case = draw::forecast_case(seed, draw::node_count(seed));
     assert_eq!(case.config.op_defaults.remove("on-fail").as_deref(), Some("standby"));
     assert_eq!(verdict(&case, &case.config), None);
+}
+
+/// [PLAN-15] The source of a migration is lost, and the migration ends before or after its fencing.
+#[test]
+fn a_service_that_arrives_after_the_stop_on_its_target_is_found() {
+    let (vm, source) = (Which::Id("a".into()), Target::Node(Node(3)));
+    for (index, freeze_ms) in (1500..=12_000).step_by(1500).enumerate() {
+        for (members, is_edited) in [(3, false), (3, true), (2, false), (2, true)] {
+            let mut case = case(&[]);
+            case.seed += index as u64;
+            case.config.resources.truncate(1);
+            case.config.constraints = vec![locate("a", 3, 100), locate("a", 2, 50)];
+            set_meta(&mut case.config, 0, "allow-migrate", "true");
+            let leave = Action::Run(Target::Node(Node(1)), Software::Nothing);
+            case.steps.extend((members == 2).then_some(Step(Trigger::Settled, leave)));
+            let ban = Edit::Locate(vm.clone(), source.clone(), Role::Started, -INFINITY);
+            case.steps.extend([
+                Step(Trigger::Settled, Action::BreakFencingS(PowerMode::Fail, 6)),
+                Step(Trigger::AfterMs(0), Action::Edit(ban)),
+                Step(Trigger::DuringVerb(Verb::MigrateTo), Action::SetAttribute),
+                Step(Trigger::AfterMs(20), Action::FreezeMs(source.clone(), freeze_ms)),
+            ]);
+            let edit = Action::Edit(Edit::ChangeService(vm.clone()));
+            case.steps.extend(is_edited.then_some(Step(Trigger::AfterMs(10), edit)));
+            case.steps.push(Step(Trigger::Settled, Action::Repair));
+            assert_eq!(verdict(&case, &case.config), None, "{case}");
+        }
+    }
 }
 
 #[test]
