@@ -13,9 +13,6 @@ use crate::{History, NodeState, Record, Times};
 
 /// In a scheduler input: the real time of an entry whose `last-rc-change` was advanced.
 pub const RECORDED_TIME: &str = "recorded-rc-change";
-/// [PLAN-15] Marks an action that ran while a migration to its node was pending. An update keeps an
-/// entry's other attributes, so the value is the transition key to which the mark applies.
-pub const DURING_MIGRATION: &str = "during-migration";
 const CLAIM_ORIGIN: &str = "claim";
 const REFRESHED_CLAIM_ORIGIN: &str = "refreshed_claim";
 
@@ -156,11 +153,6 @@ impl<'a> Entry<'a> {
     /// The node that a migration goes to.
     pub fn migration_target(self) -> Option<&'a str> {
         self.0.attr("migrate_target")
-    }
-
-    /// Whether the action has the mark [`DURING_MIGRATION`].
-    pub fn is_during_migration(self) -> bool {
-        self.0.attr(DURING_MIGRATION).is_some_and(|key| Some(key) == self.transition_key())
     }
 
     /// The node that the action ran on. For a remote node, `on_node` names the host instead.

@@ -7,6 +7,10 @@ use pcmk_types::{ExecStatus, Task};
 
 use crate::{Entry, NodeState, add};
 
+/// [CLAIM-14] The attribute of an `<lrm_resource>` on the target of a migration. Its value is the
+/// call ID of the history's last action, or 0, so that the next action ends its effect.
+pub const EXPECTED_ARRIVAL: &str = "arrival-expected-after";
+
 /// The history of one resource on one node.
 #[derive(Clone, Copy, Debug)]
 pub struct History<'a>(pub NodeRef<'a>);
@@ -45,6 +49,13 @@ impl<'a> History<'a> {
     /// Whether the resource is a fence device.
     pub fn is_fence_device(self) -> bool {
         self.0.attr("class") == Some("stonith")
+    }
+
+    /// Whether a migration may bring the resource to this node, or may have brought it, after its
+    /// last action here.
+    pub fn expects_arrival(self) -> bool {
+        let mark = self.0.attr(EXPECTED_ARRIVAL).and_then(|call| call.parse().ok());
+        mark.is_some() && mark == self.last_action().map_or(Some(0), Entry::call_id)
     }
 
     /// The entries, in no particular order.

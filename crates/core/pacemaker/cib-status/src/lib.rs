@@ -12,8 +12,8 @@ mod record;
 mod verdict;
 
 pub use edit::{add, set};
-pub use entry::{ClaimEntry, DURING_MIGRATION, Entry, RECORDED_TIME};
-pub use history::{History, OwedNotification};
+pub use entry::{ClaimEntry, Entry, RECORDED_TIME};
+pub use history::{EXPECTED_ARRIVAL, History, OwedNotification};
 pub use node::{NodeState, cluster_nodes, histories, nodes};
 pub use record::{Record, Times};
 pub use verdict::{Held, Hold, Selection, Verdict};

@@ -13,8 +13,6 @@ const META: &str = "CRM_meta_";
 /// The meta-attribute that marks a second probe, which follows a probe with other parameters that
 /// has found nothing.
 pub const SECOND_PROBE: &str = "CRM_meta_is_second_probe";
-/// [CLAIM-14] The meta-attribute that marks a stop or probe on the target of a pending migration.
-pub const MIGRATION_PENDING: &str = "CRM_meta_migration_pending";
 
 /// An action that does not recur.
 #[derive(Clone, Copy, Debug)]
@@ -87,19 +85,20 @@ impl Ledger {
         }
     }
 
+    /// [CLAIM-14] Claims a service that another node may have moved here, unless it has a claim.
+    pub fn presume(&mut self, call: &Call<'_>) {
+        if !self.0.contains_key(call.rsc) {
+            self.claim(call);
+        }
+    }
+
     /// [CLAIM-2] Applies the result of an action. Only evidence releases a claim.
     pub fn complete(&mut self, call: &Call<'_>, outcome: Outcome) {
         match call.action {
             _ if outcome.status == ExecStatus::Cancelled => {}
             Task::Monitor => self.on_probe(call, outcome),
             Task::Notify => self.on_notification(call),
-            Task::Stop if call.has_stopped(outcome) => {
-                self.release(call.rsc);
-                // [CLAIM-14] The service can still arrive.
-                if call.has(MIGRATION_PENDING) {
-                    self.claim(call);
-                }
-            }
+            Task::Stop if call.has_stopped(outcome) => self.release(call.rsc),
             Task::Start | Task::Promote | Task::MigrateFrom => self.on_activation(call, outcome),
             Task::Stop | Task::Demote | Task::MigrateTo => {
                 let Some(claim) = self.0.get_mut(call.rsc) else { return };
@@ -189,7 +188,8 @@ impl Ledger {
         }
         let Some(claim) = self.0.get(probe.rsc) else { return };
         // The former parameters may be the very mistake that the administrator has corrected.
-        let is_corrected = claim.state == State::Refreshed && probe.has(SECOND_PROBE);
+        let is_corrected = claim.state == State::Refreshed
+            && probe.parameters.iter().any(|(name, _)| name == SECOND_PROBE);
         if !outcome.found_nothing() && !is_corrected {
             return;
         }
@@ -204,7 +204,7 @@ impl Ledger {
             State::Refreshed => is_same_service || !is_same_agent,
         };
         // A resource that has left this node may still be running on its migration target.
-        if is_evidence && claim.migration.is_none() && !probe.has(MIGRATION_PENDING) {
+        if is_evidence && claim.migration.is_none() {
             self.release(probe.rsc);
         }
     }
@@ -230,10 +230,6 @@ impl Call<'_> {
     fn meta(&self, name: &str) -> Option<&str> {
         let found = self.parameters.iter().find(|(key, _)| key.strip_prefix(META) == Some(name));
         found.map(|(_, value)| value.as_str())
-    }
-
-    fn has(&self, parameter: &str) -> bool {
-        self.parameters.iter().any(|(name, _)| name == parameter)
     }
 
     fn agent_parameters(&self) -> Parameters {

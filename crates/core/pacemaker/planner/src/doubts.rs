@@ -7,6 +7,7 @@ use ha_xml::Document;
 use sched_model::UnpackOptions;
 
 use crate::absences::{self, Absence};
+use crate::migrations::PendingMigration;
 use crate::notable::Notable;
 use crate::reach::{Constraints, Permitted};
 use crate::remotes::Remotes;
@@ -20,8 +21,7 @@ pub struct Doubts {
     absences: Vec<Absence>,
     /// For each guest node, the resource that contains it.
     containers: BTreeMap<String, String>,
-    /// The resource and the target of each pending `migrate_to`.
-    migrating: Vec<(String, String)>,
+    migrating: Vec<PendingMigration>,
 }
 
 impl Doubts {
@@ -74,12 +74,17 @@ impl Doubts {
 
     /// Whether an earlier transition has begun a migration of the resource that has no result yet.
     pub fn is_migrating(&self, rsc: &str) -> bool {
-        self.migrating.iter().any(|(id, _)| id == rsc)
+        self.migrating.iter().any(|it| it.rsc == rsc)
     }
 
     /// Whether such a migration has this node as its target.
     pub fn is_migrating_to(&self, rsc: &str, node: &str) -> bool {
-        self.migrating.iter().any(|(id, target)| id == rsc && target == node)
+        self.migrating.iter().any(|it| it.rsc == rsc && it.target == node)
+    }
+
+    /// The migrations that earlier transitions have begun, and that have no result yet.
+    pub fn pending_migrations(&self) -> &[PendingMigration] {
+        &self.migrating
     }
 
     /// The actions that must wait.

@@ -12,7 +12,7 @@ use sansio::mutant;
 use transition::{Action, ActionKind};
 
 use crate::notable::Notable;
-use crate::status::{connections, is_running, may_be_active, may_be_promoted};
+use crate::status::{connections, has_joined, is_running, may_be_active, may_be_promoted};
 
 /// An instance that may be active.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,11 +35,9 @@ pub struct Guard {
 impl Guard {
     /// Finds the instances that may be active according to a scheduler input.
     pub(crate) fn read(input: NodeRef<'_>, notable: &Notable, has_fencing: bool) -> Self {
-        let has_joined = |node: &NodeState<'_>| {
-            node.is_member() && node.has_controller() && node.join() == Some("member")
-        };
         let hosted = LazyCell::new(|| {
-            let histories = cluster_nodes(input).filter(has_joined).flat_map(|it| notable.on(it));
+            let histories =
+                cluster_nodes(input).filter(|it| has_joined(*it)).flat_map(|it| notable.on(it));
             BTreeSet::from_iter(histories.filter(|it| is_connected(*it)).map(History::id))
         });
         let ignores_failures = LazyCell::new(|| {
@@ -50,7 +48,7 @@ impl Guard {
             crate::migrations::unfinished_targets(input, notable.histories(input));
         let mut guard = Self::default();
         for node in nodes(input) {
-            let is_present = has_joined(&node) || node.is_remote() && hosted.contains(node.id());
+            let is_present = has_joined(node) || node.is_remote() && hosted.contains(node.id());
             let awaits_fencing = !is_present
                 && has_fencing
                 && is_configured(input, node)

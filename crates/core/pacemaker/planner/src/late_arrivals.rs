@@ -1,15 +1,15 @@
-//! [PLAN-15] Migrations that deliver their resource after the target has stopped or probed it.
+//! [PLAN-15] Migrations whose source cannot show whether the resource has reached the target.
 
-use cib_status::{ClaimEntry, Entry, Held, History, Hold, NodeState, Selection, nodes, set};
+use cib_status::{ClaimEntry, Held, History, Hold, NodeState, Selection, nodes, set};
 use ha_xml::{Document, NodeId, NodeRef};
+use pcmk_types::Task;
 use pcmk_types::key::op_key;
-use pcmk_types::{Task, ocf};
 use sansio::mutant;
 
 use crate::doubts::Doubts;
 use crate::guard::without_fencing;
 use crate::members::ids;
-use crate::migrations::pending_migrate_to;
+use crate::migrations::{follows, pending_migrate_to};
 use crate::notable::Notable;
 use crate::status::is_lost;
 
@@ -34,102 +34,101 @@ pub(crate) fn holds(cib: NodeRef<'_>, notable: &Notable) -> Vec<Hold> {
     holds.collect()
 }
 
-/// A result that shows a resource as stopped, and that may predate its arrival.
-struct EarlyResult {
+/// A history on a migration's target that needs a probe.
+struct Unverified {
     history: NodeId,
-    entry: NodeId,
+    /// The `_last_0` entry and its operation key.
+    last: Option<(NodeId, String)>,
     rsc: String,
-    key: String,
-    host: String,
+    node: String,
     time_s: i64,
 }
 
-/// Adds a claim to each early result whose migration has ended, so that the scheduler probes the
-/// target before it starts the resource.
+/// Adds a claim to each history that expects an arrival, if the migration is no longer pending and
+/// the scheduler would not conclude from the source's history that the resource may have arrived.
 pub(crate) fn claim_on_targets(input: &mut Document, notable: &Notable, doubts: &Doubts) {
     let can_probe =
         |node: &NodeState<'_>| node.is_member() && (node.is_remote() || node.has_controller());
-    let targets = nodes(input.root()).filter(can_probe);
-    let found = targets.flat_map(|target| {
-        let ended = notable.on(target).filter(move |history| {
-            !doubts.is_migrating_to(history.id(), target.name())
+    let cib = input.root();
+    let found = nodes(cib).filter(can_probe).flat_map(|target| {
+        let unverified = notable.on(target).filter(move |history| {
+            history.expects_arrival()
+                && !doubts.is_migrating_to(history.id(), target.name())
+                && !is_shown_by_source(cib, target, *history)
                 && !mutant::active("PLAN-15/remove")
         });
-        ended.filter_map(EarlyResult::find)
+        unverified.map(move |history| Unverified {
+            history: history.0.id(),
+            last: history.last().map(|it| (it.0.id(), op_key(history.id(), &it.task(), 0))),
+            rsc: history.id().to_owned(),
+            node: target.name().to_owned(),
+            time_s: history.last_action().and_then(|last| last.changed_s()).unwrap_or(0),
+        })
     });
-    for result in found.collect::<Vec<_>>() {
-        // The result stays, because it supersedes the entries of earlier migrations.
-        set(input, result.entry, "id", &result.key);
+    for Unverified { history, last, rsc, node, time_s } in found.collect::<Vec<_>>() {
+        // The last result stays, because it supersedes the entries of earlier migrations.
+        last.into_iter().for_each(|(entry, key)| set(input, entry, "id", &key));
         let claim = ClaimEntry { is_promoted: false, is_refreshed: false };
-        claim.write(input, result.history, &result.rsc, &result.host, result.time_s);
+        claim.write(input, history, &rsc, &node, time_s);
     }
 }
 
-impl EarlyResult {
-    fn find(history: History<'_>) -> Option<Self> {
-        let shows_stopped = |entry: &Entry<'_>| {
-            entry.is_success_of(&Task::Stop)
-                || entry.is_probe() && entry.rc() == Some(ocf::NOT_RUNNING)
-        };
-        let last =
-            history.last().filter(|last| last.is_during_migration()).filter(shows_stopped)?;
-        (history.last_action()?.id() == last.id()).then(|| Self {
-            history: history.0.id(),
-            entry: last.0.id(),
-            rsc: history.id().to_owned(),
-            key: op_key(history.id(), &last.task(), 0),
-            host: last.0.attr("on_node").unwrap_or_default().to_owned(),
-            time_s: last.changed_s().unwrap_or(0),
-        })
-    }
+/// Whether a member's last action is a `migrate_to` to the target, and later than the target's.
+fn is_shown_by_source(cib: NodeRef<'_>, target: NodeState<'_>, on_target: History<'_>) -> bool {
+    let members = nodes(cib).filter(|node| node.is_member());
+    let mut last_actions = members.filter_map(|node| node.history(on_target.id())?.last_action());
+    last_actions.any(|migrate_to| {
+        migrate_to.task() == Task::MigrateTo
+            && migrate_to.migration_target() == Some(target.name())
+            && on_target.last_action().is_some_and(|last| !follows(last, migrate_to))
+    })
 }
 
 #[cfg(test)]
 pub(crate) mod tests {
     use sched_model::UnpackOptions;
 
+    use super::*;
     use crate::{Input, Planner};
 
-    const KEY: &str = "3:2:0:00000001-0000-4000-8000-000000000008";
-    const PENDING: &str = "<lrm_rsc_op id='vm_migrate_to_0' operation='migrate_to' call-id='-1' \
-                           op-status='-1' rc-code='193' migrate_source='n1' migrate_target='n2'/>";
+    const MEMBER: &str = "in_ccm='5' crmd='5' join='member'";
+    const PENDING: &str = "call-id='-1' op-status='-1' rc-code='193'";
+    const DONE: &str = "call-id='9' op-status='0' rc-code='0'";
 
-    /// n2 has stopped `vm`, and `marked` is the key of the action that ran during a migration.
-    fn prepare(source_state: &str, source_entry: &str, marked: &str) -> Input {
-        let history = |entry: &str| {
+    /// n2 has stopped `vm` in second 7 with call 4, and expects it after the call `mark`.
+    fn prepare(source_state: &str, migrate_to: Option<(&str, u32)>, mark: u32) -> Input {
+        let migrate_to = migrate_to.map_or(String::new(), |(result, time_s)| {
             format!(
-                "<lrm><lrm_resources><lrm_resource id='vm'>{entry}</lrm_resource></lrm_resources></lrm>"
+                "<lrm_rsc_op id='vm_migrate_to_0' operation='migrate_to' {result} \
+                 migrate_source='n1' migrate_target='n2' last-rc-change='{time_s}'/>"
             )
-        };
-        let stop = format!(
-            "<lrm_rsc_op id='vm_last_0' operation='stop' call-id='4' op-status='0' rc-code='0' \
-             transition-key='{KEY}' during-migration='{marked}'/>"
-        );
+        });
         let cib = format!(
             "<cib have-quorum='1'><configuration/><status>\
-             <node_state id='1' uname='n1' {source_state}>{}</node_state>\
-             <node_state id='2' uname='n2' in_ccm='5' crmd='5' join='member'>{}</node_state>\
-             </status></cib>",
-            history(source_entry),
-            history(&stop)
+             <node_state id='1' uname='n1' {source_state}><lrm><lrm_resources>\
+             <lrm_resource id='vm'>{migrate_to}</lrm_resource></lrm_resources></lrm></node_state>\
+             <node_state id='2' uname='n2' {MEMBER}><lrm><lrm_resources>\
+             <lrm_resource id='vm' arrival-expected-after='{mark}'><lrm_rsc_op id='vm_last_0' \
+             operation='stop' call-id='4' op-status='0' rc-code='0' last-rc-change='7'/>\
+             </lrm_resource></lrm_resources></lrm></node_state></status></cib>"
         );
-        let cib = ha_xml::Document::parse(cib.as_bytes()).expect("XML");
+        let cib = Document::parse(cib.as_bytes()).expect("XML");
         Planner::default().prepare(cib, UnpackOptions::default())
     }
 
     #[test]
     pub(crate) fn a_target_is_probed_after_the_end_of_a_migration_that_it_has_stopped() {
-        let (lost, back) = ("in_ccm='0' expected='member'", "in_ccm='5' crmd='5' join='member'");
-        let waiting = prepare(lost, PENDING, KEY);
+        let waiting = prepare("in_ccm='0' expected='member'", Some((PENDING, 5)), 4);
         assert!(!waiting.has_claims);
-        assert!(waiting.doubts.holds().iter().any(|hold| hold.covers(&super::Task::Start, "vm")));
+        assert!(waiting.doubts.holds().iter().any(|hold| hold.covers(&Task::Start, "vm")));
 
-        let done = PENDING.replace("'-1'", "'0'").replace("'193'", "'0'");
-        for ended in [prepare(back, &done, KEY), prepare("in_ccm='0' expected='down'", "", KEY)] {
+        let fenced = prepare("in_ccm='0' expected='down'", None, 4);
+        for ended in [prepare(MEMBER, Some((DONE, 5)), 4), fenced] {
             assert!(ended.has_claims);
             assert_eq!(ended.doubts.holds(), []);
         }
-        assert!(!prepare(back, PENDING, KEY).has_claims, "the source is still migrating");
-        assert!(!prepare(back, &done, "1:1:0:other").has_claims, "the mark is of an earlier stop");
+        assert!(!prepare(MEMBER, Some((PENDING, 5)), 4).has_claims, "the source is migrating");
+        assert!(!prepare(MEMBER, Some((DONE, 8)), 4).has_claims, "the migration continues");
+        assert!(!prepare(MEMBER, None, 3).has_claims, "the mark predates the stop");
     }
 }

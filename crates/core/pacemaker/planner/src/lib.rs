@@ -46,6 +46,7 @@ use sched_model::rules::RuleContext;
 pub use self::absences::Absence;
 pub use self::doubts::Doubts;
 pub use self::guard::{Guard, Holder};
+pub use self::migrations::PendingMigration;
 use self::notable::Notable;
 pub use self::pending::{busy_resources, pending_actions};
 pub use self::status::{carried_claim, is_lost, may_be_active, may_be_promoted};

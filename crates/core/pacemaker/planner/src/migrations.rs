@@ -11,7 +11,7 @@ use pcmk_types::{Task, ocf};
 use sansio::mutant;
 
 use crate::expiry::advance;
-use crate::status::{is_lost, is_running, may_be_active, runs_on_a_member};
+use crate::status::{has_joined, is_lost, is_running, may_be_active, runs_on_a_member};
 
 /// Presents a migration as a pending start on its target, if [CTRL-43] the source's history has
 /// lost the `migrate_to`, or [CTRL-44] the target is lost.
@@ -80,13 +80,30 @@ pub(crate) fn unfinished_targets<'a>(
     open.collect()
 }
 
-/// The resource's ID and the target of each pending `migrate_to`.
+/// A `migrate_to` that has no result yet.
+#[derive(Debug)]
+pub struct PendingMigration {
+    /// The resource's ID in the history.
+    pub rsc: String,
+    /// The name of the node that the resource leaves.
+    pub source: String,
+    /// The name of the node that it goes to.
+    pub target: String,
+    /// Whether the source is a cluster node that has joined the DC, and so will report the result.
+    pub will_report: bool,
+}
+
 pub(crate) fn pending_migrations<'a>(
     all: impl Iterator<Item = History<'a>>,
-) -> Vec<(String, String)> {
+) -> Vec<PendingMigration> {
     let pending = all.filter_map(|history| {
-        let target = pending_migrate_to(history)?.migration_target().unwrap_or_default();
-        Some((history.id().to_owned(), target.to_owned()))
+        let (migrate_to, source) = (pending_migrate_to(history)?, history.node()?);
+        Some(PendingMigration {
+            rsc: history.id().to_owned(),
+            source: source.name().to_owned(),
+            target: migrate_to.migration_target().unwrap_or_default().to_owned(),
+            will_report: has_joined(source) && !source.is_remote() && !history.is_connection(),
+        })
     });
     pending.collect()
 }
@@ -180,7 +197,7 @@ pub(crate) fn assume_left_unfenced_source(input: &mut Document) {
 }
 
 /// Whether an entry of a migration's target is later than the `migrate_to`.
-fn follows(entry: Entry<'_>, migrate_to: Entry<'_>) -> bool {
+pub(crate) fn follows(entry: Entry<'_>, migrate_to: Entry<'_>) -> bool {
     match entry.transition_order(migrate_to) {
         Some(order) => order.is_gt(),
         None => entry.changed_s() >= migrate_to.changed_s(),

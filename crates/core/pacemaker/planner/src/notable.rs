@@ -50,13 +50,13 @@ fn read(node: NodeState<'_>) -> Vec<NodeId> {
 }
 
 fn is_notable(history: History<'_>) -> bool {
-    history.entries().any(|entry| {
-        entry.rc() != Some(ocf::NOT_RUNNING)
-            || !entry.is_probe()
-            || entry.is_last_failure()
-            || entry.claim().is_some()
-            || entry.is_during_migration()
-    })
+    history.expects_arrival()
+        || history.entries().any(|entry| {
+            entry.rc() != Some(ocf::NOT_RUNNING)
+                || !entry.is_probe()
+                || entry.is_last_failure()
+                || entry.claim().is_some()
+        })
 }
 
 #[cfg(test)]

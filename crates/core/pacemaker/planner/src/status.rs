@@ -13,6 +13,11 @@ pub(crate) fn connections(cib: NodeRef<'_>) -> impl Iterator<Item = &str> {
     all.filter(|primitive| primitive.is_connection()).map(History::id)
 }
 
+/// Whether a cluster node is a member whose controller has joined the DC.
+pub(crate) fn has_joined(node: NodeState<'_>) -> bool {
+    node.is_member() && node.has_controller() && node.join() == Some("member")
+}
+
 /// Whether a node has left the membership without a clean shutdown, and is not fenced yet.
 /// A remote node's state does not tell, but its host records the actions that fail with it.
 pub fn is_lost(node: NodeState<'_>) -> bool {
@@ -95,11 +100,14 @@ pub fn carried_claim(
     cib_history: History<'_>,
     node_history: Option<History<'_>>,
 ) -> Option<ClaimEntry> {
+    let mut entries = node_history.into_iter().flat_map(History::entries).peekable();
+    let is_missing = entries.peek().is_none();
+    if is_missing && cib_history.expects_arrival() {
+        return Some(ClaimEntry { is_promoted: false, is_refreshed: false });
+    }
     let last = cib_history
         .last_action()
         .filter(|_| may_be_active(cib_history) && !cib_history.is_fence_device())?;
-    let mut entries = node_history.into_iter().flat_map(History::entries).peekable();
-    let is_missing = entries.peek().is_none();
     let is_outdated = last.is_pending()
         && matches!(last.task(), Task::Start | Task::Promote | Task::MigrateFrom)
         && entries.all(|entry| precedes(entry, last));

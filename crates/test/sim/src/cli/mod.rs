@@ -46,6 +46,7 @@ usage: cargo xtask sim [--stack NAME] [--seeds N | --for TIME] [--from SEED] [--
                      sweep        each fault at each action of five operations
                      incidents    faults whose reported causes and downtimes are checked
                      forecasts    edits and crashes whose predicted effects are checked
+                     migrations   overlapping faults during a live migration
                    A campaign of whole also runs a campaign of generated.
 
   --seeds N        Run N seeds (default: 300, unless the stack sets its own count)

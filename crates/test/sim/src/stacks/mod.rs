@@ -32,6 +32,7 @@ pub const STACKS: &[&dyn Subject] = &[
     &Generated::Sweep,
     &Generated::Incidents,
     &Generated::Forecasts,
+    &Generated::Migrations,
 ];
 
 /// Looks up a stack in [`STACKS`].

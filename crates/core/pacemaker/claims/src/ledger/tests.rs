@@ -1,7 +1,7 @@
 use super::*;
 
 /// Runs steps such as `start=0`, `stop` (no result), `monitor:other=7` and `refresh`, and returns
-/// the claim's role and state. `stop!` runs while a migration to the node is pending.
+/// the claim's role and state.
 fn after(steps: &str) -> String {
     let agent = Agent { class: "ocf".into(), provider: Some("p".into()), name: "db".into() };
     let mut ledger = Ledger::default();
@@ -10,12 +10,11 @@ fn after(steps: &str) -> String {
         let (action, service) = call.split_once(':').unwrap_or((call, "db"));
         let parameters = [
             ("service", service),
-            (if action.ends_with('!') { MIGRATION_PENDING } else { "CRM_meta_other" }, "true"),
             ("CRM_meta_migrate_source", "n1"),
             ("CRM_meta_migrate_target", "n2"),
         ];
         let parameters = &parameters.map(|(name, value)| (name.to_owned(), value.to_owned()));
-        let task = &action.trim_end_matches('!').into();
+        let task = &action.into();
         let call =
             Call { rsc: "db", agent: &agent, action: task, parameters, timeout_ms: 1, began_s: 0 };
         ledger.begin(&call);
@@ -131,15 +130,6 @@ fn a_probe_is_evidence_only_for_a_settled_service() {
     assert_eq!(after("start=0 stop=1 refresh monitor=7"), "none", "cleaned up");
     assert_eq!(after("start=0 migrate_to=0 refresh monitor=7"), "Started");
     assert_eq!(after("start=6 monitor=7"), "none", "the agent rejected the start");
-}
-
-/// [CLAIM-14]
-#[test]
-fn a_claim_outlasts_a_pending_migration_to_its_node() {
-    assert_eq!(after("stop!=0 monitor!=7"), "Started");
-    assert_eq!(after("stop!=0 monitor:other=7"), "Started");
-    assert_eq!(after("stop!=0 monitor=7"), "none");
-    assert_eq!(after("stop!=0 stop=0"), "none");
 }
 
 #[cfg(debug_assertions)]

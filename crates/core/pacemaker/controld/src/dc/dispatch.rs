@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::local_resources::{EXPECT_ARRIVAL, Requester};
+use crate::local_resources::{EXPECT_ARRIVAL, MIGRATION_PENDING, Requester};
 use ha_xml::{Document, NodeRef};
 use messaging::cluster::DaemonType;
 use pcmk_types::Task;
@@ -136,7 +136,7 @@ impl Dispatcher<'_> {
         let parameters = xml.root().child("attributes").map(NodeRef::id);
         if let Some(parameters) = parameters.filter(|_| self.transition.may_precede_arrival(action))
         {
-            set(&mut xml, parameters, claims::MIGRATION_PENDING, "true");
+            set(&mut xml, parameters, MIGRATION_PENDING, "true");
         }
         Some((action.clone(), xml))
     }

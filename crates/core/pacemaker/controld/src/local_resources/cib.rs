@@ -55,6 +55,9 @@ impl LocalResources {
         if let Some(container) = op.meta("container") {
             xml.set_on(resource, "container", container);
         }
+        if op.interval_ms == 0 {
+            self.add_expected_arrival(&mut xml, resource, &op.rsc, Some(op));
+        }
         self.entry_writer(agent, op, UPDATE_ORIGIN).add(&mut xml, resource, op);
         self.modify_status(xml);
     }

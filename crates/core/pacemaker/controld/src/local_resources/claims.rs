@@ -16,34 +16,7 @@ use crate::local_resources::output::CibCall;
 use crate::local_resources::resources::{LocalResources, seconds};
 use crate::local_resources::xpath::quoted;
 
-/// Systole's message with a `migrate_from` that the receiver must not execute yet.
-pub(crate) const EXPECT_ARRIVAL: &str = "expect_arrival";
-
 impl LocalResources {
-    /// [CLAIM-12] Keeps the parameters of a service whose migration to this node begins.
-    pub(crate) fn expect_arrival(&mut self, action: Option<NodeRef<'_>>) {
-        let rsc = action.and_then(|action| action.child("primitive")?.xml_id());
-        if let Some((action, rsc)) = action.zip(rsc) {
-            let parameters = Op::read(action, rsc, &Task::MigrateFrom, None).agent_parameters();
-            self.incoming_migrations.insert(rsc.to_owned(), parameters);
-        }
-    }
-
-    /// Removes the parameters of a migration that was announced to this node, and returns them if
-    /// `task` is the `migrate_from` or a stop. A start only discards them. A repeated `migrate_from`
-    /// gets the parameters of the first, which has claimed the service.
-    pub(crate) fn take_migration_parameters(
-        &mut self,
-        rsc: &str,
-        task: &Task,
-    ) -> Option<Parameters> {
-        let ends_migration = matches!(task, Task::MigrateFrom | Task::Stop | Task::Start);
-        let announced = ends_migration.then(|| self.incoming_migrations.remove(rsc))?;
-        let arrived =
-            self.claims.get(rsc).filter(|it| *task == Task::MigrateFrom && it.migration.is_none());
-        announced.filter(|_| *task != Task::Start).or_else(|| Some(arrived?.parameters.clone()))
-    }
-
     /// Reads a page of the executor's claims. The connection is ready after the last one.
     pub(crate) fn on_claims(&mut self, reply: NodeRef<'_>) {
         match claims::xml::read_page(reply, &mut self.claims) {

@@ -1,7 +1,7 @@
 //! [LRM-4] Writes an action as a history entry, `<lrm_rsc_op>`.
 
 use agents::{Metadata, Parameter, Uniqueness};
-use cib_status::{DURING_MIGRATION, Record, Times};
+use cib_status::{Record, Times};
 use ha_xml::{Escaping, NodeId};
 use pcmk_proto::xml::XmlBuilder;
 use pcmk_types::key::{
@@ -107,11 +107,7 @@ impl EntryWriter<'_> {
                 .map(|end| op.meta(end).filter(|_| migrates)),
             digest: Some(&escaped_operation_digest(all, self.escaping(op))),
         };
-        let entry = record.write(xml.document_mut(), history);
-        if op.parameters.contains_key(claims::MIGRATION_PENDING) {
-            xml.set_on(entry, DURING_MIGRATION, &key);
-        }
-        entry
+        record.write(xml.document_mut(), history)
     }
 
     /// The escaping with which the DC calculates digests. With another one, it would restart a

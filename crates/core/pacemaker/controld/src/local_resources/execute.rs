@@ -41,7 +41,7 @@ impl LocalResources {
         let action = queued.action.root();
         let rsc = queued.rsc.as_str();
         let task = self.task_for_agent(queued.task(), agent);
-        let migrating_parameters = self.take_migration_parameters(rsc, &task);
+        let migrating_parameters = self.migration_parameters(rsc, &task);
         let parameters = self.active_parameters(rsc, &task).or(migrating_parameters);
         let mut op = Op::read(action, rsc, &task, parameters.as_ref());
         self.log(
@@ -71,6 +71,7 @@ impl LocalResources {
         if self.should_query_metadata(agent, &task) {
             self.query_metadata(agent);
         }
+        self.update_arrival(&op, agent);
         let second_probe = self.choose_probe_parameters(&mut op, agent);
         self.journal_start(&op, agent);
         self.announce_wait(now, &op);

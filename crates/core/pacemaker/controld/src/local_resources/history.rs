@@ -44,6 +44,7 @@ impl LocalResources {
         let mut names: BTreeSet<String> = self.history.keys().cloned().collect();
         names.extend(pending_ops.iter().map(|(_, op)| op.rsc.clone()));
         names.extend(self.claims.iter().map(|(rsc, _)| rsc.to_owned()));
+        names.extend(self.arrivals.keys().cloned());
         self.reported_notifications.clear();
         for rsc in &names {
             let pending = Vec::from_iter(pending_ops.iter().filter(|(_, op)| op.rsc == *rsc));
@@ -68,7 +69,8 @@ impl LocalResources {
 
     pub(crate) fn recorded_agent(&self, rsc: &str) -> Option<Agent> {
         let recorded = self.history.get(rsc).map(|record| record.agent.clone());
-        recorded.or_else(|| self.claims.get(rsc).map(agent_of))
+        let claimed = recorded.or_else(|| self.claims.get(rsc).map(agent_of));
+        claimed.or_else(|| Some(self.arrivals.get(rsc)?.agent.clone()))
     }
 
     fn add_entries(
@@ -112,6 +114,7 @@ impl LocalResources {
         if last.is_none_or(|op| op.action != Task::MigrateTo) {
             self.add_migration(xml, resource, rsc);
         }
+        self.add_expected_arrival(xml, resource, rsc, last);
         self.add_owed_notifications(xml, resource, rsc);
     }
 

@@ -9,7 +9,7 @@ use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
-use crate::local_resources::claims::EXPECT_ARRIVAL;
+use crate::local_resources::arrivals::EXPECT_ARRIVAL;
 use crate::local_resources::link::State;
 use crate::local_resources::op::{Agent, Op};
 use crate::local_resources::output::{DirectReply, Output};

@@ -24,7 +24,7 @@
 //! | `resources`, `resource_history`, `pending` | the state, cached results, and awaited replies |
 //! | `invoke`, `execute`, `results` | a request's way from the queue to its result |
 //! | `deletion`, `connection`, `shutdown` | cleanups, connection resources, and the exit |
-//! | `history`, `claims`, `reconcile` | what the node knows about its resources |
+//! | `history`, `claims`, `arrivals`, `reconcile` | what the node knows about its resources |
 //! | `link`, `metadata`, `cib`, `entry` | the executor, agents' metadata, and the CIB |
 //!
 //! `docs/spec/local-resources.md` has the rules.
@@ -33,6 +33,7 @@
 //! `lib/pacemaker/pcmk_sched_actions.c` of Pacemaker 2.1.9 and 2.1.5, and the
 //! history that Debian's 2.1.5 writes for the same actions.
 
+mod arrivals;
 mod cib;
 mod claims;
 mod connection;
@@ -57,7 +58,7 @@ mod shutdown;
 mod tests;
 mod xpath;
 
-pub(crate) use self::claims::EXPECT_ARRIVAL;
+pub(crate) use self::arrivals::{EXPECT_ARRIVAL, MIGRATION_PENDING};
 pub(crate) use connection::{ConnectionResult, PendingActions};
 pub(crate) use output::{
     CibCall, CibRequest, ConnectionAction, ConnectionRequest, DirectReply, MetadataQuery, Output,

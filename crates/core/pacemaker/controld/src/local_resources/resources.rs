@@ -14,8 +14,9 @@ use pcmk_types::time::{LocalClock, Time};
 use sansio::Now;
 use sansio::edge::Level;
 
+use crate::local_resources::arrivals::Arrival;
 use crate::local_resources::link::{Link, PendingRequest, State};
-use crate::local_resources::op::{ActiveOp, Agent, DeferredResult, Op, Parameters};
+use crate::local_resources::op::{ActiveOp, Agent, DeferredResult, Op};
 use crate::local_resources::output::Output;
 use crate::local_resources::pending::{CibRequests, RunningQueries};
 use crate::local_resources::request::{Deletion, QueuedRequest};
@@ -85,8 +86,8 @@ pub(crate) struct LocalResources {
     pub(crate) claims: Ledger,
     /// The timeouts of the actions that were running when their claims were refreshed, by resource.
     pub(crate) timeouts_at_refresh_ms: BTreeMap<String, i32>,
-    /// The parameters of the services that are migrating here, by resource.
-    pub(crate) incoming_migrations: BTreeMap<String, Parameters>,
+    /// The services that are migrating here, by resource.
+    pub(crate) arrivals: BTreeMap<String, Arrival>,
     /// The awaited notifications that the CIB shows, by resource and task, with their nodes.
     pub(crate) reported_notifications: BTreeMap<(String, Task), String>,
     /// Whether the executor keeps claims. Upstream's does not.
@@ -135,7 +136,7 @@ impl LocalResources {
             history: BTreeMap::new(),
             claims: Ledger::default(),
             timeouts_at_refresh_ms: BTreeMap::new(),
-            incoming_migrations: BTreeMap::new(),
+            arrivals: BTreeMap::new(),
             reported_notifications: BTreeMap::new(),
             executor_keeps_claims: false,
             executor_is_new: false,

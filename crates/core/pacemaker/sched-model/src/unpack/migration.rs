@@ -137,6 +137,19 @@ impl Cluster {
         })
     }
 
+    /// [MIGRATE-4] Whether a probe has found the resource stopped on the source after the
+    /// migration. Its entry has replaced that of the stop.
+    fn is_probed_after(&self, rsc: &str, source: &str, migrate_to: EntryId) -> bool {
+        let mut entries = self.histories.for_resource(source, rsc).flat_map(RscHistory::entries);
+        self.verdict.is_planned
+            && entries.any(|entry| {
+                let recorded = &self.histories[entry];
+                (&recorded.task, recorded.interval_ms) == (&Some(Task::Monitor), 0)
+                    && recorded.rc == Some(ocf::NOT_RUNNING)
+                    && self.histories.compare(entry, migrate_to, true).is_gt()
+            })
+    }
+
     fn found_stopped_after(&self, rsc: &str, node: &str, entry: EntryId, same_node: bool) -> bool {
         let monitor = self.histories.find(node, rsc, |e| e.task == Some(Task::Monitor));
         monitor.is_some_and(|monitor| {
@@ -177,7 +190,8 @@ impl Cluster {
         if self.source_restarted_after(&id, &migration_ends.source, entry) {
             return;
         }
-        let source_newer = self.non_monitor_after(&id, &migration_ends.source, entry, true);
+        let source_newer = self.non_monitor_after(&id, &migration_ends.source, entry, true)
+            || self.is_probed_after(&id, &migration_ends.source, entry);
         let migrate_from = self.find_migrate_from(&id, &migration_ends);
         let (mut from_rc, mut from_status) = (ocf::OK, ExecStatus::Pending);
         if let Some(from) = migrate_from {

@@ -1,7 +1,7 @@
 //! Replaces the history of a node that has joined.
 
 use cib::CallOptions;
-use cib_status::{History, NodeState, OwedNotification};
+use cib_status::{EXPECTED_ARRIVAL, History, NodeState, OwedNotification};
 use ha_xml::{Document, NodeRef};
 use sansio::edge::Level;
 use sansio::mutant;
@@ -24,7 +24,8 @@ impl DcJoin<'_> {
             return self.replace_history(name, &state);
         }
         let xpath = format!(
-            "/cib/status/node_state[@uname='{name}']/lrm/lrm_resources/lrm_resource[{MAY_BE_ACTIVE}]"
+            "/cib/status/node_state[@uname='{name}']/lrm/lrm_resources/lrm_resource\
+             [{MAY_BE_ACTIVE} or @{EXPECTED_ARRIVAL}]"
         );
         let query = CibRequest::query(&xpath).with(CallOptions::XPATH);
         let call = self.cib.send(self.rt, query, Purpose::ShownHistory(name.to_owned()));
@@ -63,7 +64,9 @@ impl DcJoin<'_> {
             let Some(list) = list.map(NodeRef::id) else { continue };
             // Only the root element cannot be removed.
             let _ = outdated.map(|history| state.remove(history));
-            let attributes = Vec::from_iter(cib_history.0.attrs().map(|it| (it.name, it.value)));
+            // The mark refers to a call of the previous executor.
+            let attributes = cib_history.0.attrs().filter(|it| it.name != EXPECTED_ARRIVAL);
+            let attributes = Vec::from_iter(attributes.map(|it| (it.name, it.value)));
             let history = add(&mut state, list, "lrm_resource", &attributes);
             claim.write(&mut state, history, cib_history.id(), name, self.rt.epoch_s());
             for (task, nodes) in owed {

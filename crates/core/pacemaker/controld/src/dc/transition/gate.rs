@@ -282,6 +282,23 @@ impl<'a> Gate<'a> {
                 .any(|at| is_pending_or_ready(execution, at))
     }
 
+    /// [CTRL-80] Whether an action must wait for the end of a migration that an earlier transition
+    /// has begun. Its result, or the fencing of its source, starts the next transition.
+    fn awaits_migration(&self, execution: &GraphExecution, action: &Action) -> bool {
+        let is_fenced = |node: &str| {
+            let mut all = execution.actions().map(|(_, it)| it);
+            all.any(|it| it.header.operation == Task::Stonith && target(it) == node)
+        };
+        self.doubts.pending_migrations().iter().any(|migration| match &action.resource {
+            Some(resource) => migration.will_report && *resource.id == *migration.rsc,
+            None => {
+                action.header.operation == Task::DoShutdown
+                    && target(action) == migration.target
+                    && (migration.will_report || is_fenced(&migration.source))
+            }
+        })
+    }
+
     fn is_local(&self, action: &Action) -> bool {
         router(action).eq_ignore_ascii_case(self.limits.local_name)
     }
@@ -303,6 +320,7 @@ impl Executor for Gate<'_> {
             && self.may_fence(action)
             && self.may_unfence(action)
             && !self.awaits_remote_node(action)
+            && !self.awaits_migration(execution, action)
             && !self.overlaps_connection_move(action)
             && !self.yields_to_probes(execution, action)
             && self.jobs.allows(action, limit, execution.graph().settings.migration_limit())

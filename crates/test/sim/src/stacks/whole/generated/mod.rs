@@ -14,6 +14,7 @@ mod draw;
 mod driver;
 mod forecasts;
 mod incidents;
+mod migrations;
 mod mutants;
 mod service;
 mod shrink;
@@ -49,6 +50,8 @@ pub enum Generated {
     Incidents,
     /// A seed draws the configuration, and each edit and crash is compared with its forecast.
     Forecasts,
+    /// A seed draws faults that interrupt a live migration.
+    Migrations,
 }
 
 impl Generated {
@@ -58,6 +61,7 @@ impl Generated {
             Self::Sweep => sweep::case(plan.seed),
             Self::Incidents => incidents::case(plan.seed, plan.nodes),
             Self::Forecasts => draw::forecast_case(plan.seed, plan.nodes),
+            Self::Migrations => migrations::case(plan.seed),
         }
     }
 }
@@ -99,6 +103,7 @@ impl Subject for Generated {
             Self::Sweep => "sweep",
             Self::Incidents => "incidents",
             Self::Forecasts => "forecasts",
+            Self::Migrations => "migrations",
         }
     }
 
@@ -108,6 +113,7 @@ impl Subject for Generated {
             Self::Sweep => &Self::Sweep,
             Self::Incidents => &Self::Incidents,
             Self::Forecasts => &Self::Forecasts,
+            Self::Migrations => &Self::Migrations,
         };
         let nodes = nodes.unwrap_or_else(|| draw::node_count(seed));
         Plan {
@@ -128,6 +134,7 @@ impl Subject for Generated {
             Self::Sweep => |plan, keep| run(&Self::Sweep.case(plan), keep),
             Self::Incidents => |plan, keep| run(&Self::Incidents.case(plan), keep),
             Self::Forecasts => |plan, keep| run(&Self::Forecasts.case(plan), keep),
+            Self::Migrations => |plan, keep| run(&Self::Migrations.case(plan), keep),
         })
     }
 
@@ -171,6 +178,7 @@ impl Subject for Generated {
                 &["checked: fencing result", "fault: service died", incidents::NAMED]
             }
             Self::Forecasts => &["checked: fencing result", forecasts::COMPARED],
+            Self::Migrations => &["checked: fencing result", "agent: migrated"],
             _ => &["checked: fencing result", "checked: settled cluster", "fault: service died"],
         }
     }

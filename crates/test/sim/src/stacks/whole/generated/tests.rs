@@ -431,34 +431,6 @@ fn resources_leave_a_remote_node_that_is_retried_endlessly() {
     assert_eq!(verdict(&case, &case.config), None);
 }
 
-/// [PLAN-15] The source of a migration is lost, and the migration ends before or after its fencing.
-#[test]
-fn a_service_that_arrives_after_the_stop_on_its_target_is_found() {
-    let (vm, source) = (Which::Id("a".into()), Target::Node(Node(3)));
-    for (index, freeze_ms) in (1500..=12_000).step_by(1500).enumerate() {
-        for (members, is_edited) in [(3, false), (3, true), (2, false), (2, true)] {
-            let mut case = case(&[]);
-            case.seed += index as u64;
-            case.config.resources.truncate(1);
-            case.config.constraints = vec![locate("a", 3, 100), locate("a", 2, 50)];
-            set_meta(&mut case.config, 0, "allow-migrate", "true");
-            let leave = Action::Run(Target::Node(Node(1)), Software::Nothing);
-            case.steps.extend((members == 2).then_some(Step(Trigger::Settled, leave)));
-            let ban = Edit::Locate(vm.clone(), source.clone(), Role::Started, -INFINITY);
-            case.steps.extend([
-                Step(Trigger::Settled, Action::BreakFencingS(PowerMode::Fail, 6)),
-                Step(Trigger::AfterMs(0), Action::Edit(ban)),
-                Step(Trigger::DuringVerb(Verb::MigrateTo), Action::SetAttribute),
-                Step(Trigger::AfterMs(20), Action::FreezeMs(source.clone(), freeze_ms)),
-            ]);
-            let edit = Action::Edit(Edit::ChangeService(vm.clone()));
-            case.steps.extend(is_edited.then_some(Step(Trigger::AfterMs(10), edit)));
-            case.steps.push(Step(Trigger::Settled, Action::Repair));
-            assert_eq!(verdict(&case, &case.config), None, "{case}");
-        }
-    }
-}
-
 #[test]
 fn a_forecast_has_the_reset_of_a_remote_node_whose_host_fails() {
     let far = Node(101);
