@@ -7,7 +7,7 @@ use ha_xml::Document;
 use sched_model::UnpackOptions;
 
 use crate::absences::{self, Absence};
-use crate::migrations::PendingMigration;
+use crate::late_arrivals::{PendingMigration, pending_migrations};
 use crate::notable::Notable;
 use crate::reach::{Constraints, Permitted};
 use crate::remotes::Remotes;
@@ -49,7 +49,7 @@ impl Doubts {
         verdict.holds.extend(remotes.holds(members::unprobed(cib.root())));
         let absences = absences::find(cib.root(), &remotes);
         verdict.holds.extend(absences.iter().filter_map(Absence::hold));
-        let migrating = crate::migrations::pending_migrations(notable.histories(cib.root()));
+        let migrating = pending_migrations(cib.root(), notable);
         Self { verdict, remotes, absences, containers: guests::containers(cib.root()), migrating }
     }
 

@@ -1,35 +1,90 @@
 //! [PLAN-15] Migrations whose source cannot show whether the resource has reached the target.
 
-use cib_status::{ClaimEntry, Held, History, Hold, NodeState, Selection, nodes, set};
+use cib_status::{ClaimEntry, Entry, Held, History, Hold, NodeState, Selection, nodes, set};
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::Task;
-use pcmk_types::key::op_key;
+use pcmk_types::key::{clone_strip, op_key};
 use sansio::mutant;
 
 use crate::doubts::Doubts;
 use crate::guard::without_fencing;
-use crate::members::ids;
-use crate::migrations::{follows, pending_migrate_to};
+use crate::migrations::follows;
 use crate::notable::Notable;
-use crate::status::is_lost;
+use crate::status::{has_joined, is_lost};
 
-/// The holds for the resources whose `migrate_to` is pending on a node that has yet to be fenced.
-pub(crate) fn holds(cib: NodeRef<'_>, notable: &Notable) -> Vec<Hold> {
-    let lost = nodes(cib).filter(|node| is_lost(*node) && !mutant::active("PLAN-15/weaken"));
-    let holds = lost.filter_map(|source| {
-        let leaving = notable.on(source).filter(|history| {
-            pending_migrate_to(*history).is_some()
-                && !history.is_connection()
-                && !without_fencing(cib).contains(history.id())
-        });
-        let (resources, node) = (ids(leaving), source.name());
-        (!resources.is_empty()).then(|| Hold {
-            held: Held::Start,
-            resources: Selection::Only(resources),
-            node: node.to_owned(),
-            reason: format!("its migration may still be running on the lost node {node}"),
-            remedy: format!("Fence {node}."),
-        })
+/// A `migrate_to` that may still be running.
+#[derive(Debug)]
+pub struct PendingMigration {
+    /// The resource's ID in the history.
+    pub rsc: String,
+    /// The name of the node that the resource leaves.
+    pub source: String,
+    /// The name of the node that it goes to.
+    pub target: String,
+    /// How the end of the migration will become known.
+    pub source_state: Source,
+}
+
+/// The state of the source of a [`PendingMigration`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Source {
+    /// Its controller has joined the DC, and will report the result.
+    Reporting,
+    /// It is a member, but it may take a join or a probe to show the end.
+    Member,
+    /// It must return or be fenced.
+    Lost,
+    /// It has left the cluster in another way.
+    Down,
+}
+
+impl PendingMigration {
+    fn new(source: History<'_>, target: &str, has_entry: bool) -> Option<Self> {
+        let node = source.node().filter(|_| !source.is_connection())?;
+        let source_state = match node.is_member() {
+            true if has_entry && has_joined(node) && !node.is_remote() => Source::Reporting,
+            true => Source::Member,
+            false if is_lost(node) => Source::Lost,
+            false => Source::Down,
+        };
+        let [rsc, source, target] = [source.id(), node.name(), target].map(str::to_owned);
+        Some(Self { rsc, source, target, source_state })
+    }
+}
+
+/// The pending `migrate_to` entries, and the arrivals that a node expects while another has an
+/// unverified claim. A controller that has restarted shows a running `migrate_to` only as a claim.
+pub(crate) fn pending_migrations(cib: NodeRef<'_>, notable: &Notable) -> Vec<PendingMigration> {
+    let mut all = Vec::new();
+    for node in nodes(cib) {
+        for history in notable.on(node) {
+            let is_pending = |it: &Entry<'_>| it.task() == Task::MigrateTo && it.is_pending();
+            let target = history.entries().find(is_pending).and_then(Entry::migration_target);
+            all.extend(target.and_then(|target| PendingMigration::new(history, target, true)));
+            if history.expects_arrival() {
+                let claimed = nodes(cib)
+                    .filter_map(|other| other.history(history.id()))
+                    .filter(|other| other.last().is_some_and(|last| last.claim().is_some()));
+                all.extend(claimed.filter_map(|it| PendingMigration::new(it, node.name(), false)));
+            }
+        }
+    }
+    all
+}
+
+/// The holds for the resources that may still be migrating from a node that has yet to be fenced.
+pub(crate) fn holds(cib: NodeRef<'_>, doubts: &Doubts) -> Vec<Hold> {
+    let unfenced = doubts.pending_migrations().iter().filter(|migration| {
+        migration.source_state == Source::Lost
+            && !without_fencing(cib).contains(&migration.rsc)
+            && !mutant::active("PLAN-15/weaken")
+    });
+    let holds = unfenced.map(|PendingMigration { rsc, source, .. }| Hold {
+        held: Held::Start,
+        resources: Selection::Only([clone_strip(rsc).to_owned()].into()),
+        node: source.clone(),
+        reason: format!("its migration may still be running on the lost node {source}"),
+        remedy: format!("Fence {source}."),
     });
     holds.collect()
 }

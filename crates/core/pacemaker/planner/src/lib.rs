@@ -46,7 +46,7 @@ use sched_model::rules::RuleContext;
 pub use self::absences::Absence;
 pub use self::doubts::Doubts;
 pub use self::guard::{Guard, Holder};
-pub use self::migrations::PendingMigration;
+pub use self::late_arrivals::{PendingMigration, Source};
 use self::notable::Notable;
 pub use self::pending::{busy_resources, pending_actions};
 pub use self::status::{carried_claim, is_lost, may_be_active, may_be_promoted};
@@ -142,8 +142,8 @@ impl Planner {
         if options.fencing_enabled && !is_frozen {
             doubts.add_holds(lost_probes::holds(cib.root(), &self.notable));
         }
-        if options.fencing_enabled && has_migrations {
-            doubts.add_holds(late_arrivals::holds(cib.root(), &self.notable));
+        if options.fencing_enabled {
+            doubts.add_holds(late_arrivals::holds(cib.root(), &doubts));
         }
         let mut input = cib;
         corrections::drop_unfinished_shutdowns(&mut input, &doubts);

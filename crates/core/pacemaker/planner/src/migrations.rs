@@ -11,7 +11,7 @@ use pcmk_types::{Task, ocf};
 use sansio::mutant;
 
 use crate::expiry::advance;
-use crate::status::{has_joined, is_lost, is_running, may_be_active, runs_on_a_member};
+use crate::status::{is_lost, is_running, may_be_active, runs_on_a_member};
 
 /// Presents a migration as a pending start on its target, if [CTRL-43] the source's history has
 /// lost the `migrate_to`, or [CTRL-44] the target is lost.
@@ -78,39 +78,6 @@ pub(crate) fn unfinished_targets<'a>(
         Some((migrate_to.migration_target()?, source.id())).filter(|_| is_open)
     });
     open.collect()
-}
-
-/// A `migrate_to` that has no result yet.
-#[derive(Debug)]
-pub struct PendingMigration {
-    /// The resource's ID in the history.
-    pub rsc: String,
-    /// The name of the node that the resource leaves.
-    pub source: String,
-    /// The name of the node that it goes to.
-    pub target: String,
-    /// Whether the source is a cluster node that has joined the DC, and so will report the result.
-    pub will_report: bool,
-}
-
-pub(crate) fn pending_migrations<'a>(
-    all: impl Iterator<Item = History<'a>>,
-) -> Vec<PendingMigration> {
-    let pending = all.filter_map(|history| {
-        let (migrate_to, source) = (pending_migrate_to(history)?, history.node()?);
-        Some(PendingMigration {
-            rsc: history.id().to_owned(),
-            source: source.name().to_owned(),
-            target: migrate_to.migration_target().unwrap_or_default().to_owned(),
-            will_report: has_joined(source) && !source.is_remote() && !history.is_connection(),
-        })
-    });
-    pending.collect()
-}
-
-/// The `migrate_to` of a history, if it has no result yet.
-pub(crate) fn pending_migrate_to(history: History<'_>) -> Option<Entry<'_>> {
-    history.entries().find(|entry| entry.task() == Task::MigrateTo && entry.is_pending())
 }
 
 /// The resource's history on the target of a `migrate_to`.
@@ -343,7 +310,7 @@ pub(crate) mod tests {
         for (stopped_s, migrations) in [(6, 1), (8, 0)] {
             let mut cib = with_lost_source(stopped_s);
             suspend_until_fencing(&mut cib);
-            assert_eq!(pending_migrations(histories(cib.root())).len(), migrations);
+            assert_eq!(entries(&cib, &Task::MigrateTo).count(), migrations);
         }
     }
 

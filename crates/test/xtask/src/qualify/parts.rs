@@ -8,7 +8,7 @@ const SEEDS: &[(&str, u64)] = &[
     ("corosync", 1_500),
     ("knet", 1_500),
     ("cib", 1_500),
-    ("fencer", 40_000),
+    ("fencer", 36_000),
     ("whole", 4_000),
     ("whole-ideal", 2_000),
     ("remote", 2_500),
@@ -18,6 +18,7 @@ const SEEDS: &[(&str, u64)] = &[
     ("generated", 18_000),
     ("incidents", 3_000),
     ("forecasts", 6_000),
+    ("migrations", 4_000),
 ];
 
 const FUZZ_PREFIX: &str = "fuzz-";

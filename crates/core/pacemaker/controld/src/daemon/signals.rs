@@ -51,7 +51,7 @@ impl Controller {
             Signal::JoinConfirm(message) => self.on_join_confirm(message.root(), cause),
             Signal::Integrated if *state == State::Integration => {
                 self.enter(State::Finalizing(Finalizing::AwaitingTransition), cause);
-                self.dc_join().finalize();
+                self.finalize_join();
             }
             Signal::Finalized if matches!(state, State::Finalizing(_)) => self.on_finalized(cause),
             Signal::Calculate(_) => self.on_calculate(cause),
@@ -264,6 +264,11 @@ impl Controller {
         }
     }
 
+    fn finalize_join(&mut self) {
+        let restart = self.dc_join().finalize();
+        self.restart_round_if(restart.as_ref());
+    }
+
     pub(super) fn restart_round_if(&mut self, restart: Option<&RestartRound>) {
         if restart.is_some() {
             self.start_round("I_ELECTION_DC");
@@ -354,7 +359,7 @@ impl Controller {
                 self.rt.log(Level::Error, text);
                 self.rt.exit(Exit::Error);
             }
-            (_, State::Finalizing(Finalizing::AwaitingTransition)) => self.dc_join().finalize(),
+            (_, State::Finalizing(Finalizing::AwaitingTransition)) => self.finalize_join(),
             (NextStep::Restart, State::Transition) => {
                 self.transition.recalculate(&mut self.rt, &mut self.fsm, "Transition aborted");
             }

@@ -29,16 +29,16 @@ const SYNC_RETRY: Duration = Duration::from_secs(1);
 /// The phases of nodes whose requests have been checked.
 const CHECKED: [JoinPhase; 3] = [JoinPhase::Integrated, JoinPhase::Nack, JoinPhase::NackQuiet];
 
-/// The round has failed, and the caller must start a new one.
+/// The round cannot continue, and the caller must start a new one.
 #[derive(Debug)]
 pub(crate) struct RestartRound;
 
 impl DcJoin<'_> {
     /// [CTRL-14] Sends the best CIB to all nodes, once no action is pending.
-    pub(crate) fn finalize(&mut self) {
+    pub(crate) fn finalize(&mut self) -> Option<RestartRound> {
         let (round, roster) = (self.round.id, self.nodes.roster());
         if roster.count(JoinPhase::Welcomed) > 0 {
-            return;
+            return None;
         }
         let count: usize = CHECKED.into_iter().map(|phase| roster.count(phase)).sum();
         // This applies even if no node joins: the scheduler would repeat an action whose result
@@ -49,18 +49,28 @@ impl DcJoin<'_> {
             let text = format!("Delaying join-{round} finalization while transition in progress");
             self.rt.log(Level::Info, text);
             self.set_step(Finalizing::AwaitingTransition);
-            return self.transition.abort(self.rt, self.fsm, Abort::restart("Node join"));
+            self.transition.abort(self.rt, self.fsm, Abort::restart("Node join"));
+            return None;
         }
         if count == 0 {
             self.set_step(Finalizing::Confirming);
-            return self.check();
+            self.check();
+            return None;
         }
         let from = self.round.admission.best_node().unwrap_or(self.nodes.local_name()).to_owned();
+        // [CTRL-81] That CIB would replace the histories of the nodes that have already joined.
+        if !self.nodes.is_local(&from) && roster.count(JoinPhase::Confirmed) > 0 {
+            let text =
+                format!("Repeating join-{round} with all nodes, because {from} has a newer CIB");
+            self.rt.log(Level::Info, text);
+            return Some(RestartRound);
+        }
         let level = if self.nodes.is_local(&from) { Level::Debug } else { Level::Notice };
         let text = format!("Finalizing join-{round} for {count} nodes (sync'ing CIB from {from})");
         self.rt.log(level, text);
         self.set_step(Finalizing::Syncing);
         self.sync_with_tickets(&from);
+        None
     }
 
     pub(super) fn sync_from(&mut self, from: &str) {

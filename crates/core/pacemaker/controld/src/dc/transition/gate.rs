@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::Task;
-use planner::{Doubts, Guard, Held, Holder};
+use planner::{Doubts, Guard, Held, Holder, Source};
 use sansio::mutant;
 use transition::{
     Action, ActionIndex, ActionKind, Executor, Graph, GraphExecution, InitiateOutcome, JobCounts,
@@ -290,11 +290,16 @@ impl<'a> Gate<'a> {
             all.any(|it| it.header.operation == Task::Stonith && target(it) == node)
         };
         self.doubts.pending_migrations().iter().any(|migration| match &action.resource {
-            Some(resource) => migration.will_report && *resource.id == *migration.rsc,
+            Some(resource) => {
+                migration.source_state == Source::Reporting && *resource.id == *migration.rsc
+            }
             None => {
                 action.header.operation == Task::DoShutdown
                     && target(action) == migration.target
-                    && (migration.will_report || is_fenced(&migration.source))
+                    && match migration.source_state {
+                        Source::Reporting | Source::Member => true,
+                        Source::Lost | Source::Down => is_fenced(&migration.source),
+                    }
             }
         })
     }
