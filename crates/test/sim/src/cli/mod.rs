@@ -47,6 +47,7 @@ usage: cargo xtask sim [--stack NAME] [--seeds N | --for TIME] [--from SEED] [--
                      incidents    faults whose reported causes and downtimes are checked
                      forecasts    edits and crashes whose predicted effects are checked
                      migrations   overlapping faults during a live migration
+                     switchovers  overlapping faults while a service or a promotion moves
                    A campaign of whole also runs a campaign of generated.
 
   --seeds N        Run N seeds (default: 300, unless the stack sets its own count)

@@ -33,6 +33,7 @@ pub const STACKS: &[&dyn Subject] = &[
     &Generated::Incidents,
     &Generated::Forecasts,
     &Generated::Migrations,
+    &Generated::Switchovers,
 ];
 
 /// Looks up a stack in [`STACKS`].

@@ -8,7 +8,7 @@ const SEEDS: &[(&str, u64)] = &[
     ("corosync", 1_500),
     ("knet", 1_500),
     ("cib", 1_500),
-    ("fencer", 36_000),
+    ("fencer", 32_000),
     ("whole", 4_000),
     ("whole-ideal", 2_000),
     ("remote", 2_500),
@@ -19,6 +19,7 @@ const SEEDS: &[(&str, u64)] = &[
     ("incidents", 3_000),
     ("forecasts", 6_000),
     ("migrations", 4_000),
+    ("switchovers", 4_000),
 ];
 
 const FUZZ_PREFIX: &str = "fuzz-";

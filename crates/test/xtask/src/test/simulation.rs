@@ -29,6 +29,7 @@ const CAMPAIGNS: &[(&str, Option<&str>)] = &[
     ("--stack incidents --seeds 20", None),
     ("--stack forecasts --seeds 30", None),
     ("--stack migrations --seeds 50", None),
+    ("--stack switchovers --seeds 50", None),
     ("--stack remote --seeds 10", None),
     ("--stack miniature --mutants", None),
     ("--stack fencer --mutants", None),

@@ -14,7 +14,7 @@ mod draw;
 mod driver;
 mod forecasts;
 mod incidents;
-mod migrations;
+mod moves;
 mod mutants;
 mod service;
 mod shrink;
@@ -52,6 +52,8 @@ pub enum Generated {
     Forecasts,
     /// A seed draws faults that interrupt a live migration.
     Migrations,
+    /// A seed draws faults that interrupt the move of a service or of a promoted role.
+    Switchovers,
 }
 
 impl Generated {
@@ -61,7 +63,8 @@ impl Generated {
             Self::Sweep => sweep::case(plan.seed),
             Self::Incidents => incidents::case(plan.seed, plan.nodes),
             Self::Forecasts => draw::forecast_case(plan.seed, plan.nodes),
-            Self::Migrations => migrations::case(plan.seed),
+            Self::Migrations => moves::migration(plan.seed),
+            Self::Switchovers => moves::switchover(plan.seed),
         }
     }
 }
@@ -104,6 +107,7 @@ impl Subject for Generated {
             Self::Incidents => "incidents",
             Self::Forecasts => "forecasts",
             Self::Migrations => "migrations",
+            Self::Switchovers => "switchovers",
         }
     }
 
@@ -114,6 +118,7 @@ impl Subject for Generated {
             Self::Incidents => &Self::Incidents,
             Self::Forecasts => &Self::Forecasts,
             Self::Migrations => &Self::Migrations,
+            Self::Switchovers => &Self::Switchovers,
         };
         let nodes = nodes.unwrap_or_else(|| draw::node_count(seed));
         Plan {
@@ -135,6 +140,7 @@ impl Subject for Generated {
             Self::Incidents => |plan, keep| run(&Self::Incidents.case(plan), keep),
             Self::Forecasts => |plan, keep| run(&Self::Forecasts.case(plan), keep),
             Self::Migrations => |plan, keep| run(&Self::Migrations.case(plan), keep),
+            Self::Switchovers => |plan, keep| run(&Self::Switchovers.case(plan), keep),
         })
     }
 
@@ -179,6 +185,7 @@ impl Subject for Generated {
             }
             Self::Forecasts => &["checked: fencing result", forecasts::COMPARED],
             Self::Migrations => &["checked: fencing result", "agent: migrated"],
+            Self::Switchovers => &["checked: fencing result", "checked: settled cluster"],
             _ => &["checked: fencing result", "checked: settled cluster", "fault: service died"],
         }
     }

@@ -396,7 +396,7 @@ fn the_guarantees_hold_for_interrupted_migrations() {
         (3404, "[PLAN-15] the source's controller restarts, and the target shuts down"),
         (3728, "[CTRL-81] a node with a newer CIB joins, and probes are disabled"),
     ] {
-        let case = super::migrations::case(seed);
+        let case = super::moves::migration(seed);
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
     }
 }

@@ -1,0 +1,140 @@
+//! Draws the move of one resource, and overlapping faults that interrupt it. The steps of a random
+//! cluster rarely overlap that closely.
+
+use pcmk_types::score::INFINITY;
+use sansio::Rng;
+use sansio::observe::Node;
+use scenario::PowerMode;
+
+use super::case::{Action, Case, Edit, Site, Software, Step, Target, Trigger, Which};
+use super::config::{
+    Colocation, Config, Constraint, Location, NodeConfig, NodeKind, Order, Resource, Role, Verb,
+    options,
+};
+use super::stack::KILLABLE;
+
+/// A role of a resource that leaves one of three nodes.
+struct Move {
+    rng: Rng,
+    rsc: &'static str,
+    role: Role,
+    source: Node,
+    target: Node,
+    other: Node,
+}
+
+/// The live migration of a virtual machine, sometimes with a service that is ordered after it.
+pub(super) fn migration(seed: u64) -> Case {
+    let mut drawn = Move::new(Rng::new(seed).fork(4), "vm", Role::Started);
+    let vm = Resource { meta: options([("allow-migrate", "true")]), ..Resource::primitive("vm") };
+    let mut config = drawn.cluster(vm);
+    if drawn.rng.chance(300) {
+        config.resources.push(Resource::primitive("app"));
+        let order = Order::new((Verb::Start, "vm"), (Verb::Start, "app"));
+        config.constraints.push(Constraint::Order(order));
+    }
+    drawn.case(seed, config, Trigger::DuringVerb(Verb::MigrateTo))
+}
+
+/// The stop and start of a database, or the switchover of a replicated one, with its address.
+pub(super) fn switchover(seed: u64) -> Case {
+    let mut rng = Rng::new(seed).fork(5);
+    let (db, role, verb) = match rng.chance(600) {
+        true => (Resource::promotable("db"), Role::Promoted, Verb::Promote),
+        false => (Resource::primitive("db"), Role::Started, Verb::Start),
+    };
+    let mut drawn = Move::new(rng, "db", role);
+    let id = db.id.clone();
+    let mut config = drawn.cluster(db);
+    config.resources.push(Resource::primitive("ip"));
+    config.constraints.extend([
+        Constraint::Colocation(Colocation { with_role: role, ..Colocation::together("ip", &id) }),
+        Constraint::Order(Order::new((verb, &id), (Verb::Start, "ip"))),
+    ]);
+    let action = drawn.pick(&[0, 1, 2, 3]);
+    let moment = drawn.pick(&[Trigger::DuringAction(action), Trigger::AfterAction(action)]);
+    drawn.case(seed, config, moment)
+}
+
+impl Move {
+    fn new(mut rng: Rng, rsc: &'static str, role: Role) -> Self {
+        let nodes = rng.pick(&[[1, 2, 3], [2, 1, 3], [3, 2, 1]]).expect("the list is not empty");
+        let [source, target, other] = nodes.map(Node);
+        Self { rng, rsc, role, source, target, other }
+    }
+
+    fn pick<T: Clone>(&mut self, items: &[T]) -> T {
+        self.rng.pick(items).expect("the list is not empty").clone()
+    }
+
+    fn which(&self) -> Which {
+        Which::Id(self.rsc.into())
+    }
+
+    fn ban(&self, node: Node) -> Action {
+        Action::Edit(Edit::Locate(self.which(), Target::Node(node), self.role, -INFINITY))
+    }
+
+    fn cluster(&mut self, mut resource: Resource) -> Config {
+        resource.members[0].duration_ms = self.pick(&[100, 100, 3000, 9000]);
+        let prefer = |(node, score)| {
+            let location = Location::new(&resource.id, node, score);
+            Constraint::Location(Location { role: self.role, ..location })
+        };
+        let node = |id| (Node(id), NodeConfig::new(Node(id), NodeKind::Cluster));
+        Config {
+            nodes: (1..=3).map(node).collect(),
+            constraints: [(self.source, 100), (self.target, 50)].map(prefer).into(),
+            resources: vec![resource],
+            ..Config::default()
+        }
+    }
+
+    /// Bans the role from its node, and begins the faults at `moment`.
+    fn case(mut self, seed: u64, mut config: Config, moment: Trigger) -> Case {
+        for property in [("enable-startup-probes", "false"), ("no-quorum-policy", "freeze")] {
+            if self.rng.chance(150) {
+                config.properties.extend(options([property]));
+            }
+        }
+        // Without the third node, the loss of either end also ends the quorum.
+        let leave = Action::Run(Target::Node(self.other), Software::Nothing);
+        let mut steps =
+            Vec::from_iter(self.rng.chance(400).then_some(Step(Trigger::Settled, leave)));
+        steps.push(Step(Trigger::Settled, self.ban(self.source)));
+        let broken = Action::BreakFencingS(PowerMode::Fail, self.rng.range(1, 20));
+        steps.push(Step(moment, if self.rng.chance(600) { broken } else { Action::SetAttribute }));
+        steps.push(Step(Trigger::AfterMs(self.rng.range(0, 30)), self.outage()));
+        for _ in 0..self.rng.range(0, 2) {
+            steps.push(Step(Trigger::AfterMs(self.rng.range(0, 6000)), self.disturbance()));
+        }
+        steps.push(Step(Trigger::Settled, Action::Repair));
+        Case { seed, config, site: Site::default(), steps }
+    }
+
+    fn outage(&mut self) -> Action {
+        let node = Target::Node(self.pick(&[self.source, self.source, self.target, self.other]));
+        match self.rng.below(6) {
+            0 => Action::Isolate(node),
+            1 => Action::PowerOff(node),
+            2 => Action::Kill(node, self.pick(&KILLABLE)),
+            _ => Action::FreezeMs(node, self.rng.range(1000, 13_000)),
+        }
+    }
+
+    fn disturbance(&mut self) -> Action {
+        match self.rng.below(10) {
+            0 => Action::Edit(Edit::ChangeService(self.which())),
+            1 => Action::Edit(Edit::ClearBans),
+            2 => self.ban(self.target),
+            3 => {
+                Action::Refresh(self.which(), Target::Node(self.pick(&[self.source, self.target])))
+            }
+            4 => Action::Cleanup,
+            5 => Action::Repair,
+            6 => Action::Run(Target::Node(self.target), Software::Nothing),
+            7 => Action::Run(Target::Node(self.other), Software::Everything),
+            _ => self.outage(),
+        }
+    }
+}
