@@ -6,14 +6,24 @@ use sansio::Rng;
 use sansio::observe::Node;
 use scenario::PowerMode;
 
-use super::case::{Action, Case, Edit, Site, Software, Step, Target, Trigger, Which};
+use super::case::{Action, Case, Edit, Site, Software, Step, Target, Trait, Trigger, Which};
 use super::config::{
-    Colocation, Config, Constraint, Location, NodeConfig, NodeKind, Order, Resource, Role, Verb,
-    options,
+    Colocation, Config, Constraint, Fencing, Location, NodeConfig, NodeKind, Order, Resource, Role,
+    Verb, options,
 };
 use super::stack::KILLABLE;
 
-/// A role of a resource that leaves one of three nodes.
+const REMOTE: Node = Node(101);
+const TRAITS: [Trait; 6] = [
+    Trait::BootsInto(Software::Corosync),
+    Trait::LateFenceAgent,
+    Trait::SlowRespawn,
+    Trait::SlowScheduler,
+    Trait::SlowMessages,
+    Trait::RacingAgents,
+];
+
+/// A role of a resource that leaves its node, in a cluster of three.
 struct Move {
     rng: Rng,
     rsc: &'static str,
@@ -36,14 +46,23 @@ pub(super) fn migration(seed: u64) -> Case {
     drawn.case(seed, config, Trigger::DuringVerb(Verb::MigrateTo))
 }
 
-/// The stop and start of a database, or the switchover of a replicated one, with its address.
+/// The move of a database, or the switchover of a replicated one, with its address. One end may be
+/// a remote node, and the machines and the fencing vary.
 pub(super) fn switchover(seed: u64) -> Case {
     let mut rng = Rng::new(seed).fork(5);
-    let (db, role, verb) = match rng.chance(600) {
+    let (mut db, role, verb) = match rng.chance(500) {
         true => (Resource::promotable("db"), Role::Promoted, Verb::Promote),
         false => (Resource::primitive("db"), Role::Started, Verb::Start),
     };
+    if role == Role::Started && rng.chance(500) {
+        db.meta.extend(options([("allow-migrate", "true")]));
+    }
     let mut drawn = Move::new(rng, "db", role);
+    match drawn.rng.below(6) {
+        0 => drawn.source = REMOTE,
+        1 => drawn.target = REMOTE,
+        _ => {}
+    }
     let id = db.id.clone();
     let mut config = drawn.cluster(db);
     config.resources.push(Resource::primitive("ip"));
@@ -53,7 +72,13 @@ pub(super) fn switchover(seed: u64) -> Case {
     ]);
     let action = drawn.pick(&[0, 1, 2, 3]);
     let moment = drawn.pick(&[Trigger::DuringAction(action), Trigger::AfterAction(action)]);
-    drawn.case(seed, config, moment)
+    config.fencing =
+        drawn.pick(&[Fencing::Switch, Fencing::Switch, Fencing::Unfencing, Fencing::Watchdog]);
+    if config.fencing.has_watchdog() {
+        config.properties.extend(options([("stonith-watchdog-timeout", "10s")]));
+    }
+    let traits = TRAITS.into_iter().filter(|_| drawn.rng.chance(120)).collect();
+    Case { site: Site { traits, ..Site::default() }, ..drawn.case(seed, config, moment) }
 }
 
 impl Move {
@@ -81,9 +106,12 @@ impl Move {
             let location = Location::new(&resource.id, node, score);
             Constraint::Location(Location { role: self.role, ..location })
         };
-        let node = |id| (Node(id), NodeConfig::new(Node(id), NodeKind::Cluster));
+        let node = |id| match id {
+            REMOTE => (id, NodeConfig::new(id, NodeKind::Remote { reconnect_s: 0 })),
+            _ => (id, NodeConfig::new(id, NodeKind::Cluster)),
+        };
         Config {
-            nodes: (1..=3).map(node).collect(),
+            nodes: [Node(1), Node(2), Node(3), self.source, self.target].map(node).into(),
             constraints: [(self.source, 100), (self.target, 50)].map(prefer).into(),
             resources: vec![resource],
             ..Config::default()
