@@ -183,8 +183,15 @@ impl ClaimEntry {
         "@crm-debug-origin='claim' or @crm-debug-origin='refreshed_claim'";
 
     /// Appends the entry to the `<lrm_resource>` of `rsc`. `host` is the cluster node that writes
-    /// this history. The resource's next result replaces the entry.
-    pub fn write(self, doc: &mut Document, history: NodeId, rsc: &str, host: &str, now_s: i64) {
+    /// this history. The resource's next result replaces the entry, which is returned.
+    pub fn write(
+        self,
+        doc: &mut Document,
+        history: NodeId,
+        rsc: &str,
+        host: &str,
+        now_s: i64,
+    ) -> NodeId {
         let key =
             unplanned_transition_key(0, if self.is_promoted { ocf::PROMOTED } else { ocf::OK });
         let origin = if self.is_refreshed { REFRESHED_CLAIM_ORIGIN } else { CLAIM_ORIGIN };
@@ -196,7 +203,7 @@ impl ClaimEntry {
             times: Some(Times::at(now_s)),
             ..Record::pending(&id, &operation, &Task::Monitor, &key)
         };
-        record.write(doc, history);
+        record.write(doc, history)
     }
 }
 

@@ -10,6 +10,8 @@ use crate::{Entry, NodeState, add};
 /// [CLAIM-14] The attribute of an `<lrm_resource>` on the target of a migration. Its value is the
 /// call ID of the history's last action, or 0, so that the next action ends its effect.
 pub const EXPECTED_ARRIVAL: &str = "arrival-expected-after";
+/// [CLAIM-14] The attribute of a claim whose `migrate_to` may still be running: the target's name.
+pub const MIGRATING_TO: &str = "migrating-to";
 
 /// The history of one resource on one node.
 #[derive(Clone, Copy, Debug)]
@@ -56,6 +58,16 @@ impl<'a> History<'a> {
     pub fn expects_arrival(self) -> bool {
         let mark = self.0.attr(EXPECTED_ARRIVAL).and_then(|call| call.parse().ok());
         mark.is_some() && mark == self.last_action().map_or(Some(0), Entry::call_id)
+    }
+
+    /// The entry that shows an unfinished migration away from this node, and the target's name. That
+    /// is a pending `migrate_to`, or a claim with the attribute [`MIGRATING_TO`].
+    pub fn pending_migration(self) -> Option<(Entry<'a>, &'a str)> {
+        let own = self.entries().filter(|it| it.task() == Task::MigrateTo && it.is_pending());
+        let claims = self.entries().filter(|it| it.claim().is_some());
+        let targets = own.map(|it| (it, it.migration_target()));
+        let mut all = targets.chain(claims.map(|it| (it, it.0.attr(MIGRATING_TO))));
+        all.find_map(|(entry, target)| Some((entry, target?)))
     }
 
     /// The entries, in no particular order.

@@ -39,10 +39,13 @@ pub enum Source {
 }
 
 impl PendingMigration {
-    fn new(source: History<'_>, target: &str, has_entry: bool) -> Option<Self> {
+    fn of(source: History<'_>) -> Option<Self> {
+        let (entry, target) = source.pending_migration()?;
+        // A controller gets no result of an action that its predecessor has requested.
+        let gets_result = entry.claim().is_none();
         let node = source.node().filter(|_| !source.is_connection())?;
         let source_state = match node.is_member() {
-            true if has_entry && has_joined(node) && !node.is_remote() => Source::Reporting,
+            true if gets_result && has_joined(node) && !node.is_remote() => Source::Reporting,
             true => Source::Member,
             false if is_lost(node) => Source::Lost,
             false => Source::Down,
@@ -52,24 +55,8 @@ impl PendingMigration {
     }
 }
 
-/// The pending `migrate_to` entries, and the arrivals that a node expects while another has an
-/// unverified claim. A controller that has restarted shows a running `migrate_to` only as a claim.
 pub(crate) fn pending_migrations(cib: NodeRef<'_>, notable: &Notable) -> Vec<PendingMigration> {
-    let mut all = Vec::new();
-    for node in nodes(cib) {
-        for history in notable.on(node) {
-            let is_pending = |it: &Entry<'_>| it.task() == Task::MigrateTo && it.is_pending();
-            let target = history.entries().find(is_pending).and_then(Entry::migration_target);
-            all.extend(target.and_then(|target| PendingMigration::new(history, target, true)));
-            if history.expects_arrival() {
-                let claimed = nodes(cib)
-                    .filter_map(|other| other.history(history.id()))
-                    .filter(|other| other.last().is_some_and(|last| last.claim().is_some()));
-                all.extend(claimed.filter_map(|it| PendingMigration::new(it, node.name(), false)));
-            }
-        }
-    }
-    all
+    notable.histories(cib).filter_map(PendingMigration::of).collect()
 }
 
 /// The holds for the resources that may still be migrating from a node that has yet to be fenced.
@@ -117,7 +104,7 @@ pub(crate) fn claim_on_targets(input: &mut Document, notable: &Notable, doubts: 
             last: history.last().map(|it| (it.0.id(), op_key(history.id(), &it.task(), 0))),
             rsc: history.id().to_owned(),
             node: target.name().to_owned(),
-            time_s: history.last_action().and_then(|last| last.changed_s()).unwrap_or(0),
+            time_s: history.last_action().and_then(Entry::changed_s).unwrap_or(0),
         })
     });
     for Unverified { history, last, rsc, node, time_s } in found.collect::<Vec<_>>() {

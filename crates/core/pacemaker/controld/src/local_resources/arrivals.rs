@@ -35,11 +35,22 @@ impl LocalResources {
             return;
         }
         let agent = self.recorded_agent(rsc).unwrap_or(agent);
-        let (mut xml, resource) = self.history_update(rsc, &agent);
         let parameters = Op::read(action, rsc, &Task::MigrateFrom, None).agent_parameters();
         self.arrivals.insert(rsc.to_owned(), Arrival { agent, parameters });
-        self.add_expected_arrival(&mut xml, resource, rsc, self.last_result(rsc));
-        self.modify_status(xml);
+        self.write_expected_arrivals(Some(rsc));
+    }
+
+    /// Writes the mark of one resource, or of all, into the CIB.
+    pub(crate) fn write_expected_arrivals(&mut self, rsc: Option<&str>) {
+        let selected = self.arrivals.iter().filter(|(id, _)| rsc.is_none_or(|rsc| rsc == *id));
+        let updates = selected.map(|(rsc, arrival)| {
+            let (mut xml, resource) = self.history_update(rsc, &arrival.agent);
+            self.add_expected_arrival(&mut xml, resource, rsc, self.last_result(rsc));
+            xml
+        });
+        for update in updates.collect::<Vec<_>>() {
+            self.modify_status(update);
+        }
     }
 
     /// [CLAIM-14] Marks a history, whose last result is `last`, if the service may arrive after it.

@@ -1,6 +1,6 @@
 //! The controller's copy of the executor's claims, and the history entries that represent them.
 
-use cib_status::{ClaimEntry, OwedNotification};
+use cib_status::{ClaimEntry, MIGRATING_TO, OwedNotification};
 use claims::{Call, Claim, Ledger, Outcome, Role, SECOND_PROBE, State, same_parameters};
 use ha_xml::{NodeId, NodeRef};
 use pcmk_proto::xml::XmlBuilder;
@@ -123,7 +123,11 @@ impl LocalResources {
         };
         let is_promoted = claim.role == Role::Promoted;
         let entry = ClaimEntry { is_promoted, is_refreshed: claim.state == State::Refreshed };
-        entry.write(xml.document_mut(), resource, rsc, &self.host.name, seconds(now));
+        let entry = entry.write(xml.document_mut(), resource, rsc, &self.host.name, seconds(now));
+        let is_running = self.unfinished_timeout_ms(rsc).is_some_and(|timeout_ms| timeout_ms > 0);
+        if let Some(migration) = claim.migration.as_ref().filter(|_| is_running) {
+            xml.set_on(entry, MIGRATING_TO, &migration.target);
+        }
     }
 
     /// Restores the entry of a migration that has ended. The resource may be on its target.

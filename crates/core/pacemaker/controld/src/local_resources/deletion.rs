@@ -104,6 +104,7 @@ impl LocalResources {
         };
         let multiple = rsc.is_none() || !claimed.is_empty();
         self.send_cib_request(CibCall::DeletePath { xpath, multiple }, user, false);
+        self.write_expected_arrivals(rsc);
     }
 
     /// Continues a request after the dry run that has checked the user's permission.

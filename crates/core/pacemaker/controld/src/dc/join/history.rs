@@ -1,7 +1,7 @@
 //! Replaces the history of a node that has joined.
 
 use cib::CallOptions;
-use cib_status::{EXPECTED_ARRIVAL, History, NodeState, OwedNotification};
+use cib_status::{EXPECTED_ARRIVAL, History, MIGRATING_TO, NodeState, OwedNotification};
 use ha_xml::{Document, NodeRef};
 use sansio::edge::Level;
 use sansio::mutant;
@@ -10,7 +10,7 @@ use super::DcJoin;
 use crate::links::cib::{CibReply, CibRequest, Purpose, Replacement};
 use crate::nodes::JoinPhase;
 use crate::reconcile;
-use crate::xml::add;
+use crate::xml::{add, set};
 
 /// Selects the resources that a probe did not find stopped, or that have run since.
 const MAY_BE_ACTIVE: &str = "lrm_rsc_op[not(@rc-code='7')]";
@@ -68,7 +68,10 @@ impl DcJoin<'_> {
             let attributes = cib_history.0.attrs().filter(|it| it.name != EXPECTED_ARRIVAL);
             let attributes = Vec::from_iter(attributes.map(|it| (it.name, it.value)));
             let history = add(&mut state, list, "lrm_resource", &attributes);
-            claim.write(&mut state, history, cib_history.id(), name, self.rt.epoch_s());
+            let entry = claim.write(&mut state, history, cib_history.id(), name, self.rt.epoch_s());
+            if let Some((_, target)) = cib_history.pending_migration() {
+                set(&mut state, entry, MIGRATING_TO, target);
+            }
             for (task, nodes) in owed {
                 OwedNotification { task, nodes: &nodes }.write(&mut state, history);
             }
