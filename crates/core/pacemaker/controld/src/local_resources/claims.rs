@@ -124,8 +124,8 @@ impl LocalResources {
         let is_promoted = claim.role == Role::Promoted;
         let entry = ClaimEntry { is_promoted, is_refreshed: claim.state == State::Refreshed };
         let entry = entry.write(xml.document_mut(), resource, rsc, &self.host.name, seconds(now));
-        let is_running = self.unfinished_timeout_ms(rsc).is_some_and(|timeout_ms| timeout_ms > 0);
-        if let Some(migration) = claim.migration.as_ref().filter(|_| is_running) {
+        // After a refresh, the claim's state no longer shows whether `migrate_to` has ended.
+        if let Some(migration) = &claim.migration {
             xml.set_on(entry, MIGRATING_TO, &migration.target);
         }
     }

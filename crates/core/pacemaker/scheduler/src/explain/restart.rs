@@ -48,9 +48,7 @@ impl Plan {
             return Some(("is not ready yet".to_owned(), cause));
         }
         if self[rsc].pending_task == Some(Task::MigrateTo) {
-            let cause = cited(on, "its migrate_to is pending")
-                .with_remedy("Wait until the migration completes or times out.");
-            return Some(("is migrating away".to_owned(), cause));
+            return Some(("is migrating away".to_owned(), cited(on, "its migrate_to is pending")));
         }
         if self.required(rsc, &Task::Start).is_some() {
             return Some(("will be started there again".to_owned(), self.latest_failure(rsc)?));

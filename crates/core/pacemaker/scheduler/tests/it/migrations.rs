@@ -42,22 +42,24 @@ fn an_interrupted_migration_to_a_remote_node_continues() {
     assert!(does(&small, "vm_migrate_from_0 far"), "{:?}", small.actions());
 }
 
-/// [SCHED-60]
-#[test]
-fn no_monitor_starts_behind_a_pending_migration() {
+/// `vm` has a monitor, and a pending `migrate_to` on node one.
+fn leaving(planner: &str) -> TestCluster {
     let pending = entry("vm", "migrate_to", 193)
         .replace("interval=", "migrate_source='one' migrate_target='two' interval=")
         .replace(r#"op-status="0""#, "op-status='-1'")
         .replace("last_0", "migrate_to_0");
     let pending = &pending[pending.find("<lrm_rsc_op").unwrap()..];
     let monitor = "<operations><op id='m' name='monitor' interval='10s'/></operations>";
-    let is_monitored = |planner| {
-        let small = cluster(2)
-            .primitive("vm", &[MIGRATABLE], monitor)
-            .history(0, entry("vm", "start", 0).replace("</lrm_resource>", pending))
-            .status(planner);
-        does(&small, "vm_monitor_10000 one")
-    };
+    cluster(2)
+        .primitive("vm", &[MIGRATABLE], monitor)
+        .history(0, entry("vm", "start", 0).replace("</lrm_resource>", pending))
+        .status(planner)
+}
+
+/// [SCHED-60]
+#[test]
+fn no_monitor_starts_behind_a_pending_migration() {
+    let is_monitored = |planner| does(&leaving(planner), "vm_monitor_10000 one");
     assert!(is_monitored("") && !is_monitored(PLANNED));
 }
 
@@ -149,4 +151,10 @@ fn the_target_keeps_the_history_of_a_deleted_resource_as_long_as_the_source() {
     };
     assert!(!is_deleted("true", PLANNED));
     assert!(is_deleted("false", PLANNED) && is_deleted("true", ""));
+}
+
+#[test]
+fn a_resource_with_a_pending_migration_is_not_said_to_stay() {
+    let answer = &crate::summaries::text(&leaving(""), "vm")[0];
+    assert!(answer.starts_with("vm is running on one and is migrating away"), "{answer}");
 }

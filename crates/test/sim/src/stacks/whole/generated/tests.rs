@@ -407,13 +407,18 @@ fn a_migration_is_found_after_both_ends_have_lost_its_entries() {
     let (vm, target) = (Which::Id("a".into()), Target::Node(Node(2)));
     let ban = |node| Action::Edit(Edit::Locate(vm.clone(), node, Role::Started, -INFINITY));
     let restart = |node| Action::Kill(node, "pacemaker-controld");
-    for erase in [Action::Refresh(vm.clone(), target.clone()), restart(target.clone())] {
+    let refresh = |node| Action::Refresh(vm.clone(), node);
+    for erasures in [
+        vec![refresh(target.clone())],
+        vec![refresh(target.clone()), refresh(N1)],
+        vec![restart(target.clone())],
+    ] {
         let mut case = case(&[ban(N1)]);
         case.config.resources.truncate(1);
         case.config.resources[0].members[0].duration_ms = 16_000;
         case.config.constraints = vec![locate("a", 1, 100), locate("a", 2, 50)];
         set_meta(&mut case.config, 0, "allow-migrate", "true");
-        let faults = [erase, restart(N1), ban(target.clone())];
+        let faults = erasures.into_iter().chain([ban(target.clone()), restart(N1)]);
         case.steps.extend(faults.map(|fault| Step(Trigger::AfterMs(2000), fault)));
         assert_eq!(verdict(&case, &case.config), None, "{case}");
     }
