@@ -72,12 +72,12 @@ impl Doubts {
         &self.verdict
     }
 
-    /// Whether an earlier transition has begun a migration of the resource that has no result yet.
-    pub fn is_migrating(&self, rsc: &str) -> bool {
-        self.migrating.iter().any(|it| it.rsc == rsc)
+    /// Whether a pending migration of the resource has this node as its source.
+    pub fn is_migrating_from(&self, rsc: &str, node: &str) -> bool {
+        self.migrating.iter().any(|it| it.rsc == rsc && it.source == node)
     }
 
-    /// Whether such a migration has this node as its target.
+    /// Whether a pending migration of the resource has this node as its target.
     pub fn is_migrating_to(&self, rsc: &str, node: &str) -> bool {
         self.migrating.iter().any(|it| it.rsc == rsc && it.target == node)
     }

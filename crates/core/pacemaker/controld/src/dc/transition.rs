@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::{Task, key::transition_key};
-use planner::{Doubts, Guard, Holder};
+use planner::{Doubts, Guard, Holder, PendingMigration};
 use sansio::Mono;
 use sansio::edge::Level;
 use transition::{
@@ -423,6 +423,12 @@ impl Transition {
         }
         for hold in self.doubts.holds().iter().filter(|_| pass.state == PassStatus::Terminated) {
             crate::journal::report_hold(rt, hold.held.task(), &hold.reason, &hold.remedy);
+        }
+        if pass.state == PassStatus::Terminated {
+            for PendingMigration { rsc, source, target, .. } in self.doubts.pending_migrations() {
+                let text = format!("Waiting for the migration of {rsc} from {source} to {target}");
+                rt.log(Level::Notice, text);
+            }
         }
         self.log_refusals(rt);
         let (next, reason) = self.execution()?.next_step();

@@ -6,7 +6,7 @@ use std::time::Duration;
 use pcmk_types::Task;
 use transition::{Action, ActionIndex, GraphExecution};
 
-use super::action::{clone_name, is_connection, is_unfencing, moved_connection, router};
+use super::action::{clone_name, is_connection, is_unfencing, moved_connection, router, target};
 use super::{GraphRun, Transition};
 
 /// The bounds of [`GraphIndex::probing_after_abort`], in milliseconds.
@@ -64,12 +64,13 @@ impl Transition {
     }
 
     /// The `migrate_from` that follows `action`, if that is a `migrate_to`. `None` if an earlier
-    /// transition's migration of the resource is still pending, because its parameters may differ
+    /// transition's migration from that node is still pending, because its parameters may differ
     /// from this action's.
     pub(crate) fn migrate_from_after(&self, action: &Action) -> Option<ActionIndex> {
         let current = self.current.as_ref().filter(|_| action.header.operation == Task::MigrateTo);
         let resource = current.and(action.resource.as_ref())?;
-        current?.index.migration_away(action).filter(|_| !self.doubts.is_migrating(&resource.id))
+        let is_repeated = self.doubts.is_migrating_from(&resource.id, target(action));
+        current?.index.migration_away(action).filter(|_| !is_repeated)
     }
 
     /// [CLAIM-14] Whether an action is a stop or probe on the target of a pending migration.
