@@ -82,17 +82,19 @@ fn parse_agent_name(agent: &str) -> Result<(&str, &str), String> {
 /// A promotion is journalled as the start of `ID@promoted`, because the promoted role must be
 /// active only once, whichever instance has it. Instances of an anonymous clone are
 /// interchangeable, so they are named after their node. If a start or stop is killed, the next
-/// monitor journals the state that it left.
+/// monitor journals the state that it left. A successful stop also ends a promoted role that no
+/// demotion has ended.
 fn wrapper_script(original: &Path) -> String {
     format!(
         r#"#!/bin/sh
 # Journals starts and stops for the lab, then does what {original} does.
 unfinished=/run/lab-unfinished.$OCF_RESOURCE_INSTANCE
+promoted=/run/lab-promoted.$OCF_RESOURCE_INSTANCE
 case "$1" in
 monitor) event= role=; [ -s "$unfinished" ] || exec {original} "$@" ;;
 start) event=start role= ;;
 stop) event=stop role= ;;
-promote) event=start role=@promoted ;;
+promote) event=start role=@promoted; : > "$promoted" ;;
 demote) event=stop role=@promoted ;;
 *) exec {original} "$@" ;;
 esac
@@ -123,6 +125,10 @@ case $event$rc in
 start0 | stop0) note ok ;;
 start* | stop*) note failed ;;
 esac
+if [ "$event$rc" = stop0 ] && [ -e "$promoted" ]; then
+    rm "$promoted"
+    [ -n "$role" ] || {{ rsc=${{rsc%%:*}}@promoted; note begin; note ok; }}
+fi
 : > "$unfinished"
 exit $rc
 "#,
@@ -152,6 +158,36 @@ mod tests {
         assert!(fs::read_to_string(inside("layer", agent_path)).unwrap().contains("note begin"));
         let why = install("ocf:heartbeat:Nothing", &dir.join("base"), &layer).unwrap_err();
         assert!(why.contains("there is no agent ocf:heartbeat:Nothing"), "{why}");
+    }
+
+    /// The successful stops in the journal after these actions, each with its exit status.
+    fn journalled_stops(actions: &[(&str, &str)]) -> Vec<String> {
+        let directory = tempfile::tempdir().unwrap();
+        let dir = directory.path().to_str().unwrap();
+        fs::create_dir(format!("{dir}/obs")).unwrap();
+        fs::write(format!("{dir}/hostname"), "n1\n").unwrap();
+        let script = wrapper_script(Path::new("sh -c 'exit $2' agent"))
+            .replace(NODE_SHARE, dir)
+            .replace("/run/lab-", &format!("{dir}/"))
+            .replace("/etc/hostname", &format!("{dir}/hostname"));
+        for (action, status) in actions {
+            let mut shell = std::process::Command::new("sh");
+            shell.args(["-c", &script, "wrapper", action, status]);
+            shell.env("OCF_RESOURCE_INSTANCE", "db").status().unwrap();
+        }
+        let journal = fs::read_to_string(format!("{dir}/obs/n1.agents")).unwrap();
+        let events = journal.lines().filter_map(|line| Some(line.split_once(" n1 ")?.1.to_owned()));
+        events.filter(|event| event.starts_with("stop ok")).collect()
+    }
+
+    #[test]
+    fn only_a_successful_stop_or_demotion_ends_the_promoted_role() {
+        let after = |demote, stop| {
+            journalled_stops(&[("promote", "0"), ("demote", demote), ("stop", stop)])
+        };
+        assert_eq!(after("0", "0"), ["stop ok db@promoted", "stop ok db"]);
+        assert_eq!(after("7", "0"), ["stop ok db", "stop ok db@promoted"]);
+        assert_eq!(after("7", "1"), [""; 0]);
     }
 
     #[test]
