@@ -33,7 +33,9 @@ fn xml(bytes: &[u8]) -> bool {
         let Ok(doc) = Document::parse_with(bytes, options) else { continue };
         let text = doc.to_text(Form::UNFORMATTED.with_text());
         let again = Document::parse_with(text.as_bytes(), options).expect("well-formed output");
-        assert_eq!(again.to_text(Form::UNFORMATTED.with_text()), text);
+        // As with libxml2, CDATA sections that dropped text had separated merge in the second read.
+        let merged = |text: &str| text.replace("]]><![CDATA[", "");
+        assert_eq!(merged(&again.to_text(Form::UNFORMATTED.with_text())), merged(&text));
         is_accepted = true;
     }
     is_accepted
