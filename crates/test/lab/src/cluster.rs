@@ -1,6 +1,6 @@
 //! Implements the scenario runner's [`Cluster`] trait for a lab.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use sansio::observe::{Node, Observation};
 use scenario::checkers::Interval;
@@ -34,6 +34,7 @@ pub struct LabCluster {
     /// Whether the scenario has healed a partition.
     has_merged: bool,
     pub(crate) observer: Option<Observer>,
+    created: Instant,
 }
 
 impl LabCluster {
@@ -50,6 +51,7 @@ impl LabCluster {
             cib_restarts: Vec::new(),
             has_merged: false,
             observer: None,
+            created: Instant::now(),
         }
     }
 
@@ -81,6 +83,10 @@ fn node_list(nodes: &NodeSet) -> String {
 impl Cluster for LabCluster {
     fn now(&self) -> u64 {
         journal::now()
+    }
+
+    fn monotonic_now(&self) -> u64 {
+        u64::try_from(self.created.elapsed().as_nanos()).unwrap_or(u64::MAX)
     }
 
     fn apply(&mut self, action: &Action<NodeSet>) -> Result<(), String> {
@@ -150,7 +156,7 @@ impl Cluster for LabCluster {
             if let Some(observer) = &mut self.observer {
                 observations.iter().for_each(observer);
             }
-            if !observations.is_empty() || journal::now() >= deadline {
+            if !observations.is_empty() || self.monotonic_now() >= deadline {
                 return Ok(observations);
             }
             if !self.lab.is_running() {

@@ -17,6 +17,12 @@ pub trait Cluster {
     /// Nanoseconds on the clock of the observations.
     fn now(&self) -> u64;
 
+    /// Nanoseconds on the clock of the deadlines, which never jumps. A cluster whose observations
+    /// use the wall clock must provide another one.
+    fn monotonic_now(&self) -> u64 {
+        self.now()
+    }
+
     /// Applies an action. An error fails the scenario, unless the step retries the action.
     fn apply(&mut self, action: &Action<NodeSet>) -> Result<(), String>;
 
@@ -136,7 +142,7 @@ impl Run<'_> {
 
     /// Processes the pending observations without advancing time.
     fn drain(&mut self, cluster: &mut dyn Cluster) -> Result<(), String> {
-        let now = cluster.now();
+        let now = cluster.monotonic_now();
         self.advance(cluster, now)
     }
 
@@ -170,10 +176,10 @@ impl Run<'_> {
         ms: u64,
         condition: &Condition,
     ) -> Result<(), String> {
-        let deadline = cluster.now() + ms * 1_000_000;
+        let deadline = cluster.monotonic_now() + ms * 1_000_000;
         loop {
             let Some(why) = self.why_not(condition)? else { return Ok(()) };
-            if cluster.now() >= deadline {
+            if cluster.monotonic_now() >= deadline {
                 return Err(format!("not true within {ms} ms: {why}"));
             }
             self.advance(cluster, deadline)?;
@@ -186,9 +192,9 @@ impl Run<'_> {
         ms: u64,
         action: &Action<NodeSet>,
     ) -> Result<(), String> {
-        let deadline = cluster.now() + ms * 1_000_000;
+        let deadline = cluster.monotonic_now() + ms * 1_000_000;
         while let Err(why) = cluster.apply(action) {
-            if cluster.now() >= deadline {
+            if cluster.monotonic_now() >= deadline {
                 return Err(format!("does not succeed within {ms} ms: {why}"));
             }
             self.pass(cluster, RETRY_MS)?;
@@ -202,12 +208,12 @@ impl Run<'_> {
         ms: u64,
         condition: &Condition,
     ) -> Result<(), String> {
-        let deadline = cluster.now() + ms * 1_000_000;
+        let deadline = cluster.monotonic_now() + ms * 1_000_000;
         loop {
             if let Some(why) = self.why_not(condition)? {
                 return Err(format!("not true: {why}"));
             }
-            if cluster.now() >= deadline {
+            if cluster.monotonic_now() >= deadline {
                 return Ok(());
             }
             self.advance(cluster, deadline)?;
@@ -215,8 +221,8 @@ impl Run<'_> {
     }
 
     fn pass(&mut self, cluster: &mut dyn Cluster, ms: u64) -> Result<(), String> {
-        let deadline = cluster.now() + ms * 1_000_000;
-        while cluster.now() < deadline {
+        let deadline = cluster.monotonic_now() + ms * 1_000_000;
+        while cluster.monotonic_now() < deadline {
             self.advance(cluster, deadline)?;
         }
         Ok(())
