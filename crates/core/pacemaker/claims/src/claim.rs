@@ -68,6 +68,19 @@ pub struct Claim {
 }
 
 impl Claim {
+    /// A settled claim on a started service.
+    pub fn new(agent: Agent, parameters: Parameters) -> Self {
+        Self {
+            agent,
+            parameters,
+            role: Role::Started,
+            state: State::Settled,
+            migration: None,
+            awaited_notifications: BTreeMap::new(),
+            peers: BTreeSet::new(),
+        }
+    }
+
     /// Adds nodes to those for which the instance awaits the post-notification of a task.
     pub(crate) fn await_notification<'a>(
         &mut self,

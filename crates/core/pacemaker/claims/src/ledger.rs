@@ -13,6 +13,8 @@ const META: &str = "CRM_meta_";
 /// The meta-attribute that marks a second probe, which follows a probe with other parameters that
 /// has found nothing.
 pub const SECOND_PROBE: &str = "CRM_meta_is_second_probe";
+/// [CLAIM-14] The meta-attribute of a stop or probe on the target of a pending migration.
+pub const MIGRATION_PENDING: &str = "CRM_meta_migration_pending";
 
 /// An action that does not recur.
 #[derive(Clone, Copy, Debug)]
@@ -40,24 +42,28 @@ pub struct Outcome {
     pub exit: i32,
 }
 
-/// The claims of one node, by resource ID.
+/// The claims of one node, and the services that are migrating to it, by resource ID.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Ledger(BTreeMap<String, Claim>);
+pub struct Ledger {
+    claims: BTreeMap<String, Claim>,
+    /// The claims that the node will have once these services may have arrived.
+    arrivals: BTreeMap<String, Claim>,
+}
 
 impl Ledger {
     /// The claim on a resource.
     pub fn get(&self, rsc: &str) -> Option<&Claim> {
-        self.0.get(rsc)
+        self.claims.get(rsc)
     }
 
     /// All claims, in the order of their resources' IDs.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &Claim)> {
-        self.0.iter().map(|(rsc, claim)| (rsc.as_str(), claim))
+        self.claims.iter().map(|(rsc, claim)| (rsc.as_str(), claim))
     }
 
     /// Adds a claim that was stored or received.
     pub fn restore(&mut self, rsc: String, claim: Claim) {
-        self.0.insert(rsc, claim);
+        self.claims.insert(rsc, claim);
     }
 
     /// [CLAIM-1] Records what an action may do, before it runs.
@@ -66,14 +72,14 @@ impl Ledger {
             Task::Start | Task::Promote => true,
             Task::MigrateFrom => !mutant::active("CLAIM-1/weaken"),
             // The target of an interrupted migration has the resource without a claim.
-            Task::Stop => !self.0.contains_key(call.rsc),
+            Task::Stop => !self.claims.contains_key(call.rsc),
             Task::Demote | Task::MigrateTo => false,
             _ => return,
         };
         if creates_claim && !mutant::active("CLAIM-1/remove") {
             self.claim(call);
         }
-        let Some(claim) = self.0.get_mut(call.rsc) else { return };
+        let Some(claim) = self.claims.get_mut(call.rsc) else { return };
         claim.state =
             State::Unfinished { action: call.action.clone(), timeout_ms: call.timeout_ms };
         claim.migration = call.migration();
@@ -85,10 +91,35 @@ impl Ledger {
         }
     }
 
-    /// [CLAIM-14] Claims a service that another node may have moved here, unless it has a claim.
-    pub fn presume(&mut self, call: &Call<'_>) {
-        if !self.0.contains_key(call.rsc) {
-            self.claim(call);
+    /// The service that is migrating to this node, until an action has accounted for it.
+    pub fn arrival(&self, rsc: &str) -> Option<&Claim> {
+        self.arrivals.get(rsc)
+    }
+
+    /// All expected arrivals, in the order of their resources' IDs.
+    pub fn arrivals(&self) -> impl Iterator<Item = (&str, &Claim)> {
+        self.arrivals.iter().map(|(rsc, arrival)| (rsc.as_str(), arrival))
+    }
+
+    /// [CLAIM-12] Records a service whose migration to this node begins, or a stored arrival.
+    pub fn expect_arrival(&mut self, rsc: String, arrival: Claim) {
+        self.arrivals.insert(rsc, arrival);
+    }
+
+    /// [CLAIM-14] Applies an action to its resource's expected arrival, before [`Self::begin`].
+    pub fn update_arrival(&mut self, call: &Call<'_>) {
+        if call.parameters.iter().any(|(name, _)| name == MIGRATION_PENDING) {
+            // A node that has missed the announcement learns of the migration here.
+            let arrival = || Claim::new(call.agent.clone(), call.agent_parameters());
+            self.arrivals.entry(call.rsc.to_owned()).or_insert_with(arrival);
+        } else if matches!(call.action, Task::MigrateFrom | Task::Stop | Task::Start) {
+            // These create a claim.
+            self.arrivals.remove(call.rsc);
+        } else if *call.action == Task::Monitor
+            && let Some((rsc, arrival)) = self.arrivals.remove_entry(call.rsc)
+        {
+            // [CLAIM-5] With a claim, the probe also looks for the announced parameters.
+            self.claims.entry(rsc).or_insert(arrival);
         }
     }
 
@@ -101,14 +132,14 @@ impl Ledger {
             Task::Stop if call.has_stopped(outcome) => self.release(call.rsc),
             Task::Start | Task::Promote | Task::MigrateFrom => self.on_activation(call, outcome),
             Task::Stop | Task::Demote | Task::MigrateTo => {
-                let Some(claim) = self.0.get_mut(call.rsc) else { return };
+                let Some(claim) = self.claims.get_mut(call.rsc) else { return };
                 claim.state = if outcome.is_success() { State::Settled } else { call.unfinished() };
                 if *call.action == Task::Demote && outcome.is_success() {
                     claim.role = Role::Started;
                 }
             }
             Task::Reload | Task::ReloadAgent if outcome.is_success() => {
-                if let Some(claim) = self.0.get_mut(call.rsc) {
+                if let Some(claim) = self.claims.get_mut(call.rsc) {
                     claim.parameters = call.agent_parameters();
                 }
             }
@@ -119,7 +150,7 @@ impl Ledger {
     /// Marks a claim as refreshed, because an administrator has cleaned up or refreshed the
     /// resource.
     pub fn refresh(&mut self, rsc: &str) {
-        if let Some(claim) = self.0.get_mut(rsc) {
+        if let Some(claim) = self.claims.get_mut(rsc) {
             claim.state = State::Refreshed;
         }
     }
@@ -128,7 +159,7 @@ impl Ledger {
     /// case that peer has stopped. Returns whether there is such an instance.
     pub fn on_node_returned(&mut self, node: &str) -> bool {
         let mut has_peer = false;
-        for claim in self.0.values_mut().filter(|claim| claim.peers.contains(node)) {
+        for claim in self.claims.values_mut().filter(|claim| claim.peers.contains(node)) {
             claim.await_notification(&Task::Stopped, [node]);
             has_peer = true;
         }
@@ -138,7 +169,7 @@ impl Ledger {
     /// Removes a claim, because the resource has stopped, the node was fenced, or the cluster no
     /// longer manages the resource.
     pub fn release(&mut self, rsc: &str) {
-        self.0.remove(rsc);
+        self.claims.remove(rsc);
     }
 
     /// Creates or renews the claim that a call needs. `None` for a fence device, which changes
@@ -147,15 +178,8 @@ impl Ledger {
         if call.agent.class.eq_ignore_ascii_case("stonith") {
             return None;
         }
-        let claim = self.0.entry(call.rsc.to_owned()).or_insert_with(|| Claim {
-            agent: call.agent.clone(),
-            parameters: call.agent_parameters(),
-            role: Role::Started,
-            state: State::Settled,
-            migration: None,
-            awaited_notifications: BTreeMap::new(),
-            peers: BTreeSet::new(),
-        });
+        let new = || Claim::new(call.agent.clone(), call.agent_parameters());
+        let claim = self.claims.entry(call.rsc.to_owned()).or_insert_with(new);
         if *call.action != Task::Promote {
             (claim.agent, claim.parameters) = (call.agent.clone(), call.agent_parameters());
         }
@@ -186,7 +210,7 @@ impl Ledger {
             }
             return;
         }
-        let Some(claim) = self.0.get(probe.rsc) else { return };
+        let Some(claim) = self.claims.get(probe.rsc) else { return };
         // The former parameters may be the very mistake that the administrator has corrected.
         let is_corrected = claim.state == State::Refreshed
             && probe.parameters.iter().any(|(name, _)| name == SECOND_PROBE);
@@ -210,7 +234,7 @@ impl Ledger {
     }
 
     fn on_notification(&mut self, call: &Call<'_>) {
-        let claim = self.0.get_mut(call.rsc);
+        let claim = self.claims.get_mut(call.rsc);
         let Some((claim, task)) = claim.zip(call.meta("notify_operation").map(Task::from)) else {
             return;
         };

@@ -1,5 +1,7 @@
 //! A claim as XML, in the executor's files and in its replies.
 
+use std::collections::BTreeSet;
+
 use ha_xml::{NodeId, NodeRef};
 use pcmk_proto::executor::DataElement;
 use pcmk_proto::xml::XmlBuilder;
@@ -9,12 +11,14 @@ use crate::{Agent, Claim, Ledger, Migration, Role, State};
 
 /// The name of a claim's element.
 pub const ELEMENT: &str = "claim";
+/// The name of an expected arrival's element, which has the content of a claim.
+pub const ARRIVAL_ELEMENT: &str = "arrival";
 /// A page ends after the claim with which it reaches about this many bytes.
 const PAGE_BYTES: usize = 64 << 10;
 /// In a reply: the resource after which the next page begins.
 const NEXT_PAGE: &str = "lrmd_claims_after";
 
-/// Writes a claim into an element named [`ELEMENT`].
+/// Writes a claim into an element named [`ELEMENT`] or [`ARRIVAL_ELEMENT`].
 pub fn write(text: &mut XmlBuilder, element: NodeId, rsc: &str, claim: &Claim) {
     let Claim { agent, parameters, role, state, migration, awaited_notifications, peers } = claim;
     let mut set = |name: &str, value: &str| text.set_on(element, name, value);
@@ -79,15 +83,20 @@ pub fn read(element: NodeRef<'_>) -> Option<(String, Claim)> {
     Some((data.owned_attr("id")?, claim))
 }
 
-/// Adds the claims that follow the resource `after` to a reply, as far as one message holds them.
+/// Adds the claims and expected arrivals that follow the resource `after` to a reply, as far as one
+/// message holds them.
 pub fn write_page(reply: &mut XmlBuilder, ledger: &Ledger, after: &str) {
     let mut bytes = 0;
-    for (rsc, claim) in ledger.iter().skip_while(|(rsc, _)| *rsc <= after) {
-        let element = reply.add_element(reply.root(), ELEMENT);
-        write(reply, element, rsc, claim);
-        let parameters = claim.parameters.iter().map(|(name, value)| name.len() + value.len() + 4);
-        let peers = claim.peers.iter().map(|it| it.len() + 1);
-        bytes += 256 + parameters.chain(peers).sum::<usize>();
+    for rsc in resources(ledger).into_iter().skip_while(|rsc| *rsc <= after) {
+        for (name, claim) in [(ELEMENT, ledger.get(rsc)), (ARRIVAL_ELEMENT, ledger.arrival(rsc))] {
+            let Some(claim) = claim else { continue };
+            let element = reply.add_element(reply.root(), name);
+            write(reply, element, rsc, claim);
+            let parameters =
+                claim.parameters.iter().map(|(key, value)| key.len() + value.len() + 4);
+            let peers = claim.peers.iter().map(|it| it.len() + 1);
+            bytes += 256 + parameters.chain(peers).sum::<usize>();
+        }
         if bytes >= PAGE_BYTES {
             reply.set(NEXT_PAGE, rsc);
             return;
@@ -95,13 +104,17 @@ pub fn write_page(reply: &mut XmlBuilder, ledger: &Ledger, after: &str) {
     }
 }
 
-/// Adds the claims of a reply to a ledger. Returns the argument for the next request, if any.
+fn resources(ledger: &Ledger) -> BTreeSet<&str> {
+    ledger.iter().chain(ledger.arrivals()).map(|(rsc, _)| rsc).collect()
+}
+
+/// Adds the contents of a reply to a ledger. Returns the argument for the next request, if any.
 pub fn read_page<'a>(reply: NodeRef<'a>, ledger: &mut Ledger) -> Option<&'a str> {
-    let mut is_new = false;
-    for (rsc, claim) in reply.elements().filter(|it| it.is(ELEMENT)).filter_map(read) {
-        is_new |= ledger.get(&rsc).is_none();
-        ledger.restore(rsc, claim);
-    }
+    let known = resources(ledger).len();
+    let all = |name| reply.elements().filter(move |it| it.is(name)).filter_map(read);
+    all(ELEMENT).for_each(|(rsc, claim)| ledger.restore(rsc, claim));
+    all(ARRIVAL_ELEMENT).for_each(|(rsc, arrival)| ledger.expect_arrival(rsc, arrival));
+    let is_new = resources(ledger).len() > known;
     // A peer that repeats a page must not keep the controller asking.
     reply.attr(NEXT_PAGE).filter(|_| is_new)
 }
@@ -128,6 +141,7 @@ mod tests {
     fn a_large_ledger_arrives_whole_in_several_pages() {
         let mut sent = Ledger::default();
         (0..100).for_each(|number| sent.restore(format!("r{number}"), claim(2000)));
+        ["r7", "s"].into_iter().for_each(|rsc| sent.expect_arrival(rsc.to_owned(), claim(1)));
         let (mut received, mut after, mut pages) = (Ledger::default(), Some(String::new()), 0);
         while let Some(cursor) = after {
             let mut reply = XmlBuilder::new("lrmd_reply");

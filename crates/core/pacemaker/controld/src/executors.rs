@@ -139,11 +139,12 @@ impl Executors {
     }
 
     /// Attaches the resources of a remote node that this controller has connected to. `claims` are
-    /// those that its executor reported, and are released if the node was fenced.
-    pub(crate) fn attach_remote(&mut self, rt: &Runtime, name: &str, claims: Ledger) {
+    /// those that its executor reported, if it keeps any, and are released if the node was fenced.
+    pub(crate) fn attach_remote(&mut self, rt: &Runtime, name: &str, claims: Option<Ledger>) {
         let was_fenced = self.note_return(name);
         let resources = self.remote_or_new(rt, name);
-        resources.attach(remote_node(name), claims);
+        resources.executor_keeps_claims = claims.is_some();
+        resources.attach(remote_node(name), claims.unwrap_or_default());
         if was_fenced {
             resources.release_claims();
         }

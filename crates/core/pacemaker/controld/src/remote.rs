@@ -397,11 +397,9 @@ impl Remote<'_> {
                     node.stream.take().into_iter().for_each(|stream| stream.close(status.rt));
                 }
                 Effect::Attach => {
-                    executors.attach_remote(
-                        status.rt,
-                        name,
-                        std::mem::take(&mut node.greeting.claims),
-                    );
+                    let claims = std::mem::take(&mut node.greeting.claims);
+                    let claims = node.greeting.keeps_claims.then_some(claims);
+                    executors.attach_remote(status.rt, name, claims);
                     check_watchdog(status, watchdog, node);
                 }
                 Effect::Detach(pending) => {

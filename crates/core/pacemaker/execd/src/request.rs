@@ -18,6 +18,7 @@ pub(crate) enum RequestKind {
     Alert,
     ListRecurring,
     ListClaims,
+    ExpectArrival,
     /// A message of the IPC proxy, which only pacemaker-remoted supports.
     ForwardIpc,
     Unknown,
@@ -58,6 +59,7 @@ impl Request {
             "lrmd_alert_exec" => RequestKind::Alert,
             "lrmd_get_recurring" => RequestKind::ListRecurring,
             "lrmd_get_claims" => RequestKind::ListClaims,
+            "lrmd_expect_arrival" => RequestKind::ExpectArrival,
             "ipc_fwd" => RequestKind::ForwardIpc,
             _ => RequestKind::Unknown,
         }

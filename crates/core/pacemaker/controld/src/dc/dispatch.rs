@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::local_resources::{EXPECT_ARRIVAL, MIGRATION_PENDING, Requester};
+use crate::local_resources::{EXPECT_ARRIVAL, Requester};
 use ha_xml::{Document, NodeRef};
 use messaging::cluster::DaemonType;
 use pcmk_types::Task;
@@ -45,7 +45,7 @@ impl Dispatcher<'_> {
     fn announce_migration(&mut self, index: ActionIndex) {
         let Some((action, xml)) = self.with_key(index) else { return };
         let router = &self.transition.router_of(&action).to_owned();
-        // // A controller of another version would execute the action at once.
+        // A controller of another version would execute the action at once.
         if self.nodes.id_of(router).is_some_and(|node| self.nodes.roster().get(node).reconciles) {
             self.invoke(EXPECT_ARRIVAL, router, &xml);
         }
@@ -136,7 +136,7 @@ impl Dispatcher<'_> {
         let parameters = xml.root().child("attributes").map(NodeRef::id);
         if let Some(parameters) = parameters.filter(|_| self.transition.may_precede_arrival(action))
         {
-            set(&mut xml, parameters, MIGRATION_PENDING, "true");
+            set(&mut xml, parameters, claims::MIGRATION_PENDING, "true");
         }
         Some((action.clone(), xml))
     }

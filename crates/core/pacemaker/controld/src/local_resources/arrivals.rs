@@ -2,25 +2,17 @@
 //! accounted for them.
 
 use cib_status::EXPECTED_ARRIVAL;
-use claims::Call;
+use claims::Claim;
 use ha_xml::{NodeId, NodeRef};
 use pcmk_proto::xml::XmlBuilder;
 use pcmk_types::Task;
 
-use crate::local_resources::op::{Agent, Op, Parameters};
+use crate::local_resources::claims::with_call;
+use crate::local_resources::op::{Agent, Op, Parameters, agent_of};
 use crate::local_resources::resources::LocalResources;
 
 /// Systole's message with a `migrate_from` that the receiver must not execute yet.
 pub(crate) const EXPECT_ARRIVAL: &str = "expect_arrival";
-/// [CLAIM-14] The meta-attribute of a stop or probe on the target of a pending migration.
-pub(crate) const MIGRATION_PENDING: &str = "CRM_meta_migration_pending";
-
-/// A service that may arrive, or may have arrived.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Arrival {
-    pub(crate) agent: Agent,
-    parameters: Parameters,
-}
 
 impl LocalResources {
     /// [CLAIM-12] Records a service whose migration to this node begins.
@@ -34,17 +26,21 @@ impl LocalResources {
         if agent.is_connection() {
             return;
         }
-        let agent = self.recorded_agent(rsc).unwrap_or(agent);
+        let Agent { class, provider, name } = self.recorded_agent(rsc).unwrap_or(agent);
         let parameters = Op::read(action, rsc, &Task::MigrateFrom, None).agent_parameters();
-        self.arrivals.insert(rsc.to_owned(), Arrival { agent, parameters });
+        let arrival = Claim::new(claims::Agent { class, provider, name }, parameters);
+        if self.executor_keeps_claims {
+            self.link.expect_arrival(&mut self.out, rsc, &arrival);
+        }
+        self.claims.expect_arrival(rsc.to_owned(), arrival);
         self.write_expected_arrivals(Some(rsc));
     }
 
     /// Writes the mark of one resource, or of all, into the CIB.
     pub(crate) fn write_expected_arrivals(&mut self, rsc: Option<&str>) {
-        let selected = self.arrivals.iter().filter(|(id, _)| rsc.is_none_or(|rsc| rsc == *id));
+        let selected = self.claims.arrivals().filter(|(id, _)| rsc.is_none_or(|rsc| rsc == *id));
         let updates = selected.map(|(rsc, arrival)| {
-            let (mut xml, resource) = self.history_update(rsc, &arrival.agent);
+            let (mut xml, resource) = self.history_update(rsc, &agent_of(arrival));
             self.add_expected_arrival(&mut xml, resource, rsc, self.last_result(rsc));
             xml
         });
@@ -61,7 +57,7 @@ impl LocalResources {
         rsc: &str,
         last: Option<&Op>,
     ) {
-        if self.arrivals.contains_key(rsc) {
+        if self.claims.arrival(rsc).is_some() {
             xml.set_on(resource, EXPECTED_ARRIVAL, &last.map_or(0, |op| op.call_id).to_string());
         }
     }
@@ -71,34 +67,14 @@ impl LocalResources {
     /// has claimed the service.
     pub(crate) fn migration_parameters(&self, rsc: &str, task: &Task) -> Option<Parameters> {
         let ends_migration = matches!(task, Task::MigrateFrom | Task::Stop);
-        let announced = ends_migration.then(|| self.arrivals.get(rsc))?;
+        let announced = ends_migration.then(|| self.claims.arrival(rsc))?;
         let arrived =
             self.claims.get(rsc).filter(|it| *task == Task::MigrateFrom && it.migration.is_none());
         announced.map(|it| &it.parameters).or_else(|| Some(&arrived?.parameters)).cloned()
     }
 
-    /// Applies an action that is about to run to the resource's expected arrival.
+    /// Applies an action that is about to run to the resource's expected arrival, as the executor does.
     pub(crate) fn update_arrival(&mut self, op: &Op, agent: &Agent) {
-        if op.parameters.contains_key(MIGRATION_PENDING) {
-            // A controller that has restarted since the announcement learns of the migration here.
-            let arrival = Arrival { agent: agent.clone(), parameters: op.agent_parameters() };
-            self.arrivals.entry(op.rsc.clone()).or_insert(arrival);
-        } else if matches!(op.action, Task::MigrateFrom | Task::Stop | Task::Start) {
-            // These create a claim.
-            self.arrivals.remove(&op.rsc);
-        } else if op.is_probe()
-            && let Some(Arrival { agent, parameters }) = self.arrivals.remove(&op.rsc)
-        {
-            // [CLAIM-5] With a claim, the probe also looks for the announced parameters.
-            let Agent { class, provider, name } = agent;
-            self.claims.presume(&Call {
-                rsc: &op.rsc,
-                agent: &claims::Agent { class, provider, name },
-                action: &op.action,
-                parameters: &Vec::from_iter(parameters),
-                timeout_ms: 0,
-                began_s: op.started_s,
-            });
-        }
+        with_call(op, agent, |call| self.claims.update_arrival(call));
     }
 }

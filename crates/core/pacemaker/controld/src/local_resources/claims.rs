@@ -173,22 +173,13 @@ impl LocalResources {
         if op.interval_ms > 0 {
             return;
         }
-        let Agent { class, provider, name } = agent.clone();
-        let call = Call {
-            rsc: &op.rsc,
-            agent: &claims::Agent { class, provider, name },
-            action: &op.action,
-            parameters: &Vec::from_iter(op.parameters.clone()),
-            timeout_ms: u32::try_from(op.timeout_ms).unwrap_or(0),
-            began_s: op.started_s,
-        };
-        match outcome(op) {
-            None => self.claims.begin(&call),
+        with_call(op, agent, |call| match outcome(op) {
+            None => self.claims.begin(call),
             Some(outcome) => {
                 self.timeouts_at_refresh_ms.remove(&op.rsc);
-                self.claims.complete(&call, outcome);
+                self.claims.complete(call, outcome);
             }
-        }
+        });
         // The controller itself is the agent of a connection, so nothing is left behind.
         if agent.is_connection() && found_nothing(op) {
             self.claims.release(&op.rsc);
@@ -261,16 +252,17 @@ impl LocalResources {
     /// DC stops the resource before it starts it elsewhere.
     pub(crate) fn distrust_probe(&self, probe: &mut Op) {
         let claim = self.claims.get(&probe.rsc).filter(|_| found_nothing(probe));
-        let (action, role) = match claim {
+        let (cause, role) = match claim {
             Some(Claim { state: State::Unfinished { action, .. }, role, .. }) => {
-                (action.as_str(), role)
+                (format!("An earlier {} did not complete", action.as_str()), role)
             }
-            Some(Claim { migration: Some(_), role, .. }) => ("migration", role),
+            Some(Claim { migration: Some(migration), role, .. }) => {
+                (format!("No stop has followed the migration to {}", migration.target), role)
+            }
             _ => return,
         };
         let exit = if *role == Role::Promoted { ocf::FAILED_PROMOTED } else { ocf::UNKNOWN_ERROR };
-        let reason =
-            format!("An earlier {action} did not complete, so the resource must be stopped");
+        let reason = format!("{cause}, so the resource must be stopped");
         probe.set_result(exit, ExecStatus::Done, Some(&reason));
     }
 
@@ -320,6 +312,22 @@ impl LocalResources {
             }
         }
     }
+}
+
+/// Passes an action to a rule of the ledger. Those ignore recurring actions.
+pub(crate) fn with_call(op: &Op, agent: &Agent, apply: impl FnOnce(&Call<'_>)) {
+    if op.interval_ms > 0 {
+        return;
+    }
+    let Agent { class, provider, name } = agent.clone();
+    apply(&Call {
+        rsc: &op.rsc,
+        agent: &claims::Agent { class, provider, name },
+        action: &op.action,
+        parameters: &Vec::from_iter(op.parameters.clone()),
+        timeout_ms: u32::try_from(op.timeout_ms).unwrap_or(0),
+        began_s: op.started_s,
+    });
 }
 
 fn outcome(op: &Op) -> Option<Outcome> {

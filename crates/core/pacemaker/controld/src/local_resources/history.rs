@@ -43,8 +43,8 @@ impl LocalResources {
         let pending_ops = self.pending_ops();
         let mut names: BTreeSet<String> = self.history.keys().cloned().collect();
         names.extend(pending_ops.iter().map(|(_, op)| op.rsc.clone()));
-        names.extend(self.claims.iter().map(|(rsc, _)| rsc.to_owned()));
-        names.extend(self.arrivals.keys().cloned());
+        let claimed = self.claims.iter().chain(self.claims.arrivals());
+        names.extend(claimed.map(|(rsc, _)| rsc.to_owned()));
         self.reported_notifications.clear();
         for rsc in &names {
             let pending = Vec::from_iter(pending_ops.iter().filter(|(_, op)| op.rsc == *rsc));
@@ -69,8 +69,7 @@ impl LocalResources {
 
     pub(crate) fn recorded_agent(&self, rsc: &str) -> Option<Agent> {
         let recorded = self.history.get(rsc).map(|record| record.agent.clone());
-        let claimed = recorded.or_else(|| self.claims.get(rsc).map(agent_of));
-        claimed.or_else(|| Some(self.arrivals.get(rsc)?.agent.clone()))
+        recorded.or_else(|| self.claims.get(rsc).or(self.claims.arrival(rsc)).map(agent_of))
     }
 
     fn add_entries(

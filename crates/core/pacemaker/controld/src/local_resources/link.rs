@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use claims::Claim;
 use pcmk_proto::executor::{Action, Request, registration};
 
 use crate::local_resources::op::{ActiveOp, Agent, Op};
@@ -27,6 +28,7 @@ pub(crate) enum State {
 pub(crate) enum PendingRequest {
     RegisterClient,
     Claims,
+    Arrival,
     /// A query of whether a resource is registered, and with which agent.
     Info(String),
     Register(String),
@@ -107,6 +109,17 @@ impl Link {
 
     pub(crate) fn claims(&mut self, out: &mut VecDeque<Output>, after: &str) {
         self.send(out, PendingRequest::Claims, Request::Claims(after).to_xml(ORIGIN));
+    }
+
+    pub(crate) fn expect_arrival(
+        &mut self,
+        out: &mut VecDeque<Output>,
+        rsc: &str,
+        arrival: &Claim,
+    ) {
+        let parameters = &Vec::from_iter(arrival.parameters.clone());
+        let request = Request::ExpectArrival { rsc, agent: &arrival.agent, parameters };
+        self.send(out, PendingRequest::Arrival, request.to_xml(ORIGIN));
     }
 
     pub(crate) fn info(&mut self, out: &mut VecDeque<Output>, rsc: &str) {

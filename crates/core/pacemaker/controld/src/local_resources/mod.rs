@@ -58,7 +58,7 @@ mod shutdown;
 mod tests;
 mod xpath;
 
-pub(crate) use self::arrivals::{EXPECT_ARRIVAL, MIGRATION_PENDING};
+pub(crate) use self::arrivals::EXPECT_ARRIVAL;
 pub(crate) use connection::{ConnectionResult, PendingActions};
 pub(crate) use output::{
     CibCall, CibRequest, ConnectionAction, ConnectionRequest, DirectReply, MetadataQuery, Output,

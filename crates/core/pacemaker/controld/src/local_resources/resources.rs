@@ -14,7 +14,6 @@ use pcmk_types::time::{LocalClock, Time};
 use sansio::Now;
 use sansio::edge::Level;
 
-use crate::local_resources::arrivals::Arrival;
 use crate::local_resources::link::{Link, PendingRequest, State};
 use crate::local_resources::op::{ActiveOp, Agent, DeferredResult, Op};
 use crate::local_resources::output::Output;
@@ -86,8 +85,6 @@ pub(crate) struct LocalResources {
     pub(crate) claims: Ledger,
     /// The timeouts of the actions that were running when their claims were refreshed, by resource.
     pub(crate) timeouts_at_refresh_ms: BTreeMap<String, i32>,
-    /// The services that are migrating here, by resource.
-    pub(crate) arrivals: BTreeMap<String, Arrival>,
     /// The awaited notifications that the CIB shows, by resource and task, with their nodes.
     pub(crate) reported_notifications: BTreeMap<(String, Task), String>,
     /// Whether the executor keeps claims. Upstream's does not.
@@ -136,7 +133,6 @@ impl LocalResources {
             history: BTreeMap::new(),
             claims: Ledger::default(),
             timeouts_at_refresh_ms: BTreeMap::new(),
-            arrivals: BTreeMap::new(),
             reported_notifications: BTreeMap::new(),
             executor_keeps_claims: false,
             executor_is_new: false,
@@ -245,7 +241,7 @@ impl LocalResources {
                 let why = LegacyCode(rc).text();
                 self.log(Level::Warning, format!("Alert {id} was not sent: {why}"));
             }
-            PendingRequest::Alert(_) => {}
+            PendingRequest::Alert(_) | PendingRequest::Arrival => {}
         }
     }
 

@@ -26,7 +26,8 @@ pub(super) struct Greeting {
     pub(super) uptime: Option<Duration>,
     /// `PCMK_node_start_state` on the node.
     pub(super) start_state: Option<String>,
-    /// The node's claims. Upstream's executor has none.
+    /// Whether the executor keeps claims. Upstream's does not.
+    pub(super) keeps_claims: bool,
     pub(super) claims: Ledger,
 }
 
@@ -283,6 +284,7 @@ fn read_greeting(reply: NodeRef<'_>) -> Result<Greeting, ProtocolError> {
     Ok(Greeting {
         uptime: number::<u32>(reply, "uptime").map(|seconds| Duration::from_secs(seconds.into())),
         start_state: reply.attr("node_start_state").map(str::to_owned),
+        keeps_claims: reply.attr(HAS_CLAIMS).is_some(),
         claims: Ledger::default(),
     })
 }

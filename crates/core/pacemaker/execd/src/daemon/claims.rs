@@ -4,11 +4,11 @@
 //! An agent starts only when its claim is stored, and a result is reported only when the change
 //! that it causes is stored.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 use agents::standard::Outcome;
-use claims::{Agent, Call, Ledger, State};
+use claims::{Agent, Call, Claim, Ledger, State};
 use ha_xml::Document;
 use pcmk_proto::xml::XmlBuilder;
 use sansio::edge::{
@@ -18,8 +18,11 @@ use sansio::{Now, mutant};
 
 use super::op::Op;
 use super::{Executor, OpId};
+use crate::request::Request;
 
 const FILE_PREFIX: &str = "claim-";
+/// Added to the name of a claim's file, this gives that of an expected arrival.
+const ARRIVAL_SUFFIX: &str = ".arrival";
 const TEMPORARY_FILE: &str = "new";
 /// The size limit for reading a claim's file. A claim is no larger than the request that caused it.
 const MAX_FILE_BYTES: u64 = 32 << 20;
@@ -44,6 +47,8 @@ pub(super) enum Continuation {
 #[derive(Debug, Default)]
 pub(super) struct ClaimStore {
     pub(super) ledger: Ledger,
+    /// The resources whose expected arrival has changed since it was stored.
+    unstored_arrivals: BTreeSet<String>,
     programs: BTreeMap<FilesId, Continuation>,
     program_count: u64,
     /// Whether the latest file program has failed.
@@ -63,11 +68,11 @@ impl Executor {
     }
 
     /// Updates the resource's claim when an action begins (`outcome` is `None`) or completes.
-    /// Returns whether the claim has changed. Recurring actions change no claim.
+    /// Returns whether the claim or the expected arrival has changed. Recurring actions change neither.
     pub(super) fn update_claim(&mut self, id: OpId, outcome: Option<&Outcome>) -> bool {
         let Some(op) = self.ops.get(&id).filter(|op| !op.recurs()) else { return false };
         let (ledger, agent) = (&mut self.claims.ledger, agent_of(op));
-        let before = ledger.get(&op.rsc).cloned();
+        let (claim, arrival) = (ledger.get(&op.rsc).cloned(), ledger.arrival(&op.rsc).cloned());
         let call = Call {
             rsc: &op.rsc,
             agent: &agent,
@@ -77,12 +82,32 @@ impl Executor {
             began_s: op.started_wall_s,
         };
         match outcome {
-            None => ledger.begin(&call),
+            None => {
+                ledger.update_arrival(&call);
+                ledger.begin(&call);
+            }
             Some(it) => {
                 ledger.complete(&call, claims::Outcome { status: it.status, exit: it.exit });
             }
         }
-        ledger.get(&op.rsc) != before.as_ref()
+        if ledger.arrival(&op.rsc) != arrival.as_ref() {
+            self.claims.unstored_arrivals.insert(op.rsc.clone());
+            return true;
+        }
+        ledger.get(&op.rsc) != claim.as_ref()
+    }
+
+    /// [CLAIM-12] Stores a service that is migrating to this node. `None` if the request is incomplete.
+    pub(super) fn expect_arrival(&mut self, now: Now, request: &Request) -> Option<()> {
+        let data = request.rsc()?;
+        let rsc = data.owned_attr("lrmd_rsc_id")?;
+        let (class, name) = data.owned_attr("lrmd_class").zip(data.owned_attr("lrmd_type"))?;
+        let agent = Agent { class, provider: data.owned_attr("lrmd_provider"), name };
+        let arrival = Claim::new(agent, data.parameters().into_iter().collect());
+        self.claims.ledger.expect_arrival(rsc.clone(), arrival);
+        self.claims.unstored_arrivals.insert(rsc.clone());
+        self.store_claim(now, &rsc, Continuation::Nothing);
+        Some(())
     }
 
     /// Releases the claim of a resource that is being unregistered. After an administrator's
@@ -104,32 +129,23 @@ impl Executor {
     pub(super) fn store_claim(&mut self, now: Now, rsc: &str, next: Continuation) {
         let is_skipped = mutant::active("CLAIM-4/remove")
             || mutant::active("CLAIM-4/weaken") && matches!(next, Continuation::Launch(_));
+        let has_new_arrival = self.claims.unstored_arrivals.remove(rsc);
         if !self.config.stores_claims || is_skipped {
             return self.continue_action(now, next);
         }
-        let name = file_name(rsc);
-        let steps = match self.claims.ledger.get(rsc) {
-            None => vec![FileStep::Remove { name }],
-            Some(claim) => {
-                let mut xml = XmlBuilder::new(claims::xml::ELEMENT);
-                let root = xml.root();
-                claims::xml::write(&mut xml, root, rsc, claim);
-                vec![
-                    FileStep::Create {
-                        name: TEMPORARY_FILE.into(),
-                        mode: 0o600,
-                        bytes: xml.to_bytes(),
-                    },
-                    FileStep::Rename { from: TEMPORARY_FILE.into(), to: name },
-                ]
-            }
-        };
+        let ledger = &self.claims.ledger;
+        let mut steps = store_steps(file_name(rsc), claims::xml::ELEMENT, rsc, ledger.get(rsc));
+        // The claim is written first, because it may replace the arrival.
+        if has_new_arrival {
+            let name = file_name(rsc) + ARRIVAL_SUFFIX;
+            steps.extend(store_steps(name, claims::xml::ARRIVAL_ELEMENT, rsc, ledger.arrival(rsc)));
+        }
         self.run_program(steps, next);
     }
 
     /// Whether any resource may be active.
     pub fn has_claims(&self) -> bool {
-        self.claims.ledger.iter().next().is_some()
+        self.claims.ledger.iter().chain(self.claims.ledger.arrivals()).next().is_some()
     }
 
     /// Whether the executor started this file program, as opposed to the daemon that contains it.
@@ -168,6 +184,9 @@ impl Executor {
 
     fn restore_claim(&mut self, file: &str, bytes: &[u8]) {
         match Document::parse(bytes).ok().and_then(|xml| claims::xml::read(xml.root())) {
+            Some((rsc, arrival)) if file.ends_with(ARRIVAL_SUFFIX) => {
+                self.claims.ledger.expect_arrival(rsc, arrival);
+            }
             Some((rsc, mut claim)) => {
                 // The unfinished action cannot still be running, because this executor has killed
                 // the agents of its predecessor (EXE-5).
@@ -203,6 +222,18 @@ impl Executor {
             self.log(Level::Warning, text);
         }
     }
+}
+
+/// The steps that replace the file `name` with a claim, or that remove it.
+fn store_steps(name: String, element: &str, rsc: &str, claim: Option<&Claim>) -> Vec<FileStep> {
+    let Some(claim) = claim else { return vec![FileStep::Remove { name }] };
+    let mut xml = XmlBuilder::new(element);
+    let root = xml.root();
+    claims::xml::write(&mut xml, root, rsc, claim);
+    vec![
+        FileStep::Create { name: TEMPORARY_FILE.into(), mode: 0o600, bytes: xml.to_bytes() },
+        FileStep::Rename { from: TEMPORARY_FILE.into(), to: name },
+    ]
 }
 
 fn agent_of(op: &Op) -> Agent {

@@ -93,6 +93,9 @@ impl Executor {
             RequestKind::Alert => Response::rc(self.queue_alert(conn, request)),
             RequestKind::ListRecurring => Response::reply(self.list_recurring(request)),
             RequestKind::ListClaims => Response::reply(self.claims_page(request)),
+            RequestKind::ExpectArrival => {
+                Response::rc(self.expect_arrival(now, request).map_or(errno::EINVAL, |()| 0))
+            }
             RequestKind::ForwardIpc => Response::rc(errno::EPROTONOSUPPORT),
             RequestKind::Unknown => {
                 let other = request.op();

@@ -1,8 +1,9 @@
 //! Requests to the executor.
 
+use ha_xml::NodeId;
 use pcmk_types::Task;
 
-use super::{CallOptions, IS_REFRESH, PROTOCOL, SERVICE, WANTS_CLAIMS};
+use super::{CallOptions, IS_REFRESH, PROTOCOL, RegisteredAgent, SERVICE, WANTS_CLAIMS};
 use crate::xml::XmlBuilder;
 
 /// An action to run on a registered resource.
@@ -46,6 +47,15 @@ pub enum Request<'a> {
     Refresh(&'a str),
     /// Asks for a page of the claims that follow the resource with this ID.
     Claims(&'a str),
+    /// Records a service that is migrating to the node. Only an executor with claims supports this.
+    ExpectArrival {
+        /// The resource's ID.
+        rsc: &'a str,
+        /// The service's agent.
+        agent: &'a RegisteredAgent,
+        /// The parameters with which the service is running.
+        parameters: &'a [(String, String)],
+    },
     /// Runs an action. A recurring one is reported only when its result changes.
     Execute(Action<'a>),
     /// Cancels a recurring action.
@@ -79,6 +89,7 @@ impl Request<'_> {
             Self::Register { .. } => ("lrmd_rsc_register", 0, CallOptions::DROP_RECURRING),
             Self::Unregister(_) | Self::Refresh(_) => ("lrmd_rsc_unregister", 0, none),
             Self::Claims(_) => ("lrmd_get_claims", 0, none),
+            Self::ExpectArrival { .. } => ("lrmd_expect_arrival", 0, none),
             Self::Execute(action) => {
                 ("lrmd_rsc_exec", action.timeout_ms, CallOptions::CHANGES_ONLY)
             }
@@ -106,9 +117,16 @@ impl Request<'_> {
                 xml.set_all(data, &[("lrmd_rsc_id", Some(rsc)), (IS_REFRESH, Some("true"))]);
             }
             Self::Register { rsc, class, provider, agent } => {
-                xml.set_on(data, "lrmd_rsc_id", rsc);
-                xml.set_all(data, &[("lrmd_class", Some(class)), ("lrmd_provider", provider)]);
-                xml.set_on(data, "lrmd_type", agent);
+                set_resource(xml, data, rsc, (class, provider, agent));
+            }
+            Self::ExpectArrival { rsc, agent, parameters } => {
+                set_resource(
+                    xml,
+                    data,
+                    rsc,
+                    (&agent.class, agent.provider.as_deref(), &agent.name),
+                );
+                xml.add_parameters(data, parameters);
             }
             Self::Execute(action) => {
                 xml.set_on(data, "lrmd_rsc_id", action.rsc);
@@ -139,6 +157,17 @@ pub fn registration(client_name: &str) -> String {
     let mut xml = command("register");
     xml.set("lrmd_clientname", client_name).set("lrmd_protocol_version", PROTOCOL);
     xml.set(WANTS_CLAIMS, "true").to_xml()
+}
+
+fn set_resource(
+    xml: &mut XmlBuilder,
+    data: NodeId,
+    rsc: &str,
+    (class, provider, agent): (&str, Option<&str>, &str),
+) {
+    xml.set_on(data, "lrmd_rsc_id", rsc);
+    xml.set_all(data, &[("lrmd_class", Some(class)), ("lrmd_provider", provider)]);
+    xml.set_on(data, "lrmd_type", agent);
 }
 
 fn command(operation: &str) -> XmlBuilder {

@@ -94,6 +94,7 @@ fn an_arriving_service_keeps_its_parameters() {
         let arrival = super::bench::action("web", "migrate_from", 0, "port='80'");
         bench.send(crate::local_resources::EXPECT_ARRIVAL, "tengine", None, &arrival);
         assert!(bench.agents.is_empty());
+        bench.restart_controller();
         bench.execute(task, "port='81'");
         if task != "stop" {
             bench.complete_metadata(AGENT);

@@ -83,6 +83,27 @@ pub(super) fn a_claim_is_stored_before_the_agent_starts_and_until_it_stops() {
     assert!(!is_claimed(&directory.executor()));
 }
 
+/// [CLAIM-12]
+#[test]
+fn an_expected_arrival_is_stored_until_a_probe_turns_it_into_a_claim() {
+    let mut directory = RuntimeDir::default();
+    let mut first = directory.executor();
+    let request = "<lrmd_command lrmd_op='lrmd_expect_arrival'><lrmd_calldata><lrmd_rsc \
+        lrmd_rsc_id='d' lrmd_class='ocf' lrmd_type='Dummy'><attributes port='80'/></lrmd_rsc>\
+        </lrmd_calldata></lrmd_command>";
+    assert_eq!(first.request_as(ROOT, request), 0);
+    directory.serve(&mut first);
+
+    let mut second = directory.executor();
+    assert!(!is_claimed(&second) && second.executor.has_claims());
+    second.exec("d", "monitor", 0);
+    directory.serve(&mut second);
+
+    let ledger = directory.executor().executor.claims.ledger;
+    assert_eq!(ledger.arrival("d"), None);
+    assert_eq!(ledger.get("d").unwrap().parameters["port"], "80");
+}
+
 #[test]
 fn a_storage_failure_blocks_no_agent() {
     let mut directory = RuntimeDir::default();

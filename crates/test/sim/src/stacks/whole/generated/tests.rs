@@ -388,6 +388,7 @@ fn the_guarantees_hold_in_rare_situations() {
 fn the_guarantees_hold_for_interrupted_migrations() {
     for (seed, situation) in [
         (77, "[CLAIM-12] the target refuses a migrate_from during a join, after an edit"),
+        (623, "[CLAIM-12] the target's controller restarts before an edit"),
         (1536, "[CLAIM-14] the source stops while the target is lost, and a join follows"),
         (1642, "[MIGRATE-4] a probe replaces the stop on the source, and the target is fenced"),
         (1864, "[CTRL-80] the target is a new DC, and shuts down"),
@@ -395,6 +396,7 @@ fn the_guarantees_hold_for_interrupted_migrations() {
         (2156, "[CTRL-80] a new DC chooses another target"),
         (3404, "[PLAN-15] the source's controller restarts, and the target shuts down"),
         (3728, "[CTRL-81] a node with a newer CIB joins, and probes are disabled"),
+        (7537, "[CLAIM-12] all of the target's daemons restart before an edit"),
     ] {
         let case = super::moves::migration(seed);
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
