@@ -148,6 +148,10 @@ fn read(source: &Arc<String>, options: ParseOptions) -> Result<Document, OffsetE
         let reason = format!("character U+{:04X} is not allowed in XML", u32::from(c));
         return Err(OffsetError::new(at, reason));
     }
+    // quick-xml would skip it without counting its bytes, so that every offset would be wrong.
+    if source.starts_with('\u{feff}') {
+        return Err(OffsetError::new(0, "a second byte order mark is not allowed; remove it"));
+    }
     let mut reader = Reader::from_str(source);
     reader.config_mut().check_comments = true;
     let mut builder = Builder::new(source, options);

@@ -142,3 +142,9 @@ fn lines_are_those_of_the_end_of_the_start_tag() {
     assert_eq!(doc.root().line(), Some(1));
     assert_eq!(doc.root().child("b").unwrap().line(), Some(3));
 }
+
+#[test]
+fn a_second_byte_order_mark_is_rejected() {
+    let error = Document::parse("\u{feff}\u{feff}<b><a n='1'/>]</b>".as_bytes()).unwrap_err();
+    assert!(error.reason.contains("byte order mark"), "{error}");
+}
