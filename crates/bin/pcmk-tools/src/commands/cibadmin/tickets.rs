@@ -1,0 +1,56 @@
+//! Keeps the replacement of a whole CIB from restoring an outdated state of the tickets. Another
+//! site may hold a ticket that was granted when the copy was made.
+
+use ha_xml::{Document, EditError, NodeRef};
+
+/// Gives `replacement` the state of each ticket that `live` has. Returns the IDs of the tickets
+/// that it would have granted, revoked, activated or put in standby.
+pub(super) fn keep_states(
+    replacement: &mut Document,
+    live: NodeRef<'_>,
+) -> Result<Vec<String>, EditError> {
+    let mut differing = Vec::new();
+    let Some(status) = replacement.root().child("status").map(NodeRef::id) else {
+        return Ok(differing);
+    };
+    for state in live.elements().filter(|state| state.is("ticket_state")) {
+        let Some(id) = state.xml_id() else { continue };
+        let tickets = match replacement.node(status).child("tickets").map(NodeRef::id) {
+            Some(tickets) => tickets,
+            None => replacement.add_element(status, "tickets")?,
+        };
+        let copy = replacement.node(tickets).child_with_id("ticket_state", id);
+        let is_set = |it: Option<NodeRef<'_>>, name| {
+            pcmk_types::boolean::is_true(it.and_then(|it| it.attr(name)))
+        };
+        let differs = |name| is_set(copy, name) != is_set(Some(state), name);
+        differing.extend((differs("granted") || differs("standby")).then(|| id.to_owned()));
+        let copy = copy.map(NodeRef::id);
+        replacement.insert_copy(tickets, copy, state)?;
+        if let Some(copy) = copy {
+            replacement.remove(copy)?;
+        }
+    }
+    Ok(differing)
+}
+
+#[cfg(test)]
+mod tests {
+    use ha_xml::Form;
+
+    use super::*;
+
+    #[test]
+    fn a_known_ticket_keeps_its_state() {
+        let state = |id, granted| format!("<ticket_state id=\"{id}\" granted=\"{granted}\"/>");
+        let cib = |states: &str| format!("<cib><status><tickets>{states}</tickets></status></cib>");
+        let live = format!("<tickets>{}{}</tickets>", state("a", false), state("b", true));
+        let live = Document::parse(live.as_bytes()).unwrap();
+        let old = cib(&(state("a", true) + &state("new", true)));
+        let mut replacement = Document::parse(old.as_bytes()).unwrap();
+        assert_eq!(keep_states(&mut replacement, live.root()).unwrap(), ["a", "b"]);
+        let expected = cib(&(state("a", false) + &state("new", true) + &state("b", true)));
+        assert_eq!(replacement.to_text(Form::UNFORMATTED), expected);
+        assert!(keep_states(&mut replacement, live.root()).unwrap().is_empty());
+    }
+}
