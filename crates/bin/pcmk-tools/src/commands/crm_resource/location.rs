@@ -17,6 +17,9 @@ use crate::output::Output;
 
 const CONSTRAINTS: &str = "constraints";
 
+/// Creates a `<constraints>` with one location for a role.
+type Builder = fn(Location<'_>, &str) -> Result<Document, EditError>;
+
 /// The content of a constraint that `--move` or `--ban` creates.
 #[derive(Clone, Copy, Debug)]
 struct Location<'a> {
@@ -180,12 +183,8 @@ fn move_to(
     let host = cluster[dest].name.to_string();
     let from = current.map(|node| cluster[node].name.to_string());
     let until = expiry_time(args.lifetime.as_deref(), output)?;
-    // An old preference that cannot be removed is overwritten below, but a ban from the
-    // destination that stays would defeat the move.
-    let _ = clear_everywhere(session, &name, false, args.force);
-    clear_on(session, &name, &host, true, args.force)?;
     let spec = Location { rsc: &name, node: &host, promoted, until: until.as_deref() };
-    add_constraint(session, spec, prefer_constraint)?;
+    prefer(session, spec, args.force)?;
     if args.force && !is_on_dest {
         match from {
             Some(from) => {
@@ -205,6 +204,26 @@ fn move_to(
         }
     }
     Ok(())
+}
+
+/// Makes a node the preferred one, and removes a ban from it.
+fn prefer(session: &mut Session, spec: Location<'_>, force: bool) -> Result<(), ReturnCode> {
+    let Location { rsc, node, .. } = spec;
+    let id = format!("cli-prefer-{rsc}");
+    if session.cib.is_live() && location_ids(&session.cluster).contains(&id) {
+        // Without any preference, the DC could begin to move the resource to a third node.
+        for node in spellings(session, rsc, node) {
+            session.delete_by_xpath(&format!("//rsc_location[@id='{}']", ban_id(rsc, &node)))?;
+        }
+        if write_constraint(session, "cib_replace", spec, prefer_constraint).is_ok() {
+            return Ok(());
+        }
+    }
+    // An old preference that cannot be removed is overwritten below, but a ban from the
+    // destination that stays would defeat the move.
+    let _ = clear_everywhere(session, rsc, false, force);
+    clear_on(session, rsc, node, true, force)?;
+    add_constraint(session, spec, prefer_constraint)
 }
 
 /// The single node that a move leaves, if there is one, and the number of active instances. A
@@ -252,12 +271,21 @@ fn expiry_time(
     Ok(Some(end))
 }
 
-/// Writes the constraint that `build` creates. If the CIB refuses the role `Promoted`, this retries
-/// with the legacy name `Master`. If both fail, the first error is returned.
 fn add_constraint(
     session: &mut Session,
     spec: Location<'_>,
-    build: fn(Location<'_>, &str) -> Result<Document, EditError>,
+    build: Builder,
+) -> Result<(), ReturnCode> {
+    write_constraint(session, "cib_modify", spec, build)
+}
+
+/// Writes the constraint that `build` creates. If the CIB refuses the role `Promoted`, this retries
+/// with the legacy name `Master`. If both fail, the first error is returned.
+fn write_constraint(
+    session: &mut Session,
+    operation: &'static str,
+    spec: Location<'_>,
+    build: Builder,
 ) -> Result<(), ReturnCode> {
     let roles: &[&str] = match spec.promoted {
         false => &["Started"],
@@ -268,7 +296,10 @@ fn add_constraint(
     let mut result = Ok(());
     for role in roles {
         let document = build(spec, role).map_err(|_| EINVAL)?;
-        let attempt = session.update_cib("cib_modify", CONSTRAINTS, document.root());
+        // Replacing the section would remove all other constraints.
+        let location = document.root().child("rsc_location").filter(|_| operation == "cib_replace");
+        let attempt =
+            session.update_cib(operation, CONSTRAINTS, location.unwrap_or(document.root()));
         if attempt.is_ok() {
             return Ok(());
         }
@@ -393,13 +424,18 @@ fn clear_on(
     with_bans: bool,
     force: bool,
 ) -> Result<(), ReturnCode> {
+    let all = spellings(session, rsc, node);
+    all.iter().try_for_each(|node| clear_spelling(session, rsc, node, with_bans, force))
+}
+
+/// The node's name, and the other ways in which the resource's locations spell it.
+fn spellings(session: &Session, rsc: &str, node: &str) -> BTreeSet<String> {
     let configuration = session.cluster.document.root().child("configuration");
     let section = configuration.and_then(|all| all.child(CONSTRAINTS));
     let locations = section.into_iter().flat_map(NodeRef::elements);
     let locations = locations.filter(|location| location.attr("rsc") == Some(rsc));
     let names = locations.flat_map(node_names).filter(|name| name.eq_ignore_ascii_case(node));
-    let spellings: BTreeSet<String> = names.chain([node]).map(str::to_owned).collect();
-    spellings.iter().try_for_each(|node| clear_spelling(session, rsc, node, with_bans, force))
+    names.chain([node]).map(str::to_owned).collect()
 }
 
 /// The nodes that a location names, directly or in a rule about `#uname`.
