@@ -11,6 +11,8 @@ use pcmk_proto::attrd::Request;
 use pcmk_proto::cib::{Call, CallOptions, Operation};
 use pcmk_types::boolean::is_true;
 use pcmk_types::codes::{ExitCode, ReturnCode};
+use planner::Removal;
+use sched_model::UnpackOptions;
 
 use crate::arguments::{Opt, ParsedArgs};
 use crate::cib_source::{CibSource, query_xpath};
@@ -25,6 +27,8 @@ const TOOL: &str = "crm_node";
 /// How long `--remove` waits for the node to leave the membership, because the administrator may
 /// have stopped it only a moment ago.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long `--remove` waits for the resources on a removed remote or guest node to stop.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
 const LEAVE_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 const COMMANDS: OptionGroup = OptionGroup {
@@ -137,6 +141,12 @@ enum NodeError {
          a second time elsewhere. Stop Pacemaker and Corosync on it first"
     )]
     StillMember(String),
+    #[error(
+        "crm_node: Resources may be active on the remote node {0}, and removing it would start \
+         them a second time elsewhere. Stop them first. If the node is off, run `stonith_admin \
+         --confirm {0}`"
+    )]
+    MayBeActive(String),
     /// `node` is the name or "by ID", and `store` is the daemon or the CIB.
     #[error("crm_node: Could not purge node {node} from {store}: {}", .code.text())]
     Purge { node: String, store: &'static str, code: ReturnCode },
@@ -148,7 +158,7 @@ impl NodeError {
             Self::NoCommand | Self::ForceRequired => ExitCode::USAGE,
             Self::Controller(error) => error.code().exit(),
             Self::UnknownNode => ExitCode::NOHOST,
-            Self::StillMember(_) => ExitCode::UNSAFE,
+            Self::StillMember(_) | Self::MayBeActive(_) => ExitCode::UNSAFE,
             Self::Purge { code, .. } => code.exit(),
         }
     }
@@ -287,18 +297,27 @@ fn remove(node: &str) -> Result<(), NodeError> {
     let failed = |store, code| NodeError::Purge { node: label.to_owned(), store, code };
     let mut cib =
         CibSource::open(TOOL).map_err(|code| failed("CIB", code.modern()))?.quiet_if_missing();
+    if !wait_until_empty(&mut cib, node).map_err(|code| failed("CIB", code))? {
+        return Err(NodeError::MayBeActive(node.to_owned()));
+    }
     let spellings = match is_id {
         true => vec![node.to_owned()],
         false => spellings(&mut cib, node).map_err(|code| failed("CIB", code))?,
     };
     let node = spellings.first().map_or(node, String::as_str);
     let attribute = if is_id { "id" } else { "uname" };
+    // The daemons must not forget a node that the user's ACLs protect.
+    if cib.is_live() {
+        delete_from_cib(&mut cib, (attribute, node), CallOptions::DRY_RUN)
+            .map_err(|code| failed("CIB", code))?;
+    }
     request::send(TOOL, Recipient::LocalController, Task::RemoveNodeCache, &[(attribute, node)])?;
     attrd::call(TOOL, Request::RemoveNode { node, is_id })
         .map_err(|code| failed("attribute manager", code))?;
     fencer::remove_node(TOOL, (attribute, node)).map_err(|code| failed("fencer", code))?;
     for spelling in &spellings {
-        delete_from_cib(&mut cib, attribute, spelling).map_err(|code| failed("CIB", code))?;
+        delete_from_cib(&mut cib, (attribute, spelling), CallOptions::empty())
+            .map_err(|code| failed("CIB", code))?;
     }
     cib.finish().map_err(|code| failed("CIB", code.modern()))
 }
@@ -317,6 +336,23 @@ fn wait_until_left(node: &str) -> Result<(), NodeError> {
     Ok(())
 }
 
+/// [REM-34] Returns false if the node is a remote node on which resources may stay active.
+fn wait_until_empty(cib: &mut CibSource, node: &str) -> Result<bool, ReturnCode> {
+    let began = Instant::now();
+    loop {
+        let timeout =
+            match planner::removal(&query_xpath(cib, "/cib")?, node, UnpackOptions::default()) {
+                Removal::Safe => return Ok(true),
+                Removal::Draining => DRAIN_TIMEOUT,
+                Removal::Unsafe => LEAVE_TIMEOUT,
+            };
+        if began.elapsed() > timeout {
+            return Ok(false);
+        }
+        std::thread::sleep(LEAVE_POLL_INTERVAL);
+    }
+}
+
 /// The ways in which the CIB spells a node's name, the configured one first. Deletes match
 /// attribute values exactly, while node names are case-insensitive.
 fn spellings(cib: &mut CibSource, name: &str) -> Result<Vec<String>, ReturnCode> {
@@ -331,12 +367,16 @@ fn spellings(cib: &mut CibSource, name: &str) -> Result<Vec<String>, ReturnCode>
 }
 
 /// Deletes the node's entries in the configuration and in the status.
-fn delete_from_cib(cib: &mut CibSource, attribute: &str, value: &str) -> Result<(), ReturnCode> {
+fn delete_from_cib(
+    cib: &mut CibSource,
+    (attribute, value): (&str, &str),
+    options: CallOptions,
+) -> Result<(), ReturnCode> {
     for (section, element) in [("nodes", "node"), ("status", "node_state")] {
         let mut input = Document::new(element).map_err(|_| EINVAL)?;
         let root = input.root().id();
         input.set_attr(root, attribute, value).map_err(|_| EINVAL)?;
-        let call = Call::new(Operation::Delete).with(CallOptions::SYNC_CALL);
+        let call = Call::new(Operation::Delete).with(CallOptions::SYNC_CALL | options);
         cib.execute(Call { section: Some(section), data: Some(input.root()), ..call })?;
     }
     Ok(())
@@ -357,7 +397,7 @@ mod tests {
         let found = spellings(&mut cib, "ALPHA").expect("a query");
         assert_eq!(found, ["Alpha", "alpha"]);
         for spelling in &found {
-            delete_from_cib(&mut cib, "uname", spelling).expect("a delete");
+            delete_from_cib(&mut cib, ("uname", spelling), CallOptions::empty()).expect("a delete");
         }
         assert_eq!(spellings(&mut cib, "alpha"), Ok(vec![]));
         assert_eq!(spellings(&mut cib, "BETA"), Ok(vec!["beta".to_owned()]));

@@ -51,7 +51,7 @@ struct RemoteNode {
     sessions: Sessions,
     /// The node is shutting down because it has failed the check of its watchdog.
     lacks_watchdog: bool,
-    /// The node's request for a shutdown was acknowledged.
+    /// The node has requested a shutdown.
     is_shutting_down: bool,
 }
 
@@ -326,13 +326,13 @@ impl Remote<'_> {
             return;
         };
         rt.log(Level::Notice, format!("{name} requested shutdown of its remote connection"));
+        *is_shutting_down = true;
         let answer = if self.state.in_maintenance.contains(key) {
             rt.log(Level::Notice, format!("Not stopping resources on {name}: it is unmanaged"));
             "shutdown_nack"
         } else {
             let time = rt.epoch_s().to_string();
             attrd.set_on(rt, name, true, "shutdown", Some(&time));
-            *is_shutting_down = true;
             "shutdown_ack"
         };
         stream.answer_shutdown(rt, answer);
@@ -407,7 +407,8 @@ impl Remote<'_> {
                     executors.remote(key).into_iter().for_each(|all| all.detach(now, pending));
                 }
                 Effect::NodeUp => {
-                    status.node_up(name, &node.greeting);
+                    let is_respawned = executors.local().is_some_and(|it| !it.executor_is_new);
+                    status.node_up(name, &node.greeting, is_respawned);
                     executors.remote(key).into_iter().for_each(|all| all.write_claims(now));
                 }
                 Effect::NodeMoved => {

@@ -99,6 +99,7 @@ pub(crate) enum LinkId {
 /// Collects everything that the parts want the driver to do.
 pub(crate) struct Runtime {
     now: Now,
+    started: Option<Mono>,
     machine: Arc<dyn Machine>,
     timers: TimerTable<Timer>,
     outputs: Outbox<Output<NoJob>>,
@@ -115,6 +116,7 @@ impl Runtime {
     pub(crate) fn new(machine: Arc<dyn Machine>) -> Self {
         Self {
             now: Now::default(),
+            started: None,
             machine,
             timers: TimerTable::new(),
             outputs: Outbox::with_bound(OUTPUTS_MAX),
@@ -129,6 +131,12 @@ impl Runtime {
 
     pub(crate) fn set_now(&mut self, now: Now) {
         self.now = now;
+        self.started.get_or_insert(now.mono);
+    }
+
+    /// The time of the controller's first input.
+    pub(crate) fn started(&self) -> Option<Mono> {
+        self.started
     }
 
     /// The time of the input that is being handled.

@@ -7,6 +7,7 @@ use ha_xml::NodeRef;
 use pcmk_types::{Task, ocf};
 
 use crate::guests::{guest_name, setting};
+use crate::reach::Constraints;
 use crate::remotes::Remotes;
 use crate::status::{is_running, may_be_active};
 use crate::unreachable::is_earlier;
@@ -43,20 +44,31 @@ impl Absence {
     }
 }
 
-pub(crate) fn find(cib: NodeRef<'_>, remotes: &Remotes) -> Vec<Absence> {
+pub(crate) fn find(
+    cib: NodeRef<'_>,
+    remotes: &Remotes,
+    constraints: &Constraints<'_>,
+) -> Vec<Absence> {
     let down = nodes(cib).filter(|node| node.is_remote() && !node.is_member());
-    down.filter_map(|node| absence_of(cib, node, remotes)).collect()
+    down.filter_map(|node| absence_of(cib, node, remotes, constraints)).collect()
 }
 
-fn absence_of(cib: NodeRef<'_>, node: NodeState<'_>, remotes: &Remotes) -> Option<Absence> {
+fn absence_of(
+    cib: NodeRef<'_>,
+    node: NodeState<'_>,
+    remotes: &Remotes,
+    constraints: &Constraints<'_>,
+) -> Option<Absence> {
     let configuration = cib.child("configuration")?;
     let resources = configuration.child("resources")?;
     let connections: Vec<_> = cluster_nodes(cib).filter_map(|it| it.history(node.id())).collect();
     if connections.iter().copied().any(is_running) {
         return None;
     }
-    let is_empty = !remotes.has_no_host(node.id()) && !node.histories().any(may_be_active);
-    let has_shut_down = node.has_shut_down() && is_empty;
+    let mut active = node.histories().filter(|it| may_be_active(*it));
+    let has_shut_down = node.has_shut_down()
+        && !remotes.has_no_host(node.id())
+        && active.all(|it| constraints.is_unmanaged_on(it.id(), node.id()));
     let is_connection = |it: &History<'_>| it.is_connection() && it.id() == node.id();
     let Some(History(primitive)) = resources.descendants().map(History).find(is_connection) else {
         return if has_shut_down { absence_of_guest(cib, resources, node.id()) } else { None };

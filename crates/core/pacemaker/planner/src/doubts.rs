@@ -47,7 +47,7 @@ impl Doubts {
             Remotes::read(cib.root(), unseen, &unreachable.assumed_empty, &mut banned_from);
         permitted.retain(|node| remotes.has_no_host(node));
         verdict.holds.extend(remotes.holds(members::unprobed(cib.root())));
-        let absences = absences::find(cib.root(), &remotes);
+        let absences = absences::find(cib.root(), &remotes, &constraints);
         verdict.holds.extend(absences.iter().filter_map(Absence::hold));
         let migrating = pending_migrations(cib.root(), notable);
         Self { verdict, remotes, absences, containers: guests::containers(cib.root()), migrating }

@@ -26,6 +26,7 @@ mod reach;
 mod remotes;
 pub mod simulation;
 mod status;
+mod stranded;
 mod unprobed;
 mod unprobed_targets;
 mod unreachable;
@@ -50,6 +51,7 @@ pub use self::late_arrivals::{PendingMigration, Source};
 use self::notable::Notable;
 pub use self::pending::{busy_resources, pending_actions};
 pub use self::status::{carried_claim, is_lost, may_be_active, may_be_promoted};
+pub use self::stranded::Removal;
 pub use self::version::dc_version;
 
 /// The mutations of the specification.
@@ -145,6 +147,7 @@ impl Planner {
         if options.fencing_enabled {
             doubts.add_holds(late_arrivals::holds(cib.root(), &doubts));
         }
+        doubts.add_holds(stranded::holds(cib.root(), &doubts, options.fencing_enabled));
         let mut input = cib;
         corrections::drop_unfinished_shutdowns(&mut input, &doubts);
         corrections::drop_idle_histories(&mut input, &doubts);
@@ -224,6 +227,11 @@ pub fn observed(cib: &Document, unpack_options: UnpackOptions) -> Document {
         expiry::keep_open_entries(&mut status, &Notable::of(cib), unpack_options.now);
     }
     status
+}
+
+/// [REM-34] Whether the state of a node may be removed from the CIB.
+pub fn removal(cib: &Document, node: &str, unpack_options: UnpackOptions) -> Removal {
+    stranded::removal(cib.root(), node, options_of(cib, unpack_options).fencing_enabled)
 }
 
 fn is_saved_input(cib: &Document) -> bool {

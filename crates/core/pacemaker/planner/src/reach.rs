@@ -4,7 +4,9 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ha_xml::Document;
-use sched_model::{Cluster, UnpackOptions};
+use pcmk_types::boolean::is_true;
+use pcmk_types::key::clone_strip;
+use sched_model::{Cluster, RscFlags, UnpackOptions};
 use scheduler::{Plan, Reach};
 
 /// Reads the constraints when they are first needed, because most inputs have no node in doubt.
@@ -25,14 +27,27 @@ impl<'a> Constraints<'a> {
         all.filter(|(_, reach)| *reach == Reach::Nothing).map(|(id, _)| id).collect()
     }
 
+    /// Whether the configuration keeps the cluster from acting on a primitive on a node.
+    pub(crate) fn is_unmanaged_on(&self, rsc: &str, node: &str) -> bool {
+        self.plan().is_some_and(|plan| {
+            let maintenance = plan.node_named(node).and_then(|it| plan.own_attr(it, "maintenance"));
+            let found = plan.resources.iter().find(|it| *it.def.id == *clone_strip(rsc));
+            is_true(maintenance) || found.is_some_and(|it| !it.is(RscFlags::MANAGED))
+        })
+    }
+
     fn reach_on(&self, node: &str) -> BTreeMap<String, Reach> {
+        let reach = |plan: &Plan| Some(plan.reach_on(plan.node_named(node)?));
+        self.plan().and_then(reach).unwrap_or_default()
+    }
+
+    fn plan(&self) -> Option<&Plan> {
         let read = || {
             Cluster::unpack_with_options(&without_status(self.cib), self.unpack_options)
                 .ok()
                 .map(Plan::check)
         };
-        let plan = self.plan.get_or_init(read).as_ref();
-        plan.and_then(|plan| Some(plan.reach_on(plan.node_named(node)?))).unwrap_or_default()
+        self.plan.get_or_init(read).as_ref()
     }
 }
 

@@ -64,6 +64,8 @@ bitflags::bitflags! {
         const STOP_UNEXPECTED = 1 << 28;
         /// The history has a demotion that failed while the instance was active.
         const DEMOTION_FAILED = 1 << 29;
+        /// The resource must restart, because its parameters have changed.
+        const REDEFINED = 1 << 30;
     }
 }
 

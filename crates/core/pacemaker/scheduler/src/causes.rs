@@ -233,6 +233,9 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
             "not running Pacemaker, or is still joining"
         };
         (state, Some(format!("Make sure that Pacemaker runs on {name}.")))
+    } else if details.maintenance && !is_true(cluster.own_attr(node, "maintenance")) {
+        let remedy = format!("Run `systole why {name}` to see why.");
+        ("in maintenance, because its connection is unmanaged", Some(remedy))
     } else if details.maintenance {
         let mut states = cib_status::nodes(cluster.document.root());
         let is_transient = states.find(|it| *it.id() == *details.id).is_some_and(|state| {

@@ -222,7 +222,9 @@ impl LocalResources {
         let (user, reason) = (requester.user.as_deref().unwrap_or_default(), LegacyCode(rc).text());
         self.log(Level::Error, format!("Not reprobing {} for {user}: {reason}", self.node.name));
         let op = Op { rsc: self.node.name.clone(), action: Task::Reprobe, ..Op::default() };
-        self.refuse_deletion(requester, op, rc);
+        if !requester.is_transition() {
+            self.refuse_deletion(requester, op, rc);
+        }
     }
 
     /// Deletes the history of all resources, so that the scheduler probes each of them again.

@@ -36,9 +36,10 @@ pub(crate) struct RemoteStatus<'a> {
 impl RemoteStatus<'_> {
     /// [REM-4] The connection has started. The node may have rebooted or run resources of its
     /// own, so its history is erased and it is probed. An earlier fencing no longer counts.
-    pub(super) fn node_up(&mut self, name: &str, greeting: &Greeting) {
+    /// `is_respawned` is set if this controller has started later than its executor.
+    pub(super) fn node_up(&mut self, name: &str, greeting: &Greeting, is_respawned: bool) {
         self.rt.log(Level::Info, format!("Announcing Pacemaker Remote node {name}"));
-        if !self.has_outlived_host(name, greeting) {
+        if !self.has_outlived_host(name, greeting, is_respawned) {
             self.delete_attributes(name);
         }
         // Deleting a nonexistent attribute makes the attribute manager learn the node's kind. This
@@ -107,9 +108,13 @@ impl RemoteStatus<'_> {
     }
 
     /// Whether only the node's previous host has failed, so that its attributes are still valid.
-    fn has_outlived_host(&self, name: &str, greeting: &Greeting) -> bool {
+    fn has_outlived_host(&self, name: &str, greeting: &Greeting, is_respawned: bool) -> bool {
         let uptime = greeting.uptime.filter(|uptime| !uptime.is_zero());
-        self.host_lost_at(name)
+        // The DC names this node as the host if the previous controller here had the connection.
+        let host = self.nodes.cache().remote_named(name).and_then(|peer| peer.host.as_deref());
+        let was_predecessor = is_respawned && host.is_some_and(|host| self.nodes.is_local(host));
+        (self.rt.started().filter(|_| was_predecessor))
+            .or_else(|| self.host_lost_at(name))
             .zip(uptime)
             .is_some_and(|(lost, uptime)| lost + uptime + UPTIME_SLACK >= self.rt.now().mono)
     }

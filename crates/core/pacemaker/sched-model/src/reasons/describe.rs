@@ -146,7 +146,8 @@ impl Cluster {
         if let Some(reason) = entry.exit_reason().filter(|reason| !reason.is_empty()) {
             text.push_str(&format!(" ({reason})"));
         }
-        let remedy = format!("{}, then run {}.", repair_advice(entry), self.cleanup_command(rsc));
+        let advice = repair_advice(entry, self[rsc].is_remote_connection);
+        let remedy = format!("{advice}, then run {}.", self.cleanup_command(rsc));
         Cause::new("history", text)
             .with_history_origin(node, entry.id().unwrap_or_default())
             .with_remedy(remedy)
@@ -169,8 +170,11 @@ fn result_text(entry: &HistoryEntry) -> String {
 }
 
 /// What to do about a failed operation before cleaning it up.
-fn repair_advice(entry: &HistoryEntry) -> &'static str {
+fn repair_advice(entry: &HistoryEntry, is_connection: bool) -> &'static str {
     match (entry.status, entry.rc) {
+        (Some(ExecStatus::Timeout), _) if is_connection => {
+            "Make sure that pacemaker_remote runs on the node and that its port can be reached"
+        }
         (Some(ExecStatus::Timeout), _) => {
             "Find out why the operation was slow, or raise its timeout"
         }

@@ -317,6 +317,7 @@ impl ConfigChecker<'_> {
         let action = self.cluster.rsc_action(rsc, &key, task.clone(), None, false);
         self.cluster.actions[action].set_reason(Some("resource definition change"), true);
         self.cluster.trigger_unfencing(Some(rsc), Some(node), "Device parameters changed", None);
+        self.cluster[rsc].flags.insert(RscFlags::REDEFINED);
     }
 
     fn reschedule(&mut self, rsc: RscIdx, task: &Task, interval_ms: u32, node: NodeIdx) {

@@ -109,9 +109,15 @@ impl RemoteOrderer<'_> {
         let stopping = self.cluster[remote].next_role == Role::Stopped;
         match self.ordered_task(action) {
             Task::Start | Task::Promote => {
-                let failed = state == ConnectionState::Failed;
-                let extra =
-                    if failed { OrderingFlags::FIRST_IMPLIES_THEN } else { OrderingFlags::empty() };
+                // [SCHED-75] A new address may lead to another machine.
+                let is_readdressed =
+                    self.cluster.verdict.is_planned && self.cluster[remote].is(RscFlags::REDEFINED);
+                let restarts = state == ConnectionState::Failed || is_readdressed;
+                let extra = if restarts {
+                    OrderingFlags::FIRST_IMPLIES_THEN
+                } else {
+                    OrderingFlags::empty()
+                };
                 self.order_after_start(remote, action, extra);
             }
             Task::Stop => {

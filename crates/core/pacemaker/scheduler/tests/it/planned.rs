@@ -119,6 +119,27 @@ fn far_with_db() -> String {
     )
 }
 
+/// [SCHED-75]
+#[test]
+fn a_new_address_of_a_remote_node_restarts_its_resources() {
+    let small = |parameters: &str, planner| {
+        without_probes(2)
+            .resource(&FAR.replace("/>", &format!(">{parameters}</primitive>")))
+            .primitive("db", &[], "")
+            .constraint(&location("db", "far", "100"))
+            .history(0, connection_entry("start", 0))
+            .status(&far_with_db())
+            .status(planner)
+    };
+    let server = "<instance_attributes id='i'><nvpair id='s' name='server' value='new'/>\
+        </instance_attributes>";
+    let restart = ["db_stop_0", "far_stop_0", "far_start_0", "db_start_0"];
+    assert_sequence(&small(server, PLANNED), &restart);
+    for unaffected in [small(server, ""), small("", PLANNED)] {
+        assert!(!unaffected.actions().iter().any(|it| it.starts_with("db_")));
+    }
+}
+
 #[test]
 fn an_order_on_a_failed_connection_forms_no_loop() {
     let failed = || {

@@ -408,6 +408,31 @@ fn attributes_survive_the_loss_of_the_host_but_not_a_reboot() {
 }
 
 #[test]
+fn attributes_survive_a_restart_of_the_hosts_controller() {
+    for (is_executor_new, greeting, deletions) in
+        [(false, "uptime='500'", 0), (false, "uptime='5'", 1), (true, "uptime='500'", 1)]
+    {
+        let mut kit = Kit::member();
+        kit.core.executors.local().unwrap().executor_is_new = is_executor_new;
+        let head = "crm_sys_to='crmd' crm_sys_from='crmd' id='far' in_ccm='1' connection_host='n1'";
+        kit.receive(3, &message("remote_state", head, ""));
+        kit.advance(60);
+        connect(&mut kit, "start", greeting);
+        assert_eq!(kit.count("attrd", &["peer-remove"]), deletions, "{greeting}");
+    }
+}
+
+#[test]
+fn a_reprobe_of_all_nodes_checks_the_users_permission_for_a_remote_node() {
+    let mut kit = monitored();
+    let head = "crm_sys_to='crmd' crm_sys_from='tool' crm_user='alice'";
+    kit.receive(2, &message("probe_again", head, "<rsc_op/>"));
+    let mut sent = kit.sent.iter().map(|(_, text)| text);
+    let first = sent.find(|text| text.contains("cib_delete") && text.contains("'far'")).unwrap();
+    assert!(first.contains("alice"), "{first}");
+}
+
+#[test]
 fn a_cleanup_leaves_the_connection_open() {
     let mut kit = monitored();
     let head = "crm_sys_to='crmd' crm_sys_from='tool' crm_host_to='n1'";
@@ -428,6 +453,7 @@ fn a_shutdown_is_acknowledged_unless_the_node_is_unmanaged() {
     say(&mut kit, request);
     assert_eq!(kit.count("attrd", &["\"shutdown\"", "attr_is_remote=\"1\""]), 1);
     assert_eq!(kit.count("remote", &["shutdown_ack"]), 1);
+    let mut kit = monitored();
     let list = "<pseudo_event><maintenance><node id='far' node_in_maintenance='1'/></maintenance>\
                 </pseudo_event>";
     kit.receive(2, &message("maintenance_nodes", "crm_sys_to='crmd' crm_sys_from='tengine'", list));
@@ -436,6 +462,7 @@ fn a_shutdown_is_acknowledged_unless_the_node_is_unmanaged() {
     assert_eq!(kit.count("remote", &["shutdown_nack"]), 1);
     kit.disconnect("remote");
     assert_eq!((results(&kit, "far_stop_0", 0, 0), kit.count("cib_shm", &MONITOR_FAILED)), (1, 0));
+    assert_eq!(kit.count("cib_shm", &["node_shut_down=\"1\""]), 1);
 }
 
 #[test]

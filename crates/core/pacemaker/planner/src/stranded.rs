@@ -1,0 +1,209 @@
+//! [REM-34] Resources on disconnected remote nodes whose history the scheduler ignores.
+
+use std::collections::BTreeSet;
+
+use cib_status::{Held, History, Hold, NodeState, Selection, cluster_nodes, nodes};
+use ha_xml::NodeRef;
+use pcmk_types::Task;
+use pcmk_types::key::clone_strip;
+
+use crate::Doubts;
+use crate::guard::without_fencing;
+use crate::guests::containers;
+use crate::migrations::follows;
+use crate::status::{is_running, may_be_active, may_be_promoted};
+
+/// Whether the state of a node may be removed from the CIB.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Removal {
+    /// It is no remote node, or its history shows nothing that must be remembered.
+    Safe,
+    /// Its connection was deleted, and the cluster is still stopping its resources.
+    Draining,
+    /// Its history is the only record of resources that may be active.
+    Unsafe,
+}
+
+pub(crate) fn removal(cib: NodeRef<'_>, name: &str, has_fencing: bool) -> Removal {
+    let found = nodes(cib).find(|node| node.is_remote() && node.id().eq_ignore_ascii_case(name));
+    match found.filter(|node| node.histories().any(may_be_active)) {
+        Some(node) if node.is_member() && is_removed(cib, node) => Removal::Draining,
+        Some(node) if node.is_member() || has_fencing => Removal::Unsafe,
+        Some(_) | None => Removal::Safe,
+    }
+}
+
+/// With fencing, the holds for the nodes that are no longer configured. Without it, those for the
+/// nodes that have shut down and left unmanaged resources running.
+pub(crate) fn holds(cib: NodeRef<'_>, doubts: &Doubts, has_fencing: bool) -> Vec<Hold> {
+    let remotes = nodes(cib).filter(|node| node.is_remote() && !is_connected(cib, *node));
+    let mut holds = Vec::new();
+    for node in remotes.filter(|node| node.histories().any(may_be_active)) {
+        let name = node.id();
+        let has_shut_down = doubts.absences().iter().any(|it| it.has_shut_down && it.node == name);
+        let (state, remedy, exempt) = if has_fencing && is_removed(cib, node) {
+            let remedy = format!(
+                "Configure the connection to {name} again. If nothing runs there any more, run \
+                 `stonith_admin --confirm {name}` instead."
+            );
+            ("was removed from the configuration", remedy, without_fencing(cib))
+        } else if !has_fencing && has_shut_down {
+            let remedy = format!("Start pacemaker_remote on {name}.");
+            ("has shut down without stopping it", remedy, Selection::Only(BTreeSet::new()))
+        } else {
+            continue;
+        };
+        for (held, role) in [(Held::Start, "running"), (Held::Promotion, "promoted")] {
+            let histories = node.histories().filter(|it| is_stranded(cib, *it, held));
+            let ids = histories.map(History::id).filter(|id| !exempt.contains(id));
+            let ids: BTreeSet<String> = ids.map(|id| clone_strip(id).to_owned()).collect();
+            holds.extend((!ids.is_empty()).then(|| Hold {
+                held,
+                resources: Selection::Only(ids),
+                node: name.to_owned(),
+                reason: format!("it may be {role} on the remote node {name}, which {state}"),
+                remedy: remedy.clone(),
+            }));
+        }
+    }
+    holds
+}
+
+fn is_connected(cib: NodeRef<'_>, remote: NodeState<'_>) -> bool {
+    let members = cluster_nodes(cib).filter(|host| host.is_member());
+    members.filter_map(|host| host.history(remote.id())).any(is_running)
+}
+
+/// Whether the configuration has no connection, guest or bundle with the node's name.
+fn is_removed(cib: NodeRef<'_>, remote: NodeState<'_>) -> bool {
+    primitive(cib, remote.id()).is_none() && !containers(cib).contains_key(remote.id())
+}
+
+fn primitive<'a>(cib: NodeRef<'a>, id: &str) -> Option<NodeRef<'a>> {
+    let mut all = cib.child("configuration")?.child("resources")?.descendants();
+    all.find(|element| element.is("primitive") && element.xml_id() == Some(id))
+}
+
+/// Whether a history shows a role that another node must not take. It does not if another node has
+/// had that role since, as after a removal under a DC of another version.
+fn is_stranded(cib: NodeRef<'_>, history: History<'_>, held: Held) -> bool {
+    let is_promotion = held == Held::Promotion;
+    let has_role = |it| may_be_active(it) && (!is_promotion || may_be_promoted(it));
+    let Some(last) = history.last_action().filter(|_| has_role(history)) else { return false };
+    let Some(primitive) = primitive(cib, clone_strip(history.id())) else { return false };
+    let mut parents = std::iter::successors(primitive.parent(), |it| it.parent());
+    let is_cloned = parents.any(|it| it.is("clone") || it.is("master") || it.is("bundle"));
+    let end = if is_promotion { Task::Demote } else { Task::Stop };
+    let mut others = nodes(cib).filter_map(|node| node.history(history.id()));
+    let is_superseded = others.any(|other| {
+        let later = other.last_action().filter(|it| follows(*it, last));
+        other.0.id() != history.0.id()
+            && later.is_some_and(|it| has_role(other) || it.task() == end)
+    });
+    (is_promotion || !is_cloned) && !is_superseded
+}
+
+#[cfg(test)]
+mod tests {
+    use ha_xml::Document;
+    use sched_model::UnpackOptions;
+
+    use super::*;
+
+    const CONNECTION: &str = "<primitive id='far' class='ocf' provider='pacemaker' type='remote'/>";
+    const DB: &str = "<primitive id='db' class='lsb' type='db'/>";
+
+    /// `db` has started on `far` in transition 3, and the connection has stopped since.
+    fn cib(changes: &[(&str, &str)]) -> Document {
+        let entry = |rsc: &str, task: &str, number: u32, rc: u32| {
+            format!(
+                "<lrm_resource id='{rsc}'><lrm_rsc_op id='{rsc}_last_0' interval='0' call-id='4' \
+                 operation='{task}' transition-key='1:{number}:0:x' rc-code='{rc}'/></lrm_resource>"
+            )
+        };
+        let text = format!(
+            "<cib><configuration><crm_config/><nodes/><resources>{DB}</resources></configuration>\
+             <status><node_state id='2' uname='n2' in_ccm='5' crmd='5'><lrm><lrm_resources>{}{}\
+             </lrm_resources></lrm></node_state><node_state id='far' remote_node='true' \
+             in_ccm='0' node_fenced='0'><lrm><lrm_resources>{}</lrm_resources></lrm></node_state>\
+             </status></cib>",
+            entry("far", "stop", 5, 0),
+            entry("db", "monitor", 2, 7),
+            entry("db", "start", 3, 0),
+        );
+        let text = changes.iter().fold(text, |text, (old, new)| {
+            assert!(text.contains(old), "{old}");
+            text.replace(old, new)
+        });
+        Document::parse(text.as_bytes()).unwrap()
+    }
+
+    fn held(changes: &[(&str, &str)]) -> Vec<Held> {
+        let input = crate::Planner::default().prepare(cib(changes), UnpackOptions::default());
+        input.doubts.holds().iter().map(|hold| hold.held).collect()
+    }
+
+    #[test]
+    fn a_resource_on_a_removed_node_is_not_started_elsewhere() {
+        let (configured, cloned) =
+            (format!("{CONNECTION}{DB}"), format!("<clone id='c'>{DB}</clone>"));
+        let stopped_later = (
+            "'monitor' transition-key='1:2:0:x' rc-code='7'",
+            "'stop' transition-key='1:4:0:x' rc-code='0'",
+        );
+        assert_eq!(held(&[]), [Held::Start]);
+        assert_eq!(held(&[(DB, &cloned), ("'start'", "'promote'")]), [Held::Promotion]);
+        for change in [
+            (DB, &*configured),
+            (DB, &cloned),
+            ("'stop'", "'start'"),
+            ("'start'", "'stop'"),
+            stopped_later,
+        ] {
+            assert_eq!(held(&[change]), [], "{change:?}");
+        }
+    }
+
+    /// [REM-28]
+    #[test]
+    fn a_node_that_has_shut_down_in_maintenance_is_not_connected() {
+        let configured = format!("{CONNECTION}{DB}");
+        let down = [(DB, &*configured), ("node_fenced='0'", "node_fenced='0' node_shut_down='1'")];
+        let maintenance = (
+            "<nodes/>",
+            "<nodes><node id='far' uname='far' type='remote'><instance_attributes id='i'>\
+             <nvpair id='m' name='maintenance' value='true'/></instance_attributes></node></nodes>",
+        );
+        let unmanaged = (
+            "type='db'/>",
+            "type='db'><meta_attributes id='i'><nvpair id='m' name='is-managed' value='false'/>\
+             </meta_attributes></primitive>",
+        );
+        let unfenced = (
+            "<crm_config/>",
+            "<crm_config><cluster_property_set id='s'>\
+             <nvpair id='f' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>",
+        );
+        assert_eq!(held(&down), []);
+        assert_eq!(held(&[down[0], down[1], maintenance]), [Held::Connection]);
+        assert_eq!(held(&[down[0], down[1], unmanaged]), [Held::Connection]);
+        assert_eq!(
+            held(&[down[0], down[1], maintenance, unfenced]),
+            [Held::Connection, Held::Start]
+        );
+    }
+
+    #[test]
+    fn a_state_that_records_an_active_resource_is_not_removed() {
+        let (configured, connected) = (format!("{CONNECTION}{DB}"), ("in_ccm='0'", "in_ccm='5'"));
+        for (changes, has_fencing, expected) in [
+            (&[][..], true, Removal::Unsafe),
+            (&[], false, Removal::Safe),
+            (&[("'start'", "'stop'")], true, Removal::Safe),
+            (&[connected], true, Removal::Draining),
+            (&[connected, (DB, &configured)], false, Removal::Unsafe),
+        ] {
+            assert_eq!(removal(cib(changes).root(), "FAR", has_fencing), expected, "{changes:?}");
+        }
+    }
+}
