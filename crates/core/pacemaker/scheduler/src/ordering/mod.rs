@@ -20,6 +20,7 @@ pub(crate) mod members;
 mod migration;
 mod pending;
 mod probes;
+mod renames;
 mod resolve;
 mod roles;
 #[cfg(test)]
@@ -44,6 +45,7 @@ use self::members::MemberTallies;
 use self::migration::{cancel_looping_migration, cancel_migration_to_restarting_guest};
 use self::pending::order_after_pending_starts;
 use self::probes::order_probes;
+use self::renames::order_probes_after_removed;
 use self::resolve::resolve_ordering;
 use crate::actions::fallback_ops::FallbackOps;
 use crate::common::graph_filter::belongs_in_graph;
@@ -121,6 +123,7 @@ pub(crate) fn apply_orderings(
     if orderer.cluster.verdict.is_planned {
         order_after_failed_demotions(orderer.cluster, orderings);
         order_dependents_after_unfencing(orderer.cluster, colocations);
+        order_probes_after_removed(orderer.cluster);
     }
     OrderingOutcome { held_actions, unpaired: orderer.unpaired }
 }

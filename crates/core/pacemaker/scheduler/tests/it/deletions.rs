@@ -1,6 +1,7 @@
-//! Which stops `remove-after-stop` follows with a deletion of the history.
+//! Removed resources, and the deletions of histories with `remove-after-stop`.
 
 use crate::cluster::{TestCluster, primitive};
+use crate::orders::is_sequence;
 use crate::planned::{PLANNED, collective, without_probes};
 
 /// Whether upstream's input and the planner's lead to a deletion on node one.
@@ -41,4 +42,16 @@ fn only_an_instance_that_stays_stopped_loses_its_history() {
     assert_eq!(deletes(|| clone().attribute(0, "standby", "true")), [true, true]);
     let order = "<rsc_order id='o' first='base' then='dbs'/>";
     assert_eq!(deletes(|| clone().primitive("base", &[], "").constraint(order)), [true, false]);
+}
+
+/// [SCHED-76]
+#[test]
+fn a_renamed_resource_is_probed_after_the_stop_under_its_former_id() {
+    let waits = |agent: &str, planner| {
+        let renamed = primitive("new", &[], "").replace("Nothing", agent);
+        let small = TestCluster::of(1).resource(&renamed).ran(0, "old", "start", 0);
+        is_sequence(&small.status(planner), &["old_stop_0", "new_monitor_0", "new_start_0"])
+    };
+    assert!(waits("Nothing", PLANNED));
+    assert!(!waits("Other", PLANNED) && !waits("Nothing", ""));
 }
