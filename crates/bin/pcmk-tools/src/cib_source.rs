@@ -10,6 +10,7 @@ mod cluster_file;
 mod file;
 pub(crate) mod remote;
 mod shadow;
+mod tickets;
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -26,6 +27,7 @@ use crate::print::{NO_CLUSTER, hint, print_error};
 use file::FileCib;
 pub(crate) use file::save;
 pub(crate) use shadow::{SHADOW_VARIABLE, path as shadow_path};
+pub(crate) use tickets::keep_tickets;
 
 /// How long to wait for the CIB's feature set. It only selects the release that a tool imitates,
 /// which does not justify a long wait for a slow CIB manager.

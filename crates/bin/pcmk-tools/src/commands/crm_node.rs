@@ -142,7 +142,7 @@ enum NodeError {
     )]
     StillMember(String),
     #[error(
-        "crm_node: Resources may be active on the remote node {0}, and removing it would start \
+        "crm_node: Resources may be active on node {0}, and removing it would start \
          them a second time elsewhere. Stop them first. If the node is off, run `stonith_admin \
          --confirm {0}`"
     )]
@@ -336,7 +336,7 @@ fn wait_until_left(node: &str) -> Result<(), NodeError> {
     Ok(())
 }
 
-/// [REM-34] Returns false if the node is a remote node on which resources may stay active.
+/// [REM-34] Returns false if resources may stay active on the node.
 fn wait_until_empty(cib: &mut CibSource, node: &str) -> Result<bool, ReturnCode> {
     let began = Instant::now();
     loop {

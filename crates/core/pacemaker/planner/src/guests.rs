@@ -23,7 +23,8 @@ pub(crate) fn guest_name(primitive: NodeRef<'_>) -> Option<&str> {
     setting(primitive, "remote-node")
 }
 
-/// A meta-attribute that defines a guest. The scheduler applies no rules or templates to it either.
+/// A resource's own meta-attribute, without rules or templates. The scheduler applies none to those
+/// that define a guest.
 pub(crate) fn setting<'a>(primitive: NodeRef<'a>, name: &str) -> Option<&'a str> {
     let sets = primitive.elements().filter(|set| set.is("meta_attributes"));
     let pairs = sets.flat_map(NodeRef::elements);

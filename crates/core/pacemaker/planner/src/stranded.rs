@@ -9,14 +9,14 @@ use pcmk_types::key::clone_strip;
 
 use crate::Doubts;
 use crate::guard::without_fencing;
-use crate::guests::containers;
+use crate::guests::{containers, setting};
 use crate::migrations::follows;
-use crate::status::{is_running, may_be_active, may_be_promoted};
+use crate::status::{is_failed_probe, is_lost, is_running, may_be_active, may_be_promoted};
 
 /// Whether the state of a node may be removed from the CIB.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Removal {
-    /// It is no remote node, or its history shows nothing that must be remembered.
+    /// Its history shows nothing that must be remembered.
     Safe,
     /// Its connection was deleted, and the cluster is still stopping its resources.
     Draining,
@@ -24,12 +24,21 @@ pub enum Removal {
     Unsafe,
 }
 
+/// `name` may also be the ID of a cluster node. The removal of a lost cluster node is how an
+/// administrator gives up a machine, so that is always allowed.
 pub(crate) fn removal(cib: NodeRef<'_>, name: &str, has_fencing: bool) -> Removal {
-    let found = nodes(cib).find(|node| node.is_remote() && node.id().eq_ignore_ascii_case(name));
-    match found.filter(|node| node.histories().any(may_be_active)) {
-        Some(node) if node.is_member() && is_removed(cib, node) => Removal::Draining,
-        Some(node) if node.is_member() || has_fencing => Removal::Unsafe,
-        Some(_) | None => Removal::Safe,
+    let found = nodes(cib).find(|node| node.id() == name || node.name().eq_ignore_ascii_case(name));
+    let Some(node) = found.filter(|node| node.histories().any(may_be_active)) else {
+        return Removal::Safe;
+    };
+    let is_exclusive = |history: History<'_>| {
+        [Held::Start, Held::Promotion].into_iter().any(|held| is_stranded(cib, history, held))
+    };
+    match (node.is_remote(), node.is_member()) {
+        (true, true) if is_removed(cib, node) => Removal::Draining,
+        (true, true) => Removal::Unsafe,
+        _ if has_fencing && !is_lost(node) && node.histories().any(is_exclusive) => Removal::Unsafe,
+        _ => Removal::Safe,
     }
 }
 
@@ -89,18 +98,27 @@ fn primitive<'a>(cib: NodeRef<'a>, id: &str) -> Option<NodeRef<'a>> {
 fn is_stranded(cib: NodeRef<'_>, history: History<'_>, held: Held) -> bool {
     let is_promotion = held == Held::Promotion;
     let has_role = |it| may_be_active(it) && (!is_promotion || may_be_promoted(it));
-    let Some(last) = history.last_action().filter(|_| has_role(history)) else { return false };
-    let Some(primitive) = primitive(cib, clone_strip(history.id())) else { return false };
-    let mut parents = std::iter::successors(primitive.parent(), |it| it.parent());
-    let is_cloned = parents.any(|it| it.is("clone") || it.is("master") || it.is("bundle"));
+    let is_local = history.is_fence_device() || history.is_connection();
+    let last = history.last_action().filter(|_| has_role(history) && !is_local);
+    let Some((last, primitive)) = last.zip(primitive(cib, clone_strip(history.id()))) else {
+        return false;
+    };
     let end = if is_promotion { Task::Demote } else { Task::Stop };
     let mut others = nodes(cib).filter_map(|node| node.history(history.id()));
     let is_superseded = others.any(|other| {
         let later = other.last_action().filter(|it| follows(*it, last));
         other.0.id() != history.0.id()
+            && !other.entries().any(is_failed_probe)
             && later.is_some_and(|it| has_role(other) || it.task() == end)
     });
-    (is_promotion || !is_cloned) && !is_superseded
+    (is_promotion || !has_several_instances(primitive)) && !is_superseded
+}
+
+/// Whether a primitive is in a bundle, or in a clone whose `clone-max` is not 1.
+fn has_several_instances(primitive: NodeRef<'_>) -> bool {
+    let mut parents = std::iter::successors(primitive.parent(), |it| it.parent());
+    let top = parents.find(|it| it.is("clone") || it.is("master") || it.is("bundle"));
+    top.is_some_and(|top| setting(top, "clone-max") != Some("1"))
 }
 
 #[cfg(test)]
@@ -124,7 +142,7 @@ mod tests {
         let text = format!(
             "<cib><configuration><crm_config/><nodes/><resources>{DB}</resources></configuration>\
              <status><node_state id='2' uname='n2' in_ccm='5' crmd='5'><lrm><lrm_resources>{}{}\
-             </lrm_resources></lrm></node_state><node_state id='far' remote_node='true' \
+             </lrm_resources></lrm></node_state><node_state id='far' uname='far' remote_node='true' \
              in_ccm='0' node_fenced='0'><lrm><lrm_resources>{}</lrm_resources></lrm></node_state>\
              </status></cib>",
             entry("far", "stop", 5, 0),
@@ -151,7 +169,15 @@ mod tests {
             "'monitor' transition-key='1:2:0:x' rc-code='7'",
             "'stop' transition-key='1:4:0:x' rc-code='0'",
         );
-        assert_eq!(held(&[]), [Held::Start]);
+        let failed_later = (stopped_later.0, "'monitor' transition-key='1:4:7:x' rc-code='1'");
+        let single = cloned.replace(
+            "</clone>",
+            "<meta_attributes id='m'><nvpair id='n' name='clone-max' value='1'/></meta_attributes>\
+             </clone>",
+        );
+        for changes in [&[][..], &[failed_later], &[(DB, &single)]] {
+            assert_eq!(held(changes), [Held::Start], "{changes:?}");
+        }
         assert_eq!(held(&[(DB, &cloned), ("'start'", "'promote'")]), [Held::Promotion]);
         for change in [
             (DB, &*configured),
@@ -201,6 +227,8 @@ mod tests {
             (&[], false, Removal::Safe),
             (&[("'start'", "'stop'")], true, Removal::Safe),
             (&[connected], true, Removal::Draining),
+            (&[("remote_node='true'", "expected='down'")], true, Removal::Unsafe),
+            (&[("remote_node='true'", "expected='member'")], true, Removal::Safe),
             (&[connected, (DB, &configured)], false, Removal::Unsafe),
         ] {
             assert_eq!(removal(cib(changes).root(), "FAR", has_fencing), expected, "{changes:?}");

@@ -169,8 +169,12 @@ pub(crate) fn unmanaged(cluster: &Cluster, rsc: RscIdx) -> Cause {
     if resource.is(RscFlags::REMOVED) && !cluster.options.stop_removed {
         return cause("it is not in the configuration, and stop-orphan-resources is false");
     }
+    // A guest's connection is implicit, and inherits the setting from its virtual machine.
+    let owners =
+        resource.container.filter(|_| resource.is_remote_connection).into_iter().chain([rsc]);
     for (name, value) in [("maintenance", true), ("is-managed", false)] {
-        if let Some(holder) = meta_owner(cluster, rsc, name, |word| is_true(word) == value) {
+        let holder_of = |owner| meta_owner(cluster, owner, name, |word| is_true(word) == value);
+        if let Some(holder) = owners.clone().find_map(holder_of) {
             let id: &str = &cluster[holder].def.id;
             let subject = if holder == rsc { "it" } else { id };
             let remedy = set_meta_remedy("manage it again", id, name, &(!value).to_string());

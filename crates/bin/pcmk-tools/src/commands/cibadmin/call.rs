@@ -6,10 +6,10 @@ use pcmk_proto::cib::{Call, CallOptions, Operation, Reply};
 use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 use schema::{UpgradeError, UpgradeReport};
 
+use super::access;
 use super::error::CibadminError;
 use super::options::Modifiers;
-use super::{access, tickets};
-use crate::cib_source::{CibSource, query_xpath};
+use crate::cib_source::{CibSource, keep_tickets};
 use crate::errno::{EINVAL, ENXIO};
 use crate::output::Output;
 use crate::schemas::{self, Validation};
@@ -35,8 +35,8 @@ pub(super) fn execute(
         add_missing_status(input)?;
         let is_whole =
             input.root().is("cib") && modifiers.section.as_deref().is_none_or(|it| it == "all");
-        if is_whole && cib.is_live() {
-            keep_tickets(&mut cib, input, output)?;
+        if is_whole {
+            keep_tickets("cibadmin", &mut cib, input, output)?;
         }
     }
     let call = Call {
@@ -83,22 +83,6 @@ fn add_missing_status(input: &mut Document) -> Result<(), EditError> {
     if input.root().is("cib") && input.root().child("status").is_none() {
         let root = input.root().id();
         input.add_element(root, "status")?;
-    }
-    Ok(())
-}
-
-fn keep_tickets(
-    cib: &mut CibSource,
-    input: &mut Document,
-    output: &mut Output,
-) -> Result<(), EditError> {
-    // The query fails if the cluster has no tickets.
-    let Ok(live) = query_xpath(cib, "/cib/status/tickets") else { return Ok(()) };
-    for id in tickets::keep_states(input, live.root())? {
-        output.error(&format!(
-            "cibadmin: warning: Ignoring the state of ticket {id} in the input, which differs from \
-             the cluster's. Use crm_ticket to change it"
-        ));
     }
     Ok(())
 }

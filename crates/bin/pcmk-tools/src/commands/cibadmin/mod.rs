@@ -7,7 +7,6 @@ mod access;
 mod call;
 mod error;
 mod options;
-mod tickets;
 
 use ha_xml::{Document, Element, Escaping, Form, NodeRef, digest, patchset};
 use pcmk_types::FeatureSet;

@@ -16,7 +16,7 @@ use ha_xml::{Document, Element, Form};
 use pcmk_proto::cib::{Call, Operation};
 use pcmk_types::codes::{ExitCode, LegacyCode};
 
-use crate::cib_source::{CibLocation, CibSource, SHADOW_VARIABLE, shadow_path};
+use crate::cib_source::{CibLocation, CibSource, SHADOW_VARIABLE, keep_tickets, shadow_path};
 use crate::output::{Format, Output};
 use crate::{errno, input, schemas, tool};
 use error::{NameMismatch, ShadowError};
@@ -182,11 +182,14 @@ impl Shadow<'_> {
         Ok(ExitCode::ERROR)
     }
 
-    fn commit(&self) -> Result<(), ShadowError> {
-        let shadow = self.read()?;
+    fn commit(&mut self) -> Result<(), ShadowError> {
+        let mut shadow = self.read()?;
+        let failed = |code| ShadowError::Commit { name: self.name.to_owned(), code };
         let mut cib = open_cluster_cib()?;
         let mut call = Call::new(Operation::Replace).with(self.args.call_options);
         if self.args.all {
+            keep_tickets(TOOL, &mut cib, &mut shadow, self.output)
+                .map_err(|_| failed(errno::EINVAL.legacy()))?;
             call.data = Some(shadow.root());
         } else {
             call.section = Some("configuration");
@@ -196,7 +199,7 @@ impl Shadow<'_> {
             LegacyCode(0) => cib.finish(),
             code => Err(code),
         };
-        result.map_err(|code| ShadowError::Commit { name: self.name.to_owned(), code })
+        result.map_err(failed)
     }
 
     /// Replaces this process with the editor, so it returns only on failure.

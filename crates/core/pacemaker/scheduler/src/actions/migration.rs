@@ -6,6 +6,7 @@ use sched_model::{ActionFlags, ActionIdx, NodeIdx, OrderingFlags, RscFlags, RscI
 
 use super::ActionScheduler;
 use super::primitive::schedule_cleanup;
+use crate::common::remote::is_readdressed;
 use crate::constraints::AddOrderings;
 
 impl ActionScheduler<'_> {
@@ -15,6 +16,7 @@ impl ActionScheduler<'_> {
         let clean = |node: Option<NodeIdx>| node.is_some_and(|node| !self.cluster[node].unclean);
         resource.is(RscFlags::MIGRATABLE | RscFlags::MANAGED)
             && !resource.flags.intersects(RscFlags::FAILED | RscFlags::START_PENDING)
+            && !is_readdressed(self.cluster, rsc)
             && clean(current)
             && clean(resource.assigned_node())
             && !self.has_sibling_on_target(rsc)

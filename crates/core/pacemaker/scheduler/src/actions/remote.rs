@@ -3,7 +3,7 @@
 use pcmk_types::Task;
 use sched_model::{ActionIdx, Cluster, NodeIdx, OrderingFlags, Role, RscFlags, RscIdx};
 
-use crate::common::remote::is_known_to_be_down;
+use crate::common::remote::{is_known_to_be_down, is_readdressed};
 use crate::common::resources::member_task;
 use crate::constraints::{AddOrderings, Endpoint, Orderings};
 
@@ -109,10 +109,8 @@ impl RemoteOrderer<'_> {
         let stopping = self.cluster[remote].next_role == Role::Stopped;
         match self.ordered_task(action) {
             Task::Start | Task::Promote => {
-                // [SCHED-75] A new address may lead to another machine.
-                let is_readdressed =
-                    self.cluster.verdict.is_planned && self.cluster[remote].is(RscFlags::REDEFINED);
-                let restarts = state == ConnectionState::Failed || is_readdressed;
+                let restarts =
+                    state == ConnectionState::Failed || is_readdressed(self.cluster, remote);
                 let extra = if restarts {
                     OrderingFlags::FIRST_IMPLIES_THEN
                 } else {

@@ -24,6 +24,15 @@ pub(crate) fn is_known_to_be_down(cluster: &Cluster, connection: RscIdx) -> bool
         && !mutant::active("SCHED-42/remove")
 }
 
+/// [SCHED-75] Whether a resource is a connection whose new parameters may lead to another machine.
+pub(crate) fn is_readdressed(cluster: &Cluster, rsc: RscIdx) -> bool {
+    let resource = &cluster[rsc];
+    cluster.verdict.is_planned
+        && resource.is_remote_connection
+        && resource.container.is_none()
+        && resource.is(RscFlags::REDEFINED)
+}
+
 /// A resource's newest action for a task, if it belongs in the graph.
 pub(crate) fn scheduled_action(cluster: &Cluster, rsc: RscIdx, task: &Task) -> Option<ActionIdx> {
     cluster.latest_action(rsc, task, None).filter(|idx| belongs_in_graph(cluster, *idx))

@@ -135,6 +135,7 @@ fn a_new_address_of_a_remote_node_restarts_its_resources() {
         </instance_attributes>";
     let restart = ["db_stop_0", "far_stop_0", "far_start_0", "db_start_0"];
     assert_sequence(&small(server, PLANNED), &restart);
+    assert_sequence(&small(server, PLANNED).constraint(&location("far", "two", "100")), &restart);
     for unaffected in [small(server, ""), small("", PLANNED)] {
         assert!(!unaffected.actions().iter().any(|it| it.starts_with("db_")));
     }

@@ -3,12 +3,31 @@
 
 use ha_xml::{Document, EditError, NodeRef};
 
+use super::{CibSource, query_xpath};
+use crate::output::Output;
+
+/// Prepares the replacement of a whole CIB, and warns of each state in it that is ignored.
+pub(crate) fn keep_tickets(
+    tool: &str,
+    cib: &mut CibSource,
+    replacement: &mut Document,
+    output: &mut Output,
+) -> Result<(), EditError> {
+    // The query fails if the cluster has no tickets.
+    let live = cib.is_live().then(|| query_xpath(cib, "/cib/status/tickets"));
+    let Some(Ok(live)) = live else { return Ok(()) };
+    for id in keep_states(replacement, live.root())? {
+        output.error(&format!(
+            "{tool}: warning: Ignoring the state of ticket {id} in the input, which differs from \
+             the cluster's. Use crm_ticket to change it"
+        ));
+    }
+    Ok(())
+}
+
 /// Gives `replacement` the state of each ticket that `live` has. Returns the IDs of the tickets
 /// that it would have granted, revoked, activated or put in standby.
-pub(super) fn keep_states(
-    replacement: &mut Document,
-    live: NodeRef<'_>,
-) -> Result<Vec<String>, EditError> {
+fn keep_states(replacement: &mut Document, live: NodeRef<'_>) -> Result<Vec<String>, EditError> {
     let mut differing = Vec::new();
     let Some(status) = replacement.root().child("status").map(NodeRef::id) else {
         return Ok(differing);
