@@ -6,7 +6,7 @@ use cib::{Call, Cib, Operation};
 use cib_store::journal;
 use ha_xml::patchset::ApplyChecks;
 use ha_xml::xpath::{Evaluation, XPath};
-use ha_xml::{Document, Form, ParseOptions};
+use ha_xml::{Document, Form, Kind, NodeRef, ParseOptions};
 use messaging::cluster::{LocalAddress, TEXT_MAX};
 use messaging::ipc::Codec;
 use pcmk_types::remote_frame::{Decoder, FrameError, MAX_BYTES, Message};
@@ -34,8 +34,13 @@ fn xml(bytes: &[u8]) -> bool {
         let text = doc.to_text(Form::UNFORMATTED.with_text());
         let again = Document::parse_with(text.as_bytes(), options).expect("well-formed output");
         // As with libxml2, CDATA sections that dropped text had separated merge in the second read.
-        let merged = |text: &str| text.replace("]]><![CDATA[", "");
-        assert_eq!(merged(&again.to_text(Form::UNFORMATTED.with_text())), merged(&text));
+        let is_cdata = |node: NodeRef<'_>| node.kind() == Kind::CData;
+        let mut nodes = doc.root().descendants();
+        if nodes.any(|node| is_cdata(node) && node.next_sibling().is_some_and(is_cdata)) {
+            assert_eq!(again.root().text(), doc.root().text());
+        } else {
+            assert_eq!(again.to_text(Form::UNFORMATTED.with_text()), text);
+        }
         is_accepted = true;
     }
     is_accepted
