@@ -266,16 +266,17 @@ impl Orderer<'_> {
     }
 }
 
-/// [SCHED-74] The optional starts in interleaved clones. An order makes such a start required without
-/// changing the clone's own actions, so the clone's dependents are not evaluated again.
-pub(super) fn optional_interleaved_starts(cluster: &Cluster) -> Vec<ActionIdx> {
-    let is_interleaved = |rsc| is_true(cluster[cluster.uber_parent(rsc)].meta("interleave"));
+/// [SCHED-74] The optional starts in clones. An interleaved order, an unfencing or a connection
+/// makes such a start required without changing the clone's own actions, so the clone's dependents
+/// are not evaluated again.
+pub(super) fn optional_instance_starts(cluster: &Cluster) -> Vec<ActionIdx> {
+    let is_cloned = |rsc| cluster[cluster.uber_parent(rsc)].as_clone().is_some();
     let is_wanted = |idx: &ActionIdx| {
         let action = &cluster.actions[*idx];
         action.task == Task::Start
             && action.is(ActionFlags::OPTIONAL)
             && action.node.is_some()
-            && action.rsc.is_some_and(is_interleaved)
+            && action.rsc.is_some_and(is_cloned)
     };
     cluster
         .actions

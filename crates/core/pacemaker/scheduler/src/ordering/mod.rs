@@ -34,7 +34,7 @@ use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags};
 use self::blocked::BlockingSearch;
 use self::claims::order_after_claim_probes;
 use self::clearing::order_clearing_after_stops;
-use self::collective::optional_interleaved_starts;
+use self::collective::optional_instance_starts;
 use self::demotion::require_promotions_after_restarts;
 use self::dependents::{interrupt_dependents, skip_unreachable_dependents};
 use self::holds::{HeldActions, apply_holds, name_missing_probes};
@@ -143,7 +143,7 @@ impl Orderer<'_> {
     /// Propagates flags until the rules SCHED-16, SCHED-18 and SCHED-74 require no further action.
     fn evaluate_orders(&mut self) {
         loop {
-            let unchanged = optional_interleaved_starts(self.cluster);
+            let unchanged = optional_instance_starts(self.cluster);
             for action in self.cluster.actions.latest_first() {
                 self.update_for_orderings(action);
             }

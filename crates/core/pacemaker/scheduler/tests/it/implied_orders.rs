@@ -169,3 +169,22 @@ fn a_replaced_migration_does_not_block_the_move_of_its_targets_connection() {
     assert_sequence(&small, &["far_migrate_from_0", "db_start_0"]);
     assert!(does(&small, "db_start_0 far") && does(&small, "far_stop_0 one"));
 }
+
+/// [SCHED-74]
+#[test]
+fn an_unfencing_that_restarts_an_instance_restarts_the_dependents_of_its_clone() {
+    let clone = |id, meta, member| collective("clone", id, meta, &primitive(member, &[], ""));
+    let small = without_probes(1)
+        .fencing()
+        .resource(
+            "<primitive id='scsi' class='stonith' type='fence_dummy'><meta_attributes id='m'>\
+             <nvpair id='p' name='provides' value='unfencing'/></meta_attributes></primitive>",
+        )
+        .resource(&clone("mounts", &[], "mount"))
+        .resource(&clone("dbs", &[("requires", "quorum")], "db"))
+        .constraint("<rsc_order id='o' first='mounts' then='dbs'/>")
+        .ran(0, "mount", "start", 0)
+        .ran(0, "db", "start", 0)
+        .status(PLANNED);
+    assert_sequence(&small, &["db_stop_0", "mount_stop_0", "mount_start_0", "db_start_0"]);
+}

@@ -2,6 +2,7 @@
 
 use crate::cluster::{LOST, TestCluster, entry, primitive};
 use crate::orders::assert_sequence;
+use crate::planned::PLANNED;
 
 pub(crate) fn cluster(nodes: usize) -> TestCluster {
     TestCluster::of(nodes).option("enable-startup-probes", "false")
@@ -268,6 +269,7 @@ fn a_prerequisite_waits_for_a_notified_clone_in_a_chain_of_restarts() {
             .ran(0, "base", "start", 0)
             .ran(0, "db", task, 0);
         assert_sequence(&small, &[inverse, "base_stop_0"]);
+        assert_sequence(&small.status(PLANNED), &[inverse, "base_stop_0"]);
     }
 }
 

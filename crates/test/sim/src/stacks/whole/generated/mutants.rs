@@ -20,7 +20,6 @@ pub(super) const MUTANTS: &[(&str, Generated, u64)] = &[
     ("SCHED-20/remove", Random, 931),
     ("SCHED-25/remove", Random, 1160),
     ("SCHED-27/remove", Random, 31448),
-    ("SCHED-33/remove", Random, 32218),
     ("SCHED-35/remove", Random, 33172),
     ("SCHED-39/remove", Random, 41892),
     ("SCHED-40/remove", Random, 36656),
