@@ -154,7 +154,11 @@ impl Writer<'_, '_> {
                 push_text(self.into, node.content(), self.form.escaping);
                 self.end_line();
             }
-            Name::CDATA => self.wrapped("<![CDATA[", node.content(), "]]>"),
+            Name::CDATA => {
+                // The parser merges adjacent sections, so the content may contain the terminator.
+                let content = node.content().replace("]]>", "]]]]><![CDATA[>");
+                self.wrapped("<![CDATA[", &content, "]]>");
+            }
             Name::COMMENT => self.wrapped("<!--", node.content(), "-->"),
             _ => {
                 self.indent();

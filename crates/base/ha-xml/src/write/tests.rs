@@ -46,3 +46,11 @@ fn a_filtered_form_leaves_out_who_changed_it() {
     let doc = Document::parse(b"<a update-user='x' b='1' crm-debug-origin='y'/>").unwrap();
     assert_eq!(doc.to_text(Form::UNFORMATTED.filtered()), "<a b=\"1\"/>");
 }
+
+#[test]
+fn a_cdata_section_that_contains_its_terminator_is_split() {
+    let text = "<a><![CDATA[x]]]]><![CDATA[><b/>]]></a>";
+    let doc = Document::parse_with(text.as_bytes(), ParseOptions::keeping_text()).expect("XML");
+    assert_eq!(doc.root().text(), "x]]><b/>");
+    assert_eq!(doc.to_text(Form::UNFORMATTED.with_text()), text);
+}
