@@ -257,13 +257,16 @@ impl Controller {
         }
     }
 
-    fn deadlines(&self) -> [Deadline; 8] {
+    fn deadlines(&self) -> [Deadline; 9] {
         [
             (self.election.deadline(), "election", |this| this.election.handle_timeout(&this.rt)),
             (self.cib.deadline(), "answer", Self::on_cib_timeout),
             (self.cib.history_deadline(), "batch", |this| this.cib.flush_history(&mut this.rt)),
             (self.probes.deadline(), "probes", |this| this.probe_queue().return_all()),
             (self.transition.deadline(), "action", |this| this.results().on_timeout()),
+            (self.transition.attempts.deadline(), "attempt", |this| {
+                this.transition.on_attempt_timeout(&mut this.rt, &mut this.fsm);
+            }),
             (self.fencing.deadline(), "fencing", |this| this.fencing().on_timeout()),
             (self.remotes.deadline(), "remote", |this| this.remote().on_timeout()),
             (scheduling::deadline(&self.fsm), "calculation", |this| {

@@ -34,6 +34,16 @@ pub trait Executor {
         action.header.kind == ActionKind::Pseudo
     }
 
+    /// Whether the next transition may begin while this action of an aborted one is in flight.
+    fn may_outlast(&self, _action: &Action) -> bool {
+        false
+    }
+
+    /// Whether an action of an earlier transition is in flight. Only an abort then ends this one.
+    fn has_earlier_actions(&self) -> bool {
+        false
+    }
+
     fn initiate(&mut self, graph: &Graph, at: ActionIndex, action: &Action) -> InitiateOutcome;
 }
 
@@ -70,7 +80,7 @@ pub enum NextStep {
 pub enum PassStatus {
     /// At least one synapse has fired.
     Active,
-    /// No synapse has fired, but some are in flight.
+    /// No synapse has fired, but the transition waits for an action.
     Pending,
     /// The transition has ended, normally or after an abort.
     Complete,
@@ -358,7 +368,7 @@ impl GraphExecution {
         counts.skipped += self.abandoned.len();
         let started = self.confirmed_count + self.failed_count + self.pending.len();
         counts.incomplete = refused + self.synapses.len() - started;
-        (self.conclude_pass(counts), counts)
+        (self.conclude_pass(counts, executor), counts)
     }
 
     /// Undoes the initiation of an action, so that a later pass fires it again. Returns false and
@@ -375,16 +385,21 @@ impl GraphExecution {
     }
 
     /// [TRANS-16] Derives the status from the counts of a pass, and records the transition's end.
-    fn conclude_pass(&mut self, counts: SynapseCounts) -> PassStatus {
+    fn conclude_pass(&mut self, counts: SynapseCounts, executor: &impl Executor) -> PassStatus {
         if counts.fired > 0 {
             return PassStatus::Active;
         }
-        if counts.pending > 0 {
+        let is_aborted = self.abort.priority > 0;
+        let waits = if is_aborted && self.abort.next == NextStep::Restart {
+            self.pending_actions().any(|action| !executor.may_outlast(action))
+        } else {
+            counts.pending > 0 || !is_aborted && executor.has_earlier_actions()
+        };
+        if waits {
             return PassStatus::Pending;
         }
-        debug_assert!(self.pending.is_empty(), "a transition ends with nothing in flight");
         self.complete = true;
-        if counts.incomplete > 0 && self.abort.priority <= 0 {
+        if counts.incomplete > 0 && !is_aborted {
             PassStatus::Terminated
         } else {
             PassStatus::Complete

@@ -15,7 +15,7 @@ use sansio::edge::Level;
 use sansio::mutant;
 use transition::{Action, ActionKind};
 
-use super::transition::{Abort, Transition, is_connection, target};
+use super::transition::{Abort, Transition, ignores_failure, is_connection, target};
 use crate::fsm::{Fsm, Signal, State};
 use crate::links::attrd::AttrdLink;
 use crate::links::cib::{CibLink, CibRequest};
@@ -100,7 +100,7 @@ impl Results<'_> {
         };
         let result = ActionResult::read(entry, node_id);
         if result.status == ExecStatus::Pending {
-            return self.on_pending(entry, key, result.key);
+            return self.on_pending(entry, key, &result);
         }
         let Some((action, number, target_rc, uuid)) = parse_transition_key(key) else {
             let text = format!("Can't process action {} result: bad key '{key}'", result.key);
@@ -150,18 +150,20 @@ impl Results<'_> {
 
     /// Handles a pending history entry. A claim aborts the transition, so that the next one probes
     /// the resource. [CLAIM-11] An action that reports a queue time gets a longer timeout.
-    fn on_pending(&mut self, entry: NodeRef<'_>, key: &str, operation: &str) {
+    fn on_pending(&mut self, entry: NodeRef<'_>, key: &str, result: &ActionResult<'_>) {
         if cib_status::Entry(entry).claim().is_some() {
-            return self.abort(Abort::restart("Unverified claim").by(operation));
+            return self.abort(Abort::restart("Unverified claim").by(result.key));
         }
-        let wait_ms = crate::xml::number::<u32>(entry, "queue-time").filter(|ms| *ms > 0);
-        let Some((wait_ms, (id, number, _, uuid))) = wait_ms.zip(parse_transition_key(key)) else {
-            return;
-        };
+        let Some((id, number, _, uuid)) = parse_transition_key(key) else { return };
         let is_current =
             uuid == self.transition.uuid() && number == i64::from(self.transition.number());
-        if let Some(index) = self.transition.find(id).filter(|_| is_current) {
+        let Some(index) = self.transition.find(id).filter(|_| is_current) else { return };
+        if let Some(wait_ms) = crate::xml::number::<u32>(entry, "queue-time").filter(|ms| *ms > 0) {
             self.transition.await_result(self.rt, index, Duration::from_millis(wait_ms.into()));
+        }
+        let node = result.node_id.and_then(|id| id.parse().ok());
+        if node.is_some_and(|node| self.nodes.roster().get(node).lists_pending_actions()) {
+            self.transition.on_recorded(self.rt.now().mono, index);
         }
     }
 
@@ -256,7 +258,7 @@ impl Results<'_> {
             let abort = Abort::restart("Resource result for a non-resource action");
             return self.abort(abort.by(result.key));
         }
-        let is_ignored = action.meta("on_fail").is_some_and(|v| v.eq_ignore_ascii_case("ignore"));
+        let is_ignored = ignores_failure(action);
         let connects = is_connection(action) && action.header.operation == Task::Start;
         let is_unexecuted = result.is_unexecuted(action);
         if is_unexecuted

@@ -2,6 +2,7 @@
 
 mod abort;
 mod action;
+mod attempts;
 mod follow_up;
 mod gate;
 mod guests;
@@ -10,30 +11,29 @@ mod notifications;
 mod placeholders;
 mod probe_windows;
 mod reconnects;
+mod run;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ha_xml::{Document, NodeId, NodeRef};
+use ha_xml::{Document, NodeRef};
 use pcmk_types::{Task, key::transition_key};
 use planner::{Doubts, Guard, Holder, PendingMigration};
 use sansio::Mono;
 use sansio::edge::Level;
-use transition::{
-    Action, ActionIndex, ActionKind, Graph, GraphExecution, JobCounts, NextStep, PassStatus,
-    ReadError, SynapseCounts,
-};
+use transition::{Action, ActionIndex, ActionKind, GraphExecution, NextStep, PassStatus};
 
 pub(crate) use self::abort::Abort;
-pub(crate) use self::action::{is_connection, is_no_wait, is_unfencing, router, target};
+pub(crate) use self::action::{
+    ignores_failure, is_connection, is_no_wait, is_unfencing, router, target,
+};
+use self::attempts::Attempts;
 use self::gate::Gate;
 pub(crate) use self::gate::{Limits, Order, ProbeBatch};
-use self::index::GraphIndex;
-use self::reconnects::Reconnects;
+use self::run::GraphRun;
 use crate::dc::fail_count_wait::FailCountWait;
 use crate::fsm::Fsm;
 use crate::links::cib::{CibLink, CibRequest};
-use crate::message::data;
 use crate::nodes::Nodes;
 use crate::runtime::{Runtime, Timer};
 
@@ -72,95 +72,6 @@ pub(crate) struct PassResult {
     report: Vec<String>,
 }
 
-#[derive(Debug, thiserror::Error)]
-enum GraphError {
-    #[error("it has no transition graph")]
-    Missing,
-    #[error(transparent)]
-    Invalid(ReadError),
-}
-
-/// A graph, and the progress of its execution.
-#[derive(Debug)]
-struct GraphRun {
-    exec: GraphExecution,
-    /// The graph as the scheduler wrote it. Nodes get their actions from it verbatim.
-    xml: Document,
-    elements: BTreeMap<u32, NodeId>,
-    /// The name of the saved scheduler input.
-    source: String,
-    reconnects: Reconnects,
-    index: GraphIndex,
-    jobs: JobCounts,
-    deadlines: BTreeMap<ActionIndex, Mono>,
-    /// Actions were pending after the last pass.
-    is_busy: bool,
-    /// Set by an abort: the time after which no more probes are initiated.
-    probes_until: Option<Mono>,
-    /// The pending probes that were sent to a queue and have not been recalled.
-    queued: BTreeSet<ActionIndex>,
-    windows: probe_windows::ProbeWindows,
-    guard: Guard,
-    /// The actions that the guard has refused in the last pass, with the instances in their way.
-    refusals: BTreeMap<u32, Vec<Holder>>,
-}
-
-impl GraphRun {
-    /// Reads the scheduler's reply. The transition gets a number of at least `first_unused`.
-    fn new(
-        reply: NodeRef<'_>,
-        first_unused: u32,
-        doubts: &Doubts,
-        guard: Guard,
-    ) -> Result<Self, GraphError> {
-        let element = data(reply).ok_or(GraphError::Missing)?;
-        let mut graph = Graph::read(element).map_err(GraphError::Invalid)?;
-        // A number that is far ahead comes from a scheduler whose counter has yet to wrap.
-        if !(first_unused..first_unused + (1 << 30)).contains(&graph.settings.id) {
-            graph.settings.id = first_unused;
-        }
-        guests::order_fencing_after_probes(&mut graph, doubts);
-        let xml = Document::from_node(element);
-        let synapses = xml.root().elements().filter(|synapse| synapse.is("synapse"));
-        let sets = synapses.filter_map(|synapse| synapse.child("action_set"));
-        let mut elements = BTreeMap::new();
-        for action in sets.flat_map(NodeRef::elements) {
-            if let Some(id) = action.xml_id().and_then(|id| id.parse().ok()) {
-                elements.entry(id).or_insert(action.id());
-            }
-        }
-        let exec = GraphExecution::new(graph);
-        Ok(Self {
-            reconnects: Reconnects::new(exec.graph(), doubts),
-            index: GraphIndex::new(&exec),
-            exec,
-            xml,
-            elements,
-            source: reply.attr("crm-tgraph-in").unwrap_or("unknown").to_owned(),
-            jobs: JobCounts::default(),
-            deadlines: BTreeMap::new(),
-            is_busy: false,
-            probes_until: None,
-            queued: BTreeSet::new(),
-            windows: probe_windows::ProbeWindows::default(),
-            guard,
-            refusals: BTreeMap::new(),
-        })
-    }
-
-    /// The log lines for a pass that has ended the transition, or none for any other pass.
-    fn report(&self, state: PassStatus, progress: SynapseCounts) -> Vec<String> {
-        let summary = || self.exec.summary(state, progress, &self.source);
-        match state {
-            PassStatus::Active | PassStatus::Pending => Vec::new(),
-            PassStatus::Complete => vec![summary()],
-            PassStatus::Terminated => {
-                std::iter::once(summary()).chain(self.exec.log_lines()).collect()
-            }
-        }
-    }
-}
-
 #[derive(Debug)]
 pub(crate) struct Transition {
     /// Identifies this incarnation of the controller in transition keys.
@@ -184,6 +95,7 @@ pub(crate) struct Transition {
     /// A promotion or demotion has failed, and no transition has completed since.
     has_failed_role_change: bool,
     pub(crate) fail_count_wait: FailCountWait,
+    pub(crate) attempts: Attempts,
 }
 
 impl Transition {
@@ -201,6 +113,7 @@ impl Transition {
             external_actions: BTreeSet::new(),
             has_failed_role_change: false,
             fail_count_wait: FailCountWait::default(),
+            attempts: Attempts::default(),
         }
     }
 
@@ -248,6 +161,7 @@ impl Transition {
         // actions still report with the keys of earlier transitions. Keys hold an i32.
         self.next_number = messaging::counter::next_up_to(number, messaging::counter::INT_MAX);
         self.discard();
+        self.attempts.on_graph(current.exec.graph());
         (self.current, self.needs_pass) = (Some(current), true);
     }
 
@@ -264,6 +178,7 @@ impl Transition {
         self.serial += 1;
         (self.current, self.needs_pass) = (None, false);
         self.external_actions.clear();
+        self.attempts.on_discarded();
     }
 
     pub(crate) fn execution(&self) -> Option<&GraphExecution> {
@@ -392,7 +307,7 @@ impl Transition {
         let limits = Limits { queues_probes, ..limits };
         let mut gate = Gate::new(
             limits,
-            (&self.doubts, guard),
+            (&self.doubts, &self.attempts, guard),
             reconnects,
             index,
             jobs,
@@ -407,7 +322,8 @@ impl Transition {
         if has_stopped_probing && !std::mem::take(&mut current.queued).is_empty() {
             orders.push(Order::RecallProbes);
         }
-        current.is_busy = progress.pending > 0 || progress.fired > 0;
+        current.is_busy =
+            progress.pending > 0 || matches!(state, PassStatus::Active | PassStatus::Pending);
         Some(PassResult { orders, probes, state, report: current.report(state, progress) })
     }
 
@@ -421,6 +337,7 @@ impl Transition {
         for line in pass.report {
             rt.log(Level::Notice, line);
         }
+        self.hand_over_attempts(rt);
         for hold in self.doubts.holds().iter().filter(|_| pass.state == PassStatus::Terminated) {
             crate::journal::report_hold(rt, hold.held.task(), &hold.reason, &hold.remedy);
         }
@@ -494,6 +411,7 @@ impl Transition {
         }
         deadlines.remove(&index);
         queued.remove(&index);
+        self.attempts.on_confirmed(exec.action(index));
         if exec.is_in_flight(index) && exec.action(index).header.kind == ActionKind::Resource {
             jobs.on_confirmed(exec.action(index));
         }

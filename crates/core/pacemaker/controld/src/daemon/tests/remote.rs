@@ -1,5 +1,6 @@
 //! The rules of `docs/spec/remote-nodes.md`, with a scripted remote executor on the node `far`.
 
+mod attempts;
 mod fencing;
 mod proxy;
 mod reconnects;

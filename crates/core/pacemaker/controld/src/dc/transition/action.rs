@@ -24,6 +24,10 @@ pub(crate) fn is_no_wait(action: &Action) -> bool {
     action.meta("op_no_wait").is_some_and(is_true)
 }
 
+pub(crate) fn ignores_failure(action: &Action) -> bool {
+    action.meta("on_fail").is_some_and(|policy| policy.eq_ignore_ascii_case("ignore"))
+}
+
 /// Whether an action concerns the connection to a remote node.
 pub(crate) fn is_connection(action: &Action) -> bool {
     action.resource.as_ref().is_some_and(|resource| {

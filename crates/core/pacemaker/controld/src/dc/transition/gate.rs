@@ -12,6 +12,7 @@ use transition::{
 use super::action::{
     clone_name, is_connection, is_no_wait, is_unfencing, moved_connection, router, target,
 };
+use super::attempts::Attempts;
 use super::index::GraphIndex;
 use super::probe_windows::ProbeWindows;
 use super::reconnects::Reconnects;
@@ -67,6 +68,7 @@ pub(crate) struct Limits<'a> {
 pub(super) struct Gate<'a> {
     limits: Limits<'a>,
     doubts: &'a Doubts,
+    attempts: &'a Attempts,
     guard: &'a mut Guard,
     /// The actions that the guard has refused, by ID, with the instances that were in the way.
     pub(super) refusals: BTreeMap<u32, Vec<Holder>>,
@@ -91,7 +93,7 @@ pub(super) struct Gate<'a> {
 impl<'a> Gate<'a> {
     pub(super) fn new(
         limits: Limits<'a>,
-        (doubts, guard): (&'a Doubts, &'a mut Guard),
+        (doubts, attempts, guard): (&'a Doubts, &'a Attempts, &'a mut Guard),
         reconnects: &'a Reconnects,
         index: &'a GraphIndex,
         jobs: &'a mut JobCounts,
@@ -105,6 +107,7 @@ impl<'a> Gate<'a> {
         let mut gate = Self {
             limits,
             doubts,
+            attempts,
             guard,
             refusals: BTreeMap::new(),
             reconnects,
@@ -311,7 +314,7 @@ impl<'a> Gate<'a> {
 
 impl Executor for Gate<'_> {
     fn allows(&mut self, execution: &GraphExecution, action: &Action) -> bool {
-        if self.is_held(action) {
+        if self.is_held(action) || self.attempts.delays(action) {
             return false;
         } else if action.header.kind == ActionKind::Pseudo {
             return self.may_fence(action);
@@ -343,6 +346,14 @@ impl Executor for Gate<'_> {
         action.header.kind == ActionKind::Pseudo
             || self.index.completes_migration(action)
             || (self.spares_probes && action.is_probe())
+    }
+
+    fn may_outlast(&self, action: &Action) -> bool {
+        self.attempts.may_outlast(action)
+    }
+
+    fn has_earlier_actions(&self) -> bool {
+        self.attempts.has_earlier()
     }
 
     /// [CTRL-28] The result of fencing is always awaited, even with `op_no_wait`.

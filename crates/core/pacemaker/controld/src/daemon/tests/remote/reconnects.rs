@@ -16,7 +16,7 @@ pub(super) fn history(resources: &[(&str, &str, u32)]) -> String {
 }
 
 /// A DC whose CIB has these histories for a member and for the remote node.
-fn dc_with(member: &[(&str, &str, u32)], far: &[(&str, &str, u32)]) -> Kit {
+pub(super) fn dc_with(member: &[(&str, &str, u32)], far: &[(&str, &str, u32)]) -> Kit {
     let mut kit = Kit::idle_dc();
     kit.states = format!(
         "<node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' \
@@ -28,7 +28,7 @@ fn dc_with(member: &[(&str, &str, u32)], far: &[(&str, &str, u32)]) -> Kit {
     kit
 }
 
-fn connect(after: &str) -> String {
+pub(super) fn connect(after: &str) -> String {
     let start = action(CONNECT, "start", "id=\"far\"", 2, after);
     start.replace("heartbeat", "pacemaker").replace("Dummy", "remote")
 }

@@ -1,0 +1,93 @@
+//! [REM-35] An attempt to connect that outlasts its transition.
+
+use super::super::kit::{Kit, UUID, action, fence, plan, start};
+use super::reconnects::{connect, dc_with};
+use crate::fsm::State;
+
+fn entry(status: i32, rc: i32) -> String {
+    format!(
+        "<lrm_rsc_op id='far_last_0' operation='start' operation_key='far_start_0' interval='0' \
+         on_node='n2' op-status='{status}' rc-code='{rc}' transition-key='1:50:0:{UUID}'/>"
+    )
+}
+
+fn report(kit: &mut Kit, entry: &str) {
+    let entry = ha_xml::Document::parse(entry.as_bytes()).expect("XML");
+    kit.core.results().on_entry(entry.root(), Some("2"));
+    kit.run();
+}
+
+/// A DC whose transition 50 waits for n2 to connect to `far`, where only `web3` may be running.
+fn connecting(is_systole: bool) -> Kit {
+    let mut kit = dc_with(&[], &[("web3", "monitor", 7)]);
+    kit.core.nodes.roster_mut().set_queues_probes(2, is_systole);
+    kit.plan(&plan(50, &connect("")));
+    let history =
+        format!("<lrm_resources><lrm_resource id='far'>{}</lrm_resource>", entry(-1, 193));
+    kit.states = kit.states.replacen("<lrm_resources>", &history, 1);
+    report(&mut kit, &entry(-1, 193));
+    kit.sent.clear();
+    kit
+}
+
+/// Aborts transition 50, and lets transition 51 have these synapses.
+fn followed_by(synapses: &str) -> Kit {
+    let mut kit = connecting(true);
+    kit.plan(&plan(51, synapses));
+    assert_eq!(kit.core.transition.number(), 50, "a quick attempt is awaited");
+    kit.advance(1);
+    assert_eq!(kit.core.transition.number(), 51);
+    kit
+}
+
+#[test]
+fn other_resources_are_recovered_during_an_attempt() {
+    let kit = followed_by(&(connect("") + &start(2, 3, "") + &start(3, 3, "")));
+    assert_eq!(kit.count("pengine", &["far_stop_0"]), 1);
+    assert!(kit.is_action_pending(2));
+    assert!(!kit.is_action_pending(1), "the attempt is not repeated");
+    assert!(!kit.is_action_pending(3), "REM-9 still applies");
+}
+
+#[test]
+fn the_result_is_counted_and_starts_the_next_transition() {
+    let mut kit = followed_by(&connect(""));
+    assert_eq!(kit.state(), State::Transition);
+    kit.states = kit.states.replace(&entry(-1, 193), &entry(2, 1));
+    kit.graphs.push_back(plan(52, &connect("")));
+    report(&mut kit, &entry(2, 1));
+    assert_eq!(kit.count("attrd", &["fail-count-far#start_0"]), 1);
+    assert!(kit.core.transition.number() == 52 && kit.is_action_pending(1));
+}
+
+#[test]
+fn an_overdue_attempt_is_repeated() {
+    let mut kit = followed_by(&connect(""));
+    kit.graphs.push_back(plan(52, &connect("")));
+    kit.advance(90);
+    assert!(kit.core.transition.number() == 52 && kit.is_action_pending(1));
+    assert_eq!(kit.count("pengine", &["far_start_0"]), 1);
+}
+
+#[test]
+fn a_graph_that_relies_on_the_stopped_connection_waits_for_the_result() {
+    let fencing = fence("").replace("n3", "far").replace("id=\"1\"", "id=\"4\"");
+    let shutdown = fencing.replace("stonith", "do_shutdown").replace("far", "n2");
+    for others in [
+        String::new(),
+        connect("4") + &action(4, "stop", "id=\"vm\"", 2, ""),
+        connect("") + &fencing,
+        connect("") + &shutdown,
+    ] {
+        let kit = followed_by(&(others.clone() + &start(2, 3, "")));
+        assert!(!kit.is_action_pending(2) && kit.state() == State::Transition, "{others}");
+    }
+}
+
+#[test]
+fn the_attempt_of_an_upstream_node_is_awaited() {
+    let mut kit = connecting(false);
+    kit.plan(&plan(51, &connect("")));
+    kit.advance(10);
+    assert_eq!(kit.core.transition.number(), 50);
+}
