@@ -111,9 +111,6 @@ impl Results<'_> {
         let is_earlier = i64::from(self.transition.number()) != number;
         let is_late = is_earlier && !mutant::active("CTRL-21/weaken");
         let (reason, description) = if number == EXTERNAL {
-            if !self.transition.note_external_action(action) {
-                return;
-            }
             ("Unexpected event", "initiated outside of the cluster")
         } else if action < 0 || is_foreign {
             if self.confirm_foreign_cancellation(&result) {
@@ -139,6 +136,9 @@ impl Results<'_> {
         self.abort(Abort::restart(reason).by(result.key));
         let label = label(number, action, &result);
         if result.status != ExecStatus::Invalid && result.rc != target_rc && !result.is_replayed {
+            if !self.transition.note_unexpected_failure(key) {
+                return;
+            }
             let counting = if number == EXTERNAL { Counting::External } else { Counting::Normal };
             self.count_failure(&result, counting);
             self.log_failure(&label, &result, target_rc, &format!(" event='{description}'"));

@@ -90,8 +90,8 @@ pub(crate) struct Transition {
     has_claims: bool,
     /// Something has changed that may let another action be initiated.
     needs_pass: bool,
-    /// The IDs of actions outside any transition whose results were seen in the current patch.
-    external_actions: BTreeSet<i64>,
+    /// The transition keys of the unexpected failures that were counted in the current patch.
+    counted_failures: BTreeSet<String>,
     /// A promotion or demotion has failed, and no transition has completed since.
     has_failed_role_change: bool,
     pub(crate) fail_count_wait: FailCountWait,
@@ -110,7 +110,7 @@ impl Transition {
             has_claims: false,
             next_guard: Guard::default(),
             needs_pass: false,
-            external_actions: BTreeSet::new(),
+            counted_failures: BTreeSet::new(),
             has_failed_role_change: false,
             fail_count_wait: FailCountWait::default(),
             attempts: Attempts::default(),
@@ -177,7 +177,7 @@ impl Transition {
     pub(crate) fn discard(&mut self) {
         self.serial += 1;
         (self.current, self.needs_pass) = (None, false);
-        self.external_actions.clear();
+        self.counted_failures.clear();
         self.attempts.on_discarded();
     }
 
@@ -273,13 +273,14 @@ impl Transition {
         })
     }
 
-    /// Returns false if a result of this external action was already seen in the current patch.
-    pub(crate) fn note_external_action(&mut self, id: i64) -> bool {
-        self.external_actions.insert(id)
+    /// Returns false if the failure with this transition key was already counted in the current
+    /// patch. It is recorded twice, as the last action and as the last failure.
+    pub(crate) fn note_unexpected_failure(&mut self, key: &str) -> bool {
+        self.counted_failures.insert(key.to_owned())
     }
 
     pub(crate) fn end_patch(&mut self) {
-        self.external_actions.clear();
+        self.counted_failures.clear();
     }
 
     pub(crate) fn request_pass(&mut self) {

@@ -11,9 +11,10 @@ fn entry(status: i32, rc: i32) -> String {
     )
 }
 
-fn report(kit: &mut Kit, entry: &str) {
-    let entry = ha_xml::Document::parse(entry.as_bytes()).expect("XML");
-    kit.core.results().on_entry(entry.root(), Some("2"));
+fn report(kit: &mut Kit, entries: &str) {
+    let history = format!("<lrm_resource>{entries}</lrm_resource>");
+    let history = ha_xml::Document::parse(history.as_bytes()).expect("XML");
+    history.root().elements().for_each(|entry| kit.core.results().on_entry(entry, Some("2")));
     kit.run();
 }
 
@@ -55,7 +56,8 @@ fn the_result_is_counted_and_starts_the_next_transition() {
     assert_eq!(kit.state(), State::Transition);
     kit.states = kit.states.replace(&entry(-1, 193), &entry(2, 1));
     kit.graphs.push_back(plan(52, &connect("")));
-    report(&mut kit, &entry(2, 1));
+    let failure = entry(2, 1).replace("far_last_0", "far_last_failure_0");
+    report(&mut kit, &(entry(2, 1) + &failure));
     assert_eq!(kit.count("attrd", &["fail-count-far#start_0"]), 1);
     assert!(kit.core.transition.number() == 52 && kit.is_action_pending(1));
 }
