@@ -20,8 +20,6 @@ use crate::options::Options;
 use crate::runtime::Runtime;
 use crate::xml::{add, element, set, set_root};
 
-/// How much later than the loss of its host a remote executor may seem to have started.
-const UPTIME_SLACK: Duration = Duration::from_secs(20);
 const UPTIME_RESOLUTION: Duration = Duration::from_secs(1);
 
 pub(crate) struct RemoteStatus<'a> {
@@ -67,7 +65,7 @@ impl RemoteStatus<'_> {
         let since = self.nodes.cache().remote_named(name).and_then(|peer| peer.host_since);
         let has_restarted = since
             .zip(greeting.uptime)
-            .is_some_and(|(since, uptime)| since + uptime + UPTIME_RESOLUTION < self.rt.now().mono);
+            .is_some_and(|(since, uptime)| self.has_started_after(since, uptime));
         let is_outdated =
             has_restarted || self.host_lost_at(name).is_some_and(|lost| Some(lost) >= since);
         if is_outdated {
@@ -111,12 +109,20 @@ impl RemoteStatus<'_> {
     fn has_outlived_host(&self, name: &str, greeting: &Greeting, is_respawned: bool) -> bool {
         let uptime = greeting.uptime.filter(|uptime| !uptime.is_zero());
         // The DC names this node as the host if the previous controller here had the connection.
-        let host = self.nodes.cache().remote_named(name).and_then(|peer| peer.host.as_deref());
+        let peer = self.nodes.cache().remote_named(name);
+        let host = peer.and_then(|peer| peer.host.as_deref());
         let was_predecessor = is_respawned && host.is_some_and(|host| self.nodes.is_local(host));
-        (self.rt.started().filter(|_| was_predecessor))
-            .or_else(|| self.host_lost_at(name))
-            .zip(uptime)
-            .is_some_and(|(lost, uptime)| lost + uptime + UPTIME_SLACK >= self.rt.now().mono)
+        let lost = self.rt.started().filter(|_| was_predecessor).or(self.host_lost_at(name));
+        // The node can reboot before the loss of its host is noticed.
+        let connected = peer.and_then(|peer| peer.host_since);
+        lost.zip(uptime).is_some_and(|(lost, uptime)| {
+            !self.has_started_after(lost.min(connected.unwrap_or(lost)), uptime)
+        })
+    }
+
+    /// Whether a remote executor with this uptime has started after a time.
+    fn has_started_after(&self, time: Mono, uptime: Duration) -> bool {
+        time + uptime + UPTIME_RESOLUTION < self.rt.now().mono
     }
 
     /// When the controller of the node's last known host last went offline.

@@ -397,9 +397,12 @@ fn announce(kit: &mut Kit, is_up: bool) {
 
 #[test]
 fn attributes_survive_the_loss_of_the_host_but_not_a_reboot() {
-    for (greeting, deletions) in [("uptime='500'", 0), ("uptime='5'", 1), ("", 1)] {
+    for (greeting, deletions) in
+        [("uptime='70'", 0), ("uptime='65'", 1), ("uptime='55'", 1), ("uptime='5'", 1), ("", 1)]
+    {
         let mut kit = Kit::member();
         announce(&mut kit, true);
+        kit.advance(10);
         kit.lose_node(3);
         kit.advance(60);
         connect(&mut kit, "start", greeting);
