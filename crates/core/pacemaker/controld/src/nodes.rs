@@ -225,6 +225,12 @@ impl Nodes {
         self.cache().remote_named(name).is_some()
     }
 
+    /// [LRM-2] Whether the history that the node with this ID sends at a join has its pending
+    /// actions. Every release with a probe queue lists them.
+    pub(crate) fn lists_pending_actions(&self, id: &str) -> bool {
+        id.parse().is_ok_and(|node| self.roster().get(node).queues_probes)
+    }
+
     /// Records the state of a remote node, and which node hosts its connection.
     pub(crate) fn set_remote(
         &mut self,

@@ -39,7 +39,8 @@ pub trait Executor {
         false
     }
 
-    /// Whether an action of an earlier transition is in flight. Only an abort then ends this one.
+    /// Whether an action of an earlier transition is in flight. Only an abort or a shutdown then ends
+    /// this one.
     fn has_earlier_actions(&self) -> bool {
         false
     }
@@ -393,7 +394,8 @@ impl GraphExecution {
         let waits = if is_aborted && self.abort.next == NextStep::Restart {
             self.pending_actions().any(|action| !executor.may_outlast(action))
         } else {
-            counts.pending > 0 || !is_aborted && executor.has_earlier_actions()
+            let may_end = is_aborted || self.abort.next == NextStep::Shutdown;
+            counts.pending > 0 || !may_end && executor.has_earlier_actions()
         };
         if waits {
             return PassStatus::Pending;

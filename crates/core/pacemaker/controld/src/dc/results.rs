@@ -161,8 +161,7 @@ impl Results<'_> {
         if let Some(wait_ms) = crate::xml::number::<u32>(entry, "queue-time").filter(|ms| *ms > 0) {
             self.transition.await_result(self.rt, index, Duration::from_millis(wait_ms.into()));
         }
-        let node = result.node_id.and_then(|id| id.parse().ok());
-        if node.is_some_and(|node| self.nodes.roster().get(node).lists_pending_actions()) {
+        if result.node_id.is_some_and(|id| self.nodes.lists_pending_actions(id)) {
             self.transition.on_recorded(self.rt.now().mono, index);
         }
     }

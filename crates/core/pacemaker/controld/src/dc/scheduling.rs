@@ -121,7 +121,7 @@ impl Scheduler<'_> {
             sched_input::set_option(&mut observed.cib, "no-quorum-policy", "stop");
         }
         self.fencing.ticket_fallback.prepare(&mut observed.cib);
-        self.transition.attempts.prepare(&mut observed.cib);
+        self.transition.attempts.prepare(&mut observed.cib, self.nodes);
         let unpack_options = sched_model::UnpackOptions {
             now: self.rt.epoch_s(),
             utc_offset_s: self.rt.now().utc_offset_s,

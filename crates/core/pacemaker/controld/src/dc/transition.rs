@@ -161,7 +161,7 @@ impl Transition {
         // actions still report with the keys of earlier transitions. Keys hold an i32.
         self.next_number = messaging::counter::next_up_to(number, messaging::counter::INT_MAX);
         self.discard();
-        self.attempts.on_graph(current.exec.graph());
+        self.attempts.on_graph(rt.now().mono, current.exec.graph(), &self.doubts);
         (self.current, self.needs_pass) = (Some(current), true);
     }
 
@@ -338,7 +338,7 @@ impl Transition {
         for line in pass.report {
             rt.log(Level::Notice, line);
         }
-        self.hand_over_attempts(rt);
+        self.release_attempts(rt);
         for hold in self.doubts.holds().iter().filter(|_| pass.state == PassStatus::Terminated) {
             crate::journal::report_hold(rt, hold.held.task(), &hold.reason, &hold.remedy);
         }

@@ -102,16 +102,10 @@ pub(crate) struct NodeRecord {
     /// The node has become a member since the last view.
     is_new_member: bool,
     /// The node has a probe queue, according to its join request.
-    queues_probes: bool,
+    pub(super) queues_probes: bool,
 }
 
 impl NodeRecord {
-    /// [LRM-2] Whether the node's history at a join has its pending actions. Every release with a
-    /// probe queue sends them.
-    pub(crate) fn lists_pending_actions(&self) -> bool {
-        self.queues_probes
-    }
-
     /// Whether the node has requested a shutdown or completed one.
     pub(crate) fn is_leaving_or_down(&self) -> bool {
         matches!(self.expected, Some(Expected::Leaving | Expected::Down))

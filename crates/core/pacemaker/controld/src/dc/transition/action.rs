@@ -36,6 +36,12 @@ pub(crate) fn is_connection(action: &Action) -> bool {
     })
 }
 
+/// The remote node that an action tries to connect to, if it is a connection's start.
+pub(super) fn started_connection(action: &Action) -> Option<&str> {
+    let is_start = is_connection(action) && action.header.operation == Task::Start;
+    action.resource.as_ref().filter(|_| is_start).map(|resource| &*resource.id)
+}
+
 /// The remote node whose connection an action migrates, if it is a connection's `migrate_from`.
 pub(super) fn moved_connection(action: &Action) -> Option<&str> {
     let is_move = is_connection(action) && action.header.operation == Task::MigrateFrom;

@@ -1,20 +1,23 @@
 //! [REM-35] Attempts to connect to a remote node that outlast their transition.
 
-use std::collections::BTreeMap;
+mod delays;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use cib_status::{Entry, Record, cluster_nodes};
-use ha_xml::{Document, NodeRef};
-use pcmk_types::key::op_key;
+use cib_status::{Entry, History, NodeState, Record, cluster_nodes};
+use ha_xml::{Document, NodeId};
+use pcmk_types::key::{last_entry_id, op_key};
 use pcmk_types::{ExecStatus, Task, ocf};
+use planner::Doubts;
 use sansio::Mono;
 use sansio::edge::Level;
-use transition::{Action, ActionIndex, ActionKind, Graph};
+use transition::{Action, ActionIndex, Graph};
 
-use super::action::{ignores_failure, is_connection, target};
-use super::reconnects::prerequisites;
+use super::action::{ignores_failure, started_connection, target};
 use super::{Abort, Transition};
 use crate::fsm::Fsm;
+use crate::nodes::Nodes;
 use crate::runtime::Runtime;
 
 /// A reachable node is connected within this time, and an aborted transition waits that long.
@@ -26,8 +29,6 @@ struct Attempt {
     connection: String,
     host: String,
     transition_key: String,
-    /// When the result is overdue (CTRL-23).
-    deadline: Mono,
 }
 
 #[derive(Debug, Default)]
@@ -35,25 +36,46 @@ pub(crate) struct Attempts {
     /// The current graph's attempts that have a pending entry, by action ID. Each has the end of
     /// its grace period, unless that has passed.
     recorded: BTreeMap<u32, Option<Mono>>,
+    /// The attempts that the last scheduler input showed as stops.
     earlier: Vec<Attempt>,
-    /// The current graph is valid only if an earlier attempt fails.
-    has_conflict: bool,
+    /// When each earlier attempt is overdue, by transition key. `None` once it is.
+    deadlines: BTreeMap<String, Option<Mono>>,
+    /// The actions of the current graph that are left to the transition after an attempt's result.
+    delayed: BTreeSet<u32>,
 }
 
 impl Attempts {
-    /// Shows each earlier attempt as a stop in a scheduler input, and forgets those that have ended.
-    /// The scheduler would take a pending start for a connected node, and place resources there.
-    pub(crate) fn prepare(&mut self, input: &mut Document) {
-        self.earlier.retain(|attempt| attempt.show_as_stopped(input).is_some());
+    /// Shows each pending attempt as a stop in a scheduler input. The scheduler would take it for a
+    /// connected node, and make other resources wait for that node.
+    pub(crate) fn prepare(&mut self, input: &mut Document, nodes: &Nodes) {
+        let can_report = |host: &NodeState<'_>| {
+            host.is_member() && host.has_controller() && nodes.lists_pending_actions(host.id())
+        };
+        let hosts = cluster_nodes(input.root()).filter(can_report);
+        let found = hosts.flat_map(NodeState::histories).filter_map(Attempt::pending_in);
+        let mut found = Vec::from_iter(found);
+        self.deadlines.retain(|key, _| found.iter().any(|(it, _)| it.transition_key == *key));
+        found.retain(|(it, _)| self.deadlines.get(&it.transition_key) != Some(&None));
+        for (attempt, history) in &found {
+            attempt.show_as_stop(input, *history);
+        }
+        self.earlier = found.into_iter().map(|(attempt, _)| attempt).collect();
     }
 
     pub(crate) fn deadline(&self) -> Option<Mono> {
-        let overdue = self.earlier.iter().map(|attempt| attempt.deadline);
-        self.recorded.values().flatten().copied().chain(overdue).min()
+        self.recorded.values().chain(self.deadlines.values()).flatten().copied().min()
     }
 
-    pub(super) fn on_graph(&mut self, graph: &Graph) {
-        self.has_conflict = self.earlier.iter().any(|attempt| attempt.conflicts_with(graph));
+    pub(super) fn on_graph(&mut self, now: Mono, graph: &Graph, doubts: &Doubts) {
+        self.delayed = delays::find(graph, &self.earlier, doubts);
+        let delay_ms = u64::from(graph.settings.network_delay_ms());
+        for attempt in &self.earlier {
+            let mut actions = graph.synapses.iter().flat_map(|synapse| &synapse.actions);
+            let start = actions.find(|it| started_connection(it) == Some(&attempt.connection));
+            let limit =
+                Duration::from_millis(start.map_or(delay_ms, Action::timeout_ms) + delay_ms);
+            self.deadlines.entry(attempt.transition_key.clone()).or_insert(Some(now + limit));
+        }
     }
 
     pub(super) fn on_discarded(&mut self) {
@@ -72,26 +94,28 @@ impl Attempts {
         self.recorded.get(&action.header.id).is_some_and(Option::is_none)
     }
 
-    /// Whether an action is left to the transition that follows an earlier attempt's result.
     pub(super) fn delays(&self, action: &Action) -> bool {
-        self.has_conflict || self.earlier.iter().any(|attempt| attempt.is_repeated_by(action))
+        self.delayed.contains(&action.header.id)
     }
 }
 
 impl Attempt {
-    /// The attempt's pending entry, while its host can still report a result.
-    fn entry<'a>(&self, cib: NodeRef<'a>) -> Option<Entry<'a>> {
-        let host = cluster_nodes(cib).find(|node| node.name().eq_ignore_ascii_case(&self.host))?;
-        let entry = host.history(&self.connection)?.last()?;
-        let is_own = entry.is_pending() && entry.transition_key() == Some(&self.transition_key);
-        (is_own && host.is_member() && host.has_controller()).then_some(entry)
+    /// The attempt that a history shows as pending, and that history's element.
+    fn pending_in(history: History<'_>) -> Option<(Self, NodeId)> {
+        let entry = Some(history).filter(|it| it.is_connection())?.last()?;
+        let entry = Some(entry).filter(|it| it.is_pending() && it.task() == Task::Start)?;
+        let attempt = Self {
+            connection: history.id().to_owned(),
+            host: history.node()?.name().to_owned(),
+            transition_key: entry.transition_key()?.to_owned(),
+        };
+        Some((attempt, history.0.id()))
     }
 
-    fn show_as_stopped(&self, input: &mut Document) -> Option<()> {
-        let entry = self.entry(input.root())?;
-        let history = entry.history()?;
-        let last_call = history.entries().filter_map(Entry::call_id).max().unwrap_or(0);
-        let (id, history) = (entry.id().to_owned(), history.0.id());
+    fn show_as_stop(&self, input: &mut Document, history: NodeId) {
+        let entries = History(input.node(history)).entries();
+        let last_call = entries.filter_map(Entry::call_id).max().unwrap_or(0);
+        let id = last_entry_id(&self.connection);
         let key = op_key(&self.connection, &Task::Stop, 0);
         let stop = Record {
             call_id: i64::from(last_call) + 1,
@@ -100,28 +124,6 @@ impl Attempt {
             ..Record::pending(&id, &key, &Task::Stop, &self.transition_key)
         };
         stop.write(input, history);
-        Some(())
-    }
-
-    fn is_repeated_by(&self, action: &Action) -> bool {
-        started_connection(action) == Some(&self.connection)
-    }
-
-    /// Whether a graph relies on the connection staying stopped, for good or for other actions.
-    fn conflicts_with(&self, graph: &Graph) -> bool {
-        let actions = || graph.synapses.iter().flat_map(|synapse| &synapse.actions);
-        let Some(start) = actions().find(|action| self.is_repeated_by(action)) else { return true };
-        let mut earlier = prerequisites(graph, vec![start.header.id]);
-        earlier.remove(&start.header.id);
-        actions().any(|action| match action.header.operation {
-            Task::Stonith => target(action).eq_ignore_ascii_case(&self.connection),
-            Task::DoShutdown => target(action).eq_ignore_ascii_case(&self.host),
-            _ => {
-                action.header.kind == ActionKind::Resource
-                    && !action.is_probe()
-                    && earlier.contains(&action.header.id)
-            }
-        })
     }
 }
 
@@ -140,41 +142,23 @@ impl Transition {
     /// Ends the grace periods that have passed, and gives up the attempts that are overdue.
     pub(crate) fn on_attempt_timeout(&mut self, rt: &mut Runtime, fsm: &mut Fsm) {
         let now = rt.now().mono;
-        for grace in self.attempts.recorded.values_mut() {
-            self.needs_pass |= grace.take_if(|end| *end <= now).is_some();
-        }
-        if self.attempts.earlier.extract_if(.., |attempt| attempt.deadline <= now).count() > 0 {
+        let expire = |end: &mut Option<Mono>| end.take_if(|end| *end <= now);
+        self.needs_pass |= self.attempts.recorded.values_mut().filter_map(expire).count() > 0;
+        if self.attempts.deadlines.values_mut().filter_map(expire).count() > 0 {
             self.abort(rt, fsm, Abort::restart("Action lost"));
         }
     }
 
-    /// Remembers the attempts that are still in flight when the transition has ended.
-    pub(super) fn hand_over_attempts(&mut self, rt: &mut Runtime) {
+    /// Stops awaiting the attempts that are still in flight when the transition has ended.
+    pub(super) fn release_attempts(&mut self, rt: &mut Runtime) {
+        let Some(run) = &mut self.current else { return };
         for id in std::mem::take(&mut self.attempts.recorded).into_keys() {
-            let Some(attempt) = self.take_attempt(id) else { continue };
-            let Attempt { connection, host, .. } = &attempt;
-            let text = format!(
-                "Starting the next transition while {host} is trying to connect to {connection}"
-            );
+            let index = run.exec.find(id).filter(|index| run.deadlines.remove(index).is_some());
+            let Some(action) = index.map(|index| run.exec.action(index)) else { continue };
+            let (host, node) = (target(action), started_connection(action).unwrap_or_default());
+            let text =
+                format!("Starting the next transition while {host} is trying to connect to {node}");
             rt.log(Level::Notice, text);
-            self.attempts.earlier.push(attempt);
         }
     }
-
-    fn take_attempt(&mut self, id: u32) -> Option<Attempt> {
-        let index = self.find(id.into())?;
-        let deadline = self.current.as_mut()?.deadlines.remove(&index)?;
-        let action = self.action(index)?;
-        Some(Attempt {
-            connection: started_connection(action)?.to_owned(),
-            host: target(action).to_owned(),
-            transition_key: self.key_of(action),
-            deadline,
-        })
-    }
-}
-
-fn started_connection(action: &Action) -> Option<&str> {
-    let is_start = action.header.operation == Task::Start && is_connection(action);
-    action.resource.as_ref().filter(|_| is_start).map(|resource| &*resource.id)
 }

@@ -7,7 +7,7 @@ use planner::Doubts;
 use sansio::mutant;
 use transition::{Action, Graph, GraphExecution, Synapse, SynapseInput};
 
-use super::action::{is_connection, target};
+use super::action::{started_connection, target};
 
 /// What one graph does to reconnect, fence and probe remote nodes.
 #[derive(Debug, Default)]
@@ -76,11 +76,8 @@ impl Reconnects {
 /// The node that an action connects to or fences.
 fn recovered_node(action: &Action) -> Option<&str> {
     match action.header.operation {
-        Task::Start if is_connection(action) => {
-            action.resource.as_ref().map(|resource| &*resource.id)
-        }
         Task::Stonith if !action.downed.is_empty() => Some(target(action)),
-        _ => None,
+        _ => started_connection(action),
     }
 }
 

@@ -23,8 +23,10 @@ fn connecting(is_systole: bool) -> Kit {
     let mut kit = dc_with(&[], &[("web3", "monitor", 7)]);
     kit.core.nodes.roster_mut().set_queues_probes(2, is_systole);
     kit.plan(&plan(50, &connect("")));
-    let history =
-        format!("<lrm_resources><lrm_resource id='far'>{}</lrm_resource>", entry(-1, 193));
+    let history = format!(
+        "<lrm_resources><lrm_resource id='far' provider='pacemaker' type='remote'>{}</lrm_resource>",
+        entry(-1, 193)
+    );
     kit.states = kit.states.replacen("<lrm_resources>", &history, 1);
     report(&mut kit, &entry(-1, 193));
     kit.sent.clear();
@@ -71,19 +73,36 @@ fn an_overdue_attempt_is_repeated() {
     assert_eq!(kit.count("pengine", &["far_start_0"]), 1);
 }
 
+fn stop(id: u32, rsc: &str) -> String {
+    action(id, "stop", &format!("id=\"{rsc}\""), 2, "")
+}
+
 #[test]
-fn a_graph_that_relies_on_the_stopped_connection_waits_for_the_result() {
+fn an_action_that_relies_on_the_stopped_connection_waits_for_the_result() {
     let fencing = fence("").replace("n3", "far").replace("id=\"1\"", "id=\"4\"");
     let shutdown = fencing.replace("stonith", "do_shutdown").replace("far", "n2");
-    for others in [
-        String::new(),
-        connect("4") + &action(4, "stop", "id=\"vm\"", 2, ""),
-        connect("") + &fencing,
-        connect("") + &shutdown,
-    ] {
-        let kit = followed_by(&(others.clone() + &start(2, 3, "")));
-        assert!(!kit.is_action_pending(2) && kit.state() == State::Transition, "{others}");
+    for synapses in [connect("4") + &stop(4, "network"), fencing, shutdown] {
+        let kit = followed_by(&(synapses.clone() + &stop(2, "web2")));
+        assert!(!kit.is_action_pending(4) && kit.is_action_pending(2), "{synapses}");
     }
+}
+
+#[test]
+fn a_resource_is_not_stopped_while_its_start_would_wait() {
+    let ordered = start(2, 3, "1 5") + &stop(5, "web2");
+    let in_doubt = start(3, 3, "6") + &stop(6, "web3");
+    let after_stop = start(4, 3, "5 7") + &stop(7, "web4");
+    let independent = start(9, 3, "8") + &stop(8, "web9");
+    let kit = followed_by(&(connect("") + &ordered + &in_doubt + &after_stop + &independent));
+    assert_eq!([5, 6, 7, 8].map(|id| kit.is_action_pending(id)), [false, false, false, true]);
+}
+
+#[test]
+fn the_attempt_of_another_dc_is_not_repeated() {
+    let mut kit = connecting(true);
+    kit.core.transition = crate::dc::transition::Transition::new("another".to_owned());
+    kit.plan(&plan(1, &(connect("") + &start(2, 3, ""))));
+    assert!(!kit.is_action_pending(1) && kit.is_action_pending(2));
 }
 
 #[test]
