@@ -93,7 +93,9 @@ pub(super) fn retried_without_fencing(pair: Pair) {
 
     lab.order(&["kill", "3"]);
     if pair.cluster == Stack::Ours {
-        lab.wait_until_on(1, "service", "n2");
+        // During each attempt, `crm_mon` also lists the unfenced node's instance.
+        let started = "lrm_resource[@id='service']/lrm_rsc_op[@operation='start'][@rc-code='0']";
+        lab.wait_for_xpath(1, &format!("//node_state[@uname='n2']//{started}"));
         assert_eq!(lab.history(), ["start n3", "start n2"]);
         lab.order(&["boot", "3"]);
         lab.wait_until_on(1, "service", "n3");
