@@ -69,7 +69,7 @@ pub(super) fn losses(entries: &[Entry]) -> Vec<Loss> {
                 loss.last_heard_ms = loss.last_heard_ms.min(survivor.loss.last_heard_ms);
             }
             Some((_, other)) if other == own => loss.kind = LossKind::Split,
-            None if !own.was_running => loss.nodes = vec![loss.observer.clone()],
+            _ if !own.was_running => loss.nodes = vec![loss.observer.clone()],
             None if !own.is_quorate => loss.kind = LossKind::Isolated,
             _ => {}
         }

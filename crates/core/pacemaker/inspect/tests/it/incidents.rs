@@ -100,6 +100,19 @@ fn a_paused_node_is_lost_although_both_sides_have_quorum() {
     assert!(summary.starts_with("Cause: Node n2 is lost (Corosync on n2 was paused"), "{summary}");
 }
 
+/// [JOURNAL-4] The healthy n1 has no record, and n2 has the better standing of the paused nodes.
+#[test]
+fn a_paused_node_blames_no_other_even_if_it_prevails() {
+    let mut journals = Journals::with_web_on_n2();
+    journals.add(118, "n3", Event::Paused { ms: 17_500 });
+    journals.loses(119, "n3", "n2", false);
+    journals.add(120, "n2", Event::Paused { ms: 19_500 });
+    journals.loses(121, "n2", "n3", true);
+    journals.loses(121, "n2", "n1", true);
+    let incident = journals.only_incident();
+    assert_eq!(incident.cause.to_string(), "Nodes n2, n3 are lost");
+}
+
 #[test]
 fn an_isolated_node_blames_no_other_and_does_not_know_the_outcome() {
     let mut journals = Journals::with_web_on_n2();
