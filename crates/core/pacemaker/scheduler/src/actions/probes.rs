@@ -12,7 +12,7 @@ use sched_model::{
 
 use super::order_after_unfencing;
 use super::remote::is_failed_remote;
-use crate::common::remote::is_out_of_reach;
+use crate::common::remote::{is_hold_stuck, is_out_of_reach};
 use crate::common::resources::{max_per_node, replicas, sort_instances_by_number};
 use crate::constraints::{AddOrderings, Endpoint, Orderings};
 
@@ -47,7 +47,7 @@ impl ProbeScheduler<'_> {
                     self.cluster.verdict.is_planned && self.cluster[node].remote_was_fenced;
                 if self.cluster.options.startup_probes
                     && !is_fenced
-                    && is_failed_remote(self.cluster, node)
+                    && (is_failed_remote(self.cluster, node) || is_hold_stuck(self.cluster, node))
                 {
                     self.cluster.fence_node(node, "the connection is unrecoverable", false);
                 }

@@ -1,5 +1,6 @@
 //! Queries on remote nodes and their connections.
 
+use cib_status::{Held, Hold};
 use pcmk_types::Task;
 use sansio::mutant;
 use sched_model::{ActionIdx, Cluster, NodeIdx, RscFlags, RscIdx};
@@ -22,6 +23,36 @@ pub(crate) fn is_known_to_be_down(cluster: &Cluster, connection: RscIdx) -> bool
     cluster.verdict.is_planned
         && (!has_host || cluster[connection].is(RscFlags::FAILED))
         && !mutant::active("SCHED-42/remove")
+}
+
+/// [SCHED-77] Whether a remote node's connection has just failed to start on a host, so that the DC
+/// bans it there with a fail count that the input may not have yet.
+pub(crate) fn has_fatal_start_failure(cluster: &Cluster, rsc: RscIdx, host: NodeIdx) -> bool {
+    let resource = &cluster[rsc];
+    cluster.verdict.is_planned
+        && resource.is_remote_connection
+        && resource.container.is_none()
+        && cluster.options.start_failure_fatal
+        && resource.is(RscFlags::FAILED)
+        && resource.running_on.contains(&host)
+        && cluster.failed_ops.iter().any(|failed| {
+            failed.entry.task == Some(Task::Start)
+                && failed.rsc == resource.id
+                && failed.node == cluster[host].name
+        })
+}
+
+/// [SCHED-78] Whether only a fencing can end a hold for a remote node, because its connection has
+/// failed and no host is left to try it.
+pub(crate) fn is_hold_stuck(cluster: &Cluster, node: NodeIdx) -> bool {
+    let Some(rsc) = cluster[node].connection else { return false };
+    let is_for_node = |hold: &Hold| hold.held == Held::Start && *hold.node == *cluster[node].name;
+    cluster.is_remote_node(node)
+        && cluster.verdict.holds.iter().any(is_for_node)
+        && cluster[rsc].assigned.is_none()
+        && cluster[rsc].is(RscFlags::MANAGED)
+        && !cluster.is_disabled(rsc)
+        && cluster.node_order.iter().any(|host| cluster.recorded_failures(*host, rsc).count > 0)
 }
 
 /// [SCHED-75] Whether a resource is a connection whose new parameters may lead to another machine.

@@ -13,6 +13,7 @@ use sched_model::{Cluster, NodeIdx, RscFlags, RscIdx};
 use self::shutdown_lock::lock_for_shutdown;
 use crate::causes;
 use crate::causes::exclusive_cause;
+use crate::common::remote::has_fatal_start_failure;
 use crate::constraints::Locations;
 use crate::detail_log::log_fail_count;
 
@@ -42,7 +43,8 @@ impl NodeCriteria<'_> {
             self.apply_stickiness(rsc);
         }
         for node in self.cluster.node_order.clone() {
-            let has_failures = self.cluster.has_failures(node);
+            let has_failures = self.cluster.has_failures(node)
+                || self.cluster.failed_ops.iter().any(|it| it.node == self.cluster[node].name);
             for rsc in self.cluster.top_level.clone() {
                 if has_failures {
                     self.ban_after_failures(rsc, node);
@@ -125,7 +127,8 @@ pub(crate) fn threshold_reached(
         return None;
     }
     let counting = FailCountOptions { effective: true, fillers: true };
-    let failures = cluster.fail_count(node, rsc, counting, None).count;
+    let recorded = cluster.fail_count(node, rsc, counting, None).count;
+    let failures = if has_fatal_start_failure(cluster, rsc, node) { INFINITY } else { recorded };
     if failures > 0 {
         log_fail_count(cluster, rsc, node, failures);
     }

@@ -86,6 +86,7 @@ fn a_resource_leaves_an_unreachable_remote_node() {
     for (task, rc) in [("start", 1), ("stop", 0)] {
         let is_recovered = |planner| {
             let small = without_probes(1)
+                .option("start-failure-is-fatal", "false")
                 .resource(FAR)
                 .primitive("db", &[], "")
                 .constraint(&location("db", "far", "100"))
@@ -106,6 +107,7 @@ fn an_unreachable_remote_node_without_resources_is_fenced() {
     let is_fenced = |task, rc, planner| {
         let plan = without_probes(1)
             .fencing()
+            .option("start-failure-is-fatal", "false")
             .resource(DEVICE)
             .resource(FAR)
             .history(0, connection("far", task, rc))
@@ -176,6 +178,49 @@ fn a_fenced_remote_node_is_not_fenced_again_after_failed_connections() {
     };
     assert!(is_fenced(77, "") && is_fenced(0, PLANNED));
     assert!(!is_fenced(77, PLANNED));
+}
+
+/// A single host with this latest result of the connection to `far`, which is down and not fenced.
+fn disconnected(far: &str, task: &str, rc: i32) -> TestCluster {
+    TestCluster::of(1)
+        .fencing()
+        .resource(DEVICE)
+        .resource(far)
+        .history(0, connection("far", task, rc))
+        .status("<node_state id='far' uname='far' remote_node='true' in_ccm='0' node_fenced='0'/>")
+}
+
+fn fences_far(cluster: TestCluster) -> bool {
+    let plan = cluster.plan();
+    plan[plan.node_named("far").unwrap()].unclean
+}
+
+/// [SCHED-77]
+#[test]
+fn the_last_failed_connection_leads_to_fencing_before_its_fail_count_is_written() {
+    let failed = || disconnected(FAR, "start", 1);
+    assert!(fences_far(failed().status(PLANNED)));
+    assert!(!fences_far(failed()));
+    assert!(!fences_far(failed().option("start-failure-is-fatal", "false").status(PLANNED)));
+}
+
+/// [SCHED-78]
+#[test]
+fn a_remote_node_that_holds_a_start_is_fenced_after_its_failed_connection_has_stopped() {
+    let hold = "<planner><hold operation='start' resources='db' node='far' reason='r' remedy='m'/>\
+                </planner>";
+    let given_up =
+        |far: &str| disconnected(far, "stop", 0).attribute(0, "fail-count-far#start_0", "INFINITY");
+    assert!(fences_far(given_up(FAR).status(hold)));
+    assert!(!fences_far(given_up(FAR).status(PLANNED)), "nothing waits for the node");
+    assert!(!fences_far(disconnected(FAR, "stop", 0).status(hold)), "an attempt remains");
+    for (name, value) in [("target-role", "Stopped"), ("is-managed", "false")] {
+        let meta = format!(
+            "><meta_attributes id='m'><nvpair id='p' name='{name}' value='{value}'/>\
+             </meta_attributes></primitive>"
+        );
+        assert!(!fences_far(given_up(&FAR.replace("/>", &meta)).status(hold)), "{name}");
+    }
 }
 
 /// `shutdown-lock` disables the shortcut for such probes, and has no other effect here.
