@@ -107,3 +107,31 @@ pub(super) fn retried_without_fencing(pair: Pair) {
     }
     lab.assert_no_respawn();
 }
+
+/// [REM-35] A service fails during an attempt to connect to a dead remote node. Systole recovers it
+/// before the attempt ends, and upstream afterwards.
+pub(super) fn recovery_during_an_attempt(pair: Pair) {
+    let is_ours = pair.cluster == Stack::Ours;
+    let mut spec = pair.spec();
+    spec.cib.properties.push(("stonith-action".into(), "off".into()));
+    let lab = RemoteLab::start(spec);
+    lab.add_connection("", &SHORT_OPS.replace("'10s'", if is_ours { "'1h'" } else { "'20s'" }));
+    lab.add_service();
+    lab.ok(1, "crm_resource --ban --resource service --node n1");
+    lab.order(&["kill", "3"]);
+    lab.wait_until_on(1, "service", "n2");
+    let attempt = "//lrm_resource[@id='n3']/lrm_rsc_op[@operation='start']";
+    lab.wait_for_xpath(1, &format!("{attempt}[@op-status='-1']"));
+
+    let failed_attempts = format!("cibadmin --query --xpath \"{attempt}[@rc-code='1']\"");
+    let before = lab.actions().len();
+    lab.ok(2, "crm_resource --fail --resource service --node n2");
+    lab.observed("the service's stop", |seen| {
+        matches!(seen.event, Event::Stop { .. }) && seen.node == Node(2)
+    });
+    assert_eq!(lab.run(1, &failed_attempts).is_err(), is_ours);
+    if is_ours {
+        lab.expect_actions(before, &["stop service n2", "start service n2"]);
+    }
+    lab.assert_no_respawn();
+}

@@ -72,14 +72,15 @@ macro_rules! cluster {
         mod $module {
             pair!(upstream_remoted: $cluster, Reference);
             // The additional tests need what pacemaker-remoted 2.1.5 lacks: a clean shutdown, and an
-            // answer to sbd. The last one depends only on the cluster's stack.
+            // answer to sbd. The last two depend only on the cluster's stack.
             pair!(
                 our_remoted: $cluster, Ours,
                 a_cut_off_node_resets_itself_with_sbd: watchdog::cut_off,
                 an_idle_node_is_released_from_sbd: watchdog::released,
                 full_nodes_are_removed_while_connected: shells::pcs_while_connected,
                 the_cluster_reconnects_after_a_shutdown: basics::reconnect_after_shutdown,
-                a_dead_node_is_retried_without_fencing: failures::retried_without_fencing
+                a_dead_node_is_retried_without_fencing: failures::retried_without_fencing,
+                a_service_fails_during_an_attempt: failures::recovery_during_an_attempt
             );
         }
     };

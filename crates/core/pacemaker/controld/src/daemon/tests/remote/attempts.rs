@@ -98,6 +98,35 @@ fn a_resource_is_not_stopped_while_its_start_would_wait() {
 }
 
 #[test]
+fn a_resource_is_neither_migrated_nor_notified_of_its_stop_while_its_start_would_wait() {
+    let of_web3 = |id, task| action(id, task, "id=\"web3\"", 2, "");
+    let notification = |id, kind: &str, task: &str| {
+        let meta = format!("CRM_meta_notify_type='{kind}' CRM_meta_notify_operation='{task}'");
+        of_web3(id, "notify").replace("<attributes ", &format!("<attributes {meta} "))
+    };
+    for (interruption, waits) in [
+        (of_web3(4, "migrate_to"), true),
+        (notification(4, "pre", "stop"), true),
+        (notification(4, "pre", "demote"), true),
+        (notification(4, "post", "stop"), false),
+    ] {
+        let kit = followed_by(&(connect("") + &start(3, 3, "") + &interruption));
+        assert_eq!(kit.is_action_pending(4), !waits, "{interruption}");
+    }
+}
+
+#[test]
+fn the_container_of_a_guest_is_not_stopped_during_an_attempt() {
+    let mut kit = connecting(true);
+    kit.configuration = "<crm_config/><resources><primitive id='vm' class='ocf' \
+        provider='heartbeat' type='Dummy'><meta_attributes id='m'><nvpair id='n' \
+        name='remote-node' value='far'/></meta_attributes></primitive></resources>";
+    kit.plan(&plan(51, &(stop(4, "vm") + &stop(2, "web2"))));
+    kit.advance(1);
+    assert!(!kit.is_action_pending(4) && kit.is_action_pending(2));
+}
+
+#[test]
 fn the_attempt_of_another_dc_is_not_repeated() {
     let mut kit = connecting(true);
     kit.core.transition = crate::dc::transition::Transition::new("another".to_owned());
