@@ -8,6 +8,7 @@
 //! [`simulation`] predicts the CIB that results from an event or from a transition.
 
 mod absences;
+mod attempts;
 mod clock_skew;
 mod connection_hosts;
 mod corrections;
@@ -45,6 +46,7 @@ use sched_model::role::NoQuorumPolicy;
 use sched_model::rules::RuleContext;
 
 pub use self::absences::Absence;
+pub use self::attempts::Attempt;
 pub use self::doubts::Doubts;
 pub use self::guard::{Guard, Holder};
 pub use self::late_arrivals::{PendingMigration, Source};
@@ -208,8 +210,12 @@ pub fn predicted(cib: &Document, unpack_options: UnpackOptions) -> Document {
         return cib.snapshot();
     }
     let mut planner = Planner::default();
+    let mut current = cib.snapshot();
+    for attempt in Attempt::find(&current, |_| true) {
+        attempt.show_as_stop(&mut current);
+    }
     let (mut input, doubts) =
-        planner.correct_histories(cib.snapshot(), unpack_options, &options_of(cib, unpack_options));
+        planner.correct_histories(current, unpack_options, &options_of(cib, unpack_options));
     planner.complete(&mut input, unpack_options, &doubts);
     input
 }

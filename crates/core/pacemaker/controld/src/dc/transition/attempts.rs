@@ -5,11 +5,8 @@ mod delays;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use cib_status::{Entry, History, NodeState, Record, cluster_nodes};
-use ha_xml::{Document, NodeId};
-use pcmk_types::key::{last_entry_id, op_key};
-use pcmk_types::{ExecStatus, Task, ocf};
-use planner::Doubts;
+use ha_xml::Document;
+use planner::{Attempt, Doubts};
 use sansio::Mono;
 use sansio::edge::Level;
 use transition::{Action, ActionIndex, Graph};
@@ -22,14 +19,6 @@ use crate::runtime::Runtime;
 
 /// A reachable node is connected within this time, and an aborted transition waits that long.
 const GRACE: Duration = Duration::from_secs(1);
-
-/// A start of a connection that an earlier transition has initiated.
-#[derive(Debug)]
-struct Attempt {
-    connection: String,
-    host: String,
-    transition_key: String,
-}
 
 #[derive(Debug, Default)]
 pub(crate) struct Attempts {
@@ -45,21 +34,15 @@ pub(crate) struct Attempts {
 }
 
 impl Attempts {
-    /// Shows each pending attempt as a stop in a scheduler input. The scheduler would take it for a
-    /// connected node, and make other resources wait for that node.
+    /// Shows each pending attempt that is not overdue as a stop in a scheduler input.
     pub(crate) fn prepare(&mut self, input: &mut Document, nodes: &Nodes) {
-        let can_report = |host: &NodeState<'_>| {
-            host.is_member() && host.has_controller() && nodes.lists_pending_actions(host.id())
-        };
-        let hosts = cluster_nodes(input.root()).filter(can_report);
-        let found = hosts.flat_map(NodeState::histories).filter_map(Attempt::pending_in);
-        let mut found = Vec::from_iter(found);
-        self.deadlines.retain(|key, _| found.iter().any(|(it, _)| it.transition_key == *key));
-        found.retain(|(it, _)| self.deadlines.get(&it.transition_key) != Some(&None));
-        for (attempt, history) in &found {
-            attempt.show_as_stop(input, *history);
+        let mut found = Attempt::find(input, |host| nodes.lists_pending_actions(host));
+        self.deadlines.retain(|key, _| found.iter().any(|it| it.transition_key == *key));
+        found.retain(|it| self.deadlines.get(&it.transition_key) != Some(&None));
+        for attempt in &found {
+            attempt.show_as_stop(input);
         }
-        self.earlier = found.into_iter().map(|(attempt, _)| attempt).collect();
+        self.earlier = found;
     }
 
     pub(crate) fn deadline(&self) -> Option<Mono> {
@@ -96,34 +79,6 @@ impl Attempts {
 
     pub(super) fn delays(&self, action: &Action) -> bool {
         self.delayed.contains(&action.header.id)
-    }
-}
-
-impl Attempt {
-    /// The attempt that a history shows as pending, and that history's element.
-    fn pending_in(history: History<'_>) -> Option<(Self, NodeId)> {
-        let entry = Some(history).filter(|it| it.is_connection())?.last()?;
-        let entry = Some(entry).filter(|it| it.is_pending() && it.task() == Task::Start)?;
-        let attempt = Self {
-            connection: history.id().to_owned(),
-            host: history.node()?.name().to_owned(),
-            transition_key: entry.transition_key()?.to_owned(),
-        };
-        Some((attempt, history.0.id()))
-    }
-
-    fn show_as_stop(&self, input: &mut Document, history: NodeId) {
-        let entries = History(input.node(history)).entries();
-        let last_call = entries.filter_map(Entry::call_id).max().unwrap_or(0);
-        let id = last_entry_id(&self.connection);
-        let key = op_key(&self.connection, &Task::Stop, 0);
-        let stop = Record {
-            call_id: i64::from(last_call) + 1,
-            rc: ocf::OK,
-            status: ExecStatus::Done,
-            ..Record::pending(&id, &key, &Task::Stop, &self.transition_key)
-        };
-        stop.write(input, history);
     }
 }
 

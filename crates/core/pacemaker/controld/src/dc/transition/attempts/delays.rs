@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::Task;
-use planner::Doubts;
+use planner::{Attempt, Doubts};
 use transition::{Action, ActionKind, Graph};
 
-use super::Attempt;
 use crate::dc::transition::action::{clone_name, started_connection, target};
 use crate::dc::transition::reconnects::prerequisites;
 
