@@ -113,10 +113,6 @@ impl Group {
     }
 
     /// Whether the first connection attempt is still to come.
-    pub(super) fn is_idle(&self) -> bool {
-        self.state == State::Idle
-    }
-
     pub(super) fn has_left(&self) -> bool {
         self.state == State::Left
     }

@@ -190,6 +190,7 @@ pub struct Cluster {
     idle_marker: idle_marker::IdleMarker,
     shared: Shared,
     last_timer: Option<Timer>,
+    has_node_list: bool,
 }
 
 /// The state that all connections share.
@@ -219,6 +220,7 @@ impl Cluster {
                 is_closed: false,
             },
             last_timer: None,
+            has_node_list: false,
             config,
         }
     }
@@ -431,8 +433,9 @@ impl Cluster {
     fn on_node_list(&mut self, nodes: Vec<(Node, Option<String>)>) {
         let validation = self.peers.load_nodelist(&nodes).map_err(|error| error.to_string());
         self.shared.forward_peer_events(&mut self.peers);
+        let is_starting = !std::mem::replace(&mut self.has_node_list, true);
         match validation {
-            Err(reason) if self.group.is_idle() => {
+            Err(reason) if is_starting => {
                 return self.shared.fail_start(format!("{reason}: shutting down"));
             }
             // An invalid change at run time is no reason to stop a working daemon.

@@ -382,6 +382,17 @@ fn a_changed_node_list_is_read_when_it_is_quiet() {
     assert_eq!(without_peers(mock.logged()), ["list c 1=n1 2=n2 3=n3"]);
 }
 
+/// [MSG-7] `pacemakerd` has no group.
+#[test]
+fn a_duplicate_name_after_the_start_stops_no_daemon() {
+    let mut mock = Mock::started(Config { kind: None, ..config() });
+    mock.map.extend([("nodelist.node.2.nodeid", "#3"), ("nodelist.node.2.name", "n1")]);
+    mock.event(1, CMAP_CHANGED, Vec::new());
+    mock.pass(200);
+    let log = mock.logged();
+    assert_eq!(log.last().map(String::as_str), Some("list c 1=n1 2=n2 3=n1"), "{log:?}");
+}
+
 #[test]
 fn messages_wait_for_those_in_flight() {
     let mut mock = Mock::joined(config());

@@ -220,16 +220,22 @@ impl PeerCache {
     /// Adds the IDs and names of Corosync's node list to the cache.
     ///
     /// # Errors
-    /// Two nodes share a name. A daemon that is starting must exit with status 100, because it
-    /// could fence the wrong node [MSG-7]. The nodes before the duplicate have been added.
+    /// Two nodes of the list share a name. A daemon that is starting must exit with status 100,
+    /// because it could fence the wrong node [MSG-7]. The nodes before the duplicate have been added.
     pub fn load_nodelist(&mut self, list: &[(Node, Option<String>)]) -> Result<(), NodelistError> {
         self.nodelist = list.iter().map(|(node, name)| (node.0, name.clone())).collect();
+        let mut listed = BTreeMap::new();
         for (node, name) in list {
-            if let Some(name) = name
-                && let Some(other) = self.other_id_with_name(*node, name)
-            {
-                let name = name.clone();
-                return Err(NodelistError::DuplicateName { first: other, second: node.0, name });
+            if let Some(name) = name {
+                let first = *listed.entry(name.to_ascii_lowercase()).or_insert(node.0);
+                if first != node.0 {
+                    let name = name.clone();
+                    return Err(NodelistError::DuplicateName { first, second: node.0, name });
+                }
+                // [MSG-8] The name has had another ID. Its entry is replaced when the node joins.
+                if self.has_other_id(*node, name) {
+                    continue;
+                }
             }
             // Keep a cached name even if the node list has another. It is replaced only when the
             // node sends a message under the new name.
@@ -245,9 +251,9 @@ impl PeerCache {
         self.nodelist.get(&node.0).and_then(Option::as_deref)
     }
 
-    fn other_id_with_name(&self, node: Node, name: &str) -> Option<u32> {
+    fn has_other_id(&self, node: Node, name: &str) -> bool {
         let mut others = self.entries.values().filter(|peer| peer.is_named(name));
-        others.find_map(|peer| peer.node.filter(|other| *other != node)).map(|other| other.0)
+        others.any(|peer| peer.node.is_some_and(|other| other != node))
     }
 
     /// Marks daemons on a node as online or offline. Returns `None` if the entry no longer exists.

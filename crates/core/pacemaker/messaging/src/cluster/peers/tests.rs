@@ -177,6 +177,16 @@ fn another_name_for_a_number_is_reported_and_not_taken_over() {
 }
 
 #[test]
+fn a_changed_node_id_is_no_duplicate_and_applies_when_the_node_joins() {
+    let mut peers = two_nodes(true);
+    peers.load_nodelist(&list(&[(9, "n2"), (1, "n1"), (3, "n3")])).expect("unique names");
+    let ids = |peers: &PeerCache| Vec::from_iter(peers.iter().map(|(_, peer)| peer.number()));
+    assert_eq!(ids(&peers), [1, 2, 3]);
+    peers.get_or_insert(9, None);
+    assert_eq!(ids(&peers), [1, 3, 9]);
+}
+
+#[test]
 fn a_node_is_renamed_by_its_own_message_and_not_by_the_node_list() {
     let mut peers = two_nodes(true);
     let name =
