@@ -363,7 +363,7 @@ impl Controller {
             (NextStep::Restart, State::Transition) => {
                 self.transition.recalculate(&mut self.rt, &mut self.fsm, "Transition aborted");
             }
-            (NextStep::Done, State::Transition)
+            (NextStep::Done | NextStep::Wait, State::Transition)
                 if let Some(reason) = self.transition.take_follow_up(&self.nodes) =>
             {
                 self.transition.recalculate(&mut self.rt, &mut self.fsm, reason);

@@ -281,3 +281,26 @@ fn the_scheduler_runs_again_after_a_fencing() {
     kit.event("stonith-ng", &fenced(last_call(&kit), 0));
     assert_eq!(kit.count("pengine", &["pe_calc"]), before + 1);
 }
+
+/// [CTRL-74] The connection's stop can end the need for a fencing that the DC has given up.
+#[test]
+fn the_scheduler_runs_again_after_a_failed_fencing_only_if_a_connection_has_stopped() {
+    let stop = action(2, "stop", "id=\"far\"", 2, "");
+    let disconnect = stop.replace("heartbeat", "pacemaker").replace("Dummy", "remote");
+    for (stop, calculations) in [(disconnect, 1), (stop, 0)] {
+        let mut kit = Kit::idle_dc();
+        kit.plan(&plan(50, &(fence("") + &stop)));
+        let before = kit.count("pengine", &["pe_calc"]);
+        let status = format!("op-status=\"{}\"", pcmk_types::ExecStatus::NoFenceDevice.number());
+        kit.event("stonith-ng", &fenced(last_call(&kit), 1).replace("op-status=\"0\"", &status));
+        let result = format!(
+            "<lrm_rsc_op id='far_last_0' operation='stop' operation_key='far_stop_0' interval='0' \
+             on_node='n2' op-status='0' rc-code='0' call-id='3' transition-key='2:50:0:{UUID}'/>"
+        );
+        let result = ha_xml::Document::parse(result.as_bytes()).expect("XML");
+        kit.core.results().on_entry(result.root(), Some("2"));
+        kit.run();
+        assert_eq!(kit.state(), State::Idle);
+        assert_eq!(kit.count("pengine", &["pe_calc"]), before + calculations, "{stop}");
+    }
+}

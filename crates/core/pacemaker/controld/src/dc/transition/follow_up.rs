@@ -1,4 +1,4 @@
-//! Finds the completed transitions that another one must follow, although nothing has aborted them.
+//! Finds the completed transitions that another one must follow, although no abort asks for it.
 
 use pcmk_types::Task;
 use sansio::mutant;
@@ -24,17 +24,19 @@ impl Transition {
         if std::mem::take(&mut self.has_failed_role_change) && !mutant::active("CTRL-66/remove") {
             // [CTRL-66] The recovery has left the instance below its role.
             Some("Instance recovered")
-        } else if self.has_claims && self.has_confirmed(Action::is_probe) {
+        } else if self.has_claims && self.has_succeeded(Action::is_probe) {
             // [CLAIM-6] Only the probe's result shows whether the parameters are current.
             Some("Claims verified")
         } else {
             // [CTRL-74] The graph was calculated from a history that no longer counts.
-            self.has_confirmed(removes_node).then_some("Node fenced or disconnected")
+            self.has_succeeded(removes_node).then_some("Node fenced or disconnected")
         }
     }
 
-    fn has_confirmed(&self, matches: impl Fn(&Action) -> bool) -> bool {
-        self.execution()
-            .is_some_and(|exec| exec.actions().any(|(at, it)| matches(it) && exec.is_confirmed(at)))
+    fn has_succeeded(&self, matches: impl Fn(&Action) -> bool) -> bool {
+        self.execution().is_some_and(|exec| {
+            exec.actions()
+                .any(|(at, it)| matches(it) && exec.is_confirmed(at) && !exec.is_failed(at))
+        })
     }
 }
