@@ -166,11 +166,20 @@ impl ConstraintUnpacker<'_> {
 
     /// The IDs that a template or tag refers to. `None` if it does not exist or is empty.
     fn expand_tag(&self, name: &str) -> Option<Vec<Arc<str>>> {
-        let listed = match self.cluster.templates.get(name) {
-            Some(derived) => derived,
-            None => self.cluster.tags.get(name)?,
-        };
-        (!listed.is_empty()).then(|| listed.clone())
+        let members_of =
+            |id: &str| self.cluster.templates.get(id).or_else(|| self.cluster.tags.get(id));
+        let mut listed = members_of(name)?.clone();
+        // [SCHED-79] A deleted member must not disable the constraints of the others.
+        if self.cluster.verdict.is_planned {
+            let is_missing = |id: &mut Arc<str>| {
+                self.find_resource(id).is_none() && members_of(id).is_none_or(Vec::is_empty)
+            };
+            for id in listed.extract_if(.., is_missing) {
+                let text = format!("Ignoring '{id}' in tag '{name}' because it names no resource");
+                self.cluster.reports.config_warning("expand_tag", text);
+            }
+        }
+        (!listed.is_empty()).then_some(listed)
     }
 
     /// Looks up an instance of a clone by its number.
