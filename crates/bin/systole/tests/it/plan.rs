@@ -63,6 +63,10 @@ fn pending_work_is_not_blamed_on_the_request() {
         0,
         &["Would happen anyway:", "db would move", "same configuration"],
     );
+    let (_, text) = run(&scratch, MOVE, "systole plan -x cib.xml --standby n1");
+    let anyway = text.split_once("Would happen anyway:").expect("a pending move").1;
+    let line = anyway.lines().find(|line| line.contains("db would move")).expect("db");
+    assert!(line.contains("db-on-n1") && !line.contains("standby"), "{text}");
     assert_plan(&scratch, [MOVE, "", ""], 1, &["Effects:", "db would move"]);
     assert_plan(&scratch, [MOVE, "", "--fail n1"], 1, &["db would move from n1 to n2: n1 fails"]);
     assert_plan(&scratch, [MOVE, "", "--standby n2"], 0, &["no longer happen", "db would move"]);

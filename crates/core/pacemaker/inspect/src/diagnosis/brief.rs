@@ -43,6 +43,9 @@ impl Diagnosis {
                 }
                 Subject::Resource(_) => {}
             }
+            if let Some(remedy) = self.scheduled_remedy(*about, cause) {
+                cause.remedy = Some(remedy);
+            }
         }
         trace
     }

@@ -82,7 +82,22 @@ impl Diagnosis {
                 .map(|it| format!(" Last failure: {}.", it.text));
             Some(format!("{}.{}", self.named(subject, &count), last.unwrap_or_default()))
         };
-        self.failed_nodes(rsc).filter_map(note).take(NOTES_MAX).collect()
+        let notes = self.failed_nodes(rsc).filter_map(note).take(NOTES_MAX);
+        notes.chain(self.reconnect_note(rsc)).collect()
+    }
+
+    /// A failed connection with a `reconnect_interval` needs no cleanup.
+    fn reconnect_note(&self, rsc: RscIdx) -> Option<String> {
+        let interval_s = f64::from(self.plan[rsc].remote_reconnect_ms) / 1000.0;
+        let is_waiting = interval_s > 0.0
+            && self.plan[rsc].assigned.is_none()
+            && self.failed_nodes(rsc).next().is_some();
+        is_waiting.then(|| {
+            format!(
+                "The cluster clears the failure and connects again after the reconnect_interval \
+                 of {interval_s} s, unless the node has yet to be fenced."
+            )
+        })
     }
 
     fn fail_count_text(&self, rsc: RscIdx, node: NodeIdx) -> String {

@@ -90,6 +90,31 @@ impl Diagnosis {
         with_rules.filter(|node| node.is_element()).chain(minimum).collect()
     }
 
+    /// The remedy for a setting that a rule applies by date. The usual command would overwrite or
+    /// delete the scheduled value for good.
+    pub(crate) fn scheduled_remedy(
+        &self,
+        subject: Subject,
+        cause: &reasons::Cause,
+    ) -> Option<String> {
+        let usual = cause.remedy.as_ref()?;
+        let mut pairs = self.settings(subject, cause);
+        pairs.retain(|it| it.is("nvpair") && it.attr("name").is_some_and(|it| usual.contains(it)));
+        let is_decisive = |pair: &&NodeRef<'_>| {
+            pairs.len() == 1 || pair.attr("value").is_some_and(|it| cause.text.ends_with(it))
+        };
+        let pair = pairs.iter().find(is_decisive)?;
+        let rule = pair.parent()?.child("rule")?;
+        let dates = Vec::from_iter(rule.descendants().filter(|it| it.is("date_expression")));
+        let end = dates.first()?.attr("end").filter(|_| dates.len() == 1);
+        Some(format!(
+            "The rule {} sets {} {}. To change that, edit the rule.",
+            rule.xml_id()?,
+            pair.attr("name")?,
+            end.map_or_else(|| "by date".to_owned(), |end| format!("until {end}")),
+        ))
+    }
+
     /// Whether a set's rules test only dates, and are not satisfied now.
     fn is_out_of_date(&self, set: NodeRef<'_>) -> bool {
         let tests_more = |it: NodeRef<'_>| {

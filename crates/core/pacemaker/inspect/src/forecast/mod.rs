@@ -105,6 +105,7 @@ impl Request<'_> {
             (change.kind != ChangeKind::Fence, Reverse(change.impact), change.kind)
         });
         let mut forecast = request.separate(changes, &simulation, &baseline);
+        reasons::explain_pending(&mut forecast.anyway, &baseline)?;
 
         let mut old = Plan::make(old, ScoreLogOptions::default());
         let exposed = self.proposal.map(|_| {

@@ -48,6 +48,19 @@ pub(super) fn changed_parameters(old: &mut Cluster, new: &mut Cluster) -> Change
     changed
 }
 
+/// Gives the changes that need no request the reasons that they have without it.
+pub(super) fn explain_pending(
+    changes: &mut [Change],
+    baseline: &Simulation<'_>,
+) -> Result<(), ForecastError> {
+    if !changes.is_empty() {
+        let parameters = ChangedParameters::new();
+        let explainer = Explainer::new(baseline, &[], &parameters)?;
+        changes.iter_mut().for_each(|change| change.reasons = explainer.reasons(change));
+    }
+    Ok(())
+}
+
 impl<'a> Explainer<'a> {
     pub(super) fn new(
         simulation: &'a Simulation<'a>,

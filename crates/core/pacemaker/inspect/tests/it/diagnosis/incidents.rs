@@ -291,6 +291,35 @@ fn repeated_restarts_are_a_problem() {
 }
 
 #[test]
+fn a_connection_that_waits_for_its_reconnect_interval_says_so() {
+    let why = |parameters: &str| {
+        let connection = primitive("far", "migration-threshold=1")
+            .replace("Dummy", "remote")
+            .replace("name='port' value='80'", parameters);
+        let ban = "<rsc_location id='l' rsc='far' node='n2' score='-INFINITY'/>";
+        Staged::running(&connection, ban).failed("far").why("far")
+    };
+    let note = "after the reconnect_interval of 600 s";
+    assert_says(&why("name='reconnect_interval' value='10min'"), &[note], &[]);
+    assert_says(&why("name='port' value='80'"), &[], &["reconnect_interval"]);
+}
+
+#[test]
+fn a_scheduled_setting_is_changed_through_its_rule() {
+    let scheduled = |tag: &str, setting: &str| {
+        let rule = "<rule id='window' score='0'><date_expression id='d' operation='lt' \
+                    end='2999-01-01'/></rule><nvpair";
+        pairs(tag, "s", setting).replace("<nvpair", rule)
+    };
+    let running = || Staged::running(&primitive("web", ""), "");
+    let disabled = running().with("web", &scheduled("meta_attributes", "target-role=Stopped"));
+    let step = "The rule window sets target-role until 2999-01-01.";
+    assert_says(&disabled.settled().why("web"), &[step], &["crm_resource"]);
+    let standby = running().with("1", &scheduled("instance_attributes", "standby=on"));
+    assert_says(&standby.settled().why("n1"), &["The rule window sets standby"], &["crm_standby"]);
+}
+
+#[test]
 fn each_recent_start_is_counted_once() {
     let running = || Staged::running(&group(""), "");
     let diagnosis = diagnose(&running().0);
