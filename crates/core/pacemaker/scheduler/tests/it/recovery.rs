@@ -190,7 +190,7 @@ fn disconnected(far: &str, task: &str, rc: i32) -> TestCluster {
         .status("<node_state id='far' uname='far' remote_node='true' in_ccm='0' node_fenced='0'/>")
 }
 
-fn fences_far(cluster: TestCluster) -> bool {
+fn fences_far(cluster: &TestCluster) -> bool {
     let plan = cluster.plan();
     plan[plan.node_named("far").unwrap()].unclean
 }
@@ -199,9 +199,9 @@ fn fences_far(cluster: TestCluster) -> bool {
 #[test]
 fn the_last_failed_connection_leads_to_fencing_before_its_fail_count_is_written() {
     let failed = || disconnected(FAR, "start", 1);
-    assert!(fences_far(failed().status(PLANNED)));
-    assert!(!fences_far(failed()));
-    assert!(!fences_far(failed().option("start-failure-is-fatal", "false").status(PLANNED)));
+    assert!(fences_far(&failed().status(PLANNED)));
+    assert!(!fences_far(&failed()));
+    assert!(!fences_far(&failed().option("start-failure-is-fatal", "false").status(PLANNED)));
 }
 
 /// [SCHED-78]
@@ -211,15 +211,15 @@ fn a_remote_node_that_holds_a_start_is_fenced_after_its_failed_connection_has_st
                 </planner>";
     let given_up =
         |far: &str| disconnected(far, "stop", 0).attribute(0, "fail-count-far#start_0", "INFINITY");
-    assert!(fences_far(given_up(FAR).status(hold)));
-    assert!(!fences_far(given_up(FAR).status(PLANNED)), "nothing waits for the node");
-    assert!(!fences_far(disconnected(FAR, "stop", 0).status(hold)), "an attempt remains");
+    assert!(fences_far(&given_up(FAR).status(hold)));
+    assert!(!fences_far(&given_up(FAR).status(PLANNED)), "nothing waits for the node");
+    assert!(!fences_far(&disconnected(FAR, "stop", 0).status(hold)), "an attempt remains");
     for (name, value) in [("target-role", "Stopped"), ("is-managed", "false")] {
         let meta = format!(
             "><meta_attributes id='m'><nvpair id='p' name='{name}' value='{value}'/>\
              </meta_attributes></primitive>"
         );
-        assert!(!fences_far(given_up(&FAR.replace("/>", &meta)).status(hold)), "{name}");
+        assert!(!fences_far(&given_up(&FAR.replace("/>", &meta)).status(hold)), "{name}");
     }
 }
 
