@@ -102,10 +102,11 @@ impl Executor {
         }
         let Some(rsc) = self.resources.get_mut(name) else { return };
         let next = rsc.due.pop_front().or_else(|| {
-            let first = *rsc.pending.front()?;
-            // A delayed action also blocks those behind it, to keep the order of the requests.
-            let is_ready = self.ops.get(&first).is_none_or(|op| !op.delayed);
-            if is_ready { rsc.pending.pop_front() } else { None }
+            // [EXE-6] A delayed action blocks those behind it, to keep the order of the requests.
+            // A recurring one does not, because its delay can last for hours.
+            let delayed = |id: &OpId| self.ops.get(id).filter(|op| op.delayed);
+            let at = rsc.pending.iter().position(|id| delayed(id).is_none_or(|op| !op.recurs()))?;
+            if delayed(&rsc.pending[at]).is_none() { rsc.pending.remove(at) } else { None }
         });
         if let Some(id) = next {
             self.begin(now, id);
@@ -356,7 +357,7 @@ impl Executor {
         }
         let deleted = !self.resources.contains_key(&name);
         if repeats {
-            self.journal_change(now, &mut op);
+            self.record_change(now, &mut op);
         }
         self.notify_result(now, &mut op, deleted);
         if repeats {
@@ -368,11 +369,16 @@ impl Executor {
         self.start_next_op(now, &name);
     }
 
-    /// Records when a monitor last had another result, which bounds the time of a failure.
-    fn journal_change(&mut self, now: Now, op: &mut Op) {
+    /// [EXE-7] Dates a changed result of a recurring action, and journals when it last had another
+    /// one, which bounds the time of a failure.
+    fn record_change(&mut self, now: Now, op: &mut Op) {
         let result = (op.outcome.status, op.outcome.exit);
         let previous = op.previous_run.replace((op.started_at.unwrap_or(now.mono), result));
         if let Some((began, _)) = previous.filter(|(_, previous)| *previous != result) {
+            // Without a time of change, as for a fence device, clients use that of the run.
+            if op.changed_wall_s != 0 {
+                op.changed_wall_s = seconds(now);
+            }
             let previous_run_ms = u64::try_from(now.mono.since(began).as_millis()).unwrap_or(0);
             let event = Event::MonitorChanged { resource: op.rsc.clone(), previous_run_ms };
             self.out.push(event.to_output());

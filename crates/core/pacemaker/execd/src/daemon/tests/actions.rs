@@ -274,3 +274,44 @@ fn hostile_requests_change_nothing_and_never_panic() {
         bench.outputs.clear();
     }
 }
+
+/// [EXE-6]
+#[test]
+fn a_delayed_action_blocks_later_ones_unless_it_is_recurring() {
+    for (interval_ms, is_blocked) in [(0, true), (86_400_000, false)] {
+        let mut bench = Bench::new();
+        bench.register("d", "ocf", "Dummy");
+        let delayed = exec("d", "monitor", interval_ms)
+            .replace("lrmd_timeout", "lrmd_rsc_start_delay='60000' lrmd_timeout");
+        bench.request(&delayed);
+        bench.exec("d", "promote", 0);
+        let early = bench.spawned();
+        assert_eq!(early.is_empty(), is_blocked);
+        early.iter().for_each(|agent| bench.exit_agent(agent.child, 0));
+        assert_eq!(bench.spawned(), []);
+        bench.advance(60_000);
+        assert_eq!(bench.spawned()[0].args, ["monitor"]);
+    }
+}
+
+/// [EXE-7] A promoted instance falls back to unpromoted, so its monitor exits with 0.
+#[test]
+fn a_change_to_exit_status_0_has_the_time_of_its_run() {
+    let mut bench = Bench::new();
+    bench.register("d", "ocf", "Dummy");
+    bench.exec("d", "monitor", 10_000);
+    let times = [8, 0].map(|code| {
+        let child = bench.spawned()[0].child;
+        bench.exit_agent(child, code);
+        let time = bench.outputs.iter().rev().find_map(|output| match output {
+            Output::Frame { conn: ROOT, frame } => {
+                bench.root(frame, |root| root.attr("lrmd_rcchange_time")?.parse::<i64>().ok())
+            }
+            _ => None,
+        });
+        bench.now.wall.0 += 10_000_000_000;
+        bench.advance(10_000);
+        time.expect("a result")
+    });
+    assert_eq!(times[1] - times[0], 10);
+}
