@@ -25,3 +25,4 @@ mod relations;
 mod roles;
 mod settling;
 mod summaries;
+mod tags;

@@ -1,6 +1,6 @@
 //! With an input from the planner, no recovery or stop waits for something that may never happen.
 
-use crate::cluster::{TestCluster, entry, graph_actions, view};
+use crate::cluster::{TestCluster, entry};
 use crate::planned::{FAR, PLANNED, connection, location, without_probes};
 
 const DEVICE: &str = "<primitive id='power' class='stonith' type='fence_x'/>";
@@ -258,25 +258,4 @@ fn an_inactive_history_is_deleted_only_where_its_agent_differs() {
     let mut actions = small.actions();
     actions.retain(|action| action.contains("delete"));
     assert_eq!(actions, ["a_delete_0 two"]);
-}
-
-/// [SCHED-79]
-#[test]
-fn a_revoked_ticket_stops_a_tag_from_which_a_resource_was_deleted() {
-    let is_stopped = |planner| {
-        let mut cib = without_probes(1)
-            .primitive("db", &[], "")
-            .constraint("<rsc_ticket id='t' rsc='site' ticket='k' loss-policy='stop'/>")
-            .ran(0, "db", "start", 0)
-            .status(planner)
-            .parsed();
-        let tags = "<tags><tag id='site'><obj_ref id='gone'/><obj_ref id='db'/></tag></tags>";
-        let tags = ha_xml::Document::parse(tags.as_bytes()).unwrap();
-        let configuration = cib.root().child("configuration").unwrap().id();
-        cib.insert_copy(configuration, None, tags.root()).unwrap();
-        let cluster = sched_model::Cluster::unpack_with_options(&cib, view(1_700_000_000, false));
-        let plan = scheduler::Plan::make(cluster.unwrap(), scheduler::ScoreLogOptions::default());
-        graph_actions(&plan).contains(&"db_stop_0 one".to_owned())
-    };
-    assert!(is_stopped(PLANNED) && !is_stopped(""));
 }

@@ -6,6 +6,7 @@ mod order;
 mod sets;
 mod ticket;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ha_xml::NodeRef;
@@ -166,20 +167,37 @@ impl ConstraintUnpacker<'_> {
 
     /// The IDs that a template or tag refers to. `None` if it does not exist or is empty.
     fn expand_tag(&self, name: &str) -> Option<Vec<Arc<str>>> {
-        let members_of =
-            |id: &str| self.cluster.templates.get(id).or_else(|| self.cluster.tags.get(id));
-        let mut listed = members_of(name)?.clone();
-        // [SCHED-79] A deleted member must not disable the constraints of the others.
-        if self.cluster.verdict.is_planned {
-            let is_missing = |id: &mut Arc<str>| {
-                self.find_resource(id).is_none() && members_of(id).is_none_or(Vec::is_empty)
-            };
-            for id in listed.extract_if(.., is_missing) {
-                let text = format!("Ignoring '{id}' in tag '{name}' because it names no resource");
+        let listed = self.listed_by(name)?;
+        let ids = match self.cluster.verdict.is_planned {
+            true => self.resources_among(name, listed),
+            false => listed.to_vec(),
+        };
+        (!ids.is_empty()).then_some(ids)
+    }
+
+    fn listed_by(&self, name: &str) -> Option<&[Arc<str>]> {
+        self.cluster.templates.get(name).or_else(|| self.cluster.tags.get(name)).map(Vec::as_slice)
+    }
+
+    /// [SCHED-79] The resources among a tag's members and in its nested tags and templates, each
+    /// once. Another member must not disable their constraints.
+    fn resources_among<'a>(&'a self, tag: &str, members: &'a [Arc<str>]) -> Vec<Arc<str>> {
+        let (mut found, mut seen) = (Vec::new(), BTreeSet::new());
+        let mut waiting = Vec::from_iter(members.iter().rev());
+        while let Some(id) = waiting.pop() {
+            if !seen.insert(id) {
+                continue;
+            }
+            if self.find_resource(id).is_some() {
+                found.push(Arc::clone(id));
+            } else if let Some(nested) = self.listed_by(id) {
+                waiting.extend(nested.iter().rev());
+            } else {
+                let text = format!("Ignoring '{id}' in tag '{tag}' because it names no resource");
                 self.cluster.reports.config_warning("expand_tag", text);
             }
         }
-        (!listed.is_empty()).then_some(listed)
+        found
     }
 
     /// Looks up an instance of a clone by its number.

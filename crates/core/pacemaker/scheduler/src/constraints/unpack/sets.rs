@@ -64,7 +64,7 @@ fn parse_set(node: NodeRef<'_>) -> ResourceSet {
 
 impl ConstraintUnpacker<'_> {
     /// The sets of a constraint, with tags and templates expanded. `None` if it has no set, or if
-    /// an `id-ref` is invalid. If a member is unknown, no set is expanded.
+    /// an `id-ref` is invalid. If a member is unknown, no set is expanded, except under SCHED-79.
     pub(super) fn read_sets(&self, constraint: NodeRef<'_>) -> Option<Vec<ResourceSet>> {
         let document = constraint.document();
         let elements = constraint.elements().filter(|n| n.is("resource_set"));
@@ -100,6 +100,10 @@ impl ConstraintUnpacker<'_> {
                 for (set, members) in sets.iter_mut().zip(all) {
                     set.members = members;
                 }
+                // [SCHED-79] An order continues across an empty set, and an anti-colocation does not.
+                if self.cluster.verdict.is_planned && constraint.is("rsc_order") {
+                    sets.retain(|set| !set.members.is_empty());
+                }
             }
             Err(error) => {
                 let MemberError::Unknown { name } = &error;
@@ -131,6 +135,9 @@ impl ConstraintUnpacker<'_> {
                     waiting.extend(refs.iter().rev().map(|inner| Some(inner.to_string())));
                     open_tags.push(name);
                 }
+            } else if self.cluster.verdict.is_planned {
+                // [SCHED-79] The schema lets a set name an empty tag or an unused template.
+                self.report_unknown_name(&name);
             } else {
                 return Err(MemberError::Unknown { name });
             }
