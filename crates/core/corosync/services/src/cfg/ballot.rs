@@ -114,7 +114,8 @@ impl Outcome {
             _ => None,
         });
         if refusal.is_some() {
-            let is_applied = !counted().any(|(_, it)| it.changes_cluster);
+            let is_applied =
+                counted().next().is_some() && !counted().any(|(_, it)| it.changes_cluster);
             return Some(Self { is_applied, objection: refusal });
         }
         let differing = |changes: &dyn Fn(&Proposal) -> bool,
@@ -264,6 +265,7 @@ mod tests {
         let message = "node 2 refuses its files: no key".to_owned();
         assert_eq!(outcome(ready(&[1, 2], new_key), refused()), (false, message.clone()));
         assert_eq!(outcome(ready(&[1, 2], |_| ()), refused()), (true, message));
+        assert!(!outcome(refused(), refused()).0);
     }
 
     #[test]
