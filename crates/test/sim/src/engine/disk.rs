@@ -259,7 +259,8 @@ impl Disk {
             *directory = possible_states.swap_remove(chosen);
         }
         self.runtime_directories.clear();
-        self.files_requests.retain(|(_, lane), _| *lane != Lane::RUNTIME);
+        // This includes the requests of a daemon that has no directory yet.
+        self.files_requests.clear();
         for file in self.files.values_mut() {
             let Some(durable) = file.durable.take() else { continue };
             match rng.below(3) {
@@ -311,6 +312,14 @@ mod tests {
         assert_eq!(disk.finish(&mut rng, 0), Some((PersistId(2), 0)));
         assert_eq!(disk.finish(&mut rng, 0), None);
         assert_eq!(disk.read(1, "f"), None, "another daemon's directory");
+    }
+
+    #[test]
+    fn no_request_survives_a_power_loss_of_a_new_disk() {
+        let (mut disk, mut rng) = (Disk::default(), Rng::new(1));
+        disk.begin_files(&mut rng, 0, (0, Lane(0)), (FilesId(1), Vec::new()));
+        disk.power_lost(&mut rng);
+        assert!(disk.finish_files(&mut rng, (0, Lane(0))).is_none());
     }
 
     #[test]
