@@ -38,6 +38,10 @@ pub enum PatternError {
     TooDeep { limit: usize },
     #[error("repetitions expand to more than {limit} items")]
     ExpansionTooLarge { limit: usize },
+    #[error(
+        "more than {limit} anchors, or repetitions and alternatives of what may be empty, in sequence"
+    )]
+    TooAmbiguous { limit: usize },
     #[error("more than 1 back-reference, or one with more than {max_repetitions} repetitions")]
     BackReferenceTooCostly { max_repetitions: usize },
     /// The pattern has a back-reference, and one of the names is too long for that.

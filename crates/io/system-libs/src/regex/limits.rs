@@ -1,9 +1,11 @@
-//! Limits that keep the C library's compiler within its stack and memory.
+//! Limits that keep the C library's compiler within its stack, memory and time.
 //!
 //! The compiler recurses over groups and operators, and it expands `+` and `{m,n}` by
 //! copying their operand, so nested repetitions multiply.
 
 use rules::PatternError;
+
+use super::empty_paths::ForkCounter;
 
 const MAX_PATTERN_BYTES: usize = 16_384;
 /// The limit on the number of `(`, `|`, `?`, `*`, `+` and `{` in a pattern.
@@ -11,6 +13,8 @@ const MAX_OPERATORS: usize = 4096;
 const MAX_DEPTH: usize = 256;
 /// The limit on the items that expanding the repetitions adds.
 const MAX_COPIES: usize = 4096;
+/// The limit on what [`ForkCounter`] counts.
+const MAX_FORKS: usize = 10;
 /// The limit on repetitions in a pattern with a back-reference, for which the matcher tries every
 /// way to split the text. A pattern may have only one back-reference.
 const MAX_REPETITIONS_WITH_REFERENCE: usize = 4;
@@ -29,12 +33,14 @@ pub(crate) fn check(pattern: &str) -> Result<bool, PatternError> {
     // `size` counts items after expansion, and `operand` is where the last operand began.
     let (mut size, mut operand, mut copies, mut operators) = (0_usize, 0, 0_usize, 0);
     let (mut groups, mut references, mut repetitions) = (Vec::new(), 0, 0_usize);
+    let mut counter = ForkCounter::default();
     let mut rest = pattern.as_bytes();
     while let Some((byte, tail)) = rest.split_first() {
         rest = tail;
         operators += usize::from(b"(|?*+{".contains(byte));
         repetitions += usize::from(b"?*+{".contains(byte));
         references += usize::from(matches!((byte, tail), (b'\\', [b'1'..=b'9', ..])));
+        count_forks(&mut counter, *byte, tail);
         match byte {
             b'(' => groups.push(size),
             b')' => operand = groups.pop().unwrap_or(size),
@@ -70,7 +76,25 @@ pub(crate) fn check(pattern: &str) -> Result<bool, PatternError> {
             max_repetitions: MAX_REPETITIONS_WITH_REFERENCE,
         });
     }
+    if counter.forks() > MAX_FORKS {
+        return Err(PatternError::TooAmbiguous { limit: MAX_FORKS });
+    }
     Ok(references > 0)
+}
+
+/// Passes the item that begins with `byte` to the counter.
+fn count_forks(counter: &mut ForkCounter, byte: u8, mut tail: &[u8]) {
+    match (byte, tail.first()) {
+        (b'(', _) => counter.open(),
+        (b')', _) => counter.close(),
+        (b'|', _) => counter.alternative(),
+        (b'?' | b'*', _) => counter.repeat(1, true),
+        (b'+', _) => counter.repeat(2, false),
+        (b'{', next) => counter.repeat(take_bound(&mut tail), matches!(next, Some(b'0' | b','))),
+        (b'^' | b'$', _) => counter.anchor(),
+        (b'\\', Some(next)) if b"bB<>`'".contains(next) => counter.anchor(),
+        _ => counter.character(),
+    }
 }
 
 /// Consumes the rest of `{m,n}` and returns how many copies of the operand it needs.
@@ -109,6 +133,8 @@ mod tests {
         assert_eq!(check(r"^([a-z]+)-.*-\1$"), Ok(true));
         let names: Vec<String> = (0..1000).map(|number| format!("service{number}")).collect();
         assert_eq!(check(&format!("^({})$", names.join("|"))), Ok(false));
+        assert_eq!(check(&format!("^{}.*$", names.join(".*$|^"))), Ok(false));
+        assert_eq!(check(r"^(db|web)?(-.*)?-.*?(.*)?\b[0-9]*$"), Ok(false));
     }
 
     #[test]
@@ -121,6 +147,10 @@ mod tests {
             (r"(a*)(a*)\1\2b".to_owned(), "1 back-reference"),
             (r"(a*)*a*a*a*\1b".to_owned(), "4 repetitions"),
             ("a{200}{200}".to_owned(), "4096 items"),
+            (format!("3.+{}+++++)+++++6", "?".repeat(95)), "10 anchors"),
+            (format!("({})*", "(a?|b?)".repeat(24)), "10 anchors"),
+            (r"\b".repeat(64), "10 anchors"),
+            ("((a{0,1})*){256}".to_owned(), "10 anchors"),
             (format!("{}a{}", "(".repeat(30), ")+".repeat(30)), "4096 items"),
         ] {
             assert!(

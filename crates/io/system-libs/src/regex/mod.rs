@@ -12,6 +12,7 @@ use std::mem::MaybeUninit;
 use libc::{REG_EXTENDED, REG_ICASE, regcomp, regerror, regex_t, regexec, regfree, regmatch_t};
 use rules::{CaptureGroups, PatternError, RegexMatcher};
 
+mod empty_paths;
 mod limits;
 
 /// Rules can refer to the whole match and nine groups, as `%0` to `%9`.
