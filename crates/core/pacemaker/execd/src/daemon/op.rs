@@ -74,6 +74,8 @@ pub(super) struct Op {
     /// When the action last had a non-zero exit status, in seconds since 1970, or 0 if it never
     /// had.
     pub(super) changed_wall_s: i64,
+    /// When a recurring action first had its current result. Each change advances it.
+    pub(super) result_since_wall_s: i64,
     /// The exit status and execution status in the latest notification.
     pub(super) last_notified: Option<(i32, i32)>,
     pub(super) pid: u32,
@@ -108,6 +110,7 @@ impl Op {
             started_at: None,
             started_wall_s: 0,
             changed_wall_s: 0,
+            result_since_wall_s: 0,
             last_notified: None,
             pid: 0,
         })

@@ -374,10 +374,15 @@ impl Executor {
     fn record_change(&mut self, now: Now, op: &mut Op) {
         let result = (op.outcome.status, op.outcome.exit);
         let previous = op.previous_run.replace((op.started_at.unwrap_or(now.mono), result));
-        if let Some((began, _)) = previous.filter(|(_, previous)| *previous != result) {
+        if previous.is_some_and(|(_, previous)| previous == result) {
+            return;
+        }
+        // A change must sort after the previous one, within one second or after the clock is set back.
+        op.result_since_wall_s = seconds(now).max(op.result_since_wall_s.saturating_add(1));
+        if let Some((began, _)) = previous {
             // Without a time of change, as for a fence device, clients use that of the run.
             if op.changed_wall_s != 0 {
-                op.changed_wall_s = seconds(now);
+                op.changed_wall_s = op.result_since_wall_s;
             }
             let previous_run_ms = u64::try_from(now.mono.since(began).as_millis()).unwrap_or(0);
             let event = Event::MonitorChanged { resource: op.rsc.clone(), previous_run_ms };

@@ -294,13 +294,13 @@ fn a_delayed_action_blocks_later_ones_unless_it_is_recurring() {
     }
 }
 
-/// [EXE-7] A promoted instance falls back to unpromoted, so its monitor exits with 0.
-#[test]
-fn a_change_to_exit_status_0_has_the_time_of_its_run() {
+/// The seconds between the reported times of a monitor's two results, if the wall clock moves by
+/// `wall_step_s` between them.
+fn time_between_results(codes: [i32; 2], wall_step_s: i64) -> i64 {
     let mut bench = Bench::new();
     bench.register("d", "ocf", "Dummy");
     bench.exec("d", "monitor", 10_000);
-    let times = [8, 0].map(|code| {
+    let times = codes.map(|code| {
         let child = bench.spawned()[0].child;
         bench.exit_agent(child, code);
         let time = bench.outputs.iter().rev().find_map(|output| match output {
@@ -309,9 +309,23 @@ fn a_change_to_exit_status_0_has_the_time_of_its_run() {
             }
             _ => None,
         });
-        bench.now.wall.0 += 10_000_000_000;
+        bench.now.wall.0 += wall_step_s * 1_000_000_000;
         bench.advance(10_000);
         time.expect("a result")
     });
-    assert_eq!(times[1] - times[0], 10);
+    times[1] - times[0]
+}
+
+/// [EXE-7] A promoted instance falls back to unpromoted, so its monitor exits with 0.
+#[test]
+fn a_change_to_exit_status_0_has_the_time_of_its_run() {
+    assert_eq!(time_between_results([8, 0], 10), 10);
+}
+
+/// [EXE-7]
+#[test]
+fn a_change_is_dated_after_the_previous_result_whatever_the_clock_does() {
+    for wall_step_s in [0, -3600] {
+        assert_eq!(time_between_results([8, 1], wall_step_s), 1);
+    }
 }
