@@ -20,6 +20,7 @@ use crate::detail_log::log_unchanged;
 use crate::exclusions::{Exclusions, apply_exclusions, block_unreachable};
 use crate::graph::create_graph;
 use crate::ordering::members::MemberTallies;
+use crate::ordering::moves::resources_that_may_stay;
 use crate::ordering::{OrderingOutcome, apply_orderings};
 use crate::plan::{Diagnostics, Plan};
 use crate::score_log::{ScoreLog, ScoreLogOptions};
@@ -40,6 +41,7 @@ pub(crate) fn run(
     apply_node_criteria(cluster, &mut constraints.locations);
     add_implicit_constraints(cluster, &mut constraints.colocations, &mut constraints.orderings);
     check_config_changes(cluster, &mut constraints.orderings);
+    let may_stay = resources_that_may_stay(cluster);
     apply_exclusions(cluster, exclusions);
 
     // Assignment.
@@ -59,8 +61,14 @@ pub(crate) fn run(
 
     // Ordering.
     let mut tallies = MemberTallies::default();
-    let OrderingOutcome { held_actions, unpaired } =
-        apply_orderings(cluster, &constraints, &claim_probes, fallback_ops, &mut tallies);
+    let OrderingOutcome { held_actions, unpaired } = apply_orderings(
+        cluster,
+        &constraints,
+        &claim_probes,
+        &may_stay,
+        fallback_ops,
+        &mut tallies,
+    );
 
     // [LOG-1] Listing the changes gives a node to actions that have none, which the graph shows.
     let changes = resource_changes(cluster);

@@ -50,7 +50,7 @@ pub(super) fn order_dependents_after_unfencing(cluster: &mut Cluster, colocation
             worklist
                 .extend(waiting.filter(|it| belongs_in_graph(cluster, *it) && seen.insert(*it)));
             if action.task == Task::Start && action.node.is_some() {
-                let mut starts = dependent_starts(cluster, colocations, first);
+                let mut starts = dependent_actions(cluster, colocations, first, &Task::Start);
                 starts.retain(|it| seen.insert(*it));
                 added.extend(&starts);
                 worklist.extend(starts);
@@ -60,13 +60,14 @@ pub(super) fn order_dependents_after_unfencing(cluster: &mut Cluster, colocation
     }
 }
 
-/// The starts on the same node of the resources that must run with the one that `start` starts.
-fn dependent_starts(
+/// The actions with this task, on the node of `idx`, of the resources that must run with its own.
+pub(super) fn dependent_actions(
     cluster: &Cluster,
     colocations: &Colocations,
-    start: ActionIdx,
+    idx: ActionIdx,
+    task: &Task,
 ) -> Vec<ActionIdx> {
-    let action = &cluster.actions[start];
+    let action = &cluster.actions[idx];
     let lists = ColocationLists::new(cluster, colocations);
     let mut dependents: Vec<RscIdx> = (action.rsc.into_iter())
         .flat_map(|rsc| lineage(cluster, rsc))
@@ -75,17 +76,17 @@ fn dependent_starts(
         .filter(|it| it.score >= INFINITY && it.dependent_role != Role::Promoted)
         .map(|it| it.dependent)
         .collect();
-    let mut starts = Vec::new();
+    let mut found = Vec::new();
     while let Some(rsc) = dependents.pop() {
         dependents.extend(&cluster[rsc].children);
-        starts.extend(graph_actions(cluster, rsc, &Task::Start));
+        found.extend(graph_actions(cluster, rsc, task));
     }
-    starts.retain(|idx| cluster.actions[*idx].node == action.node);
-    starts
+    found.retain(|idx| cluster.actions[*idx].node == action.node);
+    found
 }
 
 /// A resource's own actions with this task that will be in the graph.
-fn graph_actions(cluster: &Cluster, rsc: RscIdx, task: &Task) -> Vec<ActionIdx> {
+pub(super) fn graph_actions(cluster: &Cluster, rsc: RscIdx, task: &Task) -> Vec<ActionIdx> {
     let all = cluster[rsc].actions.iter().copied();
     all.filter(|idx| cluster.actions[*idx].task == *task && belongs_in_graph(cluster, *idx))
         .collect()

@@ -18,6 +18,7 @@ mod inputs;
 mod invalid;
 pub(crate) mod members;
 mod migration;
+pub(crate) mod moves;
 mod pending;
 mod probes;
 mod renames;
@@ -29,7 +30,7 @@ mod update;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags};
+use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, RscIdx};
 
 use self::blocked::BlockingSearch;
 use self::claims::order_after_claim_probes;
@@ -43,6 +44,7 @@ use self::inputs::TrackedInputs;
 use self::invalid::disable_invalid_orderings;
 use self::members::MemberTallies;
 use self::migration::{cancel_looping_migration, cancel_migration_to_restarting_guest};
+use self::moves::order_moves_after_fencing;
 use self::pending::order_after_pending_starts;
 use self::probes::order_probes;
 use self::renames::order_probes_after_removed;
@@ -79,6 +81,7 @@ pub(crate) fn apply_orderings(
     cluster: &mut Cluster,
     constraints: &Constraints,
     claim_probes: &[ActionIdx],
+    may_stay: &BTreeSet<RscIdx>,
     fallback_ops: FallbackOps,
     tallies: &mut MemberTallies,
 ) -> OrderingOutcome {
@@ -124,6 +127,7 @@ pub(crate) fn apply_orderings(
         order_after_failed_demotions(orderer.cluster, orderings);
         order_dependents_after_unfencing(orderer.cluster, colocations);
         order_probes_after_removed(orderer.cluster);
+        order_moves_after_fencing(orderer.cluster, colocations, may_stay);
     }
     OrderingOutcome { held_actions, unpaired: orderer.unpaired }
 }

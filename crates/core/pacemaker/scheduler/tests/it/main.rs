@@ -12,6 +12,7 @@ mod hostile;
 mod implied_orders;
 mod migrations;
 mod moves;
+mod moves_during_fencing;
 mod names;
 mod nodes;
 mod old_entries;

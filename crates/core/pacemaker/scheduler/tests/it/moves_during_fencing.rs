@@ -1,0 +1,93 @@
+//! [SCHED-80] Which stops on healthy nodes wait for the fencing of another node.
+
+use crate::cluster::{LOST, TestCluster, primitive};
+use crate::orders::is_sequence;
+use crate::planned::{PLANNED, collective};
+use crate::roles::ban;
+
+/// Node three is lost. `db` runs on node two, and prefers node one.
+fn moving(resources: &str) -> TestCluster {
+    TestCluster::of(3)
+        .fencing()
+        .option("enable-startup-probes", "false")
+        .resource("<primitive id='power' class='stonith' type='fence_dummy'/>")
+        .resource(resources)
+        .constraint("<rsc_location id='l' rsc='db' node='one' score='50'/>")
+        .ran(1, "db", "start", 0)
+        .state(2, LOST)
+}
+
+/// Adds `app`, which runs on node two and must run with `db`.
+fn with_dependent() -> TestCluster {
+    moving(&primitive("db", &[], ""))
+        .primitive("app", &[], "")
+        .ran(1, "app", "start", 0)
+        .constraint("<rsc_colocation id='c' rsc='app' with-rsc='db' score='INFINITY'/>")
+        .status(PLANNED)
+}
+
+fn stop_waits(cluster: &TestCluster, rsc: &str) -> bool {
+    is_sequence(cluster, &["stonith-three-reboot", &format!("{rsc}_stop_0")])
+}
+
+#[test]
+fn a_healthy_resource_is_stopped_after_the_fencing() {
+    let waits = |planner| stop_waits(&moving(&primitive("db", &[], "")).status(planner), "db");
+    assert_eq!([waits(""), waits(PLANNED)], [false, true]);
+}
+
+#[test]
+fn the_members_of_a_group_and_colocated_resources_wait_together() {
+    let members = primitive("db", &[], "") + &primitive("app", &[], "");
+    let group =
+        moving(&collective("group", "g", &[], &members)).ran(1, "app", "start", 0).status(PLANNED);
+    for cluster in [group, with_dependent()] {
+        assert!(stop_waits(&cluster, "db") && stop_waits(&cluster, "app"));
+    }
+}
+
+#[test]
+fn resources_that_must_leave_their_node_stop_at_once() {
+    for cluster in [
+        with_dependent().constraint(&ban("db", "two")),
+        with_dependent().attribute(1, "standby", "on"),
+        with_dependent().attribute(1, "shutdown", "1699999999"),
+    ] {
+        assert!(!stop_waits(&cluster, "db") && !stop_waits(&cluster, "app"));
+    }
+}
+
+#[test]
+fn a_resource_whose_start_does_not_wait_moves_at_once() {
+    let db = primitive("db", &[("requires", "nothing")], "");
+    assert!(!stop_waits(&moving(&db).status(PLANNED), "db"));
+}
+
+#[test]
+fn a_resource_does_not_outlast_a_lost_prerequisite() {
+    let cluster = moving(&primitive("db", &[], ""))
+        .primitive("disk", &[], "")
+        .ran(2, "disk", "start", 0)
+        .constraint("<rsc_order id='o' first='disk' then='db'/>");
+    assert!(!stop_waits(&cluster.status(PLANNED), "db"));
+}
+
+#[test]
+fn the_stop_of_a_disabled_resource_is_not_held_up() {
+    let cluster = moving(&primitive("db", &[], ""))
+        .primitive("disk", &[("target-role", "Stopped")], "")
+        .ran(1, "disk", "start", 0)
+        .constraint("<rsc_order id='o' first='disk' then='db' kind='Optional'/>")
+        .status(PLANNED);
+    assert!(is_sequence(&cluster, &["db_stop_0", "disk_stop_0"]));
+    assert!(!stop_waits(&cluster, "disk"));
+}
+
+#[test]
+fn a_resource_does_not_stay_beside_one_that_it_must_avoid() {
+    let cluster = moving(&primitive("db", &[], ""))
+        .primitive("other", &[("resource-stickiness", "100")], "")
+        .ran(1, "other", "start", 0)
+        .constraint("<rsc_colocation id='c' rsc='db' with-rsc='other' score='-INFINITY'/>");
+    assert!(!stop_waits(&cluster.status(PLANNED), "db"));
+}
