@@ -168,9 +168,9 @@ impl FencingState {
     }
 }
 
-/// [CTRL-65] The lowest synapse priority that continues after a failed fencing. If no transition
-/// follows, the current one executes all actions that do not depend on the fencing. Otherwise an
-/// unrelated shutdown or recovery would stop halfway.
+/// [CTRL-65] The lowest synapse priority that continues after a failed fencing. If the failure
+/// causes no new transition, the current one executes all actions that do not depend on the fencing.
+/// Otherwise an unrelated shutdown or recovery would stop halfway.
 fn abort_priority(next: NextStep, is_exhausted: bool) -> i32 {
     let continues = next == NextStep::Wait
         && !mutant::active("CTRL-65/remove")

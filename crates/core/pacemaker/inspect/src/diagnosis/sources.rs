@@ -106,7 +106,11 @@ impl Diagnosis {
         let pair = pairs.iter().find(is_decisive)?;
         let rule = pair.parent()?.child("rule")?;
         let dates = Vec::from_iter(rule.descendants().filter(|it| it.is("date_expression")));
-        let end = dates.first()?.attr("end").filter(|_| dates.len() == 1);
+        // Another condition could keep the setting in force after the end.
+        let is_only_condition = dates.len() == 1
+            && rule.elements().count() == 1
+            && rule.child("date_expression").is_some();
+        let end = dates.first()?.attr("end").filter(|_| is_only_condition);
         Some(format!(
             "The rule {} sets {} {}. To change that, edit the rule.",
             rule.xml_id()?,

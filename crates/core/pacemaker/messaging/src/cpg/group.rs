@@ -112,7 +112,6 @@ impl Group {
         self.state == State::InGroup
     }
 
-    /// Whether the first connection attempt is still to come.
     pub(super) fn has_left(&self) -> bool {
         self.state == State::Left
     }
