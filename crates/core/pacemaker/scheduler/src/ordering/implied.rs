@@ -50,7 +50,7 @@ pub(super) fn order_dependents_after_unfencing(cluster: &mut Cluster, colocation
             worklist
                 .extend(waiting.filter(|it| belongs_in_graph(cluster, *it) && seen.insert(*it)));
             if action.task == Task::Start && action.node.is_some() {
-                let mut starts = dependent_actions(cluster, colocations, first, &Task::Start);
+                let mut starts = dependent_starts(cluster, colocations, first);
                 starts.retain(|it| seen.insert(*it));
                 added.extend(&starts);
                 worklist.extend(starts);
@@ -60,14 +60,13 @@ pub(super) fn order_dependents_after_unfencing(cluster: &mut Cluster, colocation
     }
 }
 
-/// The actions with this task, on the node of `idx`, of the resources that must run with its own.
-pub(super) fn dependent_actions(
+/// The starts on the same node of the resources that must run with the one that `start` starts.
+fn dependent_starts(
     cluster: &Cluster,
     colocations: &Colocations,
-    idx: ActionIdx,
-    task: &Task,
+    start: ActionIdx,
 ) -> Vec<ActionIdx> {
-    let action = &cluster.actions[idx];
+    let action = &cluster.actions[start];
     let lists = ColocationLists::new(cluster, colocations);
     let mut dependents: Vec<RscIdx> = (action.rsc.into_iter())
         .flat_map(|rsc| lineage(cluster, rsc))
@@ -76,17 +75,17 @@ pub(super) fn dependent_actions(
         .filter(|it| it.score >= INFINITY && it.dependent_role != Role::Promoted)
         .map(|it| it.dependent)
         .collect();
-    let mut found = Vec::new();
+    let mut starts = Vec::new();
     while let Some(rsc) = dependents.pop() {
         dependents.extend(&cluster[rsc].children);
-        found.extend(graph_actions(cluster, rsc, task));
+        starts.extend(graph_actions(cluster, rsc, &Task::Start));
     }
-    found.retain(|idx| cluster.actions[*idx].node == action.node);
-    found
+    starts.retain(|idx| cluster.actions[*idx].node == action.node);
+    starts
 }
 
 /// A resource's own actions with this task that will be in the graph.
-pub(super) fn graph_actions(cluster: &Cluster, rsc: RscIdx, task: &Task) -> Vec<ActionIdx> {
+fn graph_actions(cluster: &Cluster, rsc: RscIdx, task: &Task) -> Vec<ActionIdx> {
     let all = cluster[rsc].actions.iter().copied();
     all.filter(|idx| cluster.actions[*idx].task == *task && belongs_in_graph(cluster, *idx))
         .collect()

@@ -97,6 +97,9 @@ impl Engine {
         let target = operation.target_name().to_owned();
         operation.delegate = Some(from.to_owned());
         operation.result = result.clone();
+        if !is_success && (has_topology || timed_out) {
+            operation.record_failed_attempt();
+        }
         self.log(Level::Notice, text);
         if is_success && has_topology {
             self.advance_in_level(now, id);
@@ -132,6 +135,7 @@ impl Engine {
         let reason = "Peer did not return fence result within timeout";
         operation.result = ActionResult::failed(ExecStatus::Timeout, reason);
         operation.delay_s = operation.delay_s.min(0);
+        operation.record_failed_attempt();
         let text = format!(
             "Peer's '{}' action targeting {} for client {} timed out | id={}",
             operation.current_action(),

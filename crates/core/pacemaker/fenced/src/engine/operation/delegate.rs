@@ -25,12 +25,12 @@ enum Candidates {
 }
 
 impl Operation {
-    /// The index of the first capable peer in `candidates` that can execute the next action.
+    /// The capable peers in `candidates` that can execute the next action.
     /// [FENCE-21] A peer that has replied to the query may no longer be among the `active` ones.
-    fn find_delegate(&self, candidates: Candidates, active: &BTreeSet<String>) -> Option<usize> {
+    fn delegates(&self, candidates: Candidates, active: &BTreeSet<String>) -> Vec<&CapablePeer> {
         let lost = self.progress.expected_replies.difference(active);
         let device = self.progress.current_device();
-        let is_suitable = |peer: &CapablePeer| {
+        let is_suitable = |peer: &&CapablePeer| {
             let is_target = peer.name.eq_ignore_ascii_case(self.target_name());
             let has_left = lost.clone().any(|name| name.eq_ignore_ascii_case(&peer.name));
             if has_left || is_target != (candidates == Candidates::Target) {
@@ -45,7 +45,7 @@ impl Operation {
             }
             !peer.tried && peer.usable_devices(self, verified) > 0
         };
-        self.progress.capable_peers.iter().position(is_suitable)
+        self.progress.capable_peers.iter().filter(is_suitable).collect()
     }
 }
 
@@ -55,21 +55,23 @@ impl Engine {
     fn select_delegate(&mut self, id: &Arc<str>) -> Option<usize> {
         loop {
             let (operation, active) = (self.operations.get(id)?, self.nodes.peers());
-            if let Some(index) = operation.find_delegate(Candidates::Verified, active) {
+            let others = operation.delegates(Candidates::Others, active);
+            let worse = self.worse_delegates(operation, &others);
+            let find = |candidates| {
+                let mut delegates = operation.delegates(candidates, active).into_iter();
+                let best = delegates.find(|peer| !worse.contains(peer.name.as_str()))?;
+                operation.progress.capable_peers.iter().position(|peer| peer.name == best.name)
+            };
+            if let Some(index) = find(Candidates::Verified) {
                 return Some(index);
             }
             if self.awaits_query_replies(operation) {
                 return None;
             }
             // A node that has just been switched off cannot switch itself on.
-            let find_target = || {
-                (operation.progress.phase != Phase::On)
-                    .then(|| operation.find_delegate(Candidates::Target, active))
-            };
-            if let Some(index) = operation
-                .find_delegate(Candidates::Others, active)
-                .or_else(|| find_target().flatten())
-            {
+            let find_target =
+                || (operation.progress.phase != Phase::On).then(|| find(Candidates::Target));
+            if let Some(index) = find(Candidates::Others).or_else(|| find_target().flatten()) {
                 return Some(index);
             }
             let can_use_watchdog =

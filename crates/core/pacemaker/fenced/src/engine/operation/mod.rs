@@ -23,6 +23,7 @@ mod levels;
 mod overlap;
 mod peer_loss;
 mod query;
+mod rotation;
 mod self_fencing;
 mod timeouts;
 
@@ -207,6 +208,8 @@ pub(super) struct Operation {
     total_timeout_s: i64,
     /// The operations that were merged with this one.
     duplicates: Vec<Arc<str>>,
+    /// Only the originator records these.
+    failed_attempts: Vec<rotation::FailedAttempt>,
     progress: Progress,
 }
 
@@ -244,6 +247,7 @@ impl Operation {
             delay_s: 0,
             total_timeout_s: 0,
             duplicates: Vec::new(),
+            failed_attempts: Vec::new(),
             progress: Progress::default(),
         }
     }

@@ -49,6 +49,8 @@ impl Engine {
     fn fail_orphan(&mut self, now: Now, id: &Arc<str>, name: &str) {
         let Some(orphan) = self.operations.get_mut(id) else { return };
         orphan.state = State::Failed;
+        let reason = format!("Its originator {name} was lost before it reported a result");
+        orphan.result = ActionResult::failed(ExecStatus::Error, &reason);
         orphan.completed_at = timestamp(now);
         let text = format!(
             "Failing action '{}'{} originating from client {}@{name}: Originator is dead | id={}",

@@ -166,6 +166,13 @@ impl Engine {
             return;
         }
         let all_replied = self.have_all_replied(operation);
+        if !operation.is_unfencing() && !self.earlier_failures(operation).is_empty() {
+            // [FENCE-36] The first peer to reply may be the one that has failed.
+            if all_replied {
+                self.request_next_action(now, id, None);
+            }
+            return;
+        }
         if operation.has_topology() {
             if all_replied || self.is_topology_covered(operation) {
                 self.request_next_action(now, id, None);

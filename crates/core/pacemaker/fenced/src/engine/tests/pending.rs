@@ -166,3 +166,39 @@ fn a_query_replaces_only_a_request_that_was_relayed_to_its_sender() {
     let others = [("n3", "n2", PEER_OPERATION), ("n1", "n3", PEER_OPERATION), ("n1", "n2", "")];
     assert_eq!(others.map(is_replaced), [false; 3]);
 }
+
+/// [FENCE-36]
+#[test]
+fn a_repeated_request_goes_to_another_delegate_after_a_timeout() {
+    let mut bench = Bench::new();
+    bench.set_peers(&["n1", "n2", "n4"]);
+    let delegates = [(); 3].map(|()| {
+        bench.now.mono = bench.now.mono + Duration::from_secs(1);
+        bench.begin_fencing("n3");
+        let id = bench.engine.operation_ids(|it| !it.state.is_complete()).remove(0);
+        for (peer, verified) in [("n2", 1), ("n4", 0)] {
+            let reply = format!(
+                "<st-reply st_op='st_query' st_remote_op='{id}' st_output=''><st_calldata>\
+                 <st_query_result st_target='n3' st-available-devices='1'>\
+                 <st_device_id id='g' st_monitor_verified='{verified}'/>\
+                 </st_query_result></st_calldata></st-reply>"
+            );
+            bench.receive(peer, &reply);
+        }
+        let mut asked = Vec::new();
+        while let Some(output) = bench.engine.poll_output() {
+            match output {
+                EngineOutput::Send { to: Some(to), .. } if to != "n1" => {
+                    let timeout = format!(
+                        "<st-reply st_op='st_fence' st_remote_op='{id}' rc-code='1' op-status='2'/>"
+                    );
+                    bench.receive(&to, &timeout);
+                    asked.push(to);
+                }
+                output => bench.perform(output),
+            }
+        }
+        asked.join(" ")
+    });
+    assert_eq!(delegates, ["n2", "n4", "n2"]);
+}
