@@ -34,6 +34,12 @@ impl CorosyncClient {
         Ok(self.votes.info(local)?.highest_expected)
     }
 
+    /// The votes of each member by node ID.
+    pub(super) fn member_votes(&mut self) -> Result<BTreeMap<u32, u32>, CsError> {
+        let members = self.members()?.into_iter();
+        members.map(|node| Ok((node, self.votes.info(node)?.votes))).collect()
+    }
+
     /// The node list's names by node ID.
     pub(crate) fn node_names(&mut self) -> BTreeMap<u32, String> {
         let entry = |index: u32| {

@@ -107,6 +107,7 @@ fn public_facts(conf: Option<&corosync_conf::Document>, salt: u64) -> NodeFacts 
         corosync: conf.map(|conf| corosync(conf, salt)),
         disks: disks(),
         expected_votes: client.as_mut().and_then(|it| it.expected_votes().ok()),
+        member_votes: client.as_mut().and_then(|it| it.member_votes().ok()).unwrap_or_default(),
         links_down: client.as_mut().and_then(links_down).unwrap_or_default(),
         unloaded_corosync: client
             .as_mut()

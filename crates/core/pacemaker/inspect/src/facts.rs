@@ -41,6 +41,8 @@ pub struct NodeFacts {
     pub fencing: Option<Vec<FencingResult>>,
     /// The votes that the running Corosync expects. `corosync-quorumtool -e` can change them.
     pub expected_votes: Option<u32>,
+    /// The votes of each member by node ID. `corosync-quorumtool -v` can change them.
+    pub member_votes: BTreeMap<u32, u32>,
     /// The user that collected the facts and read the CIB, if it had no privileges. Absent facts
     /// then prove nothing.
     #[serde(skip)]
@@ -147,6 +149,12 @@ impl NodeFacts {
         let expected =
             self.expected_votes.map(|it| ("quorum.expected_votes".into(), it.to_string()));
         conf.settings.extend(expected);
+        let votes = conf.nodes().into_iter().filter_map(|entry| {
+            let votes = self.member_votes.get(&conf.number(&format!("{entry}.nodeid"))?)?;
+            Some((format!("{entry}.quorum_votes"), votes.to_string()))
+        });
+        let votes: Vec<_> = votes.collect();
+        conf.settings.extend(votes);
         Some(conf)
     }
 }

@@ -152,3 +152,19 @@ fn a_failure_is_predicted_with_the_votes_of_the_running_corosync() {
     assert!(!stops(two_node.clone(), Some(2)));
     assert!(stops(two_node, Some(3)));
 }
+
+#[test]
+fn a_failure_is_predicted_with_votes_that_were_changed_at_run_time() {
+    let stops = |member_votes: [(u32, u32); 2]| {
+        let settings = [("nodelist.node.0.nodeid", "1"), ("nodelist.node.1.nodeid", "2")];
+        let settings = settings.map(|(key, value)| (key.into(), value.into())).into();
+        let corosync = Some(CorosyncFacts { settings, ..CorosyncFacts::default() });
+        let facts =
+            NodeFacts { corosync, member_votes: member_votes.into(), ..NodeFacts::default() };
+        let cib = with_history("", [&[("web", "start", 0)], &[]]);
+        let found = check_document(Some(cib), [facts.clone(), facts]).0;
+        ["n1", "n2"].map(|node| found.contains(&format!("node-failure:{node}")))
+    };
+    assert_eq!(stops([(1, 1), (2, 1)]), [true, true]);
+    assert_eq!(stops([(1, 3), (2, 1)]), [true, false]);
+}

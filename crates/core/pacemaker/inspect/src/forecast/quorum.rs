@@ -48,14 +48,18 @@ pub(super) fn is_kept(conf: Option<&CorosyncFacts>, cluster: &Cluster, leaving: 
     let configured = conf.number("quorum.expected_votes").map_or(listed_votes + device, u64::from);
     let expected =
         if conf.is_on("quorum.last_man_standing") { present } else { configured.max(present) };
-    let ids = || members().filter_map(|node| node.id.parse::<u32>().ok());
+    // [VQ-4] The tie breaker is one of the current members.
+    let ids = || voters().filter_map(|node| node.id.parse::<u32>().ok());
     let tie_breaker = match conf.settings.get("quorum.auto_tie_breaker_node").map(String::as_str) {
         None | Some("lowest") => ids().min(),
         Some("highest") => ids().max(),
-        Some(ids) => ids.split_whitespace().next().and_then(|id| id.parse().ok()),
+        Some(listed) => {
+            let mut listed = listed.split_whitespace().filter_map(|id| id.parse().ok());
+            listed.find(|id| ids().any(|it| it == *id))
+        }
     };
     let wins_ties = conf.is_two_node()
         || (conf.is_on("quorum.auto_tie_breaker")
-            && survivors().any(|node| node.id.parse().ok() == tie_breaker));
+            && tie_breaker.is_some_and(|id| survivors().any(|node| node.id.parse() == Ok(id))));
     remaining_votes > 0 && 2 * (remaining_votes + device) + u64::from(wins_ties) > expected
 }
