@@ -331,6 +331,8 @@ pub(crate) fn location_cause(cluster: &Cluster, location: &Location) -> Cause {
         if constraint.starts_with("cli-ban-") || constraint.starts_with("cli-prefer-") {
             let rsc = &cluster[location.rsc].def.id;
             format!("To undo the move or ban, run `crm_resource --clear -r {rsc}`.")
+        } else if attribute.is_some_and(|name| name.contains('%')) {
+            "Check the rule's node attributes with `crm_mon -1 -A`, or change the rule.".to_owned()
         } else if let Some(name) = attribute {
             format!("Check the node attribute {name} with `crm_mon -1 -A`, or change the rule.")
         } else {

@@ -349,6 +349,20 @@ impl Plan {
     /// The verdict for a resource that is active on the node that it is assigned to.
     fn staying_verdict(&self, rsc: RscIdx, on: NodeIdx, nodes: &[&NodeReport]) -> Verdict {
         let resource = &self[rsc];
+        // Without `requires=fencing`, a lost instance is replaced before the fencing.
+        let (lost, active): (Vec<NodeIdx>, Vec<NodeIdx>) =
+            resource.running_on.iter().partition(|node| self[**node].unclean);
+        if let ([lost, ..], [_]) = (&lost[..], &active[..])
+            && !resource.is(RscFlags::NEEDS_FENCING)
+        {
+            let (name, lost_name) = (&self[on].name, &self[*lost].name);
+            let text = format!(
+                "it does not require fencing, so it need not wait for the fencing of {lost_name}"
+            );
+            let cause = Cause::new("fencing", text).with_node_origin(self, *lost);
+            let cause = cause.with_remedy(format!("Run `systole why {lost_name}`."));
+            return Verdict::new(format!("will end up only on {name}"), cause);
+        }
         if resource.running_on.len() > 1 {
             let outcome = format!("will be recovered on {}", self[on].name);
             let cause = Cause::new("multiple-active", "it is active on more than one node")

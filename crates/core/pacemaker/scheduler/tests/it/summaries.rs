@@ -412,3 +412,18 @@ fn on_fail_stop_is_named() {
          on-fail for that operation is stop."
     );
 }
+
+#[test]
+fn a_start_before_the_fencing_is_not_blamed_on_a_start_outside_the_cluster() {
+    let cluster = TestCluster::of(3)
+        .fencing()
+        .resource(DEVICE)
+        .primitive("web", &[("requires", "quorum"), ("resource-stickiness", "1")], "")
+        .constraint("<rsc_location id='l' rsc='web' node='one' score='50'/>")
+        .ran(0, "web", "start", 0)
+        .ran(1, "web", "monitor", 7)
+        .ran(2, "web", "start", 0)
+        .state(2, LOST);
+    let answer = &text(&cluster, "web")[0];
+    assert!(answer.ends_with("it need not wait for the fencing of three."), "{answer}");
+}
